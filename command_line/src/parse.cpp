@@ -63,14 +63,16 @@ void prepare(CLI::App& app) {
 }
 
 /// "--" begins the list at the end, such as the words of a command. A single word that may stand before it and does not must not
-/// take the first of them.
+/// take the first of them. Before a word that is required, "--" only ends the options.
 void leave_to_list(CLI::App& verb, int words_before) {
   std::vector<CLI::Option*> single;
   bool has_list = false;
   for (CLI::Option* option : verb.get_options()) {
     if (!option->get_positional()) continue;
     has_list = has_list || is_list(*option);
-    if (!is_list(*option) && words_before-- <= 0 && !option->get_required()) single.push_back(option);
+    if (is_list(*option) || words_before-- > 0) continue;
+    if (option->get_required()) return;
+    single.push_back(option);
   }
   if (!has_list) return;
   for (CLI::Option* option : single) verb.remove_option(option);

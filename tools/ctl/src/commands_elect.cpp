@@ -84,7 +84,9 @@ int run_proclaim(Session& session, const ElectFlags& flags) {
   const auto leader = parse_guard(*flags.leader);
   if (!leader) return report(leader.error());
   Election election(session.client(), flags.take.name);
-  return told(session, election.proclaim(*leader, flags.value, {session.timeout(), {}}), "proclaimed");
+  // No command is run here, so a word after "--" is the value.
+  const std::string& value = flags.value.empty() && !flags.take.command.empty() ? flags.take.command.front() : flags.value;
+  return told(session, election.proclaim(*leader, value, {session.timeout(), {}}), "proclaimed");
 }
 
 Held leadership_held(const ElectFlags& flags, Leadership leadership) {
