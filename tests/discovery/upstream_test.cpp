@@ -8,6 +8,7 @@
 #include <chrono>
 #include <map>
 
+#include "conclave/test/ports.hpp"
 #include "dns_framing.hpp"
 #include "dns_server.hpp"
 #include "packets.hpp"
@@ -26,7 +27,7 @@ constexpr auto mock_patience = std::chrono::seconds(30);
 class MockResolver {
  public:
   explicit MockResolver(asio::io_context& io)
-      : io_(io), tcp_(io, {loopback, 0}), udp_(io, {loopback, tcp_.local_endpoint().port()}) {
+      : io_(io), tcp_(io, {loopback, test::free_port()}), udp_(io, {loopback, tcp_.local_endpoint().port()}) {
     receive();
     asio::co_spawn(io_, accept(), asio::detached);
   }
@@ -117,15 +118,12 @@ struct Forwarding {
   std::unique_ptr<Upstream> upstream;
   std::unique_ptr<DnsServer> server;
   LoopbackUdp::socket client{io, {loopback, 0}};
-  std::uint16_t port = 0;
+  std::uint16_t port = test::free_port();  // one that the system gives to UDP may be taken for TCP
 
   /// `before`: resolvers that are asked first.
   explicit Forwarding(std::vector<LoopbackUdp::endpoint> before = {}, std::uint64_t rate = 0) {
     before.push_back(resolver.place());
     upstream = std::make_unique<Upstream>(io, std::move(before));
-    LoopbackUdp::socket free(io, {loopback, 0});
-    port = free.local_endpoint().port();
-    free.close();
     DnsServerOptions options;
     options.port = port;
     options.rate = rate;
@@ -153,10 +151,7 @@ struct Forwarding {
 };
 
 /// Where nobody listens.
-LoopbackUdp::endpoint closed_place() {
-  asio::io_context unused;
-  return LoopbackUdp::socket(unused, {loopback, 0}).local_endpoint();
-}
+LoopbackUdp::endpoint closed_place() { return {loopback, test::free_port()}; }
 
 std::string first_answer(const PacketPtr& reply) {
   if (ldns_pkt_ancount(reply.get()) == 0) return "";

@@ -47,7 +47,7 @@ TEST_CASE("hostile requests get a 4xx that says what was wrong, and the connecti
     CHECK(reply.body.find(text) != std::string::npos);
     CHECK(client.is_closed());
   }
-  CHECK(site.refused("conflicting_length") == 2);
+  CHECK(site.has_refused("conflicting_length", 2));
 }
 
 TEST_CASE("a request behind a refused one is not carried out") {

@@ -160,7 +160,7 @@ TEST_CASE("pings are answered, and who sends too many is told so") {
   CHECK(client.is_closed());
   CHECK(client.goaway() == NGHTTP2_ENHANCE_YOUR_CALM);
   CHECK(client.goaway_text() == "too_many_pings");
-  CHECK(site.refused("too_many_pings") == 1);
+  CHECK(site.has_refused("too_many_pings", 1));
 }
 
 TEST_CASE("who begins and takes back streams without end is sent away") {
@@ -207,7 +207,7 @@ TEST_CASE("a silent client of HTTP/2 is asked whether it is there") {
   Http2Client silent(site.port());
   CHECK(silent.wait_for(silent.ask("GET", "/hello")).status == 200);
   CHECK(site.eventually([](const http::Counters& counters) { return counters.connections == 0; }));
-  CHECK(site.refused("silent") == 1);
+  CHECK(site.has_refused("silent", 1));
 }
 
 }  // namespace conclave::test

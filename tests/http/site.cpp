@@ -119,10 +119,11 @@ http::Counters Site::counters() {
   return copy;
 }
 
-std::uint64_t Site::refused(const std::string& kind) {
-  const auto counters_now = counters();
-  const auto found = counters_now.refused.find(kind);
-  return found == counters_now.refused.end() ? 0 : found->second;
+bool Site::has_refused(const std::string& kind, std::uint64_t count) {
+  return eventually([&](const http::Counters& now) {
+    const auto found = now.refused.find(kind);
+    return found != now.refused.end() && found->second == count;
+  });
 }
 
 bool Site::eventually(const std::function<bool(const http::Counters&)>& holds) {

@@ -25,7 +25,8 @@ class Site {
   /// Runs `what` on the thread of the server and waits for it.
   void run(const std::function<void(http::Server&)>& what);
   [[nodiscard]] http::Counters counters();
-  [[nodiscard]] std::uint64_t refused(const std::string& kind);
+  /// Waits until so many refusals of this kind are counted, which a client may notice first; false after some seconds.
+  [[nodiscard]] bool has_refused(const std::string& kind, std::uint64_t count);
   /// Waits until `holds` says true of the counters; false after some seconds.
   [[nodiscard]] bool eventually(const std::function<bool(const http::Counters&)>& holds);
   void release();

@@ -53,7 +53,7 @@ TEST_CASE("a certificate of another authority is refused") {
   RawHttp mallory(site.port());
   const bool started = mallory.start_tls(as("mallory"));
   CHECK_FALSE((started && mallory.ask(http_request("GET", "/hello")).complete));
-  CHECK(site.refused("tls_failed") == 1);
+  CHECK(site.has_refused("tls_failed", 1));
 }
 
 TEST_CASE("where a certificate is demanded nobody comes in without") {
@@ -73,7 +73,7 @@ TEST_CASE("plain text and silence on a TLS port harm nobody") {
   CHECK(plain.is_closed());
   RawHttp silent(site.port());
   CHECK(silent.is_closed());
-  CHECK(site.refused("handshake_timeout") == 1);
+  CHECK(site.has_refused("handshake_timeout", 1));
 }
 
 TEST_CASE("a TLS connection that is refused or stopped ends with a farewell") {
