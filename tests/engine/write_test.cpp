@@ -162,6 +162,26 @@ TEST_CASE("a write that must not be repeated is waited for while its leader is s
   }
 }
 
+TEST_CASE("a write waits for the link to its leader, and is refused for certain if none comes") {
+  Bench bench(3);
+  const std::size_t leader = bench.elect();
+  const std::size_t origin = (leader + 1) % 3;
+  bench.run(milliseconds(200));
+  bench[origin].engine->deliver(PeerClosed{MemberId(leader + 1), false});
+  const RequestId put = bench.write(origin, "put a 1");
+  bench.run(milliseconds(200));
+  CHECK(bench.reply(origin, put) == nullptr);
+  SECTION("it comes") {
+    bench[origin].engine->deliver(PeerConnected{MemberId(leader + 1), Incarnation(100 + leader)});
+    bench.run(milliseconds(50));
+    CHECK(bench.response(origin, put) != nullptr);
+  }
+  SECTION("none comes") {
+    bench.run(seconds(3));
+    CHECK(bench.refusal(origin, put) == Errc::no_leader);
+  }
+}
+
 TEST_CASE("a proposal of a deposed leader whose entry is overwritten is dropped, and may be repeated") {
   Bench bench(3);
   const std::size_t old = bench.elect();

@@ -177,10 +177,7 @@ class Load:
                 try:
                     self.call(node, "/v3/kv/put", {"key": base64.b64encode(key.encode()).decode(), "value": base64.b64encode(value.encode()).decode()})
                 except urllib.error.HTTPError as error:
-                    answer = error.read().decode()
-                    # What may have happened no member repeats for a caller without a session: that is for the caller, as here.
-                    if "request timed out" not in answer:
-                        self.refused.append(f"{node.name}: {error.code} {answer}")
+                    self.refused.append(f"{node.name}: {error.code} {error.read().decode()}")
                     continue
                 except OSError:
                     time.sleep(0.01)

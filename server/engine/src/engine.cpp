@@ -136,6 +136,7 @@ void Engine::Parts::carry_out(raft::Ready& ready) {
   for (raft::Outbound& outbound : ready.messages) context.ports.peers.send(outbound.to, std::move(outbound.message));
   if (ready.membership) {
     context.ports.peers.set_members(*ready.membership);
+    proposals.on_members_changed();
   }
   if (ready.role) leader_changed();
   for (const raft::EntryId& id : ready.lost) proposals.on_lost(id);

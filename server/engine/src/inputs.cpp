@@ -39,6 +39,7 @@ void Engine::Parts::handle(Event& event) {
                  [&](PeerConnected& connected) {
                    stewardship.on_peer_connected(connected.peer, connected.incarnation);
                    caretaker.on_peer_connected(connected.peer);
+                   proposals.on_peer_connected(connected.peer);
                  },
                  [&](PeerClosed& closed) {
                    stewardship.on_peer_closed(closed.peer);

@@ -36,6 +36,22 @@ std::optional<std::string> Proposals::no_room() const {
   return "the current data is over the quota of " + std::to_string(context_.quota_bytes()) + " bytes; delete keys";
 }
 
+/// A command that is lost on its way has an unknown outcome, so none is sent where that is to be expected: without a link, or by a
+/// new member that still reads the log from before it was added, whose memberships close the links to today's members.
+bool Proposals::can_forward_to(MemberId leader) const {
+  const auto is_this = [this](const raft::Member& member) {
+    return member.id == context_.config.self && (member.incarnation.is_zero() || member.incarnation == context_.config.incarnation);
+  };
+  return linked_.contains(leader) && std::ranges::any_of(context_.core.membership().members, is_this);
+}
+
+void Proposals::forward_held() {
+  const auto leader = context_.other_leader();
+  if (!leader || !can_forward_to(*leader)) return;
+  for (auto& [number, waiting] : waiting_)
+    if (!waiting.proposed_here && !waiting.sent_to) route(number, waiting);
+}
+
 void Proposals::route(std::uint64_t number, Waiting& waiting) {
   waiting.since = context_.now;
   if (context_.core.is_leader()) {
@@ -52,7 +68,7 @@ void Proposals::route(std::uint64_t number, Waiting& waiting) {
         waiting.command.unhurried);
   }
   const auto leader = context_.other_leader();
-  if (!leader) return;  // waits for one, or for the end of its patience
+  if (!leader || !can_forward_to(*leader)) return;  // waits for that, or for the end of its patience
   waiting.sent_to = leader;
   waiting.sent_in = context_.core.term();
   waiting.may_be_lost = false;
@@ -139,7 +155,13 @@ void Proposals::on_frame_dropped(MemberId peer) {
   for (auto& [number, waiting] : waiting_) waiting.may_be_lost = waiting.may_be_lost || waiting.sent_to == peer;
 }
 
+void Proposals::on_peer_connected(MemberId peer) {
+  linked_.insert(peer);
+  if (context_.other_leader() == peer) forward_held();
+}
+
 void Proposals::on_peer_closed(MemberId peer) {
+  linked_.erase(peer);
   on_frame_dropped(peer);
   // What was sent on the closed link may have arrived. Repeatable commands are routed again when a leader is known; others wait for
   // their entry or the end of their patience.
@@ -225,6 +247,7 @@ void Proposals::expire_patience() {
     const auto it = waiting_.find(number);
     it->second.uncertain = true;
     it->second.proposed_here = false;
+    it->second.sent_to.reset();
     route(number, it->second);
   }
   for (const auto& [number, code] : impatient) finish(number, fail(code));

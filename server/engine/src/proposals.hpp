@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -43,6 +44,8 @@ class Proposals {
   void on_forward_refused(MemberId from, const ForwardRefused& refused);
   /// Another leader is known than before, or none, or this member leads now.
   void on_leader_changed();
+  void on_members_changed() { forward_held(); }
+  void on_peer_connected(MemberId peer);
   void on_peer_closed(MemberId peer);
   void on_frame_dropped(MemberId peer);
   void on_connection_closed(ConnectionId connection);
@@ -95,6 +98,8 @@ class Proposals {
   };
 
   [[nodiscard]] std::optional<raft::EntryId> propose(ClusterTime stamp, std::span<const PendingCommand> commands);
+  [[nodiscard]] bool can_forward_to(MemberId leader) const;
+  void forward_held();
   void route(std::uint64_t number, Waiting& waiting);
   void add_pending(PendingCommand command, bool unhurried);
   [[nodiscard]] bool waits_for_company() const { return is_unhurried_ && context_.now < company_until_; }
@@ -109,6 +114,7 @@ class Proposals {
   Context& context_;
   std::uint64_t next_number_;
   std::map<std::uint64_t, Waiting> waiting_;
+  std::set<MemberId> linked_;
   std::vector<PendingCommand> pending_;
   std::size_t pending_bytes_ = 0;
   bool is_unhurried_ = false;  ///< all that is pending is
