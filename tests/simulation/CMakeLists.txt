@@ -17,6 +17,7 @@ add_executable(simulation_test simulation_test.cpp recipe_costs_test.cpp recipe_
 target_include_directories(simulation_test PRIVATE "${CMAKE_SOURCE_DIR}/tests" "${CMAKE_SOURCE_DIR}/tests/contract")
 target_link_libraries(simulation_test PRIVATE conclave_simulation conclave_test_main conclave_test_support)
 conclave_warnings(simulation_test)
+conclave_compile_quickly(simulation_test)
 add_test(NAME simulation COMMAND simulation_test WORKING_DIRECTORY "${CMAKE_BINARY_DIR}")
 set_tests_properties(simulation PROPERTIES TIMEOUT 1500 COST 100)
 

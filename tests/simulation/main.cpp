@@ -60,6 +60,7 @@ std::optional<Options> parse(int argc, char** argv) {
     else
       return std::nullopt;
   }
+  if (options.world != "all" && std::ranges::count(scenarios(), options.world, &NamedScenario::name) == 0) return std::nullopt;
   return options;
 }
 
@@ -107,6 +108,9 @@ int main(int argc, char** argv) {
   const auto options = parse(argc, argv);
   if (!options) {
     std::fputs(usage.data(), stderr);
+    std::fputs("The worlds:", stderr);
+    for (const auto& scenario : scenarios()) std::fprintf(stderr, " %s", scenario.name.data());
+    std::fputs("\n", stderr);
     return 2;
   }
   std::setvbuf(stdout, nullptr, _IOLBF, 0);

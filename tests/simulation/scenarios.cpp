@@ -3,6 +3,7 @@
 #include "engine/engine_cluster.hpp"
 #include "engine/healthy_program.hpp"
 #include "locksmith/locksmith_world.hpp"
+#include "members/members_world.hpp"
 #include "members/replacements_world.hpp"
 #include "raft/raft_cluster.hpp"
 #include "recipes/gate_world.hpp"
@@ -18,7 +19,7 @@ const std::vector<NamedScenario>& scenarios() {
                                               {"healthy", run_healthy_world},     {"recipes", run_recipes_world},
                                               {"queue", run_queue_world},         {"gates", run_gate_world},
                                               {"scheduler", run_scheduler_world}, {"locksmith", run_locksmith_world},
-                                              {"schedules", run_schedule_world},
+                                              {"schedules", run_schedule_world},  {"members", run_members_world},
                                               {"replacements", run_replacements_world}};
   return all;
 }

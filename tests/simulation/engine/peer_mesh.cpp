@@ -39,7 +39,7 @@ void PeerMesh::look_at(const Pair& pair) {
                       lets_in(other, one);
   const bool works = wanted && reachable(pair.first, pair.second) && (one.finds(other) || other.finds(one));
   if (!links_.contains(pair)) {
-    if (!works) return;
+    if (!works || closing_.contains(pair)) return;
     links_[pair] = ++made_;
     one.deliver(engine::PeerConnected{pair.second, incarnation_of(pair.second)});
     other.deliver(engine::PeerConnected{pair.first, incarnation_of(pair.first)});
@@ -63,7 +63,11 @@ void PeerMesh::ended(MemberId member) {
     silent_since_.erase(pair_of(member, other));
     const bool heard = !shared_.network.is_cut(member.value(), other.value());
     const Duration after = heard ? prng_.between(microseconds(50), milliseconds(2)) : Duration(seconds(2));
-    shared_.world.after(after, "reset", [it = node.get(), member, heard] { it->deliver(engine::PeerClosed{member, heard}); });
+    closing_.insert(pair_of(member, other));
+    shared_.world.after(after, "reset", [this, it = node.get(), member, heard] {
+      closing_.erase(pair_of(member, it->id()));
+      it->deliver(engine::PeerClosed{member, heard});
+    });
   }
 }
 

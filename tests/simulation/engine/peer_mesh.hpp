@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "engine/engine_world.hpp"
 
@@ -36,6 +37,7 @@ class PeerMesh {
   std::map<Pair, std::uint64_t> links_;
   std::uint64_t made_ = 0;
   std::map<Pair, Instant> silent_since_;
+  std::set<Pair> closing_;  // as with the transport, a member hears of the end of a link before it hears of the next
 };
 
 }  // namespace conclave::sim
