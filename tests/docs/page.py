@@ -3,8 +3,8 @@
 
     page.py BIN_DIRECTORY PAGE...
 
-Every block of the language `sh` is run, in a copy of the tree where ./dev finds everything built, on a network of its own, so that ports are
-as the page has them. A command must end with 0, or with the N of "exit code N" in its comment. A comment before a block, which
+Every block of the language `sh` is run, in a copy of the tree where ./dev only has to link to what is built, on a network of its
+own, so that ports are as the page has them. A command must end with 0, or with the N of "exit code N" in its comment. A comment before a block, which
 readers do not see, says otherwise:
 
     <!-- test: background -->   the last command goes on beside what follows
@@ -128,14 +128,13 @@ def check_options(programs, page, text):
 
 
 def lay_out(scratch, programs):
-    """The tree as it is after everything was built."""
+    """A fresh tree: a program is there only when the page has asked ./dev for it."""
     for entry in TREE.iterdir():
         if entry.name not in ("build", ".git"):
             (scratch / entry.name).symlink_to(entry)
-    (scratch / "build").mkdir()
-    (scratch / "build/bin").symlink_to(programs)
-    names = " ".join(entry.name for entry in programs.iterdir())
-    (scratch / "build/build.ninja").write_text(f"build {names}: phony\n")
+    (scratch / "build/bin").mkdir(parents=True)
+    targets = "".join(f"build {entry.name}: link\n" for entry in programs.iterdir())
+    (scratch / "build/build.ninja").write_text(f"rule link\n  command = ln -sfn {shlex.quote(str(programs))}/$out bin/$out\n{targets}")
 
 
 def main(directory, page):
@@ -148,7 +147,8 @@ def main(directory, page):
     with tempfile.TemporaryDirectory(prefix="conclave-page-") as scratch:
         lay_out(pathlib.Path(scratch), programs)
         (pathlib.Path(scratch) / "page.sh").write_text(BEFORE + run, encoding="utf-8")
-        environment = {**os.environ, "PATH": f"{programs}:{os.environ['PATH']}", "HOSTNAME": "here"}
+        installed = "" if "./dev " in run else f"{programs}:"
+        environment = {**os.environ, "PATH": installed + os.environ["PATH"], "HOSTNAME": "here"}
         try:
             return subprocess.run([*ALONE, "bash", "page.sh"], cwd=scratch, env=environment, stdin=subprocess.DEVNULL, timeout=SECONDS, check=False).returncode
         except subprocess.TimeoutExpired:
