@@ -18,6 +18,10 @@ ROUNDS = int(os.environ.get("CONCLAVE_ROUNDS", "1"))
 SEED = int(os.environ.get("CONCLAVE_SEED", "26"))
 
 
+def text_of(moment):
+    return time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(moment)) + f".{int(moment * 1000) % 1000:03}Z"
+
+
 class ContinuousTest(BackupTest):
     def restored(self, place, name, *flags, **how):
         """(revision, keys) of a cluster of one that is made of the backup, and gone again."""
@@ -34,6 +38,7 @@ class ContinuousTest(BackupTest):
         chance = random.Random(seed)
         old = self.members(f"old{seed}", token=f"old{seed}",
                            flags=["--backup-to", place, "--backup-copy-every", "2s", "--election-timeout", "500ms", *flags], **how).serve()
+        self.await_shipped(place, 0, *flags, **how)  # it reaches back to its first copy, and no further
         writers = Writers(old.http_ports.values(), seed)
         self.addCleanup(writers.stop)
         killed = chance.choice(old.names)
@@ -56,11 +61,17 @@ class ContinuousTest(BackupTest):
         missing = [row for row in written if row[0] > revision and row[4] < lost_at - 1]
         self.assertEqual(missing, [], "acknowledged more than a second before")
         self.assertGreater(len(written), 50)
+        self.assertLess(len(unsure), len({row[1] for row in written}) / 2, "too few keys are left to compare")
         for number in range(3):
             at = chance.choice([row[0] for row in written if row[0] <= revision])
             reached, then = self.restored(place, f"at{seed}-{number}", "--to-revision", at, *flags[-2:], **how)
             self.assertEqual(reached, at)
             self.assertEqual(plain(then, unsure), writers.state_at(at))
+            moment = chance.uniform(written[0][4], lost_at - 1)
+            reached, then = self.restored(place, f"then{seed}-{number}", "--to-time", text_of(moment), *flags[-2:], **how)
+            self.assertEqual(plain(then, unsure), writers.state_at(reached))
+            wrong = [row for row in written if (row[4] < moment - 1 if row[0] > reached else row[3] > moment + 1)]
+            self.assertEqual(wrong, [], f"more than a second away from {moment}")
 
     def test_everything_is_lost_at_a_random_moment(self):
         for seed in range(SEED, SEED + ROUNDS):
@@ -194,8 +205,7 @@ class ContinuousTest(BackupTest):
         self.await_shipped(place, cluster.revision())
         cluster.kill()
         for number, at in enumerate(times):
-            moment = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(at)) + f".{int(at * 1000) % 1000:03}Z"
-            _, keys = self.restored(place, f"then{number}", "--to-time", moment)
+            _, keys = self.restored(place, f"then{number}", "--to-time", text_of(at))
             self.assertEqual(plain(keys, set()), {"w": str(number)})
 
 

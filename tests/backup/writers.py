@@ -32,15 +32,17 @@ class Writers:
             try:
                 link = link or http.client.HTTPConnection("127.0.0.1", chance.choice(self.ports), timeout=3)
                 link.request("POST", f"/v3/kv/{call[0]}", json.dumps(call[1]))
-                answer = link.getresponse()
-                body = json.loads(answer.read())
-            except (OSError, http.client.HTTPException, ValueError):
-                link = None  # what came of it is not known: this key is not looked at any more
-                with self.lock:
-                    self.acknowledged.append((None, key, None, sent, time.time()))
+                body = json.loads(link.getresponse().read())
+            except ConnectionRefusedError:
+                link = None  # nothing was sent
                 continue
-            if answer.status == 200 and (not gone or body.get("deleted")):
-                with self.lock:
+            except (OSError, http.client.HTTPException, ValueError):
+                link.close()
+                link, body = None, {}
+            with self.lock:
+                if "header" not in body:  # what came of it is not known: this key is not looked at any more
+                    self.acknowledged.append((None, key, None, sent, time.time()))
+                elif not gone or body.get("deleted"):
                     self.acknowledged.append((int(body["header"]["revision"]), key, None if gone else value, sent, time.time()))
 
     def stop(self):
@@ -57,7 +59,8 @@ class Writers:
         for at, key, value, *_ in sorted((row for row in self.acknowledged if row[0] is not None), key=lambda row: row[0]):
             if at <= revision:
                 state[key] = value
-        return {key: value for key, value in state.items() if value is not None and key not in self.unsure()}
+        unsure = self.unsure()
+        return {key: value for key, value in state.items() if value is not None and key not in unsure}
 
 
 def plain(keys, unsure):
