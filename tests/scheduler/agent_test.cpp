@@ -43,6 +43,25 @@ TEST_CASE("what an agent left running goes on when it is started again, and is r
   CHECK(text_of(park.directory() / "said") == "begin\nend\n");
 }
 
+TEST_CASE("a job runs once although its agent is killed and started again while it begins") {
+  constexpr std::ptrdiff_t jobs = 200;
+  ParkOptions options = small();
+  options.agent_ttl = "10";
+  options.slots = "20";
+  options.scheduler_flags = {"--losses", "100"};
+  Park park(options);
+  const auto runs = [&] { return std::ranges::count(text_of(park.directory() / "ran"), '\n'); };
+  park.submit("many", "echo $CONCLAVE_INDEX >> \"$PARK/ran\"", {"--array", std::to_string(jobs)});
+  for (const std::ptrdiff_t begun : {1, 20}) {
+    REQUIRE(await(std::chrono::seconds(60), [&] { return runs() >= begun; }));
+    park.kill_agent(0);
+    park.start_agent(0);
+  }
+  const auto succeeded = [](const auto& job) { return job.second.value("phase", "") == "succeeded"; };
+  CHECK(await(std::chrono::seconds(90), [&] { return std::ranges::count_if(park.jobs(), succeeded) == jobs; }));
+  CHECK(runs() == jobs);
+}
+
 TEST_CASE("what runs on an agent that is dead ends before its lease can") {
   Park park(small());
   park.submit("job", "while true; do date +%s%N > \"$PARK/alive\"; sleep 0.05; done");
