@@ -69,6 +69,7 @@ endif()
 
 find_package(absl CONFIG REQUIRED)
 find_library(WIREDTIGER wiredtiger REQUIRED)
+conclave_layer(NAME v2_nodes DIR protocol/v2_nodes PURE DEPENDS base)
 conclave_layer(NAME raft DIR server/raft PURE DEPENDS base)
 conclave_layer(NAME mvcc DIR server/mvcc PURE DEPENDS base PRIVATE_LIBS absl::btree absl::flat_hash_set)
 conclave_layer(NAME engine DIR server/engine PURE DEPENDS base raft mvcc)
@@ -81,6 +82,12 @@ conclave_layer(NAME transport DIR server/transport DEPENDS base protocol raft mv
 # Ninja begins with what comes first; tools/ctl has the longest batch, for which one processor would wait at the end.
 foreach(part command_line backup tools/ctl http grpc server/http/core server/telemetry server/dashboard server/http server/app bench examples/locksmith examples/scheduler examples/discovery)
   add_subdirectory(${part})
+endforeach()
+
+# What `./dev up` waits for is one batch each, because a second one costs 4 to 9 s for the same headers and templates. mvcc, where most
+# changes begin, keeps its small batches.
+foreach(layer raft engine codec storage recipes_core ctl gateway app)
+  set_target_properties(conclave_${layer} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 endforeach()
 
 include(cmake/package.cmake)

@@ -4,7 +4,7 @@
 # and DIR/include, compares DEPENDS with cmake/layers.txt and fails on an edge that is not listed there.
 # PURE layers get a test that reads their archive and sources for clocks, threads and I/O.
 
-file(STRINGS "${conclave_SOURCE_DIR}/cmake/layers.txt" CONCLAVE_LAYER_LINES REGEX "^[a-z_]+:")
+file(STRINGS "${conclave_SOURCE_DIR}/cmake/layers.txt" CONCLAVE_LAYER_LINES REGEX "^[a-z0-9_]+:")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${conclave_SOURCE_DIR}/cmake/layers.txt")
 
 function(conclave_check_edges name depends)

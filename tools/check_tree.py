@@ -26,7 +26,7 @@ LAYERS = {
     "base": "base", "net": "net", "command_line": "command_line", "protocol": "protocol", "http": "http", "http/core": "http_core", "grpc": "grpc", "grpc/core": "grpc_core", "grpc/standard": "grpc_standard", "server/raft": "raft", "server/mvcc": "mvcc", "server/engine": "engine",
     "server/codec": "codec", "server/http": "gateway", "server/http/core": "gateway_core",
      "server/storage": "storage", "server/transport": "transport", "server/telemetry": "telemetry", "server/dashboard": "dashboard", "server/app": "app",
-    "backup": "backup", "backup/core": "backup_core", "backup/restore": "restore",
+    "protocol/v2_nodes": "v2_nodes", "backup": "backup", "backup/core": "backup_core", "backup/restore": "restore",
     "backup/archive": "archive", "backup/shipper": "shipper",
     "clients/cpp": "client", "clients/cpp/core": "session_core", "clients/c": "client_c", "recipes": "recipes",
     "recipes/core": "recipes_core", "examples/scheduler/core": "scheduler_core",
@@ -34,7 +34,7 @@ LAYERS = {
     "examples": "examples", "examples/locksmith/core": "locksmith_core", "examples/locksmith/fleet": "locksmith_fleet",
     "examples/locksmith/groups": "locksmith_groups", "tools": "tools", "tests": "tests", "bench": "bench",
 }
-PURE = {"base", "backup_core", "http_core", "grpc_core", "raft", "mvcc", "engine", "codec", "session_core", "gateway_core", "scheduler_core", "scheduler_api"}
+PURE = {"base", "v2_nodes", "backup_core", "http_core", "grpc_core", "raft", "mvcc", "engine", "codec", "session_core", "gateway_core", "scheduler_core", "scheduler_api"}
 SERVER = {"raft", "mvcc", "engine", "codec", "storage", "transport", "telemetry", "dashboard", "app", "gateway", "gateway_core"}
 LOCKSMITH = {"locksmith_core", "locksmith_fleet", "locksmith_groups"}
 OUTSIDE_THE_SERVER = {"net", "protocol", "session_core", "client", "client_c", "recipes_core", "recipes", "scheduler_api", "scheduler_http", "examples", "tools"} | LOCKSMITH
@@ -87,7 +87,7 @@ def layer_of(path):
 def parse_edges(text):
     edges = {}
     for line in text.splitlines():
-        match = re.fullmatch(r"([a-z_]+):(.*)", line)
+        match = re.fullmatch(r"([a-z0-9_]+):(.*)", line)
         if match:
             edges[match.group(1)] = set(match.group(2).split())
     return edges
@@ -96,7 +96,7 @@ def parse_edges(text):
 def include_offence(path, layer, target, edges):
     if layer in FREE or layer is None:
         return None
-    own = re.match(r"conclave/([a-z_]+)/", target)
+    own = re.match(r"conclave/([a-z0-9_]+)/", target)
     if own and own.group(1) in SERVER and layer in OUTSIDE_THE_SERVER:
         return f"{target}: nothing outside the server includes it"
     owner = own and OWNER.get(own.group(1), own.group(1))

@@ -21,7 +21,7 @@ list(FILTER discovery_sources EXCLUDE REGEX "/main\\.cpp$")
 add_library(conclave_discovery_program STATIC ${discovery_sources} "${CMAKE_CURRENT_BINARY_DIR}/ready_templates.cpp")
 target_include_directories(conclave_discovery_program PUBLIC program/src)
 target_link_libraries(conclave_discovery_program PUBLIC conclave_client conclave_recipes conclave_discovery_core conclave_command_line conclave_http conclave_net
-  nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus ${LDNS})
+  nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus ${LDNS} PRIVATE conclave_v2_nodes)
 target_compile_definitions(conclave_discovery_program PUBLIC CONCLAVE_VERSION="${PROJECT_VERSION}")
 conclave_warnings(conclave_discovery_program)
 conclave_optimise_less(conclave_discovery_program)

@@ -13,6 +13,7 @@ import signal
 import socket
 import subprocess
 import sys
+import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "gateway"))
 from cluster import Cluster, free_ports  # noqa: E402
@@ -87,10 +88,24 @@ def see_mirror(world, cluster):
         kvs = cluster.call(0, "/v3/kv/range", key).get("kvs", [])
         return {base64.b64decode(kv["key"]).decode(): json.loads(base64.b64decode(kv["value"])) for kv in kvs}
 
+    def over_v2(more):
+        return urllib.request.urlopen(f"http://127.0.0.1:{cluster.http_ports[0]}/v2/keys/?recursive=true{more}", timeout=30)
+
+    def in_tree(answer):
+        nodes = [json.load(answer)["node"]]
+        for node in nodes:
+            nodes += node.get("nodes", [])
+        return {node["key"]: json.loads(node["value"]) for node in nodes if "value" in node}
+
     until("the mirror is right", lambda: {key.split("/")[4] for key in mirrored()} == {"socket", "beat"})
     assert all(value["host"] == "127.0.0.9" and value["port"] == 80 for value in mirrored().values()), mirrored()
+    until("v2 has the same", lambda: in_tree(over_v2("")) == mirrored())
+    waiting = over_v2("&wait=true")
     world.run("drain", "beat", next(iter(json.loads(world.run("--json", "show", "beat").stdout)["instances"]))["id"])
     until("what drains is not mirrored", lambda: {key.split("/")[4] for key in mirrored()} == {"socket"})
+    told = json.load(waiting)
+    assert told["action"] == "delete" and told["node"]["key"].startswith("/skydns/conclave/service/beat/"), told
+    assert in_tree(over_v2("")) == mirrored()
 
 
 def see_templates(world, cluster):

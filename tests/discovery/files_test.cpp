@@ -121,7 +121,9 @@ TEST_CASE("skydns' keys spell names from their end, and lead back") {
   CHECK(root == "/skydns/org/example/service/");
   CHECK(skydns_key(root, {"web", "10-1"}) == "/skydns/org/example/service/web/10-1");
   CHECK(skydns_key(root, {"mail/out", "host:a"}) == "/skydns/org/example/service/mail_2fout/host_3aa");
-  for (const InstanceName& name : {InstanceName{"web", "1"}, InstanceName{"a/b//", "_ .\xff"}, InstanceName{"A_2f", "Z"}})
+  CHECK(skydns_key(root, {"web", "A"}) == "/skydns/org/example/service/web/x__41");
+  for (const InstanceName& name :
+       {InstanceName{"x_", "x__41"}, InstanceName{"web", "1"}, InstanceName{"a/b//", "_ .\xff"}, InstanceName{"A_2f", "Z"}})
     CHECK(skydns_instance(root, skydns_key(root, name)) == name);
   for (const char* const other : {"web", "web/", "/1", "web/_", "web/_2", "web/_2G", "web/a b", "web/a/b"})
     CHECK(skydns_instance(root, root + other) == std::nullopt);

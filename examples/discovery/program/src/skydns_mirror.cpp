@@ -8,18 +8,18 @@ namespace conclave::discovery {
 namespace {
 
 constexpr std::size_t writes_at_once = 64;
-constexpr auto retry_after = std::chrono::seconds(1);
+constexpr auto mirror_retry_after = std::chrono::seconds(1);
 
 }  // namespace
 
-SkydnsMirror::SkydnsMirror(asio::io_context& io, Client& client, std::string root, std::uint32_t ttl)
-    : io_(io), client_(client), root_(std::move(root)), ttl_(ttl), retry_(io) {
+SkydnsMirror::SkydnsMirror(asio::io_context& io, Client& client, SkydnsLayout layout, std::uint32_t ttl)
+    : io_(io), client_(client), layout_(std::move(layout)), ttl_(ttl), retry_(io) {
   recipes::CachedViewOptions options;
   options.on_change = [this, &io](const recipes::ViewStep& step) {
     asio::post(io, [this, changes = step.changes] { note(changes); });
   };
   services_ = std::make_unique<recipes::CachedView>(client_, std::string(services_prefix), options);
-  mirrored_ = std::make_unique<recipes::CachedView>(client_, root_, options);
+  mirrored_ = std::make_unique<recipes::CachedView>(client_, layout_.root, options);
   for (recipes::CachedView* const view : {services_.get(), mirrored_.get()})
     view->ready([this, &io](const Result<void>& ready) {
       if (!ready) return say("services cannot be mirrored: " + ready.error().message());
@@ -33,7 +33,7 @@ SkydnsMirror::SkydnsMirror(asio::io_context& io, Client& client, std::string roo
 void SkydnsMirror::note(const std::vector<recipes::ViewChange>& changes) {
   for (const recipes::ViewChange& change : changes) {
     auto name = instance_name(change.key);
-    if (!name) name = skydns_instance(root_, change.key);
+    if (!name) name = skydns_instance(layout_.root, change.key);
     if (name) unsettled_.insert(std::move(*name));
   }
   settle();
@@ -45,19 +45,13 @@ void SkydnsMirror::settle() {
 }
 
 void SkydnsMirror::settle(const InstanceName& name) {
-  const std::string source = key_of(name), copy = skydns_key(root_, name);
+  const std::string source = key_of(name), copy = skydns_key(layout_.root, name);
   const auto instance = services_->get(source);
   const auto record = instance ? recipes::core::service_from_json(instance->value) : std::nullopt;
   auto wanted = record ? skydns_value(*record, ttl_) : std::nullopt;
-  const auto there = mirrored_->get(copy);
-  const bool is_right = wanted ? there && is_same_for_skydns(there->value, *wanted) && there->lease == instance->lease : !there;
-  if (is_right) return;
-  Txn txn;
+  Txn txn = layout_.mend({copy, mirrored_->get(copy), std::move(wanted), instance ? instance->lease : LeaseId()});
+  if (txn.success.empty()) return;
   txn.when(instance ? Compare::mod_revision_is(source, instance->mod_revision) : Compare::missing(source));
-  if (wanted)
-    txn.then(PutOp{copy, std::move(*wanted), instance->lease});
-  else
-    txn.then(DeleteOp{Keys::one(copy)});
   send(name, std::move(txn));
 }
 
@@ -72,7 +66,7 @@ void SkydnsMirror::send(const InstanceName& name, Txn txn) {
         say("a service cannot be mirrored for skydns: " + trouble);
       if (trouble.empty()) return settle();
       unsettled_.insert(name);
-      retry_.expires_after(retry_after);
+      retry_.expires_after(mirror_retry_after);
       retry_.async_wait([this](std::error_code cancelled) {
         if (!cancelled) settle();
       });

@@ -9,16 +9,17 @@
 
 #include "conclave/client.hpp"
 #include "conclave/recipes/cached_view.hpp"
+#include "skydns_layout.hpp"
 #include "skydns_record.hpp"
 
 namespace conclave::discovery {
 
 /// Keeps what skydns reads like the registered services. Several programs may do so at once: each write holds only while the
-/// instance is as it was seen, and goes with the instance's lease. Lives on the io_context's thread.
+/// instance is as it was seen. Lives on the io_context's thread.
 class SkydnsMirror {
  public:
-  /// `root`: of skydns_root(). `ttl`: seconds that answers may be kept.
-  SkydnsMirror(asio::io_context& io, Client& client, std::string root, std::uint32_t ttl);
+  /// `ttl`: seconds that answers may be kept.
+  SkydnsMirror(asio::io_context& io, Client& client, SkydnsLayout layout, std::uint32_t ttl);
 
  private:
   void note(const std::vector<recipes::ViewChange>& changes);
@@ -28,7 +29,7 @@ class SkydnsMirror {
 
   asio::io_context& io_;
   Client& client_;
-  std::string root_;
+  SkydnsLayout layout_;
   std::uint32_t ttl_;
   std::set<InstanceName> unsettled_;  ///< what changed on either side
   std::size_t under_way_ = 0;

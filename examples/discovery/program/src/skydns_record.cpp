@@ -7,6 +7,9 @@ namespace {
 
 constexpr char hex_digits[] = "0123456789abcdef";
 
+/// Before a label that would begin with '_', which v2 leaves out of its listings.
+constexpr std::string_view unhide = "x_";
+
 bool is_plain(char c) { return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-'; }
 
 std::string label_of(std::string_view text) {
@@ -21,10 +24,11 @@ std::string label_of(std::string_view text) {
     label += hex_digits[byte >> 4U];
     label += hex_digits[byte & 15U];
   }
-  return label;
+  return label.starts_with('_') ? std::string(unhide) + label : label;
 }
 
 std::optional<std::string> text_of_label(std::string_view label) {
+  if (label.starts_with(std::string(unhide) + '_')) label.remove_prefix(unhide.size());
   std::string text;
   for (std::size_t at = 0; at < label.size(); ++at) {
     if (is_plain(label[at])) {

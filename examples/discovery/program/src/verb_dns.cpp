@@ -125,8 +125,10 @@ int run_dns(const GlobalFlags& global, const DnsFlags& flags) {
   server = DnsServer::open(io, std::move(options),
                            [&service](const Labels& name, std::uint16_t type) { return service.resolve(name, type); });
   if (!server) return report(server.error());
-  std::unique_ptr<SkydnsMirror> mirror;
-  if (!mirrored->empty()) mirror = std::make_unique<SkydnsMirror>(io, *client, *mirrored, flags.ttl);
+  std::vector<std::unique_ptr<SkydnsMirror>> mirrors;
+  if (!mirrored->empty())
+    for (const auto layout : {skydns_for_v2, skydns_for_v3})
+      mirrors.push_back(std::make_unique<SkydnsMirror>(io, *client, layout(*mirrored), flags.ttl));
   NullLogSink log;
   http::Router router;
   router.add("GET", "/metrics", [&](const http::ExchangePtr& exchange) {
