@@ -6,6 +6,7 @@ endif()
 
 # One Catch2 program per layer; a layer's tests link that layer and tests/support only.
 add_library(conclave_test_main STATIC support/main.cpp)
+conclave_compile_quickly(conclave_test_main)
 find_package(Catch2 3 QUIET)
 if(Catch2_FOUND)
   target_link_libraries(conclave_test_main PUBLIC Catch2::Catch2)
@@ -194,7 +195,8 @@ foreach(part changing_members crowd_memory access)
     "${CMAKE_BINARY_DIR}")
 endforeach()
 set_tests_properties(gateway_client_programs gateway_changing_members gateway_crowd_memory gateway_access PROPERTIES TIMEOUT 900)
-foreach(part etcdctl v2_property v2_waits bounds slow_watcher slow_clients many_waiters leadership queues few_descriptors priorities moving)
+foreach(part etcdctl v2_property v2_waits bounds slow_watcher slow_clients many_waiters leadership queues few_descriptors priorities moving
+    certificates journal)
   add_test(NAME gateway_${part} COMMAND Python3::Interpreter "${CMAKE_SOURCE_DIR}/tests/gateway/${part}.py" "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/conclaved")
 endforeach()
 add_library(hanging_disk MODULE gateway/hanging_disk.c)

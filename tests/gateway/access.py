@@ -177,7 +177,27 @@ def a_home_is_not_seen(cluster, root):
     assert txn["responses"][0]["response_put"]["prev_kv"]["key"] == coded("k"), txn
     lock = bo.done("lock/lock", name=coded("door"))["key"]
     assert base64.b64decode(lock).startswith(b"door/"), lock
-    assert Door(cluster, "bo", basic=True).ask("GET", "/v2/keys/")[0] == 401
+
+
+def a_home_has_a_tree_of_v2(cluster, root):
+    bo = Door(cluster, "bo", basic=True)
+    assert bo.ask("GET", "/v2/keys/secret?quorum=true")[0] == 404
+    status, made = bo.ask("PUT", "/v2/keys/brief?value=1&ttl=1", b"")
+    assert status == 201, made
+    index = made["node"]["modifiedIndex"]
+    assert root.done("kv/range", key=coded(f"team/{TREE}n/brief"), revision=index)["count"] == "1"
+    assert root.ask("PUT", "/v2/keys/brief?value=shared&prevExist=false", b"")[0] == 201
+    _, told = bo.ask("GET", f"/v2/keys/?wait=true&recursive=true&waitIndex={index + 1}")
+    assert (told["action"], told["node"]["key"]) == ("expire", "/brief"), told
+    assert root.ask("GET", "/v2/keys/brief?quorum=true")[1]["node"]["value"] == "shared"
+
+
+def maintenance_is_for_root(root, ann):
+    for call, body in (("defragment", {}), ("alarm", {"action": "DEACTIVATE", "alarm": "NOSPACE"}), ("hash", {}), ("hashkv", {})):
+        ann.refused(NO_RIGHT, f"maintenance/{call}", **body)
+        root.done(f"maintenance/{call}", **body)
+    ann.refused(NO_RIGHT, "maintenance/transfer-leadership", targetID=1)
+    ann.done("maintenance/alarm")
 
 
 def etcdctl_manages_users(cluster):
@@ -251,6 +271,8 @@ def main(arguments):
         cve_2023_32082_keys_of_leases(root, ann)
         v2_goes_by_the_same_rules(cluster)
         a_home_is_not_seen(cluster, root)
+        a_home_has_a_tree_of_v2(cluster, root)
+        maintenance_is_for_root(root, ann)
         etcdctl_manages_users(cluster)
     directory = pathlib.Path(arguments[1]) / "client_programs"
     directory.mkdir(parents=True, exist_ok=True)

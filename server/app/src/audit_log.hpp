@@ -66,7 +66,7 @@ class AuditLog {
     virtual ~Target() = default;
     /// Whole lines.
     [[nodiscard]] virtual Result<void> write(const std::vector<std::string>& lines) = 0;
-    [[nodiscard]] virtual Result<void> reopen() { return {}; }
+    [[nodiscard]] virtual Result<void> reopen() = 0;
   };
 
  private:

@@ -14,6 +14,7 @@
 namespace conclave::app {
 namespace {
 
+constexpr const char* journal_socket = "/run/systemd/journal/socket";
 constexpr mode_t owner_and_group = 0640;  // who did what is not for everybody
 
 Unexpected cannot(const std::string& what, int reason) { return fail(Errc::io_error, what + ": " + std::strerror(reason)); }
@@ -88,7 +89,14 @@ class RotatingFile final : public AuditLog::Target {
 
 class Journal final : public AuditLog::Target {
  public:
+  /// sd_journal_send() reports success where no journal runs.
+  Result<void> reopen() override {
+    if (::access(journal_socket, W_OK) == 0) return {};
+    return cannot(std::string("cannot write the audit log to the journal at ") + journal_socket, errno);
+  }
+
   Result<void> write(const std::vector<std::string>& lines) override {
+    if (auto there = reopen(); !there.has_value()) return there;
     for (const std::string& line : lines) {
       const int length = static_cast<int>(line.size() - 1);  // without the newline
       const int sent = sd_journal_send("MESSAGE=%.*s", length, line.c_str(), "PRIORITY=%i", LOG_NOTICE,
@@ -102,10 +110,10 @@ class Journal final : public AuditLog::Target {
 }  // namespace
 
 Result<std::unique_ptr<AuditLog::Target>> open_audit_target(const AuditLog::Options& options) {
-  if (options.file == "journald") return std::unique_ptr<AuditLog::Target>(std::make_unique<Journal>());
-  auto file = std::make_unique<RotatingFile>(options);
-  if (auto opened = file->reopen(); !opened.has_value()) return fail(opened.error());
-  return std::unique_ptr<AuditLog::Target>(std::move(file));
+  std::unique_ptr<AuditLog::Target> target = std::make_unique<Journal>();
+  if (options.file != "journald") target = std::make_unique<RotatingFile>(options);
+  if (auto opened = target->reopen(); !opened.has_value()) return fail(opened.error());
+  return target;
 }
 
 }  // namespace conclave::app

@@ -86,7 +86,10 @@ RequestSummary summary(const engine::WatchCreate& create) {
 RequestSummary summary(const engine::TurnWatch& turn) {
   return {"wait for a turn", {}, {as_range({mvcc::KeySelector::Kind::prefix, turn.spec.prefix, {}})}, false};
 }
-RequestSummary summary(const engine::LoginRequest& login) { return {"login", login.user, {}, true}; }
+/// One without name and token only asks whose the connection is, as the dashboard does all the time.
+RequestSummary summary(const engine::LoginRequest& login) {
+  return {"login", login.user, {}, !login.user.empty() || !login.token.empty()};
+}
 RequestSummary summary(const engine::MoveLeaderRequest&) { return {"move leader", {}, {}, true}; }
 RequestSummary summary(const engine::MemberAddRequest& add) { return {"member add", add.name, {}, true}; }
 RequestSummary summary(const engine::MemberRemoveRequest& remove) { return {"member remove", remove.name, {}, true}; }

@@ -50,6 +50,16 @@ void with_status(const CallContext& context, const CallerPtr& caller, Then then)
                    });
 }
 
+/// Answers a call that has nothing to do here and that etcd allows to root alone. The engine has the same rule for its hash.
+template <class Answer>
+void answer_root(const CallContext& context, const CallerPtr& caller) {
+  context.link.ask(caller->identity(), engine::HashRequest{},
+                   [&context, caller](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
+                     if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
+                     caller->answer(answer_of<Answer>(context.head(header)));
+                   });
+}
+
 /// The checksum of all keys as they were at one revision: the same on every member that is asked.
 class HashJob : public std::enable_shared_from_this<HashJob> {
  public:
@@ -108,10 +118,11 @@ void alarm(const CallContext& context, const Ask<etcdserverpb::AlarmRequest>& as
   using etcdserverpb::AlarmRequest;
   if (ask->action() == AlarmRequest::ACTIVATE)
     return caller->refuse({Code::unimplemented, "conclave: an alarm is raised by what it tells of, not by request"});
+  if (ask->action() != AlarmRequest::GET) return answer_root<etcdserverpb::AlarmResponse>(context, caller);
   with_status(context, caller, [&context, ask, caller](const engine::ReplyHeader& header, const engine::StatusReply& status) {
     auto answer = answer_of<etcdserverpb::AlarmResponse>(context.head(header));
     const bool asked = ask->alarm() == etcdserverpb::NONE || ask->alarm() == etcdserverpb::NOSPACE;
-    if (ask->action() == AlarmRequest::GET && asked && std::ranges::any_of(status.alarms, is_space_alarm)) {
+    if (asked && std::ranges::any_of(status.alarms, is_space_alarm)) {
       etcdserverpb::AlarmMember& alarm = *answer.add_alarms();
       alarm.set_memberid(status.member.value());
       alarm.set_alarm(etcdserverpb::NOSPACE);
@@ -122,9 +133,7 @@ void alarm(const CallContext& context, const Ask<etcdserverpb::AlarmRequest>& as
 
 /// There is nothing to do: room that was given back is used again by itself.
 void defragment(const CallContext& context, const Ask<etcdserverpb::DefragmentRequest>&, const CallerPtr& caller) {
-  with_status(context, caller, [&context, caller](const engine::ReplyHeader& header, const engine::StatusReply&) {
-    caller->answer(answer_of<etcdserverpb::DefragmentResponse>(context.head(header)));
-  });
+  answer_root<etcdserverpb::DefragmentResponse>(context, caller);
 }
 
 void hash(const CallContext& context, const Ask<etcdserverpb::HashRequest>&, const CallerPtr& caller) {

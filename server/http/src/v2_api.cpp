@@ -4,8 +4,6 @@
 #include <asio/post.hpp>
 #include <chrono>
 
-#include "conclave/codec/client_codec.hpp"
-#include "conclave/codec/command_encoder.hpp"
 #include "conclave/gateway_core/hex.hpp"
 #include "conclave/http_core/target.hpp"
 #include "v2_job.hpp"
@@ -13,9 +11,6 @@
 
 namespace conclave::gateway {
 namespace {
-
-constexpr Duration expiry_interval = milliseconds(500);
-constexpr std::size_t expired_at_a_time = 100;
 
 std::optional<v2::Method> method_of(const std::string& name) {
   if (name == "GET") return v2::Method::get;
@@ -67,10 +62,8 @@ void refuse_v2(const CallContext& context, const http::ExchangePtr& exchange, co
   reply_v2(context, exchange, {500, "{\"message\":\"Internal Server Error\"}\n"});
 }
 
-V2Api::V2Api(asio::io_context& io, const CallContext& context) : io_(io), context_(context), timer_(io), feed_(context) {
-  started_ms_ = leader_since_ms_ = wall_clock_ms();
-  schedule_expiry();
-}
+V2Api::V2Api(asio::io_context& io, const CallContext& context)
+    : io_(io), context_(context), feed_(context), expiry_(io, context, stats_), started_ms_(wall_clock_ms()) {}
 
 void V2Api::add_routes(http::Router& router) {
   for (const char* method : {"GET", "HEAD", "PUT", "POST", "DELETE"})
@@ -99,25 +92,26 @@ void V2Api::with_parameters(const http::ExchangePtr& exchange, v2::Method method
   add_to(parameters, exchange->request().head.parameters);
   const auto parsed = v2::parse(method, exchange->request().parts.get("key"), parameters);
   if (const auto* failure = std::get_if<v2::Failure>(&parsed)) return reply_failure(context_, exchange, *failure);
-  const Identity identity = identity_of(exchange->request());
-  if (!identity.is_named()) return start(exchange, std::get<v2::Request>(parsed));
-  // Nodes expire where all of the tree is, so there is none in a home.
-  context_.link.ask(
-      identity, engine::LoginRequest{},
-      [this, exchange, request = std::get<v2::Request>(parsed)](const engine::ReplyHeader&, const engine::ReplyBody& body) {
-        if (const auto* refused = refused_in(body)) return refuse_v2(context_, exchange, *refused);
-        const auto* in = std::get_if<engine::LoggedIn>(&body);
-        if (in != nullptr && in->home.empty()) return start(exchange, request);
-        reply_failure(context_, exchange, {110, "users who have a home cannot use v2", 0});
-      });
-}
-
-void V2Api::start(const http::ExchangePtr& exchange, const v2::Request& request) {
+  const auto& request = std::get<v2::Request>(parsed);
   if (request.wait && !request.quorum) return wait(exchange, request);
   std::make_shared<V2Job>(context_, exchange, request, stats_)->start();
 }
 
+/// The feed has the changes of the shared tree only, so it matters whether the user has a home.
 void V2Api::wait(const http::ExchangePtr& exchange, const v2::Request& request) {
+  const Identity identity = identity_of(exchange->request());
+  if (!identity.is_named()) return feed_.join(new_wait(exchange, request));
+  context_.link.ask(identity, engine::LoginRequest{},
+                    [this, exchange, request](const engine::ReplyHeader&, const engine::ReplyBody& body) {
+                      if (const auto* refused = refused_in(body)) return refuse_v2(context_, exchange, *refused);
+                      const auto waiting = new_wait(exchange, request);
+                      if (std::get<engine::LoggedIn>(body).home.empty()) return feed_.join(waiting);
+                      waiting->start();
+                      waiting->watch_alone(request.wait_index);
+                    });
+}
+
+std::shared_ptr<V2Wait> V2Api::new_wait(const http::ExchangePtr& exchange, const v2::Request& request) {
   const auto mine = std::make_shared<std::weak_ptr<V2Wait>>();
   auto waiting = std::make_shared<V2Wait>(context_, exchange, request, [this, mine] {
     asio::post(io_, [this, mine] {
@@ -130,7 +124,7 @@ void V2Api::wait(const http::ExchangePtr& exchange, const v2::Request& request) 
   });
   *mine = waiting;
   waits_.insert(waiting);
-  feed_.join(waiting);
+  return waiting;
 }
 
 void V2Api::add_stats(http::Router& router) {
@@ -150,75 +144,9 @@ void V2Api::add_stats(http::Router& router) {
 }
 
 Answer V2Api::self_stats(const engine::StatusReply& status) const {
-  return done(v2::self_json(status, {wall_clock_ms(), started_ms_, leader_since_ms_}));
+  return done(v2::self_json(status, {wall_clock_ms(), started_ms_, expiry_.leader_since_ms()}));
 }
 
 Answer V2Api::store_stats(const engine::StatusReply&) const { return done(stats_.json(waits_.size())); }
-
-// --- Expiry
-// -------------------------------------------------------------------------------------------------------------------------
-
-void V2Api::schedule_expiry() {
-  timer_.expires_after(expiry_interval);
-  timer_.async_wait([this](std::error_code cancelled) {
-    if (cancelled) return;
-    look_for_expired();
-    schedule_expiry();
-  });
-}
-
-/// Every member looks, the leader acts: what is due is found where the keys sort by time.
-void V2Api::look_for_expired() {
-  const auto keep = std::make_shared<Keep>();
-  mvcc::RangeOp op;
-  op.keys = {mvcc::KeySelector::Kind::range, keep->text(v2::due_key(0, "")), keep->text(v2::due_key(wall_clock_ms() + 1, ""))};
-  op.limit = expired_at_a_time;
-  engine::ReadRequest read;
-  read.query = op;
-  read.backing = Bytes(keep, {});
-  read.consistency = engine::Consistency::serializable;
-  context_.link.ask(identity_of_member(), std::move(read),
-                    [this](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
-                      if (std::exchange(leader_, header.leader) != header.leader) leader_since_ms_ = wall_clock_ms();
-                      const mvcc::Response* response = response_in(body);
-                      const auto* due = response == nullptr ? nullptr : std::get_if<mvcc::RangeResult>(&response->body);
-                      if (due != nullptr && header.leader == header.member) expire(due->kvs);
-                    });
-}
-
-void V2Api::expire(const std::vector<mvcc::KeyValuePtr>& due) {
-  for (const auto& kv : due) {
-    const v2::Due entry = v2::due_of(kv->key(), kv->mod_revision().value());
-    const auto keep = std::make_shared<Keep>();
-    engine::ReadRequest read;
-    mvcc::RangeOp node;
-    node.keys = {mvcc::KeySelector::Kind::single, keep->text(v2::node_key(entry.path)), {}};
-    read.query = node;
-    read.backing = Bytes(keep, {});
-    read.consistency = engine::Consistency::serializable;
-    context_.link.ask(
-        identity_of_member(), std::move(read), [this, entry](const engine::ReplyHeader&, const engine::ReplyBody& body) {
-          const mvcc::Response* response = response_in(body);
-          const auto* found = response == nullptr ? nullptr : std::get_if<mvcc::RangeResult>(&response->body);
-          if (found == nullptr) return;
-          std::optional<v2::Node> node_found;
-          if (!found->kvs.empty()) {
-            const mvcc::KeyValue& stored = *found->kvs.front();
-            node_found = v2::decode_node(entry.path, stored.value(), stored.mod_revision().value());
-          }
-          Keep kept;
-          const mvcc::TxnOp txn = v2::expiry_transaction(entry, node_found, kept);
-          const Bytes bytes = codec::encode_command(mvcc::Op{txn});
-          auto write = codec::decode_request(protocol::FrameKind::write, bytes, context_.settings.limits);
-          if (!write.has_value()) return;
-          context_.link.ask(identity_of_member(), std::move(*write),
-                            [this, gone = node_found.has_value()](const engine::ReplyHeader&, const engine::ReplyBody& done) {
-                              const mvcc::Response* outcome = response_in(done);
-                              const auto* txn_result = outcome == nullptr ? nullptr : std::get_if<mvcc::TxnResult>(&outcome->body);
-                              if (gone && txn_result != nullptr && txn_result->succeeded) stats_.count(v2::Action::expire, true);
-                            });
-        });
-  }
-}
 
 }  // namespace conclave::gateway

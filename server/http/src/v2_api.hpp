@@ -1,6 +1,5 @@
 #pragma once
 
-#include <asio/steady_timer.hpp>
 #include <map>
 #include <memory>
 #include <set>
@@ -10,6 +9,7 @@
 #include "conclave/gateway_core/v2_stats.hpp"
 #include "conclave/gateway_core/v2_tree.hpp"
 #include "conclave/http/router.hpp"
+#include "v2_expiry.hpp"
 #include "v2_feed.hpp"
 
 namespace conclave::gateway {
@@ -25,23 +25,18 @@ class V2Api {
  private:
   void keys(const http::ExchangePtr& exchange);
   void with_parameters(const http::ExchangePtr& exchange, v2::Method method, v2::Parameters parameters);
-  void start(const http::ExchangePtr& exchange, const v2::Request& request);
   void wait(const http::ExchangePtr& exchange, const v2::Request& request);
+  [[nodiscard]] std::shared_ptr<V2Wait> new_wait(const http::ExchangePtr& exchange, const v2::Request& request);
   void add_stats(http::Router& router);
   [[nodiscard]] Answer self_stats(const engine::StatusReply& status) const;
   [[nodiscard]] Answer store_stats(const engine::StatusReply& status) const;
-  void schedule_expiry();
-  void look_for_expired();
-  void expire(const std::vector<mvcc::KeyValuePtr>& due);
 
   asio::io_context& io_;
   const CallContext& context_;
-  asio::steady_timer timer_;
   V2Feed feed_;
   v2::StoreStats stats_;
-  std::int64_t started_ms_ = 0;
-  std::int64_t leader_since_ms_ = 0;
-  MemberId leader_;
+  V2Expiry expiry_;
+  std::int64_t started_ms_;
   std::set<std::shared_ptr<V2Wait>> waits_;
 };
 
