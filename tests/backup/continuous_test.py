@@ -1,12 +1,15 @@
 #!/usr/bin/env python3
 """continuous_test.py BIN_DIR [NAMES OF TESTS]: a backup that is never more than a second behind, and every moment of it.
 
-CONCLAVE_ROUNDS=20 repeats the loss of everything so often, CONCLAVE_SEED=N begins with another seed.
+CONCLAVE_ROUNDS=20 repeats the loss of everything so often, CONCLAVE_SEED=N begins with another seed. CONCLAVE_AWAY=600 keeps the bucket away
+for so many seconds.
 """
+import json
 import os
 import random
 import re
 import shutil
+import subprocess
 import time
 import urllib.request
 
@@ -16,6 +19,7 @@ from writers import Writers, plain
 
 ROUNDS = int(os.environ.get("CONCLAVE_ROUNDS", "1"))
 SEED = int(os.environ.get("CONCLAVE_SEED", "26"))
+AWAY_SECONDS = os.environ.get("CONCLAVE_AWAY", "3")
 
 
 def text_of(moment):
@@ -136,6 +140,30 @@ class ContinuousTest(BackupTest):
         revision, keys = self.restored(place, "after", "--backup-endpoint", bucket.endpoint, environment=CREDENTIALS)
         self.assertEqual(revision, last)
         self.assertEqual(len(keys), 6)
+
+    def test_nothing_piles_up_in_memory_while_the_bucket_is_away(self):
+        bucket = self.bucket()
+        place, flags = "s3://backups/away", ("--backup-endpoint", bucket.endpoint)
+        cluster = self.members("away", names=["n1"], flags=["--backup-to", place, *flags], environment=CREDENTIALS).serve()
+        self.await_shipped(place, 0, *flags, environment=CREDENTIALS)
+
+        def peak_mib():
+            with open(f"/proc/{cluster.processes['n1'].pid}/status", encoding="ascii") as status:
+                return int(re.search(r"VmHWM:\s+([0-9]+)", status.read())[1]) // 1024
+
+        before = peak_mib()
+        bucket.mode = "away"
+        load = [self.programs / "conclave-bench", "put", "--endpoints", cluster.endpoints, "--prefix", "w/", "--keys", "100", "--value-size", "4000",
+                "--rate", "200", "--duration", AWAY_SECONDS, "--json"]
+        self.assertEqual(json.loads(subprocess.check_output(load))["errors"], 0)
+        self.assertGreater(self.behind(cluster), float(AWAY_SECONDS) - 2)
+        bucket.mode = "well"
+        wait_until(lambda: self.behind(cluster) < 1 and "backup goes on" in cluster.log("n1"), "a backup that has caught up and says so")
+        print(f"the member had {before} MiB, and at most {peak_mib()}")
+        self.assertLess(peak_mib() - before, 256)
+        keys = cluster.keys("w")
+        cluster.kill()
+        self.assertEqual(self.restored(place, "after", *flags, environment=CREDENTIALS)[1], keys)
 
     def test_it_is_declared_encrypted_moved_and_stopped_while_the_cluster_runs(self):
         cluster = self.members("declared").serve()

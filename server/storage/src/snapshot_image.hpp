@@ -23,6 +23,7 @@ class SnapshotImage {
   SnapshotImage& operator=(const SnapshotImage&) = delete;
 
   [[nodiscard]] const raft::SnapshotMeta& meta() const { return meta_; }
+  [[nodiscard]] const std::filesystem::path& path() const { return file_.path(); }
   /// An offset past the end gives no bytes.
   [[nodiscard]] Result<raft::SnapshotChunk> chunk(std::uint64_t offset, std::size_t bytes_max) const;
 

@@ -1,6 +1,7 @@
 #include "conclave/storage/storage.hpp"
 
 #include <algorithm>
+#include <future>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -200,17 +201,26 @@ class RowsInto {
     rows_.emplace_back(std::move(row), value);
     return bytes_ < bytes_max_ ? Result<void>() : write();
   }
-  Result<void> write() {
-    std::vector<StateTable::Put> puts;
-    puts.reserve(rows_.size());
-    for (const auto& [key, value] : rows_) puts.push_back({key, &value});
-    if (auto done = table_.write(std::move(puts)); !done.has_value()) return done;
-    rows_.clear();
-    bytes_ = 0;
-    return {};
+  Result<void> finish() {
+    if (auto done = write(); !done.has_value()) return done;
+    return writing_.get();
   }
 
  private:
+  /// Beside the caller, who reads the next rows while these wait for the disk. Gives the outcome of those before.
+  Result<void> write() {
+    if (auto done = writing_.valid() ? writing_.get() : Result<void>(); !done.has_value()) return done;
+    bytes_ = 0;
+    writing_ = std::async(std::launch::async, [&table = table_, rows = std::exchange(rows_, {})] {
+      std::vector<StateTable::Put> puts;
+      puts.reserve(rows.size());
+      for (const auto& [key, value] : rows) puts.push_back({key, &value});
+      return table.write(std::move(puts));
+    });
+    return {};
+  }
+
+  std::future<Result<void>> writing_;  // its destructor waits
   StateTable& table_;
   std::size_t bytes_max_;
   std::vector<std::pair<std::string, std::string>> rows_;
@@ -228,7 +238,7 @@ Result<void> begin_with(const Options& options, Ground& ground, const raft::Snap
   RowsInto into(*table, options.chunk_bytes);
   const auto given = rows([&](codec::Table kind, ByteView key, ByteView value) { return into.add(kind, key, value); });
   if (!given.has_value()) return given;
-  if (auto done = into.write(); !done.has_value()) return done;
+  if (auto done = into.finish(); !done.has_value()) return done;
   if (auto done = table->end_rows(); !done.has_value()) return done;
   if (auto done = table->flush(); !done.has_value()) return done;
   if (auto done = table->session().checkpoint(); !done.has_value()) return done;

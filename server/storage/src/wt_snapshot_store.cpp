@@ -4,8 +4,28 @@
 #include <utility>
 
 #include "conclave/base/assert.hpp"
+#include "removal.hpp"
 
 namespace conclave::storage {
+namespace {
+
+/// Takes a piece off a file and queues up again, so that the state's own writing does not wait for all of it.
+class ImageRemoval final : public Job {
+ public:
+  ImageRemoval(StateThread& thread, Removal removal) : thread_(thread), removal_(std::move(removal)) {}
+
+  /// What cannot be removed is left to the next start.
+  Result<bool> step() override {
+    if (removal_.step().value_or(false)) thread_.add(std::make_unique<ImageRemoval>(thread_, std::move(removal_)));
+    return false;
+  }
+
+ private:
+  StateThread& thread_;
+  Removal removal_;
+};
+
+}  // namespace
 
 WtSnapshotStore::WtSnapshotStore(Parts parts, WtConnection& connection, WtStateStore& state, InstallSlot& slot, StateThread& thread,
                                  Completions& completions, LogSink& log)
@@ -23,7 +43,7 @@ void WtSnapshotStore::read(const raft::SnapshotRead& request) {
 
 void WtSnapshotStore::release(MemberId peer) {
   thread_.post([this, peer]() -> Result<void> {
-    images_.erase(peer);
+    unpin(peer);
     waiting_.erase(peer);
     return {};
   });
@@ -96,6 +116,7 @@ class WtSnapshotStore::ImageJob final : public Job {
         store_.completions_.report(engine::SnapshotChunkRead{peer, std::nullopt});
         continue;
       }
+      store_.unpin(peer);
       store_.images_[peer] = image;
       if (auto done = store_.send_chunk(*image, request); !done.has_value()) return fail(done.error());
     }
@@ -115,6 +136,20 @@ class WtSnapshotStore::ImageJob final : public Job {
   std::optional<ImageBuilder> builder_;
 };
 
+/// An image is as large as the state, and removed at once it would hold up the log. It gets another name first, because the next
+/// image may have the same.
+void WtSnapshotStore::unpin(MemberId peer) {
+  const auto pinned = images_.extract(peer);
+  if (pinned.empty() || pinned.mapped().use_count() > 1) return;
+  const auto garbage = parts_.directory / ("gone-" + std::to_string(++images_gone_));
+  std::error_code failed;
+  std::filesystem::rename(pinned.mapped()->path(), garbage, failed);
+  if (failed) return;
+  Removal removal;
+  removal.add({garbage});
+  thread_.add(std::make_unique<ImageRemoval>(thread_, std::move(removal)));
+}
+
 std::shared_ptr<const SnapshotImage> WtSnapshotStore::image_for(const raft::SnapshotRead& request) const {
   if (request.meta) {
     const auto pinned = images_.find(request.peer);
@@ -130,6 +165,7 @@ std::shared_ptr<const SnapshotImage> WtSnapshotStore::image_for(const raft::Snap
 
 Result<void> WtSnapshotStore::answer_read(const raft::SnapshotRead& request) {
   if (const auto image = image_for(request)) {
+    unpin(request.peer);
     images_[request.peer] = image;
     return send_chunk(*image, request);
   }

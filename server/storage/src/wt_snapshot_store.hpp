@@ -53,6 +53,7 @@ class WtSnapshotStore final : public engine::SnapshotStore {
   [[nodiscard]] std::shared_ptr<const SnapshotImage> image_for(const raft::SnapshotRead& request) const;
   [[nodiscard]] Result<void> send_chunk(const SnapshotImage& image, const raft::SnapshotRead& request);
   [[nodiscard]] Result<void> take_chunk(const raft::SnapshotReceived& chunk);
+  void unpin(MemberId peer);
   void start_receipt(const raft::SnapshotMeta& meta);
   void drop_receipt();
   void refuse(const raft::SnapshotMeta& meta, const Error& why);
@@ -70,6 +71,7 @@ class WtSnapshotStore final : public engine::SnapshotStore {
   std::map<MemberId, std::shared_ptr<const SnapshotImage>> images_;  // pinned by peers
   std::map<MemberId, raft::SnapshotRead> waiting_;                   // first reads, until the image is made
   bool making_image_ = false;
+  std::uint64_t images_gone_ = 0;
   std::unique_ptr<SnapshotReceipt> receipt_;
   bool loading_ = false;              // the receipt is being turned into a table
   std::uint64_t receipt_number_ = 0;  // tells a loading job that its receipt was dropped
