@@ -105,6 +105,16 @@ def show_attempts_and_colours(browser, park):
     press(browser, "#detail-close")
 
 
+def show_a_schedule(browser, park):
+    park.verb("schedule", "run", "yearly")
+    press(browser, "#schedules summary")
+    browser.until("five times, and the rules", lambda: browser.text("#schedules .times").count("Europe/Berlin") == 5)
+    assert "overlap: skip" in browser.text("#schedules .times") and "undefined" not in browser.text("#schedules")
+    press(browser, "#schedules .name")
+    browser.until("its run alone", lambda: browser.text("#jobs-count").startswith("1 of") and "yearly-" in browser.text("#jobs"))
+    browser.run("const it = document.querySelector('#filter'); it.value = ''; it.dispatchEvent(new Event('input'))")
+
+
 def drain_an_agent(browser, park):
     for agent in park.agents():
         press(browser, f"#agents li[data-key='{agent}'] .drain")
@@ -198,11 +208,12 @@ def check_narrow(browser):
 def main(arguments):
     flags = ("--grace", "60", "--freeze-window", "10")
     with Park(arguments[0], agents=4, scheduler_flags=flags) as park, Browser(free_ports(1)[0]) as browser:
+        park.verb("schedule", "add", "yearly", "--cron", "@yearly", "--time-zone", "Europe/Berlin", "--overlap", "skip", "--", "true")
         browser.open(f"http://127.0.0.1:{park.port}/")
         browser.run("window.loadedOnce = true")
         browser.until("it is live", lambda: browser.text("#link") == "live" and "4 of 4 ready" in browser.text("#agents-count"))
         for part in (submit_and_see, complain_about_a_form, cancel_and_retry, call_off_an_array, show_text_as_text, explain_what_waits,
-                     show_attempts_and_colours, drain_an_agent):
+                     show_attempts_and_colours, show_a_schedule, drain_an_agent):
             part(browser, park) if part is not complain_about_a_form else part(browser)
             print(part.__name__)
         filter_jobs(browser)

@@ -3,7 +3,7 @@
 import { ago, byId, el, onPress, say, showRows } from "./dom.js";
 import { act } from "./calls.js";
 import { state } from "./state.js";
-import { filterByAgent } from "./jobs.js";
+import { filterBy } from "./jobs.js";
 
 function makeRow(agent) {
   const drain = el("button", { class: "small drain", "aria-label": `Drain ${agent.agent}` }, "Drain");
@@ -11,7 +11,7 @@ function makeRow(agent) {
   onPress(drain, () => act(`drain ${agent.agent}`, "POST", `agents/${agent.agent}/drain`, { within_ms: 600000, reason: "asked for on the page" }));
   onPress(undrain, () => act(`undrain ${agent.agent}`, "POST", `agents/${agent.agent}/undrain`));
   const name = el("button", { class: "name", title: `Show what is on ${agent.agent}` }, agent.agent);
-  name.addEventListener("click", () => filterByAgent(agent.agent));
+  name.addEventListener("click", () => filterBy(`agent:${agent.agent}`));
   return el("li", {}, el("div", { class: "head" }, name, el("span", { class: "phase" }),
     el("span", { class: "push" }, drain, undrain)), el("progress", { "aria-label": `slots of ${agent.agent} that are taken` }), el("div", { class: "why" }));
 }

@@ -34,8 +34,8 @@ function matches(job, words) {
 }
 
 /** Shows what is on an agent. */
-export function filterByAgent(agent) {
-  byId("filter").value = `agent:${agent}`;
+export function filterBy(words) {
+  byId("filter").value = words;
   phase = "";
   showJobs();
   byId("jobs").focus();

@@ -1,7 +1,8 @@
 // Schedules, and when they are due.
 
-import { byId, el, say, showRows, since } from "./dom.js";
+import { byId, el, say, showRows, since, visible } from "./dom.js";
 import { call } from "./calls.js";
+import { filterBy } from "./jobs.js";
 
 const EVERY_MS = 15000;
 let askedAt = 0;
@@ -17,8 +18,11 @@ function timeIn(ms, zone) {
   }
 }
 
-function makeRow() {
-  return el("li", {}, el("div", { class: "head" }, el("span", { class: "name" }), el("span", { class: "quiet cron" }), el("span", { class: "command" })), el("div", { class: "why" }));
+function makeRow({ schedule }) {
+  const name = el("button", { class: "name", title: `Show the runs of ${schedule}` }, schedule);
+  name.addEventListener("click", () => filterBy(`${schedule}-`));
+  return el("li", {}, el("div", { class: "head" }, name, el("span", { class: "quiet cron" }), el("span", { class: "command" })), el("div", { class: "why" }),
+    el("details", { class: "quiet" }, el("summary", {}, "Times and rules"), el("div", { class: "times" })));
 }
 
 export async function showSchedules() {
@@ -32,9 +36,10 @@ export async function showSchedules() {
   }
   byId("schedules-part").hidden = all.length === 0;
   showRows(byId("schedules"), all, ({ schedule }) => schedule, makeRow, (row, one) => {
-    say(row.querySelector(".name"), one.schedule);
     say(row.querySelector(".cron"), one.cron);
-    say(row.querySelector(".command"), one.command);
+    say(row.querySelector(".command"), visible(one.command));
+    const lines = [...one.next.map((ms) => timeIn(ms, one.time_zone)), `overlap: ${one.overlap}`, `catch-up: ${one.catch_up}`];
+    row.querySelector(".times").replaceChildren(...lines.map((line) => el("div", {}, line)));
     const note = one.notes?.at(-1);
     say(row.querySelector(".why"), [one.paused ? "paused" : one.next.length ? `next ${timeIn(one.next[0], one.time_zone)}` : "never due",
       one.last_run ? `last ${one.last_run}` : "", note ? `${since(note.at_ms)} ago ${note.what}` : ""].filter(Boolean).join(" · "));
