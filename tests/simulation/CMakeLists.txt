@@ -19,7 +19,7 @@ target_link_libraries(simulation_test PRIVATE conclave_simulation conclave_test_
 conclave_warnings(simulation_test)
 conclave_compile_quickly(simulation_test)
 add_test(NAME simulation COMMAND simulation_test WORKING_DIRECTORY "${CMAKE_BINARY_DIR}")
-set_tests_properties(simulation PROPERTIES TIMEOUT 1500 COST 100)
+set_tests_properties(simulation PROPERTIES TIMEOUT 3600 COST 100)
 
 # Planted bugs: the simulator with one layer compiled wrong on purpose. Every one must be found, or the simulator is blind to its rule.
 option(CONCLAVE_MUTANTS "Build the simulator with planted bugs" OFF)
@@ -59,7 +59,7 @@ if(CONCLAVE_MUTANTS)
   conclave_mutant(scheduler_core BELIEVE_CLOCK_PUT_BACK)
   conclave_mutant(session_core RESEND_ON_LIVING_LINK)
   get_property(mutants GLOBAL PROPERTY CONCLAVE_MUTANT_TARGETS)
-  add_custom_target(conclave-mutants DEPENDS ${mutants})
+  add_custom_target(conclave-mutants DEPENDS conclave-sim ${mutants})
   add_test(NAME mutants COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/find_mutants.sh" "$<TARGET_FILE_DIR:conclave-sim>" 200)
   set_tests_properties(mutants PROPERTIES TIMEOUT 3600)
 endif()

@@ -278,6 +278,17 @@ TEST_CASE("writes whose revisions go against real time are found") {
   CHECK(violated(log));
 }
 
+TEST_CASE("an erase that made no revision needs another before it, whose outcome may be unknown") {
+  const Action both{{}, {{"k", Set{"a"}}, {"other", Set{"a"}}}, {}, {}};
+  Log log;
+  log.ok(1, 2, both, at_revision(1));
+  log.ok(4, 5, put("other", "b"), at_revision(3));
+  log.ok(6, 7, erase("k"), at_revision(3));
+  CHECK(violated(log));
+  log.unknown(3, erase("k"));
+  CHECK(holds(log));
+}
+
 TEST_CASE("a lost increment is found, and one of unknown outcome explains a jump") {
   Log lost;
   lost.ok(1, 5, increment("n"), saw("1"));

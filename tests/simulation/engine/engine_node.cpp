@@ -253,7 +253,8 @@ void EngineNode::observe(raft::Stamp before) {
 void EngineNode::send(MemberId to, engine::PeerMessage message) {
   if (const auto* raft = std::get_if<raft::Message>(&message))
     shared_.raft.saw_message(id(), engine_->core(), storage_.log_disk().image(), to, *raft);
-  if (!mesh_.linked(id(), to) || !finds(*shared_.nodes.at(to))) {
+  if (mesh_.linked(id(), to) && finds(*shared_.nodes.at(to))) found_on_[to] = mesh_.link(id(), to);
+  if (!mesh_.linked(id(), to) || found_on_[to] != mesh_.link(id(), to)) {
     shared_.world.after(Duration(0), "unreachable", [this, to, life = life_] {
       if (life == life_) deliver(engine::PeerUnreachable{to});
     });

@@ -90,6 +90,7 @@ class EngineNode final : public engine::PeerLinks {
   std::string address_;
   std::map<MemberId, std::string> known_;  // and where they are
   std::map<MemberId, Instant> heard_from_;
+  std::map<MemberId, std::uint64_t> found_on_;  // this link, which lasts when a new address is announced
   Index let_in_;
   bool gone_ = false;
   bool paused_ = false;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "core/runner.hpp"
 #include "engine/program.hpp"
 #include "engine/sure_requests.hpp"
 

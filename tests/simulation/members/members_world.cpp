@@ -125,6 +125,7 @@ class MembersWorld {
   }
 
   void finish() {
+    world_.run_until(world_.now() + seconds(10));  // clients learn of the sessions that they have lost
     cluster_.prove_life();
     const Instant bound = world_.now() + seconds(60);
     while (!cluster_.converged()) {

@@ -11,6 +11,7 @@ namespace {
 constexpr std::size_t members_wanted_max = 7;
 constexpr std::size_t voters_left_min = 3;  // when one is removed, so that another may be lost
 constexpr Duration look_interval = milliseconds(400);
+constexpr int looks_unsettled_max = 25;
 /// Programs of clients know this member's address: it stays.
 constexpr MemberId first_member(1);
 
@@ -36,7 +37,10 @@ const EngineNode* Staff::settled_leader() const {
 }
 
 void Staff::look_after() {
-  if (const EngineNode* leader = settled_leader()) finish_something(*leader);
+  const EngineNode* leader = settled_leader();
+  looks_unsettled_ = leader == nullptr ? looks_unsettled_ + 1 : 0;
+  if (leader != nullptr) finish_something(*leader);
+  if (looks_unsettled_ > looks_unsettled_max) move_the_expected();
   cluster_.shared().world.after(look_interval, "staff", [this] { look_after(); });
 }
 
@@ -77,15 +81,30 @@ bool Staff::finish_moves(const EngineNode& leader) {
       cluster_.ask(leader.id().value(), engine::MemberUpdateRequest{record.name, address});
       return true;
     }
-    node(id).crash();
-    node(id).move_to(address);
-    cluster_.shared().world.after(prng_.between(milliseconds(10), seconds(1)), "moved", [it = &node(id)] {
-      if (!it->is_up()) it->boot();
-    });
+    restart_at(node(id), address);
     moving_.erase(id);
     return true;
   }
   return false;
+}
+
+/// A cluster that needs the vote of a member stands still from when its link breaks until it is at the address that was announced.
+void Staff::move_the_expected() {
+  for (const auto& [id, address] : moving_) {
+    const auto looks_elsewhere = [&mover = node(id)](const auto& other) {
+      return other.first != mover.id() && other.second->is_up() && !other.second->finds(mover);
+    };
+    if (std::ranges::any_of(cluster_.shared().nodes, looks_elsewhere)) restart_at(node(id), address);
+  }
+}
+
+void Staff::restart_at(EngineNode& mover, const std::string& address) {
+  if (mover.address() == address) return;
+  mover.crash();
+  mover.move_to(address);
+  cluster_.shared().world.after(prng_.between(milliseconds(10), seconds(1)), "moved", [&mover] {
+    if (!mover.is_up()) mover.boot();
+  });
 }
 
 /// Who died as a spare is removed by hand; who votes is replaced.
@@ -155,7 +174,7 @@ void Staff::move_one(const raft::Membership& now) {
   const raft::Member& other = now.members[prng_.below(now.members.size())];
   if (prng_.chance(1, 4) && member.id != other.id)
     return cluster_.ask(*cluster_.leader(), engine::MemberUpdateRequest{member.name, other.peer_address});
-  moving_[member.id] = "moved:" + std::to_string(++named_);
+  moving_.try_emplace(member.id, "moved:" + std::to_string(++named_));
 }
 
 void Staff::upgrade(EngineNode& old) {

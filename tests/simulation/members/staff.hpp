@@ -44,6 +44,8 @@ class Staff {
   void join(const raft::Membership& now, bool standby);
   void remove_one(const EngineNode& leader);
   void move_one(const raft::Membership& now);
+  void move_the_expected();
+  void restart_at(EngineNode& mover, const std::string& address);
   void upgrade(EngineNode& node);
   [[nodiscard]] bool is_busy(const raft::Membership& now) const;
   [[nodiscard]] EngineNode& node(MemberId id) const { return *cluster_.shared().nodes.at(id); }
@@ -55,6 +57,7 @@ class Staff {
   std::map<MemberId, Newcomer> joining_;
   std::map<MemberId, std::string> moving_;  // and where to
   std::uint64_t named_ = 0;
+  int looks_unsettled_ = 0;  // in a row
 };
 
 }  // namespace conclave::sim

@@ -59,6 +59,13 @@ std::vector<Operations> independent_parts(const History& history) {
 
 bool adds(const Change& change) { return std::holds_alternative<Add>(change.what); }
 
+// An erase that finds nothing makes no revision, so the one in its answer may show that the key was gone before.
+bool may_find_gone(const Operation& operation, const std::string& key) {
+  const auto erases = [&key](const Change& change) { return change.key == key && std::holds_alternative<Erase>(change.what); };
+  return operation.outcome == Outcome::ok && !operation.answer.revision.is_zero() &&
+         std::ranges::any_of(operation.answer.succeeded ? operation.action.changes : operation.action.otherwise, erases);
+}
+
 // Writes that nobody knows the fate of and nobody saw the values of need not have happened, unless an operation whose effect
 // depends on the key may have met them.
 void drop_unseen(Operations& part) {
@@ -71,6 +78,7 @@ void drop_unseen(Operations& part) {
     for (const auto* changes : {&action.changes, &action.otherwise}) {
       for (const auto& change : *changes) {
         if (adds(change)) matters.insert(change.key);
+        if (may_find_gone(*operation, change.key)) seen.emplace(change.key, std::nullopt);
       }
     }
   }
@@ -282,7 +290,8 @@ std::vector<std::size_t> Search::candidates() const {
     run.insert(operations_[frame->placed]->action.changes.front().key);
   }
   const auto sees_run = [&](std::size_t i) {
-    return std::all_of(run.begin(), run.end(), [&](const std::string& key) { return observes(*operations_[i], key); });
+    const auto sees = [&](const std::string& key) { return observes(*operations_[i], key) || may_find_gone(*operations_[i], key); };
+    return std::all_of(run.begin(), run.end(), sees);
   };
   std::vector<std::size_t> observers;
   for (const std::size_t i : next) {
@@ -301,6 +310,7 @@ std::vector<std::size_t> Search::candidates() const {
 
 // Whether the operation, next, might be answered as it was because of this write.
 bool Search::may_show(const Operation& observer, const Change& write) const {
+  if (std::holds_alternative<Erase>(write.what) && may_find_gone(observer, write.key)) return true;
   if (!observes(observer, write.key)) return false;
   const auto& action = observer.action;
   // More may be added to it before it is seen, or it is seen otherwise than by a read: it may.
