@@ -181,8 +181,9 @@ set_tests_properties(discovery_man PROPERTIES TIMEOUT 60)
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-# Their files name the same things alike, so they are compiled one by one.
-set_target_properties(storage_test gateway_core_test PROPERTIES UNITY_BUILD OFF)
+# These use names that mean something else in the files beside them.
+set_source_files_properties(storage/revision_times_test.cpp storage/snapshot_receipt_test.cpp storage/write_early_test.cpp
+  storage/runs_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # What members serve over HTTP: transcripts of every call, and programs written for etcd, where Debian's packages of them are installed.
 add_test(NAME gateway COMMAND Python3::Interpreter "${CMAKE_SOURCE_DIR}/tests/gateway/transcripts.py" "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/conclaved")
@@ -291,7 +292,12 @@ set_tests_properties(lint tree tree_checker bench_compare purity purity_checker 
 
 # Every public header compiles alone. The target exists only once all layers are known, so it is built here and not by `all`.
 add_test(NAME headers COMMAND "${CMAKE_COMMAND}" --build "${CMAKE_BINARY_DIR}" --target all_verify_interface_header_sets)
-set_tests_properties(headers PROPERTIES TIMEOUT 1800)
+# Without batches clang-tidy would read the same headers for each file.
+if(CONCLAVE_UNITY)
+  add_test(NAME tidy COMMAND "${CMAKE_SOURCE_DIR}/tools/lint.sh" --tidy "${CMAKE_BINARY_DIR}")
+  set(tidy tidy)
+endif()
+set_tests_properties(headers ${tidy} PROPERTIES TIMEOUT 3600 RESOURCE_LOCK ninja)
 
 # What is installed is used by a program. Not with sanitizers, which the program would need too.
 if(NOT CONCLAVE_SANITIZE)
@@ -322,12 +328,12 @@ set_tests_properties(docs_operations_commands PROPERTIES TIMEOUT 300 RUN_SERIAL 
 add_test(NAME docs_links COMMAND Python3::Interpreter "${CMAKE_SOURCE_DIR}/tests/docs/links.py" "${CMAKE_SOURCE_DIR}")
 set_tests_properties(docs_links PROPERTIES TIMEOUT 60)
 
-# Tests run two at a time (./dev test). These run alone, for they bound times or memory, or use short leases.
+# Tests run three at a time (./dev test). These run alone, for they bound times or memory, or use short leases.
 foreach(part priorities crowd_memory slow_watcher slow_clients many_waiters v2_waits bounds queues few_descriptors disk_hangs leadership)
   list(APPEND alone gateway_${part})
 endforeach()
 list(APPEND alone integration every_request members_grow members_heal members_calm backup_continuous room_quota room_memory scheduler
-  scheduler_http_streams discovery_live deploy_values headers)
+  scheduler_http_streams discovery_live deploy_values)
 set_tests_properties(${alone} PROPERTIES RUN_SERIAL ON)
 # The long ones begin first, so that none is left over at the end. Seconds, about.
 set_tests_properties(locksmith_daemon integration gateway_client_programs recipes packaging_debian PROPERTIES COST 100)

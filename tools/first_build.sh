@@ -30,7 +30,7 @@ parts() {
   printf '\n%s%-12s %5d s\n%-12s %5d s\n' "$table" "$name" $((SECONDS - since)) together $((SECONDS - start))
 }
 
-clone() { git clone --quiet --depth 1 "file://$tree" "$1"; }
+clone() { git clone --quiet "file://$tree" "$1"; }
 
 if [ "$what" = up ]; then
   sources=(/etc/apt/sources.list.d/debian.sources)
@@ -46,6 +46,6 @@ if [ "$what" = up ]; then
     parts packages='^installing' preparing='^preparing' compiling='^step' starting='^starting'
 else
   clone "$scratch/conclave"
-  CCACHE_DIR=$scratch/cache "$scratch/conclave/dev" test 2>&1 |
+  XDG_CACHE_HOME=$scratch/cache CCACHE_DIR=$scratch/cache/ccache "$scratch/conclave/dev" test 2>&1 |
     parts packages='^installing' compiling='^\[' testing='^Test project'
 fi

@@ -117,10 +117,11 @@ void Lookups::Parts::tell(const std::string& host, Addresses found) {
   if (lookup == lookups.end()) return;
   const std::map<Ticket, Asker> askers = std::exchange(lookup->second.askers, {});
   lookup->second.under_way = false;
-  if (askers.empty())
+  if (askers.empty()) {
     lookup->second.kept = Kept{std::move(found), Clock::now()};
-  else
-    lookups.erase(lookup);
+    return;
+  }
+  lookups.erase(lookup);
   for (const auto& [ticket, asker] : askers) {  // they may ask again
     if (!found) {
       asker.done(fail(found.error()));

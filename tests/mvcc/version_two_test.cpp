@@ -16,7 +16,8 @@ Machine reworded(const Machine& from) {
       if (auto* refused = std::get_if<Refused>(&response.body)) refused->context = "in other words";
       outcome->response = std::make_shared<const Response>(std::move(response));
     }
-    REQUIRE(machine.restore(std::move(row)).has_value());
+    const auto restored = machine.restore(std::move(row));
+    REQUIRE(restored.has_value());
   });
   REQUIRE(machine.finish_restore().has_value());
   return machine;

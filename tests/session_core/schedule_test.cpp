@@ -61,7 +61,7 @@ struct Cluster {
   void answer_one(bool may_refuse) {
     if (under_way.empty()) return;
     const auto at = under_way.begin() + static_cast<std::ptrdiff_t>(prng.below(under_way.size()));
-    const Sent asked = *at;
+    const Sent asked = std::move(*at);
     under_way.erase(at);
     bench.over(asked.link, [&] { answer(asked, may_refuse); });
   }

@@ -1,0 +1,106 @@
+"""What a copy of the state costs those who write meanwhile, and how long it takes to restore it. Three members on this machine.
+
+Puts come at a fixed rate, before and during `snapshot save`. They are measured in short windows, because one stall of a shared disk would decide the
+p99 of a long one. The restore of one member's directory is compared with reading the copy, writing it, and flushing that; neither finds the copy in
+the page cache.
+"""
+import argparse
+import json
+import os
+import pathlib
+import shutil
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compare"))
+import conclave  # noqa: E402
+
+TIMEOUT_SECONDS = 600
+WINDOW_SECONDS = 1.5
+WINDOWS_WITHOUT = 20
+
+
+def seconds_of(*command: Any) -> float:
+    began = time.monotonic()
+    subprocess.run(command, check=True, stdout=subprocess.DEVNULL, timeout=TIMEOUT_SECONDS)
+    return time.monotonic() - began
+
+
+def asking(members: Any, program: str, *words: Any) -> list[str]:
+    return [members.program(program), "--endpoints", ",".join(members.endpoints()), *map(str, words)]
+
+
+def p99_of_puts(members: Any, rate: int) -> float:
+    """In milliseconds."""
+    command = asking(members, "conclave-bench", "put", "--prefix", "load/", "--keys", 1000, "--rate", rate, "--duration", WINDOW_SECONDS, "--warm-up", 0.2, "--json")
+    report = json.loads(subprocess.run(command, check=True, capture_output=True, timeout=TIMEOUT_SECONDS).stdout)
+    if report["errors"]:
+        raise SystemExit(f"{report['errors']} puts failed")
+    return float(report["p99_us"]) / 1000
+
+
+def fill(members: Any, options: argparse.Namespace) -> None:
+    """Without its history, which would make the copy twice as large."""
+    seconds_of(*asking(members, "conclave-bench", "fill", "--keys", (options.mib << 20) // options.value_size, "--value-size", options.value_size))
+    header = json.loads(subprocess.check_output(asking(members, "conclavectl", "-w", "json", "get", "none"), timeout=TIMEOUT_SECONDS))["header"]
+    seconds_of(*asking(members, "conclavectl", "compact", header["revision"]))
+
+
+def compare_saves(members: Any, copy: pathlib.Path, options: argparse.Namespace) -> None:
+    without = [p99_of_puts(members, options.rate) for _ in range(WINDOWS_WITHOUT)]
+    during = []
+    with ThreadPoolExecutor() as beside:
+        saving = beside.submit(seconds_of, *asking(members, "conclavectl", "snapshot", "save", copy))
+        while not saving.done():
+            during.append(p99_of_puts(members, options.rate))
+    print(f"A copy was saved in {saving.result():.0f} s and has {copy.stat().st_size >> 20} MiB.\n")
+    print("| p99 of puts | windows | median | worst |\n|---|---|---|---|")
+    for name, windows in (("before", without), ("meanwhile", during)):
+        print(f"| {name} | {len(windows)} | {statistics.median(windows):.1f} ms | {max(windows):.1f} ms |")
+    print(f"\nDuring a save the median p99 of puts is {statistics.median(during) / statistics.median(without):.2f} times that without.\n")
+
+
+def uncached(path: pathlib.Path) -> pathlib.Path:
+    os.sync()
+    with open(path, "rb") as file:
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+    return path
+
+
+def compare_restores(program: str, copy: pathlib.Path, rounds: int) -> None:
+    ratios = []
+    target = copy.with_name("restored")
+    print("| the bytes | restore | ratio |\n|---|---|---|")
+    for _ in range(rounds):
+        plain = seconds_of("dd", f"if={uncached(copy)}", f"of={target}", "bs=1M", "conv=fsync", "status=none")
+        target.unlink()
+        restore = seconds_of(program, "--from", uncached(copy), "--to", target, "--cluster-token", "restored", "--initial-cluster", "one=127.0.0.1:7401")
+        shutil.rmtree(target)
+        ratios.append(restore / plain)
+        print(f"| {plain:.2f} s | {restore:.2f} s | {ratios[-1]:.2f} |", flush=True)
+    print(f"\nA restore takes {statistics.median(ratios):.2f} times as long as reading and writing the bytes.")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="./dev bench backup", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--mib", type=int, default=1024, help="of values in the store")
+    parser.add_argument("--value-size", type=int, default=16384, help="bytes of each")
+    parser.add_argument("--rate", type=int, default=2000, help="puts a second; 0: as many as 64 callers manage")
+    parser.add_argument("--rounds", type=int, default=5, help="of restores")
+    parser.add_argument("--programs", default="build/bin", help="where conclave's programs are")
+    options = parser.parse_args()
+    with tempfile.TemporaryDirectory(prefix="conclave-bench-") as name:
+        copy = pathlib.Path(name) / "copy"
+        with conclave.Conclave(name, str(pathlib.Path(options.programs).resolve())) as members:
+            fill(members, options)
+            compare_saves(members, copy, options)
+        compare_restores(members.program("conclave-restore"), copy, options.rounds)
+
+
+if __name__ == "__main__":
+    main()
