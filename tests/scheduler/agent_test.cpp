@@ -281,6 +281,13 @@ TEST_CASE("a schedule's run is started once, and a command runs when a job has f
   CHECK(park.verb({"logs", "broken-failed-1"}).out == "broken: exit code 3\n");
 }
 
+TEST_CASE("what tells of a failure may finish in the background, as mail does") {
+  Park park(small());
+  park.submit("broken", "exit 3", {"--attempts", "1", "--on-failure", "setsid -f sh -c 'sleep 1; echo delivered'"});
+  REQUIRE(park.await_phase("broken-failed-1", "succeeded"));
+  CHECK(park.verb({"logs", "broken-failed-1"}).out == "delivered\n");
+}
+
 TEST_CASE("an array of thousands is one submission, runs in its order, and is called off as one") {
   Park park(small());
   park.submit("large", "sleep 60", {"--array", "1500"});

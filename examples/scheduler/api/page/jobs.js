@@ -21,7 +21,8 @@ export const specOf = (name) => name.split(".")[0];
 export const isCutOff = (job) => BUSY.has(job.phase) && job.agent !== undefined && state.agents.get(job.agent)?.capacity === undefined;
 
 const inQueueOrder = (a, b) => (b.priority ?? 50) - (a.priority ?? 50) || a.created - b.created || byName(a, b);
-const byName = (a, b) => a.job.localeCompare(b.job, "en", { numeric: true });
+const names = new Intl.Collator("en", { numeric: true }); // localeCompare would make one for each pair
+const byName = (a, b) => names.compare(a.job, b.job);
 const rank = (job) => (BUSY.has(job.phase) ? 0 : isFinal(job) ? 2 : 1);
 /** What goes on, what waits, and then what ended last. */
 function inOrder(a, b) {
@@ -33,7 +34,7 @@ function matches(job, words) {
   return words.every((word) => (word.startsWith("agent:") ? (job.agent ?? "").toLowerCase() === word.slice(6) : text.includes(word)));
 }
 
-/** Shows what is on an agent. */
+/** Shows the jobs that match, whatever their phase. */
 export function filterBy(words) {
   byId("filter").value = words;
   phase = "";

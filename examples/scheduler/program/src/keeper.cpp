@@ -97,15 +97,27 @@ struct Places {
   _exit(127);
 }
 
+std::vector<pid_t> own_children() {
+  std::istringstream pids(read_whole("/proc/self/task/" + std::to_string(getpid()) + "/children").value_or(""));
+  std::vector<pid_t> children;
+  for (pid_t pid = 0; pids >> pid;) children.push_back(pid);
+  return children;
+}
+
+/// One that has just ended still counts, for it may have left others that the list did not have yet.
+bool has_left_others(pid_t command) {
+  std::vector<pid_t> others = own_children();
+  std::erase(others, command);
+  for (const pid_t other : others) waitpid(other, nullptr, WNOHANG);
+  return !others.empty();
+}
+
 /// Everything the command left behind is ours, because we are the subreaper: kill until there is nothing.
 void kill_all(pid_t command, const std::filesystem::path& group) {
   if (!group.empty()) kill_group(group);
   kill(-command, SIGKILL);
   for (int round = 0; round < 1000; ++round) {
-    const auto children = read_whole("/proc/self/task/" + std::to_string(getpid()) + "/children");
-    std::istringstream pids(children.value_or(""));
-    pid_t pid = 0;
-    while (pids >> pid) kill(pid, SIGKILL);
+    for (const pid_t child : own_children()) kill(child, SIGKILL);
     const pid_t reaped = waitpid(-1, nullptr, WNOHANG);
     if (reaped < 0) return;
     if (reaped == 0) poll(nullptr, 0, 5);
@@ -195,11 +207,17 @@ class RunWatch {
 RunRecord watch(pid_t command, Output& output, const Fence& fence, const Spec& spec, const std::filesystem::path& group) {
   RunWatch run(command, spec, fence, group.empty() || !limits_memory(group));
   bool is_open = true;
-  do {
+  const auto listen = [&] {
     pollfd source{output.source(), POLLIN, 0};
     poll(&source, is_open ? 1 : 0, look_every_ms);
     if (is_open) is_open = output.take();
-  } while (run.look());
+  };
+  do listen();
+  while (run.look());
+  // What tells of a failure is mostly `mail`, which delivers in the background.
+  const Instant patience = Fence::now() + milliseconds(static_cast<std::int64_t>(spec.grace_ms));
+  const bool lingers = run.record.phase == Phase::succeeded && spec.env.contains("CONCLAVE_FAILED_JOB");
+  while (lingers && asked_to_stop == 0 && Fence::now() < std::min(patience, fence.until()) && has_left_others(command)) listen();
   kill_all(command, group);
   if (is_open) output.take();
   run.record.ended_ms = wall_ms();
