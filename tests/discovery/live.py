@@ -191,6 +191,7 @@ def tour(world, cluster):
 
         world.kill("web 127.0.0.2")
         world.await_names("one killed", "127.0.0.3", "127.0.0.4")
+        until("a reload of its own", lambda: len(reloads.read_text().split()) > 1)  # or it would share one with the next changes
         assert len(callers.failures) <= CALLERS, callers.failures
         failed = len(callers.failures)
 
@@ -213,6 +214,7 @@ def tour(world, cluster):
 
         assert world.kill("agent 127.0.0.4", signal.SIGTERM) == 0
         world.await_names("one left in order", "127.0.0.5")
+        until("a reload for it", lambda: len(reloads.read_text().split()) > 3)
         for i, member in enumerate(cluster.processes):
             if member.poll() is None:
                 cluster.kill(i)
