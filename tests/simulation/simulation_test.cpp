@@ -30,13 +30,13 @@ TEST_CASE("seeds that found bugs stay good") {
   // in memory while it read history. locksmith: what was begun before the reboot was undone while it still ran.
   // gates: a disk was still slow after all was healed. recipes: a lock was not waited for any longer when a leader changed while
   // its place was taken. scheduler: a job that ran began to run once more, because the answer to its first progress was lost;
-  // an agent took what it had accepted in another life, on another machine, for an earlier try of its own. members: two voters
-  // stood still while one was expected at a new address; the checker passed over an erase of unknown outcome.
+  // an agent took what it had accepted in another life, on another machine, for an earlier try of its own.
+  // members: one that was paused heard of a new link before the end of the old one.
   for (const auto& found :
        {Found{"raft", 262}, Found{"engine", 3}, Found{"engine", 2033}, Found{"engine", 2190}, Found{"engine", 2202},
         Found{"engine", 31392}, Found{"engine", 31107}, Found{"engine", 32036}, Found{"queue", 2}, Found{"queue", 39},
         Found{"queue", 11036}, Found{"queue", 10115}, Found{"recipes", 100642}, Found{"gates", 165}, Found{"locksmith", 114},
-        Found{"scheduler", 3}, Found{"scheduler", 1012}, Found{"members", 16}, Found{"members", 282}}) {
+        Found{"scheduler", 3}, Found{"scheduler", 1012}, Found{"members", 69}}) {
     for (const auto& scenario : scenarios()) {
       if (scenario.name != found.world) continue;
       const auto failure = check_seed(scenario.run, found.seed, RunOptions{});

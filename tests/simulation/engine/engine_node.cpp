@@ -54,6 +54,7 @@ class WatchedLog final : public engine::LogStore {
 /// Events of one source stay in order; different sources may overtake each other.
 std::uint64_t source_of(const engine::Event& event) {
   if (const auto* said = std::get_if<engine::PeerSaid>(&event)) return said->from.value();
+  if (const auto* linked = std::get_if<engine::PeerConnected>(&event)) return linked->peer.value();
   if (const auto* closed = std::get_if<engine::PeerClosed>(&event)) return closed->peer.value();
   if (const auto* asked = std::get_if<engine::ClientAsked>(&event)) return 1000 + asked->connection.value();
   if (const auto* gone = std::get_if<engine::ClientClosed>(&event)) return 1000 + gone->connection.value();

@@ -50,7 +50,7 @@ void Staff::finish_something(const EngineNode& leader) {
   if (now.settings.version == 0) {  // which waits for newer programs
     cluster_.ask(leader.id().value(), engine::ClusterApplyRequest{wanted_});
     // It may be the leader, whose membership `now` is.
-    if (prng_.chance(1, 4)) return upgrade(node(now.members[prng_.below(now.members.size())].id));
+    if (prng_.chance(1, 4)) return upgrade_one(now);
   }
   if (finish_joins(leader) || finish_moves(leader) || finish_removals(leader)) return;
   const auto lost = [&](MemberId id) { return oracle_.dead.contains(id); };
@@ -136,7 +136,7 @@ void Staff::change() {
     case 2: return remove_one(*leader);
     case 3:
     case 4: return move_one(now);
-    case 5: return upgrade(node(now.members[prng_.below(now.members.size())].id));
+    case 5: return upgrade_one(now);
     default: lose_one();
   }
 }
@@ -175,6 +175,20 @@ void Staff::move_one(const raft::Membership& now) {
   if (prng_.chance(1, 4) && member.id != other.id)
     return cluster_.ask(*cluster_.leader(), engine::MemberUpdateRequest{member.name, other.peer_address});
   moving_.try_emplace(member.id, "moved:" + std::to_string(++named_));
+}
+
+/// Sometimes while another old member is switched off: whoever starts then has never heard which rules that one knows.
+void Staff::upgrade_one(const raft::Membership& now) {
+  const auto is_old = [](const EngineNode& member) { return member.config().machine_version_max < mvcc::machine_version_max; };
+  EngineNode& next = node(now.members[prng_.below(now.members.size())].id);
+  EngineNode& other = node(now.members[prng_.below(now.members.size())].id);
+  if (is_old(next) && is_old(other) && next.id() != other.id()) {
+    other.crash();
+    cluster_.shared().world.after(prng_.between(seconds(1), seconds(6)), "switched on", [&other] {
+      if (!other.is_up()) other.boot();
+    });
+  }
+  upgrade(next);
 }
 
 void Staff::upgrade(EngineNode& old) {

@@ -46,6 +46,7 @@ class Staff {
   void move_one(const raft::Membership& now);
   void move_the_expected();
   void restart_at(EngineNode& mover, const std::string& address);
+  void upgrade_one(const raft::Membership& now);
   void upgrade(EngineNode& node);
   [[nodiscard]] bool is_busy(const raft::Membership& now) const;
   [[nodiscard]] EngineNode& node(MemberId id) const { return *cluster_.shared().nodes.at(id); }
