@@ -249,9 +249,11 @@ void Planner::forget(const Picture& picture) {
     bool final = true;
   };
   std::map<std::string_view, Past> pasts;
+  auto last = pasts.end();  // the elements of an array follow each other
   SpecsInOrder specs(picture);
   for (const auto& [name, job] : picture.jobs) {
-    Past& past = pasts[spec_of(name)];
+    if (last == pasts.end() || last->first != spec_of(name)) last = pasts.try_emplace(spec_of(name)).first;
+    Past& past = last->second;
     past.changed = std::max(past.changed, job.changed);
     past.final = past.final && is_final(job.record.phase);
     ++past.all;
