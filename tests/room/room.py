@@ -14,7 +14,7 @@ import urllib.error
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "gateway"))
 from cluster import Cluster  # noqa: E402
 
-REFUSED_IN_A_ROW = 10
+SETTLED_SECONDS = 4  # the allocator gives free pages back after one, which rightly ends an alarm
 AT_ONCE_SECONDS = 4  # conclavectl gives up after 5
 QUOTA_BYTES = 1 << 20
 KEY_BYTES = 96  # of each key, beside its name and value
@@ -94,17 +94,25 @@ def quota(programs: str) -> None:
             assert place.alarms() == set()
 
 
+def stays_full(place: Place) -> bool:
+    """Asks with small puts: large ones take memory even when they are refused."""
+    until = time.monotonic() + SETTLED_SECONDS
+    while place.run("put", "small", "1").returncode != 0:
+        if time.monotonic() > until:
+            return True
+    return False
+
+
 def memory(programs: str) -> None:
     place = Place(programs, 3, ["--memory-max", "100MiB"])
     with place.cluster:
-        count = refused = 0
-        while refused < REFUSED_IN_A_ROW:  # a checkpoint may give memory back once more
-            if place.run("put", f"many/{count}", value=b"v" * 1_500_000).returncode == 0:
+        count = 0
+        for _ in range(100):
+            while place.run("put", f"many/{count}", value=b"v" * 1_500_000).returncode == 0:
                 count += 1
-                refused = 0
                 assert count < 100, "nobody minds"
-            else:
-                refused += 1
+            if stays_full(place):
+                break
         place.await_alarms({"memory-low"})
         what_adds_is_refused(place)
         assert place.works("get", "many/", "--prefix", "--count-only").strip() == str(count)
