@@ -156,7 +156,8 @@ void Staff::join(const raft::Membership& now, bool standby) {
   newcomer.move_to(record_of(id).peer_address + ":7401");
   oracle_.begins(id, known);
   joining_[id] = {name, standby};
-  cluster_.shared().world.after(prng_.between(Duration{}, seconds(3)), "joins", [it = &newcomer] {
+  const Duration late_max = seconds(standby ? 15 : 3);  // a spare may still be missing when a place is free for it
+  cluster_.shared().world.after(prng_.between(Duration{}, late_max), "joins", [it = &newcomer] {
     if (!it->is_up()) it->boot();
   });
 }
