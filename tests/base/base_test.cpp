@@ -22,6 +22,17 @@ TEST_CASE("crc32c of parts continues from the seed") {
     CHECK(crc32c(ByteView(text).substr(cut), crc32c(ByteView(text).substr(0, cut))) == crc32c(text));
 }
 
+TEST_CASE("crc32c of any length is that of one byte after the other") {
+  Prng prng(1);
+  std::string text;
+  std::uint32_t by_bytes = 7;
+  while (text.size() < 10'000) {
+    text += static_cast<char>(prng.between(0, 255));
+    by_bytes = crc32c(ByteView(&text.back(), 1), by_bytes);
+    REQUIRE(crc32c(text, 7) == by_bytes);
+  }
+}
+
 TEST_CASE("a slice of bytes keeps the buffer alive") {
   Bytes slice;
   {
