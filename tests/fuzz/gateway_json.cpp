@@ -1,18 +1,16 @@
 // Every reader of the interfaces of etcd on the same bytes, whole and in pieces: they read or refuse, and what they refuse can be
 // told.
+#include <google/protobuf/descriptor.h>
+
 #include <cstdint>
 #include <cstdlib>
+#include <memory>
 #include <string>
-#include <type_traits>
 #include <vector>
 
 #include "conclave/gateway_core/kv_request.hpp"
 #include "conclave/gateway_core/message_json.hpp"
 #include "conclave/gateway_core/v2_tree.hpp"
-#include "etcd/cluster.pb.h"
-#include "etcd/election.pb.h"
-#include "etcd/lease.pb.h"
-#include "etcd/watch.pb.h"
 
 using namespace conclave;
 using namespace conclave::gateway;
@@ -26,6 +24,20 @@ void plan(const etcdserverpb::TxnRequest& ask) {
   (void)plan_txn(ask, arena, problem);
 }
 
+/// An empty request of each call of each service.
+std::vector<std::unique_ptr<google::protobuf::Message>> every_request() {
+  using namespace google::protobuf;
+  std::vector<std::unique_ptr<Message>> requests;
+  for (const char* name : {"etcdserverpb.KV", "etcdserverpb.Watch", "etcdserverpb.Lease", "etcdserverpb.Cluster",
+                           "etcdserverpb.Maintenance", "etcdserverpb.Auth", "v3lockpb.Lock", "v3electionpb.Election"}) {
+    const ServiceDescriptor* service = DescriptorPool::generated_pool()->FindServiceByName(name);
+    if (service == nullptr) std::abort();
+    for (int i = 0; i < service->method_count(); ++i)
+      requests.emplace_back(MessageFactory::generated_factory()->GetPrototype(service->method(i)->input_type())->New());
+  }
+  return requests;
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
@@ -35,11 +47,13 @@ int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const JsonLimits limits{64 * 1024, 32};
   Problem no_json;
   const JsonDocument document = JsonDocument::parse(text, limits, no_json);
-  const auto read = [&](auto message) {
+  static const auto requests = every_request();
+  const auto read = [&](google::protobuf::Message& message) {
     Problem problem = no_json;
+    message.Clear();
     if (!problem) read_message(document.root(problem), message);
     if (!problem) (void)to_json(message);
-    if constexpr (std::is_same_v<decltype(message), etcdserverpb::TxnRequest>) plan(message);
+    if (const auto* ask = dynamic_cast<const etcdserverpb::TxnRequest*>(&message)) plan(*ask);
     // A problem can be told: the text of it is valid JSON whatever bytes it quotes.
     if (!problem) return;
     Problem untold;
@@ -47,14 +61,7 @@ int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     (void)JsonDocument::parse(told, {}, untold);
     if (untold || told.find("\"code\"") == std::string::npos) std::abort();
   };
-  read(etcdserverpb::RangeRequest());
-  read(etcdserverpb::PutRequest());
-  read(etcdserverpb::TxnRequest());
-  read(etcdserverpb::LeaseGrantRequest());
-  read(etcdserverpb::WatchRequest());
-  read(etcdserverpb::AlarmRequest());
-  read(etcdserverpb::MemberAddRequest());
-  read(v3electionpb::ProclaimRequest());
+  for (const auto& request : requests) read(*request);
   // The same bytes as they come in gRPC.
   etcdserverpb::TxnRequest txn;
   if (txn.ParseFromArray(data, static_cast<int>(size))) plan(txn);
