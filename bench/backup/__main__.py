@@ -1,8 +1,8 @@
 """What a copy of the state costs those who write meanwhile, and how long it takes to restore it. Three members on this machine.
 
-Puts come at a fixed rate, before and during `snapshot save`. They are measured in short windows, because one stall of a shared disk would decide the
-p99 of a long one. The restore of one member's directory is compared with reading the copy, writing it, and flushing that; neither finds the copy in
-the page cache.
+Puts come at a fixed rate for as long as a `snapshot save` takes, in turns without and with one. A disk that stalls by itself decides their p99;
+TMPDIR names another one. The restore of one member's directory is compared with reading the copy, writing it, and flushing that;
+neither finds the copy in the page cache.
 """
 import argparse
 import json
@@ -21,8 +21,6 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compare
 import conclave  # noqa: E402
 
 TIMEOUT_SECONDS = 600
-WINDOW_SECONDS = 1.5
-WINDOWS_WITHOUT = 20
 
 
 def seconds_of(*command: Any) -> float:
@@ -35,9 +33,9 @@ def asking(members: Any, program: str, *words: Any) -> list[str]:
     return [members.program(program), "--endpoints", ",".join(members.endpoints()), *map(str, words)]
 
 
-def p99_of_puts(members: Any, rate: int) -> float:
+def p99_of_puts(members: Any, rate: int, seconds: float) -> float:
     """In milliseconds."""
-    command = asking(members, "conclave-bench", "put", "--prefix", "load/", "--keys", 1000, "--rate", rate, "--duration", WINDOW_SECONDS, "--warm-up", 0.2, "--json")
+    command = asking(members, "conclave-bench", "put", "--prefix", "load/", "--keys", 1000, "--rate", rate, "--duration", seconds, "--warm-up", 0.2, "--json")
     report = json.loads(subprocess.run(command, check=True, capture_output=True, timeout=TIMEOUT_SECONDS).stdout)
     if report["errors"]:
         raise SystemExit(f"{report['errors']} puts failed")
@@ -51,18 +49,32 @@ def fill(members: Any, options: argparse.Namespace) -> None:
     seconds_of(*asking(members, "conclavectl", "compact", header["revision"]))
 
 
+def await_copies_deleted(folder: pathlib.Path) -> None:
+    """Members delete theirs slowly, which must not count as time without a save."""
+    deadline = time.monotonic() + TIMEOUT_SECONDS
+    while any(folder.glob("**/snapshots/*")):
+        if time.monotonic() > deadline:
+            raise SystemExit("a member keeps its copy")
+        time.sleep(0.2)
+
+
 def compare_saves(members: Any, copy: pathlib.Path, options: argparse.Namespace) -> None:
-    without = [p99_of_puts(members, options.rate) for _ in range(WINDOWS_WITHOUT)]
-    during = []
-    with ThreadPoolExecutor() as beside:
-        saving = beside.submit(seconds_of, *asking(members, "conclavectl", "snapshot", "save", copy))
-        while not saving.done():
-            during.append(p99_of_puts(members, options.rate))
-    print(f"A copy was saved in {saving.result():.0f} s and has {copy.stat().st_size >> 20} MiB.\n")
-    print("| p99 of puts | windows | median | worst |\n|---|---|---|---|")
-    for name, windows in (("before", without), ("meanwhile", during)):
-        print(f"| {name} | {len(windows)} | {statistics.median(windows):.1f} ms | {max(windows):.1f} ms |")
-    print(f"\nDuring a save the median p99 of puts is {statistics.median(during) / statistics.median(without):.2f} times that without.\n")
+    save = asking(members, "conclavectl", "snapshot", "save", copy)
+    seconds = seconds_of(*save)
+    ratios = []
+    print(f"A copy has {copy.stat().st_size >> 20} MiB.\n\n| save | p99 of puts without | with | ratio |\n|---|---|---|---|")
+    for _ in range(options.rounds):
+        copy.unlink()
+        await_copies_deleted(copy.parent)
+        os.sync()
+        without = p99_of_puts(members, options.rate, seconds)
+        with ThreadPoolExecutor() as beside:
+            saving = beside.submit(seconds_of, *save)
+            during = p99_of_puts(members, options.rate, seconds)
+        seconds = saving.result()
+        ratios.append(during / without)
+        print(f"| {seconds:.0f} s | {without:.1f} ms | {during:.1f} ms | {ratios[-1]:.2f} |", flush=True)
+    print(f"\nDuring a save the p99 of puts is {statistics.median(ratios):.2f} times that without.\n")
 
 
 def uncached(path: pathlib.Path) -> pathlib.Path:
@@ -91,7 +103,7 @@ def main() -> None:
     parser.add_argument("--mib", type=int, default=1024, help="of values in the store")
     parser.add_argument("--value-size", type=int, default=16384, help="bytes of each")
     parser.add_argument("--rate", type=int, default=2000, help="puts a second; 0: as many as 64 callers manage")
-    parser.add_argument("--rounds", type=int, default=5, help="of restores")
+    parser.add_argument("--rounds", type=int, default=5, help="of saves and of restores")
     parser.add_argument("--programs", default="build/bin", help="where conclave's programs are")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="conclave-bench-") as name:
