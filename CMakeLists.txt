@@ -84,9 +84,9 @@ foreach(part command_line backup tools/ctl http grpc server/http/core server/tel
   add_subdirectory(${part})
 endforeach()
 
-# What `./dev up` waits for is one batch each, because a second one costs 4 to 9 s for the same headers and templates. mvcc, where most
+# Large layers are one batch each, because a second one costs 4 to 9 s for the same headers and templates. mvcc, where most
 # changes begin, keeps its small batches.
-foreach(layer raft engine codec storage recipes_core ctl gateway app)
+foreach(layer raft engine codec storage recipes_core ctl gateway app client_c scheduler_program discovery_program)
   set_target_properties(conclave_${layer} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 endforeach()
 

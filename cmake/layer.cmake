@@ -81,7 +81,6 @@ function(conclave_test)
   target_link_libraries(${target} PRIVATE conclave_test_main conclave_test_support ${T_LIBS})
   conclave_paths_for(${sources})
   conclave_warnings(${target})
-  conclave_compile_quickly(${target})  # what is tested is optimised, the tests need not be
   set(command ${target} --order rand --rng-seed time)
   if(T_FORKS AND CONCLAVE_SANITIZE STREQUAL "thread")  # which cannot follow a process that forks when it has had threads
     set(command "${conclave_SOURCE_DIR}/tests/support/one_by_one.sh" $<TARGET_FILE:${target}>)

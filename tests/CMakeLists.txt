@@ -4,9 +4,12 @@ if(GOLD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT CONCLAVE_SANITIZE)
   add_link_options(-fuse-ld=gold)
 endif()
 
+# The code under test is optimised; the tests need not be. They compile fastest with -Og, which leaves less to assemble than -O0.
+add_compile_options($<$<CONFIG:Release,RelWithDebInfo>:-Og>)
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+
 # One Catch2 program per layer; a layer's tests link that layer and tests/support only.
 add_library(conclave_test_main STATIC support/main.cpp)
-conclave_compile_quickly(conclave_test_main)
 find_package(Catch2 3 QUIET)
 if(Catch2_FOUND)
   target_link_libraries(conclave_test_main PUBLIC Catch2::Catch2)
@@ -17,7 +20,14 @@ add_library(conclave_test_support STATIC ${support_sources})
 target_include_directories(conclave_test_support PUBLIC support/include)
 target_link_libraries(conclave_test_support PUBLIC conclave_base)
 conclave_warnings(conclave_test_support)
-conclave_paths_for(integration/process.cpp)  # which tests of several programs share
+conclave_optimise_less(conclave_test_support)  # its checkers search
+
+# Real members and other processes, for the tests of several programs.
+add_library(conclave_test_cluster STATIC integration/cluster.cpp integration/process.cpp)
+target_include_directories(conclave_test_cluster PUBLIC integration)
+target_link_libraries(conclave_test_cluster PUBLIC conclave_client conclave_test_support)
+conclave_warnings(conclave_test_cluster)
+conclave_paths_for(integration/process.cpp)
 
 conclave_test(NAME base LAYERS base)
 conclave_test(NAME support_test LAYERS base)
@@ -100,44 +110,38 @@ foreach(part access commands pipes reach terminal completion)
 endforeach()
 
 # Every request through every member of a healthy cluster, and not one error; by hand with more requests (docs/testing.md).
-add_executable(every_request every_request/main.cpp every_request/rounds.cpp every_request/together.cpp every_request/tally.cpp
-  integration/cluster.cpp integration/process.cpp)
-target_include_directories(every_request PRIVATE integration)
-target_link_libraries(every_request PRIVATE conclave_client conclave_test_support)
+add_executable(every_request every_request/main.cpp every_request/rounds.cpp every_request/together.cpp every_request/tally.cpp)
+target_link_libraries(every_request PRIVATE conclave_test_cluster)
 conclave_warnings(every_request)
-conclave_compile_quickly(every_request)
 add_dependencies(every_request conclaved)
 add_test(NAME every_request COMMAND every_request --requests 300 --timeout 20)
 set_tests_properties(every_request PROPERTIES TIMEOUT 600)
 
 # Recipes in real processes against real members.
 conclave_test(NAME recipes LAYERS recipes client LIBS conclave_asio TIMEOUT 600)
-target_sources(recipes_test PRIVATE integration/cluster.cpp integration/process.cpp)
-target_include_directories(recipes_test PRIVATE integration)
+target_link_libraries(recipes_test PRIVATE conclave_test_cluster)
 add_executable(recipes_worker recipes_worker/main.cpp)
 target_link_libraries(recipes_worker PRIVATE conclave_recipes conclave_client)
 conclave_warnings(recipes_worker)
-conclave_compile_quickly(recipes_worker)
 add_dependencies(recipes_test conclaved recipes_worker)
 
 # locksmith: its pure core, its groups against real members.
 if(TARGET conclave_locksmith_core)
   conclave_test(NAME locksmith_core LAYERS locksmith_core)
   conclave_test(NAME locksmith_groups LAYERS locksmith_groups TIMEOUT 300)
-  target_sources(locksmith_groups_test PRIVATE integration/cluster.cpp integration/process.cpp)
-  target_include_directories(locksmith_groups_test PRIVATE integration)
+  target_link_libraries(locksmith_groups_test PRIVATE conclave_test_cluster)
   add_dependencies(locksmith_groups_test conclaved)
   conclave_test(NAME locksmith_daemon LAYERS locksmith_daemon TIMEOUT 600)
-  target_sources(locksmith_daemon_test PRIVATE integration/cluster.cpp integration/process.cpp)
-  target_include_directories(locksmith_daemon_test PRIVATE integration)
+  target_link_libraries(locksmith_daemon_test PRIVATE conclave_test_cluster)
   target_link_libraries(locksmith_daemon_test PRIVATE ${SYSTEMD})
   add_dependencies(locksmith_daemon_test conclaved locksmithd)
 endif()
 
 # locksmithctl against real members.
 conclave_test(NAME locksmith_ctl LAYERS client LIBS conclave_locksmithctl TIMEOUT 300)
-target_sources(locksmith_ctl_test PRIVATE integration/cluster.cpp integration/process.cpp locksmith_daemon/fake_logind.cpp)
-target_include_directories(locksmith_ctl_test PRIVATE integration locksmith_daemon)
+target_link_libraries(locksmith_ctl_test PRIVATE conclave_test_cluster)
+target_sources(locksmith_ctl_test PRIVATE locksmith_daemon/fake_logind.cpp)
+target_include_directories(locksmith_ctl_test PRIVATE locksmith_daemon)
 target_link_libraries(locksmith_ctl_test PRIVATE ${SYSTEMD})
 add_executable(locksmithctl_as locksmith_ctl/as_user/main.cpp)
 target_link_libraries(locksmithctl_as PRIVATE conclave_locksmithctl)
@@ -155,17 +159,16 @@ set_tests_properties(locksmith_man PROPERTIES TIMEOUT 60)
 # locksmith-fleetlock against real members.
 if(TARGET conclave_locksmith_fleetlock)
   conclave_test(NAME locksmith_fleetlock LAYERS client LIBS conclave_locksmith_fleetlock nlohmann_json::nlohmann_json TIMEOUT 300)
-  target_sources(locksmith_fleetlock_test PRIVATE integration/cluster.cpp integration/process.cpp http/raw_http.cpp
-    locksmith_daemon/notify_socket.cpp)
-  target_include_directories(locksmith_fleetlock_test PRIVATE integration locksmith_daemon)
+  target_link_libraries(locksmith_fleetlock_test PRIVATE conclave_test_cluster)
+  target_sources(locksmith_fleetlock_test PRIVATE http/raw_http.cpp locksmith_daemon/notify_socket.cpp)
+  target_include_directories(locksmith_fleetlock_test PRIVATE locksmith_daemon)
   add_dependencies(locksmith_fleetlock_test conclaved locksmith-fleetlock)
 endif()
 
 # The scheduler's program: real members, schedulers, agents and work, and the settings that its manual page names.
 if(TARGET conclave-scheduler)
   conclave_test(NAME scheduler LAYERS client LIBS nlohmann_json::nlohmann_json TIMEOUT 600)
-  target_sources(scheduler_test PRIVATE integration/cluster.cpp integration/process.cpp)
-  target_include_directories(scheduler_test PRIVATE integration)
+  target_link_libraries(scheduler_test PRIVATE conclave_test_cluster)
   add_dependencies(scheduler_test conclaved conclave-scheduler)
   add_test(NAME scheduler_man
     COMMAND "${CMAKE_SOURCE_DIR}/tests/locksmith_man/pages.sh" "${CMAKE_SOURCE_DIR}/examples/scheduler/man" "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
@@ -259,8 +262,8 @@ set_tests_properties(gateway_v2_waits gateway_slow_clients gateway_many_waiters 
 
 # Health and metrics of real members, and what is loaded into Prometheus and Grafana.
 conclave_test(NAME pages LAYERS client TIMEOUT 300)
-target_sources(pages_test PRIVATE integration/cluster.cpp integration/process.cpp http/raw_http.cpp)
-target_include_directories(pages_test PRIVATE integration)
+target_link_libraries(pages_test PRIVATE conclave_test_cluster)
+target_sources(pages_test PRIVATE http/raw_http.cpp)
 target_link_libraries(pages_test PRIVATE OpenSSL::SSL OpenSSL::Crypto)
 add_dependencies(pages_test conclaved conclavectl)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)

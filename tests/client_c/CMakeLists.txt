@@ -1,7 +1,7 @@
 # The C library: programs compiled as C11 against its header and shared library alone, run against real members by client_c_test.
 conclave_test(NAME client_c LAYERS client TIMEOUT 600)
 set_tests_properties(client_c PROPERTIES COST 40)
-target_sources(client_c_test PRIVATE ../integration/cluster.cpp ../integration/process.cpp)
+target_link_libraries(client_c_test PRIVATE conclave_test_cluster)
 target_compile_definitions(client_c_test PRIVATE CONCLAVE_BIN_DIR="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 add_dependencies(client_c_test conclaved)
 

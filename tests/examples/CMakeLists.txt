@@ -1,6 +1,6 @@
 # The example programs under clients/*/examples and recipes/examples, compiled as their users compile them and run by examples_test.
 conclave_test(NAME examples LAYERS client TIMEOUT 300)
-target_sources(examples_test PRIVATE ../integration/cluster.cpp ../integration/process.cpp)
+target_link_libraries(examples_test PRIVATE conclave_test_cluster)
 target_compile_definitions(examples_test PRIVATE CONCLAVE_BIN_DIR="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 add_dependencies(examples_test conclaved)
 
@@ -13,7 +13,6 @@ function(conclave_examples prefix pattern library)
     add_executable(${example} "${source}")
     target_link_libraries(${example} PRIVATE ${library})
     target_compile_options(${example} PRIVATE -Wall -Wextra -pedantic -Werror)
-    conclave_compile_quickly(${example})
     set_target_properties(${example} PROPERTIES OUTPUT_NAME ${prefix}_${stem} C_STANDARD 11 C_EXTENSIONS OFF
       RUNTIME_OUTPUT_DIRECTORY "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/examples")
     add_dependencies(examples_test ${example})

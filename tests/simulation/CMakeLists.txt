@@ -5,6 +5,8 @@ target_include_directories(conclave_simulation PUBLIC "${CMAKE_CURRENT_SOURCE_DI
 target_link_libraries(conclave_simulation PUBLIC conclave_base conclave_raft conclave_mvcc conclave_engine
   conclave_codec conclave_session_core conclave_recipes_core conclave_locksmith_fleet conclave_scheduler_core conclave_scheduler conclave_test_support)
 conclave_warnings(conclave_simulation)
+conclave_optimise_less(conclave_simulation)
+set_target_properties(conclave_simulation PROPERTIES UNITY_BUILD_BATCH_SIZE 16)  # it is built last, and by both processors
 
 add_executable(conclave-sim main.cpp)
 target_link_libraries(conclave-sim PRIVATE conclave_simulation)
@@ -17,7 +19,6 @@ add_executable(simulation_test simulation_test.cpp recipe_costs_test.cpp recipe_
 target_include_directories(simulation_test PRIVATE "${CMAKE_SOURCE_DIR}/tests" "${CMAKE_SOURCE_DIR}/tests/contract")
 target_link_libraries(simulation_test PRIVATE conclave_simulation conclave_test_main conclave_test_support)
 conclave_warnings(simulation_test)
-conclave_compile_quickly(simulation_test)
 add_test(NAME simulation COMMAND simulation_test WORKING_DIRECTORY "${CMAKE_BINARY_DIR}")
 set_tests_properties(simulation PROPERTIES TIMEOUT 3600 COST 100)
 
@@ -33,6 +34,7 @@ function(conclave_mutant layer name)
   target_compile_definitions(${target} PRIVATE CONCLAVE_MUTANT_${name}=1)
   target_link_libraries(${target} PRIVATE conclave_simulation)
   conclave_warnings(${target})
+  conclave_optimise_less(${target})
   set_property(GLOBAL APPEND PROPERTY CONCLAVE_MUTANT_TARGETS ${target})
 endfunction()
 if(CONCLAVE_MUTANTS)
