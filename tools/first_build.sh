@@ -1,14 +1,13 @@
 #!/bin/bash
-# first_build.sh up|test: how long a newcomer waits, with the parts, from a fresh clone of the last commit and nothing in any cache.
-#   up    until three members are healthy, on a Debian machine that has nothing but apt (a minimal tree; needs root and mmdebstrap)
-#   test  until all tests have run, on this machine
+# first_build.sh up|test: how long a newcomer waits, with the parts: a clone of the last commit in a minimal Debian tree (needs root and mmdebstrap).
+#   up    until three members are healthy
+#   test  until all tests have run
 # Anything else that the machine does meanwhile counts, too. docs/testing.md has the figures.
 set -euo pipefail
 tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 readonly tree what=${1:-}
 case $what in
-  up) [ "$(id -u)" = 0 ] || exec sudo -- "${BASH_SOURCE[0]}" "$@" ;;
-  test) ;;
+  up | test) [ "$(id -u)" = 0 ] || exec sudo -- "${BASH_SOURCE[0]}" "$@" ;;
   *) sed -n '2,5s/^# *//p' "${BASH_SOURCE[0]}" >&2; exit 2 ;;
 esac
 scratch=$(mktemp -d /var/tmp/conclave-first-XXXXXX)
@@ -30,22 +29,19 @@ parts() {
   printf '\n%s%-12s %5d s\n%-12s %5d s\n' "$table" "$name" $((SECONDS - since)) together $((SECONDS - start))
 }
 
-clone() { git clone --quiet "file://$tree" "$1"; }
+sources=(/etc/apt/sources.list.d/debian.sources)
+[ -f "${sources[0]}" ] || sources=(/etc/apt/sources.list)
+mmdebstrap --quiet --variant=apt --include=git "$(. /etc/os-release && printf '%s' "$VERSION_CODENAME")" "$root" "${sources[@]}"
+# How this machine reaches its package archives holds inside, too.
+cp /etc/resolv.conf /etc/hosts "$root/etc/"
+grep -lsE '^Acquire' /etc/apt/apt.conf.d/* | xargs -r cp -t "$root/etc/apt/apt.conf.d/"
+[ ! -d /usr/local/share/ca-certificates ] || cp -r /usr/local/share/ca-certificates "$root/usr/local/share/"
+git clone --quiet "file://$tree" "$root/conclave"
 
-if [ "$what" = up ]; then
-  sources=(/etc/apt/sources.list.d/debian.sources)
-  [ -f "${sources[0]}" ] || sources=(/etc/apt/sources.list)
-  mmdebstrap --quiet --variant=apt "$(. /etc/os-release && printf '%s' "$VERSION_CODENAME")" "$root" "${sources[@]}"
-  cp /etc/resolv.conf /etc/hosts "$root/etc/"
-  # How this machine reaches its package archive holds inside, too.
-  grep -lsE '^Acquire' /etc/apt/apt.conf.d/* | xargs -r cp -t "$root/etc/apt/apt.conf.d/"
-  clone "$root/conclave"
-  # Its members end with the command.
-  unshare --mount --pid --fork --kill-child --mount-proc="$root/proc" \
-    chroot "$root" env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root /conclave/dev up 2>&1 |
-    parts packages='^installing' preparing='^preparing' compiling='^step' starting='^starting'
-else
-  clone "$scratch/conclave"
-  XDG_CACHE_HOME=$scratch/cache CCACHE_DIR=$scratch/cache/ccache "$scratch/conclave/dev" test 2>&1 |
-    parts packages='^installing' compiling='^\[' testing='^Test project'
-fi
+# Not chroot, in which tests could make no namespaces of their own. Mounts and processes end with the command.
+# shellcheck disable=SC2016  # the inner shell expands them
+readonly ENTER='mount --bind "$0" "$0" && cd "$0" && mount -t proc proc proc && mount --rbind /dev dev && mount --rbind /sys sys &&
+  pivot_root . mnt && umount -l /mnt && "$@"'
+unshare --mount --pid --fork --kill-child bash -c "$ENTER; exit" "$root" \
+  env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt /conclave/dev "$what" 2>&1 |
+  parts packages='^installing' preparing='^(preparing|Preset)' compiling='^(step|\[)' starting='^starting [0-9]' testing='^Test project'

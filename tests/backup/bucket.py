@@ -7,7 +7,6 @@ import http.server
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import threading
 import time
@@ -20,13 +19,12 @@ CREDENTIALS = {"AWS_ACCESS_KEY_ID": "S3RVER", "AWS_SECRET_ACCESS_KEY": "S3RVER",
 
 
 def installed(build):
-    """The program, fetched once; None where that cannot be done."""
+    """The program, fetched once."""
     folder = pathlib.Path(build) / "bucket_program"
     program = folder / "node_modules/.bin/s3rver"
-    if not program.exists() and shutil.which("npm"):
-        subprocess.run(["npm", "install", "--no-audit", "--no-fund", "--prefix", folder, S3RVER], timeout=INSTALL_SECONDS,
-                       stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False)
-    return program if program.exists() else None
+    if not program.exists():
+        subprocess.run(["npm", "install", "--no-audit", "--no-fund", "--prefix", folder, S3RVER], timeout=INSTALL_SECONDS, check=True)
+    return program
 
 
 def is_signed(asked, body):

@@ -83,10 +83,7 @@ class ContinuousTest(BackupTest):
                 self.lose_everything(self.folder / f"backup{seed}", seed)
 
     def bucket(self):
-        program = installed(self.programs.parent)
-        if program is None:
-            self.skipTest("s3rver cannot be installed")
-        bucket = Bucket(program, self.folder / "bucket")
+        bucket = Bucket(installed(self.programs.parent), self.folder / "bucket")
         self.addCleanup(bucket.close)
         return bucket
 

@@ -1,12 +1,10 @@
 #!/usr/bin/env python3
-"""Programs on etcd's own client libraries, unchanged, against one member and three: Go's clientv3 (Debian's golang-etcd-server-dev) and npm's etcd3. What
-is not installed is left out, and said.
+"""Programs on etcd's own client libraries, unchanged, against one member and three: Go's clientv3 (Debian's golang-etcd-server-dev) and npm's etcd3.
 
     client_programs.py CONCLAVED BUILD_DIRECTORY
 """
 import os
 import pathlib
-import shutil
 import subprocess
 import sys
 
@@ -19,9 +17,7 @@ ETCD3 = "etcd3@1.1.2"
 
 
 def go_program(directory):
-    """Its command, or None."""
-    if shutil.which("go") is None or not (GO_PATH / "src/go.etcd.io/etcd/clientv3").is_dir():
-        return None
+    """Its command."""
     program = directory / "clientv3"
     environment = {**os.environ, "GOPATH": str(GO_PATH), "GO111MODULE": "off", "GOFLAGS": "", "GOCACHE": str(directory / "go")}
     subprocess.run(["go", "build", "-o", program, "."], cwd=HERE / "go", env=environment, timeout=BUILD_SECONDS, check=True)
@@ -30,13 +26,8 @@ def go_program(directory):
 
 def node_program(directory):
     """Likewise; the package is fetched once."""
-    if shutil.which("node") is None or shutil.which("npm") is None:
-        return None
     if not (directory / "node_modules/etcd3").is_dir():
-        fetched = subprocess.run(["npm", "install", "--no-audit", "--no-fund", "--prefix", directory, ETCD3], timeout=INSTALL_SECONDS,
-                                 stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False)
-        if fetched.returncode != 0:
-            return None
+        subprocess.run(["npm", "install", "--no-audit", "--no-fund", "--prefix", directory, ETCD3], timeout=INSTALL_SECONDS, check=True)
     return ["env", f"NODE_PATH={directory / 'node_modules'}", "node", str(HERE / "etcd3.js")]
 
 
@@ -45,9 +36,6 @@ def main(arguments):
     directory.mkdir(parents=True, exist_ok=True)
     failures = 0
     for name, command in (("clientv3", go_program(directory)), ("etcd3", node_program(directory))):
-        if command is None:
-            print(f"{name} is not installed")
-            continue
         for members in (1, 3):
             with Cluster(arguments[0], members=members) as cluster:
                 endpoints = ",".join(f"127.0.0.1:{port}" for port in cluster.http_ports)
