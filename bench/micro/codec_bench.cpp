@@ -96,7 +96,7 @@ void events_are_encoded_for_a_watch_group(benchmark::State& state) {
   for (std::int64_t i = 0; i < state.range(0); ++i)
     events.push_back({mvcc::EventKind::put, mvcc::EventCause::request, micro::key_value(static_cast<std::uint64_t>(i)), nullptr});
   const codec::EventEncoder encoder;
-  for (auto _ : state) benchmark::DoNotOptimize(encoder.encode(events, false, false));
+  for (auto _ : state) benchmark::DoNotOptimize(encoder.encode(events, {}, false, false));
   count_items(state, state.range(0));
 }
 BENCHMARK(events_are_encoded_for_a_watch_group)->Arg(1)->Arg(100);

@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 """history_test.py BIN_DIR: what was when, who changed it, and how it is taken back."""
+import base64
+import json
 import time
+import urllib.request
 
 from real import BackupTest, main, wait_until
 
@@ -40,12 +43,75 @@ class HistoryTest(BackupTest):
         self.cluster.ctl("del", "a/1")
         self.cluster.ctl("put", "c", "last")
         lines = [line.split("  ") for line in self.cluster.ctl("log", "a/").stdout.splitlines()]
-        self.assertEqual([line[2:] for line in lines], [["CREATE", "a/1"], ["PUT", "a/1", "by ann"], ["DELETE", "a/1", "by ann"]])
+        self.assertEqual([line[2:] for line in lines], [["CREATE", "a/1"], ["PUT", "a/1", "lease of ann"], ["DELETE", "a/1", "lease of ann"]])
         revisions = [int(line[1]) for line in lines]
         self.assertEqual(revisions, sorted(revisions))
         self.assertEqual(len(self.cluster.ctl("log").stdout.splitlines()), 5)
         self.assertEqual(self.cluster.ctl("log", "nothing/").stdout, "")
         self.assertIn("\ny\n", self.cluster.ctl("log", "a/", "--values").stdout)
+
+    def changes(self, *words):
+        return [line.split("  ", 2)[2] for line in self.cluster.ctl(*words).stdout.splitlines()]
+
+    def with_users(self):
+        """Ann has a/, Bo has the home b/. Gives the flags of root and of both."""
+        password = self.folder / "password"
+        password.write_text("long enough\n")
+        password.chmod(0o600)
+        for name in ("root", "ann", "bo"):
+            self.cluster.ctl("user", "add", name, "--password-file", password)
+            if name != "root":
+                self.cluster.ctl("role", "add", name)
+                self.cluster.ctl("role", "grant", name, "readwrite", "--prefix", f"{name[0]}/")
+            self.cluster.ctl("user", "grant", name, name)
+        self.cluster.ctl("user", "home", "bo", "b/")
+        return [("--user", name, "--password-file", password) for name in ("root", "ann", "bo")]
+
+    def test_the_log_names_the_user_of_each_change_also_after_a_restart(self):
+        root, ann, bo = self.with_users()
+        self.cluster.ctl("put", "a/1", "x")
+        self.cluster.ctl("auth", "enable")
+        self.cluster.ctl(*ann, "put", "a/1", "y")
+        self.cluster.ctl(*root, "del", "a/1")
+        self.cluster.ctl(*bo, "put", "k", "x")
+        put = urllib.request.Request(f"http://127.0.0.1:{self.cluster.http_ports['n1']}/v3/kv/put", b'{"key": "%s"}' % base64.b64encode(b"a/2"),
+                                     {"Authorization": "Basic " + base64.b64encode(b"ann:long enough").decode()})
+        urllib.request.urlopen(put, timeout=20).close()
+        self.cluster.ctl(*root, "put", "last", "x")
+        wanted = ["CREATE  a/1", "PUT  a/1  by ann", "DELETE  a/1  by root", "CREATE  a/2  by ann"]
+        self.assertEqual(self.changes(*root, "log", "a/"), wanted)
+        self.assertEqual(json.loads(self.cluster.ctl(*root, "-w", "json", "log", "b/").stdout)["user"], "bo")
+        self.cluster.ctl(*root, "auth", "disable")
+        self.cluster.processes["n1"].terminate()  # so that history is read from its files, and not made again from the log
+        self.cluster.processes["n1"].wait()
+        self.cluster.serve()
+        self.assertEqual(self.changes("log", "a/"), wanted)
+
+    def test_a_user_sees_the_log_of_the_keys_that_she_may_read(self):
+        root, ann, bo = self.with_users()
+        self.cluster.ctl("auth", "enable")
+        for key in ("a/1", "b/1", "c/1"):
+            self.cluster.ctl(*root, "put", key, "x")
+        self.assertEqual(self.changes(*ann, "log", "a/"), ["CREATE  a/1  by root"])
+        self.assertEqual(self.changes(*bo, "log"), ["CREATE  1  by root"])
+        self.assertIn("permission denied", self.cluster.ctl(*ann, "log", "b/", code=1).stderr)
+
+    def test_nobody_can_put_the_blame_on_another(self):
+        _, ann, _ = self.with_users()
+        (self.folder / "password").write_text("a wrong guess\n")
+        self.cluster.ctl(*ann, "put", "k", "x")  # let in, for access control is off
+        self.cluster.ctl("put", "k  by root", "x")
+        self.cluster.ctl("put", "k\n\x1b[A", "x")
+        self.assertEqual(self.changes("log"), ["CREATE  k", 'CREATE  "k  by root"', 'CREATE  "k\\n\\u001b[A"'])
+
+    def test_the_log_begins_where_history_does(self):
+        for key in ("oldest", "old", "kept", "new"):
+            self.cluster.ctl("put", key, "x")
+        kept = self.cluster.revision() - 1
+        self.cluster.ctl("compact", kept)
+        self.assertEqual(self.changes("log")[-1:], ["CREATE  new"])
+        self.assertRegex(self.cluster.ctl("log").stderr, "are compacted|reaches back only")
+        self.assertIn(f"history begins at revision {kept}", self.cluster.ctl("undo", kept - 1, code=1).stderr)
 
     def test_a_revision_is_taken_back_whole_or_not_at_all(self):
         self.cluster.ctl("put", "a", "1")

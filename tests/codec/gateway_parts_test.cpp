@@ -50,7 +50,7 @@ TEST_CASE("a command that was encoded here is read like one from a client") {
 
 TEST_CASE("events are read back as they were encoded") {
   const auto events = test::events();
-  const Bytes encoded = codec::EventEncoder().encode(events, true, false);
+  const Bytes encoded = codec::EventEncoder().encode(events, {}, true, false);
   const auto views = codec::read_events(encoded.view());
   REQUIRE(views.has_value());
   REQUIRE(views->size() == events.size());
@@ -69,7 +69,7 @@ TEST_CASE("events are read back as they were encoded") {
 
 TEST_CASE("damaged events are refused, or read within their bytes") {
   Prng prng(11);
-  const Bytes encoded = codec::EventEncoder().encode(test::events(), true, false);
+  const Bytes encoded = codec::EventEncoder().encode(test::events(), {}, true, false);
   for (int i = 0; i < 2000; ++i) {
     const Bytes damaged{test::damaged(encoded.view(), prng)};
     if (const auto views = codec::read_events(damaged.view()); !views.has_value()) CHECK(views.error().code == Errc::malformed);

@@ -126,7 +126,7 @@ TEST_CASE("an encoder can be used again after a large answer") {
 
 TEST_CASE("events are encoded once and shared by the pushes") {
   const auto events = test::events();
-  const Bytes encoded = codec::EventEncoder().encode(events, true, false);
+  const Bytes encoded = codec::EventEncoder().encode(events, {}, true, false);
   codec::ClientEncoder encoder;
   const std::vector<engine::WatchId> watches = {engine::WatchId(4), engine::WatchId(7)};
   const auto push = encoder.events_push(watches, Revision(8), encoded, true);
@@ -156,12 +156,12 @@ TEST_CASE("events are encoded once and shared by the pushes") {
 
 TEST_CASE("events leave out what a watch does not want") {
   const auto events = test::events();
-  const Bytes bare = codec::EventEncoder().encode(events, false, true);
+  const Bytes bare = codec::EventEncoder().encode(events, {}, false, true);
   const auto& table = root<wire::Events>(bare);
   CHECK(table.events()->Get(0)->prev() == nullptr);
   CHECK(table.events()->Get(0)->kv()->value() == nullptr);
   CHECK(text(table.events()->Get(0)->kv()->key()) == "a");
-  const Bytes previous_keys = codec::EventEncoder().encode(events, true, true);
+  const Bytes previous_keys = codec::EventEncoder().encode(events, {}, true, true);
   CHECK(root<wire::Events>(previous_keys).events()->Get(0)->prev()->value() == nullptr);
 }
 

@@ -225,7 +225,7 @@ TEST_CASE("a field of a later version is refused in reads and asks too") {
     builder.Finish(wire::CreateAsk(builder, kind, body));
     return refusal(FrameKind::ask, Bytes::copy_of(test::view_of(builder)));
   };
-  CHECK(ask_of(wire::AskBody::WatchCreate, wire::WatchCreate::VT_BOOKMARKS) == Errc::unsupported);
+  CHECK(ask_of(wire::AskBody::WatchCreate, wire::WatchCreate::VT_BOOKMARK_WHEN_CAUGHT_UP) == Errc::unsupported);
   CHECK(ask_of(wire::AskBody::WatchCancel, wire::WatchCancel::VT_WATCH) == Errc::unsupported);
   CHECK(ask_of(wire::AskBody::TurnWatch, wire::TurnWatch::VT_WITH) == Errc::unsupported);
   CHECK(ask_of(wire::AskBody::MoveLeaderAsk, wire::MoveLeaderAsk::VT_TO) == Errc::unsupported);

@@ -33,6 +33,8 @@ TEST_CASE("rows keep their fields") {
   REQUIRE(history.batches.size() == 2);
   CHECK(history.last == Revision(8));
   CHECK(history.batches[0]->revision == Revision(7));
+  CHECK(history.batches[0]->user.empty());
+  CHECK(history.batches[1]->user == "ann");
   const auto expected = test::events();
   REQUIRE(history.batches[1]->events.size() == expected.size());
   for (std::size_t i = 0; i < expected.size(); ++i) {

@@ -321,7 +321,7 @@ std::vector<mvcc::Row> rows() {
     out.emplace_back(mvcc::OutcomeRow{LeaseId(4), RequestSeq(++sequence), std::move(response)});
   }
   const auto first = std::make_shared<const mvcc::EventBatch>(mvcc::EventBatch{Revision(7), events()});
-  const auto second = std::make_shared<const mvcc::EventBatch>(mvcc::EventBatch{Revision(8), events()});
+  const auto second = std::make_shared<const mvcc::EventBatch>(mvcc::EventBatch{Revision(8), events(), "ann"});
   out.emplace_back(mvcc::HistoryRow{Revision(8), {first, second}});
   out.emplace_back(
       mvcc::MetaRow{Index(50), Term(3), cluster_time_from_millis(98'000), Revision(8), Revision(2), MachineVersion(1)});

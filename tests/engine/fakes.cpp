@@ -88,7 +88,7 @@ Result<mvcc::Batch> WordCodec::decode(const Bytes& payload, Arena& arena) const 
   return mvcc::Batch{kept.head.version, kept.head.stamp, commands, with_quota ? kept.head.quota_bytes : UINT64_MAX};
 }
 
-Bytes WordEncoder::encode(std::span<const mvcc::Event> events, bool, bool) const {
+Bytes WordEncoder::encode(std::span<const mvcc::Event> events, ByteView, bool, bool) const {
   std::string text;
   for (const mvcc::Event& event : events)
     text += (text.empty() ? "" : " ") + std::string(event.kind == mvcc::EventKind::put ? "+" : "-") + std::string(event.kv->key());

@@ -36,7 +36,7 @@ class WordCodec final : public BatchCodec {
 
 class WordEncoder final : public EventEncoder {
  public:
-  [[nodiscard]] Bytes encode(std::span<const mvcc::Event> events, bool want_previous, bool keys_only) const override;
+  [[nodiscard]] Bytes encode(std::span<const mvcc::Event> events, ByteView user, bool want_previous, bool keys_only) const override;
 };
 
 /// Whoever says the verifier knows the password. Answers wait in `done`.

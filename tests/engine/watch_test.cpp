@@ -191,6 +191,21 @@ TEST_CASE("a member without a leader says so after an election timeout, and when
   CHECK(bench[follower].clients.leader_news == std::vector<bool>{false, true});
 }
 
+TEST_CASE("a watch that asks for it gets a bookmark as soon as it has caught up") {
+  const bool asks = GENERATE(false, true);
+  Bench bench(1);
+  bench.elect();
+  for (const char* write : {"put a x", "put b x"}) bench.write(0, write);
+  bench.settle();
+  WatchCreate create = prefix_watch(1, "a");
+  create.from = Revision(1);
+  create.bookmark_when_caught_up = asks;
+  bench.ask(0, create);
+  bench.settle();
+  CHECK(bench[0].clients.pushed.size() == 1);
+  CHECK(bench[0].clients.bookmarks == std::vector<Revision>(asks ? 1 : 0, bench[0].engine->machine().revision()));
+}
+
 TEST_CASE("progress is told when nothing before it is still to come") {
   Bench bench(1, [](Config& config) { config.watch_queue_bytes_max = 200; });
   bench.elect();

@@ -100,7 +100,7 @@ class Store {
 
   void push(const mvcc::EventBatch& batch) {
     for (const bool keys_only : {false, true}) {
-      const Bytes events = codec::EventEncoder().encode(batch.events, true, keys_only);
+      const Bytes events = codec::EventEncoder().encode(batch.events, {}, true, keys_only);
       const auto read = codec::read_events(events.view());
       demand(read.has_value() && read->size() == batch.events.size(), "events that were pushed can be read");
     }

@@ -57,7 +57,7 @@ void write_client_frames(const std::filesystem::path& directory) {
   }
   Seeds pushes(directory, "push");
   const engine::WatchId watch(5);
-  const Bytes events = codec::EventEncoder().encode(test::events(), true, false);
+  const Bytes events = codec::EventEncoder().encode(test::events(), {}, true, false);
   pushes.add(test::joined(encoder.events_push({&watch, 1}, Revision(9), events, true)));
   pushes.add(encoder.bookmark_push({&watch, 1}, Revision(9)).view());
   pushes.add(encoder.watch_ended_push(watch, {Errc::compacted, Revision(3)}).view());
@@ -87,7 +87,7 @@ void write_records(const std::filesystem::path& directory) {
   entries.add(tagged(0, codec::encode_entry({{Term(1), Index(1)}, test::membership()}, 0).bytes));
   entries.add(tagged(0, codec::encode_entry({{Term(1), Index(2)}, batch}, 0).bytes));
   Seeds(directory, "batch").add(tagged(7, batch.view()));
-  Seeds(directory, "events").add(tagged(8, codec::EventEncoder().encode(test::events(), true, false).view()));
+  Seeds(directory, "events").add(tagged(8, codec::EventEncoder().encode(test::events(), {}, true, false).view()));
   Seeds small(directory, "small");
   small.add(tagged(9, codec::encode_snapshot_meta(raft::SnapshotMeta{{Term(1), Index(2)}, test::membership(), 0})));
   Seeds rows(directory, "row");

@@ -255,3 +255,26 @@ TEST_CASE("a quota bounds the keys, bytes and leases under its prefix, and alway
   CHECK(list.quotas[0].used.leases == 1);
   CHECK(shop.replays());
 }
+
+TEST_CASE("history names the user of each revision, and not the owner of what was changed") {
+  Shop shop;
+  const Revision first = shop.machine().revision().next();
+  const LeaseId lease = as<LeaseGranted>(shop.as_user("ann", LeaseGrant{{}, seconds(10), {}, {}})).id;
+  shop.ann(put("a/2", "x", lease));
+  shop.as_user("root", erase(one("a/1")));
+  shop.as_user("root", LeaseRevoke{lease});
+  shop.as_user("root", just(AccessVerb::disable));
+  shop.ann(put("b/1", "known"));
+  shop.run(put("b/1", "unknown"));
+  std::vector<std::string> users;
+  for (const auto& batch : shop.machine().events_from(first, 10)) users.push_back(batch->user);
+  CHECK(users == std::vector<std::string>{"ann", "root", "root", "ann", ""});
+}
+
+TEST_CASE("history names no user while a member may run that cannot read it") {
+  const auto version = GENERATE(1U, 3U, 4U);
+  World world;
+  world.run(SetMachineVersion{MachineVersion(version)});
+  world.as_user("ann", put("a", "x"));
+  CHECK(world.machine().events_from(world.machine().revision(), 1).at(0)->user == (version == 4 ? "ann" : ""));
+}

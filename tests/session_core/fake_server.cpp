@@ -45,7 +45,8 @@ void describe_write(const wire::WriteRequest& write, Sent& sent) {
 
 void describe_ask(const wire::Ask& ask, Sent& sent) {
   if (const auto* watch = ask.body_as_WatchCreate()) {
-    sent.what = "watch from " + std::to_string(watch->from());
+    sent.what = "watch from " + std::to_string(watch->from()) +
+             (watch->bookmark_when_caught_up() ? " with progress" : "");
     sent.keys = text_of(watch->keys()->begin());
   }
   if (ask.body_as_WatchCancel() != nullptr) sent.what = "cancel";

@@ -4,7 +4,7 @@
 
 namespace conclave::codec {
 
-Bytes EventEncoder::encode(std::span<const mvcc::Event> events, bool want_previous, bool keys_only) const {
+Bytes EventEncoder::encode(std::span<const mvcc::Event> events, ByteView user, bool want_previous, bool keys_only) const {
   constexpr std::size_t table_bytes = 96;  // roughly, of an event and its key value
   std::size_t bytes = 64;
   for (const auto& event : events) bytes += table_bytes + event.kv->key().size() + (keys_only ? 0 : event.kv->value().size());
@@ -18,7 +18,8 @@ Bytes EventEncoder::encode(std::span<const mvcc::Event> events, bool want_previo
     offsets.push_back(
         wire::CreateEvent(builder, static_cast<wire::EventKind>(event.kind), static_cast<wire::EventCause>(event.cause), kv, prev));
   }
-  builder.Finish(wire::CreateEvents(builder, builder.CreateVector(offsets)));
+  const auto name = user.empty() ? flatbuffers::Offset<flatbuffers::String>(0) : builder.CreateString(user.data(), user.size());
+  builder.Finish(wire::CreateEvents(builder, builder.CreateVector(offsets), name));
   // The finished buffer is shared by every connection that gets it: it is taken over, not copied.
   auto owner = std::make_shared<flatbuffers::DetachedBuffer>(builder.Release());
   const ByteView view(reinterpret_cast<const char*>(owner->data()), owner->size());

@@ -6,6 +6,7 @@ namespace {
 
 constexpr std::size_t batch_bytes_min = 12;
 constexpr std::size_t event_bytes_min = 44;
+constexpr std::uint32_t user_follows = 1U << 31;  // in the count of events
 
 std::size_t event_bytes(const mvcc::Event& event) {
   std::size_t bytes = event_bytes_min + event.kv->key().size() + event.kv->value().size();
@@ -57,9 +58,24 @@ bool read_event(ByteReader& reader, mvcc::Event& out) {
   return true;
 }
 
+void append_batch(std::string& out, const mvcc::EventBatch& batch) {
+  append_u64(out, batch.revision.value());
+  append_u32(out, static_cast<std::uint32_t>(batch.events.size()) | (batch.user.empty() ? 0 : user_follows));
+  if (!batch.user.empty()) {
+    append_u32(out, static_cast<std::uint32_t>(batch.user.size()));
+    out.append(batch.user);
+  }
+  for (const auto& event : batch.events) append_event(out, event);
+}
+
 bool read_batch(ByteReader& reader, mvcc::EventBatch& out) {
   out.revision = Revision(reader.u64());
-  const std::size_t events = reader.u32();
+  const std::uint32_t count = reader.u32();
+  if ((count & user_follows) != 0) {
+    out.user = reader.take(reader.u32());
+    if (out.user.empty()) return false;
+  }
+  const std::size_t events = count & ~user_follows;
   if (!reader.ok() || events > reader.left() / event_bytes_min) return false;
   out.events.resize(events);
   for (auto& event : out.events) {
@@ -73,16 +89,12 @@ bool read_batch(ByteReader& reader, mvcc::EventBatch& out) {
 void append_batches(std::string& out, const std::vector<mvcc::EventBatchPtr>& batches) {
   std::size_t bytes = out.size() + 4;
   for (const auto& batch : batches) {
-    bytes += batch_bytes_min;
+    bytes += batch_bytes_min + 4 + batch->user.size();
     for (const auto& event : batch->events) bytes += event_bytes(event);
   }
   out.reserve(bytes);
   append_u32(out, static_cast<std::uint32_t>(batches.size()));
-  for (const auto& batch : batches) {
-    append_u64(out, batch->revision.value());
-    append_u32(out, static_cast<std::uint32_t>(batch->events.size()));
-    for (const auto& event : batch->events) append_event(out, event);
-  }
+  for (const auto& batch : batches) append_batch(out, *batch);
 }
 
 bool read_batches(ByteReader& reader, std::vector<mvcc::EventBatchPtr>& out) {

@@ -29,6 +29,8 @@ inline mvcc::KeyValue::Versions read_versions(ByteReader& reader) {
 ///     u32 count, and for each batch: u64 revision  u32 count of events, and for each event:
 ///        u8 kind  u8 cause  u8 1 if there is a version before  u8 zero  u32 key length  u32 value length  versions  key  value
 ///        and the version before: u32 value length  versions  value (its key is the same)
+///
+/// If the highest bit of the count of events is set, u32 length and the name of the user stand before the events.
 void append_batches(std::string& out, const std::vector<mvcc::EventBatchPtr>& batches);
 /// False for bytes that append_batches did not make.
 [[nodiscard]] bool read_batches(ByteReader& reader, std::vector<mvcc::EventBatchPtr>& out);

@@ -96,7 +96,7 @@ Result<ClientBody> decode_read(const Bytes& payload, const mvcc::Limits& limits)
 Unexpected no_watch_id() { return fail(Errc::invalid_argument, "a watch needs an id that is not zero"); }
 
 Result<ClientBody> watch_create(const wire::WatchCreate& wire, OpReader& reader) {
-  if (has_unknown_fields(&wire, wire::WatchCreate::VT_BOOKMARKS)) return unknown_field();
+  if (has_unknown_fields(&wire, wire::WatchCreate::VT_BOOKMARK_WHEN_CAUGHT_UP)) return unknown_field();
   if (wire.watch() == 0) return no_watch_id();
   const auto keys = reader.keys(wire.keys());
   if (!keys) return fail(keys.error());
@@ -111,6 +111,7 @@ Result<ClientBody> watch_create(const wire::WatchCreate& wire, OpReader& reader)
   create.spec.keys_only = wire.keys_only();
   create.from = Revision(wire.from());
   create.bookmarks = wire.bookmarks();
+  create.bookmark_when_caught_up = wire.bookmark_when_caught_up();
   return ClientBody(std::move(create));
 }
 

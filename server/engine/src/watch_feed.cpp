@@ -45,6 +45,7 @@ void WatchFeed::create(ConnectionId id, RequestId request, const WatchCreate& cr
   watch.group = index_.acquire(create.spec);
   watch.next = next;
   watch.bookmarks = create.bookmarks;
+  watch.bookmark_when_caught_up = create.bookmark_when_caught_up;
   ++watch_count_;
   count_for_quotas(create.spec.begin, true);
   context_.reply(id, request, WatchCreated{next});
@@ -114,6 +115,9 @@ void WatchFeed::make_live(const Key& key, Watch& watch) {
   watch.reading = false;
   behind_.erase(key);
   live_[watch.group][key.first].push_back(key.second);
+  if (!watch.bookmark_when_caught_up) return;
+  connections_.at(key.first).queued_bytes +=
+      context_.ports.clients.push_bookmark(key.first, std::span(&key.second, 1), context_.machine->revision());
 }
 
 void WatchFeed::make_lagging(const Key& key, Watch& watch, Revision next) {
@@ -156,7 +160,7 @@ void WatchFeed::deliver_live(mvcc::WatchGroupId group, const mvcc::EventBatch& b
   const mvcc::WatchSpec& spec = index_.spec(group);
   const std::vector<mvcc::Event> events = mvcc::filtered(batch, spec);
   if (events.empty()) return;
-  const std::vector<Bytes> frames = encode(events, spec);
+  const std::vector<Bytes> frames = encode(events, batch.user, spec);
   std::vector<Key> slow;
   for (auto& [id, watches] : members->second) {
     Connection& connection = connections_.at(id);
@@ -177,7 +181,7 @@ void WatchFeed::deliver_live(mvcc::WatchGroupId group, const mvcc::EventBatch& b
   if (live_.at(group).empty()) live_.erase(group);
 }
 
-std::vector<Bytes> WatchFeed::encode(const std::vector<mvcc::Event>& events, const mvcc::WatchSpec& spec) {
+std::vector<Bytes> WatchFeed::encode(const std::vector<mvcc::Event>& events, ByteView user, const mvcc::WatchSpec& spec) {
   std::vector<Bytes> frames;
   std::size_t first = 0;
   while (first < events.size()) {
@@ -187,7 +191,7 @@ std::vector<Bytes> WatchFeed::encode(const std::vector<mvcc::Event>& events, con
       if (last > first && bytes > frame_bytes_max) break;
     }
     frames.push_back(
-        context_.ports.events.encode(std::span(events).subspan(first, last - first), spec.want_previous, spec.keys_only));
+        context_.ports.events.encode(std::span(events).subspan(first, last - first), user, spec.want_previous, spec.keys_only));
     ++context_.counters.event_encodings;
     first = last;
   }
@@ -285,7 +289,8 @@ bool WatchFeed::deliver_past(const Key& key, Connection& connection, Watch& watc
   if (batch.revision < watch.next) return true;
   const mvcc::WatchSpec& spec = index_.spec(watch.group);
   const std::vector<mvcc::Event> events = mvcc::filtered(batch, spec);
-  if (!events.empty()) push(key.first, connection, std::span(&key.second, 1), batch.revision, encode(events, spec), events.size());
+  if (!events.empty())
+    push(key.first, connection, std::span(&key.second, 1), batch.revision, encode(events, batch.user, spec), events.size());
   watch.next = batch.revision.next();
   return has_room(connection);
 }

@@ -68,6 +68,7 @@ class WatchFeed {
     bool live = false;
     bool ahead = false;  ///< waits for a revision that this member has not reached: it was given all there is
     bool bookmarks = true;
+    bool bookmark_when_caught_up = false;
     bool reading = false;  ///< waits for history from disk
     Instant catching_up_since{};
   };
@@ -101,7 +102,7 @@ class WatchFeed {
   void deliver_live(mvcc::WatchGroupId group, const mvcc::EventBatch& batch);
   void push(ConnectionId connection, Connection& to, std::span<const WatchId> watches, Revision revision,
             const std::vector<Bytes>& frames, std::size_t events);
-  [[nodiscard]] std::vector<Bytes> encode(const std::vector<mvcc::Event>& events, const mvcc::WatchSpec& spec);
+  [[nodiscard]] std::vector<Bytes> encode(const std::vector<mvcc::Event>& events, ByteView user, const mvcc::WatchSpec& spec);
   /// One step of one watch of the connection; false if there is no room or nobody to serve.
   bool catch_up_one_of(ConnectionId id, Connection& connection, std::size_t& budget);
   /// One step of one watch; false if it waits for history or does not lag any more.

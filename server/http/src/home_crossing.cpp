@@ -33,7 +33,7 @@ Bytes bring_events_out(const Home& home, const Bytes& events) {
     event.kv = home.bring_out(view.kv.key, view.kv.value, view.kv.versions);
     if (view.prev) event.prev = home.bring_out(view.prev->key, view.prev->value, view.prev->versions);
   }
-  return codec::EventEncoder().encode(out, true, false);
+  return codec::EventEncoder().encode(out, {}, true, false);
 }
 
 }  // namespace conclave::gateway

@@ -8,6 +8,7 @@ namespace conclave::mvcc {
 /// Whoever asks is known, or nobody has to be. What a session remembers is for those alone who have opened it.
 Result<void> ApplyRun::identify(const Command& command) {
   rights_ = nullptr;
+  user_ = command.envelope.identity;
   if (!state_.access.settings().enabled) return {};
   const bool of_leader =
       std::holds_alternative<ExpireLeases>(command.body) || std::holds_alternative<SetMachineVersion>(command.body);

@@ -145,6 +145,7 @@ void ApplyRun::finish(KvChange& change) {
   auto batch = std::make_shared<EventBatch>();
   batch->revision = change.revision();
   batch->events = change.take_events();
+  if (!user_.empty() && state_.meta.machine_version >= rules::users_in_history) batch->user = user_;
   for (const Event& event : batch->events) {
     if (event.kind == EventKind::put) {
       result_.delta.changes.emplace_back(KeyRow{event.kv});

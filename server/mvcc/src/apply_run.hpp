@@ -65,6 +65,7 @@ class ApplyRun {
   std::uint64_t position_ = 0;  // of the command in the batch
   std::uint64_t quota_bytes_ = 0;
   const Rights* rights_ = nullptr;  // of whose command it is; null: access control is off
+  ByteView user_;                   // who sent the command, also while access control is off
   std::vector<LeaseId> leases_changed_;
   ApplyResult result_;
 };

@@ -66,7 +66,7 @@ KeyValuePtr make_key_value(ByteView key, ByteView value, const KeyValue::Version
 }
 
 std::size_t EventBatch::size() const {
-  std::size_t total = sizeof(EventBatch);
+  std::size_t total = sizeof(EventBatch) + user.size();
   for (const Event& event : events) total += sizeof(Event) + event.kv->size() + (event.prev ? event.prev->size() : 0);
   return total;
 }

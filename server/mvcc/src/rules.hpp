@@ -20,5 +20,7 @@ inline constexpr MachineVersion each_way_alone{2};
 /// Leases may live as long as etcd's. Until then they had the limit of sessions, whose memory stays as long as they do.
 inline constexpr MachineVersion long_leases{2};
 inline constexpr milliseconds long_lease_ttl_max = seconds(9'000'000'000);
+/// History names the user of each revision. Older members could not read such a row when it comes in a snapshot.
+inline constexpr MachineVersion users_in_history{4};
 
 }  // namespace conclave::mvcc::rules

@@ -17,7 +17,7 @@ constexpr std::size_t history_row_bytes = std::size_t{12} << 10;
 
 /// What a batch takes in a row, about: the version before a change counts as large as the one after it, which spares looking at it.
 std::size_t size_of(const mvcc::EventBatch& batch) {
-  std::size_t bytes = sizeof(mvcc::EventBatch);  // so that none counts as nothing
+  std::size_t bytes = sizeof(mvcc::EventBatch) + batch.user.size();  // so that none counts as nothing
   for (const auto& event : batch.events) bytes += event.kv->size() * (event.prev ? 2 : 1);
   return bytes;
 }

@@ -12,10 +12,10 @@
 namespace conclave::ctl {
 namespace {
 
-/// The newest revision, for what reads the past up to now.
-Result<Revision> revision_now(Session& session) {
+/// The newest revision, for reading the past of `prefix` up to now. The user needs no right to other keys.
+Result<Revision> revision_now(Session& session, const std::string& prefix) {
   RangeOp nothing;
-  nothing.keys = Keys::all();
+  nothing.keys = Keys::prefix(prefix);
   nothing.limit = 1;
   nothing.keys_only = true;
   const auto now = session.client().range(nothing, {}, session.call());
@@ -23,8 +23,7 @@ Result<Revision> revision_now(Session& session) {
   return now->header.revision;
 }
 
-// --- log
-// ----------------------------------------------------------------------------------------------------------------------------------
+// --- log ---
 
 struct LogFlags {
   std::string prefix, since = "1h", until;
@@ -54,6 +53,12 @@ const char* what_happened(const Event& event) {
   return event.cause == EventCause::lease_revoked ? "REVOKED" : "DELETE";
 }
 
+/// In quotes if it could pass for another column or line, so that no key can put the blame on somebody.
+std::string log_column(const std::string& text) {
+  const bool plain = std::ranges::none_of(text, [](unsigned char c) { return c <= ' ' || c == '"' || c == 0x7f; });
+  return plain ? text : to_text(text);
+}
+
 void print_past(const Session& session, const LogFlags& flags, const Event& event, const std::string& time,
                 const std::string& owner) {
   if (session.json()) {
@@ -61,9 +66,10 @@ void print_past(const Session& session, const LogFlags& flags, const Event& even
     json.update(to_json(event));
     return print_json(json);
   }
-  std::string line = time + "  " + to_string(event.kv.mod_revision) + "  " + what_happened(event) + "  " + event.kv.key;
-  if (!owner.empty()) line += "  by " + owner;
-  if (flags.values && event.kind == EventKind::put) line += "\n" + event.kv.value;
+  std::string line = time + "  " + to_string(event.kv.mod_revision) + "  " + what_happened(event) + "  " + log_column(event.kv.key);
+  if (!event.user.empty()) line += "  by " + log_column(event.user);
+  if (!owner.empty()) line += "  lease of " + log_column(owner);
+  if (flags.values && event.kind == EventKind::put) line += "\n" + log_column(event.kv.value);
   command_line::write_output(line + "\n");
 }
 
@@ -74,19 +80,26 @@ int run_log(Session& session, const LogFlags& flags) {
   if (!notes) return report(notes.error());
   const auto before = notes->revision_at(std::max(*since, notes->oldest()));
   if (!before) return report(before.error());
-  const auto until = flags.until.empty() ? revision_now(session) : revision_at(session, flags.until);
+  const auto until = flags.until.empty() ? revision_now(session, flags.prefix) : revision_at(session, flags.until);
   if (!until) return report(until.error());
+  if (*since < notes->oldest() && *before > Revision(1))
+    std::fprintf(stderr, "conclavectl: the log reaches back only to %s\n", backup::text_of_time(notes->oldest()).c_str());
   Owners owners(session);
-  const auto read = read_past(session, flags.prefix, before->next(), *until, [&](const WatchEvents& events) {
+  const OnEvents print = [&](const WatchEvents& events) {
     const std::string time = backup::text_of_time(std::chrono::floor<std::chrono::seconds>(notes->time_of(events.revision)));
     for (const Event& event : events.events) print_past(session, flags, event, time, owners.of(event));
     return command_line::flush_output();
-  });
-  return read ? exit_ok : report(read.error());
+  };
+  for (Revision from = before->next();;) {
+    const auto read = read_past(session, flags.prefix, from, *until, print);
+    if (!read) return report(read.error());
+    if (!read->oldest) return exit_ok;
+    from = std::max(from.next(), *read->oldest);
+    std::fprintf(stderr, "conclavectl: changes before revision %s are compacted\n", to_string(from).c_str());
+  }
 }
 
-// --- undo
-// ---------------------------------------------------------------------------------------------------------------------------------
+// --- undo ---
 
 /// What makes the key as it was before the event, if nobody changed it since.
 Result<void> take_back(Session& session, const Event& event, Txn& txn) {
@@ -114,7 +127,7 @@ Result<void> take_back(Session& session, const Event& event, Txn& txn) {
 
 int run_undo(Session& session, Revision revision) {
   constexpr std::size_t changes_max = 128;  // of a transaction
-  const auto now = revision_now(session);
+  const auto now = revision_now(session, "");
   if (!now) return report(now.error());
   if (revision.is_zero() || revision > *now) return usage_error("there is no revision " + to_string(revision) + " yet");
   std::vector<Event> events;
@@ -123,6 +136,8 @@ int run_undo(Session& session, Revision revision) {
     return true;
   });
   if (!read) return report(read.error());
+  if (read->oldest) return report({Errc::compacted, "history begins at revision " + to_string(*read->oldest)});
+  if (events.empty()) return usage_error("revision " + to_string(revision) + " changed no key");
   if (events.size() > changes_max)
     return report({Errc::too_large, "revision " + to_string(revision) + " changed " + std::to_string(events.size()) +
                                         " keys; a transaction changes at most 128"});

@@ -1,14 +1,21 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 
 #include "session.hpp"
 
 namespace conclave::ctl {
 
+using OnEvents = std::function<bool(const WatchEvents&)>;
+
+struct PastRead {
+  std::optional<Revision> oldest;  ///< set if reading ended at a compacted revision: where history begins
+};
+
 /// Gives all changes of keys under `prefix` at revisions from `from` to `to`, in order, with the versions before. `to` exists.
 /// Ends early when `on_events` gives false.
-[[nodiscard]] Result<void> read_past(Session& session, const std::string& prefix, Revision from, Revision to,
-                                     const std::function<bool(const WatchEvents&)>& on_events);
+[[nodiscard]] Result<PastRead> read_past(Session& session, const std::string& prefix, Revision from, Revision to,
+                                         const OnEvents& on_events);
 
 }  // namespace conclave::ctl

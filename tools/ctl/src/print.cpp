@@ -110,6 +110,7 @@ Json to_json(const Event& event) {
     json["cause"] = causes[std::min<std::size_t>(static_cast<std::size_t>(event.cause), 2)];
   }
   if (event.previous) json["prev_kv"] = to_json(*event.previous);
+  if (!event.user.empty()) json["user"] = event.user;
   return json;
 }
 

@@ -56,6 +56,7 @@ void WatchBook::ask(LocalWatchId id, Watch& watch, LinkId link, std::uint64_t wi
   WatchOptions options = watch.options;
   shared_.home.put_before(options);
   options.from = watch.next;
+  if ((shared_.features & protocol::feature_caught_up) == 0) options.progress_when_caught_up = false;  // it would be refused
   shared_.act(Send{link, shared_.encoder.watch(watch.wire_id, id.value(), options)});
 }
 

@@ -243,7 +243,8 @@ Result<Push> events_push(const protocol::Frame& frame) {
   for (const auto* event : *(*events)->events()) {
     if (event->kv() == nullptr) return fail(Errc::malformed, "an event without a key");
     push.events.push_back({event->kind() == wire::EventKind::put ? EventKind::put : EventKind::erase,
-                           static_cast<EventCause>(event->cause()), key_value(*event->kv()), optional_key_value(event->prev())});
+                           static_cast<EventCause>(event->cause()), key_value(*event->kv()), optional_key_value(event->prev()),
+                           flatbuffers::GetString((*events)->user())});
   }
   return Push(std::move(push));
 }

@@ -241,7 +241,7 @@ Bytes Encoder::watch(std::uint64_t id, std::uint64_t watch, const WatchOptions& 
   FlatBufferBuilder& to = begin();
   const auto keys = encode_keys(to, options.keys);
   const auto body = wire::CreateWatchCreate(to, watch, keys, options.from.value(), options.no_put, options.no_delete,
-                                            options.want_previous, options.keys_only, true);
+                                            options.want_previous, options.keys_only, true, options.progress_when_caught_up);
   return ask_frame(to, id, wire::AskBody::WatchCreate, body.Union());
 }
 

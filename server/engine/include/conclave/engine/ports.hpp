@@ -138,7 +138,8 @@ class BatchCodec {
 class EventEncoder {
  public:
   virtual ~EventEncoder() = default;
-  [[nodiscard]] virtual Bytes encode(std::span<const mvcc::Event> events, bool want_previous, bool keys_only) const = 0;
+  /// `user` made the revision that the events belong to; it may be empty.
+  [[nodiscard]] virtual Bytes encode(std::span<const mvcc::Event> events, ByteView user, bool want_previous, bool keys_only) const = 0;
 };
 
 /// What takes long on purpose, one after the other and not on the engine's thread. Both are answered by PasswordDone with the

@@ -81,6 +81,7 @@ struct WatchCreate {
   mvcc::WatchSpec spec;
   Revision from;  ///< first revision wanted; zero: what comes after now
   bool bookmarks = true;
+  bool bookmark_when_caught_up = false;
 };
 struct WatchCancel {
   WatchId id;

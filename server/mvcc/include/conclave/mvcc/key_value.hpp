@@ -6,6 +6,7 @@
 #include <memory>
 #include <new>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -145,6 +146,7 @@ struct Event {
 struct EventBatch {
   Revision revision;
   std::vector<Event> events;
+  std::string user{};                      ///< whose request it was; empty: nobody had logged in, or a lease expired
   [[nodiscard]] std::size_t size() const;  ///< bytes for the history window
 };
 using EventBatchPtr = std::shared_ptr<const EventBatch>;

@@ -302,6 +302,7 @@ struct Event {
   EventCause cause = EventCause::request;
   KeyValue kv;  ///< erase: key and mod revision only
   std::optional<KeyValue> previous;
+  std::string user{};  ///< whose request it was; empty: nobody had logged in, or a lease expired
   /// Whether the key was not there before.
   [[nodiscard]] bool is_create() const { return kind == EventKind::put && kv.version == 1; }
   bool operator==(const Event&) const = default;
@@ -336,6 +337,8 @@ struct WatchOptions {
   bool no_delete = false;
   bool want_previous = false;
   bool keys_only = false;
+  /// A WatchProgress comes as soon as history is delivered. Without this, or from an older member, it takes up to ten seconds.
+  bool progress_when_caught_up = false;
 };
 /// Fires once: when fewer than `places` keys under `prefix` are older than `own_key`, or that key is gone.
 struct TurnOptions {
