@@ -31,7 +31,7 @@ parts() {
 
 sources=(/etc/apt/sources.list.d/debian.sources)
 [ -f "${sources[0]}" ] || sources=(/etc/apt/sources.list)
-mmdebstrap --quiet --variant=apt --include=git "$(. /etc/os-release && printf '%s' "$VERSION_CODENAME")" "$root" "${sources[@]}"
+mmdebstrap --quiet --variant=apt --include=git,mount "$(. /etc/os-release && printf '%s' "$VERSION_CODENAME")" "$root" "${sources[@]}"
 # How this machine reaches its package archives holds inside, too.
 cp /etc/resolv.conf /etc/hosts "$root/etc/"
 grep -lsE '^Acquire' /etc/apt/apt.conf.d/* | xargs -r cp -t "$root/etc/apt/apt.conf.d/"
