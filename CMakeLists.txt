@@ -86,7 +86,7 @@ endforeach()
 
 # Large layers are one batch each, because a second one costs 4 to 9 s for the same headers and templates. mvcc, where most
 # changes begin, keeps its small batches.
-foreach(layer raft engine codec storage recipes_core ctl gateway app client_c scheduler_program discovery_program)
+foreach(layer raft engine codec storage recipes_core ctl gateway app client_c scheduler_core scheduler_program discovery_program)
   set_target_properties(conclave_${layer} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 endforeach()
 

@@ -58,11 +58,12 @@ conclave_debian(library libconclave0 "Coordination service: library for C and ot
 conclave_debian(development libconclave-dev "Coordination service: files to build programs in C++ and C"
   DEPENDS "libconclave0 (= ${PROJECT_VERSION})" libssl-dev libexpected-dev)
 conclave_debian(locksmith conclave-locksmith "Coordination service: machines reboot a few at a time"
+  DEPENDS tzdata
   UNITS locksmithd.service locksmith-fleetlock.service
   SETTINGS examples/locksmith/deploy/locksmithd.default=/etc/default/locksmithd
     examples/locksmith/fleetlock/deploy/fleetlock.toml=/etc/conclave/fleetlock.toml)
 conclave_debian(scheduler conclave-scheduler "Coordination service: gives work to machines"
-  DEPENDS "systemd | systemd-standalone-sysusers"
+  DEPENDS "systemd | systemd-standalone-sysusers" tzdata
   UNITS conclave-scheduler.service conclave-scheduler-agent.service conclave-scheduler-api.service USERS conclave-scheduler.conf
   SETTINGS examples/scheduler/deploy/conclave-scheduler.default=/etc/default/conclave-scheduler)
 conclave_debian(discovery conclave-discovery "Coordination service: registers services and finds them"

@@ -29,13 +29,7 @@ parts() {
   printf '\n%s%-12s %5d s\n%-12s %5d s\n' "$table" "$name" $((SECONDS - since)) together $((SECONDS - start))
 }
 
-sources=(/etc/apt/sources.list.d/debian.sources)
-[ -f "${sources[0]}" ] || sources=(/etc/apt/sources.list)
-mmdebstrap --quiet --variant=apt --include=git,mount "$(. /etc/os-release && printf '%s' "$VERSION_CODENAME")" "$root" "${sources[@]}"
-# How this machine reaches its package archives holds inside, too.
-cp /etc/resolv.conf /etc/hosts "$root/etc/"
-grep -lsE '^Acquire' /etc/apt/apt.conf.d/* | xargs -r cp -t "$root/etc/apt/apt.conf.d/"
-[ ! -d /usr/local/share/ca-certificates ] || cp -r /usr/local/share/ca-certificates "$root/usr/local/share/"
+"$tree/tools/bare_debian.sh" "$root" --quiet --include=git,mount
 git clone --quiet "file://$tree" "$root/conclave"
 
 # Not chroot, in which tests could make no namespaces of their own. Mounts and processes end with the command.

@@ -23,14 +23,8 @@ echo "the packages"
 (cd "$build" && quietly cpack -B "$scratch/packages")
 
 echo "a machine with nothing but apt"
-codename=$(. /etc/os-release && printf '%s' "$VERSION_CODENAME")
-sources=(/etc/apt/sources.list.d/debian.sources)
-[ -f "${sources[0]}" ] || sources=(/etc/apt/sources.list)
 # The tree is thrown away, and its flushes would hold up the tests beside this one.
-quietly mmdebstrap --variant=apt --dpkgopt=force-unsafe-io "$codename" "$root" "${sources[@]}"
-cp /etc/resolv.conf /etc/hosts "$root/etc/"
-# How this machine reaches its package archive holds inside, too.
-grep -lsE '^Acquire' /etc/apt/apt.conf.d/* | xargs -r cp -t "$root/etc/apt/apt.conf.d/"
+quietly "$tree/tools/bare_debian.sh" "$root" --dpkgopt=force-unsafe-io
 cp -r "$scratch/packages" "$root/packages"
 quietly inside apt-get update
 

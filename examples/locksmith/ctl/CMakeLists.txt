@@ -1,5 +1,6 @@
 # locksmith_report: what locksmithctl prints, from values to text and JSON.
 conclave_layer(NAME locksmith_report DIR examples/locksmith/ctl/report PURE DEPENDS base locksmith_core PUBLIC_LIBS nlohmann_json::nlohmann_json)
+conclave_compile_quickly(conclave_locksmith_report)
 
 file(GLOB locksmithctl_sources CONFIGURE_DEPENDS src/*.cpp src/*.hpp)
 list(FILTER locksmithctl_sources EXCLUDE REGEX "/main\\.cpp$")
