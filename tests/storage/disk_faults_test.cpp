@@ -132,6 +132,27 @@ TEST_CASE("a power cut while a file that was cut begins a new segment leaves a l
   if (!storage.has_value()) FAIL(storage.error().message());
 }
 
+TEST_CASE("nothing but the spares stays of a long log that was cut, also if a crash came between") {
+  const conclave::test::ScratchDir scratch;
+  const auto options = small_options(scratch.path());
+  const auto log = options.directory / "log";
+  const auto files = [&] { return std::distance(std::filesystem::directory_iterator(log), {}); };
+  constexpr std::uint64_t last = 12 * entries_of_a_segment;
+  {
+    auto storage = open_storage(options);
+    REQUIRE(storage.has_value());
+    write_range(*storage, 1, last);
+    checkpoint(*storage, last);
+    REQUIRE(files() >= 12);
+    storage->opened.storage->log().cut({Term(1), Index(last)});
+    wait_until([&] { return files() <= 5; });
+  }
+  std::filesystem::rename(log / "spare", log / "0000000000000001.gone");
+  const auto storage = open_storage(options);
+  REQUIRE(storage.has_value());
+  wait_until([&] { return !std::filesystem::exists(log / "0000000000000001.gone"); });
+}
+
 TEST_CASE("a flush that fails is not tried again, and nothing is acknowledged after it") {
   const conclave::test::ScratchDir scratch;
   const auto options = small_options(scratch.path());

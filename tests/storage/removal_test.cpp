@@ -69,6 +69,7 @@ TEST_CASE("segments that are cut are kept for later, but not all of them, and on
   REQUIRE(directory.retire(1, false).has_value());
   CHECK(directory.numbers()->size() == 5);
   for (std::uint64_t number = 2; number <= 6; ++number) REQUIRE(directory.retire(number, true).has_value());
+  CHECK_FALSE(directory.remove_some().value());
   CHECK(names_in(scratch.path()) == std::set<std::string>{"spare", "spare.1", "spare.2", "spare.3"});
   REQUIRE(directory.prepare_spare().has_value());
   for (std::uint64_t number = 8; number <= 11; ++number) {
@@ -78,4 +79,17 @@ TEST_CASE("segments that are cut are kept for later, but not all of them, and on
   CHECK(directory.numbers()->size() == 4);
   REQUIRE(directory.prepare_spare().has_value());
   CHECK(names_in(scratch.path()).contains("spare"));
+}
+
+TEST_CASE("segments beyond the spares go in pieces, and only so many wait for it") {
+  const conclave::test::ScratchDir scratch;
+  SegmentDirectory directory(scratch.path(), 4 * disk_mebibyte);
+  for (std::uint64_t number = 1; number <= 25; ++number) {
+    file_of(directory.path_of(number), 4 * disk_mebibyte);
+    REQUIRE(directory.retire(number, true).has_value());
+  }
+  CHECK(directory.numbers()->empty());
+  CHECK(names_in(scratch.path()).size() == 4 + 16);
+  for (int piece = 1; piece <= 2 * 16; ++piece) CHECK(directory.remove_some().value() == (piece < 2 * 16));
+  CHECK(names_in(scratch.path()).size() == 4);
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "log_reader.hpp"
+#include "removal.hpp"
 
 namespace conclave::storage {
 namespace {
@@ -161,7 +162,7 @@ bool FileLogStore::write_group() {
     quick_ = writer_.last_flush() <= quick_flush_max_;
   }
   completions_.report(engine::LogDurable{group.back().id, *bytes, writer_.last_flush()});
-  if (writer_.take_begun()) want_spare();
+  if (writer_.take_begun()) wake_reader(spare_wanted_);
   return true;
 }
 
@@ -172,7 +173,10 @@ bool FileLogStore::go_on_cutting() {
     to = std::exchange(cut_to_, std::nullopt);
   }
   if (to) writer_.begin_cut(*to);
-  return !writer_.cutting() || check(writer_.cut_some());
+  if (!writer_.cutting()) return true;
+  const bool good = check(writer_.cut_some());
+  wake_reader(removal_wanted_);
+  return good;
 }
 
 bool FileLogStore::check(const Result<void>& done) {
@@ -180,33 +184,37 @@ bool FileLogStore::check(const Result<void>& done) {
   return done.has_value();
 }
 
-void FileLogStore::want_spare() {
+void FileLogStore::wake_reader(bool& wanted) {
   {
     const std::scoped_lock lock(read_mutex_);
-    spare_wanted_ = true;
+    wanted = true;
   }
   read_wake_.notify_one();
 }
 
+/// False: it is to stop.
+bool FileLogStore::await_reader_work(std::unique_lock<std::mutex>& lock) {
+  const auto urgent = [this] { return read_stop_ || spare_wanted_ || !reads_.empty(); };
+  read_wake_.wait(lock, [&] { return urgent() || removal_wanted_; });
+  read_wake_.wait_for(lock, removal_pause, urgent);
+  return !read_stop_;
+}
+
 void FileLogStore::run_reader() {
-  for (;;) {
-    std::optional<ReadRequest> request;
-    {
-      std::unique_lock lock(read_mutex_);
-      read_wake_.wait(lock, [this] { return read_stop_ || spare_wanted_ || !reads_.empty(); });
-      if (read_stop_) return;
-      if (!reads_.empty()) {
-        request = reads_.front();
-        reads_.pop_front();
-      } else {
-        spare_wanted_ = false;
-      }
-    }
-    if (request) {
-      if (!answer(*request)) return;
-    } else {
+  for (std::unique_lock lock(read_mutex_); await_reader_work(lock); lock.lock()) {
+    if (!reads_.empty()) {
+      const ReadRequest request = reads_.front();
+      reads_.pop_front();
+      lock.unlock();
+      if (!answer(request)) return;
+    } else if (std::exchange(spare_wanted_, false)) {
+      lock.unlock();
       // No failure of the storage: the log thread makes the file itself, and says what is wrong if it cannot.
       static_cast<void>(directory_.prepare_spare());
+    } else {
+      removal_wanted_ = false;
+      lock.unlock();
+      if (directory_.remove_some().value_or(false)) wake_reader(removal_wanted_);  // after an error the next cut tries again
     }
   }
 }

@@ -52,7 +52,9 @@ class FileLogStore final : public engine::LogStore {
   [[nodiscard]] bool write_group();
   [[nodiscard]] bool go_on_cutting();
   [[nodiscard]] std::vector<raft::Write> take_group();
-  void want_spare();
+  /// Sets one of the flags that give the reader work.
+  void wake_reader(bool& wanted);
+  [[nodiscard]] bool await_reader_work(std::unique_lock<std::mutex>& lock);
   [[nodiscard]] bool answer(const ReadRequest& request);
   [[nodiscard]] bool check(const Result<void>& done);
 
@@ -77,6 +79,7 @@ class FileLogStore final : public engine::LogStore {
   std::condition_variable read_wake_;
   std::deque<ReadRequest> reads_;
   bool spare_wanted_ = true;
+  bool removal_wanted_ = true;
   bool read_stop_ = false;
 
   std::thread write_thread_;  // last: they use everything above

@@ -6,6 +6,8 @@
 #include <system_error>
 #include <utility>
 
+#include "removal.hpp"
+
 namespace conclave::storage {
 namespace {
 
@@ -16,6 +18,9 @@ constexpr std::size_t read_bytes = std::size_t{256} << 10;
 /// As many segments as the log of a small state has when it is cut. To remove and reserve them each time costs the disk more than
 /// to keep them, and keeps flushes waiting.
 constexpr std::size_t spares_max = 4;
+/// As many as the longest log has. More wait only if they come faster than they go, and then room counts more than time.
+constexpr std::size_t gone_max = 16;
+constexpr std::string_view gone_extension = ".gone";
 
 std::optional<std::uint64_t> number_of(const std::string& name) {
   if (name.size() != name_digits + extension.size() || !name.ends_with(extension)) return std::nullopt;
@@ -107,8 +112,32 @@ Result<void> SegmentDirectory::retire(std::uint64_t number, bool reusable) {
     const auto place = find_spare(false);
     if (!place.has_value()) return fail(place.error());
     if (*place) return rename_file(path_of(number), spare(**place));
+    if (gone().size() < gone_max) return rename_file(path_of(number), path_of(number).replace_extension(gone_extension));
   }
   return remove_file(path_of(number));
+}
+
+std::vector<std::filesystem::path> SegmentDirectory::gone() const {
+  std::vector<std::filesystem::path> found;
+  std::error_code code;
+  for (std::filesystem::directory_iterator it(path_, code), end; !code && it != end; it.increment(code)) {
+    if (it->path().extension() == gone_extension) found.push_back(it->path());
+  }
+  std::sort(found.begin(), found.end());
+  return found;
+}
+
+/// Crash argument: the new name is durable before the first piece goes. Under its old one a shortened segment would be damage.
+Result<bool> SegmentDirectory::remove_some() {
+  auto files = gone();
+  if (files.empty()) return false;
+  std::error_code code;
+  if (std::filesystem::file_size(files.front(), code) >= segment_bytes_) {
+    if (auto done = sync(); !done.has_value()) return fail(done.error());
+  }
+  Removal removal;
+  removal.add(std::move(files));
+  return removal.step();
 }
 
 Result<void> SegmentDirectory::prepare_spare() {

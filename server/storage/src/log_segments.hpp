@@ -40,12 +40,17 @@ class SegmentDirectory {
   /// is durable, and so is every change of names before it.
   [[nodiscard]] Result<void> make(std::uint64_t number, std::size_t bytes);
   [[nodiscard]] Result<void> sync() const { return sync_directory(path_); }
-  /// Takes a segment out; `reusable`: nobody reads it. It becomes a spare file, or is removed if there are enough of them.
+  /// Takes a segment out; `reusable`: nobody reads it. It becomes a spare file, or waits for remove_some() if there are enough
+  /// of them. Any other is removed at once.
   [[nodiscard]] Result<void> retire(std::uint64_t number, bool reusable);
+  /// Takes a piece off a segment that waits for it, also from before a restart. False: nothing is left. For one thread only.
+  [[nodiscard]] Result<bool> remove_some();
   /// Reserves a spare file unless there is one, so that the log thread need not.
   [[nodiscard]] Result<void> prepare_spare();
 
  private:
+  /// The segments that wait for remove_some(), the oldest first.
+  [[nodiscard]] std::vector<std::filesystem::path> gone() const;
   /// `spare`, `spare.1` and so on.
   [[nodiscard]] std::filesystem::path spare(std::size_t place) const;
   /// The first place whose spare file can be used (`there`), or where none can; nothing: there is no such place.

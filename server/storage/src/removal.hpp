@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <deque>
 #include <filesystem>
 #include <vector>
@@ -7,6 +8,9 @@
 #include "conclave/base/result.hpp"
 
 namespace conclave::storage {
+
+/// Between pieces, where nothing waits for the end. A disk may free blocks after it has answered, so a quick step says little.
+inline constexpr std::chrono::milliseconds removal_pause{20};
 
 /// Files that go, a piece at a time. Where a file system tells its disk at once which blocks are free (ext4 mounted with
 /// `discard`), the disk does nothing else while a large file goes: 64 MiB kept flushes of the log waiting for 100 ms.

@@ -4,28 +4,8 @@
 #include <utility>
 
 #include "conclave/base/assert.hpp"
-#include "removal.hpp"
 
 namespace conclave::storage {
-namespace {
-
-/// Takes a piece off a file and queues up again, so that the state's own writing does not wait for all of it.
-class ImageRemoval final : public Job {
- public:
-  ImageRemoval(StateThread& thread, Removal removal) : thread_(thread), removal_(std::move(removal)) {}
-
-  /// What cannot be removed is left to the next start.
-  Result<bool> step() override {
-    if (removal_.step().value_or(false)) thread_.add(std::make_unique<ImageRemoval>(thread_, std::move(removal_)));
-    return false;
-  }
-
- private:
-  StateThread& thread_;
-  Removal removal_;
-};
-
-}  // namespace
 
 WtSnapshotStore::WtSnapshotStore(Parts parts, WtConnection& connection, WtStateStore& state, InstallSlot& slot, StateThread& thread,
                                  Completions& completions, LogSink& log)
@@ -144,10 +124,7 @@ void WtSnapshotStore::unpin(MemberId peer) {
   const auto garbage = parts_.directory / ("gone-" + std::to_string(++images_gone_));
   std::error_code failed;
   std::filesystem::rename(pinned.mapped()->path(), garbage, failed);
-  if (failed) return;
-  Removal removal;
-  removal.add({garbage});
-  thread_.add(std::make_unique<ImageRemoval>(thread_, std::move(removal)));
+  if (!failed) thread_.remove_slowly(garbage);
 }
 
 std::shared_ptr<const SnapshotImage> WtSnapshotStore::image_for(const raft::SnapshotRead& request) const {
