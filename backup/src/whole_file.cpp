@@ -79,6 +79,9 @@ Result<void> WholeFile::append(ByteView bytes) {
   }
   // The disk begins at once: what gathered until finish() would keep others' flushes waiting. Nothing depends on it.
   static_cast<void>(::sync_file_range(fd_, 0, 0, SYNC_FILE_RANGE_WRITE));
+  // Nobody reads it soon, and reclaiming gigabytes of page cache can stall a machine. The newest pages are still being written.
+  const ::off_t settled = ::lseek(fd_, 0, SEEK_CUR) - (8 << 20);
+  if (settled > 0) static_cast<void>(::posix_fadvise(fd_, 0, settled, POSIX_FADV_DONTNEED));
   return {};
 }
 

@@ -101,6 +101,11 @@ Result<void> File::sync_data() const {
 
 void File::begin_writing() const { static_cast<void>(::sync_file_range(fd_, 0, 0, SYNC_FILE_RANGE_WRITE)); }
 
+void File::uncache_behind(std::uint64_t offset) const {
+  constexpr std::uint64_t lag = 8 << 20;  // pages on their way to the disk cannot go
+  if (offset > lag) static_cast<void>(::posix_fadvise(fd_, 0, static_cast<::off_t>(offset - lag), POSIX_FADV_DONTNEED));
+}
+
 Result<bool> File::try_lock() const {
   if (::flock(fd_, LOCK_EX | LOCK_NB) == 0) return true;
   if (errno == EWOULDBLOCK) return false;

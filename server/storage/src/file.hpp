@@ -33,6 +33,8 @@ class File {
   [[nodiscard]] Result<void> sync_data() const;
   /// The disk begins to write what is only in memory. A hint, so that it does not gather and keep others' flushes waiting.
   void begin_writing() const;
+  /// Takes what lies well before `offset` out of the page cache. A hint, for a large file that is passed through once.
+  void uncache_behind(std::uint64_t offset) const;
   /// Takes the whole file for this open description until it is closed. False: another one has it.
   [[nodiscard]] Result<bool> try_lock() const;
   /// Reserves real blocks for the first `bytes` bytes.

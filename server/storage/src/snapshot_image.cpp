@@ -17,6 +17,7 @@ Result<raft::SnapshotChunk> SnapshotImage::chunk(std::uint64_t offset, std::size
     if (!bytes.has_value()) return fail(bytes.error());
     if (bytes->size() != count) return fail(Errc::corruption, file_.path().string() + " is shorter than it was written");
     chunk.bytes = Bytes(std::move(*bytes));
+    file_.uncache_behind(offset);
   }
   chunk.done = offset + chunk.bytes.size() == meta_.total_bytes;
   return chunk;
@@ -48,6 +49,7 @@ Result<bool> ImageBuilder::step(StateTable& table, std::size_t bytes) {
     return false;
   }
   file_.begin_writing();
+  file_.uncache_behind(meta_.total_bytes);
   meta_.total_bytes += out.size();
   return more;
 }
