@@ -21,6 +21,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compare
 import conclave  # noqa: E402
 
 TIMEOUT_SECONDS = 600
+SETTLE_SECONDS = 25  # for merges and freed blocks, which would flatter the ratio
 
 
 def seconds_of(*command: Any) -> float:
@@ -59,17 +60,17 @@ def await_copies_deleted(folder: pathlib.Path) -> None:
 
 
 def compare_saves(members: Any, copy: pathlib.Path, options: argparse.Namespace) -> None:
-    save = asking(members, "conclavectl", "snapshot", "save", copy)
-    seconds = seconds_of(*save)
+    save = asking(members, "conclavectl", "snapshot", "save")
+    seconds = seconds_of(*save, copy)
     ratios = []
     print(f"A copy has {copy.stat().st_size >> 20} MiB.\n\n| save | p99 of puts without | with | ratio |\n|---|---|---|---|")
-    for _ in range(options.rounds):
-        copy.unlink()
+    for number in range(options.rounds):
         await_copies_deleted(copy.parent)
         os.sync()
+        p99_of_puts(members, options.rate, SETTLE_SECONDS)
         without = p99_of_puts(members, options.rate, seconds)
         with ThreadPoolExecutor() as beside:
-            saving = beside.submit(seconds_of, *save)
+            saving = beside.submit(seconds_of, *save, f"{copy}{number}")  # a new file: deleting the last one would stall the disk
             during = p99_of_puts(members, options.rate, seconds)
         seconds = saving.result()
         ratios.append(during / without)
