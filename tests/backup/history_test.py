@@ -2,6 +2,7 @@
 """history_test.py BIN_DIR: what was when, who changed it, and how it is taken back."""
 import base64
 import json
+import subprocess
 import time
 import urllib.request
 
@@ -49,6 +50,15 @@ class HistoryTest(BackupTest):
         self.assertEqual(len(self.cluster.ctl("log").stdout.splitlines()), 5)
         self.assertEqual(self.cluster.ctl("log", "nothing/").stdout, "")
         self.assertIn("\ny\n", self.cluster.ctl("log", "a/", "--values").stdout)
+
+    def test_a_long_log_names_the_owners_of_leases(self):
+        lease = self.cluster.json("lease", "grant", "600", "--owner", "ann")["ID"]
+        self.cluster.ctl("put", "first", "x", "--lease", lease)
+        puts = [self.programs / "conclave-bench", "put", "--no-fill", "--duration", "0.2", "--warm-up", "0", "--endpoints", self.cluster.endpoints]
+        wait_until(lambda: subprocess.check_output(puts, timeout=60) and self.cluster.revision() > 10000, "more revisions than conclavectl queues")
+        lines = self.cluster.ctl("log", timeout=30).stdout.splitlines()
+        self.assertTrue(lines[0].endswith("first  lease of ann"), lines[0])
+        self.assertGreaterEqual(len(lines), 10000)
 
     def changes(self, *words):
         return [line.split("  ", 2)[2] for line in self.cluster.ctl(*words).stdout.splitlines()]

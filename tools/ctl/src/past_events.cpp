@@ -65,8 +65,11 @@ Result<PastRead> take_until(PastNotices& notices, Revision to, const OnEvents& o
 Result<PastRead> read_past(Session& session, const std::string& prefix, Revision from, Revision to, const OnEvents& on_events) {
   if (from > to) return PastRead{};
   PastNotices notices;
+  // Its thread waits for `on_events`, which must therefore not wait for an answer from the same client.
+  auto client = session.another_client();
+  if (!client) return fail(client.error());
   const WatchOptions wanted{.keys = Keys::prefix(prefix), .from = from, .want_previous = true, .progress_when_caught_up = true};
-  const Watch watch = session.client().watch(wanted, [&](const WatchNotice& notice) { notices.push(notice); });
+  const Watch watch = client->watch(wanted, [&](const WatchNotice& notice) { notices.push(notice); });
   auto read = take_until(notices, to, on_events);
   notices.close();  // before the watch goes, whose thread may wait
   return read;

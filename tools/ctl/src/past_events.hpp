@@ -14,7 +14,8 @@ struct PastRead {
 };
 
 /// Gives all changes of keys under `prefix` at revisions from `from` to `to`, in order, with the versions before. `to` exists.
-/// Ends early when `on_events` gives false.
+/// Ends early when `on_events` gives false. That runs on the caller's thread and may use the session's client. Errors: those of
+/// a watch, and timeout after five minutes without a notice.
 [[nodiscard]] Result<PastRead> read_past(Session& session, const std::string& prefix, Revision from, Revision to,
                                          const OnEvents& on_events);
 

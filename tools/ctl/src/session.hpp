@@ -51,6 +51,8 @@ class Session {
 
   /// The client for all endpoints. On wrong options prints the error and ends the program.
   [[nodiscard]] Client& client();
+  /// One more like it, with a thread of its own.
+  [[nodiscard]] Result<Client> another_client() const { return Client::open(options()); }
   /// A client that asks just this member.
   [[nodiscard]] Result<Client> client_of(const std::string& endpoint) const;
   /// To be called before the client is made by verbs that go on trying: they say once when no member can be reached, and when that
