@@ -103,7 +103,7 @@ void StateThread::remove_slowly(const std::filesystem::path& file) {
 
 void StateThread::remove_piece() {
   if (removal_.step().value_or(false)) {
-    next_piece_ = Clock::now() + removal_pause;
+    next_piece_ = Clock::now() + removal_.pause();
   } else {
     removal_ = {};
     next_piece_ = Clock::time_point::max();
