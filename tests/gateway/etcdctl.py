@@ -5,6 +5,7 @@
 """
 import json
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -33,8 +34,8 @@ class Etcdctl:
                               timeout=PATIENCE, env=self.environment, check=False)
         return done.returncode, done.stdout.decode(errors="replace")
 
-    def open(self, *arguments):
-        return subprocess.Popen(self.command(arguments), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+    def open(self, *arguments, stdout=subprocess.PIPE):
+        return subprocess.Popen(self.command(arguments), stdin=subprocess.PIPE, stdout=stdout, stderr=subprocess.STDOUT,
                                 env=self.environment, text=True, bufsize=1)
 
     def expect(self, arguments, pattern, code=0, given=""):
@@ -174,7 +175,9 @@ def queues(ctl):
 
 def watches(ctl, cluster):
     """A watch hears of each change once and in order, though members die one after the other."""
-    watch = ctl.open("watch", "--prefix", "w/")
+    output = pathlib.Path(cluster.directory, "watch")
+    with output.open("w") as file:
+        watch = ctl.open("watch", "--prefix", "w/", stdout=file)
     mirror = ctl.open("watch", "--rev", "1", "never")  # from the past: it was compacted
     assert "compacted" in mirror.communicate(timeout=PATIENCE)[0]
     until = time.monotonic() + PATIENCE
@@ -188,14 +191,14 @@ def watches(ctl, cluster):
         while ctl.run("put", key, "x")[0] != 0:
             assert time.monotonic() < until
 
+    def heard_so_far():
+        text = output.read_text()
+        assert watch.poll() is None and time.monotonic() < until, f"the watch has ended or stays behind {written}:\n{text}"
+        return re.findall(r"^(w/\d+)\n", text, re.MULTILINE)
+
     # The first change may come before the watch; it is there when one was heard of.
-    put("w/0")
-    heard = []
-    while not heard:
+    while not heard_so_far():
         put(f"w/{len(written)}")
-        os.set_blocking(watch.stdout.fileno(), False)
-        heard = [line.strip() for line in watch.stdout.readlines() if line.startswith("w/")]
-        os.set_blocking(watch.stdout.fileno(), True)
     for victim in (cluster.leader(), 0):
         if cluster.processes[victim].poll() is None:
             cluster.kill(victim)
@@ -203,10 +206,9 @@ def watches(ctl, cluster):
                 put(f"w/{len(written)}")
             cluster.start(victim)
             cluster.await_leader()
-    while heard[-1] != written[-1]:
-        line = watch.stdout.readline().strip()
-        if line.startswith("w/"):
-            heard.append(line)
+    until = time.monotonic() + PATIENCE
+    while (heard := heard_so_far())[-1] != written[-1]:
+        time.sleep(0.01)
     watch.terminate()
     watch.communicate(timeout=PATIENCE)
     # A put that was tried again may have happened twice.

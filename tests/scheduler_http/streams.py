@@ -45,7 +45,9 @@ class Reader:
         """One event, as (name, data)."""
         name, data, event_id = "message", "", None
         while True:
-            line = self.answer.readline().decode().rstrip("\n")
+            line = self.answer.readline().decode()
+            assert line, "the stream has ended"
+            line = line.rstrip("\n")
             if line == "" and data:
                 break
             field, _, value = line.partition(": ")

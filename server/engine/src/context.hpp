@@ -44,6 +44,7 @@ struct Context {
   std::map<ConnectionId, Identity> clients{};
   std::map<std::string, WatchQuota> watch_quotas{};  ///< by prefix: those that limit watches
   Counters counters;
+  bool leaderless = false;  ///< clients were told that this member has had no leader for an election timeout
   bool disk_low = false;
   bool disk_full = false;
   bool memory_low = false;
@@ -80,7 +81,7 @@ struct Context {
            ", until every member has a newer program";
   }
   [[nodiscard]] ReplyHeader header() const {
-    return {config.self, core.leader().value_or(MemberId{}), core.term(), machine->revision()};
+    return {config.self, core.leader().value_or(MemberId{}), core.term(), machine->revision(), leaderless && !core.leader()};
   }
   void reply(ConnectionId connection, RequestId request, const ReplyBody& body) const {
     ports.clients.reply(connection, request, header(), body);

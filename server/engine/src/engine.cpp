@@ -188,12 +188,12 @@ void Engine::Parts::leader_changed() {
 void Engine::Parts::watch_for_silence() {
   if (context.core.leader()) {
     leader_seen = context.now;
-    if (told_silence) watches.tell_leader(true);
-    told_silence = false;
+    if (context.leaderless) watches.tell_leader(true);
+    context.leaderless = false;
     return;
   }
-  if (told_silence || context.now - leader_seen < context.config.election_timeout) return;
-  told_silence = true;
+  if (context.leaderless || context.now - leader_seen < context.config.election_timeout) return;
+  context.leaderless = true;
   watches.tell_leader(false);
 }
 

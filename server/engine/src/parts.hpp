@@ -83,7 +83,6 @@ struct Engine::Parts {
   Instant next_tick;
   Instant last_run;
   Instant leader_seen;  ///< when a leader was last known
-  bool told_silence = false;
   std::optional<MemberId> known_leader;
   bool was_leader = false;
   Term known_term;

@@ -44,7 +44,7 @@ class StreamTask {
 /// Who opened a stream.
 struct StreamOpening {
   Identity identity;
-  bool needs_leader = false;  ///< it ends when this member has no leader, so that the client goes elsewhere
+  bool needs_leader = false;  ///< it ends after an election timeout without a leader, so that the client goes elsewhere
 };
 
 /// A method with more than one request or answer.

@@ -123,7 +123,8 @@ void WatchStream::on_reply(engine::RequestId request, const engine::ReplyHeader&
   if (found == asked_.end()) return;
   const Asked what = std::move(found->second);
   asked_.erase(found);
-  if (needs_leader_ && header.leader.is_zero()) return fail(api_error(Errc::no_leader, {}));
+  // An election is no reason to end: the watchers of a dead leader arrive just then, and their clients take the error as final.
+  if (needs_leader_ && header.leaderless) return fail(api_error(Errc::no_leader, {}));
   if (const auto* created = std::get_if<Created>(&what)) return on_created(created->id, body);
   if (const auto* refused = refused_in(body)) return fail(api_error(*refused));
   if (const auto* cancelled = std::get_if<Cancelled>(&what)) {

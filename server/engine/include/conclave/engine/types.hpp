@@ -161,6 +161,7 @@ struct ReplyHeader {
   MemberId leader;  ///< zero: none known
   Term term;
   Revision revision;
+  bool leaderless = false;  ///< no leader was known for an election timeout, which is more than an election takes; not on the wire
 };
 
 struct StatusReply {
