@@ -232,10 +232,14 @@ void Log::check() const {
     CONCLAVE_ASSERT(i == 0 || runs_[i - 1].term < runs_[i].term);
   }
   std::size_t bytes = 0;
-  for (std::size_t i = 0; i < memory_.size(); ++i) {
-    CONCLAVE_ASSERT(memory_[i]->id.index == memory_first_.plus(i));
-    CONCLAVE_ASSERT(term_at(memory_[i]->id.index) == memory_[i]->id.term);
-    bytes += size_of(*memory_[i]);
+  Index index = memory_first_;
+  std::size_t run = 0;
+  for (const auto& entry : memory_) {
+    while (run + 1 < runs_.size() && runs_[run + 1].first <= index) ++run;
+    CONCLAVE_ASSERT(entry->id.index == index);
+    CONCLAVE_ASSERT(entry->id.term == runs_[run].term);
+    bytes += size_of(*entry);
+    index = index.next();
   }
   CONCLAVE_ASSERT(bytes == memory_bytes_);
   for (std::size_t i = 0; i < pending_.size(); ++i) {

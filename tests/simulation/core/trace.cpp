@@ -1,15 +1,14 @@
 #include "core/trace.hpp"
 
+#include "conclave/base/little_endian.hpp"
+
 namespace conclave::sim {
 
 std::uint64_t mix(std::uint64_t hash, std::string_view bytes) {
-  std::uint64_t word = 0;
-  std::size_t filled = 0;
-  for (const char c : bytes) {
-    word = (word << 8) | static_cast<unsigned char>(c);
-    if (++filled % 8 == 0) hash = mix(hash, word);
-  }
-  return mix(mix(hash, word), bytes.size());
+  constexpr std::size_t word = sizeof(std::uint64_t);
+  hash = mix(hash, bytes.size());
+  for (; bytes.size() >= word; bytes.remove_prefix(word)) hash = mix(hash, load_little_endian<std::uint64_t>(bytes.data()));
+  return bytes.empty() ? hash : mix(hash, load_little_endian<std::uint64_t>(bytes.data(), bytes.size()));
 }
 
 void Trace::note(std::string_view what, std::initializer_list<std::uint64_t> numbers) {

@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "conclave/test/history.hpp"
@@ -45,7 +46,7 @@ class KeyModel {
   void finish(const Operation& operation, bool held, State state, std::vector<State>& states);
 
   std::map<std::string, std::size_t> slots_;
-  std::map<std::string, std::uint32_t> numbers_;
+  std::unordered_map<std::string, std::uint32_t> numbers_;
   std::vector<std::string> values_;
 };
 
