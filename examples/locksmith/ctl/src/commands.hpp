@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <functional>
 
+#include "program.hpp"
 #include "session.hpp"
 
 /// Each function adds its verbs to the command line. A verb's callback stores what to run; main runs it after parsing.
@@ -10,11 +11,6 @@ namespace conclave::locksmith::ctl {
 
 /// What the parsed command line asks for; gives the exit code.
 using Run = std::function<int(Session&)>;
-
-/// What the verbs know of the system that they run on.
-struct Ports {
-  std::function<bool()> is_superuser;
-};
 
 void add_looks(CLI::App& app, Run& run);                ///< status, groups, machines, history
 void add_slots(CLI::App& app, Run& run);                ///< lock, unlock, evict, need-reboot, forget

@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "command_line.hpp"
+#include "commands.hpp"
 #include "flags.hpp"
 #include "interrupt.hpp"
 
