@@ -79,8 +79,10 @@ conclave_layer(NAME storage DIR server/storage DEPENDS base raft mvcc engine cod
 conclave_layer(NAME transport DIR server/transport DEPENDS base protocol raft mvcc engine codec
   PUBLIC_LIBS OpenSSL::SSL OpenSSL::Crypto Threads::Threads PRIVATE_LIBS conclave_net conclave_asio absl::flat_hash_map absl::flat_hash_set)
 
-# Ninja begins with what comes first; tools/ctl has the longest batch, for which one processor would wait at the end.
-foreach(part command_line backup tools/ctl http grpc server/http/core server/telemetry server/dashboard server/http server/app bench examples/locksmith examples/scheduler examples/discovery)
+# Ninja begins with what comes first. The longest batches (server/http, after what generates its headers, and tools/ctl) come before the
+# short ones, or one processor would wait for them at the end.
+foreach(part server/http/core grpc server/dashboard server/http tools/ctl server/app command_line http backup server/telemetry
+    bench examples/locksmith examples/scheduler examples/discovery)
   add_subdirectory(${part})
 endforeach()
 

@@ -8,6 +8,9 @@ endif()
 add_compile_options($<$<CONFIG:Release,RelWithDebInfo>:-Og>)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 
+# For long tests that have no clock: ./dev test runs them beside those that have one.
+set(when_idle chrt --idle 0)
+
 # One Catch2 program per layer; a layer's tests link that layer and tests/support only.
 add_library(conclave_test_main STATIC support/main.cpp)
 find_package(Catch2 3 QUIET)
@@ -294,10 +297,10 @@ add_test(NAME purity_checker COMMAND Python3::Interpreter "${CMAKE_SOURCE_DIR}/t
 set_tests_properties(lint tree tree_checker bench_compare purity purity_checker PROPERTIES TIMEOUT 60)
 
 # Every public header compiles alone. The target exists only once all layers are known, so it is built here and not by `all`.
-add_test(NAME headers COMMAND "${CMAKE_COMMAND}" --build "${CMAKE_BINARY_DIR}" --target all_verify_interface_header_sets)
+add_test(NAME headers COMMAND ${when_idle} "${CMAKE_COMMAND}" --build "${CMAKE_BINARY_DIR}" --target all_verify_interface_header_sets)
 # Without batches clang-tidy would read the same headers for each file.
 if(CONCLAVE_UNITY)
-  add_test(NAME tidy COMMAND "${CMAKE_SOURCE_DIR}/tools/lint.sh" --tidy "${CMAKE_BINARY_DIR}")
+  add_test(NAME tidy COMMAND ${when_idle} "${CMAKE_SOURCE_DIR}/tools/lint.sh" --tidy "${CMAKE_BINARY_DIR}")
   set(tidy tidy)
 endif()
 set_tests_properties(headers ${tidy} PROPERTIES TIMEOUT 3600 RESOURCE_LOCK ninja)
@@ -310,11 +313,19 @@ if(NOT CONCLAVE_SANITIZE)
   add_test(NAME packaging_programs
     COMMAND "${CMAKE_SOURCE_DIR}/tests/packaging/programs.sh" "${CMAKE_COMMAND}" "${CMAKE_BINARY_DIR}" "${PROJECT_VERSION}")
   add_test(NAME packaging_debian COMMAND "${CMAKE_SOURCE_DIR}/tests/packaging/debian.sh" "${CMAKE_BINARY_DIR}")
-  set_tests_properties(packaging_library packaging_programs packaging_debian PROPERTIES TIMEOUT 600)
+  set_tests_properties(packaging_programs packaging_debian PROPERTIES TIMEOUT 600)
+  set_tests_properties(packaging_debian PROPERTIES COST 100)
+  set_tests_properties(packaging_library PROPERTIES TIMEOUT 3600)
 endif()
 
 add_test(NAME dev_progress COMMAND "${CMAKE_SOURCE_DIR}/tests/dev/progress.sh" "${CMAKE_SOURCE_DIR}")
 set_tests_properties(dev_progress PROPERTIES TIMEOUT 60)
+
+# The builds with sanitizers have other targets and tests, and are seldom made.
+foreach(preset asan tsan)
+  add_test(NAME preset_${preset} COMMAND "${CMAKE_COMMAND}" --preset ${preset} -B "${CMAKE_CURRENT_BINARY_DIR}/preset_${preset}"
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+endforeach()
 
 # Every command of the documentation, as it stands there.
 file(GLOB pages CONFIGURE_DEPENDS RELATIVE "${CMAKE_SOURCE_DIR}" "${CMAKE_SOURCE_DIR}/docs/*.md" "${CMAKE_SOURCE_DIR}/examples/*/README.md")
@@ -339,5 +350,5 @@ list(APPEND alone integration every_request members_grow members_heal members_ca
   scheduler_http_streams discovery_live deploy_values)
 set_tests_properties(${alone} PROPERTIES RUN_SERIAL ON)
 # The long ones begin first, so that none is left over at the end. Seconds, about.
-set_tests_properties(locksmith_daemon integration gateway_client_programs recipes packaging_debian PROPERTIES COST 100)
-set_tests_properties(storage backup_snapshot backup_night ctl_commands packaging_library PROPERTIES COST 40)
+set_tests_properties(locksmith_daemon integration gateway_client_programs recipes PROPERTIES COST 100)
+set_tests_properties(storage backup_snapshot backup_night ctl_commands PROPERTIES COST 40)

@@ -2,7 +2,7 @@
 conclave_layer(NAME client_c DIR clients/c DEPENDS base session_core client recipes)
 set_target_properties(conclave_client_c PROPERTIES CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 target_compile_definitions(conclave_client_c PRIVATE CONCLAVE_VERSION="${PROJECT_VERSION}")
-conclave_optimise_less(conclave_client_c)
+conclave_compile_quickly(conclave_client_c)
 
 file(GLOB_RECURSE c_headers CONFIGURE_DEPENDS include/*.h)
 add_library(conclave_shared SHARED)

@@ -7,6 +7,9 @@ conclave_layer(NAME scheduler_core DIR examples/scheduler/core PURE DEPENDS base
 conclave_layer(NAME scheduler DIR examples/scheduler/work DEPENDS base session_core recipes_core scheduler_core)
 
 add_subdirectory(api)
+foreach(layer scheduler_core scheduler scheduler_api scheduler_http)
+  conclave_optimise_less(conclave_${layer})
+endforeach()
 
 # conclave-scheduler: one program for agents, schedulers and users. Everything but main(), so that it can be tested.
 file(GLOB scheduler_program_sources CONFIGURE_DEPENDS program/src/*.cpp program/src/*.hpp)
