@@ -318,8 +318,10 @@ if(NOT CONCLAVE_SANITIZE)
   set_tests_properties(packaging_library PROPERTIES TIMEOUT 3600)
 endif()
 
-add_test(NAME dev_progress COMMAND "${CMAKE_SOURCE_DIR}/tests/dev/progress.sh" "${CMAKE_SOURCE_DIR}")
-set_tests_properties(dev_progress PROPERTIES TIMEOUT 60)
+foreach(part progress one_build)
+  add_test(NAME dev_${part} COMMAND "${CMAKE_SOURCE_DIR}/tests/dev/${part}.sh" "${CMAKE_SOURCE_DIR}")
+  set_tests_properties(dev_${part} PROPERTIES TIMEOUT 60)
+endforeach()
 
 # The builds with sanitizers have other targets and tests, and are seldom made.
 foreach(preset asan tsan)
