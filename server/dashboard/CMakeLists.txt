@@ -10,3 +10,6 @@ add_custom_command(
   DEPENDS ${page} "${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake"
   COMMENT "Embedding the dashboard's files")
 target_sources(conclave_dashboard PRIVATE "${embedded}")
+# Without a target of its own the command would wait for all libraries below, and the layers above would wait for it.
+add_custom_target(conclave_dashboard_files DEPENDS "${embedded}")
+add_dependencies(conclave_dashboard conclave_dashboard_files)
