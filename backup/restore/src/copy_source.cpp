@@ -30,10 +30,10 @@ Result<backup::Labels> read_copy(const std::filesystem::path& file, const backup
 Result<RestoredState> state_of_copy(const std::filesystem::path& file, const backup::Key* key) {
   RestoredState state;
   std::optional<mvcc::MetaRow> meta;
-  const auto labels = read_copy(file, key, [&](codec::Table table, ByteView key, ByteView value) -> Result<void> {
+  const auto labels = read_copy(file, key, [&](codec::Table table, ByteView row_key, ByteView value) -> Result<void> {
     // Any bytes may follow the numbers of a key, and checksums cover them. Decoding would only copy and hash them.
     constexpr std::size_t numbers_bytes_max = 64;
-    const auto row = codec::decode_row(table, key, table == codec::Table::keys ? value.substr(0, numbers_bytes_max) : value);
+    const auto row = codec::decode_row(table, row_key, table == codec::Table::keys ? value.substr(0, numbers_bytes_max) : value);
     if (!row) return fail(row.error());
     if (const auto* found = std::get_if<mvcc::MetaRow>(&*row)) meta = *found;
     return {};

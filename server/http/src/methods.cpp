@@ -92,7 +92,7 @@ const Method* method_at(std::string_view path) {
   static const std::unordered_map<std::string_view, const Method*> by_path = [] {
     std::unordered_map<std::string_view, const Method*> made;
     for (const Method& method : methods())
-      for (const std::string_view path : method.paths) made.emplace(path, &method);
+      for (const std::string_view known : method.paths) made.emplace(known, &method);
     return made;
   }();
   const auto found = by_path.find(path);

@@ -2,6 +2,9 @@
 #include <array>
 
 #include "election_observer.hpp"
+#include "etcd/cluster.pb.h"
+#include "etcd/election.pb.h"
+#include "etcd/lease.pb.h"
 #include "keep_alive.hpp"
 #include "snapshot_task.hpp"
 #include "stream_task.hpp"

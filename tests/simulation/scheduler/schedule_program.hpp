@@ -29,8 +29,8 @@ class Calendar {
 
 /// What the processes of one world have in common.
 struct ScheduleWorld {
-  ScheduleWorld(EngineWorld& shared, std::int64_t begin, std::int64_t end)
-      : calendar(shared, begin), judge(keys, begin, end), begin(begin), end(end) {}
+  ScheduleWorld(EngineWorld& shared, std::int64_t from, std::int64_t until)
+      : calendar(shared, from), judge(keys, from, until), begin(from), end(until) {}
   scheduler::Keys keys{"sim"};
   Calendar calendar;
   SchedulerOracle oracle{keys};
