@@ -6,6 +6,7 @@ end of a run to the start of the next one in its place: report, assignment and a
 difference of the members' own counters over a time without work and over the work.
 """
 import argparse
+import contextlib
 import json
 import pathlib
 import statistics
@@ -13,6 +14,7 @@ import subprocess
 import sys
 import tempfile
 import urllib.request
+from typing import Iterator
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compare"))
 import cluster  # noqa: E402
@@ -42,6 +44,12 @@ class WithMetrics(conclave.Conclave):
                     if name.partition("{")[0] == metric:
                         found[what] = max(found[what], float(value)) if what == "revision" else found[what] + float(value)
         return found
+
+
+@contextlib.contextmanager
+def new_cluster(programs: str) -> Iterator[WithMetrics]:
+    with tempfile.TemporaryDirectory(prefix="conclave-bench-") as directory, WithMetrics(directory, programs) as members:
+        yield members
 
 
 def run(members, options, agents, jobs, rest):
@@ -83,12 +91,14 @@ def speed(members, options):
     print(f"\nmedians: assign {middle['assign_p50_ms']:.1f} and {middle['assign_p99_ms']:.1f} ms, {middle['jobs'] / middle['seconds']:.0f} jobs/s\n")
 
 
-def cost(members, options):
+def cost(options):
     print(f"{options.rest:g} s without work, leases of {options.ttl:g} s; then {options.cost_jobs} jobs\n")
     print("| agents | at rest, an agent and second: requests | log entries | changes of keys | events | at work, a job: requests | changes of keys | events |")
     print("|---|---|---|---|---|---|---|---|")
     for agents in options.fleets:
-        _, spent = run(members, options, agents, options.cost_jobs, options.rest)
+        # The leases of an earlier fleet would run out while this one rests, and count as its cost.
+        with new_cluster(options.programs) as members:
+            _, spent = run(members, options, agents, options.cost_jobs, options.rest)
         rest = {what: value / options.rest / agents for what, value in spent["rest"].items()}
         work = {what: value / options.cost_jobs for what, value in spent["work"].items()}
         print(f"| {agents} | {rest['requests']:.3f} | {rest['commands']:.3f} | {rest['revision']:.3f} | {rest['events']:.3f} | {work['requests']:.2f} | "
@@ -109,10 +119,10 @@ def main():
     parser.add_argument("--programs", default="build/bin")
     options = parser.parse_args()
     processes.end_on_signals(options.rounds * 150 + len(options.fleets) * (options.rest + 150) + 60)
-    with tempfile.TemporaryDirectory(prefix="conclave-bench-") as directory, WithMetrics(directory, options.programs) as members:
-        if options.rounds > 0:
+    if options.rounds > 0:
+        with new_cluster(options.programs) as members:
             speed(members, options)
-        cost(members, options)
+    cost(options)
     return 0
 
 
