@@ -10,10 +10,10 @@
 #include <fstream>
 #include <iostream>
 
-#include "conclave/command_line/json_text.hpp"
 #include "conclave/locksmith/zones.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
 #include "conclave/locksmith_report/text.hpp"
+#include "json_text.hpp"
 #include "old_spelling.hpp"
 
 namespace conclave::locksmith::ctl {
@@ -164,7 +164,7 @@ Result<std::string> read_json(const std::string& path, std::size_t bytes_max) {
   if (input.bad()) return fail(Errc::io_error, "cannot read " + name_of_input(path));
   text.resize(static_cast<std::size_t>(input.gcount()));
   if (text.size() > bytes_max) return fail(Errc::malformed, "the input has more than " + std::to_string(bytes_max) + " bytes");
-  return command_line::read_json_text(text, name_of_input(path));
+  return read_json_text(text, name_of_input(path));
 }
 
 }  // namespace conclave::locksmith::ctl

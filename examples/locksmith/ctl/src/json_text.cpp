@@ -1,11 +1,11 @@
-#include "conclave/command_line/json_text.hpp"
+#include "json_text.hpp"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "conclave/base/text.hpp"
 
-namespace conclave::command_line {
+namespace conclave::locksmith::ctl {
 namespace {
 
 /// In a text that is no JSON from this byte on.
@@ -38,4 +38,4 @@ Result<std::string> read_json_text(std::string_view bytes, std::string_view name
   return text;
 }
 
-}  // namespace conclave::command_line
+}  // namespace conclave::locksmith::ctl

@@ -1,8 +1,8 @@
-#include "conclave/command_line/json_text.hpp"
+#include "json_text.hpp"
 
 #include "conclave/test/catch.hpp"
 
-using conclave::command_line::read_json_text;
+using conclave::locksmith::ctl::read_json_text;
 
 TEST_CASE("JSON that people saved is read, or refused with its line and its cause") {
   CHECK(read_json_text("\xEF\xBB\xBF{\r\n\"a\": 1}", "a.json") == std::string("{\n\"a\": 1}"));
