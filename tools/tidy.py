@@ -17,7 +17,7 @@ import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from typing import Iterator, NamedTuple
 
-TIDY = "clang-tidy-19"
+TIDY = "clang-tidy-22"  # unlike 19, it does not search system headers, which saves a third of the time
 # Warnings are the compiler's business, and the Asio of Debian 12 does not know that clang has coroutines.
 FLAGS = ["-w", "-DASIO_HAS_CO_AWAIT", "-DASIO_HAS_STD_COROUTINE"]
 TREE = pathlib.Path(__file__).resolve().parent.parent
