@@ -17,8 +17,7 @@ endif()
 
 # The sources of a target are compiled together, some at a time, which takes less than half of the processor time: most of it is spent
 # on the headers they share. Names in anonymous namespaces are therefore unique within a target. Without it a missing include is found,
-# which the builds with sanitizers do. Precompiled headers would save another tenth at most, for the rest goes into optimising, and ccache
-# would find less.
+# which the builds with sanitizers do.
 option(CONCLAVE_UNITY "Compile the sources of a target of conclave in batches" ON)
 set(CMAKE_UNITY_BUILD ${CONCLAVE_UNITY})
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
@@ -29,8 +28,10 @@ set(HEAP "--param=ggc-min-heapsize=500000")
 
 find_program(CCACHE ccache)
 if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-  # With names relative to the tree, so that a second clone finds what the first one compiled.
-  set(CACHED "${CMAKE_COMMAND}" -E env "CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}" "CCACHE_IGNOREOPTIONS=${HEAP}" "${CCACHE}")
+  # With names relative to the tree, so that a second clone finds what the first one compiled. The sloppiness is what ccache
+  # requires for precompiled headers; no source uses __DATE__ or __TIME__.
+  set(CACHED "${CMAKE_COMMAND}" -E env "CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}" "CCACHE_IGNOREOPTIONS=${HEAP}"
+    CCACHE_SLOPPINESS=pch_defines,time_macros "${CCACHE}")
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CACHED})
   set(CMAKE_C_COMPILER_LAUNCHER ${CACHED})
 endif()
@@ -48,6 +49,7 @@ find_program(FLATC flatc REQUIRED)
 include(cmake/warnings.cmake)
 include(cmake/sanitizers.cmake)
 include(cmake/flatc.cmake)
+include(cmake/precompiled.cmake)
 include(cmake/layer.cmake)
 include(cmake/protoc.cmake)
 include(cmake/asio.cmake)

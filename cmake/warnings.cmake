@@ -14,9 +14,10 @@ function(conclave_warnings target)
     target_compile_options(${target} PRIVATE -Wno-subobject-linkage -Wno-shadow)
   endif()
   # g++ 12 reports false positives of these inside the standard library when it inlines at -O2, and of the second one in Asio's coroutines
-  # when it inlines less.
-  target_compile_options(${target} PRIVATE -Wno-error=maybe-uninitialized -Wno-error=mismatched-new-delete
-    -Wno-error=array-bounds -Wno-error=stringop-overflow -Wno-error=restrict -Wno-error=dangling-pointer)
+  # when it inlines less. Batches inline the most, and would print pages of them; builds without batches show them.
+  foreach(warning maybe-uninitialized mismatched-new-delete array-bounds stringop-overflow stringop-overread restrict dangling-pointer)
+    target_compile_options(${target} PRIVATE -Wno-$<$<NOT:$<BOOL:${CONCLAVE_UNITY}>>:error=>${warning})
+  endforeach()
 endfunction()
 
 # For what runs once for a command, reads options or waits for answers: it takes half as long to compile as with -O3, and nobody feels the

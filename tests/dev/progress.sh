@@ -27,9 +27,9 @@ rule make
 rule link
   command = printf '#!/bin/sh\necho "it runs"\n' >$out && chmod +x $out
   description = Linking CXX executable $out
-build server/raft/CMakeFiles/one.o: make
-build server/mvcc/CMakeFiles/two.o: make
-build bin/conclave-sim: link server/raft/CMakeFiles/one.o server/mvcc/CMakeFiles/two.o
+build CMakeFiles/conclave_raft.dir/one.o: make
+build server/http/CMakeFiles/conclave_gateway.dir/two.o: make
+build bin/conclave-sim: link CMakeFiles/conclave_raft.dir/one.o server/http/CMakeFiles/conclave_gateway.dir/two.o
 build conclave-sim: phony bin/conclave-sim
 NINJA
 
@@ -38,7 +38,9 @@ touch -d yesterday "$scratch/build/files"
 # At a terminal each step takes the place of the one before.
 script -qec "$scratch/dev sim" /dev/null >"$scratch/said" </dev/null
 grep -q $'\r\033\\[Kstep 3 of 3: bin/conclave-sim\r\033\\[Kit runs' "$scratch/said" || fail "no progress at a terminal"
-grep -qE 'step [12] of 3: server/raft' "$scratch/said" || fail "it is not said what is built"
+for target in conclave_raft conclave_gateway; do
+  grep -qE "step [12] of 3: $target"$'\r' "$scratch/said" || fail "it is not said that $target is built"
+done
 
 "$scratch/dev" sim >"$scratch/said" 2>&1
 [ "$(cat "$scratch/said")" = "it runs" ] || fail "it speaks though nothing is to do"

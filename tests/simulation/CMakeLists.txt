@@ -19,8 +19,11 @@ add_executable(simulation_test simulation_test.cpp recipe_costs_test.cpp recipe_
 target_include_directories(simulation_test PRIVATE "${CMAKE_SOURCE_DIR}/tests" "${CMAKE_SOURCE_DIR}/tests/contract")
 target_link_libraries(simulation_test PRIVATE conclave_simulation conclave_test_main conclave_test_support)
 conclave_warnings(simulation_test)
-add_test(NAME simulation COMMAND ${when_idle} $<TARGET_FILE:simulation_test> WORKING_DIRECTORY "${CMAKE_BINARY_DIR}")
-set_tests_properties(simulation PROPERTIES TIMEOUT 3600 COST 100)
+conclave_use_precompiled(simulation_test tests)
+# In two halves, so that two processors can share the longest test.
+add_test(NAME simulation COMMAND ${when_idle} $<TARGET_FILE:simulation_test> "~[later]" WORKING_DIRECTORY "${CMAKE_BINARY_DIR}")
+add_test(NAME simulation_later COMMAND ${when_idle} $<TARGET_FILE:simulation_test> "[later]")
+set_tests_properties(simulation simulation_later PROPERTIES ${idle_properties} COST 100)
 
 # Planted bugs: the simulator with one layer compiled wrong on purpose. Every one must be found, or the simulator is blind to its rule.
 option(CONCLAVE_MUTANTS "Build the simulator with planted bugs" OFF)

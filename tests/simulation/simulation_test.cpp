@@ -3,10 +3,11 @@
 #include "scenarios.hpp"
 
 namespace conclave::sim {
+namespace {
 
-TEST_CASE("every world keeps its rules under faults, recovers from them, and runs the same way twice") {
+void check_every_world(std::uint64_t first_seed, std::uint64_t last_seed) {
   for (const auto& scenario : scenarios()) {
-    for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+    for (std::uint64_t seed = first_seed; seed <= last_seed; ++seed) {
       INFO(scenario.name << " seed " << seed);
       RunOptions options;
       options.duration = seconds(10);
@@ -16,6 +17,12 @@ TEST_CASE("every world keeps its rules under faults, recovers from them, and run
     }
   }
 }
+
+}  // namespace
+
+TEST_CASE("every world keeps its rules under faults, recovers from them, and runs the same way twice") { check_every_world(1, 28); }
+
+TEST_CASE("every world keeps its rules with later seeds", "[later]") { check_every_world(29, 60); }
 
 TEST_CASE("seeds that found bugs stay good") {
   struct Found {

@@ -14,3 +14,6 @@ add_custom_command(
   DEPENDS ${page} "${embed}"
   COMMENT "Embedding the scheduler's page")
 target_sources(conclave_scheduler_http PRIVATE "${embedded}")
+# Without a target of its own the command would wait for all libraries below, and the layers above would wait for it.
+add_custom_target(conclave_scheduler_files DEPENDS "${embedded}")
+add_dependencies(conclave_scheduler_http conclave_scheduler_files)

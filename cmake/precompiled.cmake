@@ -1,0 +1,28 @@
+# The standard library is precompiled once for all layers, and once with Catch2 for the tests. That saves each batch about a second.
+# g++ accepts one file for every level of optimisation, but not with and without -fPIC.
+# Only headers that most batches need belong here: each batch instantiates the templates that the precompiled ones use.
+set(CONCLAVE_STANDARD_HEADERS <algorithm> <array> <atomic> <charconv> <chrono> <condition_variable> <deque> <functional> <map> <memory>
+  <mutex> <optional> <set> <span> <sstream> <string> <thread> <unordered_map> <variant> <vector> <tl/expected.hpp>)
+
+# conclave_precompile(NAME HEADER...): the target conclave_precompiled_<NAME>. Builds without batches use none, so that they find a
+# missing include. Neither do other projects, whose flags and compiler cache are their own.
+function(conclave_precompile name)
+  set(target conclave_precompiled_${name})
+  file(CONFIGURE OUTPUT "${conclave_BINARY_DIR}/${target}.cpp" CONTENT "")
+  add_library(${target} OBJECT EXCLUDE_FROM_ALL "${conclave_BINARY_DIR}/${target}.cpp")
+  conclave_warnings(${target})  # -Wpedantic changes a predefined macro
+  if(CONCLAVE_UNITY AND PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    target_precompile_headers(${target} PRIVATE ${ARGN})
+  endif()
+endfunction()
+
+function(conclave_use_precompiled target name)
+  get_target_property(headers conclave_precompiled_${name} PRECOMPILE_HEADERS)
+  if(headers)
+    target_precompile_headers(${target} REUSE_FROM conclave_precompiled_${name})
+    target_compile_options(${target} PRIVATE -Wno-error=invalid-pch)  # g++ then reads the headers as text
+  endif()
+endfunction()
+
+conclave_precompile(layers ${CONCLAVE_STANDARD_HEADERS})
+set_target_properties(conclave_precompiled_layers PROPERTIES POSITION_INDEPENDENT_CODE ON)
