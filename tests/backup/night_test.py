@@ -72,12 +72,12 @@ class NightTest(BackupTest):
         return self.cluster.ctl("get", "k", "--print-value-only", endpoints=f"127.0.0.1:{self.cluster.client_ports[name]}", code=None).stdout
 
     def test_one_member(self):
-        self.run_shell("\n".join(commands_under("One member")))
+        self.run_shell("\n".join(commands_under("One member is lost")))
         wait_until(lambda: self.cluster.ctl("member", "list", code=None).stdout.count("voter") == 3, "three voters")
         self.assertEqual(self.value("n3"), "v\n")
 
     def test_the_majority(self):
-        looks, makes = commands_under("The majority")
+        looks, makes = commands_under("A majority is lost")
         wait_until(lambda: self.value("n1") == "v\n", "the key at n1")
         self.lose("n2", "n3")
         self.assertIn("n3", self.run_shell(looks))
@@ -89,7 +89,7 @@ class NightTest(BackupTest):
         self.cluster.ctl("put", "k", "newest")
         self.await_shipped(self.folder / "backup", self.cluster.revision())
         self.lose("n1", "n2", "n3")
-        self.run_shell("\n".join(commands_under("Everything")))
+        self.run_shell("\n".join(commands_under("All members are lost")))
         wait_until(lambda: self.value("n2") == "newest\n", "the key in the new cluster")
 
 
