@@ -14,6 +14,7 @@
 namespace conclave::codec {
 
 using Builder = flatbuffers::FlatBufferBuilder;
+using protocol::bytes_of;
 
 inline ByteView view_of(const flatbuffers::Vector<std::uint8_t>* vector) {
   if (vector == nullptr) return {};
@@ -25,10 +26,6 @@ inline ByteView view_of(const flatbuffers::String* text) {
 }
 inline ByteView view_of(const Builder& builder) {
   return {reinterpret_cast<const char*>(builder.GetBufferPointer()), builder.GetSize()};
-}
-inline flatbuffers::Offset<flatbuffers::Vector<std::uint8_t>> bytes_of(Builder& builder, ByteView bytes) {
-  if (bytes.empty()) return 0;
-  return builder.CreateVector(reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
 }
 inline flatbuffers::Offset<flatbuffers::String> text_of(Builder& builder, ByteView text) {
   if (text.empty()) return 0;

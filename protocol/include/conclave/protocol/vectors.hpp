@@ -6,6 +6,8 @@
 #include <cstring>
 #include <type_traits>
 
+#include "conclave/base/bytes.hpp"
+
 /// Elements of verified vectors, read by copying: verification makes sure that a vector lies within the buffer, not that its elements
 /// stand where the processor wants them, and damaged bytes need not.
 namespace conclave::protocol {
@@ -22,6 +24,12 @@ template <class Struct>
   Struct copy;
   std::memcpy(&copy, vector.Data() + std::size_t{i} * sizeof copy, sizeof copy);
   return copy;
+}
+
+/// Copies `bytes` into the builder. Empty ones are left out, which every reader takes to mean the same.
+inline flatbuffers::Offset<flatbuffers::Vector<std::uint8_t>> bytes_of(flatbuffers::FlatBufferBuilder& to, ByteView bytes) {
+  if (bytes.empty()) return 0;
+  return to.CreateVector(reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
 }
 
 }  // namespace conclave::protocol
