@@ -9,6 +9,7 @@
 
 #include "conclave/backup/whole_file.hpp"
 #include "conclave/base/assert.hpp"
+#include "conclave/base/little_endian.hpp"
 
 namespace conclave::backup {
 namespace {
@@ -84,7 +85,7 @@ class AesGcm final : public FileCipher {
 
   [[nodiscard]] Context begin(std::uint64_t place, bool encrypts) const {
     std::array<unsigned char, nonce_bytes> nonce{};
-    for (std::size_t i = 0; i < sizeof place; ++i) nonce[i] = static_cast<unsigned char>(place >> (8 * i));
+    store_little_endian(reinterpret_cast<char*>(nonce.data()), place);
     Context context(::EVP_CIPHER_CTX_new());
     CONCLAVE_ASSERT(context != nullptr);
     CONCLAVE_ASSERT(::EVP_CipherInit_ex(context.get(), ::EVP_aes_256_gcm(), nullptr, key_.data(), nonce.data(), encrypts ? 1 : 0) ==

@@ -5,6 +5,7 @@
 
 #include "conclave/base/assert.hpp"
 #include "conclave/base/crc32c.hpp"
+#include "conclave/base/little_endian.hpp"
 
 namespace conclave::backup {
 namespace {
@@ -14,16 +15,6 @@ constexpr std::size_t pointer_bytes = 8;           // behind the labels of the e
 constexpr std::string_view cipher_name = "aes-256-gcm";
 constexpr std::string_view proof_label = "proof ";
 enum BlockKind : std::uint32_t { head_block = 1, data_block = 2, end_block = 3 };
-
-void put_number(std::string& out, std::uint64_t number, std::size_t bytes) {
-  for (std::size_t i = 0; i < bytes; ++i) out.push_back(static_cast<char>((number >> (8 * i)) & 0xff));
-}
-
-std::uint64_t number_at(ByteView bytes, std::size_t offset, std::size_t size) {
-  std::uint64_t number = 0;
-  for (std::size_t i = size; i > 0; --i) number = number << 8 | static_cast<unsigned char>(bytes[offset + i - 1]);
-  return number;
-}
 
 Unexpected wrong(const std::string& what) { return fail(Errc::corruption, what); }
 /// Damage, with its place; other errors have none.
@@ -81,16 +72,16 @@ struct Block {
 /// The block at the front; nothing: more bytes are needed.
 Result<std::optional<Block>> block_at(ByteView bytes, std::uint64_t offset) {
   if (bytes.size() < sealed_header_bytes) return std::nullopt;
-  if (number_at(bytes, 0, 4) != block_magic) return wrong("no block begins here");
-  const std::size_t size = number_at(bytes, 12, 4);
+  if (get_little_endian<std::uint32_t>(bytes, 0) != block_magic) return wrong("no block begins here");
+  const std::size_t size = get_little_endian<std::uint32_t>(bytes, 12);
   if (size > sealed_block_bytes) return wrong("a block that is too long");
   if (bytes.size() - sealed_header_bytes < size) return std::nullopt;
   Block block;
   block.checksum = crc32c(bytes.substr(8, sealed_header_bytes - 8 + size));
-  if (block.checksum != number_at(bytes, 4, 4)) return wrong("a block with a wrong checksum");
-  if (number_at(bytes, 16, 8) != offset) return wrong("a block of another place");
-  block.kind = static_cast<std::uint32_t>(number_at(bytes, 8, 4));
-  block.previous = static_cast<std::uint32_t>(number_at(bytes, 24, 4));
+  if (block.checksum != get_little_endian<std::uint32_t>(bytes, 4)) return wrong("a block with a wrong checksum");
+  if (get_little_endian<std::uint64_t>(bytes, 16) != offset) return wrong("a block of another place");
+  block.kind = get_little_endian<std::uint32_t>(bytes, 8);
+  block.previous = get_little_endian<std::uint32_t>(bytes, 24);
   block.payload = bytes.substr(sealed_header_bytes, size);
   return block;
 }
@@ -112,14 +103,14 @@ std::uint64_t number_in(const Labels& labels, std::string_view name) {
 void SealedWriter::block(std::uint32_t kind, ByteView payload, std::string& out) {
   CONCLAVE_ASSERT(payload.size() <= sealed_block_bytes);
   std::string checked;
-  put_number(checked, kind, 4);
-  put_number(checked, payload.size(), 4);
-  put_number(checked, offset_, 8);
-  put_number(checked, previous_, 4);
-  put_number(checked, 0, 4);
+  put_little_endian(checked, kind);
+  put_little_endian(checked, static_cast<std::uint32_t>(payload.size()));
+  put_little_endian(checked, offset_);
+  put_little_endian(checked, previous_);
+  put_little_endian(checked, std::uint32_t{0});
   previous_ = crc32c(payload, crc32c(checked));
-  put_number(out, block_magic, 4);
-  put_number(out, previous_, 4);
+  put_little_endian(out, block_magic);
+  put_little_endian(out, previous_);
   out.append(checked).append(payload);
   offset_ += sealed_header_bytes + payload.size();
 }
@@ -153,7 +144,7 @@ void SealedWriter::finish(const Labels& labels, std::string& out) {
   if (!waiting_.empty()) data(out);
   std::string payload = label_text(labels);
   if (cipher_) payload += std::string(proof_label) + hex_text(cipher_->seal(offset_, {}, payload)) + "\n";
-  put_number(payload, offset_, pointer_bytes);
+  put_little_endian(payload, offset_);
   block(end_block, payload, out);
 }
 
@@ -242,7 +233,7 @@ Result<void> SealedReader::finish() const {
 Result<Labels> read_end(ByteView tail, std::uint64_t size) {
   const std::uint64_t tail_at = size - tail.size();
   if (tail.size() < sealed_header_bytes + pointer_bytes) return wrong_at(size, "the file ends in the middle");
-  const std::uint64_t end_at = number_at(tail, tail.size() - pointer_bytes, pointer_bytes);
+  const auto end_at = get_little_endian<std::uint64_t>(tail, tail.size() - pointer_bytes);
   if (end_at < tail_at || end_at > size - sealed_header_bytes) return wrong_at(size, "the file ends in the middle");
   const auto block = block_at(tail.substr(end_at - tail_at), end_at);
   if (!block) return fail(placed(end_at, block.error()));

@@ -1,5 +1,6 @@
 #include "conclave/backup_core/segment.hpp"
 
+#include "conclave/base/little_endian.hpp"
 #include "conclave/codec/log_codec.hpp"
 
 namespace conclave::backup {
@@ -7,11 +8,7 @@ namespace {
 
 constexpr std::size_t length_bytes = 4;
 
-std::uint32_t length_at(ByteView bytes) {
-  std::uint32_t length = 0;
-  for (std::size_t i = length_bytes; i > 0; --i) length = length << 8 | static_cast<unsigned char>(bytes[i - 1]);
-  return length;
-}
+std::uint32_t length_at(ByteView bytes) { return get_little_endian<std::uint32_t>(bytes, 0); }
 
 Unexpected bad_segment(const std::string& what) { return fail(Errc::corruption, what); }
 
@@ -44,7 +41,7 @@ std::string make_segment(ClusterId cluster, std::span<const raft::EntryPtr> entr
   for (const raft::EntryPtr& entry : entries) {
     const codec::LogRow row = codec::encode_entry(*entry, end.checksum);
     std::string length;
-    for (std::size_t i = 0; i < length_bytes; ++i) length.push_back(static_cast<char>((row.bytes.size() >> (8 * i)) & 0xff));
+    put_little_endian(length, static_cast<std::uint32_t>(row.bytes.size()));
     writer.add(length, file);
     writer.add(row.bytes, file);
     end = {entry->id, row.checksum};
