@@ -348,7 +348,8 @@ add_test(NAME docs_operations_commands COMMAND Python3::Interpreter "${CMAKE_SOU
   "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 set_tests_properties(docs_operations_commands PROPERTIES TIMEOUT 300 RUN_SERIAL ON)
 add_test(NAME docs_links COMMAND Python3::Interpreter "${CMAKE_SOURCE_DIR}/tests/docs/links.py" "${CMAKE_SOURCE_DIR}")
-set_tests_properties(docs_links PROPERTIES TIMEOUT 60)
+add_test(NAME docs_changing_steps COMMAND Python3::Interpreter "${CMAKE_SOURCE_DIR}/tests/docs/changing.py" "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+set_tests_properties(docs_links docs_changing_steps PROPERTIES TIMEOUT 60)
 
 # Tests run three at a time (./dev test). These run alone, for they bound times or memory, or use short leases.
 foreach(part priorities crowd_memory slow_watcher slow_clients many_waiters v2_waits bounds queues few_descriptors disk_hangs leadership)

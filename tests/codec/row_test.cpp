@@ -1,9 +1,20 @@
+#include <array>
+
 #include "conclave/codec/row_codec.hpp"
 #include "conclave/test/catch.hpp"
 #include "samples.hpp"
 
 using namespace conclave;
 using codec::Table;
+
+TEST_CASE("every table has a row among the samples") {
+  std::array<bool, 256> sampled{};
+  for (const auto& row : test::rows()) sampled[static_cast<std::size_t>(codec::encode_row(row).table)] = true;
+  for (std::size_t number = 0; number < sampled.size(); ++number) {
+    CAPTURE(number);
+    CHECK(sampled[number] == codec::is_table(static_cast<std::uint8_t>(number)));
+  }
+}
 
 TEST_CASE("every row comes back: what it encodes to again is the same") {
   for (const auto& row : test::rows()) {

@@ -26,7 +26,7 @@ std::shared_ptr<StreamTask> open_task(const CallContext& context, const StreamOp
 }  // namespace
 
 std::span<const StreamMethod> stream_methods() {
-  static const std::array<StreamMethod, 4> all{{
+  static const auto all = std::to_array<StreamMethod>({
       {"/etcdserverpb.Watch/Watch", "/watch", true, make_request<etcdserverpb::WatchRequest>, open_task<WatchStream>},
       {"/etcdserverpb.Lease/LeaseKeepAlive", "/lease/keepalive", true, make_request<etcdserverpb::LeaseKeepAliveRequest>,
        open_task<KeepAliveStream>},
@@ -34,7 +34,7 @@ std::span<const StreamMethod> stream_methods() {
        open_task<ElectionObserver>},
       {"/etcdserverpb.Maintenance/Snapshot", "/maintenance/snapshot", false, make_request<etcdserverpb::SnapshotRequest>,
        open_task<SnapshotTask>},
-  }};
+  });
   return all;
 }
 
