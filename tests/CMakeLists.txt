@@ -225,7 +225,7 @@ set_tests_properties(upgrade_directory PROPERTIES TIMEOUT 120)
 
 # Members that come, go, move and die.
 add_library(service_records MODULE members/service_records.c)
-foreach(part grow heal calm settings meet)
+foreach(part grow heal calm settings meet replace)
   add_test(NAME members_${part} COMMAND Python3::Interpreter "${CMAKE_SOURCE_DIR}/tests/members/members.py" "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}" ${part})
   set_tests_properties(members_${part} PROPERTIES TIMEOUT 600 ENVIRONMENT "CONCLAVE_SERVICE_RECORDS=$<TARGET_FILE:service_records>")
 endforeach()

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Members that come, go, move and die under load, as operators and nobody at all deal with them.
 
-    members.py BIN grow|heal|calm|settings|meet
+    members.py BIN grow|heal|calm|settings|meet|replace
 """
 import os
 import shutil
@@ -238,7 +238,25 @@ def meet(fleet: Fleet) -> None:
         whole(named, *(f"localhost-{node.peer}" for node in nodes))
 
 
-PARTS = {"grow": grow, "heal": heal, "calm": calm, "settings": settings, "meet": meet}
+def replace(fleet: Fleet) -> None:
+    """A member that lost its directory comes back as what it was, with the options that it had."""
+    first(fleet)
+    for name in ("n2", "n3"):
+        fleet.join(name)
+    fleet.join("s1", "--standby")
+    kinds = {"n1": "voter", "n2": "voter", "n3": "voter", "s1": "spare"}
+    fleet.await_members(**kinds)
+    for name in ("s1", "n3"):
+        node = fleet.nodes[name]
+        node.stop(signal.SIGKILL)
+        shutil.rmtree(node.directory)
+        fleet.ctl("member", "replace", name)
+        node.start()
+        wait_for(f"{name} follows", lambda: any(status["name"] == name and status["leader"] for status in fleet.status()))
+        fleet.await_members(**kinds)
+
+
+PARTS = {"grow": grow, "heal": heal, "calm": calm, "settings": settings, "meet": meet, "replace": replace}
 
 
 def main(arguments: list[str]) -> None:

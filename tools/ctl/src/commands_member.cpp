@@ -40,14 +40,21 @@ int report_done(Session& session, const Result<void>& done, const std::string& t
   return exit_ok;
 }
 
+Result<void> ask_to_add(Session& session, Ask::MemberAdd member) {
+  const auto reply = session.client().submit(Ask{std::move(member)}, session.timeout()).get();
+  return reply ? Result<void>() : fail(reply.error());
+}
+
+const char* when_caught_up(bool standby) {
+  return standby ? "it is a spare when it has caught up" : "it votes when it has caught up";
+}
+
 int run_member_add(Session& session, const std::string& member, bool standby) {
   const auto equals = member.find('=');
   if (equals == std::string::npos) return usage_error("'" + member + "' is not NAME=HOST:PORT");
   const std::string name = member.substr(0, equals);
-  const auto reply =
-      session.client().submit(Ask{Ask::MemberAdd{name, member.substr(equals + 1), standby}}, session.timeout()).get();
-  const std::string then = standby ? "it is a spare when it has caught up" : "it votes when it has caught up";
-  return report_done(session, reply ? Result<void>() : fail(reply.error()), name + " may be started now; " + then);
+  const auto added = ask_to_add(session, {name, member.substr(equals + 1), standby});
+  return report_done(session, added, name + " may be started now; " + when_caught_up(standby));
 }
 
 int run_member_remove(Session& session, const std::string& name) {
@@ -69,10 +76,11 @@ int run_member_replace(Session& session, const std::string& name) {
     return usage_error("no member is called '" + name + "'; if it was removed already: conclavectl member add NAME=HOST:PORT");
   const auto removed = session.client().member_remove(name, session.call());
   if (!removed) return report(removed.error());
-  const auto added = session.client().member_add(name, found->peer_address, session.call());
+  const auto added = ask_to_add(session, {name, found->peer_address, found->standby});
   if (!added)
-    std::fprintf(stderr, "it was removed; go on with: conclavectl member add %s=%s\n", name.c_str(), found->peer_address.c_str());
-  return report_done(session, added, name + " may be started with an empty directory now; it votes when it has caught up");
+    std::fprintf(stderr, "it was removed; go on with: conclavectl member add %s=%s%s\n", name.c_str(), found->peer_address.c_str(),
+                 found->standby ? " --standby" : "");
+  return report_done(session, added, name + " may be started with an empty directory now; " + when_caught_up(found->standby));
 }
 
 }  // namespace
