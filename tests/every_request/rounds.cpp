@@ -42,8 +42,7 @@ Read read_of(Keys keys, Consistency consistency) {
 
 }  // namespace
 
-// --- Compaction
-// --------------------------------------------------------------------------------------------------------------------------
+// --- Compaction ---
 
 void Compactor::advance(std::size_t worker, Revision revision) {
   const std::lock_guard lock(mutex_);
@@ -60,8 +59,7 @@ void Compactor::compact(Client& client, Tally& tally) {
   together.wait(std::chrono::minutes(1));
 }
 
-// --- Rounds
-// --------------------------------------------------------------------------------------------------------------------------
+// --- Rounds ---
 
 Rounds::Rounds(const Plan& plan, std::size_t worker, Compactor& compactor, Tally& tally)
     : plan_(plan), worker_(worker), compactor_(compactor), tally_(tally), prng_(worker + 1) {}

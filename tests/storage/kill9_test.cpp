@@ -20,8 +20,7 @@ using namespace conclave::storage::test;
 
 namespace {
 
-// --- What both processes know
-// -------------------------------------------------------------------------------------------------------
+// --- What both processes know ---
 
 /// One write: `count` entries of `term` from `from` on, replacing whatever was there; the hard state is (term, vote for 1 + from %
 /// 3).
@@ -60,8 +59,7 @@ mvcc::StateDelta apply_entry(mvcc::Machine& machine, std::uint64_t index, std::u
   return machine.apply(Index(index), Term(term), batch).delta;
 }
 
-// --- The child
-// ----------------------------------------------------------------------------------------------------------------------
+// --- The child ---
 
 /// Appends, truncates, applies, checkpoints and cuts until it is killed.
 class Victim {
@@ -163,8 +161,7 @@ class Victim {
   bool checkpointing_ = false;
 };
 
-// --- The parent
-// ---------------------------------------------------------------------------------------------------------------------
+// --- The parent ---
 
 /// What must be found: a log as of some write between the last acknowledged and the last submitted one.
 struct Model {

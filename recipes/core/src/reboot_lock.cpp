@@ -69,8 +69,7 @@ Txn RebootLock::conversion(const PlacePtr& place, const RebootView& view, std::u
   return txn;
 }
 
-// --- Taking
-// -----------------------------------------------------------------------------------------------------------------------
+// --- Taking ---
 
 Task<Result<RebootHolding>> RebootLock::take(RebootLock self, std::string reason, std::int64_t deadline_millis, Call call) {
   auto asking = take_again(self, call);
@@ -229,8 +228,7 @@ Task<Result<bool>> RebootLock::await_undone(RebootLock self, Call call) {
   co_return true;
 }
 
-// --- Looking and giving back
-// ------------------------------------------------------------------------------------------------------
+// --- Looking and giving back ---
 
 Task<Result<RebootView>> RebootLock::look(RebootLock self, Call call) {
   Txn query;

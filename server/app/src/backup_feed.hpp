@@ -21,8 +21,7 @@ class BackupFeed final : public shipper::Member {
   BackupFeed(const engine::Engine& engine, engine::LogStore& log, engine::SnapshotStore& snapshots, shipper::Plan own,
              std::function<void(engine::Event)> wake);
 
-  // --- On the loop
-  // ------------------------------------------------------------------------------------------------------------------
+  // --- On the loop ---
   /// True: the event was for this, not for the engine.
   [[nodiscard]] bool take(engine::Event& event);
   /// Once in each pass.
@@ -30,8 +29,7 @@ class BackupFeed final : public shipper::Member {
   /// The loop has ended: nobody is answered any more.
   void close();
 
-  // --- On the shipper's threads
-  // -----------------------------------------------------------------------------------------------------
+  // --- On the shipper's threads ---
   [[nodiscard]] Result<Now> now() override;
   void await_plan() override;
   [[nodiscard]] Result<std::vector<raft::EntryPtr>> log(Index from, std::size_t bytes) override;

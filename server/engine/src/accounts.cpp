@@ -17,8 +17,7 @@ bool needs_password(const AccessRequest& change) {
 
 }  // namespace
 
-// --- Logins
-// ---------------------------------------------------------------------------------------------------------------------------
+// --- Logins ---
 
 /// A member may not have heard yet of a user or a new password: before it refuses, it looks at the newest state.
 void Accounts::login(ConnectionId connection, RequestId request, LoginRequest login) {
@@ -129,8 +128,7 @@ Result<void> Accounts::admit(ConnectionId connection) {
   return fail(Errc::overloaded, "the rate of this user is " + std::to_string(user->rate) + " requests a second at each member");
 }
 
-// --- Changes
-// --------------------------------------------------------------------------------------------------------------------------
+// --- Changes ---
 
 void Accounts::change(ConnectionId connection, RequestId request, AccessRequest change) {
   if (const auto why = context_.too_new(access_since)) return context_.refuse(connection, request, Errc::unsupported, *why);

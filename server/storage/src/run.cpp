@@ -39,8 +39,7 @@ std::string encode_index(const std::vector<RunBlock>& blocks) {
 
 }  // namespace
 
-// --- RunWriter
-// ----------------------------------------------------------------------------------------------------------------------
+// --- RunWriter ---
 
 Result<RunWriter> RunWriter::begin(const std::filesystem::path& path, std::uint64_t number) {
   auto fresh = File::open(path, File::Mode::create_empty);
@@ -96,8 +95,7 @@ Result<RunInfo> RunWriter::end() {
   return info_;
 }
 
-// --- Run
-// ----------------------------------------------------------------------------------------------------------------------------
+// --- Run ---
 
 Result<std::shared_ptr<const Run>> Run::open(const std::filesystem::path& path, const RunInfo& info) {
   auto file = File::open(path, File::Mode::read_direct);
@@ -157,8 +155,7 @@ Result<void> Run::read_index() {
   return {};
 }
 
-// --- RunCursor
-// ----------------------------------------------------------------------------------------------------------------------
+// --- RunCursor ---
 
 Result<bool> RunCursor::seek(ByteView from) {
   const auto& blocks = run_->blocks();

@@ -49,8 +49,7 @@ void PeerLane::stop() {
   link->close(Error{Errc::cancelled, "the sender closes this connection"});
 }
 
-// --- Sending
-// --------------------------------------------------------------------------------------------------------------------------
+// --- Sending ---
 
 void PeerLane::send(protocol::OutFrame frame, Outbox::Options options) {
   if (state_ == State::up) {
@@ -72,8 +71,7 @@ void PeerLane::drop_waiting() {
   table_.dropped(peer_.id);
 }
 
-// --- Dialling
-// -------------------------------------------------------------------------------------------------------------------------
+// --- Dialling ---
 
 void PeerLane::hurry() {
   pause_ = hub_.config.limits.reconnect_min;

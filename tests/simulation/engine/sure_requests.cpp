@@ -86,8 +86,7 @@ void SureRequests::record(const std::string& what, test::Action action, Request 
   });
 }
 
-// --- Sizes
-// --------------------------------------------------------------------------------------------------------------------------
+// --- Sizes ---
 
 /// Mostly small, for the sake of time; of the others as many have four digits as six, and some are as large as can be.
 std::size_t SureRequests::size(std::size_t bytes_max) {
@@ -107,8 +106,7 @@ SureRequests::Fresh SureRequests::fresh() {
   return {sure_key(number), value(size(sure_value_bytes_max >> (2 * number)))};
 }
 
-// --- Keys
-// --------------------------------------------------------------------------------------------------------------------------
+// --- Keys ---
 
 void SureRequests::put() {
   const Fresh it = fresh();
@@ -195,8 +193,7 @@ void SureRequests::watch_put() {
          });
 }
 
-// --- Leases
-// ------------------------------------------------------------------------------------------------------------------------
+// --- Leases ---
 
 void SureRequests::grant() {
   send("a lease", Write{Write::LeaseGrant{LeaseId(), seconds(60), "sim", ""}, {}},

@@ -7,8 +7,7 @@
 namespace conclave::ctl {
 namespace {
 
-// --- auth
-// ---------------------------------------------------------------------------------------------------------------------------------
+// --- auth ---
 
 /// The command that comes before; empty: none has to.
 std::string missing_for_enable(const AccessList& rules) {
@@ -43,8 +42,7 @@ int run_auth_status(Session& session) {
   });
 }
 
-// --- quota
-// --------------------------------------------------------------------------------------------------------------------------------
+// --- quota ---
 
 struct QuotaFlags {
   AccessQuota limit;

@@ -28,8 +28,7 @@ int run_wait(Session& session, const BarrierFlags& flags) {
                        [&](auto done, Wait wait) { barrier.wait(std::move(done), wait); });
 }
 
-// --- double-barrier
-// ------------------------------------------------------------------------------------------------------------------------
+// --- double-barrier ---
 
 struct DoubleFlags {
   TakeFlags take;

@@ -27,8 +27,7 @@ Result<milliseconds> time_of(const std::optional<std::string>& text, const char*
   return time;
 }
 
-// --- push
-// ----------------------------------------------------------------------------------------------------------------------------------
+// --- push ---
 
 struct PushFlags {
   std::string name;
@@ -52,8 +51,7 @@ int run_push(Session& session, PushFlags flags) {
   return exit_ok;
 }
 
-// --- pop
-// -----------------------------------------------------------------------------------------------------------------------------------
+// --- pop ---
 
 struct PopFlags {
   TakeFlags take;
@@ -158,8 +156,7 @@ int run_pop(Session& session, const PopFlags& flags) {
   }
 }
 
-// --- ack, reject
-// ---------------------------------------------------------------------------------------------------------------------------
+// --- ack, reject ---
 
 struct SettleFlags {
   std::string name, handle, why;
@@ -177,8 +174,7 @@ int run_settle(Session& session, const SettleFlags& flags, bool good) {
   return told(session, settled, good ? "acknowledged" : "rejected");
 }
 
-// --- list, dead
-// ----------------------------------------------------------------------------------------------------------------------------
+// --- list, dead ---
 
 const char* name_of(ItemState state) {
   switch (state) {
@@ -280,8 +276,7 @@ int run_dead(Session& session, const DeadFlags& flags) {
   return exit_ok;
 }
 
-// --- The command line
-// ----------------------------------------------------------------------------------------------------------------------
+// --- The command line ---
 
 void add_push(CLI::App& queue, Run& run) {
   auto flags = std::make_shared<PushFlags>();

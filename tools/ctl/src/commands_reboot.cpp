@@ -46,8 +46,7 @@ int with_lock(Session& session, const RebootFlags& flags, Work work) {
   return work(lock, Wait{session.timeout(), {}});
 }
 
-// --- take, release
-// -------------------------------------------------------------------------------------------------------------------------
+// --- take, release ---
 
 struct RebootTimes {
   std::optional<std::chrono::system_clock::time_point> deadline;
@@ -90,8 +89,7 @@ int run_release(Session& session, const RebootFlags& flags) {
   });
 }
 
-// --- status, groups
-// ------------------------------------------------------------------------------------------------------------------------
+// --- status, groups ---
 
 void print_status(const RebootStatus& status) {
   std::printf("%zu of %llu slots are in use%s", status.holders.size(), static_cast<unsigned long long>(status.slots),
@@ -154,8 +152,7 @@ int run_groups(Session& session) {
   return exit_ok;
 }
 
-// --- The command line
-// ----------------------------------------------------------------------------------------------------------------------
+// --- The command line ---
 
 using Flags = std::shared_ptr<RebootFlags>;
 

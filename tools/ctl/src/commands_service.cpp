@@ -43,8 +43,7 @@ class Inbox {
   std::deque<T> values_;
 };
 
-// --- register
-// ------------------------------------------------------------------------------------------------------------------------------
+// --- register ---
 
 struct RegisterFlags {
   std::string service, address, ttl = "10s", every = "5s";
@@ -177,8 +176,7 @@ int run_register(Session& session, const RegisterFlags& flags) {
   return gone ? exit_ok : report(gone.error());
 }
 
-// --- discover
-// ------------------------------------------------------------------------------------------------------------------------------
+// --- discover ---
 
 struct DiscoverFlags {
   std::string service, tag;

@@ -12,8 +12,7 @@ void Home::move_to(std::string prefix) {
   end_ = end_of_prefix(prefix_);
 }
 
-// --- Into the home
-// --------------------------------------------------------------------------------------------------------------------------
+// --- Into the home ---
 
 /// An empty key stays one, so that it is refused and does not become that of the home itself.
 void Home::enter(std::string& key) const {
@@ -68,8 +67,7 @@ void Home::put_before(TurnOptions& options) const {
   enter(options.own_key);
 }
 
-// --- Out of it
-// ------------------------------------------------------------------------------------------------------------------------------
+// --- Out of it ---
 
 void Home::leave(std::string& key) const {
   if (holds(key)) key.erase(0, prefix_.size());
