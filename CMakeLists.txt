@@ -28,10 +28,10 @@ set(HEAP "--param=ggc-min-heapsize=500000")
 
 find_program(CCACHE ccache)
 if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-  # With names relative to the tree, so that a second clone finds what the first one compiled. The sloppiness is what ccache
-  # requires for precompiled headers; no source uses __DATE__ or __TIME__.
+  # With names relative to the tree, so that a second clone finds what the first one compiled. The last two settings are for
+  # precompiled headers (cmake/precompiled.cmake); no source uses __DATE__ or __TIME__.
   set(CACHED "${CMAKE_COMMAND}" -E env "CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}" "CCACHE_IGNOREOPTIONS=${HEAP}"
-    CCACHE_SLOPPINESS=pch_defines,time_macros "${CCACHE}")
+    CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=1 "${CCACHE}")
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CACHED})
   set(CMAKE_C_COMPILER_LAUNCHER ${CACHED})
 endif()

@@ -4,6 +4,20 @@
 set(CONCLAVE_STANDARD_HEADERS <algorithm> <array> <atomic> <charconv> <chrono> <condition_variable> <deque> <functional> <map> <memory>
   <mutex> <optional> <set> <span> <sstream> <string> <thread> <unordered_map> <variant> <vector> <tl/expected.hpp>)
 
+# g++ never writes the same precompiled file twice, so ccache would find nothing that was compiled with another one. It hashes the file
+# beside it that ends in .sum instead, and the target <TARGET>_sum fills that with the preprocessed headers.
+function(conclave_precompiled_sum target)
+  set(folder "${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir")
+  set(sum "${folder}/cmake_pch.hxx.gch.sum")
+  list(TRANSFORM ARGN PREPEND "#include " OUTPUT_VARIABLE includes)
+  list(JOIN includes "\n" includes)
+  file(CONFIGURE OUTPUT "${folder}/headers.cpp" CONTENT "${includes}\n")
+  add_custom_command(OUTPUT "${sum}"
+    COMMAND "${CMAKE_CXX_COMPILER}" -std=c++20 -E -P -dD -MD -MT "${sum}" -MF "${sum}.d" -o "${sum}" "${folder}/headers.cpp"
+    DEPENDS "${folder}/headers.cpp" DEPFILE "${sum}.d" COMMENT "Preprocessing ${target}")
+  add_custom_target(${target}_sum DEPENDS "${sum}")
+endfunction()
+
 # conclave_precompile(NAME HEADER...): the target conclave_precompiled_<NAME>. Builds without batches use none, so that they find a
 # missing include. Neither do other projects, whose flags and compiler cache are their own.
 function(conclave_precompile name)
@@ -13,6 +27,8 @@ function(conclave_precompile name)
   conclave_warnings(${target})  # -Wpedantic changes a predefined macro
   if(CONCLAVE_UNITY AND PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     target_precompile_headers(${target} PRIVATE ${ARGN})
+    set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER "")  # ccache would take the old result for an input of the new one
+    conclave_precompiled_sum(${target} ${ARGN})
   endif()
 endfunction()
 
@@ -20,6 +36,7 @@ function(conclave_use_precompiled target name)
   get_target_property(headers conclave_precompiled_${name} PRECOMPILE_HEADERS)
   if(headers)
     target_precompile_headers(${target} REUSE_FROM conclave_precompiled_${name})
+    add_dependencies(${target} conclave_precompiled_${name}_sum)
     target_compile_options(${target} PRIVATE -Wno-error=invalid-pch)  # g++ then reads the headers as text
   endif()
 endfunction()

@@ -328,6 +328,10 @@ foreach(part progress one_build first_run)
   add_test(NAME dev_${part} COMMAND "${CMAKE_SOURCE_DIR}/tests/dev/${part}.sh" "${CMAKE_SOURCE_DIR}")
   set_tests_properties(dev_${part} PROPERTIES TIMEOUT 60)
 endforeach()
+if(CCACHE AND NOT CONCLAVE_SANITIZE)
+  add_test(NAME dev_second_clone COMMAND ${when_idle} "${CMAKE_SOURCE_DIR}/tests/dev/second_clone.sh" "${CMAKE_SOURCE_DIR}")
+  set_tests_properties(dev_second_clone PROPERTIES ${idle_properties})
+endif()
 
 # The builds with sanitizers have other targets and tests, and are seldom made.
 foreach(preset asan tsan)
