@@ -83,7 +83,7 @@ Result<void> AccessCheck::lease(LeaseId id, Permission permission) const {
   const std::string& granted_to = lease->row().user;
   const auto refused = [&] {
     return fail(Errc::permission_denied,
-                quoted(rights_.user) + " may not " + std::string(verb_of(permission)) + " lease " + to_string(id));
+                in_quotes(rights_.user) + " may not " + std::string(verb_of(permission)) + " lease " + to_string(id));
   };
   if (keys.size() == 0) return granted_to.empty() || granted_to == rights_.user ? Result<void>() : refused();
   // Which of its keys it is, is nothing to tell.
@@ -99,11 +99,11 @@ Result<void> AccessCheck::lease(LeaseId id, Permission permission) const {
 
 Result<void> AccessCheck::everything(std::string_view what) const {
   if (rights_.root) return {};
-  return fail(Errc::permission_denied, quoted(rights_.user) + " may not " + std::string(what));
+  return fail(Errc::permission_denied, in_quotes(rights_.user) + " may not " + std::string(what));
 }
 
 Unexpected AccessCheck::denied(std::string_view what, ByteView key) const {
-  return fail(Errc::permission_denied, quoted(rights_.user) + " may not " + std::string(what) + " " + quoted(key));
+  return fail(Errc::permission_denied, in_quotes(rights_.user) + " may not " + std::string(what) + " " + in_quotes(key));
 }
 
 }  // namespace conclave::mvcc

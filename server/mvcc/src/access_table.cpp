@@ -231,7 +231,7 @@ Result<void> AccessTable::change_role(const AccessChange& change, const Limits& 
 Result<void> AccessTable::change_quota(const AccessChange& change, const Limits& limits, std::vector<Change>& changes) {
   const bool there = find<QuotaRow>(quota_kind, change.keys.begin) != nullptr;
   if (change.verb == AccessVerb::quota_remove) {
-    if (!there) return fail(Errc::key_not_found, "no quota of the prefix " + quoted(change.keys.begin));
+    if (!there) return fail(Errc::key_not_found, "no quota of the prefix " + in_quotes(change.keys.begin));
     erase(row_name(quota_kind, change.keys.begin), changes);
     return {};
   }

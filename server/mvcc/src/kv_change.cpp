@@ -9,7 +9,7 @@
 namespace conclave::mvcc {
 namespace {
 
-Unexpected changed_twice(ByteView key) { return fail(Errc::duplicate_key, "the key " + quoted(key) + " is changed twice"); }
+Unexpected changed_twice(ByteView key) { return fail(Errc::duplicate_key, "the key " + in_quotes(key) + " is changed twice"); }
 
 }  // namespace
 

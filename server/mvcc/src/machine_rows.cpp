@@ -23,7 +23,7 @@ bool well_formed(const EventBatchPtr& batch) {
 }
 
 Result<void> check_key(const KeyValue& kv, const MachineState& state) {
-  const auto broken = [&](const char* rule) { return corrupt("the key " + quoted(kv.key()) + ": " + rule); };
+  const auto broken = [&](const char* rule) { return corrupt("the key " + in_quotes(kv.key()) + ": " + rule); };
   if (kv.create_revision().is_zero() || kv.create_revision() > kv.mod_revision())
     return broken("its create revision is not below its mod revision");
   if (kv.mod_revision() > state.meta.revision) return broken("its mod revision is newer than the store's");
@@ -40,7 +40,7 @@ Result<void> Machine::restore(Row row) {
   parts.rows_restored = true;
   if (auto* key = std::get_if<KeyRow>(&row)) {
     if (key->kv == nullptr || key->kv->key().empty()) return corrupt("a key row without a key");
-    if (!state.kv.load(key->kv)) return corrupt("two rows of the key " + quoted(key->kv->key()));
+    if (!state.kv.load(key->kv)) return corrupt("two rows of the key " + in_quotes(key->kv->key()));
     return {};
   }
   if (auto* lease = std::get_if<LeaseRow>(&row)) {
@@ -65,7 +65,7 @@ Result<void> Machine::restore(Row row) {
   }
   if (auto* access = std::get_if<AccessRow>(&row)) {
     const std::string name = name_of(*access);
-    if (!state.access.load(std::move(*access))) return corrupt("two rows " + quoted(name) + " of access control");
+    if (!state.access.load(std::move(*access))) return corrupt("two rows " + in_quotes(name) + " of access control");
     return {};
   }
   if (std::exchange(parts.meta_restored, true)) return corrupt("two meta rows");

@@ -92,13 +92,13 @@ Result<TxnResult> run_reads(const MachineState& state, const TxnOp& txn) {
 
 Result<void> check_guard(const MachineState& state, const Guard& guard) {
   const KeyValuePtr kv = state.kv.keys().find(guard.key);
-  if (!kv) return fail(Errc::fenced, "the key " + quoted(guard.key) + " does not exist");
+  if (!kv) return fail(Errc::fenced, "the key " + in_quotes(guard.key) + " does not exist");
   if (kv->create_revision() != guard.create_revision) {
-    return fail(Errc::fenced, "the key " + quoted(guard.key) + " was created at revision " + to_string(kv->create_revision()) +
+    return fail(Errc::fenced, "the key " + in_quotes(guard.key) + " was created at revision " + to_string(kv->create_revision()) +
                                   ", not at " + to_string(guard.create_revision));
   }
   if (kv->lease() != guard.lease) {
-    return fail(Errc::fenced, "the key " + quoted(guard.key) + " hangs on lease " + to_string(kv->lease()) + ", not on " +
+    return fail(Errc::fenced, "the key " + in_quotes(guard.key) + " hangs on lease " + to_string(kv->lease()) + ", not on " +
                                   to_string(guard.lease));
   }
   if (!guard.lease.is_zero() && !state.leases.alive(guard.lease, state.meta.stamp)) {

@@ -40,7 +40,7 @@ Result<OpResult> OpRun::put(const PutOp& op) {
   const KvChange::Slot slot = change_.find(key);
   const KeyValuePtr& before = slot.before;
   if ((op.ignore_value || op.ignore_lease) && !before)
-    return fail(Errc::key_not_found, "the key " + quoted(key) + " does not exist");
+    return fail(Errc::key_not_found, "the key " + in_quotes(key) + " does not exist");
 
   const LeaseId lease = op.ignore_lease ? before->lease() : op.lease;
   if (!lease.is_zero() && !leases_.alive(lease, stamp_))

@@ -9,7 +9,7 @@ namespace conclave::mvcc {
 namespace {
 
 Unexpected over(const QuotaRow& limit, std::string_view what, std::uint64_t number, std::uint64_t allowed) {
-  return fail(Errc::no_space, "the quota of " + quoted(limit.prefix) + ": " + std::to_string(number) + " " + std::string(what) +
+  return fail(Errc::no_space, "the quota of " + in_quotes(limit.prefix) + ": " + std::to_string(number) + " " + std::string(what) +
                                   "; the limit is " + std::to_string(allowed));
 }
 

@@ -2,7 +2,7 @@
 
 namespace conclave::mvcc {
 
-std::string quoted(ByteView key) {
+std::string in_quotes(ByteView key) {
   constexpr std::size_t shown_max = 64;
   constexpr std::string_view digits = "0123456789abcdef";
   std::string text = "\"";

@@ -11,6 +11,6 @@
 namespace conclave::mvcc {
 
 /// The key in quotes, cut after 64 bytes; what is not printable ASCII as \xNN.
-[[nodiscard]] std::string quoted(ByteView key);
+[[nodiscard]] std::string in_quotes(ByteView key);
 
 }  // namespace conclave::mvcc
