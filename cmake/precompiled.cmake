@@ -1,5 +1,6 @@
 # The standard library is precompiled once for all layers, and once with Catch2 for the tests. That saves each batch about a second.
-# g++ accepts one file for every level of optimisation, but not with and without -fPIC.
+# g++ 12 accepts one file for every level of optimisation, but not with and without -fPIC. g++ 14 refuses it below -O2, and then reads
+# the headers as text.
 # Only headers that most batches need belong here: each batch instantiates the templates that the precompiled ones use.
 set(CONCLAVE_STANDARD_HEADERS <algorithm> <array> <atomic> <charconv> <chrono> <condition_variable> <deque> <functional> <map> <memory>
   <mutex> <optional> <set> <span> <sstream> <string> <thread> <unordered_map> <variant> <vector> <tl/expected.hpp>)
@@ -37,7 +38,7 @@ function(conclave_use_precompiled target name)
   if(headers)
     target_precompile_headers(${target} REUSE_FROM conclave_precompiled_${name})
     add_dependencies(${target} conclave_precompiled_${name}_sum)
-    target_compile_options(${target} PRIVATE -Wno-error=invalid-pch)  # g++ then reads the headers as text
+    set_target_properties(${target} PROPERTIES PCH_WARN_INVALID OFF)
   endif()
 endfunction()
 
