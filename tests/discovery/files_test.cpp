@@ -172,7 +172,7 @@ TEST_CASE("a file changes whole, as it was, and only if it is accepted") {
   CHECK(text_of_file(loaded) == "good 2");
   const auto refused = write_output_file(file, "bad");
   REQUIRE_FALSE(refused);
-  CHECK_THAT(refused.error().context, Catch::Matchers::Contains("stays as it was"));
+  CHECK(refused.error().context.find("stays as it was") != std::string::npos);
   CHECK(text_of_file(path) == "good 2");
   const auto entries = std::distance(std::filesystem::directory_iterator(scratch.path()), {});
   CHECK(entries == 3);  // no draft is left

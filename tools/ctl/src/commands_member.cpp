@@ -93,7 +93,9 @@ void add_member(CLI::App& app, Run& run) {
   auto added = std::make_shared<std::string>();
   auto standby = std::make_shared<bool>(false);
   CLI::App* add = member->add_subcommand("add", "Add a member; it learns first and votes when it has caught up");
-  add->add_option("NAME=HOST:PORT", *added, "its name and where the other members reach it; start it with --join")->required();
+  // CLI11 2.4 allows neither = nor : in the name of an option.
+  add->add_option("NEW_MEMBER", *added, "NAME=HOST:PORT: its name and where the other members reach it; start it with --join")
+      ->required();
   add->add_flag("--standby", *standby, "it stays a spare until it takes the place of a voter");
   add->callback(
       [added, standby, &run] { run = [added, standby](Session& session) { return run_member_add(session, *added, *standby); }; });

@@ -224,7 +224,7 @@ void add_schedule(CLI::App& app, Verb& verb) {
     };
   };
   auto* const adds = schedule->add_subcommand("add", "adds one: NAME --cron '0 2 * * 1-5' -- COMMAND; all flags of `submit` count");
-  adds->add_option("name", flags->name, "its name; the names of its runs begin with it")->required();
+  adds->add_option("NAME", flags->name, "its name; the names of its runs begin with it")->required();
   adds->add_option("--cron", flags->cron, "minute, hour, day of the month, month, day of the week; or @daily, @hourly, ...")
       ->required();
   adds->add_option("--time-zone", flags->time_zone, "whose clock counts, as in Europe/Berlin; else this machine's");
@@ -243,7 +243,7 @@ void add_schedule(CLI::App& app, Verb& verb) {
           with_session([](const Session& session, const GlobalFlags& global) { return list_schedules(session, global.json); }));
   const auto one = [&](const char* word, const char* help, auto act) {
     auto* const command = schedule->add_subcommand(word, help);
-    command->add_option("name", flags->name)->required();
+    command->add_option("NAME", flags->name)->required();
     command->callback(with_session([flags, act](const Session& session, const GlobalFlags&) { return act(session, flags->name); }));
   };
   one("next", "its next five times", show_next);
