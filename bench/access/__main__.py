@@ -59,7 +59,7 @@ def main() -> None:
     parser.add_argument("--programs", default="build/bin", help="where conclave's programs are")
     options = parser.parse_args()
     ratios = []
-    with tempfile.TemporaryDirectory(prefix="conclave-bench-") as name, conclave.Conclave(name, str(pathlib.Path(options.programs).resolve())) as members:
+    with tempfile.TemporaryDirectory(prefix="conclave-bench-") as name, conclave.Conclave(name, options.programs) as members:
         admin = Admin(members, pathlib.Path(name))
         admin.prepare()
         puts(members, admin, options)

@@ -109,7 +109,7 @@ def main() -> None:
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="conclave-bench-") as name:
         copy = pathlib.Path(name) / "copy"
-        with conclave.Conclave(name, str(pathlib.Path(options.programs).resolve())) as members:
+        with conclave.Conclave(name, options.programs) as members:
             fill(members, options)
             compare_saves(members, copy, options)
         compare_restores(members.program("conclave-restore"), copy, options.rounds)

@@ -11,7 +11,7 @@ class Conclave(cluster.Cluster):
 
     def __init__(self, directory, programs):
         super().__init__(directory)
-        self.programs = programs
+        self.programs = os.path.abspath(programs)  # each member runs in its own directory
 
     def program(self, name):
         return os.path.join(self.programs, name)

@@ -101,7 +101,7 @@ def main() -> None:
     processes.end_on_signals(options.rounds * len(found) * (len(cases) + 1) * (options.seconds + MARGIN_SECONDS))
     with tempfile.TemporaryDirectory(prefix="conclave-bench-", dir=options.directory) as directory:
         options.directory = directory
-        make = {"conclave": lambda: ConclaveOverGrpc(directory, os.path.abspath(options.programs)), "etcd": lambda: Etcd(directory)}
+        make = {"conclave": lambda: ConclaveOverGrpc(directory, options.programs), "etcd": lambda: Etcd(directory)}
         for number in range(options.rounds):
             print(f"round {number + 1}", file=sys.stderr, flush=True)
             for name in list(found)[::1 if number % 2 == 0 else -1]:

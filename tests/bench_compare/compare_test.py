@@ -15,6 +15,7 @@ COMPARE = pathlib.Path(__file__).resolve().parents[2] / "bench" / "compare"
 sys.path.insert(0, str(COMPARE))
 
 import chart  # noqa: E402
+import conclave  # noqa: E402
 import floors  # noqa: E402
 import longer  # noqa: E402
 import plan as plans  # noqa: E402
@@ -226,6 +227,9 @@ class Processes(unittest.TestCase):
             stubborn.stdout.readline()
             processes.stop_all([stubborn], seconds=0.1)
         self.assertEqual(stubborn.returncode, -signal.SIGKILL)
+
+    def test_members_find_programs_that_were_named_by_a_relative_path(self):
+        self.assertEqual(conclave.Conclave("", "build/bin").program("conclaved"), os.path.join(os.getcwd(), "build/bin/conclaved"))
 
     def test_the_echo_floor_is_measured_between_two_processes(self):
         self.assertGreater(floors.echo_floor(0.05)["per_second"], 0)
