@@ -8,8 +8,8 @@
 
 #include "conclave/base/bytes.hpp"
 
-/// Elements of verified vectors, read by copying: verification makes sure that a vector lies within the buffer, not that its elements
-/// stand where the processor wants them, and damaged bytes need not.
+/// Reading and writing vectors. Elements are read by copying: verification makes sure that a vector lies within the buffer, not that
+/// its elements stand where the processor wants them, and damaged bytes need not.
 namespace conclave::protocol {
 
 [[nodiscard]] inline std::uint64_t number_at(const flatbuffers::Vector<std::uint64_t>& vector, flatbuffers::uoffset_t i) {
