@@ -21,10 +21,11 @@ constexpr std::uint64_t entries_in_segment = 5;
 /// Files in memory.
 class MemoryArchive final : public archive::Archive {
  public:
-  Result<std::vector<std::string>> list() override {
-    std::vector<std::string> names;
-    for (const auto& [name, bytes] : files) names.push_back(name);
-    return names;
+  Result<std::vector<archive::FileInfo>> list_files(std::string_view prefix, std::string_view after) override {
+    std::vector<archive::FileInfo> found;
+    for (const auto& [name, bytes] : files)
+      if (name.starts_with(prefix) && name > after) found.push_back({name, bytes.size()});
+    return found;
   }
   Result<void> put(const std::string& name, ByteView bytes) override {
     files[name] = bytes;
@@ -32,7 +33,7 @@ class MemoryArchive final : public archive::Archive {
   }
   Result<std::string> get(const std::string& name) override {
     const auto found = files.find(name);
-    if (found == files.end()) return fail(Errc::io_error, name + " is gone");
+    if (found == files.end()) return fail(Errc::key_not_found, name + " is gone");
     return found->second;
   }
   Result<void> remove(const std::string& name) override {

@@ -75,23 +75,25 @@ class BucketArchive final : public Archive {
     if (ready == CURLE_OK) easy_.reset(curl_easy_init());
   }
 
-  Result<std::vector<std::string>> list() override {
-    std::vector<std::string> names;
+  Result<std::vector<FileInfo>> list_files(std::string_view prefix, std::string_view after) override {
+    std::vector<FileInfo> files;
     std::string more;
     do {
       // In the order of their names, which is how they are signed.
       std::string query = more.empty() ? "" : "continuation-token=" + escaped(more) + "&";
-      query += "list-type=2&prefix=" + escaped(prefix_);
+      query += "list-type=2&prefix=" + escaped(prefix_ + std::string(prefix));
+      if (more.empty() && !after.empty()) query += "&start-after=" + escaped(prefix_ + std::string(after));
       const auto page = ask("GET", "", query, {});
       if (!page) return fail(page.error());
       for (std::size_t at = 0; at != std::string::npos;) {
         const std::string key = next_element(*page, "Key", at);
-        if (key.size() > prefix_.size()) names.push_back(key.substr(prefix_.size()));
+        const std::string size = next_element(*page, "Size", at);
+        if (key.size() > prefix_.size()) files.push_back({key.substr(prefix_.size()), std::strtoull(size.c_str(), nullptr, 10)});
       }
       more = first_element(*page, "IsTruncated") == "true" ? first_element(*page, "NextContinuationToken") : "";
     } while (!more.empty());
-    std::ranges::sort(names);
-    return names;
+    std::ranges::sort(files, {}, &FileInfo::name);
+    return files;
   }
   Result<void> put(const std::string& name, ByteView bytes) override { return done(ask("PUT", prefix_ + name, "", bytes)); }
   Result<std::string> get(const std::string& name) override { return ask("GET", prefix_ + name, "", {}); }
@@ -171,6 +173,7 @@ class BucketArchive final : public Archive {
     long status = 0;
     curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
     if (status / 100 == 2) return reply;
+    if (first_element(reply, "Code") == "NoSuchKey") return fail(Errc::key_not_found, what + " does not exist");
     return fail(Errc::io_error, what + ": the server says " + std::to_string(status) + " " + first_element(reply, "Code"));
   }
 

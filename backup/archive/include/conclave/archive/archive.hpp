@@ -1,8 +1,10 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "conclave/base/bytes.hpp"
@@ -10,15 +12,25 @@
 
 namespace conclave::archive {
 
+struct FileInfo {
+  std::string name;
+  std::uint64_t bytes = 0;
+  bool operator==(const FileInfo&) const = default;
+};
+
 /// Where a continuous backup lives: a flat set of named files, none larger than some mebibytes. Calls block, and one thread at a
 /// time makes them. Errors name the file and say what the system or the server said.
 class Archive {
  public:
   virtual ~Archive() = default;
-  /// Of all files, ascending.
-  [[nodiscard]] virtual Result<std::vector<std::string>> list() = 0;
+  /// The files whose names start with `prefix` and sort after `after`, in ascending byte order. A bucket takes one request for each
+  /// 1,000 files returned. A directory that does not exist yet has no files.
+  [[nodiscard]] virtual Result<std::vector<FileInfo>> list_files(std::string_view prefix = {}, std::string_view after = {}) = 0;
+  /// The names of all files, ascending.
+  [[nodiscard]] Result<std::vector<std::string>> list();
   /// The whole file is there, in place of an earlier one of the name, or nothing of it.
   [[nodiscard]] virtual Result<void> put(const std::string& name, ByteView bytes) = 0;
+  /// key_not_found: there is no such file.
   [[nodiscard]] virtual Result<std::string> get(const std::string& name) = 0;
   /// That there is none is no error.
   [[nodiscard]] virtual Result<void> remove(const std::string& name) = 0;
