@@ -42,8 +42,8 @@ class WordEncoder final : public EventEncoder {
 /// Whoever says the verifier knows the password. Answers wait in `done`.
 class FakePasswords final : public Passwords {
  public:
-  void check(std::uint64_t token, std::string verifier, std::string password) override {
-    done.push_back({token, Errc::unauthenticated, verifier == password, {}});
+  void check(std::uint64_t token, PasswordCheck login) override {
+    done.push_back({token, Errc::unauthenticated, login.verifier == login.password, {}});
   }
   void make(std::uint64_t token, std::string password) override {
     done.push_back({token, Errc::internal, true, std::move(password)});

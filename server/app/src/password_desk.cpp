@@ -94,8 +94,8 @@ PasswordDesk::~PasswordDesk() {
   thread_.join();
 }
 
-void PasswordDesk::check(std::uint64_t token, std::string verifier, std::string password) {
-  add({token, std::move(verifier), std::move(password), true});
+void PasswordDesk::check(std::uint64_t token, engine::PasswordCheck login) {
+  add({token, std::move(login.verifier), std::move(login.password), true});
 }
 
 void PasswordDesk::make(std::uint64_t token, std::string password) { add({token, {}, std::move(password), false}); }

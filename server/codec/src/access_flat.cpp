@@ -132,6 +132,11 @@ Offset<wire::AccessValue> write_access_row(Builder& builder, const mvcc::AccessR
     return wire::CreateAccessValue(builder, false, 0, 0, write_role(builder, *role));
   if (const auto* quota = std::get_if<mvcc::QuotaRow>(&row.item))
     return wire::CreateAccessValue(builder, false, 0, 0, 0, write_quota(builder, *quota));
+  if (const auto* token = std::get_if<mvcc::TokenRow>(&row.item)) {
+    const auto user = text_of(builder, token->user);
+    const auto written = wire::CreateAccessToken(builder, user, to_millis(token->signed_until), to_millis(token->until));
+    return wire::CreateAccessValue(builder, false, 0, 0, 0, 0, written);
+  }
   const auto& settings = std::get<mvcc::AccessSettings>(row.item);
   return wire::CreateAccessValue(builder, settings.enabled, settings.revision);
 }
@@ -139,6 +144,10 @@ Offset<wire::AccessValue> write_access_row(Builder& builder, const mvcc::AccessR
 Result<mvcc::AccessRow> read_access_row(const wire::AccessValue& wire) {
   if (wire.user() != nullptr) return mvcc::AccessRow{read_user(*wire.user())};
   if (wire.quota() != nullptr) return mvcc::AccessRow{read_quota(*wire.quota())};
+  if (const wire::AccessToken* token = wire.token()) {
+    return mvcc::AccessRow{
+        mvcc::TokenRow{text(token->user()), cluster_time_from_millis(token->signed_until()), cluster_time_from_millis(token->until())}};
+  }
   if (wire.role() == nullptr) return mvcc::AccessRow{mvcc::AccessSettings{wire.enabled(), wire.revision()}};
   auto role = read_role(*wire.role());
   if (!role) return fail(role.error());
@@ -168,6 +177,7 @@ Result<engine::AccessRequest> read_access_request(const wire::AccessChange& wire
   const auto read = read_change(wire, reader);
   if (!read) return fail(read.error());
   const mvcc::AccessChange& change = read->change;
+  if (change.verb == mvcc::AccessVerb::token_renew) return fail(Errc::unsupported, "clients renew a token by using it");
   engine::AccessRequest request;
   request.verb = change.verb;
   request.user = change.user;

@@ -83,7 +83,7 @@ void Accounts::ask(Waiting waiting, std::string verifier, std::string password) 
   const std::uint64_t ticket = next_ticket_++;
   const bool is_login = waiting.is_login;
   waiting_.emplace(ticket, std::move(waiting));
-  if (is_login) return context_.ports.passwords.check(ticket, std::move(verifier), std::move(password));
+  if (is_login) return context_.ports.passwords.check(ticket, {{}, {}, std::move(verifier), std::move(password)});
   context_.ports.passwords.make(ticket, std::move(password));
 }
 

@@ -14,9 +14,17 @@ namespace {
 constexpr char settings_kind = 'a';
 constexpr char quota_kind = 'q';
 constexpr char role_kind = 'r';
+constexpr char token_kind = 't';
 constexpr char user_kind = 'u';
 
+/// Each renewal adds at most one row, so removing more than one keeps the table near the number of tokens in use.
+constexpr int expired_tokens_per_renewal = 16;
+
 std::string row_name(char kind, ByteView name) { return kind + std::string(name); }
+
+std::string token_name(ByteView user, ClusterTime signed_until) {
+  return std::to_string(to_millis(signed_until)) + ':' + std::string(user);
+}
 
 Unexpected refuse(Errc code, std::string_view text) { return fail(code, std::string(text)); }
 
@@ -54,6 +62,7 @@ std::string name_of(const AccessRow& row) {
   if (const auto* user = std::get_if<UserRow>(&row.item)) return row_name(user_kind, user->name);
   if (const auto* role = std::get_if<RoleRow>(&row.item)) return row_name(role_kind, role->name);
   if (const auto* quota = std::get_if<QuotaRow>(&row.item)) return row_name(quota_kind, quota->prefix);
+  if (const auto* token = std::get_if<TokenRow>(&row.item)) return row_name(token_kind, token_name(token->user, token->signed_until));
   return row_name(settings_kind, {});
 }
 
@@ -65,6 +74,9 @@ const Item* AccessTable::find(char kind, ByteView name) const {
 
 const UserRow* AccessTable::user(ByteView name) const { return find<UserRow>(user_kind, name); }
 const RoleRow* AccessTable::role(ByteView name) const { return find<RoleRow>(role_kind, name); }
+const TokenRow* AccessTable::token(ByteView name, ClusterTime signed_until) const {
+  return find<TokenRow>(token_kind, token_name(name, signed_until));
+}
 
 std::size_t AccessTable::count(char kind) const {
   const auto first = rows_.lower_bound(std::string(1, kind));
@@ -74,6 +86,7 @@ std::size_t AccessTable::count(char kind) const {
 
 bool AccessTable::load(AccessRow row) {
   if (const auto* settings = std::get_if<AccessSettings>(&row.item)) settings_ = *settings;
+  if (const auto* renewed = std::get_if<TokenRow>(&row.item)) index_token(*renewed);
   digest_ += digest_of(row);
   std::string name = name_of(row);
   return rows_.emplace(std::move(name), std::move(row)).second;
@@ -114,6 +127,7 @@ Result<void> AccessTable::change(const AccessChange& change, const Limits& limit
       case AccessVerb::role_revoke: return change_role(change, limits, changes);
       case AccessVerb::quota_set:
       case AccessVerb::quota_remove: return change_quota(change, limits, changes);
+      case AccessVerb::token_renew: break;  // see renew_token()
     }
     return fail(Errc::unsupported, "a change of access control of an unknown kind");
   };
@@ -241,6 +255,45 @@ Result<void> AccessTable::change_quota(const AccessChange& change, const Limits&
   return {};
 }
 
+Result<void> AccessTable::renew_token(ByteView name, ClusterTime signed_until, ClusterTime now, const Limits& limits,
+                                      std::vector<Change>& changes) {
+  if (user(name) == nullptr) return refuse(Errc::key_not_found, access_text::user_missing);
+  remove_expired_tokens(now, changes);
+  if (const TokenRow* before = token(name, signed_until)) {
+    unindex_token(*before);
+  } else {
+    const auto own = tokens_per_user_.find(name);
+    if (own != tokens_per_user_.end() && own->second >= limits.renewed_tokens_per_user_max)
+      return too_large("another token beside", own->second, "renewed tokens of the user", limits.renewed_tokens_per_user_max);
+    if (tokens_by_expiry_.size() >= limits.renewed_tokens_max)
+      return too_large("another token beside", tokens_by_expiry_.size(), "renewed tokens", limits.renewed_tokens_max);
+  }
+  TokenRow row{std::string(name), signed_until, now + token_lifetime};
+  index_token(row);
+  put({std::move(row)}, changes);
+  return {};
+}
+
+void AccessTable::remove_expired_tokens(ClusterTime now, std::vector<Change>& changes) {
+  for (int removed = 0; removed < expired_tokens_per_renewal; ++removed) {
+    if (tokens_by_expiry_.empty() || tokens_by_expiry_.begin()->first > now) return;
+    const std::string name = tokens_by_expiry_.begin()->second;
+    unindex_token(std::get<TokenRow>(rows_.find(name)->second.item));
+    erase(name, changes);
+  }
+}
+
+void AccessTable::index_token(const TokenRow& token) {
+  tokens_by_expiry_.emplace(token.until, name_of(AccessRow{token}));
+  ++tokens_per_user_[token.user];
+}
+
+void AccessTable::unindex_token(const TokenRow& token) {
+  tokens_by_expiry_.erase({token.until, name_of(AccessRow{token})});
+  const auto own = tokens_per_user_.find(token.user);
+  if (--own->second == 0) tokens_per_user_.erase(own);
+}
+
 Result<const Rights*> AccessTable::rights_of(const Caller& caller) const {
   if (caller.credential == credential_of_member) return &rights_of_member();
   if (caller.user.empty()) return refuse(Errc::unauthenticated, access_text::user_empty);
@@ -283,6 +336,7 @@ void AccessTable::check_invariants() const {
     digest += digest_of(row);
   }
   CONCLAVE_ASSERT(digest == digest_);
+  CONCLAVE_ASSERT(tokens_by_expiry_.size() == count(token_kind));
 }
 
 }  // namespace conclave::mvcc

@@ -1,9 +1,12 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "absl/container/btree_map.h"
@@ -22,7 +25,12 @@ class AccessTable {
   /// Carries out a change that the caller may make. What it touched is in `changes` then; refused, nothing is. Errors have the
   /// texts of access_text.
   [[nodiscard]] Result<void> change(const AccessChange& change, const Limits& limits, std::vector<Change>& changes);
+  /// Extends a token to token_lifetime after `now`, and removes some rows of expired tokens. The revision of the rules stays.
+  /// Errors: key_not_found for an unknown user, too_large if the user or the cluster has too many renewed tokens.
+  [[nodiscard]] Result<void> renew_token(ByteView name, ClusterTime signed_until, ClusterTime now, const Limits& limits,
+                                         std::vector<Change>& changes);
 
+  [[nodiscard]] const TokenRow* token(ByteView name, ClusterTime signed_until) const;
   [[nodiscard]] const AccessSettings& settings() const { return settings_; }
   [[nodiscard]] const UserRow* user(ByteView name) const;
   [[nodiscard]] const RoleRow* role(ByteView name) const;
@@ -40,6 +48,9 @@ class AccessTable {
   [[nodiscard]] std::size_t count(char kind) const;
   void put(AccessRow row, std::vector<Change>& changes);
   void erase(const std::string& name, std::vector<Change>& changes);
+  void index_token(const TokenRow& token);
+  void unindex_token(const TokenRow& token);
+  void remove_expired_tokens(ClusterTime now, std::vector<Change>& changes);
 
   [[nodiscard]] Result<void> enable();
   [[nodiscard]] Result<void> change_user(const AccessChange& change, const Limits& limits, std::vector<Change>& changes);
@@ -58,6 +69,8 @@ class AccessTable {
   AccessSettings settings_;
   absl::btree_map<std::string, AccessRow> rows_;  // by name_of(); the settings too, once they were changed
   std::uint64_t digest_ = 0;                      // sum over the rows
+  std::set<std::pair<ClusterTime, std::string>> tokens_by_expiry_;  // with the name of the row
+  std::map<std::string, std::size_t, std::less<>> tokens_per_user_;
   /// Of those who asked since the last change.
   mutable std::unordered_map<std::string, std::unique_ptr<const Rights>, NameHash, std::equal_to<>> rights_;
 };

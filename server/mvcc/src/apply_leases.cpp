@@ -144,10 +144,15 @@ void ApplyRun::renew(LeaseId id, milliseconds ttl) {
 }
 
 Result<void> ApplyRun::add_lease(LeaseRow row) {
-  if (rights_ != nullptr) row.user = rights_->user;
+  if (rights_ != nullptr) {
+    row.user = rights_->user;
+  } else if (!user_.empty() && state_.meta.machine_version >= rules::lease_owner_while_off && state_.access.user(user_) != nullptr) {
+    row.user = user_;
+  }
   if (!row.user.empty() && !state_.quotas.empty()) {
     const ByteView home = home_of(state_, row);
-    if (auto room = state_.quotas.admits_lease(home); !room.has_value()) return room;
+    // While access control is off the lease is counted, but not refused.
+    if (auto room = state_.quotas.admits_lease(home); !room.has_value() && rights_ != nullptr) return room;
     state_.quotas.on_lease(home, true);
   }
   leases_changed_.push_back(row.id);

@@ -19,6 +19,11 @@ Result<void> allowed(const MachineState& state, const Caller& caller, Check chec
 const AccessSettings& Machine::access() const { return parts_->state.access.settings(); }
 const UserRow* Machine::user(ByteView name) const { return parts_->state.access.user(name); }
 
+ClusterTime Machine::token_expiry(ByteView user, ClusterTime signed_until) const {
+  const TokenRow* renewed = parts_->state.access.token(user, signed_until);
+  return renewed == nullptr ? signed_until : std::max(signed_until, renewed->until);
+}
+
 Result<void> Machine::permits(const Caller& caller) const {
   return allowed(parts_->state, caller, [](const AccessCheck&) { return Result<void>(); });
 }

@@ -22,5 +22,7 @@ inline constexpr MachineVersion long_leases{2};
 inline constexpr milliseconds long_lease_ttl_max = seconds(9'000'000'000);
 /// History names the user of each revision. Older members could not read such a row when it comes in a snapshot.
 inline constexpr MachineVersion users_in_history{4};
+/// A lease or session that a known user obtains while access control is off belongs to that user. Until then it belonged to nobody.
+inline constexpr MachineVersion lease_owner_while_off{5};
 
 }  // namespace conclave::mvcc::rules

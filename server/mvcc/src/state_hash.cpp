@@ -72,6 +72,9 @@ void add(Digest& digest, const RoleRow& role) {
   digest.add(role.name).add(role.grants.size());
   for (const Grant& grant : role.grants) digest.add(grant.begin).add(grant.end).add(static_cast<std::uint64_t>(grant.permission));
 }
+void add(Digest& digest, const TokenRow& token) {
+  digest.add(token.user).add(number_of(token.signed_until.time_since_epoch())).add(number_of(token.until.time_since_epoch()));
+}
 void add(Digest& digest, const QuotaRow& quota) {
   digest.add(quota.prefix).add(quota.bytes).add(quota.keys).add(quota.leases).add(quota.watches);
 }

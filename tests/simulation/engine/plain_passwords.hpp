@@ -14,8 +14,8 @@ class PlainPasswords final : public engine::Passwords {
  public:
   explicit PlainPasswords(std::function<void(engine::Event)> deliver) : deliver_(std::move(deliver)) {}
 
-  void check(std::uint64_t token, std::string verifier, std::string password) override {
-    deliver_(engine::PasswordDone{token, Errc::unauthenticated, verifier == verifier_of(password), {}});
+  void check(std::uint64_t token, engine::PasswordCheck login) override {
+    deliver_(engine::PasswordDone{token, Errc::unauthenticated, login.verifier == verifier_of(login.password), {}});
   }
   void make(std::uint64_t token, std::string password) override {
     deliver_(engine::PasswordDone{token, Errc::internal, true, verifier_of(password)});

@@ -21,7 +21,7 @@ class PasswordDesk final : public engine::Passwords {
   explicit PasswordDesk(std::function<void(engine::Event)> deliver);
   ~PasswordDesk() override;
 
-  void check(std::uint64_t token, std::string verifier, std::string password) override;
+  void check(std::uint64_t token, engine::PasswordCheck login) override;
   void make(std::uint64_t token, std::string password) override;
   [[nodiscard]] std::string sign(ByteView key, ByteView text) const override;
 

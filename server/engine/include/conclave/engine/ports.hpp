@@ -142,13 +142,21 @@ class EventEncoder {
   [[nodiscard]] virtual Bytes encode(std::span<const mvcc::Event> events, ByteView user, bool want_previous, bool keys_only) const = 0;
 };
 
+/// A login by password. User and address let checks be scheduled so that failing logins do not delay others.
+struct PasswordCheck {
+  std::string user;
+  std::string address;   ///< of the client, with or without a port
+  std::string verifier;  ///< empty: there is no such user, or the user has no password
+  std::string password;
+};
+
 /// What takes long on purpose, one after the other and not on the engine's thread. Both are answered by PasswordDone with the
 /// token.
 class Passwords {
  public:
   virtual ~Passwords() = default;
   /// Whether the verifier was made of this password.
-  virtual void check(std::uint64_t token, std::string verifier, std::string password) = 0;
+  virtual void check(std::uint64_t token, PasswordCheck login) = 0;
   virtual void make(std::uint64_t token, std::string password) = 0;
   /// What only those can say of the text who know the key. At once, and always the same.
   [[nodiscard]] virtual std::string sign(ByteView key, ByteView text) const = 0;

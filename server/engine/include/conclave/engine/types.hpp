@@ -228,6 +228,8 @@ struct LoggedIn {
   std::string token;     ///< logs in further connections, at any member; empty while access control is off
   std::string home;      ///< a prefix that the client puts before its keys, and does not show
   bool enabled = false;  ///< access control is on
+  /// The token ends without notice when machine version 5 comes into force; not on the wire.
+  bool provisional = false;
 };
 
 using ReplyBody = std::variant<mvcc::Refused, mvcc::ResponsePtr, mvcc::LeaseInfo, mvcc::LeaseListPage, StatusReply, MemberListReply,

@@ -6,6 +6,8 @@
 #include <vector>
 
 #include "conclave/base/bytes.hpp"
+#include "conclave/base/ids.hpp"
+#include "conclave/base/time.hpp"
 
 /// Who may do what: users, the roles they have, what roles grant, and what tenants may take. The rules are etcd's: roles grant
 /// reading, writing or both on keys, and the role `root` grants everything. They are part of the replicated state and count from
@@ -54,9 +56,21 @@ struct AccessSettings {
   bool operator==(const AccessSettings&) const = default;
 };
 
+/// The expiry of a login token that was renewed. It holds no secret, and tokens that were never renewed have no row.
+struct TokenRow {
+  std::string user;
+  ClusterTime signed_until{};  ///< the expiry that the token itself states; with the user it identifies the token
+  ClusterTime until{};
+  bool operator==(const TokenRow&) const = default;
+};
+/// From this version on tokens are bound to the timeline and renewed by use.
+inline constexpr MachineVersion renewable_tokens_since{5};
+/// How long a token lasts after it was issued or renewed.
+inline constexpr milliseconds token_lifetime = std::chrono::minutes(70);
+
 /// One row of the rules.
 struct AccessRow {
-  std::variant<AccessSettings, UserRow, RoleRow, QuotaRow> item;
+  std::variant<AccessSettings, UserRow, RoleRow, QuotaRow, TokenRow> item;
   bool operator==(const AccessRow&) const = default;
 };
 /// What names a row among the others: a letter for its kind, then its name or prefix.

@@ -146,6 +146,7 @@ enum class AccessVerb : std::uint8_t {
   role_revoke = 13,   ///< role, keys
   quota_set = 14,     ///< the prefix is keys.begin; bytes, keys_max, leases, watches
   quota_remove = 15,  ///< the prefix is keys.begin
+  token_renew = 16,   ///< user; rate is TokenRow::signed_until in milliseconds. Only members send it, and no rule changes
 };
 /// A change of the rules of access control. Refusals have the texts of access_text. The codec refuses it from a client: a member
 /// makes it, once it has turned the password into a verifier.

@@ -27,6 +27,8 @@ struct Limits {
   std::size_t roles_max = 10'000;
   std::size_t grants_max = 1'000;  ///< of one role
   std::size_t quotas_max = 1'000;
+  std::size_t renewed_tokens_max = 100'000;
+  std::size_t renewed_tokens_per_user_max = 10'000;
   milliseconds lease_ttl_min = milliseconds(2'000);
   milliseconds lease_ttl_max = milliseconds(86'400'000);
   std::size_t session_window = 1024;  ///< sequences above first-outstanding whose outcomes are kept

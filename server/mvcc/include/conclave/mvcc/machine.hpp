@@ -96,6 +96,8 @@ class Machine {
   // Nothing is refused while access control is off. Errors: unauthenticated, permission_denied.
   [[nodiscard]] const AccessSettings& access() const;
   [[nodiscard]] const UserRow* user(ByteView name) const;  ///< null: there is none; until the next apply
+  /// When the token that states this user and expiry really expires: later, if it was renewed.
+  [[nodiscard]] ClusterTime token_expiry(ByteView user, ClusterTime signed_until) const;
   [[nodiscard]] AccessList access_list(const Caller& caller) const;
   [[nodiscard]] Result<void> permits(const Caller& caller) const;  ///< it is known who asks
   [[nodiscard]] Result<void> permits(const Caller& caller, std::span<const Guard> guards, const Op& op) const;
