@@ -19,8 +19,8 @@ set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libs)
 
 # conclave_debian(COMPONENT NAME DESCRIPTION [DEPENDS ...] [UNITS ...] [USERS ...] [SETTINGS SOURCE=/etc/FILE ...])
-# UNITS are restarted by an upgrade and stopped by a removal; USERS are files below /usr/lib/sysusers.d; SETTINGS are installed as
-# configuration files, which dpkg keeps as the administrator changed them.
+# UNITS are stopped by a removal and, except for the member, restarted by an upgrade; USERS are files below /usr/lib/sysusers.d;
+# SETTINGS are installed as configuration files, which dpkg keeps as the administrator changed them.
 function(conclave_debian component name description)
   cmake_parse_arguments(D "" "" "DEPENDS;UNITS;USERS;SETTINGS" ${ARGN})
   string(TOUPPER ${component} upper)
@@ -52,7 +52,9 @@ endfunction()
 
 conclave_debian(server conclave-server "Coordination service: a member of a cluster
  conclave keeps keys, locks, leases and elections for programs on many machines."
-  UNITS conclaved.service SETTINGS deploy/debian/conclaved.toml=/etc/conclave/conclaved.toml)
+  DEPENDS "systemd | systemd-standalone-sysusers"
+  UNITS conclaved.service USERS conclaved.conf
+  SETTINGS deploy/debian/conclaved.toml=/etc/conclave/conclaved.toml)
 conclave_debian(client conclave-client "Coordination service: conclavectl, its command line")
 conclave_debian(library libconclave0 "Coordination service: library for C and other languages")
 conclave_debian(development libconclave-dev "Coordination service: files to build programs in C++ and C"

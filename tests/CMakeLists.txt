@@ -275,7 +275,8 @@ add_dependencies(pages_test conclaved conclavectl)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME deploy COMMAND Python3::Interpreter "${CMAKE_SOURCE_DIR}/tests/deploy/check.py" "${CMAKE_SOURCE_DIR}")
 add_test(NAME deploy_units COMMAND Python3::Interpreter "${CMAKE_SOURCE_DIR}/tests/deploy/units.py" "${CMAKE_SOURCE_DIR}")
-set_tests_properties(deploy deploy_units PROPERTIES TIMEOUT 120)
+add_test(NAME deploy_maintainer_scripts COMMAND Python3::Interpreter "${CMAKE_SOURCE_DIR}/tests/deploy/maintainer_scripts.py" "${CMAKE_SOURCE_DIR}")
+set_tests_properties(deploy deploy_units deploy_maintainer_scripts PROPERTIES TIMEOUT 120)
 add_test(NAME deploy_live
   COMMAND Python3::Interpreter "${CMAKE_SOURCE_DIR}/tests/deploy/live.py" "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/conclaved" "${CMAKE_SOURCE_DIR}")
 add_test(NAME deploy_values

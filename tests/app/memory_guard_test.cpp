@@ -43,6 +43,16 @@ TEST_CASE("the memory of a process is the machine's where no control group says 
   CHECK(root.limit() == 400'000);
 }
 
+TEST_CASE("the limit at which the kernel throttles a process counts too") {
+  const FakeRoot root;
+  root.write("proc/self/cgroup", "0::/system.slice/conclaved.service\n");
+  root.write("sys/fs/cgroup/system.slice/conclaved.service/memory.max", "400000\n");
+  root.write("sys/fs/cgroup/system.slice/conclaved.service/memory.high", "max\n");
+  CHECK(root.limit() == 400'000);
+  root.write("sys/fs/cgroup/system.slice/memory.high", "300000\n");
+  CHECK(root.limit() == 300'000);
+}
+
 TEST_CASE("control groups of version 1 bound it too, also in a container that sees only its own") {
   const FakeRoot root;
   root.write("proc/self/cgroup", "5:cpu,cpuacct:/a\n4:memory:/docker/0123\n0::/\n");

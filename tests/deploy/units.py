@@ -37,15 +37,35 @@ def check_environment(name, settings):
 
 
 def check_keys(unit, settings):
-    if "DynamicUser" not in settings and "User" not in settings:
+    if not {"DynamicUser", "User", "LoadCredential"} & settings.keys():
         return  # root reads them where they are
-    assert settings["LoadCredential"] == ["tls:" + DIRECTORY], f"{unit.name} cannot read its keys"
+    # systemd loads a directory recursively, so no unit's directory may contain another's.
+    assert settings["LoadCredential"] == [f"tls:{DIRECTORY}/{unit.stem}"], f"{unit.name} does not get exactly its own keys"
     assert settings["SetCredential"] == ["tls:none"], f"{unit.name} does not start without TLS"
     there = "tls_" if settings.get("WorkingDirectory") == ["%d"] else f"/run/credentials/{unit.name}/tls_"
     examples = [example for pattern in EXAMPLES for example in unit.parent.glob(pattern)]
     named = [path for example in examples for path in TLS_FILE.findall(example.read_text())]
     assert len(named) >= 3, f"no example of {unit.name} names files of TLS"
     assert all(path.startswith(there) for path in named), f"{unit.name} cannot read all of {named}"
+
+
+def check_user(unit, settings):
+    declared = [line.split()[1] for path in unit.parent.glob("*.sysusers") for line in path.read_text().splitlines()]
+    assert all(user in declared for user in settings.get("User", [])), f"no package creates the user of {unit.name}"
+
+
+def check_member(root):
+    """The places that the manual names are writable in the sandbox, for an owner that outlives the process."""
+    settings = settings_of(root / "server/app/deploy/conclaved.service")
+    assert "DynamicUser" not in settings and settings["User"] == ["conclave"]
+    assert settings["EnvironmentFile"] == ["-/etc/default/conclaved"]
+    writable = [path.lstrip("-") for line in settings["ReadWritePaths"] for path in line.split()]
+    writable += ["/var/lib/" + settings["StateDirectory"][0], "/var/log/" + settings["LogsDirectory"][0]]
+    pages = [root / "docs/operations.md", root / "docs/systemd.md", root / "server/app/deploy/conclaved.toml", root / "deploy/debian/conclaved.toml"]
+    named = [path for page in pages for path in re.findall(r'(?:backup-to|audit-log|data-dir)(?: = "| )(/[\w/.-]+)', page.read_text())]
+    assert len(named) >= 3, named
+    for path in named:
+        assert any(pathlib.PurePath(path).is_relative_to(place) for place in writable), f"conclaved.service cannot write {path}"
 
 
 def verify(units):
@@ -75,6 +95,8 @@ def main(root):
         check_restarts(unit.name, settings)
         check_environment(unit.name, settings)
         check_keys(unit, settings)
+        check_user(unit, settings)
+    check_member(root)
     verify(units)
 
 

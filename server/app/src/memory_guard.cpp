@@ -43,7 +43,9 @@ std::uint64_t group_limit(const std::filesystem::path& root) {
     if (first == std::string::npos || second == std::string::npos) continue;
     const std::string controllers = "," + line.substr(first + 1, second - first - 1) + ",";
     const std::string path = line.substr(second + 1);
-    if (controllers == ",,") smallest = std::min(smallest, smallest_limit(groups, path, "memory.max"));
+    // Above memory.high the kernel throttles the process, which harms a member as much as being killed.
+    if (controllers == ",,")
+      smallest = std::min({smallest, smallest_limit(groups, path, "memory.max"), smallest_limit(groups, path, "memory.high")});
     if (controllers.find(",memory,") != std::string::npos)
       smallest = std::min(smallest, smallest_limit(groups / "memory", path, "memory.limit_in_bytes"));
   }

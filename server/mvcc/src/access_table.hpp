@@ -67,8 +67,8 @@ class AccessTable {
   };
 
   AccessSettings settings_;
-  absl::btree_map<std::string, AccessRow> rows_;  // by name_of(); the settings too, once they were changed
-  std::uint64_t digest_ = 0;                      // sum over the rows
+  absl::btree_map<std::string, AccessRow> rows_;                    // by name_of(); the settings too, once they were changed
+  std::uint64_t digest_ = 0;                                        // sum over the rows
   std::set<std::pair<ClusterTime, std::string>> tokens_by_expiry_;  // with the name of the row
   std::map<std::string, std::size_t, std::less<>> tokens_per_user_;
   /// Of those who asked since the last change.

@@ -32,7 +32,8 @@ bool ApplyRun::may_use_session(const LeaseRow& session) const {
 Result<ResponseBody> ApplyRun::body(const AccessChange& change) {
   if (change.verb == AccessVerb::token_renew && state_.meta.machine_version >= renewable_tokens_since) {
     const ClusterTime signed_until = cluster_time_from_millis(static_cast<std::int64_t>(change.rate));
-    auto renewed = state_.access.renew_token(change.user, signed_until, state_.meta.stamp, state_.config.limits, result_.delta.changes);
+    auto renewed =
+        state_.access.renew_token(change.user, signed_until, state_.meta.stamp, state_.config.limits, result_.delta.changes);
     if (!renewed.has_value()) return fail(renewed.error());
     return Done{};
   }
