@@ -14,32 +14,18 @@
 namespace conclave::restore {
 namespace {
 
-int rank_of(const mvcc::Row& row) {
-  if (std::holds_alternative<mvcc::KeyRow>(row)) return 0;
-  if (std::holds_alternative<mvcc::LeaseRow>(row)) return 1;
-  return std::holds_alternative<mvcc::OutcomeRow>(row) ? 2 : 3;
-}
-
-/// A snapshot has its rows in the order of their tables and keys; the machine keeps outcomes in another one, and the meta row ends
-/// it.
+/// A restore keeps no history.
 Result<void> rows_of(const mvcc::Machine& machine, const codec::SnapshotReader::OnRow& on_row) {
   Result<void> taken;
-  std::vector<codec::RowBytes> outcomes;
-  for (const int rank : {0, 1, 2}) {
-    machine.for_each_row([&](const mvcc::Row& row) {
-      if (!taken || rank_of(row) != rank) return;
-      auto bytes = codec::encode_row(row);
-      if (rank == 2)
-        outcomes.push_back(std::move(bytes));
-      else
-        taken = on_row(bytes.table, bytes.key, bytes.value);
+  for (const mvcc::Table table : mvcc::tables) {
+    if (table == mvcc::Table::history) continue;
+    machine.for_each_row(table, [&](const mvcc::Row& row) {
+      if (!taken) return;
+      const auto bytes = codec::encode_row(row);
+      taken = on_row(bytes.table, bytes.key, bytes.value);
     });
   }
-  std::ranges::sort(outcomes, {}, &codec::RowBytes::key);
-  for (const auto& row : outcomes)
-    if (taken) taken = on_row(row.table, row.key, row.value);
-  if (!taken) return taken;
-  return on_row(codec::Table::meta, {}, codec::encode_meta(machine.meta()).value);
+  return taken;
 }
 
 /// The log to its end.

@@ -1,5 +1,7 @@
 #include "conclave/codec/row_codec.hpp"
 
+#include <algorithm>
+
 #include "access_flat.hpp"
 #include "aligned_bytes.hpp"
 #include "conclave/protocol/disk_generated.h"
@@ -151,7 +153,7 @@ Result<mvcc::Row> decode_access(ByteView key, ByteView content) {
 }  // namespace
 
 bool is_table(std::uint8_t number) {
-  return number >= static_cast<std::uint8_t>(Table::keys) && number <= static_cast<std::uint8_t>(Table::access);
+  return std::ranges::find(mvcc::tables, static_cast<Table>(number)) != mvcc::tables.end();
 }
 
 std::string sortable(std::uint64_t number) {

@@ -144,17 +144,28 @@ Result<void> Machine::finish_restore() {
 }
 
 void Machine::for_each_row(const std::function<void(const Row&)>& visit) const {
+  for (const Table table : tables) for_each_row(table, visit);
+}
+
+void Machine::for_each_row(Table table, const std::function<void(const Row&)>& visit) const {
   const MachineState& state = parts_->state;
-  visit(state.meta);
   const KeyIndex& keys = state.kv.keys();
-  for (auto place = keys.first(); !keys.at_end(place); place = keys.next(place)) visit(KeyRow{keys.at(place)});
-  state.leases.each_from(LeaseId(), [&](const LeaseTable::Lease& lease) {
-    visit(lease.row());
-    return true;
-  });
-  state.sessions.each([&](const OutcomeRow& row) { visit(row); });
-  state.access.each([&](const AccessRow& row) { visit(row); });
-  for (const EventBatchPtr& batch : state.window.batches()) visit(HistoryRow{batch->revision, {batch}});
+  switch (table) {
+    case Table::keys:
+      for (auto place = keys.first(); !keys.at_end(place); place = keys.next(place)) visit(KeyRow{keys.at(place)});
+      return;
+    case Table::leases:
+      return state.leases.each_from(LeaseId(), [&](const LeaseTable::Lease& lease) {
+        visit(lease.row());
+        return true;
+      });
+    case Table::outcomes: return state.sessions.each([&](const OutcomeRow& row) { visit(row); });
+    case Table::history:
+      for (const EventBatchPtr& batch : state.window.batches()) visit(HistoryRow{batch->revision, {batch}});
+      return;
+    case Table::meta: return visit(state.meta);
+    case Table::access: return state.access.each([&](const AccessRow& row) { visit(row); });
+  }
 }
 
 void Machine::check_invariants() const {

@@ -48,7 +48,18 @@ class ReadRun {
 }  // namespace
 
 std::uint64_t MachineState::digest() const {
-  return kv.digest() + leases.digest() + sessions.digest() + access.digest() + digest_of(meta);
+  std::uint64_t sum = 0;
+  for (const Table table : tables) {
+    switch (table) {
+      case Table::keys: sum += kv.digest(); break;
+      case Table::leases: sum += leases.digest(); break;
+      case Table::outcomes: sum += sessions.digest(); break;
+      case Table::history: break;  // members keep different parts of it in memory
+      case Table::meta: sum += digest_of(meta); break;
+      case Table::access: sum += access.digest(); break;
+    }
+  }
+  return sum;
 }
 
 ByteView home_of(const MachineState& state, const LeaseRow& lease) {

@@ -10,15 +10,7 @@
 /// Rows of the state as bytes: what storage keeps and snapshots carry. Keys sort as bytes the way their ids sort as numbers.
 namespace conclave::codec {
 
-/// Numbers are on disk and in snapshots: never reused.
-enum class Table : std::uint8_t {
-  keys = 1,      ///< by the raw key
-  leases = 2,    ///< by lease id, big-endian
-  outcomes = 3,  ///< by session and sequence, big-endian
-  history = 4,   ///< by last revision, big-endian
-  meta = 5,      ///< one row with an empty key
-  access = 6,    ///< by mvcc::name_of()
-};
+using mvcc::Table;
 [[nodiscard]] bool is_table(std::uint8_t number);
 
 struct RowBytes {

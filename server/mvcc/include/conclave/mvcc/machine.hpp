@@ -129,6 +129,8 @@ class Machine {
   [[nodiscard]] std::uint64_t state_hash() const;
   /// Every row of the state, for a snapshot or a comparison in tests; history only as far as the window in memory.
   void for_each_row(const std::function<void(const Row&)>& visit) const;
+  /// The rows of one table, in the order of their keys in a snapshot.
+  void for_each_row(Table table, const std::function<void(const Row&)>& visit) const;
   /// O(n) checks for tests and simulation (indexes agree with each other, the hash with a recount); aborts with the broken rule.
   void check_invariants() const;
 

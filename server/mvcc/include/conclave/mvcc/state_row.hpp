@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -73,6 +74,21 @@ struct AccessErase {
 };
 
 using Row = std::variant<KeyRow, LeaseRow, OutcomeRow, HistoryRow, MetaRow, AccessRow>;
+
+/// The tables of the state, one for each kind of Row. Their numbers are on disk and in snapshots, and are never reused.
+enum class Table : std::uint8_t {
+  keys = 1,      ///< by the raw key
+  leases = 2,    ///< by lease id, big-endian
+  outcomes = 3,  ///< by session and sequence, big-endian
+  history = 4,   ///< by last revision, big-endian
+  meta = 5,      ///< one row with an empty key
+  access = 6,    ///< by name_of()
+};
+/// The only list of tables, in the order of a snapshot. Code that copies or hashes the whole state iterates over it and switches on
+/// the table without a default, so a new table does not compile until each of them handles it.
+inline constexpr std::array tables = {Table::keys, Table::leases, Table::outcomes, Table::history, Table::meta, Table::access};
+static_assert(tables.size() == std::variant_size_v<Row>);
+
 using Change = std::variant<KeyRow, LeaseRow, OutcomeRow, HistoryRow, KeyErase, LeaseErase, OutcomeErase, HistoryErase, AccessRow,
                             AccessErase>;
 
