@@ -10,6 +10,7 @@ include(CMakePackageConfigHelpers)
 
 set(api_dirs base/include clients/cpp/core/include clients/cpp/include recipes/include)
 set(api_headers
+  base/include/conclave/base/backup_status.hpp
   base/include/conclave/base/error.hpp
   base/include/conclave/base/ids.hpp
   base/include/conclave/base/result.hpp

@@ -231,9 +231,11 @@ foreach(part grow heal calm settings meet replace)
 endforeach()
 
 # Backups of real members, and clusters that are made of them.
-foreach(part snapshot history disasters continuous night)
+file(GLOB backup_tests CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}/backup" backup/*_test.py)
+list(TRANSFORM backup_tests REPLACE "_test.py$" "")
+foreach(part IN LISTS backup_tests)
   add_test(NAME backup_${part} COMMAND Python3::Interpreter "${CMAKE_SOURCE_DIR}/tests/backup/${part}_test.py" "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
-  set_tests_properties(backup_${part} PROPERTIES TIMEOUT 600)
+  set_tests_properties(backup_${part} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77)
 endforeach()
 add_test(NAME restore_man
   COMMAND "${CMAKE_SOURCE_DIR}/tests/locksmith_man/pages.sh" "${CMAKE_SOURCE_DIR}/backup/restore/man" "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")

@@ -12,6 +12,9 @@ namespace conclave::protocol {
 
 namespace {
 
+/// Of a reason for people in a farewell or report.
+constexpr std::size_t text_bytes_max = 1024;
+
 Bytes finish(flatbuffers::FlatBufferBuilder& builder, FrameKind kind) {
   return make_frame(kind, 0, ByteView(reinterpret_cast<const char*>(builder.GetBufferPointer()), builder.GetSize()));
 }
@@ -44,13 +47,43 @@ Result<std::string> text(const flatbuffers::String* string, std::size_t bytes_ma
   return string->str();
 }
 
+flatbuffers::Offset<wire::PeerReport> write_report(flatbuffers::FlatBufferBuilder& builder, const PeerReport& report) {
+  // The other side takes hello_bytes_max and a few tables before the handshake is complete.
+  constexpr std::size_t voter_bytes_max = hello_bytes_max - 512;
+  constexpr std::size_t voter_overhead_bytes = 64;
+  constexpr std::size_t voters_max = hello_verify.tables_max - 2;
+  const auto obstacle = builder.CreateString(report.obstacle.substr(0, text_bytes_max));
+  std::vector<flatbuffers::Offset<wire::Member>> voters;
+  for (const PeerReport::Voter& voter : report.voters) {
+    const std::size_t bytes = voter_overhead_bytes + voter.name.size() + voter.peer_address.size() + voter.client_address.size();
+    if (voters.size() == voters_max || builder.GetSize() + bytes > voter_bytes_max) break;
+    voters.push_back(wire::CreateMemberDirect(builder, 0, voter.incarnation.value(), voter.name.c_str(), voter.peer_address.c_str(),
+                                              voter.client_address.c_str()));
+  }
+  const bool founding = report.founding && voters.size() == report.voters.size();
+  return wire::CreatePeerReport(builder, report.empty, report.plan, obstacle, report.backup_index.value(), report.leads, founding,
+                                report.asker_listed, report.asker_connected, report.asker_standby, builder.CreateVector(voters));
+}
+
+PeerReport read_report(const wire::PeerReport& wire) {
+  using flatbuffers::GetString;
+  PeerReport report{wire.empty(),    wire.plan(),         GetString(wire.obstacle()), Index(wire.backup_index()), wire.leads(),
+                    wire.founding(), wire.asker_listed(), wire.asker_connected(),     wire.asker_standby()};
+  if (wire.voters() == nullptr) return report;
+  for (const wire::Member* voter : *wire.voters()) {
+    report.voters.push_back({Incarnation(voter->incarnation()), GetString(voter->name()), GetString(voter->peer_address()),
+                             GetString(voter->client_address())});
+  }
+  return report;
+}
+
 }  // namespace
 
 Bytes encode(const ClientHello& hello) {
   flatbuffers::FlatBufferBuilder builder(256);
   const auto name = builder.CreateString(hello.name);
   builder.Finish(wire::CreateClientHello(builder, client_magic, hello.version_min, hello.version_max, hello.features,
-                                         hello.cluster.value(), hello.member.value(), name));
+                                         hello.cluster.value(), hello.member.value(), name, hello.timeline.value()));
   return finish(builder, FrameKind::client_hello);
 }
 
@@ -59,7 +92,7 @@ Bytes encode(const ServerHello& hello) {
   const auto name = builder.CreateString(hello.member_name);
   builder.Finish(wire::CreateServerHello(builder, hello.version, hello.features, hello.cluster.value(), hello.member.value(), name,
                                          hello.leader.value(), hello.frame_bytes_max, hello.request_bytes_max, hello.requests_max,
-                                         hello.machine_version.value()));
+                                         hello.machine_version.value(), hello.timeline.value()));
   return finish(builder, FrameKind::server_hello);
 }
 
@@ -70,21 +103,25 @@ Bytes encode(const PeerHello& hello) {
   builder.Finish(wire::CreatePeerHello(
       builder, peer_magic, hello.version_min, hello.version_max, hello.features, hello.cluster.value(), hello.token_hash,
       hello.member.value(), hello.incarnation.value(), hello.expected_member.value(), hello.known_incarnation.value(),
-      hello.machine_version_max.value(), hello.has_entries, hello.probe, name, address, hello.membership_index.value()));
+      hello.machine_version_max.value(), hello.has_entries, hello.probe, name, address, hello.membership_index.value(),
+      hello.timeline.value(), hello.restored_from.value(), hello.inquiry));
   return finish(builder, FrameKind::peer_hello);
 }
 
 Bytes encode(const PeerWelcome& welcome) {
   flatbuffers::FlatBufferBuilder builder(256);
+  const auto report = welcome.report ? write_report(builder, *welcome.report) : 0;
   builder.Finish(wire::CreatePeerWelcome(builder, welcome.version, welcome.features, welcome.cluster.value(), welcome.token_hash,
                                          welcome.member.value(), welcome.incarnation.value(), welcome.known_incarnation.value(),
-                                         welcome.machine_version_max.value(), welcome.has_entries, welcome.removed));
+                                         welcome.machine_version_max.value(), welcome.has_entries, welcome.removed,
+                                         welcome.timeline.value(), welcome.restored_from.value(), welcome.membership_index.value(),
+                                         report));
   return finish(builder, FrameKind::peer_welcome);
 }
 
 Bytes encode_farewell(const Error& why) {
   flatbuffers::FlatBufferBuilder builder(256);
-  const auto context = builder.CreateString(why.context.substr(0, name_bytes_max));
+  const auto context = builder.CreateString(why.context.substr(0, text_bytes_max));
   builder.Finish(wire::CreateFarewell(builder, static_cast<std::uint16_t>(why.code), context));
   return finish(builder, FrameKind::farewell);
 }
@@ -101,7 +138,8 @@ Result<ClientHello> decode_client_hello(const Bytes& payload) {
   auto name = text(wire.name(), name_bytes_max);
   if (!name) return fail(name.error());
   return ClientHello{wire.version_min(),        wire.version_max(),      wire.features(),
-                     ClusterId(wire.cluster()), MemberId(wire.member()), std::move(*name)};
+                     ClusterId(wire.cluster()), MemberId(wire.member()), std::move(*name),
+                     TimelineId(wire.timeline())};
 }
 
 Result<ServerHello> decode_server_hello(const Bytes& payload) {
@@ -123,6 +161,7 @@ Result<ServerHello> decode_server_hello(const Bytes& payload) {
   hello.request_bytes_max = wire.request_bytes_max();
   hello.requests_max = wire.requests_max();
   hello.machine_version = MachineVersion(wire.machine_version());
+  hello.timeline = TimelineId(wire.timeline());
   return hello;
 }
 
@@ -152,6 +191,9 @@ Result<PeerHello> decode_peer_hello(const Bytes& payload) {
   hello.name = std::move(*name);
   hello.address = std::move(*address);
   hello.membership_index = Index(wire.membership_index());
+  hello.timeline = TimelineId(wire.timeline());
+  hello.restored_from = Revision(wire.restored_from());
+  hello.inquiry = wire.inquiry();
   return hello;
 }
 
@@ -172,6 +214,10 @@ Result<PeerWelcome> decode_peer_welcome(const Bytes& payload) {
   welcome.machine_version_max = MachineVersion(wire.machine_version_max());
   welcome.has_entries = wire.has_entries();
   welcome.removed = wire.removed();
+  welcome.timeline = TimelineId(wire.timeline());
+  welcome.restored_from = Revision(wire.restored_from());
+  welcome.membership_index = Index(wire.membership_index());
+  if (wire.report() != nullptr) welcome.report = read_report(*wire.report());
   return welcome;
 }
 

@@ -15,7 +15,24 @@ Unexpected other_incarnation(MemberId member, Incarnation expected, Incarnation 
                                       ", and this one is " + to_string(actual));
 }
 /// Zero means "not known", which fits everything.
-bool differ(Incarnation one, Incarnation other) { return !one.is_zero() && !other.is_zero() && one != other; }
+template <class Id>
+bool differ(Id one, Id other) {
+  return !one.is_zero() && !other.is_zero() && one != other;
+}
+
+std::string history_text(ClusterId cluster, TimelineId timeline, Revision restored_from) {
+  return "cluster " + to_string(cluster) + (timeline.is_zero() ? "" : ", timeline " + to_string(timeline)) +
+         (restored_from.is_zero() ? "" : ", restored from revision " + to_string(restored_from));
+}
+
+/// Both sides log this text, so it says which side is which.
+template <class Caller, class Called>
+Unexpected other_history(const Caller& caller, const Called& called) {
+  return fail(Errc::wrong_cluster,
+              "two histories meet: the connecting member has " + history_text(caller.cluster, caller.timeline, caller.restored_from) +
+                  "; the accepting member has " + history_text(called.cluster, called.timeline, called.restored_from) +
+                  ". Decide which one counts, then stop the members of the other and start them with empty data directories");
+}
 
 }  // namespace
 
@@ -23,6 +40,13 @@ Result<std::uint16_t> judge(const ClientHello& hello, const OwnIdentity& self) {
   const auto version = choose_version(hello.version_min, hello.version_max);
   if (!version) return version;
   if (!hello.cluster.is_zero() && hello.cluster != self.cluster) return other_cluster(hello.cluster, self.cluster);
+  if (differ(hello.timeline, self.timeline)) {
+    return fail(Errc::wrong_cluster, "expected timeline " + to_string(hello.timeline) + ", this is " + to_string(self.timeline) +
+                                         ": the cluster was founded again or restored; restart the client to use it");
+  }
+  // Its requests would wait for a leader, and then be applied in whatever timeline that leader draws.
+  if (!hello.timeline.is_zero() && self.timeline.is_zero())
+    return fail(Errc::no_leader, "this member has not learned its timeline from a leader yet");
   if (!hello.member.is_zero() && hello.member != self.member) return other_member(hello.member, self.member);
   return version;
 }
@@ -32,7 +56,7 @@ Result<std::uint16_t> judge(const PeerHello& hello, const OwnIdentity& self, Inc
   if (!version) return version;
   if (hello.token_hash != self.token_hash) return fail(Errc::wrong_cluster, "the cluster tokens differ");
   const bool cluster_unknown = hello.probe && hello.cluster.is_zero();
-  if (!cluster_unknown && hello.cluster != self.cluster) return other_cluster(hello.cluster, self.cluster);
+  if ((!cluster_unknown && hello.cluster != self.cluster) || differ(hello.timeline, self.timeline)) return other_history(hello, self);
   if (!hello.expected_member.is_zero() && hello.expected_member != self.member)
     return other_member(hello.expected_member, self.member);
   if (hello.member == self.member) return fail(Errc::wrong_member, "the sender claims to be this member");
@@ -47,7 +71,8 @@ Result<std::uint16_t> judge(const PeerHello& hello, const OwnIdentity& self, Inc
 
 Result<void> judge(const PeerWelcome& welcome, const PeerHello& sent) {
   if (welcome.token_hash != sent.token_hash) return fail(Errc::wrong_cluster, "the cluster tokens differ");
-  if (!sent.cluster.is_zero() && welcome.cluster != sent.cluster) return other_cluster(sent.cluster, welcome.cluster);
+  if ((!sent.cluster.is_zero() && welcome.cluster != sent.cluster) || differ(sent.timeline, welcome.timeline))
+    return other_history(sent, welcome);
   if (!sent.expected_member.is_zero() && welcome.member != sent.expected_member)
     return other_member(sent.expected_member, welcome.member);
   if (differ(sent.known_incarnation, welcome.incarnation)) {

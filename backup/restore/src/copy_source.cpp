@@ -2,6 +2,7 @@
 #include <variant>
 
 #include "conclave/backup/whole_file.hpp"
+#include "conclave/backup_core/origin.hpp"
 #include "conclave/backup_core/sealed.hpp"
 #include "conclave/restore/sources.hpp"
 
@@ -30,7 +31,9 @@ Result<backup::Labels> read_copy(const std::filesystem::path& file, const backup
 Result<RestoredState> state_of_copy(const std::filesystem::path& file, const backup::Key* key) {
   RestoredState state;
   std::optional<mvcc::MetaRow> meta;
+  StateDigest digest;
   const auto labels = read_copy(file, key, [&](codec::Table table, ByteView row_key, ByteView value) -> Result<void> {
+    digest.add(table, row_key, value);
     // Any bytes may follow the numbers of a key, and checksums cover them. Decoding would only copy and hash them.
     constexpr std::size_t numbers_bytes_max = 64;
     const auto row = codec::decode_row(table, row_key, table == codec::Table::keys ? value.substr(0, numbers_bytes_max) : value);
@@ -42,6 +45,11 @@ Result<RestoredState> state_of_copy(const std::filesystem::path& file, const bac
   if (!meta) return fail(Errc::corruption, file.string() + ": a copy without the row that says what it is of");
   state.meta = *meta;
   state.cluster = ClusterId(backup::number_in(*labels, "cluster"));
+  const backup::Origin origin = backup::origin_in(*labels);
+  state.timeline = origin.timeline;
+  state.settings = origin.settings;
+  state.millis = static_cast<std::int64_t>(backup::number_in(*labels, "made"));
+  state.digest = digest.value();
   state.rows = [file, key](const codec::SnapshotReader::OnRow& on_row) -> Result<void> {
     const auto read = read_copy(file, key, on_row);
     if (!read) return fail(read.error());

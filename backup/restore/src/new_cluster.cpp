@@ -1,41 +1,56 @@
 #include "conclave/restore/new_cluster.hpp"
 
-#include "conclave/engine/member_id.hpp"
+#include <algorithm>
+#include <utility>
+
+#include "conclave/base/name_hash.hpp"
+#include "conclave/codec/settings_codec.hpp"
 #include "conclave/storage/first_state.hpp"
 
 namespace conclave::restore {
 namespace {
 
-Result<void> fill_directory(const NewCluster& cluster, const std::string& name, const RestoredState& state,
-                            const std::filesystem::path& directory, LogSink& log) {
-  auto membership = engine::founding_membership(cluster.token, cluster.founders);
-  if (!membership) return fail(membership.error());
-  storage::Options options;
-  options.directory = directory;
-  options.owner = {engine::member_id(cluster.token, name), name, cluster.id(), cluster.token};
-  options.bootstrap = *membership;
-  const raft::SnapshotMeta meta{{state.meta.applied_term, state.meta.applied}, *membership, 0};
-  return storage::write_first_state(options, meta, state.rows, log);
+Result<std::uint64_t> digest_of_state(const RestoredState& state) {
+  if (state.digest) return *state.digest;
+  StateDigest digest;
+  const auto read = state.rows([&](codec::Table table, ByteView key, ByteView value) {
+    digest.add(table, key, value);
+    return Result<void>();
+  });
+  if (!read) return fail(read.error());
+  return digest.value();
 }
 
 }  // namespace
 
-Result<void> write_member(const NewCluster& cluster, const std::string& name, const RestoredState& state,
-                          const std::filesystem::path& directory, LogSink& log) {
-  const auto failed = [&](const std::error_code& why) { return fail(Errc::io_error, directory.string() + ": " + why.message()); };
-  std::error_code code;
-  if (std::filesystem::exists(directory, code)) return fail(Errc::already_exists, "there is something at " + directory.string());
-  auto part = directory;
-  part += ".part";
-  std::filesystem::remove_all(part, code);
-  if (code) return failed(code);
-  if (auto filled = fill_directory(cluster, name, state, part, log); !filled) {
-    std::filesystem::remove_all(part, code);
-    return filled;
-  }
-  std::filesystem::rename(part, directory, code);
-  if (code) return failed(code);
-  return {};
+Result<NewCluster> plan_cluster(const std::string& token, const std::vector<engine::Founder>& founders, RestoredState source,
+                                std::uint64_t margin) {
+  constexpr std::uint64_t revision_max = std::uint64_t{1} << 62;  // etcd's revisions are signed, and writes must still fit
+  if (margin > revision_max || source.meta.revision.value() > revision_max - margin)
+    return fail(Errc::invalid_argument, "the revision margin " + std::to_string(margin) + " is too large");
+  auto membership = engine::founding_membership(token, founders);
+  if (!membership) return fail(membership.error());
+  membership->settings = codec::restorable(source.settings.value_or(raft::ClusterSettings{}));
+  membership->timeline.restored_from = source.meta.revision;
+  const auto digest = digest_of_state(source);
+  if (!digest) return fail(digest.error());
+  NameHash id;
+  id.add("restored").add(token).add(to_string(source.cluster)).add(std::to_string(*digest)).add(std::to_string(margin));
+  for (const engine::Founder& founder : founders) id.add(founder.name).add(founder.peer_address);
+  return NewCluster{token, ClusterId(id.value()), std::move(*membership), renewed(std::move(source), margin)};
+}
+
+Result<void> write_member(const NewCluster& cluster, const std::string& name, const std::filesystem::path& directory,
+                          LogSink& log) {
+  const auto self = std::ranges::find(cluster.membership.members, name, &raft::Member::name);
+  if (self == cluster.membership.members.end()) return fail(Errc::invalid_argument, name + " is not in the list of members");
+  storage::Options options;
+  options.directory = directory;
+  options.owner = {self->id, name, cluster.id, cluster.token};
+  options.incarnation = self->incarnation;
+  options.bootstrap = cluster.membership;
+  const raft::SnapshotMeta meta{{cluster.state.meta.applied_term, cluster.state.meta.applied}, cluster.membership, 0};
+  return storage::write_first_state(options, meta, cluster.state.rows, log);
 }
 
 }  // namespace conclave::restore

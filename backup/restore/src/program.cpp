@@ -32,7 +32,7 @@ struct Flags {
   bool apply = false;
   std::uint64_t to_revision = 0;
   std::vector<std::string> only, skip;
-  std::uint64_t margin = 1'000'000'000;
+  std::uint64_t margin = default_revision_margin;
 };
 
 /// What storage has to say on the way, but not that all is well.
@@ -54,21 +54,9 @@ int complain(const Error& why) {
   return why.code == Errc::invalid_argument ? exit_usage : exit_failed;
 }
 
-/// "NAME=HOST:PORT,..."; empty: one member alone.
-Result<NewCluster> cluster_of(const Flags& flags) {
-  NewCluster cluster{flags.token, {}, flags.initial_cluster.empty()};
-  if (cluster.alone) cluster.founders.push_back({flags.name, "127.0.0.1:7401"});
-  for (std::size_t at = 0; at < flags.initial_cluster.size();) {
-    const std::size_t comma = std::min(flags.initial_cluster.find(',', at), flags.initial_cluster.size());
-    const std::string member = flags.initial_cluster.substr(at, comma - at);
-    const std::size_t equals = member.find('=');
-    if (equals == std::string::npos || equals == 0 || member.find(':', equals) == std::string::npos)
-      return fail(Errc::invalid_argument, "--initial-cluster: '" + member + "' is not NAME=HOST:PORT");
-    cluster.founders.push_back({member.substr(0, equals), member.substr(equals + 1)});
-    at = comma + 1;
-  }
-  std::ranges::sort(cluster.founders, {}, &engine::Founder::name);
-  return cluster;
+/// Without a list one member is alone.
+Result<std::vector<engine::Founder>> founders_of(const Flags& flags) {
+  return parse_member_list(flags.initial_cluster.empty() ? flags.name + "=127.0.0.1:7401" : flags.initial_cluster);
 }
 
 bool is_wanted(const Flags& flags, const std::string& name) {
@@ -175,18 +163,16 @@ int restore_cluster(const Flags& flags) {
   std::printf("The state is that of revision %s.\n", to_string(source->meta.revision).c_str());
   if (flags.prefix) return restore_part(flags, *source);
   if (flags.to.empty()) return 0;
-  const auto cluster = cluster_of(flags);
+  const auto founders = founders_of(flags);
+  if (!founders) return complain(founders.error());
+  const auto cluster = plan_cluster(flags.token, *founders, *source, flags.margin);
   if (!cluster) return complain(cluster.error());
-  if (source->cluster == cluster->id())
-    return complain({Errc::invalid_argument,
-                     "the new cluster would have the id of the old one, whose members could disturb it: choose "
-                     "another --cluster-token"});
-  const RestoredState state = renewed(*source, flags.margin);
-  std::printf("The new cluster begins at revision %s. Its members are started so:\n", to_string(state.meta.revision).c_str());
-  for (const engine::Founder& founder : cluster->founders) {
+  std::printf("The new cluster begins at revision %s. Its members are started so:\n",
+              to_string(cluster->state.meta.revision).c_str());
+  for (const engine::Founder& founder : *founders) {
     if (!is_wanted(flags, founder.name)) continue;
     const auto directory = std::filesystem::path(flags.to) / founder.name;
-    if (auto written = write_member(*cluster, founder.name, state, directory, log); !written) return complain(written.error());
+    if (auto written = write_member(*cluster, founder.name, directory, log); !written) return complain(written.error());
     tell_how_to_start(flags, founder.name, directory);
   }
   return 0;

@@ -73,6 +73,8 @@ Result<Survivor> open_survivor(const std::filesystem::path& directory, LogSink& 
   if (auto applied = apply_rest(*recovered.machine, recovered.raft.entries, batches); !applied) return fail(applied.error());
   survivor.last = {recovered.machine->meta().applied_term, recovered.machine->applied()};
   survivor.state = state_of_machine(std::move(recovered.machine), owner.cluster);
+  survivor.state.timeline = survivor.membership.timeline.id;
+  survivor.state.settings = survivor.membership.settings;
   return survivor;
 }
 

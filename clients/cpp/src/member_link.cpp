@@ -171,9 +171,15 @@ Result<StatePiece> MemberLink::copy(std::uint64_t copy, std::uint64_t offset, Re
   if (!reply) return fail(reply.error());
   const auto* piece = (*reply)->body_as_CopyPiece();
   if (piece == nullptr) return fail(Errc::malformed, "an answer of another kind than was asked for");
-  return StatePiece{
-      parts_->greeted->cluster, MemberId((*reply)->member()),         Term(piece->term()), Index(piece->index()), piece->total(),
-      piece->offset(),          std::string(bytes_in(piece->bytes()))};
+  return StatePiece{parts_->greeted->cluster,
+                    MemberId((*reply)->member()),
+                    Term(piece->term()),
+                    Index(piece->index()),
+                    piece->total(),
+                    piece->offset(),
+                    std::string(bytes_in(piece->bytes())),
+                    TimelineId(piece->timeline()),
+                    std::string(bytes_in(piece->settings()))};
 }
 
 Result<MemberState> MemberLink::state(std::chrono::milliseconds timeout) {

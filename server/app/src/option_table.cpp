@@ -4,6 +4,7 @@
 
 #include "conclave/base/address.hpp"
 #include "conclave/base/duration_text.hpp"
+#include "conclave/base/member_list.hpp"
 #include "conclave/command_line/quantity.hpp"
 
 namespace conclave::app {
@@ -15,16 +16,9 @@ namespace {
 
 using Setter = std::function<Result<void>(Options&, std::string_view)>;
 
-constexpr std::size_t name_bytes_max = 64;
 constexpr std::string_view address_allowed = "HOST:PORT with a port from 1 to 65535";
 
 Result<void> wrong() { return fail(Errc::invalid_argument); }
-
-bool is_name(std::string_view text) {
-  return !text.empty() && text.size() <= name_bytes_max && std::ranges::all_of(text, [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
-  });
-}
 
 template <class Field>
 Setter text_setter(Field field) {

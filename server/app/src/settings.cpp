@@ -1,11 +1,14 @@
 #include "settings.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <sstream>
 
 #include "conclave/app/identity.hpp"
 #include "conclave/base/address.hpp"
+#include "conclave/base/assert.hpp"
 #include "conclave/engine/member_id.hpp"
 
 namespace conclave::app {
@@ -28,6 +31,13 @@ std::string full_path(const std::string& path) {
   return failed ? path : full.lexically_normal().string();
 }
 
+std::string random_secret() {
+  std::string secret(32, '\0');
+  const int drawn = ::getentropy(secret.data(), secret.size());
+  CONCLAVE_ASSERT(drawn == 0);
+  return secret;
+}
+
 transport::TlsFiles files(const TlsPaths& paths) { return {paths.cert_file, paths.key_file, paths.trusted_ca_file}; }
 
 }  // namespace
@@ -40,6 +50,7 @@ engine::Config engine_settings(const Options& options, const std::string& versio
   config.incarnation = incarnation;
   config.cluster = cluster_id(options);
   config.cluster_token = options.cluster_token;
+  config.login_secret = random_secret();
   config.heartbeat_interval = options.heartbeat_interval;
   config.election_timeout = options.election_timeout;
   config.raft.memory_log_bytes_max = memory_log_bytes;

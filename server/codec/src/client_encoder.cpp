@@ -2,6 +2,7 @@
 
 #include "access_flat.hpp"
 #include "conclave/codec/client_codec.hpp"
+#include "conclave/codec/settings_codec.hpp"
 #include "membership_flat.hpp"
 #include "reply_writer.hpp"
 
@@ -43,8 +44,9 @@ class AnswerWriter {
   }
   Offset<wire::CopyPiece> table(const engine::CopyPiece& piece) {
     const auto bytes = bytes_of(builder_, piece.bytes.view());
+    const auto settings = bytes_of(builder_, ByteView(encode_restorable_settings(piece.settings)));
     return wire::CreateCopyPiece(builder_, piece.last.term.value(), piece.last.index.value(), piece.total_bytes, piece.offset,
-                                 bytes);
+                                 bytes, piece.timeline.value(), settings);
   }
   Offset<wire::Times> table(const engine::TimesReply& times) {
     std::vector<wire::TimeRow> rows;
@@ -64,11 +66,25 @@ class AnswerWriter {
   Builder& builder_;
 };
 
+Offset<wire::BackupStatus> write_backup(Builder& builder, const engine::StatusReply& status) {
+  if (!status.backup) return 0;
+  const engine::BackupStatus& backup = *status.backup;
+  const auto behind = std::chrono::duration_cast<milliseconds>(status.backup_behind.value_or(Duration{})).count();
+  const auto place = text_of(builder, backup.place);
+  const auto key = text_of(builder, backup.key);
+  const auto error = text_of(builder, backup.error);
+  const auto warning = text_of(builder, backup.warning);
+  return wire::CreateBackupStatus(builder, place, backup.first_millis, backup.last_millis, backup.first_revision.value(),
+                                  backup.last_revision.value(), static_cast<std::uint64_t>(behind), backup.bytes, backup.files,
+                                  backup.checked_millis, key, backup.failing, error, backup.error_millis, warning);
+}
+
 Offset<wire::Status> AnswerWriter::table(const engine::StatusReply& status) {
   const auto name = text_of(builder_, status.name);
   const auto version = text_of(builder_, status.version);
   const auto alarms = builder_.CreateVectorOfStrings(status.alarms);
   const auto step = text_of(builder_, status.step);
+  const auto backup = write_backup(builder_, status);
   wire::StatusBuilder out(builder_);
   out.add_name(name);
   out.add_member(status.member.value());
@@ -93,6 +109,8 @@ Offset<wire::Status> AnswerWriter::table(const engine::StatusReply& status) {
   out.add_machine_version(status.machine_version.value());
   out.add_alarms(alarms);
   out.add_step(step);
+  out.add_timeline(status.timeline.value());
+  out.add_backup(backup);
   return out.Finish();
 }
 

@@ -54,6 +54,17 @@ bool read_members(const flatbuffers::Vector<flatbuffers::Offset<wire::Member>>* 
   return true;
 }
 
+flatbuffers::Offset<wire::Timeline> write_timeline(Builder& builder, const raft::Timeline& timeline) {
+  if (timeline == raft::Timeline{}) return 0;
+  const auto secret = bytes_of(builder, ByteView(timeline.login_secret));
+  return wire::CreateTimeline(builder, timeline.id.value(), timeline.founding, timeline.adopted, timeline.restored_from.value(), secret);
+}
+
+raft::Timeline read_timeline(const wire::Timeline& wire) {
+  return {TimelineId(wire.id()), wire.founding(), wire.adopted(), Revision(wire.restored_from()),
+          std::string(view_of(wire.login_secret()))};
+}
+
 }  // namespace
 
 flatbuffers::Offset<wire::ClusterSettings> write_settings(Builder& builder, const raft::ClusterSettings& settings) {
@@ -99,7 +110,9 @@ flatbuffers::Offset<wire::Membership> write_membership(Builder& builder, const r
   const auto learners = write_ids(builder, membership.learners);
   const auto learners_next = write_ids(builder, membership.learners_next);
   const auto settings = write_settings(builder, membership.settings);
-  return wire::CreateMembership(builder, voters, outgoing, learners, learners_next, builder.CreateVector(members), settings);
+  const auto timeline = write_timeline(builder, membership.timeline);
+  return wire::CreateMembership(builder, voters, outgoing, learners, learners_next, builder.CreateVector(members), settings,
+                                timeline);
 }
 
 Result<raft::Membership> read_membership(const wire::Membership& wire) {
@@ -108,6 +121,7 @@ Result<raft::Membership> read_membership(const wire::Membership& wire) {
                    read_ids(wire.learners(), membership.learners) && read_ids(wire.learners_next(), membership.learners_next);
   if (!ids || !read_members(wire.members(), membership.members)) return fail(Errc::malformed, "a membership that breaks its rules");
   if (wire.settings() != nullptr) membership.settings = read_settings(*wire.settings());
+  if (wire.timeline() != nullptr) membership.timeline = read_timeline(*wire.timeline());
   return membership;
 }
 

@@ -51,9 +51,15 @@ struct Context {
   bool others_memory_low = false;  ///< of a member that is connected
   std::optional<Duration> backup_behind{};
   std::optional<Index> backup_shipped{};  ///< the log behind it is kept as for a slow follower
+  std::shared_ptr<const BackupStatus> backup_status{};
+  raft::Timeline timeline{};  ///< as applied
   std::uint64_t db_size = 0;
   std::optional<Error> finished;
 
+  /// Keeps an id that is known: a leader with an older program drops it from the memberships that it proposes.
+  void take_timeline(const raft::Membership& applied) {
+    if (timeline.id.is_zero() || !applied.timeline.id.is_zero()) timeline = applied.timeline;
+  }
   [[nodiscard]] std::optional<MemberId> other_leader() const {
     const auto leader = core.leader();
     return leader && *leader != config.self ? leader : std::nullopt;

@@ -80,7 +80,8 @@ bool Copies::on_chunk_read(SnapshotChunkRead& read) {
   const Asker asker = *std::exchange(copy.asker, std::nullopt);
   copy.used = context_.now;
   context_.reply(asker.connection, asker.request,
-                 CopyPiece{copy.meta->last, copy.meta->total_bytes, copy.offset, std::move(read.chunk->bytes)});
+                 CopyPiece{copy.meta->last, copy.meta->total_bytes, copy.offset, std::move(read.chunk->bytes), context_.timeline.id,
+                           copy.meta->membership.settings});
   return true;
 }
 

@@ -45,6 +45,7 @@ Engine::Parts::Parts(const Config& config, Recovered recovered, const Ports& por
       last_run(now),
       leader_seen(now) {
   CONCLAVE_ASSERT(context.machine != nullptr);
+  context.take_timeline(applied_membership);
   ports.peers.set_members(context.core.membership());
   ports.snapshots.set_membership(context.machine->applied(), applied_membership);
   const auto& voters = context.core.membership().voters;
@@ -244,6 +245,8 @@ StatusReply Engine::Parts::status() const {
   if (caretaker.member_down()) reply.alarms.emplace_back("member-down");
   if (caretaker.spare_missing()) reply.alarms.emplace_back("spare-missing");
   reply.step = caretaker.step();
+  reply.timeline = context.timeline.id;
+  if (context.backup_status) reply.backup = *context.backup_status;
   reply.backup_behind = context.backup_behind;
   if (context.backup_behind > backup_behind_max) reply.alarms.emplace_back("backup-behind");
   return reply;
@@ -253,5 +256,6 @@ StatusReply Engine::status() const { return parts_->status(); }
 const Counters& Engine::counters() const { return parts_->context.counters; }
 const raft::Core& Engine::core() const { return parts_->context.core; }
 const mvcc::Machine& Engine::machine() const { return *parts_->context.machine; }
+const raft::Timeline& Engine::timeline() const { return parts_->context.timeline; }
 
 }  // namespace conclave::engine

@@ -16,6 +16,7 @@ ClusterId cluster_id(std::string_view token, std::span<const Founder> founders, 
 
 Result<raft::Membership> founding_membership(std::string_view token, std::span<const Founder> founders) {
   raft::Membership membership;
+  membership.timeline.founding = true;
   for (const Founder& founder : founders) {
     const MemberId id = member_id(token, founder.name);
     membership.voters.push_back(id);
@@ -24,7 +25,7 @@ Result<raft::Membership> founding_membership(std::string_view token, std::span<c
   std::ranges::sort(membership.voters);
   std::ranges::sort(membership.members, {}, &raft::Member::id);
   if (std::ranges::adjacent_find(membership.voters) != membership.voters.end())
-    return fail(Errc::invalid_argument, "two members of --initial-cluster get the same number; rename one");
+    return fail(Errc::invalid_argument, "two listed members get the same id; rename one");
   return membership;
 }
 

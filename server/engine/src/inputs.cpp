@@ -72,6 +72,7 @@ void Engine::Parts::handle(Event& event) {
                  [&](BackupNews& news) {
                    context.backup_behind = news.behind;
                    context.backup_shipped = news.shipped;
+                   context.backup_status = std::move(news.status);
                  },
                  [&](PasswordDone& done) { accounts.on_password_done(done); },
                  [&](StorageFailed& failed) { context.finished = std::move(failed.error); },
@@ -114,12 +115,18 @@ void Engine::Parts::handle_request(ClientAsked& asked) {
                    });
                  },
                  [&](WatchProgressRequest&) { watches.ask_progress(connection, request); },
-                 [&](StatusRequest&) { context.reply(connection, request, status()); },
+                 [&](StatusRequest&) {
+                   StatusReply reply = status();
+                   // Anybody may ask for the status, but the place and errors of the backup are not for anybody.
+                   if (!context.machine->permits_all(context.clients.at(connection).caller(), {})) reply.backup.reset();
+                   context.reply(connection, request, reply);
+                 },
                  [&](MemberListRequest&) {
                    // With the token a member can join, so it is for those who may add one.
                    const bool may_add = context.machine->permits_all(context.clients.at(connection).caller(), {}).has_value();
-                   context.reply(connection, request,
-                                 MemberListReply{context.core.membership(), may_add ? context.config.cluster_token : std::string()});
+                   MemberListReply reply{context.core.membership(), may_add ? context.config.cluster_token : std::string()};
+                   reply.membership.timeline = {};  // it holds a secret
+                   context.reply(connection, request, reply);
                  },
                  [&](MoveLeaderRequest& move) { stewardship.move_leader(connection, request, move.to); },
                  [&](MemberAddRequest& add) { members.add(connection, request, add); },
@@ -217,6 +224,7 @@ void Engine::Parts::handle_machine(MachineLoaded& loaded) {
   const Revision before = context.machine->revision();
   context.machine = std::move(loaded.machine);
   context.ports.snapshots.set_membership(loaded.meta.last.index, loaded.meta.membership);
+  context.take_timeline(loaded.meta.membership);
   installing.reset();
   ++context.counters.snapshots_installed;
   context.log.info("snapshot installed",

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "conclave/base/address.hpp"
+#include "conclave/base/member_list.hpp"
+#include "conclave/base/settings_rules.hpp"
 #include "conclave/engine/member_id.hpp"
 #include "mutants.hpp"
 
@@ -31,47 +33,6 @@ bool votes(const raft::Membership& membership, MemberId id) { return std::ranges
 
 /// It was announced by its address alone, as etcd's clients do, and has not come yet to say its name.
 bool is_nameless(const raft::Member& member) { return member.name == member.peer_address; }
-
-constexpr std::uint64_t year_millis = 365ULL * 24 * 3600 * 1000;
-
-Result<void> check_backup(const raft::ClusterSettings& wanted) {
-  constexpr std::size_t text_bytes_max = 1024;
-  for (const std::string* text : {&wanted.backup_to, &wanted.backup_endpoint, &wanted.backup_key_file}) {
-    const bool is_plain = std::ranges::none_of(*text, [](unsigned char byte) { return byte < 0x20 || byte == 0x7f; });
-    if (text->size() > text_bytes_max || !is_plain)
-      return fail(Errc::invalid_argument, "a text of the backup that is longer than 1 KiB or has control characters");
-  }
-  const std::string& to = wanted.backup_to;
-  if (!to.empty() && to != "off" && !to.starts_with('/') && !to.starts_with("s3://"))
-    return fail(Errc::invalid_argument,
-                "backup-to: '" + to + "' is neither off nor s3://BUCKET/PREFIX nor the whole path of a directory");
-  const std::string& endpoint = wanted.backup_endpoint;
-  if (!endpoint.empty() && !endpoint.starts_with("http://") && !endpoint.starts_with("https://"))
-    return fail(Errc::invalid_argument, "backup-endpoint: '" + endpoint + "' is not http(s)://HOST[:PORT]");
-  if (!wanted.backup_key_file.empty() && !wanted.backup_key_file.starts_with('/'))
-    return fail(Errc::invalid_argument, "backup-key-file: '" + wanted.backup_key_file + "' is not the whole path of a file");
-  const auto is_span = [](std::uint64_t millis) { return millis == 0 || (millis >= 1000 && millis <= 10 * year_millis); };
-  if (!is_span(wanted.backup_copy_every_millis) || !is_span(wanted.backup_keep_millis))
-    return fail(Errc::invalid_argument, "a time of the backup of less than 1 s or more than 3650 d");
-  return {};
-}
-
-/// What can be: the same bounds as those of the members' own flags.
-Result<void> check_settings(const raft::ClusterSettings& wanted) {
-  constexpr std::uint32_t members_wanted_max = 9;
-  constexpr std::uint64_t bytes_min = 1ULL << 20;
-  constexpr std::uint64_t bytes_max = 1ULL << 40;
-  const auto is_size = [](std::uint64_t bytes) { return bytes == 0 || (bytes >= bytes_min && bytes <= bytes_max); };
-  const auto is_span = [](std::uint64_t millis) { return millis == 0 || (millis >= 1000 && millis <= year_millis); };
-  if (wanted.voters > members_wanted_max || wanted.spares > members_wanted_max)
-    return fail(Errc::invalid_argument, "more than 9 voters or 9 spares");
-  if (!is_size(wanted.quota_bytes) || !is_size(wanted.history_bytes))
-    return fail(Errc::invalid_argument, "a quota or a history of less than 1 MiB or more than 1 TiB");
-  if (!is_span(wanted.replace_after_millis) || !is_span(wanted.replace_after_start_millis) ||
-      !is_span(wanted.history_retention_millis))
-    return fail(Errc::invalid_argument, "a time of less than 1 s or more than 365 d");
-  return check_backup(wanted);
-}
 
 }  // namespace
 
@@ -127,6 +88,11 @@ Result<void> MembershipKeeper::propose_with(const MemberAddRequest& wanted, Memb
     if (known->peer_address == wanted.peer_address && known->standby == wanted.standby && !votes(now, id)) return {};
     return fail(Errc::already_exists, wanted.name + " is a member already, at " + known->peer_address);
   }
+  if (!is_name(wanted.name) && wanted.name != wanted.peer_address)
+    return fail(Errc::invalid_argument, "invalid member name '" + wanted.name + "': use 1 to 64 letters, digits, '-', '_' or '.'");
+  const raft::Member* occupant = record_with(now, &raft::Member::peer_address, wanted.peer_address);
+  if (occupant != nullptr && (!is_nameless(*occupant) || votes(now, occupant->id)))
+    return fail(Errc::invalid_argument, wanted.peer_address + " is the address of " + occupant->name);
   if (wanted.standby) {
     if (auto known = check_version(settings_since); !known) return known;
   }
@@ -162,7 +128,7 @@ Result<void> MembershipKeeper::propose_settings(const raft::ClusterSettings& wan
   if (wanted.version != now.version) {
     return fail(Errc::invalid_argument, "the settings were changed meanwhile; look at them again");
   }
-  if (auto possible = check_settings(wanted); !possible) return possible;
+  if (auto possible = settings_rules::check_settings(wanted); !possible) return possible;
   raft::ClusterSettings next = wanted;
   ++next.version;
   const auto id = context_.core.propose_settings(next);

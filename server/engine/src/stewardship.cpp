@@ -3,23 +3,28 @@
 #include <algorithm>
 #include <utility>
 
-#include "membership_keeper.hpp"
 #include "mutants.hpp"
 
 namespace conclave::engine {
 namespace {
 
 constexpr Duration quiet_after = seconds(1);
+constexpr MachineVersion timeline_since{5};
 
 }  // namespace
 
 Stewardship::Stewardship(Context& context, Proposals& proposals, CheckpointKeeper& checkpoints)
-    : context_(context), proposals_(proposals), turns_(context, checkpoints), departure_(context), clients_left_(context.now) {}
+    : drawn_timeline_(Prng(context.prng).split(2).next() | 1),
+      context_(context),
+      proposals_(proposals),
+      turns_(context, checkpoints),
+      departure_(context),
+      clients_left_(context.now) {}
 
 void Stewardship::on_peer_connected(MemberId peer, Incarnation incarnation) {
   Peer& known = peers_[peer];
   // News may come before this: its link need not be the one that is told of.
-  if (!known.incarnation.is_zero() && known.incarnation != incarnation) known.news = {};
+  if (!known.incarnation.is_zero() && known.incarnation != incarnation && !known.news_since_closed) known.news = {};
   known.connected = true;
   known.incarnation = incarnation;
   context_.core.set_patient(peer, !known.news.serves_clients);
@@ -28,6 +33,7 @@ void Stewardship::on_peer_connected(MemberId peer, Incarnation incarnation) {
 
 void Stewardship::on_peer_closed(MemberId peer) {
   peers_[peer].connected = false;
+  peers_[peer].news_since_closed = false;
   peers_[peer].news.serves_clients = true;
   note_memory_of_others();
   context_.core.set_patient(peer, false);
@@ -37,6 +43,7 @@ void Stewardship::on_peer_closed(MemberId peer) {
 
 void Stewardship::on_news(MemberId from, const MemberNews& news) {
   peers_[from].news = news;
+  peers_[from].news_since_closed = !peers_[from].connected;
   note_memory_of_others();
   context_.core.set_patient(from, !news.serves_clients);
   turns_.on_news(from, news);
@@ -185,9 +192,28 @@ void Stewardship::record_members() {
       learned = true;
     }
   }
-  if (!learned) return;
-  Roles roles = roles_of(now);
-  (void)context_.core.propose_membership(std::move(roles.voters), std::move(roles.learners));
+  raft::Timeline timeline = next_timeline();
+  if (!learned && timeline == now.timeline) return;
+  (void)context_.core.propose_records(std::move(now.members), std::move(timeline));
+}
+
+/// Older programs drop the timeline from a membership, so an existing cluster gets one only when none of them is left. A new cluster
+/// cannot wait for that: a founder that has not been heard from may be the survivor of an earlier life.
+raft::Timeline Stewardship::next_timeline() const {
+  raft::Timeline timeline = context_.core.membership().timeline;
+  if (!timeline.id.is_zero()) return timeline;
+  const auto is_older = [](const auto& peer) {
+    const MachineVersion known = peer.second.news.machine_version_max;
+    return !known.is_zero() && known < timeline_since;
+  };
+  const bool founding = std::exchange(timeline.founding, false) && context_.config.machine_version_max >= timeline_since &&
+                        std::ranges::none_of(peers_, is_older);
+  if (!founding && context_.machine->meta().machine_version < timeline_since) return timeline;
+  if (!context_.timeline.id.is_zero()) return context_.timeline;
+  timeline.id = drawn_timeline_;
+  timeline.adopted = !founding;
+  timeline.login_secret = context_.config.login_secret;
+  return timeline;
 }
 
 std::optional<MachineVersion> Stewardship::version_of_all() const {
@@ -213,6 +239,7 @@ void Stewardship::raise_machine_version() {
 }
 
 bool Stewardship::first_write_waits() const {
+  if (context_.core.is_leader() && context_.core.membership().timeline.founding) return true;
   const MachineVersion in_force = std::max(context_.machine->meta().machine_version, version_proposed_);
   if (!context_.core.is_leader() || in_force >= context_.config.machine_version_max || !context_.machine->revision().is_zero())
     return false;

@@ -61,11 +61,13 @@ class Stewardship {
   struct Peer {
     Incarnation incarnation;
     bool connected = false;
+    bool news_since_closed = false;  // then they are of the process that connects next, whatever its directory
     MemberNews news;
   };
 
   void look_at_clients();
   void record_members();
+  [[nodiscard]] raft::Timeline next_timeline() const;
   /// The newest version that every member knows; nothing: one has not said yet.
   [[nodiscard]] std::optional<MachineVersion> version_of_all() const;
   void note_memory_of_others();
@@ -75,6 +77,7 @@ class Stewardship {
   void tell_all() const;
   [[nodiscard]] std::optional<MemberId> best_successor() const;
 
+  const TimelineId drawn_timeline_;  // proposed if this member leads a cluster that has none
   Context& context_;
   Proposals& proposals_;
   CheckpointTurns turns_;

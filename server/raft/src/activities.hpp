@@ -49,6 +49,7 @@ void settle_membership(Parts& p);
 [[nodiscard]] Result<EntryId> propose_membership(Parts& p, std::vector<Member> voters, std::vector<Member> learners,
                                                  const std::vector<MemberId>& promote);
 [[nodiscard]] Result<EntryId> propose_settings(Parts& p, const ClusterSettings& settings);
+[[nodiscard]] Result<EntryId> propose_records(Parts& p, std::vector<Member> records, Timeline timeline);
 
 // replication.cpp
 [[nodiscard]] bool has_something_to_send(const Parts& p);

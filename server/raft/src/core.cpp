@@ -141,6 +141,10 @@ Result<EntryId> Core::propose_membership(std::vector<Member> voters, std::vector
 
 Result<EntryId> Core::propose_settings(const ClusterSettings& settings) { return raft::propose_settings(*parts_, settings); }
 
+Result<EntryId> Core::propose_records(std::vector<Member> records, Timeline timeline) {
+  return raft::propose_records(*parts_, std::move(records), std::move(timeline));
+}
+
 Result<ReadRoundId> Core::begin_read() { return raft::begin_read(*parts_); }
 
 Result<void> Core::transfer_leadership(MemberId to) { return begin_transfer(*parts_, to); }

@@ -198,4 +198,14 @@ Result<EntryId> propose_settings(Parts& p, const ClusterSettings& settings) {
   return propose(p, std::move(next));
 }
 
+Result<EntryId> propose_records(Parts& p, std::vector<Member> records, Timeline timeline) {
+  if (!p.lead) return fail(Errc::not_leader);
+  if (is_membership_busy(p)) return fail(Errc::membership_busy);
+  Membership next = p.membership();
+  next.members = std::move(records);
+  next.timeline = std::move(timeline);
+  if (!is_well_formed(next)) return fail(Errc::invalid_argument, "the records are not those of the members");
+  return propose(p, std::move(next));
+}
+
 }  // namespace conclave::raft

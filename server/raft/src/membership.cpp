@@ -91,6 +91,7 @@ Result<Membership> plan_change(const Membership& current, std::vector<Member> vo
   sort_by_id(learners);
   Membership next;
   next.settings = current.settings;
+  next.timeline = current.timeline;
   next.voters = ids_of(voters);
   next.learners = ids_of(learners);
   if (auto checked = check_lists(next.voters, next.learners); !checked) return fail(checked.error());
@@ -111,6 +112,7 @@ Membership leave_joint(const Membership& joint) {
   CONCLAVE_ASSERT(joint.is_joint());
   Membership next;
   next.settings = joint.settings;
+  next.timeline = joint.timeline;
   next.voters = joint.voters;
   std::merge(joint.learners.begin(), joint.learners.end(), joint.learners_next.begin(), joint.learners_next.end(),
              std::back_inserter(next.learners));

@@ -70,13 +70,6 @@ std::optional<std::string> unescaped(ByteView text) {
   return out;
 }
 
-Incarnation draw_incarnation() {
-  std::random_device device;
-  std::uint64_t value = 0;
-  while (value == 0) value = (static_cast<std::uint64_t>(device()) << 32) | device();
-  return Incarnation(value);
-}
-
 std::string text_of(const Owner& owner) { return "member " + to_string(owner.member) + " (" + owner.name + ")"; }
 
 std::string cluster_of(const Owner& owner) {
@@ -96,29 +89,36 @@ Result<void> check_owner(const std::filesystem::path& root, const Owner& has, co
   return {};
 }
 
-/// True if nothing but what an interrupted creation leaves is in it.
-Result<bool> counts_as_empty(const std::filesystem::path& root) {
-  std::error_code code;
-  for (std::filesystem::directory_iterator it(root, code), end; !code && it != end; it.increment(code)) {
-    const auto name = it->path().filename();
-    if (name != "LOCK" && name != "IDENTITY.new" && name != "lost+found") return false;
-  }
-  if (code) return fail(Errc::io_error, "listing " + root.string() + ": " + code.message());
-  return true;
-}
-
 /// Crash argument: IDENTITY appears by an atomic rename and before anything else is written, so a directory has nothing of ours or
 /// has an identity that verifies. A crash before the rename leaves a directory that still counts as empty.
-Result<Identity> create_identity(const std::filesystem::path& root, const Owner& owner) {
+Result<Identity> create_identity(const std::filesystem::path& root, const Owner& owner, Incarnation incarnation) {
   const auto empty = counts_as_empty(root);
   if (!empty.has_value()) return fail(empty.error());
   if (!*empty) return fail(Errc::corruption, root.string() + " is not empty and has no file IDENTITY: it is not a data directory");
-  const Identity identity{directory_format, owner, draw_incarnation()};
+  const Identity identity{directory_format, owner, incarnation.is_zero() ? draw_incarnation() : incarnation};
   if (auto done = write_file_atomically(root / "IDENTITY", encode(identity)); !done.has_value()) return fail(done.error());
   return identity;
 }
 
 }  // namespace
+
+Incarnation draw_incarnation() {
+  std::random_device device;
+  std::uint64_t value = 0;
+  while (value == 0) value = (static_cast<std::uint64_t>(device()) << 32) | device();
+  return Incarnation(value);
+}
+
+Result<bool> counts_as_empty(const std::filesystem::path& root) {
+  std::error_code code;
+  for (std::filesystem::directory_iterator it(root, code), end; !code && it != end; it.increment(code)) {
+    const auto name = it->path().filename();
+    if (name != "LOCK" && name != "IDENTITY.new" && name != "lost+found" && !name.string().starts_with("INCARNATION"))
+      return false;
+  }
+  if (code) return fail(Errc::io_error, "listing " + root.string() + ": " + code.message());
+  return true;
+}
 
 std::string encode(const Identity& identity) {
   std::string text(title);
@@ -159,21 +159,28 @@ Result<Identity> decode_identity(ByteView text, const std::filesystem::path& pat
                   Incarnation(*incarnation)};
 }
 
-Result<DataDirectory> open_directory(const std::filesystem::path& root, const Owner& owner) {
+Result<File> lock_directory(const std::filesystem::path& root) {
   if (auto done = make_directory(root); !done.has_value()) return fail(done.error());
   auto lock = File::open(root / "LOCK", File::Mode::write);
   if (!lock.has_value()) return fail(lock.error());
   const auto locked = lock->try_lock();
   if (!locked.has_value()) return fail(locked.error());
   if (!*locked) return fail(Errc::already_exists, "another process has the data directory " + root.string() + " open");
+  return lock;
+}
 
+Result<DataDirectory> open_directory(const std::filesystem::path& root, const Owner& owner, Incarnation incarnation) {
+  auto lock = lock_directory(root);
+  if (!lock.has_value()) return fail(lock.error());
   const auto path = root / "IDENTITY";
   const auto there = is_there(path);
   if (!there.has_value()) return fail(there.error());
   auto identity = *there ? read_file(path).and_then([&](const std::string& text) { return decode_identity(text, path); })
-                         : create_identity(root, owner);
+                         : create_identity(root, owner, incarnation);
   if (!identity.has_value()) return fail(identity.error());
   if (auto done = check_owner(root, identity->owner, owner); !done.has_value()) return fail(done.error());
+  // It must not outlive the data: a directory that has forgotten its votes would get the same incarnation again.
+  if (auto done = remove_file(root / "INCARNATION"); !done.has_value()) return fail(done.error());
   return DataDirectory{root, std::move(*identity), std::move(*lock)};
 }
 

@@ -27,7 +27,14 @@ struct DataDirectory {
 
 /// Locks the directory, creates it and its identity if it is missing or empty, and refuses one that is not `owner`'s: wrong_member,
 /// wrong_cluster or version_mismatch, in a text that names both. Another process in it: already_exists.
-[[nodiscard]] Result<DataDirectory> open_directory(const std::filesystem::path& root, const Owner& owner);
+[[nodiscard]] Result<DataDirectory> open_directory(const std::filesystem::path& root, const Owner& owner,
+                                                   Incarnation incarnation = {});
+
+/// Creates the directory if it is missing, and locks it for as long as the file is open. Another process in it: already_exists.
+[[nodiscard]] Result<File> lock_directory(const std::filesystem::path& root);
+/// True if it holds nothing but what precedes the file IDENTITY.
+[[nodiscard]] Result<bool> counts_as_empty(const std::filesystem::path& root);
+[[nodiscard]] Incarnation draw_incarnation();
 
 /// The text of the file IDENTITY and back; a text that does not verify is corruption.
 [[nodiscard]] std::string encode(const Identity& identity);

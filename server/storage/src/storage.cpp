@@ -17,6 +17,7 @@
 #include "install_slot.hpp"
 #include "log_writer.hpp"
 #include "machine_loader.hpp"
+#include "new_directory.hpp"
 #include "shared_index.hpp"
 #include "state_thread.hpp"
 #include "wt_snapshot_store.hpp"
@@ -81,7 +82,7 @@ Result<std::unique_ptr<WtConnection>> open_database(const std::filesystem::path&
 }
 
 Result<Ground> open_ground(const Options& options, LogSink& log) {
-  auto directory = open_directory(options.directory, options.owner);
+  auto directory = open_directory(options.directory, options.owner, options.incarnation);
   if (!directory.has_value()) return fail(directory.error());
   auto mark = DurableMark::open(directory->root);
   if (!mark.has_value()) return fail(mark.error());
@@ -259,11 +260,15 @@ Result<void> begin_with(const Options& options, Ground& ground, const raft::Snap
 }  // namespace
 
 Result<void> write_first_state(const Options& options, const raft::SnapshotMeta& meta, const GiveRows& rows, LogSink& log) {
-  auto ground = open_ground(options, log);
-  if (!ground.has_value()) return fail(ground.error());
-  auto begun = begin_with(options, *ground, meta, rows);
-  const auto closed = ground->connection->close();
-  return begun.has_value() ? closed : begun;
+  return fill_directory(options.directory, [&](const std::filesystem::path& staging) -> Result<void> {
+    Options staged = options;
+    staged.directory = staging;
+    auto ground = open_ground(staged, log);
+    if (!ground.has_value()) return fail(ground.error());
+    auto begun = begin_with(staged, *ground, meta, rows);
+    const auto closed = ground->connection->close();
+    return begun.has_value() ? closed : begun;
+  });
 }
 
 struct Storage::Parts {

@@ -6,6 +6,7 @@
 
 #include "conclave/backup/times.hpp"
 #include "conclave/backup/whole_file.hpp"
+#include "conclave/backup_core/origin.hpp"
 #include "conclave/member_link.hpp"
 
 namespace conclave::ctl {
@@ -61,6 +62,7 @@ class CopyDownload {
                  {"cluster", to_string(piece.cluster)},
                  {"member", to_string(piece.member)},
                  {"made", std::to_string(backup::time_now().time_since_epoch().count())}};
+      labels_.merge(backup::origin_labels(piece.timeline, piece.settings));
       writer_.begin(labels_, out, key_);
     }
     if (piece.offset != offset_ || piece.bytes.empty()) return fail(Errc::malformed, "a piece of the copy that was not asked for");

@@ -9,8 +9,10 @@ namespace conclave {
 using MemberId = StrongId<struct MemberIdTag>;
 /// The life of one data directory: random, drawn when the directory is created. Zero means "not known yet".
 using Incarnation = StrongId<struct IncarnationTag>;
-/// Names a cluster on every link; derived from the cluster token and the initial membership.
+/// Names a cluster on every link; fixed when a data directory is created.
 using ClusterId = StrongId<struct ClusterIdTag>;
+/// One life of a cluster: random, drawn by the first leader after founding or restoring. Zero means "none yet".
+using TimelineId = StrongId<struct TimelineIdTag>;
 /// Counts leaders.
 using Term = StrongId<struct TermTag>;
 /// Counts log entries. The first entry has index 1.

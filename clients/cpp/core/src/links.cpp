@@ -165,6 +165,7 @@ void Links::on_connected(LinkId id) {
   (*link)->last_received = shared_.now;
   protocol::ClientHello hello;
   hello.cluster = shared_.cluster;
+  hello.timeline = shared_.timeline;
   hello.name = shared_.options.owner;
   shared_.act(Send{id, protocol::encode(hello)});
 }
@@ -191,7 +192,14 @@ void Links::on_hello(Link& link, const protocol::Frame& frame) {
   if (!hello) return cut(link.id, hello.error());
   if (!shared_.cluster.is_zero() && hello->cluster != shared_.cluster)
     return cut(link.id, {Errc::wrong_cluster, link.endpoint + " belongs to cluster " + to_string(hello->cluster)});
+  // The timeline may have been learned on another link after this one's hello was sent.
+  if (!shared_.timeline.is_zero() && !hello->timeline.is_zero() && hello->timeline != shared_.timeline) {
+    return cut(link.id, {Errc::wrong_cluster, link.endpoint + " has timeline " + to_string(hello->timeline) + ", not " +
+                                                  to_string(shared_.timeline) + ": the cluster was founded again or restored"});
+  }
   shared_.cluster = hello->cluster;
+  if (shared_.timeline.is_zero()) shared_.timeline = hello->timeline;
+  if (link.ready) return;  // a hello is repeated only to name the timeline
   link.ready = true;
   link.since = shared_.now;
   link.member = hello->member;

@@ -25,6 +25,7 @@ struct Shared {
   std::vector<Action> actions;
   Encoder encoder;
   ClusterId cluster;
+  TimelineId timeline;  ///< the first one that a member named; members of another one refuse this client
   std::string last_link_error;
   std::uint64_t features = 0;  ///< of the serving link
   std::uint64_t wire_ids = 0;

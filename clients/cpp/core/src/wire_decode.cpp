@@ -100,6 +100,12 @@ std::string role_name(std::uint8_t role) {
   return role < std::size(names) ? names[role] : "unknown";
 }
 
+BackupStatus backup_status(const wire::BackupStatus& from) {
+  return {text(from.place()), from.first_millis(), from.last_millis(),    Revision(from.first_revision()), Revision(from.last_revision()),
+          from.bytes(),       from.files(),        from.checked_millis(), text(from.key()),                from.failing(),
+          text(from.error()), from.error_millis(), text(from.warning())};
+}
+
 Status status(const wire::Status& from) {
   Status result;
   result.name = text(from.name());
@@ -126,6 +132,11 @@ Status status(const wire::Status& from) {
   if (from.alarms() != nullptr)
     for (const auto* alarm : *from.alarms()) result.alarms.push_back(text(alarm));
   result.step = text(from.step());
+  result.timeline = TimelineId(from.timeline());
+  if (from.backup() != nullptr) {
+    result.backup = backup_status(*from.backup());
+    result.backup_behind = millis(from.backup()->behind_millis());
+  }
   return result;
 }
 

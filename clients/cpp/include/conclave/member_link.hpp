@@ -22,6 +22,8 @@ struct StatePiece {
   std::uint64_t total = 0;  ///< bytes of the copy
   std::uint64_t offset = 0;
   std::string bytes;
+  TimelineId timeline{};
+  std::string settings{};  ///< of the cluster, encoded; empty: the member has an older program
 };
 
 /// The store was at `revision` at this time, by the member's clock.

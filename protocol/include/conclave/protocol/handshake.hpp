@@ -1,10 +1,13 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "conclave/base/bytes.hpp"
 #include "conclave/base/ids.hpp"
+#include "conclave/base/peer_report.hpp"
 #include "conclave/base/result.hpp"
 #include "conclave/protocol/limits.hpp"
 #include "conclave/protocol/version.hpp"
@@ -20,6 +23,7 @@ struct ClientHello {
   ClusterId cluster;  ///< expected; zero: any
   MemberId member;    ///< expected; zero: any
   std::string name;   ///< of the program, for people
+  TimelineId timeline{};  ///< expected; zero: any
   bool operator==(const ClientHello&) const = default;
 };
 struct ServerHello {
@@ -33,6 +37,7 @@ struct ServerHello {
   std::uint32_t request_bytes_max = static_cast<std::uint32_t>(protocol::request_bytes_max);
   std::uint32_t requests_max = requests_in_flight_max;
   MachineVersion machine_version;
+  TimelineId timeline{};  ///< zero: none yet
   bool operator==(const ServerHello&) const = default;
 };
 struct PeerHello {
@@ -52,6 +57,9 @@ struct PeerHello {
   std::string name{};
   std::string address{};
   Index membership_index{};
+  TimelineId timeline{};     ///< zero: none yet
+  Revision restored_from{};  ///< of the sender's cluster; zero: it began empty
+  bool inquiry = false;      ///< a probe of a member without data, which asks for a PeerReport
   bool operator==(const PeerHello&) const = default;
 };
 struct PeerWelcome {
@@ -65,6 +73,10 @@ struct PeerWelcome {
   MachineVersion machine_version_max;
   bool has_entries = false;
   bool removed = false;  ///< the connecting member was one, and the cluster went on without it
+  TimelineId timeline{};
+  Revision restored_from{};
+  Index membership_index{};            ///< as of which `known_incarnation` holds; zero from an older program
+  std::optional<PeerReport> report{};  ///< answers an inquiry
   bool operator==(const PeerWelcome&) const = default;
 };
 
@@ -89,11 +101,14 @@ struct OwnIdentity {
   std::uint64_t token_hash = 0;
   MemberId member;
   Incarnation incarnation;
+  TimelineId timeline{};
+  Revision restored_from{};
 };
-/// A member's judgement of a client's hello: wrong_cluster, wrong_member, version_mismatch, or the version to speak.
+/// A member's judgement of a client's hello: wrong_cluster, wrong_member, version_mismatch, no_leader (the client expects a
+/// timeline and the member has none yet), or the version to speak.
 [[nodiscard]] Result<std::uint16_t> judge(const ClientHello& hello, const OwnIdentity& self);
 /// A member's judgement of a peer's hello. `recorded` is the sender's incarnation as the own membership has it: zero if the record
-/// has none yet, nothing said if the sender is no member (then the caller refuses). wrong_cluster: another cluster or token;
+/// has none yet, nothing said if the sender is no member (then the caller refuses). wrong_cluster: another cluster, timeline or token;
 /// wrong_member: not meant for this member, or an incarnation other than the recorded one, or the sender expects another
 /// incarnation of this member.
 [[nodiscard]] Result<std::uint16_t> judge(const PeerHello& hello, const OwnIdentity& self, Incarnation recorded);

@@ -66,7 +66,8 @@ class SealedReader {
   using OnData = std::function<Result<void>(ByteView data)>;
 
   /// `key` outlives it; files that are not encrypted need none.
-  explicit SealedReader(const Key* key = nullptr) : key_(key) {}
+  explicit SealedReader(const Key* key = nullptr, bool allow_unencrypted = false)
+      : key_(key), allow_unencrypted_(allow_unencrypted) {}
 
   /// Errors: corruption with the place of the block, version_mismatch, permission_denied (no key or another one than the file's),
   /// or what `on_data` gave; after one the reader stays broken.
@@ -88,6 +89,7 @@ class SealedReader {
   [[nodiscard]] Result<void> take_end(ByteView payload);
 
   const Key* key_;
+  bool allow_unencrypted_;
   std::unique_ptr<FileCipher> cipher_;
   std::uint64_t offset_ = 0;
   std::uint64_t file_at_ = 0;

@@ -22,6 +22,7 @@ struct Until {
 struct Reading {
   const backup::Key* key = nullptr;  ///< outlives it; null: what is encrypted is an error
   std::vector<std::string> skip{};   ///< files whose names begin so are as good as gone
+  bool allow_unencrypted = false;    ///< with a key: also read files that it does not vouch for
 };
 
 /// The state that a copy in the archive and the log after it make. All files that it takes are read and checked before. Where one

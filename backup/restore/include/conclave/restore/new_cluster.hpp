@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <filesystem>
 #include <string>
 #include <vector>
@@ -10,17 +11,26 @@
 
 namespace conclave::restore {
 
-/// A cluster to be made, as conclaved is told of it.
+/// How far revisions jump ahead in a restore unless the operator says otherwise.
+inline constexpr std::uint64_t default_revision_margin = 1'000'000'000;
+
+/// A cluster that begins with a restored state.
 struct NewCluster {
   std::string token;
-  std::vector<engine::Founder> founders;  ///< sorted by name
-  bool alone = false;                     ///< without a list of members
-  [[nodiscard]] ClusterId id() const { return engine::cluster_id(token, founders, alone); }
+  ClusterId id;
+  raft::Membership membership;  ///< with the settings that come back; a record's incarnation, if set, becomes its directory's
+  RestoredState state;          ///< renewed()
 };
 
-/// Makes the data directory of one of the founders, which begins with `state`. It appears at `directory` when it is whole; there
-/// must be nothing there. `log` is thread-safe.
-[[nodiscard]] Result<void> write_member(const NewCluster& cluster, const std::string& name, const RestoredState& state,
-                                        const std::filesystem::path& directory, LogSink& log);
+/// `founders` are sorted by name. The id is derived from the token, the founders' names and the exact state, so machines that
+/// restore the same state one by one get the same cluster, and machines that restore different states refuse each other.
+[[nodiscard]] Result<NewCluster> plan_cluster(const std::string& token, const std::vector<engine::Founder>& founders,
+                                              RestoredState source, std::uint64_t margin);
+
+/// Makes the data directory of one founder at `directory`, which is missing or empty and may be a mount point. It becomes a data
+/// directory only when it is whole; what an interrupted call left is removed by the next. `log` is thread-safe. Errors:
+/// invalid_argument (no founder has that name), already_exists, io_error, and those of the source.
+[[nodiscard]] Result<void> write_member(const NewCluster& cluster, const std::string& name, const std::filesystem::path& directory,
+                                        LogSink& log);
 
 }  // namespace conclave::restore

@@ -2,20 +2,47 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
+#include <string>
+#include <vector>
 
 #include "conclave/codec/snapshot_codec.hpp"
 #include "conclave/mvcc/state_row.hpp"
+#include "conclave/raft/types.hpp"
 
 namespace conclave::restore {
 
 /// Gives all rows of one state, in the order of a snapshot, and the same ones at each call.
 using StateRows = std::function<Result<void>(const codec::SnapshotReader::OnRow&)>;
 
+/// Tells states apart by their rows, without history. It guards against mistakes, not against forgery.
+class StateDigest {
+ public:
+  void add(codec::Table table, ByteView key, ByteView value);
+  [[nodiscard]] std::uint64_t value() const { return value_; }
+
+ private:
+  std::uint64_t value_ = 0;
+};
+
+/// The moments that a continuous backup can restore. Times are milliseconds since 1970.
+struct BackupSpan {
+  std::int64_t first_millis = 0;
+  std::int64_t last_millis = 0;
+  Revision first_revision;
+};
+
 /// A state to make a cluster of.
 struct RestoredState {
   mvcc::MetaRow meta;
   ClusterId cluster;  ///< where it comes from
   StateRows rows;
+  TimelineId timeline{};                            ///< likewise; zero: the source does not say
+  std::optional<raft::ClusterSettings> settings{};  ///< nothing: the source does not hold them
+  std::optional<std::int64_t> millis{};             ///< since 1970: the time of the state, if the source tells it
+  std::optional<BackupSpan> span{};                 ///< of a continuous backup
+  std::vector<std::string> warnings{};              ///< for the operator: why this may not be the state that was asked for
+  std::optional<std::uint64_t> digest{};            ///< StateDigest of `rows`, where the source has computed it on the way
 };
 
 /// What a new cluster begins with: everything but the history, and a revision that is `margin` beyond, with all before it

@@ -18,6 +18,7 @@ struct Config {
   Incarnation incarnation;
   ClusterId cluster;
   std::string cluster_token;   ///< with a name it gives a member's number
+  std::string login_secret;    ///< random; becomes the cluster's if this member draws the timeline
   std::string client_address;  ///< HOST:PORT where clients reach this member; recorded in the membership
   std::string http_address;    ///< HOST:PORT where it serves HTTP, recorded likewise; empty: it does not
   MachineVersion machine_version_max = mvcc::machine_version_max;  ///< less only where an older program is simulated

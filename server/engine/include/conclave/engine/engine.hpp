@@ -47,6 +47,8 @@ class Engine {
   [[nodiscard]] const Counters& counters() const;
   [[nodiscard]] const raft::Core& core() const;
   [[nodiscard]] const mvcc::Machine& machine() const;
+  /// As applied, and so committed.
+  [[nodiscard]] const raft::Timeline& timeline() const;
 
  private:
   struct Parts;

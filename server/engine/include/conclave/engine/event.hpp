@@ -110,6 +110,7 @@ struct MemorySpace {
 struct BackupNews {
   std::optional<Duration> behind;
   std::optional<Index> shipped{};
+  std::shared_ptr<const BackupStatus> status{};  ///< a pointer, because every event takes the size of the largest
 };
 /// What the Passwords were asked for.
 struct PasswordDone {

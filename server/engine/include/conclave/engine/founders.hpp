@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "conclave/base/member_list.hpp"
 #include "conclave/base/result.hpp"
 #include "conclave/raft/types.hpp"
 
@@ -11,14 +12,11 @@
 /// on disk and on every link.
 namespace conclave::engine {
 
-struct Founder {
-  std::string name;
-  std::string peer_address;  ///< HOST:PORT
-};
+using Founder = ListedMember;
 
 /// `founders` are sorted by name. One that is `alone`, without a list of members, counts without its address. Never zero.
 [[nodiscard]] ClusterId cluster_id(std::string_view token, std::span<const Founder> founders, bool alone);
-/// All vote, and no data directory is known yet. Two names with the same number are invalid_argument.
+/// All vote, and neither a data directory nor the timeline is known yet. Two names with the same number are invalid_argument.
 [[nodiscard]] Result<raft::Membership> founding_membership(std::string_view token, std::span<const Founder> founders);
 
 }  // namespace conclave::engine

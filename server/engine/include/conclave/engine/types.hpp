@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "conclave/base/arena.hpp"
+#include "conclave/base/backup_status.hpp"
 #include "conclave/base/bytes.hpp"
 #include "conclave/base/error.hpp"
 #include "conclave/base/ids.hpp"
@@ -164,6 +165,8 @@ struct ReplyHeader {
   bool leaderless = false;  ///< no leader was known for an election timeout, which is more than an election takes; not on the wire
 };
 
+using conclave::BackupStatus;
+
 struct StatusReply {
   std::string name;
   MemberId member;
@@ -189,6 +192,8 @@ struct StatusReply {
   std::vector<std::string> alarms;  ///< of alarms_known
   std::string step;                 ///< a leader's: what it does to make the cluster as it should be, or waits for; empty: nothing
   std::optional<Duration> backup_behind{};  ///< of the backup that this member keeps, if it does
+  TimelineId timeline{};
+  std::optional<BackupStatus> backup{};  ///< likewise; clients get it only if they are root
 };
 /// Every alarm there is. Each is raised and cleared by the member that has it; those of the cluster are its leader's.
 inline constexpr std::array<std::string_view, 8> alarms_known = {"disk-low", "disk-full",   "disk-stalled",  "memory-low",
@@ -208,6 +213,8 @@ struct CopyPiece {
   std::uint64_t total_bytes = 0;
   std::uint64_t offset = 0;
   Bytes bytes;  ///< none at the end
+  TimelineId timeline{};
+  raft::ClusterSettings settings{};  ///< as of the copy
 };
 /// The store was at `revision` when this machine's clock said `millis` since 1970.
 struct RevisionTime {

@@ -77,6 +77,8 @@ class Core {
                                                    std::vector<MemberId> promote = {});
   /// The same members under other settings. Errors as above.
   [[nodiscard]] Result<EntryId> propose_settings(const ClusterSettings& settings);
+  /// The same members in the same roles, with these records and this timeline. Errors as above.
+  [[nodiscard]] Result<EntryId> propose_records(std::vector<Member> records, Timeline timeline);
   /// Joins the read round that has not been sent yet (dissertation 6.4). Errors: not_leader.
   [[nodiscard]] Result<ReadRoundId> begin_read();
   /// Errors: not_leader, invalid_argument (not a voter, or self). Gives up by itself after an election timeout.

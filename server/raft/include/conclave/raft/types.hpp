@@ -55,6 +55,16 @@ struct ClusterSettings {
   bool operator==(const ClusterSettings&) const = default;
 };
 
+/// Identifies one life of the cluster. Raft replicates it with the membership and does not interpret it.
+struct Timeline {
+  TimelineId id{};             ///< zero until a leader has drawn it; then it never changes
+  bool founding = false;       ///< a new cluster: its first leader draws the id before the first write
+  bool adopted = false;        ///< the cluster is older than its id, and so may be parts of its backup
+  Revision restored_from{};    ///< revision of the state that the cluster was restored from; zero: it began empty
+  std::string login_secret{};  ///< signs login tokens; must reach neither a backup nor a client
+  bool operator==(const Timeline&) const = default;
+};
+
 /// Who takes part (dissertation 4.3, joint consensus). Sorted by id, no id twice in one list. `outgoing` is not empty just while a
 /// joint change is going on: then a decision needs a majority of `voters` and one of `outgoing`.
 struct Membership {
@@ -64,6 +74,7 @@ struct Membership {
   std::vector<MemberId> learners_next;  ///< outgoing voters that become learners when the joint configuration is left
   std::vector<Member> members;          ///< one record for each id named above
   ClusterSettings settings{};
+  Timeline timeline{};
   bool operator==(const Membership&) const = default;
 
   [[nodiscard]] bool is_joint() const { return !outgoing.empty(); }

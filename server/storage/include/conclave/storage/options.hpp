@@ -40,6 +40,7 @@ struct DiskMarks {
 struct Options {
   std::filesystem::path directory;
   Owner owner;
+  Incarnation incarnation{};   ///< of a directory that is created; zero: a random one
   raft::Membership bootstrap;  ///< the membership of a log that has none yet; recorded when the directory is created
   mvcc::MachineConfig machine;
   /// Reads the batches in the log; used until the storage is open. With it, entries that are known to be committed are applied

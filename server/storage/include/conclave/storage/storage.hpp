@@ -16,6 +16,11 @@ struct Opened;
 /// Whose data a directory holds; nothing: nobody's yet. Errors: corruption, version_mismatch, io_error.
 [[nodiscard]] Result<std::optional<Owner>> owner_of(const std::filesystem::path& directory);
 
+/// For a directory that owner_of() finds empty: the incarnation that it will have. The file INCARNATION keeps it until the data
+/// directory is created, so it survives a restart and is lost with the disk. Clears what an interrupted creation or restore left.
+/// Errors: corruption (something else lies there), already_exists (another process has the directory open), io_error.
+[[nodiscard]] Result<Incarnation> reserve_incarnation(const std::filesystem::path& directory);
+
 /// The stores of one member on one data directory, which no other process has open (docs/storage.md). Three threads: one writes the
 /// log and nothing else, one reads old entries for followers, one writes the state and does the background work.
 ///

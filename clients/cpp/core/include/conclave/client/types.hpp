@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "conclave/base/error.hpp"
+#include "conclave/base/backup_status.hpp"
 #include "conclave/base/ids.hpp"
 #include "conclave/base/result.hpp"
 #include "conclave/client/access.hpp"
@@ -267,6 +268,10 @@ struct Status {
   std::uint64_t machine_version = 0;
   std::vector<std::string> alarms;
   std::string step{};  ///< a leader's: what it does to make the cluster as it should be, or waits for
+  TimelineId timeline{};  ///< this life of the cluster; zero: it has none yet
+  /// Of the leader, if it keeps a continuous backup and the caller is root or access control is off.
+  std::optional<BackupStatus> backup{};
+  std::chrono::milliseconds backup_behind{0};  ///< with `backup`: age of the oldest write that is not in it
 };
 /// A checksum of a member's state; equal for all members at the same `applied`.
 struct StateHash {

@@ -1,0 +1,38 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "conclave/base/ids.hpp"
+
+namespace conclave {
+
+/// What a member tells one that has no data, so that the latter can decide whether to found a cluster, join one, or wait.
+struct PeerReport {
+  struct Voter {
+    Incarnation incarnation;
+    std::string name;
+    std::string peer_address;
+    std::string client_address;
+    bool operator==(const Voter&) const = default;
+  };
+
+  // Of a member that has no data either.
+  bool empty = false;
+  std::uint64_t plan = 0;  ///< hash of the options that founders must share
+  std::string obstacle{};  ///< why it does not agree to found a cluster; empty: it agrees
+  Index backup_index{};    ///< how far the backup to restore from reaches, as this member sees it
+
+  // Of a member with data.
+  bool leads = false;            ///< it leads, and its membership is committed
+  bool founding = false;         ///< `voters` is the whole first membership of a cluster that began empty
+  bool asker_listed = false;     ///< its membership has the asker's name
+  bool asker_connected = false;  ///< it has a link from a running member of that name
+  bool asker_standby = false;
+  std::vector<Voter> voters{};  ///< as many as fit into a hello
+
+  bool operator==(const PeerReport&) const = default;
+};
+
+}  // namespace conclave

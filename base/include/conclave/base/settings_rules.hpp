@@ -1,0 +1,55 @@
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+
+#include "conclave/base/result.hpp"
+
+/// Which cluster settings are valid. The leader decides by these rules, and a dry run predicts its answer by them.
+namespace conclave::settings_rules {
+
+inline constexpr std::uint64_t year_millis = 365ULL * 24 * 3600 * 1000;
+
+template <class Settings>
+[[nodiscard]] Result<void> check_backup(const Settings& wanted) {
+  constexpr std::size_t text_bytes_max = 1024;
+  for (const std::string* text : {&wanted.backup_to, &wanted.backup_endpoint, &wanted.backup_key_file}) {
+    const bool is_plain = std::ranges::none_of(*text, [](unsigned char byte) { return byte < 0x20 || byte == 0x7f; });
+    if (text->size() > text_bytes_max || !is_plain)
+      return fail(Errc::invalid_argument, "a text of the backup that is longer than 1 KiB or has control characters");
+  }
+  const std::string& to = wanted.backup_to;
+  if (!to.empty() && to != "off" && !to.starts_with('/') && !to.starts_with("s3://"))
+    return fail(Errc::invalid_argument,
+                "backup-to: '" + to + "' is neither off nor s3://BUCKET/PREFIX nor the whole path of a directory");
+  const std::string& endpoint = wanted.backup_endpoint;
+  if (!endpoint.empty() && !endpoint.starts_with("http://") && !endpoint.starts_with("https://"))
+    return fail(Errc::invalid_argument, "backup-endpoint: '" + endpoint + "' is not http(s)://HOST[:PORT]");
+  if (!wanted.backup_key_file.empty() && !wanted.backup_key_file.starts_with('/'))
+    return fail(Errc::invalid_argument, "backup-key-file: '" + wanted.backup_key_file + "' is not the whole path of a file");
+  const auto is_span = [](std::uint64_t millis) { return millis == 0 || (millis >= 1000 && millis <= 10 * year_millis); };
+  if (!is_span(wanted.backup_copy_every_millis) || !is_span(wanted.backup_keep_millis))
+    return fail(Errc::invalid_argument, "a time of the backup of less than 1 s or more than 3650 d");
+  return {};
+}
+
+/// The bounds are those of the members' own flags. `Settings` has the fields of raft::ClusterSettings.
+template <class Settings>
+[[nodiscard]] Result<void> check_settings(const Settings& wanted) {
+  constexpr std::uint32_t members_wanted_max = 9;
+  constexpr std::uint64_t bytes_min = 1ULL << 20;
+  constexpr std::uint64_t bytes_max = 1ULL << 40;
+  const auto is_size = [](std::uint64_t bytes) { return bytes == 0 || (bytes >= bytes_min && bytes <= bytes_max); };
+  const auto is_span = [](std::uint64_t millis) { return millis == 0 || (millis >= 1000 && millis <= year_millis); };
+  if (wanted.voters > members_wanted_max || wanted.spares > members_wanted_max)
+    return fail(Errc::invalid_argument, "more than 9 voters or 9 spares");
+  if (!is_size(wanted.quota_bytes) || !is_size(wanted.history_bytes))
+    return fail(Errc::invalid_argument, "a quota or a history of less than 1 MiB or more than 1 TiB");
+  if (!is_span(wanted.replace_after_millis) || !is_span(wanted.replace_after_start_millis) ||
+      !is_span(wanted.history_retention_millis))
+    return fail(Errc::invalid_argument, "a time of less than 1 s or more than 365 d");
+  return check_backup(wanted);
+}
+
+}  // namespace conclave::settings_rules

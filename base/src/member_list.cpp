@@ -1,0 +1,37 @@
+#include "conclave/base/member_list.hpp"
+
+#include <algorithm>
+
+#include "conclave/base/address.hpp"
+
+namespace conclave {
+
+bool is_name(std::string_view text) {
+  constexpr std::size_t name_bytes_max = 64;
+  return !text.empty() && text.size() <= name_bytes_max && std::ranges::all_of(text, [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
+  });
+}
+
+Result<std::vector<ListedMember>> parse_member_list(std::string_view text) {
+  constexpr std::size_t listed_max = 9;
+  std::vector<ListedMember> members;
+  while (!text.empty()) {
+    const std::string_view item = text.substr(0, text.find(','));
+    text.remove_prefix(std::min(text.size(), item.size() + 1));
+    const auto invalid = [&](const char* why) { return fail(Errc::invalid_argument, "'" + std::string(item) + "' " + why); };
+    const auto equals = item.find('=');
+    if (equals == std::string_view::npos || !parse_address(item.substr(equals + 1))) return invalid("is not NAME=HOST:PORT");
+    ListedMember member{std::string(item.substr(0, equals)), std::string(item.substr(equals + 1))};
+    if (!is_name(member.name)) return invalid("has an invalid name: use 1 to 64 letters, digits, '-', '_' or '.'");
+    if (std::ranges::count(members, member.name, &ListedMember::name) != 0) return invalid("repeats a name");
+    if (std::ranges::count(members, member.peer_address, &ListedMember::peer_address) != 0) return invalid("repeats an address");
+    if (members.size() == listed_max) return fail(Errc::invalid_argument, "the list has more than 9 members");
+    members.push_back(std::move(member));
+  }
+  if (members.empty()) return fail(Errc::invalid_argument, "the list of members is empty");
+  std::ranges::sort(members, {}, &ListedMember::name);
+  return members;
+}
+
+}  // namespace conclave
