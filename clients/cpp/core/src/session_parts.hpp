@@ -26,7 +26,7 @@ struct Errand {
 
 struct SessionCore::Parts {
   Parts(SessionOptions options, Prng prng, Instant now)
-      : shared{std::move(options), std::move(prng), now, {}, {}, {}, {}, 0, 0, {}},
+      : shared{std::move(options), std::move(prng), now, {}, {}, {}, {}, {}, 0, 0, {}},
         links(shared),
         login(shared),
         watches(shared),
