@@ -1,6 +1,6 @@
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME server)
 conclave_layer(NAME app DIR server/app DEPENDS base command_line protocol raft mvcc engine codec storage transport gateway http_core http telemetry dashboard client
-  archive shipper
+  archive shipper restore
   PRIVATE_LIBS resolv systemd)
 conclave_compile_quickly(conclave_app)
 

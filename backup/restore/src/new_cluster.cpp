@@ -31,7 +31,7 @@ Result<NewCluster> plan_cluster(const std::string& token, const std::vector<engi
   auto membership = engine::founding_membership(token, founders);
   if (!membership) return fail(membership.error());
   membership->settings = codec::restorable(source.settings.value_or(raft::ClusterSettings{}));
-  membership->timeline.restored_from = source.meta.revision;
+  membership->timeline.restored_from = std::max(source.meta.revision, Revision(1));
   const auto digest = digest_of_state(source);
   if (!digest) return fail(digest.error());
   NameHash id;

@@ -25,8 +25,12 @@
 namespace conclave::app {
 namespace {
 
-/// How long a member with an empty directory waits for its peers to say whether they know it.
-constexpr Duration probe_patience = seconds(1);
+/// Until the loop runs there is nothing to hand over, and every step of a start survives a crash. Process 1 of a container would
+/// ignore these signals without a handler.
+void exit_on_signals_during_start() {
+  for (const int signal : {SIGTERM, SIGINT}) std::signal(signal, [](int) { ::_exit(exit_ok); });
+  std::signal(SIGHUP, SIG_IGN);
+}
 
 std::uint64_t random_seed() {
   std::random_device device;
@@ -46,22 +50,32 @@ Result<void> come_first(const Options& options) {
   return {};
 }
 
-Result<storage::Opened> open_storage(const Options& options, const codec::BatchCodec& batches, EventRelay& relay, LogSink& log) {
-  auto membership = bootstrap_membership(options);
+Result<storage::Opened> open_storage(const Options& options, const FirstStart& first, const codec::BatchCodec& batches, EventRelay& relay,
+                                     LogSink& log) {
+  auto membership = first.bootstrap ? *first.bootstrap : bootstrap_membership(options);
   if (!membership.has_value()) return fail(membership.error());
   auto settings = storage_settings(options, std::move(*membership));
   // That the log's thread may was found out on another one, just before.
   settings.on_log_thread = [&options] { static_cast<void>(come_first(options)); };
   settings.on_background_thread = give_way;
+  settings.incarnation = first.incarnation;
   settings.log_on_request = true;
   settings.batches = &batches;
   return storage::Storage::open(std::move(settings), log, [&relay](engine::Event event) { relay.post(std::move(event)); });
 }
 
 /// What helps a member whose data directory is not the one its cluster knows.
-std::string way_back(const std::string& name) {
+std::string way_back(const Options& options) {
+  const std::string& name = options.name;
+  if (options.members_given) return "Bring the right directory back. If it is lost, start " + name + " with an empty directory";
   return "Bring the old directory back. If it is lost, run `conclavectl member replace " + name +
          "` against the other members and start " + name + " with an empty directory";
+}
+
+std::string way_to_one_history(const Options& options) {
+  return "What either history has acknowledged is not in the other. To continue the older one, move " + options.data_dir +
+         " away and restore from its survivor (conclave-restore --from DATA_DIR). To keep this one, stop the survivor and empty its "
+         "data directory. --members prevents this";
 }
 
 /// What helps a member whose cluster went on without it. Its directory may serve again: it has kept its votes.
@@ -73,12 +87,12 @@ std::string way_in(const Options& options) {
 /// A member that the cluster knows and whose directory is empty has forgotten its votes: it must not come back as if nothing
 /// happened.
 Result<void> ask_whether_known(const Options& options, Incarnation incarnation, LogSink& log) {
-  const auto others = other_members(options);
-  if (others.empty()) return {};
+  const auto others = other_members(options, options.initial_cluster);
+  if (others.empty() || options.members_given || !options.let_in_at.is_zero()) return {};
   auto verdict = transport::ask_peers(transport_settings(options, incarnation, random_seed()), others, probe_patience, log);
   if (verdict.has_value()) return {};
   return fail(verdict.error().code, verdict.error().context + ", and the data directory " + options.data_dir +
-                                        " is empty: its votes and acknowledgements are lost. " + way_back(options.name));
+                                        " is empty: its votes and acknowledgements are lost. " + way_back(options));
 }
 
 /// The parts of a running member, in the order in which they need each other.
@@ -90,7 +104,7 @@ class Member {
   Member(const Member&) = delete;
   Member& operator=(const Member&) = delete;
 
-  Result<void> open();
+  Result<void> open(const FirstStart& first);
   Error run();
 
  private:
@@ -123,9 +137,9 @@ class Member {
   bool shutting_down_ = false;
 };
 
-Result<void> Member::open() {
+Result<void> Member::open(const FirstStart& first) {
   if (auto may = come_first(options_); !may.has_value()) return may;
-  auto opened = open_storage(options_, batches_, relay_, log_);
+  auto opened = open_storage(options_, first, batches_, relay_, log_);
   if (!opened.has_value()) return fail(opened.error());
   storage_ = std::move(opened->storage);
   if (opened->fresh) {
@@ -209,8 +223,8 @@ void Member::add_pages() {
 Error Member::run() {
   transport_->on_signals({SIGTERM, SIGINT, SIGHUP}, [this](int signal) { on_signal(signal); });
   transport_->on_disowned([this](transport::Disowned how, const Error& why) {
-    const bool removed = how == transport::Disowned::removed;
-    driver_->stop({why.code, why.context + ". " + (removed ? way_in(options_) : way_back(options_.name))});
+    const auto advice = how == transport::Disowned::removed ? way_in : how == transport::Disowned::older_history ? way_to_one_history : way_back;
+    driver_->stop({why.code, why.context + ". " + advice(options_)});
   });
   threads_.run([this] { return transport_->run(*driver_); }, [this] { static_cast<void>(come_first(options_)); });
   feed_->close();
@@ -250,11 +264,13 @@ int run(const Options& given, const std::string& version, LogSink& log) {
   if (given.formats) return print_formats();
   if (given.check) return check_data(given, log);
   Options options = given;
-  if (auto found = find_cluster(options, log); !found.has_value()) return refuse_to_start(log, found.error());
+  exit_on_signals_during_start();
+  const auto first = find_cluster(options, log);
+  if (!first.has_value()) return refuse_to_start(log, first.error());
   log.info("starting",
            {{"version", version}, {"name", options.name}, {"data", options.data_dir}, {"cluster", to_string(cluster_id(options))}});
   Member member(options, version, log);
-  if (auto opened = member.open(); !opened.has_value()) return refuse_to_start(log, opened.error());
+  if (auto opened = member.open(*first); !opened.has_value()) return refuse_to_start(log, opened.error());
   const Error outcome = member.run();
   if (outcome.code == Errc::shutting_down) {
     log.info("stopped", {{"why", outcome.context}});

@@ -46,7 +46,10 @@ Result<Meeting> find_meeting(Client& client, const MeetingPlace& place) {
   const auto found = client.get(place.size_key());
   if (!found.has_value()) return fail(found.error());
   if (!found->kv)
-    return fail(Errc::key_not_found, "there is no such meeting place, or it is over: make one with `conclavectl discovery new`");
+    return fail(
+        Errc::key_not_found,
+        "there is no such meeting place, or it is over. If the cluster exists, start this member with --join ENDPOINT instead; "
+        "for a new cluster make a meeting place with `conclavectl discovery new`");
   Meeting meeting{0, found->kv->lease};
   const std::string& text = found->kv->value;
   std::from_chars(text.data(), text.data() + text.size(), meeting.size);
@@ -88,11 +91,27 @@ class Bell {
   bool rung_ = false;
 };
 
+/// A member that is started again finds its own entry.
+Result<void> announce(Client& client, const std::string& key, LeaseId lease, const Options& options) {
+  PutOp put;
+  put.key = key;
+  put.value = options.advertise_peer;
+  put.lease = lease;
+  Txn txn;
+  txn.when(Compare::missing(key)).then(std::move(put));
+  if (const auto told = client.txn(std::move(txn)); !told.has_value()) return fail(told.error());
+  const auto entry = client.get(key);
+  if (!entry.has_value()) return fail(entry.error());
+  if (!entry->kv || entry->kv->value == options.advertise_peer) return {};
+  return fail(Errc::already_exists, "a member named " + options.name + " has come to the meeting place already, from " +
+                                        entry->kv->value + ": give each member its own --name");
+}
+
 Result<std::vector<InitialMember>> meet(Client& client, const MeetingPlace& place, const Options& options, LogSink& log) {
   const auto meeting = find_meeting(client, place);
   if (!meeting.has_value()) return fail(meeting.error());
-  const auto told = client.put(place.members() + options.name, options.advertise_peer, {.lease = meeting->lease});
-  if (!told.has_value()) return fail(told.error());
+  if (auto told = announce(client, place.members() + options.name, meeting->lease, options); !told.has_value())
+    return fail(told.error());
   Bell bell;
   const Watch watch = client.watch({.keys = Keys::prefix(place.members())}, [&bell](const WatchNotice&) { bell.ring(); });
   const auto until = std::chrono::steady_clock::now() + meeting_patience;

@@ -65,7 +65,9 @@ class EngineDriver final : public transport::Driven {
             !core.term().is_zero(),
             engine_.machine().meta().machine_version,
             core.membership_index(),
-            core.membership_committed()};
+            core.membership_committed(),
+            engine_.timeline().id,
+            engine_.timeline().restored_from};
   }
 
   /// Ends the loop for a reason of ours.

@@ -6,6 +6,8 @@
 #include "conclave/storage/storage.hpp"
 #include "discovery.hpp"
 #include "join_client.hpp"
+#include "listed_start.hpp"
+#include "settings.hpp"
 
 namespace conclave::app {
 namespace {
@@ -52,9 +54,37 @@ Result<void> join(Options& options, LogSink& log) {
   return {};
 }
 
+/// The id of a cluster that was restored or founded with --members does not follow from --initial-cluster. A member that has been
+/// added to it, or replaced, learns the id from the others.
+FirstStart join_if_expected(Options& options) {
+  const auto answers = transport::probe_peers(inquiry_settings(options, Incarnation()),
+                                              other_members(options, options.initial_cluster), probe_patience);
+  if (!answers.has_value()) return {};  // the start reports what is wrong with the certificates
+  for (const engine::PeerAnswer& answer : *answers) {
+    if (!answer.report || answer.report->empty || !answer.report->asker_listed) continue;
+    const bool votes = std::ranges::count(answer.report->voters, options.name, &PeerReport::Voter::name) != 0;
+    const bool lost = !answer.known_incarnation.is_zero();
+    if (lost) options.cluster = answer.cluster;  // so that the start asks this cluster, and is refused
+    if (lost || votes) continue;
+    auto bootstrap = engine::joining_membership(options.cluster_token, *answer.report, options.name);
+    if (!bootstrap.has_value()) continue;
+    options.cluster = answer.cluster;
+    options.let_in_at = answer.membership_index;
+    return {Incarnation(), std::move(*bootstrap)};
+  }
+  return {};
+}
+
+Result<FirstStart> found_alone(Options& options) {
+  const auto incarnation = storage::reserve_incarnation(options.data_dir);
+  if (!incarnation.has_value()) return fail(incarnation.error());
+  options.cluster = engine::drawn_cluster_id(options.cluster_token, *incarnation);
+  return FirstStart{*incarnation};
+}
+
 }  // namespace
 
-Result<void> find_cluster(Options& options, LogSink& log) {
+Result<FirstStart> find_cluster(Options& options, LogSink& log) {
   const auto owner = storage::owner_of(options.data_dir);
   if (!owner.has_value()) return fail(owner.error());
   if (owner->has_value()) {
@@ -62,13 +92,19 @@ Result<void> find_cluster(Options& options, LogSink& log) {
     if (!options.token_given) options.cluster_token = (*owner)->cluster_token;
     if (options.cluster_token == (*owner)->cluster_token) options.cluster = (*owner)->cluster;
     if (!options.name_given) options.name = (*owner)->name;
-    return {};
+    if (!options.restore_from.empty()) log.info("--restore-from is not used: this member has data");
+    return FirstStart{};
   }
-  if (!options.discovery.empty() || !options.discovery_srv.empty()) return discover(options, log);
-  if (options.join_endpoints.empty()) return {};
-  auto joined = join(options, log);
-  if (joined.has_value()) return joined;
-  return fail(joined.error().code, "--join: " + joined.error().context);
+  if (options.members_given) return start_as_listed(options, log);
+  if (!options.join_endpoints.empty()) {
+    if (auto joined = join(options, log); !joined.has_value())
+      return fail(joined.error().code, "--join: " + joined.error().context);
+    return FirstStart{};
+  }
+  if (!options.discovery.empty() || !options.discovery_srv.empty()) {
+    if (auto found = discover(options, log); !found.has_value()) return fail(found.error());
+  }
+  return options.cluster_given ? join_if_expected(options) : found_alone(options);
 }
 
 }  // namespace conclave::app

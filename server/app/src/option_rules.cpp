@@ -48,13 +48,18 @@ bool is_first_start(const Options& options) {
 
 Result<void> fill_cluster(Options& options) {
   const bool discovered = !options.discovery.empty() || !options.discovery_srv.empty();
+  if (options.members_given && (discovered || options.join || options.cluster_given))
+    return fail(Errc::invalid_argument, "--members cannot be combined with --initial-cluster, --join, --discovery or --discovery-srv");
+  if (!options.restore_from.empty() && !options.members_given)
+    return fail(Errc::invalid_argument, "--restore-from needs --members, also for a cluster of one member");
   if (discovered && (options.join || options.cluster_given || (!options.discovery.empty() && !options.discovery_srv.empty())))
     return wrong(options.discovery.empty() ? "discovery-srv" : "discovery", options.discovery + options.discovery_srv,
                  "one way to find the members: this, --join, --initial-cluster or the other discovery");
   if (discovered) return fill_advertised(options.advertise_peer, options.listen_peer, "peer");
   if (options.join) return check_joining(options);
-  if (options.standby) return wrong("standby", "true", "a member beside --join with an ENDPOINT");
-  if (!options.cluster_given) {
+  if (options.standby && !options.members_given) return wrong("standby", "true", "a member beside --join with an ENDPOINT");
+  const std::string list = options.members_given ? "--members" : "--initial-cluster";
+  if (!options.cluster_given && !options.members_given) {
     if (auto filled = fill_advertised(options.advertise_peer, options.listen_peer, "peer"); !filled.has_value()) return filled;
     options.initial_cluster = {{options.name, options.advertise_peer}};
     return {};
@@ -63,12 +68,12 @@ Result<void> fill_cluster(Options& options) {
   if (self == options.initial_cluster.end()) {
     std::string names;
     for (const InitialMember& member : options.initial_cluster) names += (names.empty() ? "" : ", ") + member.name;
-    return wrong("name", options.name, "a name in --initial-cluster: " + names);
+    return wrong("name", options.name, "a name in " + list + ": " + names);
   }
   if (options.advertise_peer.empty()) options.advertise_peer = self->peer_address;
   if (options.advertise_peer != self->peer_address && is_first_start(options)) {
     return wrong("advertise-peer", options.advertise_peer,
-                 "the address of " + options.name + " in --initial-cluster, " + self->peer_address);
+                 "the address of " + options.name + " in " + list + ", " + self->peer_address);
   }
   return {};
 }

@@ -96,22 +96,14 @@ Result<void> set_name(Options& options, std::string_view value) {
   return {};
 }
 
-Result<void> set_initial_cluster(Options& options, std::string_view value) {
-  std::vector<InitialMember> members;
-  while (!value.empty()) {
-    const std::string_view item = value.substr(0, value.find(','));
-    const auto equals = item.find('=');
-    if (equals == std::string_view::npos) return wrong();
-    if (!is_name(item.substr(0, equals)) || !parse_address(item.substr(equals + 1)).has_value()) return wrong();
-    members.push_back({std::string(item.substr(0, equals)), std::string(item.substr(equals + 1))});
-    value.remove_prefix(std::min(value.size(), item.size() + 1));
-  }
-  std::ranges::sort(members, {}, &InitialMember::name);
-  const auto same_name = [](const InitialMember& a, const InitialMember& b) { return a.name == b.name; };
-  if (members.empty() || members.size() > 9 || std::ranges::adjacent_find(members, same_name) != members.end()) return wrong();
-  options.initial_cluster = std::move(members);
-  options.cluster_given = true;
-  return {};
+Setter list_setter(bool Options::*given) {
+  return [given](Options& options, std::string_view value) -> Result<void> {
+    auto members = parse_member_list(value);
+    if (!members.has_value()) return wrong();
+    options.initial_cluster = std::move(*members);
+    options.*given = true;
+    return {};
+  };
 }
 
 Setter switch_setter(bool Options::*field) {
@@ -184,7 +176,7 @@ const std::string discovery_allowed = "conclave://HOST:PORT,.../TOKEN";
 const std::string join_allowed = "true, false, or HOST:PORT of members, separated by commas";
 const std::string cors_allowed = "* or http(s)://HOST[:PORT], separated by commas";
 const std::string name_allowed = "1 to 64 letters, digits, '-', '_' or '.'";
-const std::string cluster_allowed = "NAME=HOST:PORT, 1 to 9 of them separated by commas, no name twice";
+const std::string cluster_allowed = "NAME=HOST:PORT, 1 to 9 of them separated by commas, no name or address twice";
 const std::string level_allowed = "debug, info, warning, error";
 
 std::vector<OptionSpec> identity_options() {
@@ -211,10 +203,18 @@ std::vector<OptionSpec> identity_options() {
              &Options::max_concurrent_streams, 1, 1'000'000),
       address("advertise-client", "where clients reach this member; default: where it listens", &Options::advertise_client),
       address("advertise-peer",
-              "where the other members reach this one; default: its address in --initial-cluster, else where it listens",
+              "where the other members reach this one; default: its address in the list of members, else where it listens",
               &Options::advertise_peer),
+      {"members", "NAME=HOST:PORT,...",
+       "all members with their peer addresses, the same on every machine and at every start. A member with data uses it; an empty "
+       "one joins the running cluster, or founds one when every listed member is empty, or waits; default: this member alone",
+       cluster_allowed, list_setter(&Options::members_given)},
+      {"restore-from", "BACKUP",
+       "with --members: found the cluster from this snapshot file or continuous backup instead of empty; ignored once a cluster exists",
+       "a file, a directory, or s3://BUCKET/PREFIX", text_setter([](Options& options) -> std::string& { return options.restore_from; })},
       {"initial-cluster", "NAME=HOST:PORT,...",
-       "all members with their peer addresses, the same on each; default: this member alone", cluster_allowed, set_initial_cluster},
+       "like --members, but starts at once, so a majority that has lost its data founds a new, empty cluster; prefer --members",
+       cluster_allowed, list_setter(&Options::cluster_given)},
       {"join", "[ENDPOINT,...]",
        "this member is new in a cluster that runs, and clients of that connect to ENDPOINT: it learns there what it needs, and "
        "adds "
@@ -222,10 +222,10 @@ std::vector<OptionSpec> identity_options() {
        "this one known",
        join_allowed, set_join},
       {"standby", "",
-       "beside --join ENDPOINT: this member is a spare, which holds the data and votes when it takes another's place; default "
+       "with --join ENDPOINT or --members: this member joins as a spare, which holds the data and votes when it takes another's place; default "
        "false",
        "true or false", switch_setter(&Options::standby)},
-      {"join-user", "NAME", "beside --join ENDPOINT: who asks there, where access control is on; needs the role root", "a name",
+      {"join-user", "NAME", "with --members or --join ENDPOINT: user that adds this member when access control is on; needs the role root", "a name",
        text_setter([](Options& options) -> std::string& { return options.join_user; })},
       {"join-password-file", "FILE", "holds the password of --join-user", "a path",
        text_setter([](Options& options) -> std::string& { return options.join_password_file; })},

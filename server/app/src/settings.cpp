@@ -121,9 +121,15 @@ AuditLog::Options audit_settings(const Options& options) {
   return audit;
 }
 
-std::vector<transport::ProbeTarget> other_members(const Options& options) {
+transport::Config inquiry_settings(const Options& options, Incarnation incarnation) {
+  transport::Config config = transport_settings(options, incarnation, incarnation.value());
+  config.cluster = {};
+  return config;
+}
+
+std::vector<transport::ProbeTarget> other_members(const Options& options, const std::vector<InitialMember>& members) {
   std::vector<transport::ProbeTarget> others;
-  for (const InitialMember& member : options.initial_cluster) {
+  for (const InitialMember& member : members) {
     if (member.name != options.name)
       others.push_back({engine::member_id(options.cluster_token, member.name), member.name, member.peer_address});
   }

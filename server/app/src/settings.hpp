@@ -20,7 +20,9 @@ namespace conclave::app {
 [[nodiscard]] AuditLog::Options audit_settings(const Options& options);
 /// Only where HTTP is asked for.
 [[nodiscard]] gateway::Config http_settings(const Options& options, const std::string& version, const Descriptors& descriptors);
-/// The initial members other than this one.
-[[nodiscard]] std::vector<transport::ProbeTarget> other_members(const Options& options);
+/// Those of `members` that are not this one.
+[[nodiscard]] std::vector<transport::ProbeTarget> other_members(const Options& options, const std::vector<InitialMember>& members);
+/// For a member that does not know its cluster yet.
+[[nodiscard]] transport::Config inquiry_settings(const Options& options, Incarnation incarnation);
 
 }  // namespace conclave::app

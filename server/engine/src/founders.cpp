@@ -7,6 +7,10 @@
 
 namespace conclave::engine {
 
+ClusterId drawn_cluster_id(std::string_view token, Incarnation first) {
+  return ClusterId(NameHash().add("drawn").add(token).add(to_string(first)).value());
+}
+
 ClusterId cluster_id(std::string_view token, std::span<const Founder> founders, bool alone) {
   NameHash hash;
   hash.add("cluster").add(token);

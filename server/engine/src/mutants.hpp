@@ -51,4 +51,11 @@ inline constexpr bool raise_unheard = true;
 inline constexpr bool raise_unheard = false;
 #endif
 
+/// A majority of empty members founds a cluster although others have not answered.
+#if defined(CONCLAVE_MUTANT_FOUND_ON_SILENCE)
+inline constexpr bool found_on_silence = true;
+#else
+inline constexpr bool found_on_silence = false;
+#endif
+
 }  // namespace conclave::engine::mutants

@@ -35,12 +35,23 @@ void ClientLink::on_frame(protocol::Frame frame) {
 void ClientLink::greet(const protocol::Frame& frame) {
   const auto hello = protocol::decode_client_hello(frame.payload);
   if (!hello.has_value()) return refuse(refusal_of(hello.error().code), hello.error().context, hello.error());
-  const Config& config = hub_.config;
-  const auto version = protocol::judge(*hello, {config.cluster, config.token_hash, config.self, config.incarnation});
+  if (hub_.waiting) return close(Error{Errc::no_leader, hub_.config.name + " is waiting to start: " + hub_.waiting->reason});
+  const auto version = protocol::judge(*hello, hub_.identity());
+  if (!version.has_value() && version.error().code == Errc::no_leader) return close(version.error());
   if (!version.has_value()) return refuse(refusal_of(version.error().code), version.error().context, version.error());
+  version_ = *version;
+  features_ = hello->features & protocol::features_known;
+  send_hello();
+  established(hub_.config.limits.request_bytes_max);
+  hub_.log.debug("client connected", {{"remote", remote()}, {"program", hello->name}});
+  hub_.emit(engine::ClientConnected{id_, ssl() == nullptr ? std::string() : verified_common_name(ssl()), remote()});
+}
+
+void ClientLink::send_hello() {
+  const Config& config = hub_.config;
   protocol::ServerHello answer;
-  answer.version = *version;
-  answer.features = hello->features & protocol::features_known;
+  answer.version = version_;
+  answer.features = features_;
   answer.cluster = config.cluster;
   answer.member = config.self;
   answer.member_name = config.name;
@@ -48,10 +59,12 @@ void ClientLink::greet(const protocol::Frame& frame) {
   answer.frame_bytes_max = answer.request_bytes_max = static_cast<std::uint32_t>(config.limits.request_bytes_max);
   answer.requests_max = static_cast<std::uint32_t>(config.limits.requests_in_flight_max);
   answer.machine_version = hub_.member.machine_version;
+  answer.timeline = hub_.member.timeline;
   send(protocol::encode(answer));
-  established(config.limits.request_bytes_max);
-  hub_.log.debug("client connected", {{"remote", remote()}, {"program", hello->name}});
-  hub_.emit(engine::ClientConnected{id_, ssl() == nullptr ? std::string() : verified_common_name(ssl()), remote()});
+}
+
+void ClientLink::announce_timeline() {
+  if (is_established() && (features_ & protocol::feature_late_timeline) != 0) send_hello();
 }
 
 void ClientLink::request(const protocol::Frame& frame) {

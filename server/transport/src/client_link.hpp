@@ -17,6 +17,8 @@ class ClientLink final : public Link {
   void reply(engine::RequestId request, const engine::ReplyHeader& header, const engine::ReplyBody& body);
   /// Queues a frame or, when the client is so slow that its queue is full, ends the link. Gives the bytes queued.
   std::size_t push(protocol::OutFrame frame, bool with_credit, Outbox::Order order = Outbox::Order::usual);
+  /// Repeats the hello, if the client understands that.
+  void announce_timeline();
 
  private:
   void on_frame(protocol::Frame frame) override;
@@ -25,11 +27,14 @@ class ClientLink final : public Link {
   [[nodiscard]] bool wants_input() const override { return queued_bytes() < hub_.config.limits.queued_bytes_pause; }
 
   void greet(const protocol::Frame& frame);
+  void send_hello();
   void request(const protocol::Frame& frame);
   void answer_refused(engine::RequestId request, const Error& why);
 
   ClientTable& table_;
   engine::ConnectionId id_;
+  std::uint16_t version_ = 0;   // as agreed in the handshake
+  std::uint64_t features_ = 0;  // likewise
   absl::flat_hash_set<engine::RequestId> in_flight_;  // reads and writes that wait for their reply
 };
 

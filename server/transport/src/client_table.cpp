@@ -30,6 +30,10 @@ void ClientTable::forget(ConnectionId id) {
   hub_.counters.client_connections = links_.size();
 }
 
+void ClientTable::announce_timeline() {
+  for (const auto& [id, link] : links_) link->announce_timeline();
+}
+
 void ClientTable::close_all(const Error& why) {
   std::vector<std::shared_ptr<ClientLink>> all;
   all.reserve(links_.size());

@@ -14,6 +14,7 @@
 #include "conclave/codec/peer_codec.hpp"
 #include "conclave/engine/event.hpp"
 #include "conclave/net/lookups.hpp"
+#include "conclave/protocol/handshake.hpp"
 #include "conclave/transport/config.hpp"
 #include "conclave/transport/counters.hpp"
 #include "conclave/transport/transport.hpp"
@@ -68,6 +69,11 @@ class Hub {
   codec::ClientEncoder client_encoder;
   codec::PeerEncoder peer_encoder;
   MemberNow member;  ///< as of the last pass
+  std::optional<Waiting> waiting;
+
+  [[nodiscard]] protocol::OwnIdentity identity() const {
+    return {config.cluster, config.token_hash, config.self, config.incarnation, member.timeline, member.restored_from};
+  }
 
  private:
   static void flush(std::vector<std::shared_ptr<Link>>& links);

@@ -35,13 +35,19 @@ void PeerInLink::on_frame(protocol::Frame frame) {
 void PeerInLink::greet(const protocol::Frame& frame) {
   const auto hello = protocol::decode_peer_hello(frame.payload);
   if (!hello.has_value()) return refuse(refusal_of(hello.error().code), hello.error().context, hello.error());
+  if (hello->probe && hello->inquiry) return answer_inquiry(*hello);
+  if (hub_.waiting) return turn_away(*hello);
+  // Only a caller with the certificate of a founder may stop this member.
+  if (const auto record = table_.record_of(hello->member); record && check_certificate(record->name, record->peer_address))
+    table_.check_for_older_history(*hello);
   table_.meet(*hello);
   if (auto verdict = judge(*hello); !verdict.has_value()) {
     // A member that has lost its data directory learns from the welcome which one the cluster knows, one that is none any more
     // that.
     const auto record = table_.record_of(hello->member);
     const bool lost = record && !record->incarnation.is_zero() && record->incarnation != hello->incarnation;
-    if (verdict.error().code == Errc::wrong_member && (lost || was_removed(*hello))) welcome(*hello);
+    const bool of_us = hello->cluster == hub_.config.cluster && hello->token_hash == hub_.config.token_hash;
+    if ((of_us && lost) || (verdict.error().code == Errc::wrong_member && was_removed(*hello))) welcome(*hello);
     return refuse(refusal_of(verdict.error().code), verdict.error().context, verdict.error());
   }
   welcome(*hello);
@@ -52,19 +58,35 @@ void PeerInLink::greet(const protocol::Frame& frame) {
   table_.heard_from(member_, std::static_pointer_cast<PeerInLink>(shared_from_this()));
 }
 
-Result<void> PeerInLink::judge(const protocol::PeerHello& hello) const {
+/// The asker need not be a member. It proves as much as one does: the token, and a certificate for its address.
+void PeerInLink::answer_inquiry(const protocol::PeerHello& hello) {
+  auto verdict = protocol::judge(hello, hub_.identity(), Incarnation()).map([](std::uint16_t) {});
+  if (verdict.has_value()) verdict = check_certificate(hello.name, hello.address);
+  if (!verdict.has_value()) return refuse(refusal_of(verdict.error().code), verdict.error().context, verdict.error());
+  welcome(hello);
+  established(protocol::hello_bytes_max);  // the asker closes
+}
+
+void PeerInLink::turn_away(const protocol::PeerHello& hello) {
   const Config& config = hub_.config;
+  if (!hello.probe && hello.token_hash == config.token_hash && hello.expected_member == config.self)
+    hub_.waiting->on_called(hello.name.empty() ? remote() : hello.name, hello.cluster);
+  close(Error{Errc::no_leader, config.name + " has no data and is waiting to start"});
+}
+
+Result<void> PeerInLink::check_certificate(const std::string& name, const std::string& peer_address) const {
+  if (ssl() == nullptr) return {};
+  const auto address = parse_address(peer_address, true);
+  if (address.has_value() && certificate_names(ssl(), address->host)) return {};
+  return fail(Errc::wrong_member, "the certificate does not name " + peer_address + ", the address of " + name);
+}
+
+Result<void> PeerInLink::judge(const protocol::PeerHello& hello) const {
   const auto record = table_.record_of(hello.member);
-  const protocol::OwnIdentity self{config.cluster, config.token_hash, config.self, config.incarnation};
-  const auto version = protocol::judge(hello, self, record ? record->incarnation : Incarnation());
+  const auto version = protocol::judge(hello, hub_.identity(), record ? record->incarnation : Incarnation());
   if (!version.has_value()) return fail(version.error());
   if (!record) return fail(Errc::wrong_member, "member " + to_string(hello.member) + " is not in the membership");
-  if (ssl() == nullptr) return {};
-  const auto address = parse_address(record->peer_address, true);
-  if (!address.has_value() || !certificate_names(ssl(), address->host)) {
-    return fail(Errc::wrong_member, "the certificate does not name " + record->peer_address + ", the address of " + record->name);
-  }
-  return {};
+  return check_certificate(record->name, record->peer_address);
 }
 
 /// It is in a membership that is older than ours, and not in ours.
@@ -87,6 +109,10 @@ void PeerInLink::welcome(const protocol::PeerHello& hello) {
   welcome.machine_version_max = mvcc::machine_version_max;
   welcome.has_entries = hub_.member.has_entries;
   welcome.removed = was_removed(hello);
+  welcome.timeline = hub_.member.timeline;
+  welcome.restored_from = hub_.member.restored_from;
+  welcome.membership_index = hub_.member.membership;
+  if (hello.inquiry) welcome.report = hub_.waiting ? hub_.waiting->report : table_.report_to(hello.member);
   send(protocol::encode(welcome));
 }
 

@@ -33,6 +33,8 @@ void PeerOutLink::on_secured() {
   sent_.known_incarnation = lane_->peer().incarnation;
   sent_.machine_version_max = mvcc::machine_version_max;
   sent_.has_entries = hub_.member.has_entries;
+  sent_.timeline = hub_.member.timeline;
+  sent_.restored_from = hub_.member.restored_from;
   if (const raft::Member* self = table_.own_record()) {
     sent_.name = self->name;
     sent_.address = self->peer_address;
@@ -61,14 +63,13 @@ void PeerOutLink::welcomed(const protocol::Frame& frame) {
   const auto verdict = protocol::judge(*welcome, sent_);
   const bool of_us =
       welcome->cluster == sent_.cluster && welcome->token_hash == sent_.token_hash && welcome->member == sent_.expected_member;
-  if (of_us && welcome->removed) {
+  if (of_us && welcome->removed && !table_.is_other_timeline(welcome->timeline)) {
     const Error why{Errc::wrong_member, "the cluster went on without this member: it was removed, or another took its place"};
     table_.disowned(Disowned::removed, why);
     return rejected(why);
   }
   if (!verdict.has_value()) {
-    const bool known = !welcome->known_incarnation.is_zero() && welcome->known_incarnation != sent_.incarnation;
-    if (of_us && known) table_.disowned(Disowned::other_directory, verdict.error());
+    if (of_us) table_.check_own_directory(*welcome, verdict.error());
     return rejected(verdict.error());
   }
   established(protocol::hello_bytes_max);

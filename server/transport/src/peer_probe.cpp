@@ -31,20 +31,31 @@ class ProbeLink final : public Link {
     hello.incarnation = config.incarnation;
     hello.expected_member = probe->target().id;
     hello.probe = true;
+    hello.inquiry = config.cluster.is_zero();
+    if (hello.inquiry) {
+      hello.name = config.name;
+      hello.address = config.address;
+    }
     send(protocol::encode(hello));
   }
 
   void on_frame(protocol::Frame frame) override {
     const auto probe = probe_.lock();
+    if (probe != nullptr && frame.kind == protocol::FrameKind::farewell) {
+      if (const auto why = protocol::decode_farewell(frame.payload)) probe->failed("it refuses: " + why->context);
+    }
     if (probe == nullptr || frame.kind != protocol::FrameKind::peer_welcome) return close(std::nullopt);
     const auto welcome = protocol::decode_peer_welcome(frame.payload);
     const bool of_us = welcome.has_value() && welcome->token_hash == hub_.config.token_hash &&
-                       welcome->cluster == hub_.config.cluster && welcome->member == probe->target().id;
-    if (of_us) probe->answered(welcome->known_incarnation);
+                       (hub_.config.cluster.is_zero() || welcome->cluster == hub_.config.cluster) &&
+                       welcome->member == probe->target().id;
+    if (of_us) probe->answered(*welcome);
     close(std::nullopt);
   }
 
-  void on_closed(bool, const std::string& why) override { hub_.log.debug("asked a peer", {{"remote", remote()}, {"end", why}}); }
+  void on_closed(bool, const std::string& why) override {
+    if (const auto probe = probe_.lock()) probe->failed(why);
+  }
 
   std::weak_ptr<PeerProbe> probe_;
 };
@@ -52,20 +63,31 @@ class ProbeLink final : public Link {
 }  // namespace
 
 PeerProbe::PeerProbe(Hub& hub, net::TlsContext* tls, ProbeTarget target)
-    : hub_(hub), tls_(tls), target_(std::move(target)), socket_(hub.io) {}
+    : hub_(hub), tls_(tls), target_(std::move(target)), socket_(hub.io), answer_{target_.name, target_.peer_address + ": timed out"} {}
+
+void PeerProbe::answered(const protocol::PeerWelcome& welcome) {
+  if (std::exchange(ended_, true)) return;
+  answer_ = {target_.name, {}, welcome.cluster, welcome.timeline, welcome.incarnation, welcome.known_incarnation, welcome.membership_index,
+             welcome.report};
+}
+
+void PeerProbe::failed(const std::string& why) {
+  if (!std::exchange(ended_, true)) answer_.failure = target_.peer_address + ": " + why;
+}
 
 void PeerProbe::start() {
   const auto address = parse_address(target_.peer_address);
   if (!address.has_value()) return;
   lookup_ = hub_.lookups.find(address->host, address->port,
                               [self = shared_from_this(), host = address->host](const Result<net::Lookups::Endpoints>& found) {
-                                if (found) self->connect(host, *found);
+                                if (!found) return self->failed(found.error().context);
+                                self->connect(host, *found);
                               });
 }
 
 void PeerProbe::connect(const std::string& host, const net::Lookups::Endpoints& found) {
   asio::async_connect(socket_, found, [self = shared_from_this(), host](std::error_code failed, const auto&) {
-    if (failed) return;
+    if (failed) return self->failed(failed.message());
     SslPtr ssl = self->tls_ == nullptr ? nullptr : self->tls_->connecting(host);
     self->link_ = std::make_shared<ProbeLink>(self->hub_, Stream(std::move(self->socket_), std::move(ssl)), self);
     self->link_->start();

@@ -17,9 +17,11 @@ class PeerProbe : public std::enable_shared_from_this<PeerProbe> {
 
   void start();
   void stop();
-  [[nodiscard]] Incarnation known() const { return known_; }  ///< zero: none, or no answer
+  [[nodiscard]] const engine::PeerAnswer& answer() const { return answer_; }
   [[nodiscard]] const ProbeTarget& target() const { return target_; }
-  void answered(Incarnation known) { known_ = known; }
+  void answered(const protocol::PeerWelcome& welcome);
+  /// Only the first answer or failure counts.
+  void failed(const std::string& why);
 
  private:
   void connect(const std::string& host, const net::Lookups::Endpoints& found);
@@ -30,7 +32,8 @@ class PeerProbe : public std::enable_shared_from_this<PeerProbe> {
   net::Lookups::Ticket lookup_ = 0;
   asio::ip::tcp::socket socket_;
   std::shared_ptr<Link> link_;
-  Incarnation known_;
+  engine::PeerAnswer answer_;
+  bool ended_ = false;
 };
 
 }  // namespace conclave::transport

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "conclave/engine/start_plan.hpp"
+
 namespace conclave::transport {
 namespace {
 
@@ -79,10 +81,14 @@ void PeerTable::set_members(const raft::Membership& membership) {
 void PeerTable::link_to_members() {
   std::vector<raft::Member> members = membership_.members;
   std::erase_if(newcomers_, [&](const Newcomer& newcomer) {
-    const bool known = std::ranges::find(members, newcomer.record.id, &raft::Member::id) != members.end();
+    const auto record = std::ranges::find(members, newcomer.record.id, &raft::Member::id);
+    const bool known = record != members.end() && (record->incarnation.is_zero() || record->incarnation == newcomer.record.incarnation);
     return known || newcomer.since <= hub_.member.membership;
   });
-  for (const Newcomer& newcomer : newcomers_) members.push_back(newcomer.record);
+  for (const Newcomer& newcomer : newcomers_) {
+    std::erase_if(members, [&](const raft::Member& member) { return member.id == newcomer.record.id; });
+    members.push_back(newcomer.record);
+  }
   std::map<MemberId, Peer> before = std::exchange(peers_, {});
   for (const raft::Member& member : members) {
     if (member.id == hub_.config.self) continue;
@@ -165,6 +171,12 @@ void PeerTable::disowned(Disowned how, const Error& why) {
   if (disowned_) disowned_(how, why);
 }
 
+PeerReport PeerTable::report_to(MemberId asker) const {
+  const bool leads = hub_.member.leader == hub_.config.self && hub_.member.membership_committed;
+  const bool connected = std::ranges::any_of(accepted_, [asker](const auto& link) { return link->member() == asker; });
+  return engine::report_to(asker, membership_, leads, connected);
+}
+
 const raft::Member* PeerTable::own_record() const {
   const auto found = std::ranges::find(membership_.members, hub_.config.self, &raft::Member::id);
   return found == membership_.members.end() ? nullptr : &*found;
@@ -174,7 +186,13 @@ void PeerTable::meet(const protocol::PeerHello& hello) {
   const Config& config = hub_.config;
   const bool of_us = hello.cluster == config.cluster && hello.token_hash == config.token_hash && hello.member != config.self;
   const bool later = hello.membership_index > hub_.member.membership && !hello.address.empty();
-  if (hello.probe || !of_us || !later || peers_.contains(hello.member) || newcomers_.size() >= protocol::members_max) return;
+  if (hello.probe || !of_us || !later || is_other_timeline(hello.timeline) || newcomers_.size() >= protocol::members_max) return;
+  if (const auto record = record_of(hello.member)) {
+    // It was replaced while this member was away. Only the same timeline makes its later index proof of that.
+    const bool replaced = !record->incarnation.is_zero() && record->incarnation != hello.incarnation;
+    if (!replaced || hello.timeline.is_zero() || hello.timeline != hub_.member.timeline) return;
+  }
+  std::erase_if(newcomers_, [&](const Newcomer& newcomer) { return newcomer.record.id == hello.member; });
   newcomers_.push_back({{hello.member, hello.incarnation, hello.name, hello.address, ""}, hello.membership_index});
   link_to_members();
 }

@@ -37,6 +37,12 @@ class PeerTable final : public engine::PeerLinks {
   /// A frame to this peer was dropped. Told to the engine at most once per interval: it may answer by sending more.
   void dropped(MemberId peer);
   void disowned(Disowned how, const Error& why);
+  [[nodiscard]] bool is_other_timeline(TimelineId timeline) const;
+  /// Disowns this member if the caller shows that its cluster was founded in the place of an older one.
+  void check_for_older_history(const protocol::PeerHello& hello);
+  /// Disowns this member if the peer that was dialled knows it with another data directory, and is not merely behind.
+  void check_own_directory(const protocol::PeerWelcome& welcome, const Error& verdict);
+  [[nodiscard]] PeerReport report_to(MemberId asker) const;
   /// This member as the membership in force has it; nothing: it is not in it.
   [[nodiscard]] const raft::Member* own_record() const;
   /// Whoever says hello may have joined later than this member's log tells. It is let in and dialled until the log tells: else the
@@ -53,11 +59,12 @@ class PeerTable final : public engine::PeerLinks {
     std::shared_ptr<PeerLane> bulk;
     Instant told_unreachable{};
   };
-  /// A member that is not in our membership yet.
+  /// A member that is not in our membership yet, or not with its present data directory.
   struct Newcomer {
     raft::Member record;
     Index since;  ///< it is in the membership as of this index
   };
+  void meet_older_history(const raft::Member& peer, ClusterId cluster, TimelineId timeline);
   void link_to_members();
   void log_members() const;
   void remove_strangers();

@@ -10,7 +10,8 @@
 
 namespace conclave::transport {
 
-Result<void> ask_peers(const Config& config, std::span<const ProbeTarget> peers, Duration patience, LogSink& log) {
+Result<std::vector<engine::PeerAnswer>> probe_peers(const Config& config, std::span<const ProbeTarget> peers, Duration patience) {
+  NullLogSink log;  // the answers say what failed
   Counters counters;
   std::unique_ptr<net::TlsContext> tls;
   if (config.peer_tls.enabled()) {
@@ -26,13 +27,24 @@ Result<void> ask_peers(const Config& config, std::span<const ProbeTarget> peers,
   }
   const Instant until = Hub::now() + patience;
   while (Hub::now() < until && hub.io.run_one_for(until - Hub::now()) != 0) hub.flush_dirty();
+  std::vector<engine::PeerAnswer> answers;
   for (const auto& probe : probes) {
+    answers.push_back(probe->answer());
     probe->stop();
-    if (probe->known().is_zero()) continue;
-    return fail(Errc::wrong_member, "member " + probe->target().name + " knows this member with another data directory (" +
-                                        to_string(probe->known()) + ")");
   }
   hub.io.poll();
+  return answers;
+}
+
+Result<void> ask_peers(const Config& config, std::span<const ProbeTarget> peers, Duration patience, LogSink& log) {
+  const auto answers = probe_peers(config, peers, patience);
+  if (!answers.has_value()) return fail(answers.error());
+  for (const engine::PeerAnswer& answer : *answers) {
+    if (!answer.failure.empty()) log.debug("asked a peer", {{"peer", answer.name}, {"end", answer.failure}});
+    if (answer.known_incarnation.is_zero() || answer.known_incarnation == config.incarnation) continue;
+    return fail(Errc::wrong_member,
+                "member " + answer.name + " knows this member with another data directory (" + to_string(answer.known_incarnation) + ")");
+  }
   return {};
 }
 

@@ -172,6 +172,8 @@ void Transport::on_disowned(std::function<void(Disowned, const Error&)> handler)
   parts_->peers->on_disowned(std::move(handler));
 }
 
+void Transport::set_waiting(Waiting waiting) { parts_->hub.waiting = std::move(waiting); }
+
 void Transport::reload_certificates() {
   if (parts_->client_tls != nullptr) parts_->client_tls->reload();
   if (parts_->peer_tls != nullptr) parts_->peer_tls->reload();
@@ -189,7 +191,8 @@ bool Transport::run(Driven& driven) {
     if (look) parts_->drain_sockets();
     parts_->deliver(driven);
     driven.run_once(clock());
-    parts_->hub.member = driven.now();
+    const TimelineId timeline = std::exchange(parts_->hub.member, driven.now()).timeline;
+    if (timeline != parts_->hub.member.timeline) parts_->clients->announce_timeline();
     parts_->hub.flush_dirty();
     if (driven.finished()) break;
     if (!driven.pass_ended()) return false;

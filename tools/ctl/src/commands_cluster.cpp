@@ -57,6 +57,7 @@ int run_status(Session& session) {
                         {"db_size", status.db_size},
                         {"leader", status.leader.value()},
                         {"cluster_id", status.cluster.value()},
+                        {"timeline_id", status.timeline.value()},
                         {"committed", status.committed.value()},
                         {"durable", status.durable.value()},
                         {"compacted", status.compacted.value()},

@@ -8,6 +8,7 @@
 
 #include "conclave/base/ids.hpp"
 #include "conclave/base/log_sink.hpp"
+#include "conclave/base/member_list.hpp"
 #include "conclave/base/result.hpp"
 #include "conclave/base/time.hpp"
 
@@ -15,12 +16,8 @@ namespace conclave::app {
 
 enum class LogFormat : std::uint8_t { text, json };
 
-/// One member of --initial-cluster.
-struct InitialMember {
-  std::string name;
-  std::string peer_address;  ///< HOST:PORT
-  bool operator==(const InitialMember&) const = default;
-};
+/// One member of --members or --initial-cluster.
+using InitialMember = ListedMember;
 
 /// Files of one side of TLS; empty means without.
 struct TlsPaths {
@@ -42,7 +39,9 @@ struct Options {
   std::string advertise_http;                  ///< after parsing: empty only without HTTP
   std::vector<std::string> cors;               ///< origins whose pages may ask; "*": all
   std::vector<InitialMember> initial_cluster;  ///< after parsing: sorted by name, contains `name` unless this member joins
-  bool cluster_given = false;                  ///< --initial-cluster was given; without it this member is alone
+  bool cluster_given = false;                  ///< --initial-cluster was given; without a list this member is alone
+  bool members_given = false;                  ///< `initial_cluster` is the list of --members
+  std::string restore_from;                    ///< with --members: the backup that a new cluster begins with; empty: none
   bool realtime = false;                       ///< the threads that replicate have a real-time priority
   bool join = false;                           ///< it is added to a cluster that runs and was not one of its first members
   std::vector<std::string> join_endpoints;     ///< where that cluster's clients connect; empty: `initial_cluster` tells who it is

@@ -5,8 +5,10 @@
 #include <initializer_list>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "conclave/base/log_sink.hpp"
+#include "conclave/base/peer_report.hpp"
 #include "conclave/base/result.hpp"
 #include "conclave/engine/event.hpp"
 #include "conclave/engine/ports.hpp"
@@ -28,12 +30,23 @@ struct MemberNow {
   MachineVersion machine_version{1};  ///< in force
   Index membership{};                 ///< an index as of which its membership holds
   bool membership_committed = false;
+  TimelineId timeline{};     ///< as applied; zero: none yet
+  Revision restored_from{};  ///< zero: the cluster began empty
+};
+
+/// What a member without a data directory tells those who connect to it.
+struct Waiting {
+  PeerReport report;   ///< for other members without data
+  std::string reason;  ///< for clients
+  /// Called on the loop thread when a member with data connects, which shows that a cluster exists.
+  std::function<void(const std::string& name, ClusterId cluster)> on_called;
 };
 
 /// Why a member may not go on.
 enum class Disowned : std::uint8_t {
   other_directory,  ///< the cluster knows it with another data directory
   removed,          ///< the cluster went on without it
+  older_history,    ///< its cluster was founded in the place of one that still has a member
 };
 
 /// What the loop drives: an engine, or a recorder in tests. Called on the thread that runs the loop only.
@@ -78,6 +91,8 @@ class Transport {
   void on_signals(std::initializer_list<int> signals, std::function<void(int)> handler);
   /// Called on the loop thread when a peer says that this member may not go on.
   void on_disowned(std::function<void(Disowned, const Error&)> handler);
+  /// From now on nobody is let in, and everybody is told this. Before run(), or on the loop thread.
+  void set_waiting(Waiting waiting);
   /// Reads the certificate files again now, not only when they changed.
   void reload_certificates();
 

@@ -1,0 +1,111 @@
+#include "founding_backup.hpp"
+
+#include <algorithm>
+#include <filesystem>
+
+#include "conclave/archive/archive.hpp"
+#include "conclave/backup/copy_file.hpp"
+#include "conclave/backup/key_file.hpp"
+#include "conclave/backup/times.hpp"
+#include "conclave/backup_core/archive_names.hpp"
+#include "conclave/restore/archive_source.hpp"
+#include "conclave/restore/new_cluster.hpp"
+#include "conclave/restore/sources.hpp"
+
+namespace conclave::app {
+namespace {
+
+bool is_snapshot_file(const std::string& path) {
+  std::error_code ignored;
+  return std::filesystem::is_regular_file(path, ignored);
+}
+
+bool is_same_location(const std::string& one, const std::string& other) {
+  const auto trimmed = [](const std::string& text) { return text.substr(0, text.find_last_not_of('/') + 1); };
+  std::error_code ignored;
+  return trimmed(one) == trimmed(other) || std::filesystem::equivalent(one, other, ignored);
+}
+
+/// The highest index in the names of a continuous backup's files; nothing: it has no files.
+Result<std::optional<Index>> newest_index_in(const std::string& place, const Options& options) {
+  const auto archive = archive::open_archive(place, options.backup_endpoint);
+  if (!archive) return fail(archive.error());
+  const auto names = (*archive)->list();
+  if (!names) return fail(names.error());
+  const backup::ArchiveFiles files(*names);
+  if (files.segments.empty() && files.parts.empty()) return std::nullopt;
+  Index newest = files.segments.empty() ? Index() : files.segments.back().first;
+  for (const backup::CopyPartName& part : files.parts)
+    if (part.end) newest = std::max(newest, part.index);
+  return newest;
+}
+
+/// Only the founder needs to read the backup, so a member that cannot is no obstacle.
+Index restorable_index(const Options& options) {
+  if (options.restore_from.empty()) return {};
+  if (!is_snapshot_file(options.restore_from))
+    return newest_index_in(options.restore_from, options).value_or(std::nullopt).value_or(Index());
+  const auto labels = backup::read_labels(options.restore_from);
+  return labels ? backup::totals_in(*labels).index : Index();
+}
+
+Result<restore::RestoredState> read_backup(const Options& options, const backup::Key* key) {
+  if (is_snapshot_file(options.restore_from)) return restore::state_of_copy(options.restore_from, key);
+  const auto archive = archive::open_archive(options.restore_from, options.backup_endpoint);
+  if (!archive) return fail(archive.error());
+  return restore::state_of_archive(**archive, {}, {key});
+}
+
+void log_restored(const Options& options, const restore::RestoredState& state, LogSink& log) {
+  const std::string time = state.millis ? backup::text_of_time(backup::TimeOfDay(milliseconds(*state.millis))) : "unknown";
+  log.warning("founding the cluster from a backup", {{"from", options.restore_from},
+                                                     {"revision", state.meta.revision.value()},
+                                                     {"time", time},
+                                                     {"cluster", to_string(state.cluster)},
+                                                     {"timeline", to_string(state.timeline)}});
+  for (const std::string& warning : state.warnings) log.warning("restore", {{"warning", warning}});
+  if (is_same_location(options.backup_to, options.restore_from))
+    log.warning("restore", {{"warning", "the restored cluster cannot continue the old backup: give --backup-to a new location"}});
+}
+
+}  // namespace
+
+BackupCheck check_backups(const Options& options) {
+  BackupCheck check{{}, restorable_index(options)};
+  if (options.backup_to.empty() || is_same_location(options.backup_to, options.restore_from)) return check;
+  const auto newest = newest_index_in(options.backup_to, options);
+  if (!newest) {
+    check.obstacle = "cannot tell whether " + options.backup_to + " holds the backup of a cluster: " + newest.error().context;
+  } else if (*newest) {
+    check.obstacle = options.backup_to + " holds the backup of a cluster. To restore it, start every member with --restore-from " +
+                     options.backup_to + " and a new --backup-to; to do without it, give --backup-to an empty location";
+  }
+  return check;
+}
+
+Result<void> found_from_backup(const Options& options, const engine::start::Found& step, LogSink& log) {
+  std::unique_ptr<backup::Key> key;
+  if (!options.backup_key_file.empty()) {
+    auto read = backup::read_key_file(options.backup_key_file);
+    if (!read) return fail(read.error());
+    key = std::move(*read);
+  }
+  auto state = read_backup(options, key.get());
+  if (!state) return fail(state.error());
+  if (state->meta.applied < step.backup_index) {
+    return fail(Errc::invalid_argument, "it ends at log entry " + to_string(state->meta.applied) + " here, but reaches entry " +
+                                            to_string(step.backup_index) + " at " + step.backup_seen_by +
+                                            ". If each machine has its own, replace this machine's with that of " +
+                                            step.backup_seen_by);
+  }
+  log_restored(options, *state, log);
+  auto cluster =
+      restore::plan_cluster(options.cluster_token, options.initial_cluster, std::move(*state), restore::default_revision_margin);
+  if (!cluster) return fail(cluster.error());
+  // The others get the state from this member, so the id need not follow from it and can be one that never repeats.
+  cluster->id = step.cluster;
+  cluster->membership.members = step.membership.members;
+  return restore::write_member(*cluster, options.name, options.data_dir, log);
+}
+
+}  // namespace conclave::app

@@ -1,0 +1,171 @@
+#include "listed_start.hpp"
+
+#include <algorithm>
+#include <thread>
+
+#include "conclave/storage/storage.hpp"
+#include "founding_backup.hpp"
+#include "join_client.hpp"
+#include "settings.hpp"
+#include "waiting_ports.hpp"
+
+namespace conclave::app {
+namespace {
+
+constexpr Duration round_pause_min = milliseconds(20);
+constexpr Duration round_pause_max = milliseconds(500);
+/// Between attempts that cost others something: listing or reading a backup, logging in.
+constexpr Duration costly_retry = seconds(5);
+constexpr Duration reminder_interval = seconds(60);
+
+class ListedStart {
+ public:
+  ListedStart(Options& options, Incarnation incarnation, LogSink& log)
+      : options_(options),
+        incarnation_(incarnation),
+        log_(log),
+        plan_({options.cluster_token, options.name, incarnation, options.initial_cluster, !options.restore_from.empty()}) {}
+
+  Result<FirstStart> run();
+
+ private:
+  using Outcome = std::optional<FirstStart>;  // nothing: ask again
+
+  [[nodiscard]] std::string obstacle() const;
+  void check_backups_if_due();
+  Outcome carry_out(const engine::start::Wait& step);
+  Outcome carry_out(const engine::start::Found& step);
+  Outcome carry_out(const engine::start::Join& step);
+  Outcome carry_out(const engine::start::RequestPlace& step);
+  [[nodiscard]] Result<void> request_place(const engine::start::RequestPlace& step);
+  void announce(const std::string& reason);
+  Outcome retry_later(const std::string& reason);
+
+  Options& options_;
+  const Incarnation incarnation_;
+  LogSink& log_;
+  engine::StartPlan plan_;
+  std::unique_ptr<WaitingPorts> ports_;
+  BackupCheck backups_{"it has not looked at its backup location yet"};
+  std::optional<Instant> backups_checked_;
+  std::string reason_;
+  Instant logged_{};
+  Duration pause_ = round_pause_min;
+};
+
+Result<FirstStart> ListedStart::run() {
+  auto ports = WaitingPorts::open(options_, incarnation_, plan_.report(backups_.obstacle, {}), log_);
+  if (!ports) return fail(ports.error());
+  ports_ = std::move(*ports);
+  for (;;) {
+    const auto answers =
+        transport::probe_peers(inquiry_settings(options_, incarnation_), other_members(options_, plan_.peers()), probe_patience);
+    if (!answers) return fail(answers.error());
+    // Joining must not depend on the backup, which may be unreachable on the same bad day.
+    if (std::ranges::all_of(*answers, [](const engine::PeerAnswer& answer) { return answer.cluster.is_zero(); }))
+      check_backups_if_due();
+    const engine::start::Step step = plan_.next(*answers, obstacle());
+    if (auto first = std::visit([this](const auto& one) { return carry_out(one); }, step)) return std::move(*first);
+  }
+}
+
+std::string ListedStart::obstacle() const {
+  const std::string caller = ports_->recent_caller();
+  if (caller.empty()) return backups_.obstacle;
+  return "member " + caller + " is running and connects to " + options_.name + ": add it to --members, or stop it";
+}
+
+void ListedStart::check_backups_if_due() {
+  if (backups_checked_ && transport::Transport::clock() - *backups_checked_ < costly_retry) return;
+  backups_ = check_backups(options_);
+  backups_checked_ = transport::Transport::clock();
+}
+
+void ListedStart::announce(const std::string& reason) {
+  ports_->update(plan_.report(obstacle(), backups_.restorable), reason);
+  const Instant now = transport::Transport::clock();
+  if (reason == reason_ && now - logged_ < reminder_interval) return;
+  log_.warning("waiting to start", {{"why", reason}});
+  reason_ = reason;
+  logged_ = now;
+}
+
+ListedStart::Outcome ListedStart::retry_later(const std::string& reason) {
+  announce(reason);
+  std::this_thread::sleep_for(costly_retry);
+  return std::nullopt;
+}
+
+ListedStart::Outcome ListedStart::carry_out(const engine::start::Wait& step) {
+  pause_ = step.reason == reason_ ? std::min(2 * pause_, round_pause_max) : round_pause_min;
+  announce(step.reason);
+  std::this_thread::sleep_for(pause_);
+  return std::nullopt;
+}
+
+ListedStart::Outcome ListedStart::carry_out(const engine::start::Found& step) {
+  if (options_.restore_from.empty()) {
+    log_.info("founding a new cluster", {{"cluster", to_string(step.cluster)}});
+  } else {
+    ports_->update(plan_.report({}, backups_.restorable), "restoring from " + options_.restore_from);
+    if (auto restored = found_from_backup(options_, step, log_); !restored)
+      return retry_later("cannot restore from " + options_.restore_from + ": " + restored.error().context);
+  }
+  options_.cluster = step.cluster;
+  return FirstStart{incarnation_, step.membership};
+}
+
+ListedStart::Outcome ListedStart::carry_out(const engine::start::Join& step) {
+  log_.info(
+      "joining",
+      {{"cluster", to_string(step.cluster)}, {"token", options_.cluster_token}, {"standby", options_.standby ? "yes" : "no"}});
+  options_.cluster = step.cluster;
+  options_.let_in_at = step.let_in_at;
+  return FirstStart{incarnation_, step.bootstrap};
+}
+
+ListedStart::Outcome ListedStart::carry_out(const engine::start::RequestPlace& step) {
+  options_.standby = options_.standby || step.standby;  // kept in case the removal succeeds and the addition does not
+  announce("asking cluster " + to_string(step.cluster) + (step.replace ? " to replace the lost data directory of " : " to add ") +
+           options_.name);
+  const auto done = request_place(step);
+  if (done) {
+    std::this_thread::sleep_for(round_pause_min);
+    return std::nullopt;
+  }
+  const Errc code = done.error().code;
+  const std::string reason = "the cluster did not admit this member: " + done.error().message();
+  if (code != Errc::unauthenticated && code != Errc::permission_denied) {
+    announce(reason);
+    std::this_thread::sleep_for(round_pause_max);
+    return std::nullopt;
+  }
+  const std::string by_hand = step.replace ? "replace " + options_.name : "add " + options_.name + "=" + options_.advertise_peer;
+  return retry_later(reason +
+                     ". Give --join-user and --join-password-file of a user with the role root, or run `conclavectl member " +
+                     by_hand + "`");
+}
+
+Result<void> ListedStart::request_place(const engine::start::RequestPlace& step) {
+  auto client = join_client(options_, step.endpoints);
+  if (!client) return fail(client.error());
+  const auto status = client->status();  // from here on the client stays with the cluster that answered
+  if (!status) return fail(status.error());
+  if (status->cluster != step.cluster)
+    return fail(Errc::wrong_cluster, "the client address of " + status->name + " leads to cluster " + to_string(status->cluster));
+  if (step.replace) {
+    if (auto removed = client->member_remove(options_.name); !removed) return removed;
+  }
+  const auto added = client->submit(Ask{Ask::MemberAdd{options_.name, options_.advertise_peer, options_.standby}}).get();
+  return added ? Result<void>() : fail(added.error());
+}
+
+}  // namespace
+
+Result<FirstStart> start_as_listed(Options& options, LogSink& log) {
+  const auto incarnation = storage::reserve_incarnation(options.data_dir);
+  if (!incarnation) return fail(incarnation.error());
+  return ListedStart(options, *incarnation, log).run();
+}
+
+}  // namespace conclave::app

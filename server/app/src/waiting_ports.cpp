@@ -1,0 +1,81 @@
+#include "waiting_ports.hpp"
+
+#include <utility>
+
+#include "conclave/http_core/response.hpp"
+#include "settings.hpp"
+
+namespace conclave::app {
+
+Result<std::unique_ptr<WaitingPorts>> WaitingPorts::open(const Options& options, Incarnation incarnation, PeerReport report,
+                                                         LogSink& log) {
+  std::unique_ptr<WaitingPorts> ports(new WaitingPorts());
+  WaitingPorts* const self = ports.get();
+  auto transport = transport::Transport::open(inquiry_settings(options, incarnation), log);
+  if (!transport) return fail(transport.error());
+  self->transport_ = std::move(*transport);
+  if (!options.listen_http.empty()) {
+    auto server = http::Server::open(
+        self->transport_->io(), http_settings(options, {}, divide(1024)).http,
+        [self](const http::ExchangePtr& exchange) { self->serve_http(exchange); }, log);
+    if (!server) return fail(server.error());
+    self->http_ = std::move(*server);
+  }
+  self->waiting_ = {std::move(report), "asking the other members", [self](const std::string& name, ClusterId cluster) {
+                      const std::scoped_lock lock(self->mutex_);
+                      self->caller_ = name + " of cluster " + to_string(cluster);
+                      self->called_ = transport::Transport::clock();
+                    }};
+  self->transport_->set_waiting(self->waiting_);
+  self->thread_ = std::thread([self] { static_cast<void>(self->transport_->run(*self)); });
+  return ports;
+}
+
+WaitingPorts::~WaitingPorts() {
+  if (!thread_.joinable()) return;
+  {
+    const std::scoped_lock lock(mutex_);
+    closing_ = true;
+  }
+  transport_->post(engine::ShutdownAsked{});  // any event wakes the loop
+  thread_.join();
+}
+
+void WaitingPorts::update(PeerReport report, std::string reason) {
+  {
+    const std::scoped_lock lock(mutex_);
+    waiting_.report = std::move(report);
+    waiting_.reason = std::move(reason);
+  }
+  transport_->post(engine::ShutdownAsked{});
+}
+
+std::string WaitingPorts::recent_caller() const {
+  constexpr Duration remembered = seconds(3);  // a member dials at least once a second
+  const std::scoped_lock lock(mutex_);
+  return transport::Transport::clock() - called_ < remembered ? caller_ : std::string();
+}
+
+void WaitingPorts::run_once(Instant) {
+  const std::scoped_lock lock(mutex_);
+  transport_->set_waiting(waiting_);
+}
+
+bool WaitingPorts::finished() const {
+  const std::scoped_lock lock(mutex_);
+  return closing_;
+}
+
+void WaitingPorts::serve_http(const http::ExchangePtr& exchange) const {
+  constexpr int unavailable = 503;
+  const std::string text = "text/plain; charset=utf-8";
+  std::unique_lock lock(mutex_);
+  const std::string reason = "waiting to start: " + waiting_.reason;
+  lock.unlock();
+  const std::string& path = exchange->request().head.path;
+  if (path == "/livez" || path.starts_with("/livez/")) return exchange->reply({200, "ok\n", text});
+  if (path == "/health") return exchange->reply({unavailable, R"({"health":"false","reason":)" + http::json_quote(reason) + "}"});
+  exchange->reply({unavailable, reason + "\n", text});
+}
+
+}  // namespace conclave::app

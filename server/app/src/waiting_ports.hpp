@@ -1,0 +1,47 @@
+#pragma once
+
+#include <memory>
+#include <mutex>
+#include <string>
+#include <thread>
+
+#include "conclave/app/options.hpp"
+#include "conclave/http/server.hpp"
+#include "conclave/transport/transport.hpp"
+
+namespace conclave::app {
+
+/// The ports of a member that has no data directory yet, served by a thread of their own. Peers get its report; clients and
+/// /readyz get the reason why it waits; /livez succeeds. Destroying it closes the ports.
+class WaitingPorts final : private transport::Driven {
+ public:
+  /// `log` is thread-safe and outlives the result. Errors name the address or certificate file.
+  [[nodiscard]] static Result<std::unique_ptr<WaitingPorts>> open(const Options& options, Incarnation incarnation,
+                                                                  PeerReport report, LogSink& log);
+  ~WaitingPorts() override;
+
+  void update(PeerReport report, std::string reason);
+  /// Which member with data has connected in the last seconds, for people; empty: none.
+  [[nodiscard]] std::string recent_caller() const;
+
+ private:
+  WaitingPorts() = default;
+  void serve_http(const http::ExchangePtr& exchange) const;
+  void deliver(engine::Event) override {}
+  void run_once(Instant) override;
+  [[nodiscard]] Instant next_deadline() const override { return Instant::max(); }
+  [[nodiscard]] bool finished() const override;
+  [[nodiscard]] transport::MemberNow now() const override { return {}; }
+
+  std::unique_ptr<transport::Transport> transport_;
+  std::unique_ptr<http::Server> http_;  // null: without HTTP
+  std::thread thread_;
+
+  mutable std::mutex mutex_;  // for all below
+  transport::Waiting waiting_;
+  std::string caller_;
+  Instant called_{};
+  bool closing_ = false;
+};
+
+}  // namespace conclave::app

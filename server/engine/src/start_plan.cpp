@@ -1,0 +1,189 @@
+#include "conclave/engine/start_plan.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "conclave/base/name_hash.hpp"
+#include "conclave/engine/member_id.hpp"
+#include "conclave/raft/membership_change.hpp"
+#include "mutants.hpp"
+
+namespace conclave::engine {
+namespace {
+
+bool has_data(const PeerAnswer& answer) { return answer.failure.empty() && (!answer.report || !answer.report->empty); }
+
+std::string history_of(const PeerAnswer& answer) {
+  return answer.name + " has cluster " + to_string(answer.cluster) +
+         (answer.timeline.is_zero() ? "" : ", timeline " + to_string(answer.timeline));
+}
+
+bool are_of_one_history(const PeerAnswer& one, const PeerAnswer& other) {
+  return one.cluster == other.cluster && (one.timeline.is_zero() || other.timeline.is_zero() || one.timeline == other.timeline);
+}
+
+void set_incarnation(raft::Membership& membership, const std::string& name, Incarnation incarnation) {
+  for (raft::Member& member : membership.members)
+    if (member.name == name) member.incarnation = incarnation;
+}
+
+std::vector<Founder> voters_without(const PeerReport& report, std::string_view left_out) {
+  std::vector<Founder> voters;
+  for (const PeerReport::Voter& voter : report.voters)
+    if (voter.name != left_out) voters.push_back({voter.name, voter.peer_address});
+  return voters;
+}
+
+}  // namespace
+
+PeerReport report_to(MemberId asker, const raft::Membership& membership, bool leads, bool connected) {
+  PeerReport report;
+  report.leads = leads;
+  report.founding = membership.timeline.founding && membership.timeline.restored_from.is_zero();
+  report.asker_connected = connected;
+  for (const raft::Member& member : membership.members) {
+    if (member.id == asker) {
+      report.asker_listed = true;
+      report.asker_standby = member.standby;
+    }
+    if (raft::is_voter(membership, member.id))
+      report.voters.push_back({member.incarnation, member.name, member.peer_address, member.client_address});
+  }
+  return report;
+}
+
+Result<raft::Membership> joining_membership(std::string_view token, const PeerReport& report, std::string_view self) {
+  const std::vector<Founder> voters = voters_without(report, self);
+  if (voters.empty()) return fail(Errc::wrong_member, "the cluster has no other voter");
+  auto membership = founding_membership(token, voters);
+  if (membership) membership->timeline = {};
+  return membership;
+}
+
+StartPlan::StartPlan(Options options) : options_(std::move(options)) {
+  NameHash plan;
+  plan.add(options_.restores ? "restore" : "empty");
+  for (const Founder& member : options_.members) plan.add(member.name).add(member.peer_address);
+  plan_ = plan.value();
+  learn_peers({});
+}
+
+PeerReport StartPlan::report(std::string obstacle, Index backup_index) const {
+  return {.empty = true, .plan = plan_, .obstacle = std::move(obstacle), .backup_index = backup_index};
+}
+
+/// The leader may be a member that joined later and is not listed.
+void StartPlan::learn_peers(std::span<const PeerAnswer* const> running) {
+  peers_.clear();
+  const auto add = [&](const Founder& peer) {
+    if (peer.name != options_.name && peers_.size() < raft::members_max && std::ranges::count(peers_, peer) == 0)
+      peers_.push_back(peer);
+  };
+  std::ranges::for_each(options_.members, add);
+  for (const PeerAnswer* answer : running)
+    if (answer->report) std::ranges::for_each(voters_without(*answer->report, options_.name), add);
+}
+
+start::Step StartPlan::next(std::span<const PeerAnswer> answers, const std::string& obstacle) {
+  std::vector<const PeerAnswer*> running;
+  for (const PeerAnswer& answer : answers)
+    if (has_data(answer)) running.push_back(&answer);
+  const std::size_t asked = peers_.size();
+  learn_peers(running);
+  if (running.empty() && asked == peers_.size()) return among_empty(answers, obstacle);
+  empty_before_.clear();
+  if (running.empty()) return start::Wait{"the members that have data no longer answer"};
+  return among_running(running);
+}
+
+start::Step StartPlan::among_running(std::span<const PeerAnswer* const> running) const {
+  const PeerAnswer* leader = nullptr;
+  for (const PeerAnswer* answer : running) {
+    for (const PeerAnswer* other : running) {
+      if (are_of_one_history(*answer, *other)) continue;
+      return start::Wait{"two histories are running: " + history_of(*answer) + "; " + history_of(*other) +
+                         ". Stop the members of the one that does not count"};
+    }
+    const bool is_newer = leader == nullptr || answer->membership_index > leader->membership_index;
+    if (answer->report && answer->report->leads && is_newer) leader = answer;
+  }
+  // Only a founder is known by an incarnation whose directory does not exist yet.
+  for (const PeerAnswer* answer : running)
+    if (answer->report && answer->known_incarnation == options_.incarnation) return join(*answer);
+  if (leader == nullptr) {
+    const auto older = std::ranges::find_if(running, [](const PeerAnswer* answer) { return !answer->report; });
+    if (older != running.end())
+      return start::Wait{(*older)->name + " runs an older program, which cannot admit this member: use --join ENDPOINT"};
+    return start::Wait{
+        history_of(*running.front()) +
+        ", but no leader that could admit this member. Start the other members that have data; if a majority is lost, "
+        "restore from a survivor or the backup (conclave-restore)"};
+  }
+  const PeerReport& report = *leader->report;
+  // A voter may have voted and acknowledged before its incarnation was recorded, so only a learner's place is free to take.
+  const bool votes = std::ranges::count(report.voters, options_.name, &PeerReport::Voter::name) != 0;
+  if (report.asker_connected)
+    return start::Wait{"another member named " + options_.name + " is running in this cluster: stop it, or choose another --name"};
+  if (report.asker_listed && !votes && leader->known_incarnation.is_zero()) return join(*leader);
+  start::RequestPlace request{leader->cluster, {}, report.asker_listed, report.asker_standby};
+  for (const PeerReport::Voter& voter : report.voters)
+    if (voter.name != options_.name && !voter.client_address.empty()) request.endpoints.push_back(voter.client_address);
+  if (request.endpoints.empty()) return start::Wait{leader->name + " has not recorded its client address yet"};
+  return request;
+}
+
+start::Step StartPlan::join(const PeerAnswer& answer) const {
+  const PeerReport& report = *answer.report;
+  // Founders of a restored cluster must not campaign: two empty ones would elect each other and discard the restored state.
+  auto bootstrap = report.founding ? founding_membership(options_.token, voters_without(report, {}))
+                                   : joining_membership(options_.token, report, options_.name);
+  if (!bootstrap) return start::Wait{bootstrap.error().context};
+  if (report.founding)
+    for (const PeerReport::Voter& voter : report.voters) set_incarnation(*bootstrap, voter.name, voter.incarnation);
+  return start::Join{answer.cluster, std::move(*bootstrap), answer.membership_index};
+}
+
+start::Step StartPlan::among_empty(std::span<const PeerAnswer> answers, const std::string& obstacle) {
+  const std::vector<Incarnation> before = std::exchange(empty_before_, {});
+  std::string silent;
+  std::size_t answered = 1;
+  for (const PeerAnswer& answer : answers) {
+    answered += answer.failure.empty() ? 1U : 0U;
+    if (!answer.failure.empty()) silent += (silent.empty() ? "" : ", ") + answer.name + " (" + answer.failure + ")";
+  }
+  const bool silence_counts = mutants::found_on_silence && answered > options_.members.size() / 2;
+  if (!silent.empty() && !silence_counts)
+    return start::Wait{"no answer from " + silent + "; a cluster is founded only when every listed member is new"};
+  if (!obstacle.empty()) return start::Wait{obstacle};
+  std::vector<Incarnation> now;
+  for (const PeerAnswer& answer : answers) {
+    now.push_back(answer.incarnation);
+    if (!answer.report) continue;
+    if (answer.report->plan != plan_)
+      return start::Wait{answer.name + " was started with other --members or --restore-from: give every member the same"};
+    if (!answer.report->obstacle.empty())
+      return start::Wait{answer.name + " does not agree to found a cluster: " + answer.report->obstacle};
+  }
+  const std::string& first = options_.members.front().name;
+  if (first != options_.name) return start::Wait{"every listed member is new; " + first + " founds the cluster"};
+  // An incarnation that has data never reports empty again. Two equal rounds therefore show one moment at which all were empty.
+  if (now == before) return found(answers);
+  empty_before_ = std::move(now);
+  return start::Wait{"every listed member is new; asking once more"};
+}
+
+start::Step StartPlan::found(std::span<const PeerAnswer> answers) const {
+  auto membership = founding_membership(options_.token, options_.members);
+  if (!membership) return start::Wait{membership.error().context};
+  start::Found step{drawn_cluster_id(options_.token, options_.incarnation), std::move(*membership)};
+  set_incarnation(step.membership, options_.name, options_.incarnation);
+  for (const PeerAnswer& answer : answers) {
+    set_incarnation(step.membership, answer.name, answer.incarnation);
+    if (!answer.report || answer.report->backup_index <= step.backup_index) continue;
+    step.backup_index = answer.report->backup_index;
+    step.backup_seen_by = answer.name;
+  }
+  return step;
+}
+
+}  // namespace conclave::engine

@@ -1,0 +1,353 @@
+#!/usr/bin/env python3
+"""listed.py BIN_DIR [TEST...]: how members start with --members, and what happens when two histories meet."""
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import sys
+import unittest
+import urllib.error
+import urllib.request
+
+from fleet import PATIENCE_SECONDS, Fleet, Load, wait_for
+
+PROGRAMS = pathlib.Path(sys.argv[1]).resolve()
+
+
+def http_get(node, path):
+    try:
+        with urllib.request.urlopen(f"http://127.0.0.1:{node.http}{path}", timeout=10) as answer:
+            return answer.status, answer.read().decode()
+    except urllib.error.HTTPError as error:
+        return error.code, error.read().decode()
+    except OSError as error:
+        return 0, str(error)
+
+
+class ListedTest(unittest.TestCase):
+    def cluster(self, *flags, count=3, option="--members"):
+        """Members that are not started yet."""
+        self.fleet = Fleet(str(PROGRAMS))
+        self.addCleanup(lambda: self.fleet.__exit__(not self._outcome.success))
+        self.folder = pathlib.Path(self.fleet.directory)
+        nodes = [self.fleet.add(f"n{number + 1}") for number in range(count)]
+        self.list(option, *flags)
+        return nodes
+
+    def list(self, option, *flags):
+        self.fleet.flags = [option, ",".join(f"{node.name}=127.0.0.1:{node.peer}" for node in self.fleet.nodes.values()), *map(str, flags)]
+
+    def start(self, *nodes):
+        for node in nodes:
+            node.start()
+
+    def serve(self, *nodes):
+        self.start(*nodes)
+        for node in nodes:
+            wait_for(f"{node.name} is ready", lambda: http_get(node, "/readyz")[0] == 200)
+
+    def lose(self, *nodes):
+        for node in nodes:
+            if node.runs():
+                node.stop(signal.SIGKILL)
+            shutil.rmtree(node.directory)
+            os.truncate(node.directory + ".log", 0)
+
+    def await_waiting(self, node, reason):
+        wait_for(f"{node.name} waits with '{reason}'", lambda: reason in http_get(node, "/readyz")[1])
+        self.assertEqual(http_get(node, "/readyz")[0], 503)
+        self.assertEqual(http_get(node, "/livez")[0], 200)
+        self.assertFalse((pathlib.Path(node.directory) / "IDENTITY").exists())
+
+    def await_exit(self, node, *words):
+        self.assertEqual(node.process.wait(PATIENCE_SECONDS), 1)
+        for word in words:
+            self.assertIn(word, node.log().splitlines()[-1])
+
+    def at(self, node, *words):
+        return self.fleet.run("--endpoints", f"127.0.0.1:{node.client}", *words)
+
+    def value(self, node, key="k", *login):
+        ran = self.at(node, *login, "get", key, "--print-value-only")
+        self.assertEqual(ran.returncode, 0, ran.stderr)
+        return ran.stdout.strip()
+
+    def identity(self, node):
+        status = json.loads(self.at(node, "-w", "json", "status").stdout)[0]
+        return status["cluster_id"], status["timeline_id"]
+
+    def restore(self, source, *flags):
+        ran = subprocess.run([PROGRAMS / "conclave-restore", "--from", source, *map(str, flags)], capture_output=True, text=True, timeout=PATIENCE_SECONDS)
+        return ran
+
+    def await_backup(self, place):
+        revision = json.loads(self.fleet.ctl("-w", "json", "get", "k"))["header"]["revision"]
+        wait_for("the backup has everything", lambda: f"revision {revision}" in self.restore(place).stdout)
+
+    def test_a_cluster_is_founded_only_when_every_member_has_answered(self):
+        n1, n2, n3 = self.cluster()
+        self.start(n1, n2)
+        self.await_waiting(n1, "no answer from n3")
+        self.assertIn("no answer from n3", n1.log())
+        refused = self.at(n2, "--timeout", "1s", "put", "k", "v")
+        self.assertNotEqual(refused.returncode, 0)
+        self.assertIn("n2 is waiting to start", refused.stderr)
+        self.assertEqual(n2.stop(), 0)
+        self.serve(n2, n3)
+        self.fleet.ctl("put", "k", "v")
+        self.assertEqual(self.value(n1), "v")
+
+    def test_each_life_has_its_own_identity_and_keeps_it(self):
+        for count, option in ((3, "--members"), (1, "--members"), (3, "--initial-cluster"), (1, None)):
+            with self.subTest(count=count, option=option):
+                nodes = self.cluster(count=count, option=option)
+                if option is None:
+                    self.fleet.flags = []
+                self.serve(*nodes)
+                self.fleet.ctl("put", "k", "v")
+                self.value(nodes[0])
+                first = self.identity(nodes[0])
+                for node in nodes:
+                    node.stop()
+                self.serve(*nodes)
+                self.assertEqual({self.identity(node) for node in nodes}, {first})
+                self.lose(*nodes)
+                self.serve(*nodes)
+                self.fleet.ctl("put", "k", "v")
+                self.value(nodes[0])
+                second = self.identity(nodes[0])
+                self.assertNotIn(second[1], (0, first[1]))
+                self.assertEqual(second[0] == first[0], option == "--initial-cluster")
+                self.lose(*nodes)
+
+    def test_a_client_of_the_lost_cluster_is_not_served_by_the_next(self):
+        nodes = self.cluster(option="--initial-cluster")
+        self.serve(*nodes)
+        self.fleet.ctl("put", "k", "old")
+        output = self.folder / "watch"
+        with open(output, "w") as file:
+            watch = subprocess.Popen([PROGRAMS / "conclavectl", "--endpoints", self.fleet.endpoints(), "watch", "k", "--rev", "1"], stdout=file, stderr=file)
+        self.addCleanup(watch.wait)
+        self.addCleanup(watch.kill)
+        wait_for("the watch runs", lambda: "old" in output.read_text())
+        self.lose(*nodes)
+        self.serve(*nodes)
+        for _ in range(3):
+            self.fleet.ctl("put", "k", "new")
+        wait_for("the client is refused", lambda: any("expected timeline" in node.log() for node in nodes))
+        self.assertNotIn("new", output.read_text().split())
+
+    def test_a_majority_that_lost_its_disks_founds_nothing(self):
+        n1, n2, n3 = self.cluster()
+        self.serve(n1, n2, n3)
+        self.fleet.ctl("put", "k", "old")
+        self.value(n3)
+        n3.stop()
+        self.lose(n1, n2)
+        self.start(n1, n2)
+        self.await_waiting(n1, "no answer from n3")
+        n3.start()
+        for node in (n1, n2):
+            self.await_waiting(node, "no leader that could admit")
+        n3.stop()
+        alone = f"n3=127.0.0.1:{n3.peer}"
+        os.rename(n3.directory, n3.directory + ".old")
+        ran = self.restore(n3.directory + ".old", "--to", self.folder, "--cluster-token", "conclave", "--initial-cluster", alone)
+        self.assertEqual(ran.returncode, 0, ran.stderr)
+        self.serve(n3)
+        self.fleet.await_members(n1="voter", n2="voter", n3="voter")
+        self.assertEqual(self.value(n1), "old")
+
+    def test_lost_members_take_their_places_again_under_load(self):
+        nodes = self.cluster()
+        self.serve(*nodes)
+        with Load(self.fleet) as load:
+            for node in nodes:
+                load.await_writes()
+                self.lose(node)
+                self.serve(node)
+                self.fleet.await_members(n1="voter", n2="voter", n3="voter")
+                listed = json.loads(self.fleet.ctl("-w", "json", "member", "list"))["members"]
+                self.assertEqual([member["clientURLs"] for member in listed if member["name"] == node.name], [[f"127.0.0.1:{node.client}"]])
+        load.check()
+
+    def test_a_member_that_missed_a_replacement_stops_nobody_and_catches_up(self):
+        n1, n2, n3, n4, n5 = nodes = self.cluster(count=5)
+        self.serve(*nodes)
+        n5.stop()
+        self.lose(n4)
+        self.serve(n4)
+        self.fleet.await_members(**{node.name: "voter" for node in nodes})
+        self.fleet.ctl("move-leader", "n4")
+        self.fleet.ctl("put", "k", "v")
+        self.serve(n5)
+        self.assertEqual(self.value(n5), "v")
+        self.assertTrue(all(node.runs() for node in nodes))
+
+    def test_a_longer_list_adds_a_member_and_a_second_of_one_name_waits(self):
+        nodes = self.cluster()
+        self.serve(*nodes)
+        self.fleet.ctl("put", "k", "v")
+        n4, s1 = self.fleet.add("n4"), self.fleet.add("s1", "--standby")
+        self.list("--members")
+        self.serve(n4)
+        s1.start()
+        self.fleet.await_members(n1="voter", n2="voter", n3="voter", n4="voter", s1="spare")
+        self.assertEqual(self.value(n4), "v")
+        twin = self.fleet.add("twin", "--name", "n2", f"--advertise-peer=127.0.0.1:{nodes[1].peer}")
+        twin.is_named = False
+        twin.start()
+        self.await_waiting(twin, "another member named n2 is running")
+
+    def test_access_control_demands_a_login_for_a_lost_place(self):
+        n1, n2, n3 = self.cluster()
+        self.serve(n1, n2, n3)
+        (self.folder / "pw").write_text("secret\n")
+        root = ("--user", "root", "--password-file", str(self.folder / "pw"))
+        for words in (("put", "k", "v"), ("user", "add", "root", *root[2:]), ("user", "grant", "root", "root"), ("auth", "enable")):
+            self.fleet.ctl(*words)
+        self.lose(n3)
+        n3.start()
+        self.await_waiting(n3, "--join-user")
+        self.fleet.ctl(*root, "member", "replace", "n3")
+        wait_for("n3 is ready", lambda: http_get(n3, "/readyz")[0] == 200)
+        self.lose(n2)
+        n2.flags = ["--join-user", "root", "--join-password-file", root[3]]
+        self.serve(n2)
+        self.assertEqual(self.value(n2, "k", *root), "v")
+
+    def test_founders_must_share_their_options(self):
+        n1, n2, n3 = self.cluster()
+        n3.flags = ["--restore-from", str(self.folder / "nothing")]
+        self.start(n1, n2, n3)
+        self.await_waiting(n1, "n3 was started with other --members or --restore-from")
+        n3.stop()
+        n3.flags = ["--cluster-token", "other"]
+        n3.start()
+        self.await_waiting(n1, "tokens differ")
+
+    def test_a_backup_prevents_an_empty_cluster_and_founds_the_next(self):
+        nodes = self.cluster()
+        first, second = self.folder / "backup", self.folder / "backup-2"
+        self.list("--members", "--backup-to", first)
+        self.serve(*nodes)
+        self.fleet.apply(quota_bytes="64MiB", backup_to=str(first))
+        self.fleet.ctl("put", "k", "old")
+        self.await_backup(first)
+        self.lose(*nodes)
+        self.start(*nodes)
+        self.await_waiting(nodes[0], "holds the backup of a cluster")
+        for source, reason in ((self.folder / "mistyped", "cannot restore from"), (first, None)):
+            for node in nodes:
+                self.assertEqual(node.stop(), 0)
+            self.list("--members", "--backup-to", second, "--restore-from", source)
+            if reason:
+                self.start(*nodes)
+                self.await_waiting(nodes[0], reason)
+        self.serve(*nodes)
+        self.assertEqual([self.value(node) for node in nodes], ["old"] * 3)
+        settings = self.fleet.ctl("cluster", "show")
+        self.assertRegex(settings, r"(?m)^quota-bytes = \"64 ?MiB\"")
+        self.assertNotIn(str(first), settings)
+
+        self.fleet.ctl("put", "k", "new")
+        self.await_backup(second)
+        nodes[1].stop()
+        nodes[2].stop()
+        self.lose(nodes[0])
+        self.serve(*nodes)
+        self.assertEqual([self.value(node) for node in nodes], ["new"] * 3, "a second start restores nothing")
+        self.lose(*nodes)
+        self.start(*nodes)
+        self.await_waiting(nodes[0], f"{second} holds the backup of a cluster")
+
+    def test_the_founder_does_not_restore_an_older_backup_than_another_member_sees(self):
+        nodes = self.cluster()
+        self.serve(*nodes)
+        for name in ("early", "late"):
+            self.fleet.ctl("put", "k", name)
+            self.fleet.ctl("snapshot", "save", str(self.folder / name))
+        self.lose(*nodes)
+        for node, name in zip(nodes, ("early", "late", "absent")):
+            node.flags = ["--restore-from", str(self.folder / name)]
+        self.start(*nodes)
+        self.await_waiting(nodes[0], "that of n2")
+        shutil.copy(self.folder / "late", self.folder / "early")
+        for node in nodes:
+            wait_for("it is ready", lambda: http_get(node, "/readyz")[0] == 200)
+            self.assertEqual(self.value(node), "late")
+
+    def test_members_restored_from_different_moments_refuse_each_other(self):
+        n1, n2, n3 = nodes = self.cluster(option="--initial-cluster")
+        self.serve(*nodes)
+        for name, puts in (("early", 1), ("late", 30)):
+            for _ in range(puts):
+                self.fleet.ctl("put", "k", name)
+            self.fleet.ctl("snapshot", "save", str(self.folder / name))
+        self.lose(*nodes)
+        for name, only in (("early", ("--only", "n1", "--only", "n2")), ("late", ("--only", "n3"))):
+            ran = self.restore(self.folder / name, "--to", self.folder, "--cluster-token", "conclave", *self.fleet.flags, *only)
+            self.assertEqual(ran.returncode, 0, ran.stderr)
+        self.serve(n1, n2)
+        self.fleet.ctl("put", "k", "newest")
+        n3.start()
+        wait_for("n3 names both revisions", lambda: any("revision 2;" in line and "revision 32." in line for line in n3.log().splitlines()))
+        self.assertNotEqual(self.at(n3, "--timeout", "3s", "get", "k").returncode, 0)
+        self.lose(n3)
+        self.fleet.ctl("member", "replace", "n3")
+        self.serve(n3)
+        self.assertEqual(self.value(n3), "newest")
+
+    def test_founders_under_initial_cluster_stop_when_an_older_history_calls(self):
+        for first_option in ("--initial-cluster", "--members"):
+            with self.subTest(first_option):
+                n1, n2, n3 = self.cluster(option=first_option)
+                self.serve(n1, n2, n3)
+                self.fleet.ctl("put", "k", "old")
+                self.value(n1)
+                timeline = self.identity(n1)[1]
+                n1.stop()
+                self.lose(n2, n3)
+                self.list("--initial-cluster")
+                self.serve(n2, n3)
+                self.fleet.ctl("put", "k", "new")
+                self.value(n2)
+                usurper = self.identity(n2)[1]
+                n1.move()  # it calls the others, who cannot reach it
+                n1.start()
+                self.await_exit(n2, "older history", str(timeline), str(usurper))
+                self.await_exit(n3, "older history")
+                self.assertEqual(self.at(n1, "get", "k", "--consistency", "serializable", "--print-value-only").stdout, "old\n")
+                self.lose(n1, n2, n3)
+
+    def test_a_stale_directory_does_not_stop_a_working_cluster(self):
+        n1, n2, n3 = nodes = self.cluster(option="--initial-cluster")
+        self.serve(*nodes)
+        wait_for("all directories are known", lambda: "with_known_directory=3" in n1.log())
+        n1.stop()
+        os.rename(n1.directory, n1.directory + ".stale")
+        self.lose(n2, n3)
+        self.serve(*nodes)
+        self.fleet.ctl("put", "k", "new")
+        wait_for("all directories are known", lambda: all("with_known_directory=3" in node.log() for node in (n2, n3)))
+        self.lose(n1)
+        os.rename(n1.directory + ".stale", n1.directory)
+        n1.start()
+        wait_for("the histories have met", lambda: all("link refused" in node.log() for node in nodes))
+        self.assertEqual([self.value(n2), self.value(n3)], ["new", "new"])
+        self.assertNotEqual(self.at(n1, "--timeout", "3s", "get", "k").returncode, 0)
+
+    def test_a_member_is_added_only_with_a_valid_name_and_a_free_address(self):
+        node, = self.cluster(count=1)
+        self.serve(node)
+        for member, words in (("a b=127.0.0.1:1", "invalid member name"), (f"n9=127.0.0.1:{node.peer}", "is the address of n1")):
+            ran = self.fleet.run("member", "add", member)
+            self.assertNotEqual(ran.returncode, 0)
+            self.assertIn(words, ran.stderr)
+        self.assertEqual(self.fleet.members(), {"n1": "voter"})
+
+
+if __name__ == "__main__":
+    unittest.main(argv=[sys.argv[0], *sys.argv[2:]])
