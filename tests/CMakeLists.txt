@@ -229,6 +229,8 @@ foreach(part grow heal calm settings meet replace)
   add_test(NAME members_${part} COMMAND Python3::Interpreter "${CMAKE_SOURCE_DIR}/tests/members/members.py" "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}" ${part})
   set_tests_properties(members_${part} PROPERTIES TIMEOUT 600 ENVIRONMENT "CONCLAVE_SERVICE_RECORDS=$<TARGET_FILE:service_records>")
 endforeach()
+add_test(NAME members_listed COMMAND Python3::Interpreter "${CMAKE_SOURCE_DIR}/tests/members/listed.py" "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+set_tests_properties(members_listed PROPERTIES TIMEOUT 900 COST 100)
 
 # Backups of real members, and clusters that are made of them.
 file(GLOB backup_tests CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}/backup" backup/*_test.py)

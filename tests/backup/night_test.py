@@ -1,12 +1,18 @@
 #!/usr/bin/env python3
-"""night_test.py BIN_DIR: the commands that docs/operations.md has for lost members, as they stand there, on three machines that are folders."""
+"""night_test.py BIN_DIR: the commands that docs/operations.md has for lost members, as they stand there, on three machines that are
+folders. Run as root, the commands are root's and the members have a user id of their own, as under the packaged unit."""
+import os
 import pathlib
 import re
+import shutil
 import subprocess
 
 from real import BackupTest, Members, main, wait_until
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/operations.md"
+TREE = pathlib.Path(__file__).resolve().parents[2]
+PAGE = TREE / "docs/operations.md"
+UNIT = (TREE / "server/app/deploy/conclaved.service").read_text(encoding="utf-8")
+SERVICE_ID = 64740  # stands for the unit's user, which this machine need not have
 # `ssh HOST COMMAND` runs it with that host's files; `systemctl` starts and stops its member.
 SSH = """#!/bin/bash
 host=$1; shift
@@ -16,14 +22,13 @@ exec bash -c "$command"
 """
 SYSTEMCTL = """#!/bin/bash
 pid=$HOST_FOLDER/pid
-if [ "$1" = stop ]; then
-  [ -f "$pid" ] || exit 0
-  kill "$(cat "$pid")"; tail --pid="$(cat "$pid")" -f /dev/null; rm "$pid"
-else
-  mkdir -p "$HOST_FOLDER/var"
-  conclaved --config "$HOST_FOLDER/etc/conclaved.toml" >>"$HOST_FOLDER/log" 2>&1 </dev/null &
-  echo $! >"$pid"
+if [ "$1" != start ] && [ -f "$pid" ]; then
+  kill "$(cat "$pid")"; tail --pid="$(cat "$pid")" -s 0.05 -f /dev/null; rm "$pid"
 fi
+[ "$1" != stop ] || exit 0
+cd "$HOST_FOLDER/var" || exit 1
+$AS_SERVICE conclaved --config "$HOST_FOLDER/etc/conclaved.toml" >>"$HOST_FOLDER/log" 2>&1 </dev/null &
+echo $! >"$pid"
 """
 
 
@@ -38,22 +43,42 @@ def commands_under(heading):
 class NightTest(BackupTest):
     def setUp(self):
         super().setUp()
+        self.assertRegex(UNIT, r"(?m)^User=conclave$")
+        self.is_root = os.geteuid() == 0
+        if not self.is_root:
+            print("not root: the members run as the same user as the commands")
+        self.folder.chmod(0o755)
         tools = self.folder / "tools"
         tools.mkdir()
+        shutil.copy(self.programs / "conclaved", tools)  # the service's user may not be able to enter the build directory
         for name, script in (("ssh", SSH), ("systemctl", SYSTEMCTL)):
             (tools / name).write_text(script)
             (tools / name).chmod(0o755)
         self.cluster = Members(self.programs, self.folder, token="production")
-        self.environment = {**self.cluster.environment, "HOSTS": str(self.folder), "PATH": f"{tools}:{self.programs}:{self.cluster.environment['PATH']}"}
+        self.environment = {**self.cluster.environment, "HOSTS": str(self.folder), "PATH": f"{tools}:{self.programs}:{self.cluster.environment['PATH']}",
+                            "AS_SERVICE": f"setpriv --reuid {SERVICE_ID} --regid {SERVICE_ID} --clear-groups" if self.is_root else ""}
+        password = self.folder / "password"
+        password.write_text("secret\n")
+        self.root = ("--user", "root", "--password-file", password)
+        self.make_service_directory(self.folder / "backup")
         for name in self.cluster.names:
             (self.folder / name / "etc").mkdir(parents=True)
+            self.make_service_directory(self.folder / name / "var")
             (self.folder / name / "etc/conclaved.toml").write_text("\n".join([
                 f'name = "{name}"', f'data-dir = "{self.folder}/{name}/var/data"', 'cluster-token = "production"',
                 f'listen-client = "127.0.0.1:{self.cluster.client_ports[name]}"', f'listen-peer = "127.0.0.1:{self.cluster.peer_ports[name]}"',
-                f'initial-cluster = "{self.cluster.initial_cluster}"', f'backup-to = "{self.folder}/backup"', ""]))
+                f'members = "{self.cluster.initial_cluster}"', f'backup-to = "{self.folder}/backup/1"',
+                'join-user = "root"', f'join-password-file = "{password}"', ""]))
         self.addCleanup(self.run_shell, "for n in n1 n2 n3; do ssh $n 'systemctl stop conclaved'; done")
         self.run_shell("for n in n1 n2 n3; do ssh $n 'systemctl start conclaved'; done")
-        wait_until(lambda: self.cluster.ctl("put", "k", "v", code=None).returncode == 0, "a cluster that serves")
+        for words in (("put", "k", "v"), ("user", "add", "root", "--password-file", password), ("user", "grant", "root", "root"), ("auth", "enable")):
+            self.cluster.ctl(*words)
+        self.await_whole("v", "1")
+
+    def make_service_directory(self, path):
+        path.mkdir(mode=0o700)
+        if self.is_root:
+            os.chown(path, SERVICE_ID, SERVICE_ID)
 
     def run_shell(self, script):
         """With the addresses of this machine in place of the page's."""
@@ -65,32 +90,40 @@ class NightTest(BackupTest):
         return ran.stdout
 
     def lose(self, *names):
-        for name in names:
-            self.run_shell(f"ssh {name} 'systemctl stop conclaved; rm -rf /var/lib/conclave/data'")
+        """The machines come back with empty disks and their old configuration."""
+        for step in ("systemctl stop conclaved; rm -rf /var/lib/conclave/data", "systemctl start conclaved"):
+            for name in names:
+                self.run_shell(f"ssh {name} '{step}'")
 
-    def value(self, name="n1"):
-        return self.cluster.ctl("get", "k", "--print-value-only", endpoints=f"127.0.0.1:{self.cluster.client_ports[name]}", code=None).stdout
+    def await_log(self, name, words):
+        wait_until(lambda: words in (self.folder / name / "log").read_text(), f"'{words}' in the log of {name}")
+
+    def await_whole(self, value, location):
+        """Three voters hold the value, demand a login, and keep a backup that has a new write."""
+        wait_until(lambda: self.cluster.ctl(*self.root, "member", "list", code=None).stdout.count("voter") == 3, "three voters")
+        for port in self.cluster.client_ports.values():
+            self.assertEqual(self.cluster.ctl(*self.root, "get", "k", "--print-value-only", endpoints=f"127.0.0.1:{port}").stdout, f"{value}\n")
+        self.assertNotEqual(self.cluster.ctl("get", "k", code=None).returncode, 0)
+        self.await_shipped(self.folder / "backup" / location, self.cluster.json(*self.root, "put", "later", "x")["header"]["revision"])
 
     def test_one_member(self):
         self.run_shell("\n".join(commands_under("One member is lost")))
-        wait_until(lambda: self.cluster.ctl("member", "list", code=None).stdout.count("voter") == 3, "three voters")
-        self.assertEqual(self.value("n3"), "v\n")
+        self.await_log("n3", "to replace the lost data directory")
+        self.await_whole("v", "1")
 
     def test_the_majority(self):
         looks, makes = commands_under("A majority is lost")
-        wait_until(lambda: self.value("n1") == "v\n", "the key at n1")
         self.lose("n2", "n3")
+        self.await_log("n2", "no leader that could admit")
         self.assertIn("n3", self.run_shell(looks))
         self.run_shell(makes)
-        wait_until(lambda: self.value("n1") == "v\n", "the key in the new cluster")
-        self.assertEqual(self.cluster.ctl("put", "k", "on", endpoints=f"127.0.0.1:{self.cluster.client_ports['n1']}").returncode, 0)
+        self.await_whole("v", "2")
 
     def test_everything(self):
-        self.cluster.ctl("put", "k", "newest")
-        self.await_shipped(self.folder / "backup", self.cluster.revision())
         self.lose("n1", "n2", "n3")
+        self.await_log("n1", "holds the backup of a cluster")
         self.run_shell("\n".join(commands_under("All members are lost")))
-        wait_until(lambda: self.value("n2") == "newest\n", "the key in the new cluster")
+        self.await_whole("v", "2")
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """operations.py BIN_DIRECTORY: every command that docs/operations.md has for running a cluster, as it stands there, in a network of
-its own whose loopback has the addresses of the page. Only folders differ, and the address that every interface stands for. Backups
-and lost members have tests of their own (tests/backup).
+its own whose loopback has the addresses of the page. Only folders differ, and the address that every interface stands for. Lost
+members have a test of their own (tests/backup/night_test.py).
 """
 import os
 import pathlib
@@ -14,7 +14,7 @@ import time
 import page as pages
 
 PAGE = pages.TREE / "docs/operations.md"
-OF_OTHERS = r"^## (Backup|Lost members)$.*?^(?=## )"
+OF_OTHERS = r"^## Lost members$.*?^(?=## )"
 PATIENCE_SECONDS = 60
 # In the text, with a letter or a word in capitals where the reader puts something in.
 PLACES = {"REVISION": "2", "KEY": "greeting"}
@@ -68,16 +68,16 @@ class Site:
     def directory(self, name):
         return self.folder / name / "data"
 
-    def start(self, name, command):
+    def start(self, name, command, awaited="conclaved ready"):
         """`command` is of the page, for the machine `name`."""
         own = re.search(r"--advertise-peer ([\d.]+):", command)
         command = command.replace("/var/lib/conclave/data", str(self.directory(name))).replace("0.0.0.0", own[1] if own else "0.0.0.0")
         self.directory(name).parent.mkdir(exist_ok=True)
         log = open(self.directory(name).parent / "log", "ab")
-        ready = self.log(name).count("conclaved ready")
+        ready = self.log(name).count(awaited)
         process = subprocess.Popen(["bash", "-c", f"exec {command}"], cwd=self.folder, env=self.environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         self.members[name] = (command, process)
-        wait_for(f"{name} is ready:\n{command}\n{self.log(name)}", lambda: self.log(name).count("conclaved ready") > ready)
+        wait_for(f"{name} is ready:\n{command}\n{self.log(name)}", lambda: self.log(name).count(awaited) > ready)
         print(f"  {command}", flush=True)
 
     def log(self, name):
@@ -107,7 +107,9 @@ def run_page(site):
     first = site.take("conclaved --name n1")
     for number in (1, 2, 3):  # each with its own name and addresses
         own = first.replace("--name n1", f"--name n{number}").replace("advertise-client 10.0.0.1", f"advertise-client 10.0.0.{number}")
-        site.start(f"n{number}", own.replace("advertise-peer 10.0.0.1", f"advertise-peer 10.0.0.{number}"))
+        site.start(f"n{number}", own.replace("advertise-peer 10.0.0.1", f"advertise-peer 10.0.0.{number}"),
+                   "waiting to start" if number < 3 else "conclaved ready")
+    wait_for("all are ready", lambda: all("conclaved ready" in site.log(name) for name in ("n1", "n2")))
     site.shell("conclavectl put greeting hello")
     assert site.run("conclavectl --endpoints 10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400 status").count("follower") == 2
     site.run("conclavectl status")

@@ -66,8 +66,9 @@ class ListedTest(unittest.TestCase):
         for word in words:
             self.assertIn(word, node.log().splitlines()[-1])
 
-    def at(self, node, *words):
-        return self.fleet.run("--endpoints", f"127.0.0.1:{node.client}", *words)
+    def at(self, node, *words, timeout="20s"):
+        command = [PROGRAMS / "conclavectl", "--endpoints", f"127.0.0.1:{node.client}", "--timeout", timeout, *words]
+        return subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_SECONDS)
 
     def value(self, node, key="k", *login):
         ran = self.at(node, *login, "get", key, "--print-value-only")
@@ -91,7 +92,7 @@ class ListedTest(unittest.TestCase):
         self.start(n1, n2)
         self.await_waiting(n1, "no answer from n3")
         self.assertIn("no answer from n3", n1.log())
-        refused = self.at(n2, "--timeout", "1s", "put", "k", "v")
+        refused = self.at(n2, "put", "k", "v", timeout="1s")
         self.assertNotEqual(refused.returncode, 0)
         self.assertIn("n2 is waiting to start", refused.stderr)
         self.assertEqual(n2.stop(), 0)
@@ -294,7 +295,7 @@ class ListedTest(unittest.TestCase):
         self.fleet.ctl("put", "k", "newest")
         n3.start()
         wait_for("n3 names both revisions", lambda: any("revision 2;" in line and "revision 32." in line for line in n3.log().splitlines()))
-        self.assertNotEqual(self.at(n3, "--timeout", "3s", "get", "k").returncode, 0)
+        self.assertIn("no leader", self.at(n3, "get", "k", timeout="3s").stderr)
         self.lose(n3)
         self.fleet.ctl("member", "replace", "n3")
         self.serve(n3)
@@ -337,7 +338,7 @@ class ListedTest(unittest.TestCase):
         n1.start()
         wait_for("the histories have met", lambda: all("link refused" in node.log() for node in nodes))
         self.assertEqual([self.value(n2), self.value(n3)], ["new", "new"])
-        self.assertNotEqual(self.at(n1, "--timeout", "3s", "get", "k").returncode, 0)
+        self.assertIn("no leader", self.at(n1, "get", "k", timeout="3s").stderr)
 
     def test_a_member_is_added_only_with_a_valid_name_and_a_free_address(self):
         node, = self.cluster(count=1)
