@@ -45,13 +45,13 @@ FREE = {"tests", "bench"}  # may include what they test; the linker decides
 OUTSIDE = [
     (r"asio(\.hpp|/.*)", {"net", "transport", "http", "grpc", "grpc_standard", "gateway", "client", "recipes", "scheduler_http", "examples", "tools", "app"}),
     (r"boost/.*", set()),
-    (r"curl/.*", {"archive"}),
+    (r"curl/.*|pugixml\.hpp", {"archive"}),
     (r"openssl/.*", {"archive", "backup", "gateway", "net", "transport", "http", "client", "app", "tools"}),
     (r"nghttp2/.*", {"http_core"}),
     (r"wiredtiger(_ext)?\.h", {"storage"}),
     (r"flatbuffers/.*|.*_generated\.h", {"protocol", "codec", "client", "session_core"}),
     (r"catch2/.*", set()),
-    (r"(fmt|spdlog|CLI|toml\+\+|nlohmann)/.*", {"app", "restore", "command_line", "tools", "transport", "storage", "client", "recipes", "recipes_core", "scheduler_core", "scheduler_api", "examples", "gateway_core"} | LOCKSMITH),
+    (r"(fmt|spdlog|CLI|toml\+\+|nlohmann)/.*", {"app", "archive", "restore", "command_line", "tools", "transport", "storage", "client", "recipes", "recipes_core", "scheduler_core", "scheduler_api", "examples", "gateway_core"} | LOCKSMITH),
 ]
 IMPURE_HEADERS = {
     "thread", "mutex", "shared_mutex", "condition_variable", "atomic", "stdatomic.h", "future", "stop_token", "semaphore", "latch", "barrier",

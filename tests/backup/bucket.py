@@ -53,8 +53,10 @@ class Bucket:
         port, door = free_ports(2)
         self.mode, self.port, self.requests = "well", port, 0
         self.endpoint = f"http://127.0.0.1:{door}"
+        # s3rver encrypts its continuation tokens with DES; without the option a listing of more than 1,000 names fails.
+        environment = {**os.environ, **CREDENTIALS, "NODE_OPTIONS": "--openssl-legacy-provider"}
         self.process = subprocess.Popen([program, "--directory", folder, "--address", "127.0.0.1", "--port", str(port), "--configure-bucket", "backups",
-                                         "--silent"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env={**os.environ, **CREDENTIALS})
+                                         "--silent"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env=environment)
         wait_until(self.answers, "a server with a bucket")
         bucket = self
 
@@ -96,6 +98,7 @@ class Bucket:
         if not is_signed(asked, body):
             mode = "refusing"
         status, reply = {"500": 500, "503": 503, "refusing": 403}.get(mode, 0), f"<Error><Code>Mode{mode}</Code></Error>".encode()
+        headers = {}
         if not status:
             link = http.client.HTTPConnection("127.0.0.1", self.port, timeout=30)
             link.putrequest(asked.command, asked.path, skip_host=True, skip_accept_encoding=True)
@@ -104,8 +107,11 @@ class Bucket:
             link.endheaders(body)
             answered = link.getresponse()
             status, reply = answered.status, answered.read()
+            headers = {name: answered.headers[name] for name in ("ETag", "Content-Type") if name in answered.headers}
             link.close()
         asked.send_response(status)
+        for name, value in headers.items():
+            asked.send_header(name, value)
         asked.send_header("Content-Length", str(len(reply) + (1000 if mode == "half" else 0)))
         asked.end_headers()
         asked.wfile.write(reply)

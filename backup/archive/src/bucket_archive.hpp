@@ -7,9 +7,8 @@
 
 namespace conclave::archive {
 
-/// Objects whose keys begin with `prefix` in a bucket of an S3-compatible server. `endpoint` is its URL; empty: AWS. `over` as for
-/// open_archive().
-[[nodiscard]] std::unique_ptr<Archive> in_bucket(const std::string& bucket, const std::string& prefix, const std::string& endpoint,
-                                                 const std::atomic<bool>* over);
+/// open_archive() for a `place` that starts with s3://. It sends no request.
+[[nodiscard]] Result<std::unique_ptr<Archive>> in_bucket(const std::string& place, const std::string& endpoint,
+                                                         const std::atomic<bool>* over);
 
 }  // namespace conclave::archive

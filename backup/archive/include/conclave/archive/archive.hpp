@@ -19,7 +19,8 @@ struct FileInfo {
 };
 
 /// Where a continuous backup lives: a flat set of named files, none larger than some mebibytes. Calls block, and one thread at a
-/// time makes them. Errors name the file and say what the system or the server said.
+/// time makes them. Errors name the file and say what the system or the server said. A bucket has already retried what is
+/// transient, so a failing call can take about 6 s, and 20 s if the server hangs.
 class Archive {
  public:
   virtual ~Archive() = default;
@@ -28,7 +29,8 @@ class Archive {
   [[nodiscard]] virtual Result<std::vector<FileInfo>> list_files(std::string_view prefix = {}, std::string_view after = {}) = 0;
   /// The names of all files, ascending.
   [[nodiscard]] Result<std::vector<std::string>> list();
-  /// The whole file is there, in place of an earlier one of the name, or nothing of it.
+  /// The whole file is there, in place of an earlier one of the name, or nothing of it. After an error it may be either. A
+  /// bucket waits until a second has passed since the last put of the same name.
   [[nodiscard]] virtual Result<void> put(const std::string& name, ByteView bytes) = 0;
   /// key_not_found: there is no such file.
   [[nodiscard]] virtual Result<std::string> get(const std::string& name) = 0;
@@ -38,8 +40,9 @@ class Archive {
   [[nodiscard]] virtual const std::string& place() const = 0;
 };
 
-/// `place` is a directory, or s3://BUCKET/PREFIX: then `endpoint` is the URL of the server, empty for AWS. invalid_argument: it is
-/// neither. Requests under way end with shutting_down soon after `over`, which outlives the archive, if there is one.
+/// `place` is a directory, or s3://BUCKET/PREFIX: then `endpoint` is the URL of the server, empty for AWS's settings.
+/// invalid_argument: it is neither. Requests under way end with shutting_down soon after `over`, which outlives the archive, if
+/// there is one.
 [[nodiscard]] Result<std::unique_ptr<Archive>> open_archive(const std::string& place, const std::string& endpoint,
                                                             const std::atomic<bool>* over = nullptr);
 

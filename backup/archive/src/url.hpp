@@ -1,0 +1,20 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace conclave::archive {
+
+/// Percent-encodes all but the unreserved characters of RFC 3986 and those in `keep`, as Signature Version 4 requires.
+[[nodiscard]] std::string url_encode(std::string_view text, std::string_view keep = {});
+
+/// Sorted by name, which is the order in which they are signed.
+using QueryParameters = std::map<std::string, std::string>;
+[[nodiscard]] std::string encode_query(const QueryParameters& parameters);
+
+/// The host of an http or https URL, as libcurl reads it. Nothing: the text is no such URL, or it has a user name.
+[[nodiscard]] std::optional<std::string> host_of_url(const std::string& url);
+
+}  // namespace conclave::archive

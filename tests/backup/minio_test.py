@@ -1,0 +1,95 @@
+#!/usr/bin/env python3
+"""minio_test.py BIN_DIR [NAMES OF TESTS]: the bucket client, a backup and a restore against a real S3 server."""
+import pathlib
+import sys
+import tempfile
+
+from minio_server import CREDENTIALS, Minio, find_minio
+from probe import ArchiveError, Probe, isolate_environment
+from real import BackupTest, main
+
+
+class MinioTest(BackupTest):
+    program = pathlib.Path()  # set below
+
+    @classmethod
+    def setUpClass(cls):
+        folder = tempfile.TemporaryDirectory(prefix="conclave-minio-")
+        cls.addClassCleanup(folder.cleanup)
+        cls.minio = Minio(cls.program, pathlib.Path(folder.name))
+        cls.addClassCleanup(cls.minio.close)
+        cls.minio.make_bucket("backups")
+
+    def archive(self, place, environment=CREDENTIALS):
+        archive = Probe(self.programs, place, self.minio.endpoint, environment)
+        self.addCleanup(archive.close)
+        return archive
+
+    def check_all_calls(self, archive):
+        self.assertEqual(archive.list(), [])
+        for name, text in (("a", "12"), ("empty", ""), ("large", "x" * (3 << 20))):
+            archive.put(name, text)
+            self.assertEqual(archive.get(name), text)
+        self.assertEqual(archive.list(after="a"), [("empty", 0), ("large", 3 << 20)])
+        for name in ("empty", "large", "never there"):
+            archive.remove(name)
+        self.assertEqual(archive.list(), [("a", 2)])
+        with self.assertRaisesRegex(ArchiveError, "^key not found"):
+            archive.get("large")
+
+    def test_odd_prefixes_work(self):
+        for prefix in ("R&D/prod", "R&D", "it's", "/lead", "a//b//", 'a<b>"c"', "&amp;", " a+b=c*ü~%20?#", "k=v;x:y@z,(1)!$[]"):
+            with self.subTest(prefix):
+                self.check_all_calls(self.archive(f"s3://backups/{prefix}"))
+                self.assertEqual(self.archive(f"s3://backups/{prefix}").list(), [("a", 2)])
+
+    def test_a_dotted_bucket_with_object_lock_works_without_a_prefix(self):
+        self.minio.make_bucket("locked.example.org", object_lock=True)
+        self.check_all_calls(self.archive("s3://locked.example.org"))
+
+    def test_a_listing_has_more_than_one_page(self):
+        archive = self.archive("s3://backups/many&more")
+        files = [(f"log-{number:04}", 1) for number in range(1050)]
+        for name, _ in files:
+            archive.put(name, "x")
+        self.assertEqual(archive.list(), files)
+        self.assertEqual(archive.list("log-", "log-0009"), files[10:])
+        self.assertEqual(archive.list("log-104"), files[1040:])
+
+    def test_refusals_say_what_is_wrong(self):
+        for place, changed, message in [("s3://backups/p", {"AWS_SECRET_ACCESS_KEY": "wrong"}, "403 SignatureDoesNotMatch: The request signature"),
+                                        ("s3://backups/p", {"AWS_ACCESS_KEY_ID": "nobody"}, "403 InvalidAccessKeyId: "),
+                                        ("s3://backups/p", {"AWS_REGION": "us-west-2"}, "set AWS_REGION=eu-north-1"),
+                                        ("s3://mistyped/p", {}, "404 NoSuchBucket: ")]:
+            archive = self.archive(place, {**CREDENTIALS, **changed})
+            for call in (("list",), ("put", "a", "1"), ("get", "a")):
+                with self.subTest(message, call=call), self.assertRaisesRegex(ArchiveError, message):
+                    archive.call(*call)
+
+    def test_a_role_is_assumed_at_the_server_s_own_sts(self):
+        config = self.folder / "config"
+        config.write_text("[default]\nrole_arn = arn:minio:iam:::role/backup\nsource_profile = default\n"
+                          + "".join(f"{name.removeprefix('AWS_') if name == 'AWS_REGION' else name} = {value}\n" for name, value in CREDENTIALS.items()))
+        self.check_all_calls(self.archive("s3://backups/role", {"AWS_CONFIG_FILE": str(config), "AWS_ENDPOINT_URL_STS": self.minio.endpoint}))
+
+    def test_a_cluster_is_backed_up_and_restored(self):
+        place, flags = "s3://backups//R&D/it's", ("--backup-endpoint", self.minio.endpoint)
+        old = self.members("old", flags=["--backup-to", place, *flags], environment=CREDENTIALS).serve()
+        self.await_shipped(place, 0, *flags, environment=CREDENTIALS)
+        for number in range(20):
+            old.ctl("put", f"w/{number}", number)
+        keys = old.keys("w")
+        self.await_shipped(place, old.revision(), *flags, environment=CREDENTIALS)
+        old.kill()
+
+        wrong = self.members("wrong", names=["one"], token="wrong", environment={**CREDENTIALS, "AWS_SECRET_ACCESS_KEY": "wrong"})
+        self.assertIn("SignatureDoesNotMatch", self.restore(place, wrong, *flags, code=1).stderr)
+        new = self.members("new", names=["one"], token="after", environment=CREDENTIALS)
+        self.restore(place, new, *flags)
+        self.assertEqual(new.serve().keys("w"), keys)
+
+
+if __name__ == "__main__":
+    MinioTest.program = find_minio(pathlib.Path(sys.argv[1]).resolve().parent)
+    isolate_environment()
+    main()
