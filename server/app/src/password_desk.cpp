@@ -7,26 +7,27 @@
 #include <pthread.h>
 
 #include <array>
+#include <chrono>
 #include <cstdio>
 #include <utility>
 
 #include "conclave/base/assert.hpp"
 #include "conclave/base/hex.hpp"
+#include "password_queue.hpp"
 
 namespace conclave::app {
 namespace {
 
-constexpr std::size_t waiting_max = 256;
-constexpr std::size_t known_max = 10'000;
 constexpr std::size_t salt_bytes = 16;
 constexpr std::size_t hash_bytes = 32;
 constexpr std::uint64_t scrypt_memory_max = std::uint64_t{64} << 20;
 
-/// Parameters of scrypt: they travel in the verifier, so that they can grow.
+/// Parameters of scrypt: they travel in the verifier, so older members can check newer ones. These are the variant for 16 MiB in
+/// OWASP's Password Storage Cheat Sheet.
 struct Cost {
   unsigned log_n = 14;
   unsigned r = 8;
-  unsigned p = 1;
+  unsigned p = 5;
 };
 
 using Hash = std::array<unsigned char, hash_bytes>;
@@ -79,11 +80,19 @@ bool is_password_of(const std::string& verifier, const std::string& password) {
   Hash hash{};
   if (!derive(password, known.salt, known.cost, hash) || !readable) return false;
   const std::string found = to_hex(view_of(hash));
-  return CRYPTO_memcmp(found.data(), known.hash.data(), found.size()) == 0;
+  if (CRYPTO_memcmp(found.data(), known.hash.data(), found.size()) == 0) return true;
+  Cost rest;
+  if (known.cost.p >= rest.p) return false;
+  rest.p -= known.cost.p;
+  static_cast<void>(derive(password, known.salt, rest, hash));
+  return false;
 }
 
 PasswordDesk::PasswordDesk(std::function<void(engine::Event)> deliver)
-    : deliver_(std::move(deliver)), secret_(random_bytes(hash_bytes)), thread_([this] { run(); }) {}
+    : deliver_(std::move(deliver)),
+      queue_(std::make_unique<PasswordQueue>()),
+      secret_(random_bytes(hash_bytes)),
+      thread_([this] { run(); }) {}
 
 PasswordDesk::~PasswordDesk() {
   {
@@ -95,49 +104,42 @@ PasswordDesk::~PasswordDesk() {
 }
 
 void PasswordDesk::check(std::uint64_t token, engine::PasswordCheck login) {
-  add({token, std::move(login.verifier), std::move(login.password), true});
+  // Only the last part can have any length, so different logins cannot give the same text.
+  std::string fingerprint = sign(secret_, sign(secret_, login.user) + sign(secret_, login.verifier) + login.password);
+  const Instant now(std::chrono::steady_clock::now().time_since_epoch());
+  std::unique_lock lock(mutex_);
+  auto answers = queue_->add_check(token, std::move(fingerprint), std::move(login), now);
+  lock.unlock();
+  changed_.notify_one();
+  deliver(std::move(answers));
 }
 
-void PasswordDesk::make(std::uint64_t token, std::string password) { add({token, {}, std::move(password), false}); }
-
-void PasswordDesk::add(Work work) {
-  const std::uint64_t token = work.token;
-  {
-    const std::lock_guard lock(mutex_);
-    if (waiting_.size() < waiting_max) {
-      waiting_.push_back(std::move(work));
-      changed_.notify_one();
-      return;
-    }
-  }
-  deliver_(engine::PasswordDone{token, Errc::overloaded, false, {}});
+void PasswordDesk::make(std::uint64_t token, std::string password) {
+  std::unique_lock lock(mutex_);
+  auto answers = queue_->add_make(token, std::move(password));
+  lock.unlock();
+  changed_.notify_one();
+  deliver(std::move(answers));
 }
 
-bool PasswordDesk::is_right(const Work& work) {
-  const std::string code = sign(secret_, work.verifier + '\0' + work.password);
-  if (known_.contains(code)) return true;
-  if (!is_password_of(work.verifier, work.password)) return false;
-  if (known_.size() >= known_max) known_.clear();
-  known_.insert(code);
-  return true;
+void PasswordDesk::deliver(std::vector<engine::PasswordDone> answers) const {
+  for (engine::PasswordDone& answer : answers) deliver_(std::move(answer));
 }
 
 void PasswordDesk::run() {
   ::pthread_setname_np(::pthread_self(), "passwords");
   std::unique_lock lock(mutex_);
   while (true) {
-    changed_.wait(lock, [this] { return stopped_ || !waiting_.empty(); });
+    changed_.wait(lock, [this] { return stopped_ || !queue_->empty(); });
     if (stopped_) return;
-    const Work work = std::move(waiting_.front());
-    waiting_.pop_front();
+    const PasswordQueue::Job job = queue_->start();
     lock.unlock();
-    engine::PasswordDone done{work.token, Errc::unauthenticated, true, {}};
-    if (work.is_check) {
-      done.ok = is_right(work);
-    } else {
-      done.verifier = make_verifier(work.password);
-    }
-    deliver_(std::move(done));
+    const std::string made = job.verifier ? std::string() : make_verifier(job.password);
+    const bool ok = !job.verifier || job.known_right || is_password_of(*job.verifier, job.password);
+    lock.lock();
+    auto answers = queue_->finish(ok, made);
+    lock.unlock();
+    deliver(std::move(answers));
     lock.lock();
   }
 }

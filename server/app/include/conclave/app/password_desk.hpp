@@ -1,21 +1,23 @@
 #pragma once
 
 #include <condition_variable>
-#include <deque>
 #include <functional>
+#include <memory>
 #include <mutex>
-#include <set>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "conclave/engine/event.hpp"
 #include "conclave/engine/ports.hpp"
 
 namespace conclave::app {
 
-/// Looks at passwords on a thread of its own, one after the other: each takes some hundredths of a second and 16 MiB, so that a
-/// stolen verifier tells nobody a password. One that was right is known again at once, by a code that only this process can make:
-/// some clients show it with every request. What waits beyond a limit is refused as overloaded. `deliver` is called on that thread.
+class PasswordQueue;
+
+/// Hashes passwords on a thread of its own, one at a time. Each takes 16 MiB and a noticeable time, so that a stolen verifier is
+/// slow to crack. PasswordQueue decides the order, and which checks need no hash. `deliver` is called on that thread or the
+/// caller's.
 class PasswordDesk final : public engine::Passwords {
  public:
   explicit PasswordDesk(std::function<void(engine::Event)> deliver);
@@ -26,29 +28,21 @@ class PasswordDesk final : public engine::Passwords {
   [[nodiscard]] std::string sign(ByteView key, ByteView text) const override;
 
  private:
-  struct Work {
-    std::uint64_t token = 0;
-    std::string verifier;  // of a check
-    std::string password;
-    bool is_check = false;
-  };
-  void add(Work work);
+  void deliver(std::vector<engine::PasswordDone> answers) const;
   void run();
-  [[nodiscard]] bool is_right(const Work& work);
 
   std::function<void(engine::Event)> deliver_;
   std::mutex mutex_;
   std::condition_variable changed_;
-  std::deque<Work> waiting_;
+  const std::unique_ptr<PasswordQueue> queue_;
   bool stopped_ = false;
-  const std::string secret_;     // of this process
-  std::set<std::string> known_;  // the thread's: codes of passwords that were right
+  const std::string secret_;  // of this process: keys the fingerprints of passwords that were checked
   std::thread thread_;
 };
 
 /// "scrypt$LOG2(N)$R$P$SALT$HASH", the last two in hexadecimal digits (RFC 7914), with a new salt.
 [[nodiscard]] std::string make_verifier(const std::string& password);
-/// Takes as long for a verifier that is none.
+/// A wrong password takes the same time for every verifier, including an empty one and one with an older, lower cost.
 [[nodiscard]] bool is_password_of(const std::string& verifier, const std::string& password);
 
 }  // namespace conclave::app
