@@ -315,6 +315,7 @@ std::vector<mvcc::Row> rows() {
   out.emplace_back(mvcc::AccessRow{mvcc::UserRow{"ann", "verifier", 7, {"root", "team"}, "home/", 100}});
   out.emplace_back(mvcc::AccessRow{mvcc::RoleRow{"team", {{"a", "", mvcc::Permission::read}, {"b", "c", mvcc::Permission::write}}}});
   out.emplace_back(mvcc::AccessRow{mvcc::QuotaRow{"home/", 1, 2, 3, 4}});
+  out.emplace_back(mvcc::AccessRow{mvcc::TokenRow{"ann", cluster_time_from_millis(5), cluster_time_from_millis(6)}});
   std::uint64_t sequence = 0;
   for (auto& body : responses()) {
     auto response = std::make_shared<const mvcc::Response>(mvcc::Response{Revision(21), std::move(body)});

@@ -46,6 +46,15 @@ mvcc::CommandBody body_of(std::istringstream& words, Arena& arena) {
   if (verb == "open" && words >> number >> second) return mvcc::SessionOpen{number, milliseconds(second), {}, {}};
   if (verb == "version" && words >> number) return mvcc::SetMachineVersion{MachineVersion(number)};
   if (verb == "compact" && words >> number) return mvcc::Compact{Revision(number)};
+  if (std::string user, role, verifier; verb == "access" && words >> number >> second >> user >> role >> verifier) {
+    mvcc::AccessChange change;
+    change.verb = static_cast<mvcc::AccessVerb>(number);
+    change.rate = second;
+    change.user = keep(user, arena);
+    change.role = keep(role, arena);
+    change.verifier = keep(verifier, arena);
+    return change;
+  }
   if (verb == "renew") return mvcc::LeaseRenew{ids_from(words, arena)};
   if (verb == "expire") return mvcc::ExpireLeases{ids_from(words, arena)};
   return mvcc::Undecodable{};
@@ -72,6 +81,8 @@ Result<mvcc::Batch> WordCodec::decode(const Bytes& payload, Arena& arena) const 
     commands[i].envelope.origin = pending.origin;
     commands[i].envelope.origin_incarnation = pending.incarnation;
     commands[i].envelope.origin_request = pending.request;
+    commands[i].envelope.identity = pending.identity;
+    commands[i].envelope.auth_revision = pending.auth_revision;
     std::istringstream words{std::string(pending.command.view())};
     if (words.peek() == '@') {
       std::uint64_t session = 0, sequence = 0, first = 0;

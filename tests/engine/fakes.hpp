@@ -21,7 +21,9 @@ class WordCodec final : public BatchCodec {
   [[nodiscard]] Bytes compact(Revision revision) const override { return Bytes("compact " + to_string(revision)); }
   [[nodiscard]] Bytes set_machine_version(MachineVersion version) const override { return Bytes("version " + to_string(version)); }
   [[nodiscard]] Bytes access_change(const mvcc::AccessChange& change) const override {
-    return Bytes("access " + std::string(change.user));
+    const auto word = [](ByteView text) { return " " + (text.empty() ? "-" : std::string(text)); };
+    return Bytes("access " + std::to_string(static_cast<int>(change.verb)) + " " + std::to_string(change.rate) + word(change.user) +
+                 word(change.role) + word(change.verifier));
   }
   bool raises_version = false;
 
@@ -44,12 +46,14 @@ class FakePasswords final : public Passwords {
  public:
   void check(std::uint64_t token, PasswordCheck login) override {
     done.push_back({token, Errc::unauthenticated, login.verifier == login.password, {}});
+    last_check = std::move(login);
   }
   void make(std::uint64_t token, std::string password) override {
     done.push_back({token, Errc::internal, true, std::move(password)});
   }
   [[nodiscard]] std::string sign(ByteView key, ByteView text) const override { return std::string(key) + std::string(text); }
   std::vector<PasswordDone> done;
+  PasswordCheck last_check;
 };
 
 class FakeLog final : public LogStore {

@@ -8,7 +8,8 @@ using namespace conclave::engine;
 
 TEST_CASE("a token says whose it is, and only who knows the verifier can make one") {
   const test::FakePasswords passwords;
-  const Token token{std::string("an\0n.", 5), 7, cluster_time_from_millis(12'345)};
+  const TimelineId timeline(GENERATE(0ULL, 0xfedc'ba98'7654'3210ULL));
+  const Token token{std::string("an\0n.", 5), 7, cluster_time_from_millis(12'345), timeline};
   const std::string text = write_token(token, "verifier", passwords);
   for (const char each : text) CHECK((each > ' ' && each < 0x7f));
   const auto read = read_token(text);
@@ -16,6 +17,7 @@ TEST_CASE("a token says whose it is, and only who knows the verifier can make on
   CHECK(read->user == token.user);
   CHECK(read->credential == token.credential);
   CHECK(read->until == token.until);
+  CHECK(read->timeline == timeline);
   CHECK(is_signed(text, "verifier", passwords));
   CHECK_FALSE(is_signed(text, "another", passwords));
   CHECK_FALSE(is_signed(text, "", passwords));
@@ -27,8 +29,9 @@ TEST_CASE("a token says whose it is, and only who knows the verifier can make on
 }
 
 TEST_CASE("what is no token is none") {
-  for (const std::string text : {"", "conclave1", "conclave1.7", "conclave1.7.8", "conclave2.7.8.61.62", "conclave1.x.8.61.62",
-                                 "conclave1.7.8.6.62", "conclave1.7.8.6g.62", "conclave1.99999999999999999999.8.61.62"}) {
+  for (const std::string text :
+       {"", "conclave1", "conclave1.7", "conclave1.7.8", "conclave2.7.8", "conclave1.x.8.61.62", "conclave2.0.7.8.61.62",
+        "conclave3.1.7.8.61.62", "conclave1.7.8.6.62", "conclave1.7.8.6g.62", "conclave1.99999999999999999999.8.61.62"}) {
     CAPTURE(text);
     CHECK_FALSE(read_token(text));
   }

@@ -145,8 +145,8 @@ Result<mvcc::AccessRow> read_access_row(const wire::AccessValue& wire) {
   if (wire.user() != nullptr) return mvcc::AccessRow{read_user(*wire.user())};
   if (wire.quota() != nullptr) return mvcc::AccessRow{read_quota(*wire.quota())};
   if (const wire::AccessToken* token = wire.token()) {
-    return mvcc::AccessRow{
-        mvcc::TokenRow{text(token->user()), cluster_time_from_millis(token->signed_until()), cluster_time_from_millis(token->until())}};
+    return mvcc::AccessRow{mvcc::TokenRow{text(token->user()), cluster_time_from_millis(token->signed_until()),
+                                          cluster_time_from_millis(token->until())}};
   }
   if (wire.role() == nullptr) return mvcc::AccessRow{mvcc::AccessSettings{wire.enabled(), wire.revision()}};
   auto role = read_role(*wire.role());

@@ -8,7 +8,7 @@
 namespace conclave::engine {
 namespace {
 
-constexpr milliseconds token_lifetime = std::chrono::hours(1);
+constexpr Duration watch_scan_interval = std::chrono::minutes(1);
 constexpr MachineVersion access_since{3};
 
 bool needs_password(const AccessRequest& change) {
@@ -21,17 +21,7 @@ bool needs_password(const AccessRequest& change) {
 
 /// A member may not have heard yet of a user or a new password: before it refuses, it looks at the newest state.
 void Accounts::login(ConnectionId connection, RequestId request, LoginRequest login) {
-  if (!login.token.empty()) {
-    if (login_by_token(connection, request, login.token)) return;
-    return reads_.ask_then(connection, request, {}, [this, connection, request, token = std::move(login.token)] {
-      if (login_by_token(connection, request, token)) return;
-      if (!context_.machine->access().enabled) {
-        const auto said = read_token(token);
-        return let_in(connection, request, said ? said->user : std::string());
-      }
-      context_.refuse(connection, request, Errc::unauthenticated, std::string(mvcc::access_text::invalid_token));
-    });
-  }
+  if (!login.token.empty()) return login_by_token(connection, request, std::move(login.token));
   if (login.user.empty()) return introduce(connection, request);
   // Where there never was a rule, a password needs no leader to count for nothing.
   if (context_.machine->access().revision == 0 && !context_.core.leader()) return let_in(connection, request, login.user);
@@ -56,13 +46,52 @@ void Accounts::introduce(ConnectionId connection, RequestId request) {
                  LoggedIn{client.user, {}, user == nullptr ? std::string() : user->home, machine.access().enabled});
 }
 
-bool Accounts::login_by_token(ConnectionId connection, RequestId request, const std::string& text) {
-  const auto token = read_token(text);
-  const mvcc::UserRow* user = token ? context_.machine->user(token->user) : nullptr;
-  if (user == nullptr || user->credential != token->credential || token->until <= leases_.time()) return false;
-  if (!is_signed(text, user->verifier, context_.ports.passwords)) return false;
-  welcome(connection, request, *user, token->until);
-  return true;
+void Accounts::login_by_token(ConnectionId connection, RequestId request, std::string token) {
+  auto identity = tokens_.verify(token);
+  const bool may_be_stale = tokens_.issues_legacy() && tokens_.legacy_may_be_over();
+  if (identity && !may_be_stale) return welcome(connection, request, std::move(*identity), std::move(token));
+  reads_.ask_then(connection, request, {}, [this, connection, request, token = std::move(token)] {
+    with_timeline(connection, request, [this, connection, request, token] { decide_token(connection, request, token); });
+  });
+}
+
+void Accounts::decide_token(ConnectionId connection, RequestId request, const std::string& token) {
+  auto identity = tokens_.verify(token);
+  if (identity) return welcome(connection, request, std::move(*identity), token);
+  if (context_.machine->access().enabled)
+    return context_.refuse(connection, request, identity.error().code, identity.error().context);
+  const auto said = read_token(token);
+  let_in(connection, request, said ? said->user : std::string());
+}
+
+void Accounts::with_timeline(ConnectionId connection, RequestId request, std::function<void()> then) {
+  if (!tokens_.awaits_timeline()) return then();
+  if (held_.size() >= context_.config.reads_waiting_max)
+    return context_.refuse(connection, request, Errc::overloaded, "too many logins wait for the cluster's timeline");
+  held_.push_back({connection, request, context_.now, std::move(then)});
+}
+
+void Accounts::resume_held() {
+  for (Held& held : std::exchange(held_, {})) {
+    if (!context_.clients.contains(held.connection)) continue;
+    if (!tokens_.awaits_timeline()) {
+      held.resume();
+    } else if (context_.now - held.since >= context_.config.forward_patience) {
+      context_.refuse(held.connection, held.request, Errc::no_leader, "no leader has committed the cluster's timeline yet; retry");
+    } else {
+      held_.push_back(std::move(held));
+    }
+  }
+}
+
+void Accounts::tick(const WatchFeed& watches) {
+  resume_held();
+  tokens_.tick();
+  if (context_.now < next_watch_scan_) return;
+  next_watch_scan_ = context_.now + watch_scan_interval;
+  for (auto& [connection, client] : context_.clients) {
+    if (client.proof == Identity::Proof::token && watches.has_watches(connection)) static_cast<void>(tokens_.use(client));
+  }
 }
 
 void Accounts::check_password(ConnectionId connection, RequestId request, const LoginRequest& login) {
@@ -76,28 +105,24 @@ void Accounts::check_password(ConnectionId connection, RequestId request, const 
     return context_.reply(connection, request, LoggedIn{user->name, {}, user->home, context_.machine->access().enabled});
   // A user that is not there takes as long as a wrong password, so that nobody finds out who is.
   Waiting waiting{connection, request, login.user, user == nullptr ? 0 : user->credential, {}, true};
-  ask(std::move(waiting), user == nullptr ? std::string() : user->verifier, login.password);
+  context_.ports.passwords.check(
+      await_password(std::move(waiting)),
+      {login.user, addresses_[connection], user == nullptr ? std::string() : user->verifier, login.password});
 }
 
-void Accounts::ask(Waiting waiting, std::string verifier, std::string password) {
-  const std::uint64_t ticket = next_ticket_++;
-  const bool is_login = waiting.is_login;
-  waiting_.emplace(ticket, std::move(waiting));
-  if (is_login) return context_.ports.passwords.check(ticket, {{}, {}, std::move(verifier), std::move(password)});
-  context_.ports.passwords.make(ticket, std::move(password));
+std::uint64_t Accounts::await_password(Waiting waiting) {
+  waiting_.emplace(next_ticket_, std::move(waiting));
+  return next_ticket_++;
 }
 
-void Accounts::welcome(ConnectionId connection, RequestId request, const mvcc::UserRow& user, ClusterTime until) {
+void Accounts::welcome(ConnectionId connection, RequestId request, Identity identity, std::string token) {
   const auto client = context_.clients.find(connection);
   if (client == context_.clients.end()) return;
-  client->second.user = user.name;
-  client->second.credential = user.credential;
-  client->second.until = until;
-  // One that was made of another does not outlive it: sooner or later the password is asked for.
-  const Token token{user.name, user.credential, std::min(until, leases_.time() + token_lifetime)};
+  client->second = std::move(identity);
+  static_cast<void>(tokens_.use(client->second));
+  const mvcc::UserRow& user = *context_.machine->user(client->second.user);
   context_.reply(connection, request,
-                 LoggedIn{user.name, write_token(token, user.verifier, context_.ports.passwords), user.home,
-                          context_.machine->access().enabled});
+                 LoggedIn{user.name, std::move(token), user.home, context_.machine->access().enabled, tokens_.issues_legacy()});
 }
 
 void Accounts::on_password_done(PasswordDone& done) {
@@ -107,19 +132,24 @@ void Accounts::on_password_done(PasswordDone& done) {
   waiting_.erase(found);
   if (!context_.clients.contains(waiting.connection)) return;
   if (!done.ok && done.error != Errc::unauthenticated)
-    return context_.refuse(waiting.connection, waiting.request, done.error, "too many passwords wait to be looked at");
+    return context_.refuse(waiting.connection, waiting.request, done.error, "too many passwords wait to be checked; retry later");
   if (!waiting.is_login) return submit(waiting.connection, waiting.request, waiting.change, done.verifier);
+  with_timeline(waiting.connection, waiting.request,
+                [this, waiting, is_right = done.ok] { finish_password_login(waiting, is_right); });
+}
+
+void Accounts::finish_password_login(const Waiting& waiting, bool is_right) {
   const mvcc::UserRow* user = context_.machine->user(waiting.user);
-  if (!done.ok && !context_.machine->access().enabled) return let_in(waiting.connection, waiting.request, waiting.user);
-  if (!done.ok || user == nullptr || user->credential != waiting.credential)
+  if (!is_right && !context_.machine->access().enabled) return let_in(waiting.connection, waiting.request, waiting.user);
+  if (!is_right || user == nullptr || user->credential != waiting.credential)
     return context_.refuse(waiting.connection, waiting.request, Errc::unauthenticated,
                            std::string(mvcc::access_text::login_failed));
-  welcome(waiting.connection, waiting.request, *user, ClusterTime::max());
+  welcome(waiting.connection, waiting.request, {user->name, user->credential}, tokens_.issue(*user));
 }
 
 Result<void> Accounts::admit(ConnectionId connection) {
-  const Identity& client = context_.clients.at(connection);
-  if (client.until <= leases_.time()) return fail(Errc::unauthenticated, std::string(mvcc::access_text::invalid_token));
+  Identity& client = context_.clients.at(connection);
+  if (!tokens_.use(client)) return fail(Errc::unauthenticated, std::string(mvcc::access_text::invalid_token));
   const mvcc::UserRow* user = context_.machine->user(client.user);
   if (user == nullptr || user->rate == 0) return {};
   Second& second = seconds_[user->name];
@@ -138,7 +168,7 @@ void Accounts::change(ConnectionId connection, RequestId request, AccessRequest 
   const auto may = context_.machine->permits_all(context_.clients.at(connection).caller(), "change who may do what");
   if (!may) return context_.refuse(connection, request, may.error().code, may.error().context);
   std::string password = std::exchange(change.password, {});
-  ask({connection, request, {}, 0, std::move(change), false}, {}, std::move(password));
+  context_.ports.passwords.make(await_password({connection, request, {}, 0, std::move(change), false}), std::move(password));
 }
 
 void Accounts::submit(ConnectionId connection, RequestId request, const AccessRequest& change, const std::string& verifier) {

@@ -1,14 +1,18 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
 #include "lease_keeper.hpp"
 #include "proposals.hpp"
 #include "reads.hpp"
+#include "token_keeper.hpp"
+#include "watch_feed.hpp"
 
 namespace conclave::engine {
 
@@ -17,7 +21,12 @@ namespace conclave::engine {
 class Accounts {
  public:
   Accounts(Context& context, Proposals& proposals, Reads& reads, const LeaseKeeper& leases)
-      : context_(context), proposals_(proposals), reads_(reads), leases_(leases) {}
+      : context_(context), proposals_(proposals), reads_(reads), tokens_(context, proposals, leases) {}
+
+  void on_connected(ConnectionId connection, std::string address) { addresses_[connection] = std::move(address); }
+  void on_closed(ConnectionId connection) { addresses_.erase(connection); }
+  /// A connection that has a watch keeps its token in use.
+  void tick(const WatchFeed& watches);
 
   void login(ConnectionId connection, RequestId request, LoginRequest login);
   void change(ConnectionId connection, RequestId request, AccessRequest change);
@@ -42,20 +51,37 @@ class Accounts {
     std::uint64_t requests = 0;
   };
 
-  /// False: as far as this member's state goes, it is wrong.
-  [[nodiscard]] bool login_by_token(ConnectionId connection, RequestId request, const std::string& token);
+  /// A login that waits for the timeline.
+  struct Held {
+    ConnectionId connection;
+    RequestId request;
+    Instant since;
+    std::function<void()> resume;
+  };
+
+  void login_by_token(ConnectionId connection, RequestId request, std::string token);
+  /// On a state that reflects everything before the request.
+  void decide_token(ConnectionId connection, RequestId request, const std::string& token);
+  void finish_password_login(const Waiting& waiting, bool is_right);
+  /// Calls `then` as soon as tokens can be issued and verified, which is usually at once.
+  void with_timeline(ConnectionId connection, RequestId request, std::function<void()> then);
+  void resume_held();
   void let_in(ConnectionId connection, RequestId request, const std::string& name);
   /// Tells whose the connection is already, by a certificate or an earlier login.
   void introduce(ConnectionId connection, RequestId request);
   void check_password(ConnectionId connection, RequestId request, const LoginRequest& login);
-  void welcome(ConnectionId connection, RequestId request, const mvcc::UserRow& user, ClusterTime until);
+  void welcome(ConnectionId connection, RequestId request, Identity identity, std::string token);
   void submit(ConnectionId connection, RequestId request, const AccessRequest& change, const std::string& verifier);
-  void ask(Waiting waiting, std::string verifier, std::string password);
+  /// Returns the ticket by which the password port answers.
+  [[nodiscard]] std::uint64_t await_password(Waiting waiting);
 
   Context& context_;
   Proposals& proposals_;
   Reads& reads_;
-  const LeaseKeeper& leases_;
+  TokenKeeper tokens_;
+  std::map<ConnectionId, std::string> addresses_;
+  std::vector<Held> held_;
+  Instant next_watch_scan_{};
   std::uint64_t next_ticket_ = 1;
   std::map<std::uint64_t, Waiting> waiting_;  // for a password, by ticket
   std::map<std::string, Second> seconds_;     // of users with a rate

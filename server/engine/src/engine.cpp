@@ -95,6 +95,7 @@ void Engine::Parts::tick() {
   members.tick();
   caretaker.tick();
   copies.tick();
+  accounts.tick(watches);
   history.propose_if_due();
   hashes.announce_if_due();
   watches.send_bookmarks();

@@ -20,12 +20,14 @@ void Engine::Parts::handle(Event& event) {
                    context.clients[connected.connection] = {
                        std::move(connected.identity), connected.own ? mvcc::credential_of_member : mvcc::credential_of_certificate,
                        ClusterTime::max()};
+                   accounts.on_connected(connected.connection, std::move(connected.address));
                    watches.on_connected(connected.connection);
                    stewardship.on_clients(context.clients.size());
                    apply_queued();  // what waited because nobody looked
                  },
                  [&](ClientClosed& closed) {
                    context.clients.erase(closed.connection);
+                   accounts.on_closed(closed.connection);
                    watches.on_closed(closed.connection);
                    proposals.on_connection_closed(closed.connection);
                    reads.on_connection_closed(closed.connection);
@@ -146,6 +148,7 @@ void Engine::Parts::handle_request(ClientAsked& asked) {
 /// What is no command and reads no keys: whatever changes the cluster, or shows all of the state, is for root.
 Result<void> Engine::Parts::may_ask(ConnectionId connection, const ClientBody& body) {
   if (!context.machine->access().enabled || std::holds_alternative<LoginRequest>(body)) return {};
+  if (std::holds_alternative<WatchCancel>(body)) return {};  // a watch outlives its token, and must still be able to end
   if (const auto admitted = accounts.admit(connection); !admitted) return admitted;
   const mvcc::Caller caller = context.clients.at(connection).caller();
   const auto is_one_of = [&]<class... Kinds>(std::variant<Kinds...>*) { return (std::holds_alternative<Kinds>(body) || ...); };

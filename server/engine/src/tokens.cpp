@@ -7,7 +7,9 @@
 namespace conclave::engine {
 namespace {
 
-constexpr std::string_view kind = "conclave1";
+constexpr std::string_view legacy_prefix = "conclave1";
+constexpr std::string_view timeline_prefix = "conclave2";
+
 /// Up to the next dot, which goes too.
 ByteView take_part(ByteView& text) {
   const std::size_t dot = text.find('.');
@@ -34,25 +36,28 @@ bool equal(ByteView a, ByteView b) {
 
 }  // namespace
 
-std::string write_token(const Token& token, ByteView verifier, const Passwords& passwords) {
-  const std::string said = std::string(kind) + "." + std::to_string(token.credential) + "." +
-                           std::to_string(to_millis(token.until)) + "." + to_hex(token.user);
-  return said + "." + to_hex(passwords.sign(verifier, said));
+std::string write_token(const Token& token, ByteView key, const Passwords& passwords) {
+  std::string said(token.timeline.is_zero() ? legacy_prefix : timeline_prefix);
+  if (!token.timeline.is_zero()) said += "." + std::to_string(token.timeline.value());
+  said += "." + std::to_string(token.credential) + "." + std::to_string(to_millis(token.until)) + "." + to_hex(token.user);
+  return said + "." + to_hex(passwords.sign(key, said));
 }
 
 std::optional<Token> read_token(ByteView text) {
-  if (take_part(text) != kind) return std::nullopt;
+  const ByteView prefix = take_part(text);
+  const TimelineId timeline(prefix == timeline_prefix ? number<std::uint64_t>(take_part(text)).value_or(0) : 0);
+  if (prefix != legacy_prefix && timeline.is_zero()) return std::nullopt;
   const auto credential = number<std::uint64_t>(take_part(text));
   const auto until = number<std::int64_t>(take_part(text));
   auto user = from_hex(take_part(text));
   if (!credential || !until || !user || user->empty()) return std::nullopt;
-  return Token{std::move(*user), *credential, cluster_time_from_millis(*until)};
+  return Token{std::move(*user), *credential, cluster_time_from_millis(*until), timeline};
 }
 
-bool is_signed(ByteView text, ByteView verifier, const Passwords& passwords) {
+bool is_signed(ByteView text, ByteView key, const Passwords& passwords) {
   const std::size_t dot = text.rfind('.');
-  if (dot == ByteView::npos || verifier.empty()) return false;
-  return equal(text.substr(dot + 1), to_hex(passwords.sign(verifier, text.substr(0, dot))));
+  if (dot == ByteView::npos || key.empty()) return false;
+  return equal(text.substr(dot + 1), to_hex(passwords.sign(key, text.substr(0, dot))));
 }
 
 }  // namespace conclave::engine

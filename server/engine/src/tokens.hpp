@@ -7,18 +7,18 @@
 
 namespace conclave::engine {
 
-/// What a login gives so that further connections need no password: user, password and time, signed with the user's verifier, which
-/// every member has and nobody else. It ends with its time or when the password changes.
+/// What a login returns so that further connections need no password. This file has the text form; TokenKeeper chooses the key.
 struct Token {
   std::string user;
-  std::uint64_t credential = 0;
-  ClusterTime until{};
+  std::uint64_t credential = 0;  ///< identifies the password that the login used
+  ClusterTime until{};           ///< the expiry unless it is renewed
+  TimelineId timeline{};         ///< zero: the legacy form of machine versions 3 and 4
 };
 
 /// Printable ASCII without blanks.
-[[nodiscard]] std::string write_token(const Token& token, ByteView verifier, const Passwords& passwords);
+[[nodiscard]] std::string write_token(const Token& token, ByteView key, const Passwords& passwords);
 /// What it says, whether that is true or not; nothing: it is no token.
 [[nodiscard]] std::optional<Token> read_token(ByteView text);
-[[nodiscard]] bool is_signed(ByteView text, ByteView verifier, const Passwords& passwords);
+[[nodiscard]] bool is_signed(ByteView text, ByteView key, const Passwords& passwords);
 
 }  // namespace conclave::engine

@@ -57,6 +57,10 @@ class WatchFeed {
   void send_bookmarks();
 
   [[nodiscard]] std::size_t watch_count() const { return watch_count_; }
+  [[nodiscard]] bool has_watches(ConnectionId id) const {
+    const auto found = connections_.find(id);
+    return found != connections_.end() && !(found->second.watches.empty() && found->second.turns.empty());
+  }
   [[nodiscard]] std::size_t connection_count() const { return connections_.size(); }
   /// The oldest revision a young catching-up watch still needs; compaction by policy does not pass it.
   [[nodiscard]] std::optional<Revision> oldest_needed() const;

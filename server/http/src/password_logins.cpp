@@ -74,7 +74,7 @@ void PasswordLogins::on_answer(const std::string& name, const engine::ReplyBody&
   const std::vector<Asker> waiting = std::exchange(login.waiting, {});
   login.token = token;
   login.until = steady_clock::now() + remembered_for;
-  if (token.empty()) logins_.erase(name);
+  if (token.empty() || in->provisional) logins_.erase(name);
   for (const Asker& asker : waiting) {
     asker.exchange->request().head.fields.set("Authorization", token);
     asker.then(refused);

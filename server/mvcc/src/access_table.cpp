@@ -62,7 +62,8 @@ std::string name_of(const AccessRow& row) {
   if (const auto* user = std::get_if<UserRow>(&row.item)) return row_name(user_kind, user->name);
   if (const auto* role = std::get_if<RoleRow>(&row.item)) return row_name(role_kind, role->name);
   if (const auto* quota = std::get_if<QuotaRow>(&row.item)) return row_name(quota_kind, quota->prefix);
-  if (const auto* token = std::get_if<TokenRow>(&row.item)) return row_name(token_kind, token_name(token->user, token->signed_until));
+  if (const auto* token = std::get_if<TokenRow>(&row.item))
+    return row_name(token_kind, token_name(token->user, token->signed_until));
   return row_name(settings_kind, {});
 }
 

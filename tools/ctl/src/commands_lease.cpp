@@ -71,7 +71,7 @@ int run_renew(Session& session, const std::vector<std::uint64_t>& numbers) {
     if (row.ttl.count() > 0)
       std::printf("lease %s renewed with TTL(%llds)\n", to_string(row.id).c_str(), seconds_of(row.ttl));
     else
-      std::printf("lease %s does not exist\n", to_string(row.id).c_str());
+      std::printf("lease %s does not exist, or this user may not renew it\n", to_string(row.id).c_str());
   }
   if (session.json()) print_json({{"header", to_json(answer->header)}, {"leases", std::move(rows)}});
   return all ? exit_ok : report({Errc::lease_not_found, "not every lease could be renewed"});

@@ -1,0 +1,265 @@
+/// Login tokens in a cluster: what they are bound to, how long they last, and the switch to machine version 5.
+#include "bench.hpp"
+#include "conclave/test/catch.hpp"
+#include "tokens.hpp"
+
+using namespace conclave;
+using namespace conclave::engine;
+using namespace conclave::engine::test;
+
+namespace {
+
+using std::chrono::minutes;
+
+/// Members with access control on, and the user root, whose password and verifier are "pw".
+class Secured {
+ public:
+  /// With `old_member` there are four, and a fifth that does not run knows only machine version 4 until upgrade().
+  explicit Secured(const std::string& secret = "secret", bool old_member = false)
+      : members(old_member ? 4 : 3),
+        bench(
+            members, [&](Config& config) { config.login_secret = secret; }, old_member ? 1 : 0, true) {
+    if (old_member) announce_fifth(MachineVersion(4));
+    leader = bench.elect();
+    follower = (leader + 1) % 3;
+    bench.run(milliseconds(200));
+    for (const auto verb : {mvcc::AccessVerb::user_add, mvcc::AccessVerb::user_grant, mvcc::AccessVerb::enable}) {
+      AccessRequest change;
+      change.verb = verb;
+      change.user = change.role = "root";
+      change.password = "pw";
+      bench.ask(leader, change);
+      finish();
+    }
+    REQUIRE(bench[follower].engine->machine().access().enabled);
+  }
+
+  void announce_fifth(MachineVersion knows) {
+    MemberNews news;
+    news.machine_version_max = knows;
+    for (std::size_t i = 0; i < members; ++i) {
+      bench[i].engine->deliver(PeerConnected{MemberId(5), Incarnation(104)});
+      bench[i].engine->deliver(PeerSaid{MemberId(5), news});
+    }
+  }
+  void upgrade() {
+    announce_fifth(mvcc::machine_version_max);
+    bench.run(milliseconds(200));
+  }
+  /// Lets what was asked finish, passwords included.
+  void finish() {
+    bench.run(milliseconds(20));
+    for (std::size_t i = 0; i < members; ++i) {
+      for (PasswordDone& done : std::exchange(bench[i].passwords.done, {})) bench[i].engine->deliver(std::move(done));
+    }
+    bench.run(milliseconds(20));
+  }
+  void pass(Duration time) {
+    for (const Instant until = bench.now + time; bench.now < until;) {
+      bench.now += milliseconds(200);
+      bench.settle();
+    }
+  }
+  [[nodiscard]] const LoggedIn* logged_in(std::size_t node, RequestId request) const {
+    const ReplyBody* body = bench.reply(node, request);
+    return body == nullptr ? nullptr : std::get_if<LoggedIn>(body);
+  }
+  std::string log_in(std::size_t node) {
+    const RequestId request = bench.ask(node, LoginRequest{"root", "pw", {}});
+    finish();
+    REQUIRE(logged_in(node, request) != nullptr);
+    return logged_in(node, request)->token;
+  }
+  bool accepts(std::size_t node, const std::string& token) {
+    const RequestId request = bench.ask(node, LoginRequest{{}, {}, token});
+    finish();
+    if (logged_in(node, request) != nullptr) return true;
+    REQUIRE(bench.refusal(node, request) == Errc::unauthenticated);
+    return false;
+  }
+  /// On the connection as it is.
+  bool may_read(std::size_t node) {
+    const RequestId request = bench.get(node, "a");
+    finish();
+    return bench.response(node, request) != nullptr;
+  }
+  void watch(std::size_t node) {
+    WatchCreate create;
+    create.id = WatchId(1);
+    create.spec.begin = "a";
+    bench.ask(node, create);
+    finish();
+  }
+  /// What a reader of a backup can make.
+  std::string forge(TimelineId timeline) {
+    const mvcc::UserRow& root = *bench[leader].engine->machine().user("root");
+    return write_token({"root", root.credential, ClusterTime::max(), timeline}, root.verifier, bench[leader].passwords);
+  }
+
+  std::size_t members;
+  Bench bench;
+  std::size_t leader = 0;
+  std::size_t follower = 0;
+};
+
+}  // namespace
+
+TEST_CASE("a token names the timeline, works at every member, and cannot be made from the verifier") {
+  Secured cluster;
+  const std::string token = cluster.log_in(cluster.follower);
+  const TimelineId timeline = cluster.bench[cluster.leader].engine->timeline().id;
+  REQUIRE_FALSE(timeline.is_zero());
+  CHECK(read_token(token)->timeline == timeline);
+  for (std::size_t node = 0; node < 3; ++node) {
+    CHECK(cluster.accepts(node, token));
+    CHECK_FALSE(cluster.accepts(node, cluster.forge(timeline)));
+    CHECK_FALSE(cluster.accepts(node, cluster.forge(TimelineId())));
+  }
+  Secured other("another secret");
+  CHECK_FALSE(other.accepts(other.leader, token));
+  CHECK_FALSE(cluster.accepts(cluster.leader, other.log_in(other.leader)));
+}
+
+TEST_CASE("the refusal of a token from another timeline names both") {
+  Secured cluster;
+  const TimelineId own = cluster.bench[cluster.leader].engine->timeline().id;
+  const RequestId request = cluster.bench.ask(cluster.leader, LoginRequest{{}, {}, cluster.forge(own.next())});
+  cluster.finish();
+  REQUIRE(cluster.bench.refusal(cluster.leader, request) == Errc::unauthenticated);
+  const std::string text = std::get<mvcc::Refused>(*cluster.bench.reply(cluster.leader, request)).context;
+  CHECK(text.find(to_string(own)) != std::string::npos);
+  CHECK(text.find(to_string(own.next())) != std::string::npos);
+}
+
+TEST_CASE("a token in use does not expire at any member, and an unused one does") {
+  Secured cluster;
+  const std::string unused = cluster.log_in(cluster.leader);
+  const std::string used = cluster.log_in(cluster.leader);
+  REQUIRE(used != unused);
+  REQUIRE(cluster.accepts(cluster.leader, used));  // this connection then stays idle
+  REQUIRE(cluster.accepts(cluster.follower, used));
+  for (const int pause : {9, 59, 59}) {
+    cluster.pass(minutes(pause));
+    REQUIRE(cluster.may_read(cluster.follower));
+  }
+  CHECK(cluster.may_read(cluster.leader));
+  CHECK(cluster.accepts((cluster.leader + 2) % 3, used));
+  CHECK_FALSE(cluster.accepts((cluster.leader + 2) % 3, unused));
+  cluster.pass(minutes(71));
+  CHECK_FALSE(cluster.may_read(cluster.follower));
+  CHECK_FALSE(cluster.accepts(cluster.leader, used));
+}
+
+TEST_CASE("a busy token costs one log entry in ten minutes, and changes no rule") {
+  Secured cluster;
+  REQUIRE(cluster.accepts(cluster.follower, cluster.log_in(cluster.leader)));
+  const mvcc::Machine& machine = cluster.bench[cluster.leader].engine->machine();
+  const auto rules = machine.access();
+  const Revision revision = machine.revision();
+  const Index before = machine.applied();
+  for (int minute = 0; minute < 25; ++minute) {
+    cluster.pass(minutes(1));
+    for (int i = 0; i < 10; ++i) cluster.bench.get(cluster.follower, "a");
+  }
+  cluster.finish();
+  CHECK(machine.applied().minus(before) == 2);
+  CHECK(machine.access() == rules);
+  CHECK(machine.revision() == revision);
+}
+
+TEST_CASE("an open watch keeps its token in use") {
+  Secured cluster;
+  const std::string token = cluster.log_in(cluster.leader);
+  REQUIRE(cluster.accepts(cluster.follower, token));
+  cluster.watch(cluster.follower);
+  cluster.pass(minutes(75));
+  CHECK(cluster.accepts(cluster.leader, token));
+}
+
+TEST_CASE("a renewal that finds no leader is sent again without another use") {
+  Secured cluster;
+  const std::string token = cluster.log_in(cluster.leader);
+  REQUIRE(cluster.accepts(cluster.follower, token));
+  cluster.pass(minutes(11));
+  cluster.bench[cluster.follower].cut_off = true;
+  cluster.bench.get(cluster.follower, "a", Consistency::serializable);
+  cluster.bench.run(seconds(20));
+  const ClusterTime signed_until = read_token(token)->until;
+  const mvcc::Machine& machine = cluster.bench[cluster.leader].engine->machine();
+  REQUIRE(machine.token_expiry("root", signed_until) == signed_until);
+  cluster.bench[cluster.follower].cut_off = false;
+  cluster.bench.run(seconds(10));
+  CHECK(machine.token_expiry("root", signed_until) > signed_until);
+}
+
+TEST_CASE("beside an older member tokens have the form that it verifies, and last for an hour") {
+  Secured cluster("secret", true);
+  const std::string token = cluster.log_in(cluster.leader);
+  CHECK(token.starts_with("conclave1."));
+  CHECK(is_signed(token, "pw", cluster.bench[0].passwords));
+  cluster.pass(minutes(59));
+  CHECK(cluster.accepts(cluster.follower, token));
+  cluster.pass(minutes(2));
+  CHECK_FALSE(cluster.may_read(cluster.follower));
+  CHECK_FALSE(cluster.accepts(cluster.follower, token));
+}
+
+TEST_CASE("legacy tokens end with the upgrade, but watches and logins by password stay") {
+  Secured cluster("secret", true);
+  const std::string legacy = cluster.log_in(cluster.leader);
+  REQUIRE(cluster.accepts(cluster.follower, cluster.forge(TimelineId())));
+  cluster.watch(cluster.follower);
+  cluster.upgrade();
+  CHECK(cluster.may_read(cluster.leader));
+  CHECK_FALSE(cluster.may_read(cluster.follower));
+  CHECK_FALSE(cluster.accepts(cluster.follower, legacy));
+  cluster.bench.write(cluster.leader, "put a 1");
+  cluster.finish();
+  CHECK(cluster.bench[cluster.follower].clients.ended.empty());
+  CHECK(cluster.bench[cluster.follower].clients.pushed.size() == 1);
+  CHECK(cluster.accepts(cluster.leader, cluster.log_in(cluster.follower)));
+}
+
+TEST_CASE("a login between machine version 5 and the timeline waits, and gets a token of the timeline") {
+  Secured cluster("secret", true);
+  Bench::Node& leader = cluster.bench[cluster.leader];
+  const RequestId login = cluster.bench.ask(cluster.leader, LoginRequest{"root", "pw", {}});
+  cluster.bench.settle();
+  cluster.announce_fifth(mvcc::machine_version_max);
+  cluster.bench.step();
+  cluster.bench.settle();  // no time passes, so the leader has not drawn the timeline
+  REQUIRE(leader.engine->machine().meta().machine_version == mvcc::machine_version_max);
+  REQUIRE(leader.engine->timeline().id.is_zero());
+  leader.engine->deliver(std::exchange(leader.passwords.done, {}).at(0));
+  const RequestId forged = cluster.bench.ask(cluster.follower, LoginRequest{{}, {}, cluster.forge(TimelineId())});
+  cluster.bench.settle();
+  CHECK(cluster.bench.reply(cluster.leader, login) == nullptr);
+  cluster.bench.run(milliseconds(200));
+  CHECK(cluster.bench.refusal(cluster.follower, forged) == Errc::unauthenticated);
+  REQUIRE(cluster.logged_in(cluster.leader, login) != nullptr);
+  CHECK(read_token(cluster.logged_in(cluster.leader, login)->token)->timeline == leader.engine->timeline().id);
+}
+
+TEST_CASE("a follower that has not applied the timeline catches up before it judges a token") {
+  Secured cluster("secret", true);
+  Bench::Node& lagging = cluster.bench[cluster.follower];
+  lagging.cut_off = true;
+  cluster.upgrade();
+  const std::string token = cluster.log_in(cluster.leader);
+  REQUIRE(lagging.engine->timeline().id.is_zero());
+  lagging.cut_off = false;
+  const RequestId request = cluster.bench.ask(cluster.follower, LoginRequest{{}, {}, token});
+  cluster.bench.run(seconds(1));
+  CHECK(cluster.logged_in(cluster.follower, request) != nullptr);
+}
+
+TEST_CASE("a password check names its user and the client's address") {
+  Secured cluster;
+  Bench::Node& node = cluster.bench[cluster.leader];
+  node.engine->deliver(ClientConnected{ConnectionId(2), {}, "10.0.0.7:41234"});
+  node.engine->deliver(ClientAsked{ConnectionId(2), RequestId(1), LoginRequest{"nobody", "pw", {}}});
+  cluster.finish();
+  CHECK(node.passwords.last_check.user == "nobody");
+  CHECK(node.passwords.last_check.address == "10.0.0.7:41234");
+  CHECK(node.passwords.last_check.verifier.empty());
+}
