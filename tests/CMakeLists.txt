@@ -211,7 +211,7 @@ foreach(part changing_members crowd_memory access)
 endforeach()
 set_tests_properties(gateway_client_programs gateway_changing_members gateway_crowd_memory gateway_access PROPERTIES TIMEOUT 900)
 foreach(part etcdctl v2_property v2_waits bounds slow_watcher slow_clients many_waiters leadership queues few_descriptors priorities moving
-    certificates journal watch_needs_leader)
+    certificates journal watch_needs_leader unknown_outcomes)
   add_test(NAME gateway_${part} COMMAND Python3::Interpreter "${CMAKE_SOURCE_DIR}/tests/gateway/${part}.py" "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/conclaved")
 endforeach()
 add_library(hanging_disk MODULE gateway/hanging_disk.c)

@@ -200,6 +200,27 @@ def maintenance_is_for_root(root, ann):
     ann.done("maintenance/alarm")
 
 
+def the_whole_state_is_for_root(cluster, root):
+    """Reading all keys, or all in one's home, is not enough. With the role root the home does not count."""
+    root.done("auth/role/add", name="reader")
+    root.done("auth/role/grant", name="reader", perm={"permType": "READ", "key": coded("\0"), "range_end": coded("\0")})
+    root.done("auth/user/add", name="auditor", password="auditor-secret")
+    root.done("auth/user/grant", user="auditor", role="reader")
+    bo = Door(cluster, "bo")
+    for door in (Door(cluster, "auditor"), bo):
+        for call in ("hash", "hashkv", "snapshot"):
+            door.refused(NO_RIGHT, f"maintenance/{call}")
+    root.done("auth/user/grant", user="bo", role="root")
+    revision = root.done("kv/put", key=coded("outside"))["header"]["revision"]
+    for _ in cluster.names:
+        root.done("kv/range", key=coded("outside"))  # each member has applied the grant
+    assert bo.done("maintenance/hashkv", revision=revision)["hash"] == root.done("maintenance/hashkv", revision=revision)["hash"]
+    request = urllib.request.Request(f"http://127.0.0.1:{cluster.http_ports[0]}/v3/maintenance/snapshot", b"{}", bo.headers)
+    with urllib.request.urlopen(request, timeout=30) as stream:
+        assert b"secret/a" in b"".join(base64.b64decode(json.loads(line)["result"]["blob"]) for line in stream)
+    root.done("auth/user/delete", name="auditor")
+
+
 def etcdctl_manages_users(cluster):
     if shutil.which("etcdctl") is None:
         return print("no etcdctl is installed")
@@ -273,6 +294,7 @@ def main(arguments):
         a_home_is_not_seen(cluster, root)
         a_home_has_a_tree_of_v2(cluster, root)
         maintenance_is_for_root(root, ann)
+        the_whole_state_is_for_root(cluster, root)
         etcdctl_manages_users(cluster)
     directory = pathlib.Path(arguments[1]) / "client_programs"
     directory.mkdir(parents=True, exist_ok=True)

@@ -69,7 +69,7 @@ void EngineLink::on_login(ConnectionId connection, const engine::ReplyBody& body
   if (found.empty()) return;
   EngineLine& line = *found.mapped();
   const auto* in = std::get_if<engine::LoggedIn>(&body);
-  if (in != nullptr && !in->home.empty()) line.home.emplace(in->home);
+  if (in != nullptr && !in->home.empty() && !line.identity.whole_store) line.home.emplace(in->home);
   // Who came with a token is that user or nobody: what was asked must not run as somebody else, or outside of the home. Others may
   // do what nobody may: all, where access control is off.
   if (in == nullptr) forget(line);

@@ -8,6 +8,16 @@ constexpr std::uint64_t bytes_at_a_time = 256 * 1024;
 }  // namespace
 
 void StateReader::next(Done done) {
+  if (begun_) return read_page(std::move(done));
+  // To the engine the pages are ordinary ranges. Its hash has the rule that is wanted here: only root reads the whole state.
+  context_.link.ask(identity_, engine::HashRequest{},
+                    [self = shared_from_this(), done = std::move(done)](const engine::ReplyHeader&, const engine::ReplyBody& body) {
+                      if (const auto* refused = refused_in(body)) return done(nullptr, api_error(*refused));
+                      self->read_page(done);
+                    });
+}
+
+void StateReader::read_page(Done done) {
   const auto keep = std::make_shared<const std::string>(from_);
   mvcc::RangeOp op;
   op.keys = {mvcc::KeySelector::Kind::from, *keep, {}};

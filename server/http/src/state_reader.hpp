@@ -8,12 +8,14 @@
 
 namespace conclave::gateway {
 
-/// Reads everything as it was at one revision, in pages that hold up nobody.
+/// Reads everything as it was at one revision, in pages that hold up nobody. It needs the role root, and ignores the user's home.
 class StateReader : public std::enable_shared_from_this<StateReader> {
  public:
   /// `at` zero: as it is. `context` outlives it.
   StateReader(const CallContext& context, Identity identity, Revision at)
-      : context_(context), identity_(std::move(identity)), at_(at) {}
+      : context_(context), identity_(std::move(identity)), at_(at) {
+    identity_.whole_store = true;
+  }
 
   /// The next page, for which `last` tells whether it is the last one, or why there is none. One at a time.
   struct Page {
@@ -25,6 +27,8 @@ class StateReader : public std::enable_shared_from_this<StateReader> {
   void next(Done done);
 
  private:
+  void read_page(Done done);
+
   const CallContext& context_;
   Identity identity_;
   Revision at_;

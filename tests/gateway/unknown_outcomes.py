@@ -1,0 +1,51 @@
+#!/usr/bin/env python3
+"""An error that is answered while the write can still happen is in the manual's table of unknown outcomes.
+
+    unknown_outcomes.py CONCLAVED
+"""
+import json
+import pathlib
+import signal
+import sys
+import urllib.error
+import urllib.request
+
+from cluster import Cluster
+
+MANUAL = pathlib.Path(__file__).resolve().parents[2] / "docs/http.md"
+
+
+def documented():
+    """The cells of each row."""
+    section = MANUAL.read_text().partition("**Unknown outcomes.**")[2].partition("After every other error")[0]
+    return [[cell.strip() for cell in line.split("|")[1:-1]] for line in section.splitlines() if line.startswith("|")]
+
+
+def put_without_quorum(cluster, headers):
+    """The leader takes the write into its log, and cannot commit it before it answers."""
+    leader = cluster.await_leader()
+    followers = [process for i, process in enumerate(cluster.processes) if i != leader]
+    request = urllib.request.Request(f"http://127.0.0.1:{cluster.http_ports[leader]}/v3/kv/put", b'{"key":"YQ=="}', headers)
+    for process in followers:
+        process.send_signal(signal.SIGSTOP)
+    try:
+        urllib.request.urlopen(request, timeout=60)
+    except urllib.error.HTTPError as refused:
+        return refused.code, json.load(refused)
+    finally:
+        for process in followers:
+            process.send_signal(signal.SIGCONT)
+    raise AssertionError("a write succeeded without a quorum")
+
+
+def main(conclaved):
+    with Cluster(conclaved) as cluster:
+        for headers in ({"Grpc-Timeout": "300m"}, {}):
+            cluster.call(0, "/v3/kv/put", {"key": "Yg=="})
+            status, answer = put_without_quorum(cluster, headers)
+            row = (str(answer["code"]), str(status), f"`{answer['message']}`")
+            assert row in [(cells[0].split()[0], cells[1], cells[2]) for cells in documented()], row
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])
