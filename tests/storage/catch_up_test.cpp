@@ -11,6 +11,7 @@
 #include "bare_member.hpp"
 #include "conclave/codec/batch_codec.hpp"
 #include "conclave/codec/command_encoder.hpp"
+#include "conclave/storage/check.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
 
@@ -156,6 +157,15 @@ TEST_CASE("entries that others took the place of are not applied, though they st
   REQUIRE(status == 0);
   std::vector<std::uint64_t> terms(41, 2);
   std::fill(terms.begin(), terms.begin() + 10, 1);
+
+  // Readers keep no entry in memory, so the truncation reaches back beyond what they hold.
+  NullLogSink quiet;
+  const auto checked = check_directory(scratch.path(), codec_of_batches, quiet, [](const std::string&) {});
+  if (!checked.has_value()) FAIL(checked.error().message());
+  const auto stopped = read_stopped_member(scratch.path(), codec_of_batches, quiet);
+  if (!stopped.has_value()) FAIL(stopped.error().message());
+  CHECK(stopped->machine->state_hash() == hash_of(terms));
+
   const auto storage = open_storage(options);
   if (!storage.has_value()) FAIL(storage.error().message());
   check_found(storage->opened.recovered, 0, 40, terms);

@@ -1,7 +1,7 @@
 #include "conclave/storage/check.hpp"
 
 #include <algorithm>
-#include <array>
+#include <limits>
 #include <utility>
 
 #include "catch_up.hpp"
@@ -10,60 +10,13 @@
 #include "log_reader.hpp"
 #include "log_recovery.hpp"
 #include "machine_loader.hpp"
+#include "revision_times.hpp"
+#include "scratch_copy.hpp"
 
 namespace conclave::storage {
 namespace {
 
-/// Below the directory, and whether their files are linked: those are never changed in place, WiredTiger changes its own.
-constexpr std::array<std::pair<const char*, bool>, 4> files_of_directory = {
-    {{"db", false}, {"log", true}, {"db/history", true}, {"db/runs", true}}};
-
-Result<void> take_files(const std::filesystem::path& from, const std::filesystem::path& to, bool linked) {
-  if (auto made = make_directory(to); !made.has_value()) return made;
-  std::error_code failed;
-  for (const auto& entry : std::filesystem::directory_iterator(from, failed)) {
-    if (!entry.is_regular_file()) continue;
-    const auto target = to / entry.path().filename();
-    if (linked)
-      std::filesystem::create_hard_link(entry.path(), target, failed);
-    else
-      std::filesystem::copy_file(entry.path(), target, failed);
-    if (failed) return fail(Errc::io_error, "copying " + entry.path().string() + ": " + failed.message());
-  }
-  if (failed) return fail(Errc::io_error, "listing " + from.string() + ": " + failed.message());
-  return {};
-}
-
-/// What is checked, beside the directory itself.
-class Likeness {
- public:
-  static Result<Likeness> of(const std::filesystem::path& root) {
-    Likeness likeness(root / "check");
-    if (auto made = empty_directory(likeness.path_); !made.has_value()) return fail(made.error());
-    for (const auto& [name, linked] : files_of_directory) {
-      const auto there = is_there(root / name);
-      if (!there.has_value()) return fail(there.error());
-      if (!*there) continue;
-      if (auto taken = take_files(root / name, likeness.path_ / name, linked); !taken.has_value()) return fail(taken.error());
-    }
-    std::error_code failed;
-    std::filesystem::copy_file(root / "MARK", likeness.path_ / "MARK", failed);
-    if (failed) return fail(Errc::corruption, "copying " + (root / "MARK").string() + ": " + failed.message());
-    return likeness;
-  }
-  ~Likeness() {
-    std::error_code ignored;
-    if (!path_.empty()) std::filesystem::remove_all(path_, ignored);
-  }
-  Likeness(Likeness&& other) noexcept : path_(std::exchange(other.path_, {})) {}
-  Likeness& operator=(Likeness&&) = delete;
-
-  [[nodiscard]] const std::filesystem::path& path() const { return path_; }
-
- private:
-  explicit Likeness(std::filesystem::path path) : path_(std::move(path)) {}
-  std::filesystem::path path_;
-};
+using SayLine = std::function<void(const std::string&)>;
 
 /// Every row, also of history that no start reads.
 Result<std::uint64_t> count_rows(StateTable& table) {
@@ -87,66 +40,111 @@ Result<void> check_meeting(const LogIndex& index, const mvcc::MetaRow& meta) {
                                     ", where the log has an entry of term " + to_string(rows->front().entry->id.term));
 }
 
-Result<void> check_log_and_state(const std::filesystem::path& root, const engine::BatchCodec& batches, LogSink& log,
-                                 const std::function<void(const std::string&)>& say) {
+/// With `say` every row is verified; without it only those that the machine needs are read.
+Result<std::unique_ptr<mvcc::Machine>> machine_in(WtConnection& connection, std::uint64_t generation, const SayLine& say) {
+  auto table = StateTable::open(connection, generation);
+  if (!table.has_value()) return fail(table.error());
+  const auto rows = say ? count_rows(*table) : Result<std::uint64_t>(0);
+  if (!rows.has_value()) return fail(rows.error());
+  auto machine = load_machine(*table, {});
+  if (machine.has_value() && say) say("state: " + std::to_string(*rows) + " rows, as of index " + to_string((*machine)->applied()));
+  return machine;
+}
+
+Result<std::unique_ptr<mvcc::Machine>> read_checkpoint(const std::filesystem::path& root, std::uint64_t generation, LogSink& log,
+                                                       const SayLine& say) {
+  auto connection = WtConnection::open(root / "db", "config_base=false,use_environment=false,mmap=false,log=(enabled=false)", log);
+  if (!connection.has_value()) return fail(connection.error());
+  auto machine = machine_in(**connection, generation, say);
+  static_cast<void>((*connection)->close());  // the copy is discarded, so it does not matter what a close fails to write
+  return machine;
+}
+
+/// How far the log is applied.
+enum class ReplayTo : std::uint8_t { committed, end };
+
+Result<StoppedMember> read_log_and_state(const std::filesystem::path& root, ReplayTo extent, const engine::BatchCodec& batches,
+                                         LogSink& log, const SayLine& say) {
   const auto mark = DurableMark::open(root);
   if (!mark.has_value()) return fail(mark.error());
   SegmentDirectory segments(root / "log", 0);
   const auto head = read_head(segments);
   if (!head.has_value()) return fail(head.error());
-  if (auto whole = check_mark(*mark, *head); !whole.has_value()) return whole;
-
-  auto connection = WtConnection::open(root / "db", "config_base=false,use_environment=false,mmap=false,log=(enabled=false)", log);
-  if (!connection.has_value()) return fail(connection.error());
-  auto table = StateTable::open(**connection, head->generation);
-  if (!table.has_value()) return fail(table.error());
-  const auto rows = count_rows(*table);
-  if (!rows.has_value()) return fail(rows.error());
-  auto machine = load_machine(*table, {});
+  if (auto whole = check_mark(*mark, *head); !whole.has_value()) return fail(whole.error());
+  auto machine = read_checkpoint(root, head->generation, log, say);
   if (!machine.has_value()) return fail(machine.error());
   const mvcc::MetaRow meta = (*machine)->meta();
-  say("state: " + std::to_string(*rows) + " rows, as of index " + to_string(meta.applied));
 
   LogIndex index;
-  const Index settled = std::max(meta.applied, std::min(mark->settled(), head->last.index));
-  const auto recovered = recover_log(segments, index, settled, 0);
+  const Index last =
+      std::max(meta.applied, extent == ReplayTo::end ? head->last.index : std::min(mark->settled(), head->last.index));
+  const auto recovered = recover_log(segments, index, last, 0);
   if (!recovered.has_value()) return fail(recovered.error());
-  say("log: " + std::to_string(head->sequence) + " writes, the last one with index " + to_string(head->last.index) + " of term " +
-      to_string(head->last.term));
+  if (say)
+    say("log: " + std::to_string(head->sequence) + " writes, the last one with index " + to_string(head->last.index) + " of term " +
+        to_string(head->last.term));
   if (head->last.index < meta.applied)
     return fail(Errc::corruption,
                 "the log ends at index " + to_string(head->last.index) + ", but the state is at " + to_string(meta.applied));
-  if (auto meets = check_meeting(index, meta); !meets.has_value()) return meets;
-  if (auto done = replay(
-          index, settled, batches, **machine, [](const mvcc::StateDelta&) {}, [] { return Result<void>(); });
-      !done.has_value())
-    return done;
-  say("together: revision " + to_string((*machine)->revision()) + ", hash " + std::to_string((*machine)->state_hash()) +
-      " at index " + to_string((*machine)->applied()));
-  return {};
+  if (auto meets = check_meeting(index, meta); !meets.has_value()) return fail(meets.error());
+  const auto replayed = replay(
+      index, last, batches, **machine, [](const mvcc::StateDelta&) {}, [] { return Result<void>(); });
+  if (!replayed.has_value()) return fail(replayed.error());
+
+  StoppedMember member;
+  member.fresh = head->sequence == 0;
+  member.membership = recovered->memberships.at(head->last.index);
+  member.machine = std::move(*machine);
+  return member;
+}
+
+Result<Owner> owner_in(const std::filesystem::path& directory) {
+  const auto path = directory / "IDENTITY";
+  const auto there = is_there(path);
+  if (!there.has_value()) return fail(there.error());
+  if (!*there) return fail(Errc::wrong_member, directory.string() + " is no data directory: it has no file IDENTITY");
+  auto identity = read_file(path).and_then([&](const std::string& text) { return decode_identity(text, path); });
+  if (!identity.has_value()) return fail(identity.error());
+  return std::move(identity->owner);
+}
+
+std::optional<std::int64_t> time_of_newest_note(const std::filesystem::path& root) {
+  const auto times = RevisionTimes::open(root);
+  if (!times.has_value()) return std::nullopt;
+  const auto& [token, notes, more] = times->read(0, Revision(std::numeric_limits<std::uint64_t>::max()));
+  return notes.empty() ? std::nullopt : std::optional(notes.back().millis);
 }
 
 }  // namespace
 
 Result<void> check_directory(const std::filesystem::path& directory, const engine::BatchCodec& batches, LogSink& log,
                              const std::function<void(const std::string&)>& say) {
-  const auto path = directory / "IDENTITY";
-  const auto there = is_there(path);
-  if (!there.has_value()) return fail(there.error());
-  if (!*there) return fail(Errc::wrong_member, directory.string() + " is no data directory: it has no file IDENTITY");
-  const auto lock = File::open(directory / "LOCK", File::Mode::write);
-  if (!lock.has_value()) return fail(lock.error());
-  const auto locked = lock->try_lock();
-  if (!locked.has_value()) return fail(locked.error());
-  if (!*locked)
-    return fail(Errc::already_exists, "a process has the data directory " + directory.string() + " open: stop it first");
-  const auto identity = read_file(path).and_then([&](const std::string& text) { return decode_identity(text, path); });
-  if (!identity.has_value()) return fail(identity.error());
-  say("member: " + identity->owner.name + " of cluster " + to_string(identity->owner.cluster) + " (token \"" +
-      identity->owner.cluster_token + "\")");
-  const auto likeness = Likeness::of(directory);
-  if (!likeness.has_value()) return fail(likeness.error());
-  return check_log_and_state(likeness->path(), batches, log, say);
+  const auto owner = owner_in(directory);
+  if (!owner.has_value()) return fail(owner.error());
+  const auto copy = ScratchCopy::of(directory);
+  if (!copy.has_value()) return fail(copy.error());
+  say("member: " + owner->name + " of cluster " + to_string(owner->cluster) + " (token \"" + owner->cluster_token + "\")");
+  const auto has_mark = is_there(copy->path() / "MARK");
+  if (!has_mark.has_value()) return fail(has_mark.error());
+  if (!*has_mark) return fail(Errc::corruption, (directory / "MARK").string() + " is missing");
+  const auto member = read_log_and_state(copy->path(), ReplayTo::committed, batches, log, say);
+  if (!member.has_value()) return fail(copy->in_terms_of_original(member.error()));
+  const mvcc::Machine& machine = *member->machine;
+  say("together: revision " + to_string(machine.revision()) + ", hash " + std::to_string(machine.state_hash()) + " at index " +
+      to_string(machine.applied()));
+  return {};
+}
+
+Result<StoppedMember> read_stopped_member(const std::filesystem::path& directory, const engine::BatchCodec& batches, LogSink& log) {
+  auto owner = owner_in(directory);
+  if (!owner.has_value()) return fail(owner.error());
+  const auto copy = ScratchCopy::of(directory);
+  if (!copy.has_value()) return fail(copy.error());
+  auto member = read_log_and_state(copy->path(), ReplayTo::end, batches, log, {});
+  if (!member.has_value()) return fail(copy->in_terms_of_original(member.error()));
+  member->owner = std::move(*owner);
+  member->last_write_millis = time_of_newest_note(copy->path());
+  return member;
 }
 
 }  // namespace conclave::storage

@@ -112,6 +112,12 @@ Result<bool> File::try_lock() const {
   return failed("locking", path_, errno);
 }
 
+Result<bool> File::try_lock_shared() const {
+  if (::flock(fd_, LOCK_SH | LOCK_NB) == 0) return true;
+  if (errno == EWOULDBLOCK) return false;
+  return failed("locking", path_, errno);
+}
+
 Result<void> File::reserve(std::uint64_t bytes) const {
   const int code = ::posix_fallocate(fd_, 0, static_cast<::off_t>(bytes));
   if (code != 0) return failed("reserving room for", path_, code);

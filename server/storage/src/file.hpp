@@ -37,6 +37,8 @@ class File {
   void uncache_behind(std::uint64_t offset) const;
   /// Takes the whole file for this open description until it is closed. False: another one has it.
   [[nodiscard]] Result<bool> try_lock() const;
+  /// The same for a reader: it excludes try_lock() but not other readers, and needs no write access.
+  [[nodiscard]] Result<bool> try_lock_shared() const;
   /// Reserves real blocks for the first `bytes` bytes.
   [[nodiscard]] Result<void> reserve(std::uint64_t bytes) const;
   /// Where the blocks end, from `offset` on, that were written before; what is only reserved reads as zeros, and its first write

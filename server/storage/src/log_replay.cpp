@@ -87,10 +87,12 @@ void LogReplay::drop_settled() {
 void LogReplay::truncate(raft::SnapshotMeta meta) {
   const auto last = meta.last;
   const auto base = log_.base ? log_.base->last.index : Index(0);
-  if (last.index < base) {
-    // The oldest segments, which held what was truncated here, are gone or were passed over.
+  if (last.index < base && !index_.find(last.index)) {
+    // The oldest segments, which held what was truncated here, are gone.
     restart(std::move(meta));
   } else {
+    // Entries that were only dropped from memory stay in the index: the state may still need them.
+    if (last.index < base) log_.base = std::move(meta);
     while (!kept_.empty() && kept_.back().entry->id.index > last.index) {
       bytes_ -= kept_.back().bytes;
       kept_.pop_back();
