@@ -205,6 +205,7 @@ void Links::on_hello(Link& link, const protocol::Frame& frame) {
   link.member = hello->member;
   link.features = hello->features;
   requests_max_ = std::max<std::uint32_t>(1, hello->requests_max);
+  if (hello->request_bytes_max != 0) shared_.request_bytes_max = hello->request_bytes_max;
   if (candidate_ && candidate_->id == link.id)
     take_over();
   else if (candidate_)  // a second try, which is not needed any more

@@ -119,8 +119,8 @@ void Operations::send(OperationId id, Operation& operation, LinkId link) {
   operation.wire_id = shared_.next_wire_id();
   Bytes frame = encode(operation);
   const std::size_t bytes = frame.size() - protocol::frame_header_bytes;
-  if (bytes > protocol::request_bytes_max)  // a member would close the link for it, and that of every repeat
-    return complete(id, too_large("a request", bytes, "bytes", protocol::request_bytes_max));
+  if (bytes > shared_.request_bytes_max)  // a member would close the link for it, and that of every repeat
+    return complete(id, too_large("a request", bytes, "bytes", shared_.request_bytes_max));
   operation.in_flight = true;
   operation.link = link;
   in_flight_[link].insert({operation.wire_id, id});

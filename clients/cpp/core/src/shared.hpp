@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "conclave/client/session_core.hpp"
+#include "conclave/protocol/limits.hpp"
 #include "home.hpp"
 #include "wire.hpp"
 
@@ -30,6 +31,7 @@ struct Shared {
   std::uint64_t features = 0;  ///< of the serving link
   std::uint64_t wire_ids = 0;
   Home home{};  ///< of the user
+  std::size_t request_bytes_max = protocol::request_bytes_max;  ///< as the member that greeted last has it
 
   /// The id of a request on the wire; never used again.
   [[nodiscard]] std::uint64_t next_wire_id() { return ++wire_ids; }
