@@ -10,6 +10,7 @@
 #include "conclave/backup/whole_file.hpp"
 #include "conclave/base/assert.hpp"
 #include "conclave/base/little_endian.hpp"
+#include "conclave/base/text.hpp"
 
 namespace conclave::backup {
 namespace {
@@ -130,14 +131,15 @@ int value_of_digit(char digit) {
 }  // namespace
 
 Result<std::unique_ptr<Key>> read_key_file(const std::filesystem::path& path) {
-  const auto file = read_tail(path, key_file_bytes_max);
+  const auto file = read_start(path, key_file_bytes_max + 1);
   if (!file) return fail(file.error());
   const auto no_key = [&] {
     return fail(Errc::invalid_argument,
                 path.string() + " is no key: 64 hexadecimal digits make one, as `openssl rand -hex 32` prints them");
   };
-  ByteView text = file->bytes;
-  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);  // some editors begin a file so
+  const auto decoded = decode_text(*file, path.string());
+  if (!decoded || file->size() > key_file_bytes_max) return no_key();
+  ByteView text = *decoded;
   while (!text.empty() && std::isspace(static_cast<unsigned char>(text.back())) != 0) text.remove_suffix(1);
   while (!text.empty() && std::isspace(static_cast<unsigned char>(text.front())) != 0) text.remove_prefix(1);
   if (text.size() != 2 * key_bytes) return no_key();

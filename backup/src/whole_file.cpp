@@ -42,6 +42,19 @@ Result<std::size_t> read_some(const OpenFile& file, const std::filesystem::path&
   return got;
 }
 
+/// Opening a named pipe that has no writer would wait for ever without O_NONBLOCK, which regular files ignore.
+constexpr int read_regular = O_RDONLY | O_NONBLOCK;
+
+Result<std::uint64_t> size_of_regular(const OpenFile& file, const std::filesystem::path& path) {
+  struct ::stat status {};
+  if (::fstat(file.fd, &status) != 0) return file_error("looking at", path, errno);
+  if (S_ISDIR(status.st_mode)) return fail(Errc::invalid_argument, path.string() + " is a directory, not a file");
+  if (!S_ISREG(status.st_mode))
+    return fail(Errc::invalid_argument,
+                path.string() + " is a pipe or device, but a backup is read more than once; save it to a file first");
+  return static_cast<std::uint64_t>(status.st_size);
+}
+
 }  // namespace
 
 std::filesystem::path WholeFile::part() const {
@@ -102,8 +115,9 @@ Result<void> WholeFile::finish() {
 }
 
 Result<void> read_pieces(const std::filesystem::path& path, const std::function<Result<void>(ByteView)>& on_piece) {
-  const OpenFile file(path, O_RDONLY);
+  const OpenFile file(path, read_regular);
   if (file.fd < 0) return file_error("opening", path, errno);
+  if (const auto size = size_of_regular(file, path); !size) return fail(size.error());
   std::string piece(piece_bytes, '\0');
   for (std::uint64_t offset = 0;;) {
     const auto count = read_some(file, path, offset, piece);
@@ -114,13 +128,28 @@ Result<void> read_pieces(const std::filesystem::path& path, const std::function<
   }
 }
 
-Result<FileTail> read_tail(const std::filesystem::path& path, std::size_t count) {
+Result<std::string> read_start(const std::filesystem::path& path, std::size_t count) {
   const OpenFile file(path, O_RDONLY);
   if (file.fd < 0) return file_error("opening", path, errno);
-  struct ::stat status {};
-  if (::fstat(file.fd, &status) != 0) return file_error("looking at", path, errno);
-  if (!S_ISREG(status.st_mode)) return fail(Errc::invalid_argument, path.string() + " is no file");
-  FileTail tail{{}, static_cast<std::uint64_t>(status.st_size)};
+  std::string bytes(count, '\0');
+  std::size_t got = 0;
+  while (got < count) {
+    const ::ssize_t more = ::read(file.fd, bytes.data() + got, count - got);
+    if (more < 0 && errno == EINTR) continue;
+    if (more < 0) return file_error("reading", path, errno);
+    if (more == 0) break;
+    got += static_cast<std::size_t>(more);
+  }
+  bytes.resize(got);
+  return bytes;
+}
+
+Result<FileTail> read_tail(const std::filesystem::path& path, std::size_t count) {
+  const OpenFile file(path, read_regular);
+  if (file.fd < 0) return file_error("opening", path, errno);
+  const auto size = size_of_regular(file, path);
+  if (!size) return fail(size.error());
+  FileTail tail{{}, *size};
   tail.bytes.resize(std::min<std::uint64_t>(count, tail.size));
   const auto got = read_some(file, path, tail.size - tail.bytes.size(), tail.bytes);
   if (!got) return fail(got.error());

@@ -47,7 +47,10 @@ Result<std::string> decrypted(ByteView file, const Key* key) {
 TEST_CASE("a key is read however its file was saved, and anything else is refused with what helps") {
   const auto key = key_of(digits);
   REQUIRE(key.has_value());
-  for (const std::string& text : {digits + "\n", digits + "\r\n", "\xef\xbb\xbf" + digits + "\r\n", "  " + digits + "\n\n"}) {
+  std::string utf16 = "\xff\xfe";  // as PowerShell redirects output
+  for (const char c : digits + "\r\n") utf16 += std::string{c, '\0'};
+  for (const std::string& text :
+       {utf16, digits + "\n", digits + "\r\n", "\xef\xbb\xbf" + digits + "\r\n", "  " + digits + "\n\n"}) {
     const auto same = key_of(text);
     REQUIRE(same.has_value());
     CHECK((*same)->name() == (*key)->name());

@@ -37,6 +37,8 @@ class WholeFile {
 
 /// Hands the file on in pieces; ends with what `on_piece` gives, if that is an error.
 [[nodiscard]] Result<void> read_pieces(const std::filesystem::path& path, const std::function<Result<void>(ByteView)>& on_piece);
+/// At most the first `count` bytes. Unlike the other readers it also takes a pipe, and waits for its writer.
+[[nodiscard]] Result<std::string> read_start(const std::filesystem::path& path, std::size_t count);
 /// At most the last `count` bytes, and the size of the file.
 struct FileTail {
   std::string bytes;
