@@ -27,7 +27,7 @@ LAYERS = {
     "server/codec": "codec", "server/http": "gateway", "server/http/core": "gateway_core",
      "server/storage": "storage", "server/transport": "transport", "server/telemetry": "telemetry", "server/dashboard": "dashboard", "server/app": "app",
     "protocol/v2_nodes": "v2_nodes", "backup": "backup", "backup/core": "backup_core", "backup/restore": "restore",
-    "backup/archive": "archive", "backup/shipper": "shipper",
+    "backup/archive": "archive", "backup/shipper": "shipper", "backup/rollback": "rollback",
     "clients/cpp": "client", "clients/cpp/core": "session_core", "clients/c": "client_c", "recipes": "recipes",
     "recipes/core": "recipes_core", "examples/scheduler/core": "scheduler_core",
     "examples/scheduler/api": "scheduler_http", "examples/scheduler/api/core": "scheduler_api",

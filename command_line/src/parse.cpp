@@ -135,6 +135,14 @@ void parse(CLI::App& app, int argc, const char* const* argv) {
   parse(app, std::vector<std::string>(argv + std::min(argc, 1), argv + argc));
 }
 
+void refuse_empty(CLI::App& app, const std::vector<std::string>& names) {
+  for (CLI::Option* option : app.get_options()) {
+    if (std::none_of(names.begin(), names.end(), [&](const std::string& name) { return option->check_name(name); })) continue;
+    option->check(validator_of([](std::string& text) { return std::string(text.empty() ? "the value is empty" : ""); }));
+  }
+  for (CLI::App* verb : app.get_subcommands([](CLI::App*) { return true; })) refuse_empty(*verb, names);
+}
+
 std::string explain(const CLI::App& app, const CLI::ParseError& error) {
   const bool verb_missing = verb_of(app).get_require_subcommand_min() > 0 && !app.remaining(true).empty();
   if (verb_missing || dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr) return explain_rest(app);

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """snapshot_test.py BIN_DIR: copies in files, what damages them, and clusters that are made of them."""
 import random
+import shutil
 import subprocess
 import threading
 import time
@@ -61,9 +62,12 @@ class SnapshotTest(BackupTest):
         old = self.members("old", names=["n1"]).serve()
         copy = self.folder / "copy"
         old.ctl("snapshot", "save", copy)
+        before = old.json("get", "k")["header"]["cluster_id"]
         old.kill()
-        refused = self.restore(copy, old, code=2)
-        self.assertIn("--cluster-token", refused.stderr)
+        self.assertIn("is a data directory already", self.restore(copy, old, code=1).stderr)
+        shutil.rmtree(old.folder / "n1")
+        self.restore(copy, old)  # the same token, names and addresses
+        self.assertNotEqual(old.serve().json("get", "k")["header"]["cluster_id"], before)
 
     def test_a_copy_goes_on_after_broken_connections(self):
         cluster = self.members("one", names=["n1"]).serve()

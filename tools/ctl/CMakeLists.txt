@@ -6,7 +6,7 @@ list(FILTER ctl_sources EXCLUDE REGEX "/main\\.cpp$")
 # Everything but main(), so that the parsers can be tested.
 add_library(conclave_ctl STATIC ${ctl_sources})
 target_include_directories(conclave_ctl PUBLIC src)
-target_link_libraries(conclave_ctl PUBLIC conclave_client conclave_recipes conclave_command_line conclave_backup nlohmann_json::nlohmann_json
+target_link_libraries(conclave_ctl PUBLIC conclave_client conclave_recipes conclave_command_line conclave_backup conclave_rollback nlohmann_json::nlohmann_json
   PRIVATE OpenSSL::Crypto)
 target_compile_definitions(conclave_ctl PUBLIC CONCLAVE_VERSION="${PROJECT_VERSION}")
 conclave_warnings(conclave_ctl)

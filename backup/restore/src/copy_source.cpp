@@ -14,9 +14,9 @@ Unexpected in_copy(const std::filesystem::path& file, const Error& why) {
 }
 
 /// Gives the labels of its end.
-Result<backup::Labels> read_copy(const std::filesystem::path& file, const backup::Key* key,
+Result<backup::Labels> read_copy(const std::filesystem::path& file, const backup::Key* key, bool allow_unencrypted,
                                  const codec::SnapshotReader::OnRow& on_row) {
-  backup::SealedReader sealed(key);
+  backup::SealedReader sealed(key, allow_unencrypted);
   codec::SnapshotReader rows;
   const auto on_data = [&](ByteView data) { return rows.feed(data, on_row); };
   if (auto read = backup::read_pieces(file, [&](ByteView piece) { return sealed.feed(piece, on_data); }); !read)
@@ -28,19 +28,21 @@ Result<backup::Labels> read_copy(const std::filesystem::path& file, const backup
 
 }  // namespace
 
-Result<RestoredState> state_of_copy(const std::filesystem::path& file, const backup::Key* key) {
+Result<RestoredState> state_of_copy(const std::filesystem::path& file, const backup::Key* key, bool allow_unencrypted) {
   RestoredState state;
   std::optional<mvcc::MetaRow> meta;
   StateDigest digest;
-  const auto labels = read_copy(file, key, [&](codec::Table table, ByteView row_key, ByteView value) -> Result<void> {
-    digest.add(table, row_key, value);
-    // Any bytes may follow the numbers of a key, and checksums cover them. Decoding would only copy and hash them.
-    constexpr std::size_t numbers_bytes_max = 64;
-    const auto row = codec::decode_row(table, row_key, table == codec::Table::keys ? value.substr(0, numbers_bytes_max) : value);
-    if (!row) return fail(row.error());
-    if (const auto* found = std::get_if<mvcc::MetaRow>(&*row)) meta = *found;
-    return {};
-  });
+  const auto labels =
+      read_copy(file, key, allow_unencrypted, [&](codec::Table table, ByteView row_key, ByteView value) -> Result<void> {
+        digest.add(table, row_key, value);
+        // Any bytes may follow the numbers of a key, and checksums cover them. Decoding would only copy and hash them.
+        constexpr std::size_t numbers_bytes_max = 64;
+        const auto row =
+            codec::decode_row(table, row_key, table == codec::Table::keys ? value.substr(0, numbers_bytes_max) : value);
+        if (!row) return fail(row.error());
+        if (const auto* found = std::get_if<mvcc::MetaRow>(&*row)) meta = *found;
+        return {};
+      });
   if (!labels) return fail(labels.error());
   if (!meta) return fail(Errc::corruption, file.string() + ": a copy without the row that says what it is of");
   state.meta = *meta;
@@ -50,8 +52,8 @@ Result<RestoredState> state_of_copy(const std::filesystem::path& file, const bac
   state.settings = origin.settings;
   state.millis = static_cast<std::int64_t>(backup::number_in(*labels, "made"));
   state.digest = digest.value();
-  state.rows = [file, key](const codec::SnapshotReader::OnRow& on_row) -> Result<void> {
-    const auto read = read_copy(file, key, on_row);
+  state.rows = [file, key, allow_unencrypted](const codec::SnapshotReader::OnRow& on_row) -> Result<void> {
+    const auto read = read_copy(file, key, allow_unencrypted, on_row);
     if (!read) return fail(read.error());
     return {};
   };

@@ -4,12 +4,10 @@
 #include <memory>
 #include <utility>
 
-#include "conclave/base/arena.hpp"
 #include "conclave/codec/batch_codec.hpp"
-#include "conclave/engine/entry_batch.hpp"
 #include "conclave/member_link.hpp"
 #include "conclave/restore/sources.hpp"
-#include "conclave/storage/storage.hpp"
+#include "conclave/storage/check.hpp"
 
 namespace conclave::restore {
 namespace {
@@ -28,15 +26,53 @@ Result<void> rows_of(const mvcc::Machine& machine, const codec::SnapshotReader::
   return taken;
 }
 
-/// The log to its end.
-Result<void> apply_rest(mvcc::Machine& machine, const std::vector<raft::EntryPtr>& entries, const codec::BatchCodec& batches) {
-  Arena arena;
-  for (const raft::EntryPtr& entry : entries) {
-    if (entry->id.index <= machine.applied()) continue;
-    arena.clear();
-    const auto batch = engine::batch_of(*entry, machine, batches, arena);
-    if (!batch) return fail(batch.error());
-    static_cast<void>(machine.apply(entry->id.index, entry->id.term, *batch));
+/// Whether a failed request shows that nothing is there. A refusal, a TLS failure or a closed connection all come from something.
+bool shows_absence(const Error& why) {
+  return why.code == Errc::not_sent && why.context.find("no answer from the name servers") == std::string::npos;
+}
+
+Result<MemberState> state_at(MemberLink& link, std::chrono::milliseconds timeout) {
+  // A link waits only briefly for a name server, but the lookup goes on and the next request shares it.
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  for (;;) {
+    auto state = link.state(timeout);
+    const bool is_resolving = !state && state.error().code == Errc::not_sent && !shows_absence(state.error());
+    if (!is_resolving || std::chrono::steady_clock::now() >= deadline) return state;
+  }
+}
+
+void judge_answer(const MemberState& state, ClusterId cluster, const std::string& address, OtherMember& other) {
+  other.presence = state.cluster == cluster && !state.index.is_zero() ? Presence::running : Presence::gone;
+  if (other.presence == Presence::running) other.index = state.index;
+  other.detail = state.cluster != cluster ? "is gone: another cluster answers at " + address
+                 : state.index.is_zero()  ? "has no data; it answers at " + address
+                                          : "answers at " + address;
+}
+
+Result<void> ask_member(const raft::Member& member, ClusterId cluster, const std::optional<TlsOptions>& tls,
+                        std::chrono::milliseconds timeout, OtherMember& other) {
+  if (!member.client_address.empty()) {
+    auto link = MemberLink::open(member.client_address, tls);
+    if (!link) return fail(link.error());
+    const auto state = state_at(*link, timeout);
+    if (state) return judge_answer(*state, cluster, member.client_address, other), Result<void>();
+    other.detail = "could not be asked at " + member.client_address + ": " + state.error().context;
+    if (!shows_absence(state.error())) return {};
+  }
+  // The client address may be unknown, outdated or filtered. The peer port answers no client, but a running member turns one away,
+  // with or without TLS.
+  auto link = MemberLink::open(member.peer_address, std::nullopt);
+  if (!link) return fail(link.error());
+  const auto state = state_at(*link, timeout);
+  const std::string client = member.client_address.empty() ? "" : member.client_address + " or ";
+  if (!state && shows_absence(state.error())) {
+    other.presence = Presence::gone;
+    other.detail = "does not answer at " + client + member.peer_address;
+  } else if (!state && state.error().code == Errc::not_sent) {
+    other.detail = "could not be asked: " + state.error().context;
+  } else {
+    other.detail = "could not be asked: something answers at its peer address " + member.peer_address + ", but " +
+                   (client.empty() ? "its client address is not known" : "not at " + member.client_address);
   }
   return {};
 }
@@ -52,54 +88,62 @@ RestoredState state_of_machine(std::unique_ptr<mvcc::Machine> machine, ClusterId
 }
 
 Result<Survivor> open_survivor(const std::filesystem::path& directory, LogSink& log) {
-  auto found = storage::owner_of(directory);
-  if (!found) return fail(found.error());
-  if (!*found) return fail(Errc::invalid_argument, directory.string() + " is no data directory");
-  const storage::Owner& owner = **found;
   const codec::BatchCodec batches;
-  storage::Options options;
-  options.directory = directory;
-  options.owner = owner;
-  options.batches = &batches;
-  auto opened = storage::Storage::open(std::move(options), log, [](engine::Event) {});
-  if (!opened) return fail(opened.error());
-  if (opened->fresh) return fail(Errc::invalid_argument, directory.string() + " is of a member that never held anything");
-  auto& recovered = opened->recovered;
+  auto member = storage::read_stopped_member(directory, batches, log);
+  if (!member) return fail(member.error());
+  if (member->fresh) return fail(Errc::invalid_argument, directory.string() + " is of a member that never held anything");
   Survivor survivor;
-  survivor.name = owner.name;
-  survivor.membership = recovered.raft.membership;
-  for (const raft::EntryPtr& entry : recovered.raft.entries)
-    if (const auto* change = std::get_if<raft::Membership>(&entry->body)) survivor.membership = *change;
-  if (auto applied = apply_rest(*recovered.machine, recovered.raft.entries, batches); !applied) return fail(applied.error());
-  survivor.last = {recovered.machine->meta().applied_term, recovered.machine->applied()};
-  survivor.state = state_of_machine(std::move(recovered.machine), owner.cluster);
+  survivor.name = member->owner.name;
+  survivor.token = member->owner.cluster_token;
+  survivor.last = {member->machine->meta().applied_term, member->machine->applied()};
+  survivor.membership = std::move(member->membership);
+  survivor.state = state_of_machine(std::move(member->machine), member->owner.cluster);
   survivor.state.timeline = survivor.membership.timeline.id;
   survivor.state.settings = survivor.membership.settings;
+  survivor.state.millis = member->last_write_millis;
   return survivor;
 }
 
-std::vector<Heard> ask_members(const Survivor& survivor, const std::optional<TlsOptions>& tls, std::chrono::milliseconds timeout) {
-  std::vector<Heard> heard;
+Result<std::vector<OtherMember>> ask_members(const Survivor& survivor, const std::optional<TlsOptions>& tls,
+                                             std::chrono::milliseconds timeout) {
+  std::vector<OtherMember> others;
   for (const raft::Member& member : survivor.membership.members) {
     if (member.name == survivor.name) continue;
-    Heard one{member.name, member.client_address, std::ranges::count(survivor.membership.learners, member.id) == 0, false,
-              std::nullopt};
-    auto link = MemberLink::open(member.client_address, tls);
-    if (link) {
-      const auto state = link->state(timeout);
-      one.answers = state || state.error().code != Errc::not_sent;
-      if (state && state->cluster == survivor.state.cluster) one.index = state->index;
-      if (state && state->cluster != survivor.state.cluster) one.answers = false;  // another cluster has its address now
-    }
-    heard.push_back(std::move(one));
+    OtherMember other{member.name, std::ranges::count(survivor.membership.learners, member.id) == 0};
+    if (auto asked = ask_member(member, survivor.state.cluster, tls, timeout, other); !asked) return fail(asked.error());
+    others.push_back(std::move(other));
   }
-  return heard;
+  return others;
 }
 
-bool is_majority(const std::vector<Heard>& others) {
-  const auto voters = 1 + std::ranges::count(others, true, &Heard::votes);
-  const auto there = 1 + std::ranges::count_if(others, [](const Heard& one) { return one.votes && one.answers; });
-  return there > voters / 2;
+Result<void> check_last_resort(const Survivor& survivor, const std::vector<OtherMember>& others) {
+  const int own_vote =
+      std::ranges::any_of(survivor.membership.members,
+                          [&](const raft::Member& member) {
+                            return member.name == survivor.name && std::ranges::count(survivor.membership.learners, member.id) == 0;
+                          })
+          ? 1
+          : 0;
+  const auto voters_that_are = [&](Presence presence) {
+    return std::ranges::count_if(others, [&](const OtherMember& other) { return other.votes && other.presence == presence; });
+  };
+  const auto voters = own_vote + std::ranges::count(others, true, &OtherMember::votes);
+  const auto running = own_vote + voters_that_are(Presence::running);
+  if (running > voters / 2)
+    return fail(Errc::permission_denied, "with those that answer, " + survivor.name +
+                                             " is a majority: start it again, and replace the others (conclavectl member replace)");
+  if (running + voters_that_are(Presence::unknown) > voters / 2) {
+    std::string names;
+    for (const OtherMember& other : others)
+      if (other.votes && other.presence == Presence::unknown) names += (names.empty() ? "" : ", ") + other.name;
+    return fail(Errc::permission_denied, "the cluster may still have a majority, because " + names + " could not be asked: start " +
+                                             survivor.name + " again; or pass --cacert, --cert and --key if clients need TLS; or " +
+                                             "stop what answers there, if it has lost its data");
+  }
+  for (const OtherMember& other : others)
+    if (other.index && *other.index > survivor.last.index)
+      return fail(Errc::permission_denied, other.name + " has more: stop it and take its directory");
+  return {};
 }
 
 }  // namespace conclave::restore

@@ -88,6 +88,11 @@ CommandLine::CommandLine()
   add_service(app, run);
   add_snapshot(app, run);
   add_history(app, run);
+  add_undo(app, run);
+  command_line::refuse_empty(app,
+                             {"FILE",       "DIR",     "--cacert", "--cert",  "--key",      "--password-file", "--key-file",
+                              "--program",  "--at",    "--since",  "--until", "--wait",     "--ttl",           "--grace",
+                              "--deadline", "--delay", "--drain",  "--every", "--hold-for", "--lock-delay",    "--retry-after"});
 }
 
 int run_program(int argc, char** argv) {

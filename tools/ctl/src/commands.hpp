@@ -36,6 +36,7 @@ void add_reboot(CLI::App& app, Run& run);
 void add_service(CLI::App& app, Run& run);
 void add_snapshot(CLI::App& app, Run& run);
 void add_history(CLI::App& app, Run& run);
+void add_undo(CLI::App& app, Run& run);
 
 /// "LEASE:CREATE_REVISION:KEY"
 [[nodiscard]] Result<Guard> parse_guard(const std::string& text);

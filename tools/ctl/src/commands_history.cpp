@@ -12,19 +12,6 @@
 namespace conclave::ctl {
 namespace {
 
-/// The newest revision, for reading the past of `prefix` up to now. The user needs no right to other keys.
-Result<Revision> revision_now(Session& session, const std::string& prefix) {
-  RangeOp nothing;
-  nothing.keys = Keys::prefix(prefix);
-  nothing.limit = 1;
-  nothing.keys_only = true;
-  const auto now = session.client().range(nothing, {}, session.call());
-  if (!now) return fail(now.error());
-  return now->header.revision;
-}
-
-// --- log ---
-
 struct LogFlags {
   std::string prefix, since = "1h", until;
   bool values = false;
@@ -80,7 +67,9 @@ int run_log(Session& session, const LogFlags& flags) {
   if (!notes) return report(notes.error());
   const auto before = notes->revision_at(std::max(*since, notes->oldest()));
   if (!before) return report(before.error());
-  const auto until = flags.until.empty() ? revision_now(session, flags.prefix) : revision_at(session, flags.until);
+  const auto now = header_now(session, flags.prefix);
+  if (!now) return report(now.error());
+  const auto until = flags.until.empty() ? Result<Revision>(now->revision) : revision_at(session, flags.until);
   if (!until) return report(until.error());
   if (*since < notes->oldest() && *before > Revision(1))
     std::fprintf(stderr, "conclavectl: the log reaches back only to %s\n", backup::text_of_time(notes->oldest()).c_str());
@@ -99,62 +88,6 @@ int run_log(Session& session, const LogFlags& flags) {
   }
 }
 
-// --- undo ---
-
-/// What makes the key as it was before the event, if nobody changed it since.
-Result<void> take_back(Session& session, const Event& event, Txn& txn) {
-  const std::string& key = event.kv.key;
-  txn.when(event.kind == EventKind::put ? Compare::mod_revision_is(key, event.kv.mod_revision) : Compare::missing(key));
-  if (!event.previous) {
-    txn.then(DeleteOp{Keys::one(key)});
-    return {};
-  }
-  const LeaseId lease = event.previous->lease;
-  if (!lease.is_zero()) {
-    const auto alive = session.client().lease_time_to_live(lease, false, session.call());
-    if (!alive && alive.error().code == Errc::lease_not_found)
-      return fail(Errc::lease_not_found,
-                  "'" + key + "' hung on lease " + to_string(lease) + ", which has ended: it would be gone by now");
-    if (!alive) return fail(alive.error());
-  }
-  PutOp put;
-  put.key = key;
-  put.value = event.previous->value;
-  put.lease = lease;
-  txn.then(std::move(put));
-  return {};
-}
-
-int run_undo(Session& session, Revision revision) {
-  constexpr std::size_t changes_max = 128;  // of a transaction
-  const auto now = revision_now(session, "");
-  if (!now) return report(now.error());
-  if (revision.is_zero() || revision > *now) return usage_error("there is no revision " + to_string(revision) + " yet");
-  std::vector<Event> events;
-  const auto read = read_past(session, "", revision, revision, [&](const WatchEvents& found) {
-    events = found.events;
-    return true;
-  });
-  if (!read) return report(read.error());
-  if (read->oldest) return report({Errc::compacted, "history begins at revision " + to_string(*read->oldest)});
-  if (events.empty()) return usage_error("revision " + to_string(revision) + " changed no key");
-  if (events.size() > changes_max)
-    return report({Errc::too_large, "revision " + to_string(revision) + " changed " + std::to_string(events.size()) +
-                                        " keys; a transaction changes at most 128"});
-  Txn txn;
-  for (const Event& event : events)
-    if (auto taken = take_back(session, event, txn); !taken) return report(taken.error());
-  const auto done = session.client().txn(std::move(txn), session.call());
-  if (!done) return report(done.error());
-  if (!done->succeeded) {
-    std::fprintf(stderr, "conclavectl: keys of revision %s were changed since; nothing was done\n", to_string(revision).c_str());
-    return exit_condition;
-  }
-  if (session.json()) return print_json({{"header", to_json(done->header)}, {"keys", events.size()}}), exit_ok;
-  for (const Event& event : events) command_line::write_output((event.previous ? "restored " : "deleted ") + event.kv.key + "\n");
-  return exit_ok;
-}
-
 }  // namespace
 
 void add_history(CLI::App& app, Run& run) {
@@ -165,12 +98,6 @@ void add_history(CLI::App& app, Run& run) {
   log->add_option("--until", flags->until, "the same; now if it is left out");
   log->add_flag("--values", flags->values, "print the new values as well");
   log->callback([flags, &run] { run = [flags](Session& session) { return run_log(session, *flags); }; });
-
-  auto revision = std::make_shared<std::uint64_t>(0);
-  CLI::App* undo =
-      app.add_subcommand("undo", "Make the keys that a revision changed as they were before, if nobody changed them since");
-  undo->add_option("REVISION", *revision, "as log shows it")->required();
-  undo->callback([revision, &run] { run = [revision](Session& session) { return run_undo(session, Revision(*revision)); }; });
 }
 
 }  // namespace conclave::ctl

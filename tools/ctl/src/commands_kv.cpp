@@ -5,6 +5,7 @@
 
 #include "commands.hpp"
 #include "conclave/command_line/output.hpp"
+#include "paged_delete.hpp"
 #include "print.hpp"
 #include "revision_notes.hpp"
 #include "txn_input.hpp"
@@ -191,27 +192,6 @@ int print_del(Session& session, const Answer<DeleteResult>& answer) {
   std::printf("%llu\n", static_cast<unsigned long long>(answer.deleted));
   for (const KeyValue& kv : answer.previous) print_kv(kv);
   return exit_ok;
-}
-
-/// More keys than one request may change: page after page, each by itself.
-Result<Answer<DeleteResult>> delete_in_pages(Session& session, const Keys& keys, bool previous, const std::vector<Guard>& guards) {
-  std::fprintf(stderr, "conclavectl: more keys than one request may delete: they go in pages, which is not atomic\n");
-  Answer<DeleteResult> all;
-  while (true) {
-    RangeOp op;
-    op.keys = keys;
-    op.limit = 1000;
-    op.keys_only = true;
-    const auto page = session.client().range(op, {}, session.call());
-    if (!page) return fail(page.error());
-    if (page->kvs.empty()) return all;
-    auto erased =
-        session.client().erase(Keys::range(page->kvs.front().key, page->kvs.back().key + '\0'), previous, session.call(guards));
-    if (!erased) return fail(erased.error());
-    all.header = erased->header;
-    all.deleted += erased->deleted;
-    std::move(erased->previous.begin(), erased->previous.end(), std::back_inserter(all.previous));
-  }
 }
 
 int run_del(Session& session, const DelFlags& flags) {

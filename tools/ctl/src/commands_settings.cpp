@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <cstdio>
 #include <memory>
 
@@ -44,6 +45,15 @@ std::vector<std::string> differences(const ClusterSettings& from, const ClusterS
   return changes;
 }
 
+/// The leader takes settings only from root. A user who is not root sees only the own entry in the list of users.
+Result<void> check_may_apply(Session& session) {
+  const auto rules = session.client().access_list(session.call());
+  if (!rules) return rules.error().code == Errc::unsupported ? Result<void>() : fail(rules.error());
+  const auto is_root = [](const AccessUser& user) { return std::ranges::count(user.roles, "root") > 0; };
+  if (!rules->enabled || std::ranges::any_of(rules->users, is_root)) return {};
+  return fail(Errc::permission_denied, "changing the cluster settings needs the role root");
+}
+
 int run_cluster_apply(Session& session, const std::string& path, bool dry_run) {
   auto wanted = read_settings_file(path);
   if (!wanted) return usage_error(wanted.error().context);
@@ -55,6 +65,9 @@ int run_cluster_apply(Session& session, const std::string& path, bool dry_run) {
     for (const std::string& change : changes) std::puts(change.c_str());
   if (!changes.empty() && !dry_run) {
     if (const auto done = session.client().cluster_apply(*wanted, session.call()); !done) return report(done.error());
+  }
+  if (!changes.empty() && dry_run) {
+    if (const auto allowed = check_may_apply(session); !allowed) return report(allowed.error());
   }
   const char* outcome = changes.empty() ? "nothing changes" : dry_run ? "not applied: --dry-run" : "applied";
   if (session.json())
@@ -75,7 +88,7 @@ void add_settings(CLI::App& app, Run& run) {
   auto dry_run = std::make_shared<bool>(false);
   CLI::App* apply = cluster->add_subcommand("apply", "Show what a file changes, and change it");
   apply->add_option("FILE", *path, "TOML; a key that is left out has its default")->required();
-  apply->add_flag("--dry-run", *dry_run, "only show it");
+  apply->add_flag("--dry-run", *dry_run, "check the file and show the changes, but do not make them");
   apply->callback(
       [path, dry_run, &run] { run = [path, dry_run](Session& session) { return run_cluster_apply(session, *path, *dry_run); }; });
 }

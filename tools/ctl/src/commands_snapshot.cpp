@@ -1,5 +1,6 @@
 #include <chrono>
 #include <cstdio>
+#include <filesystem>
 #include <memory>
 
 #include "commands.hpp"
@@ -59,13 +60,33 @@ void print_totals(const Session& session, const std::string& file, const backup:
 
 /// What the end of the file says.
 int show_copy(const Session& session, const std::string& file) {
+  if (std::error_code ignored; std::filesystem::is_directory(file, ignored) || file.starts_with("s3://"))
+    return usage_error(file + " is not a snapshot file; conclave-restore --from shows what a continuous backup holds");
   const auto labels = backup::read_labels(file);
   if (!labels) return report(labels.error());
   print_totals(session, file, backup::totals_in(*labels), *labels);
   return exit_ok;
 }
 
+/// A snapshot is written beside its place and renamed when it is complete, and a download may begin again. A stream allows neither,
+/// and the rename would replace a pipe, a device or a symbolic link by a regular file.
+Result<std::filesystem::path> snapshot_destination(const std::string& file) {
+  namespace fs = std::filesystem;
+  const std::string advice = "; name a regular file, which appears once the snapshot is complete";
+  if (file == "-") return fail(Errc::invalid_argument, "cannot write a snapshot to standard output" + advice);
+  std::error_code code;
+  const fs::file_status status = fs::status(file, code);
+  if (fs::exists(status) && !fs::is_regular_file(status))
+    return fail(Errc::invalid_argument, file + (fs::is_directory(status) ? " is a directory" : " is a pipe or device") + advice);
+  if (!fs::is_symlink(fs::symlink_status(file, code))) return fs::path(file);
+  const fs::path target = fs::canonical(file, code);
+  if (code) return fail(Errc::invalid_argument, "cannot follow the symbolic link " + file + ": " + code.message() + advice);
+  return target;
+}
+
 int run_save(Session& session, const SaveFlags& flags) {
+  const auto destination = snapshot_destination(flags.file);
+  if (!destination) return usage_error(destination.error().context);
   const auto key = key_in(flags.key_file);
   if (!key) return report(key.error());
   Revision revision;
@@ -78,8 +99,8 @@ int run_save(Session& session, const SaveFlags& flags) {
     if (!now) return report(now.error());
     revision = now->header.revision;
   }
-  const auto totals = download_copy(session, by_leisure(session), revision, key->get(), flags.file);
-  return totals ? show_copy(session, flags.file) : report(totals.error());
+  const auto totals = download_copy(session, by_leisure(session), revision, key->get(), *destination);
+  return totals ? show_copy(session, destination->string()) : report(totals.error());
 }
 
 int run_verify(const Session& session, const std::string& file, const std::string& key_file) {

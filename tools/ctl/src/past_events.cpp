@@ -63,16 +63,26 @@ Result<PastRead> take_until(PastNotices& notices, Revision to, const OnEvents& o
 }  // namespace
 
 Result<PastRead> read_past(Session& session, const std::string& prefix, Revision from, Revision to, const OnEvents& on_events) {
-  if (from > to) return PastRead{};
+  return read_past(session, {.keys = Keys::prefix(prefix), .from = from, .want_previous = true}, to, on_events);
+}
+
+Result<PastRead> read_past(Session& session, WatchOptions wanted, Revision to, const OnEvents& on_events) {
+  if (wanted.from > to) return PastRead{};
   PastNotices notices;
   // Its thread waits for `on_events`, which must therefore not wait for an answer from the same client.
   auto client = session.another_client();
   if (!client) return fail(client.error());
-  const WatchOptions wanted{.keys = Keys::prefix(prefix), .from = from, .want_previous = true, .progress_when_caught_up = true};
+  wanted.progress_when_caught_up = true;
   const Watch watch = client->watch(wanted, [&](const WatchNotice& notice) { notices.push(notice); });
   auto read = take_until(notices, to, on_events);
   notices.close();  // before the watch goes, whose thread may wait
   return read;
+}
+
+Result<Header> header_now(Session& session, const std::string& prefix) {
+  const auto now = session.client().range({.keys = Keys::prefix(prefix), .limit = 1, .keys_only = true}, {}, session.call());
+  if (!now) return fail(now.error());
+  return now->header;
 }
 
 }  // namespace conclave::ctl

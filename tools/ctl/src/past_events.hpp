@@ -18,5 +18,10 @@ struct PastRead {
 /// a watch, and timeout after five minutes without a notice.
 [[nodiscard]] Result<PastRead> read_past(Session& session, const std::string& prefix, Revision from, Revision to,
                                          const OnEvents& on_events);
+/// The same for the keys, first revision and filters of `wanted`.
+[[nodiscard]] Result<PastRead> read_past(Session& session, WatchOptions wanted, Revision to, const OnEvents& on_events);
+
+/// Has the newest revision, for reading the past of `prefix` up to now. The user needs no right to other keys.
+[[nodiscard]] Result<Header> header_now(Session& session, const std::string& prefix);
 
 }  // namespace conclave::ctl

@@ -35,11 +35,9 @@ TimeOfDay RevisionNotes::time_of(Revision revision) const {
 }
 
 Result<TimeOfDay> parse_moment(const std::string& text) {
-  // "12:30" is a time of day to most people, and not a while ago.
+  // A bare number is seconds, as in every other option of conclavectl. "12:30" is a time of day to most people, not an age.
   if (const auto ago = parse_duration(text); ago && text.find(':') == std::string::npos) return backup::time_now() - *ago;
-  auto time = backup::parse_time(text);
-  if (!time) time.error().context += ", or 10m for ten minutes ago";
-  return time;
+  return backup::parse_time(text);
 }
 
 Result<Revision> revision_at(const Session& session, const std::string& text) {

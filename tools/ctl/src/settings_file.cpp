@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "conclave/base/duration_text.hpp"
+#include "conclave/base/settings_rules.hpp"
 #include "conclave/command_line/quantity.hpp"
 #include "conclave/command_line/settings.hpp"
 #include "print.hpp"
@@ -13,6 +14,9 @@ namespace conclave::ctl {
 namespace {
 
 using std::chrono::milliseconds;
+
+/// Zero and the empty text mean "as each member has it" on the wire, which is not what somebody means who writes them.
+constexpr const char* leave_key_out = "; leave the key out to use each member's own option";
 
 /// One key: how its value is written and read. A value that is zero is left out of a file, or "never".
 struct SettingKey {
@@ -43,6 +47,7 @@ template <auto Field>
 Result<void> set_bytes(ClusterSettings& settings, const std::string& text) {
   const auto bytes = command_line::parse_bytes(text);
   if (!bytes) return fail(Errc::invalid_argument, "bytes, or a whole number with KiB, MiB, GiB or TiB");
+  if (*bytes == 0) return fail(Errc::invalid_argument, std::string("a size of at least 1 MiB") + leave_key_out);
   settings.*Field = *bytes;
   return {};
 }
@@ -57,8 +62,16 @@ std::string patience_value(const ClusterSettings& settings) {
 }
 template <auto Field>
 Result<void> set_span(ClusterSettings& settings, const std::string& text) {
+  const auto span = parse_duration(text);
+  if (!span || *span == milliseconds(0))
+    return fail(Errc::invalid_argument, std::string("a duration of at least 1 s, such as 90s, 1h30m or 365d") + leave_key_out);
+  settings.*Field = *span;
+  return {};
+}
+template <auto Field>
+Result<void> set_span_or_never(ClusterSettings& settings, const std::string& text) {
   const auto span = parse_duration(text == "never" ? "0s" : text);
-  if (!span) return fail(Errc::invalid_argument, "a duration such as 90s or 1h30m");
+  if (!span) return fail(Errc::invalid_argument, "a duration such as 90s or 1h30m, or never");
   settings.*Field = *span;
   return {};
 }
@@ -70,6 +83,7 @@ std::string text_value(const ClusterSettings& settings) {
 }
 template <auto Field>
 Result<void> set_text(ClusterSettings& settings, const std::string& text) {
+  if (text.empty()) return fail(Errc::invalid_argument, std::string("a location") + leave_key_out);
   settings.*Field = text;
   return {};
 }
@@ -77,8 +91,9 @@ Result<void> set_text(ClusterSettings& settings, const std::string& text) {
 constexpr std::array<SettingKey, 12> setting_keys = {{
     {"voters", number_text<&ClusterSettings::voters>, set_number<&ClusterSettings::voters>},
     {"spares", number_text<&ClusterSettings::spares>, set_number<&ClusterSettings::spares>},
-    {"replace-after", patience_value<&ClusterSettings::replace_after>, set_span<&ClusterSettings::replace_after>},
-    {"replace-after-start", patience_value<&ClusterSettings::replace_after_start>, set_span<&ClusterSettings::replace_after_start>},
+    {"replace-after", patience_value<&ClusterSettings::replace_after>, set_span_or_never<&ClusterSettings::replace_after>},
+    {"replace-after-start", patience_value<&ClusterSettings::replace_after_start>,
+     set_span_or_never<&ClusterSettings::replace_after_start>},
     {"quota-bytes", bytes_value<&ClusterSettings::quota_bytes>, set_bytes<&ClusterSettings::quota_bytes>},
     {"history-retention", span_value<&ClusterSettings::history_retention>, set_span<&ClusterSettings::history_retention>},
     {"history-bytes", bytes_value<&ClusterSettings::history_bytes>, set_bytes<&ClusterSettings::history_bytes>},
@@ -88,6 +103,17 @@ constexpr std::array<SettingKey, 12> setting_keys = {{
     {"backup-copy-every", span_value<&ClusterSettings::backup_copy_every>, set_span<&ClusterSettings::backup_copy_every>},
     {"backup-keep", span_value<&ClusterSettings::backup_keep>, set_span<&ClusterSettings::backup_keep>},
 }};
+
+Result<void> check_as_the_leader_does(const ClusterSettings& from) {
+  const auto millis = [](milliseconds span) { return static_cast<std::uint64_t>(span.count()); };
+  struct InLeadersUnits : ClusterSettings {
+    std::uint64_t replace_after_millis, replace_after_start_millis, history_retention_millis;
+    std::uint64_t backup_copy_every_millis, backup_keep_millis;
+  };
+  return settings_rules::check_settings(InLeadersUnits{from, millis(from.replace_after), millis(from.replace_after_start),
+                                                       millis(from.history_retention), millis(from.backup_copy_every),
+                                                       millis(from.backup_keep)});
+}
 
 }  // namespace
 
@@ -100,9 +126,14 @@ Result<ClusterSettings> read_settings_file(const std::string& path) {
   for (const SettingKey& key : setting_keys) {
     const auto found = file->find(std::string(key.name));
     if (found == file->end()) continue;
-    const std::string text = found->second.values.size() == 1 ? found->second.values.front() : "";
+    if (found->second.values.size() != 1)
+      return fail(Errc::invalid_argument, found->second.place + ": takes one value, not a list");
+    const std::string& text = found->second.values.front();
     if (const auto done = key.set(settings, text); !done)
       return fail(Errc::invalid_argument, found->second.place + ": '" + text + "' is not " + done.error().context);
+    // Checked after each key, so that the message can name its line.
+    if (const auto valid = check_as_the_leader_does(settings); !valid)
+      return fail(Errc::invalid_argument, found->second.place + ": " + valid.error().context);
   }
   return settings;
 }

@@ -15,4 +15,7 @@ void write_output(std::string_view bytes);
 /// written. Does not come back when the reader of the output has gone: that ends this program as it does others, by SIGPIPE.
 [[nodiscard]] int finish_output(const std::string& program, int code);
 
+/// `text` as one word of a printed command: in quotes, if a POSIX shell would otherwise change it.
+[[nodiscard]] std::string shell_word(std::string_view text);
+
 }  // namespace conclave::command_line

@@ -15,6 +15,10 @@ namespace conclave::command_line {
 void parse(CLI::App& app, const std::vector<std::string>& words);
 void parse(CLI::App& app, int argc, const char* const* argv);
 
+/// Makes the options with these names ("--key-file", "FILE"), in `app` and all its verbs, refuse an empty value. That is what an
+/// unset shell variable leaves, and it must not pass for an option that was not given. Call it before parse().
+void refuse_empty(CLI::App& app, const std::vector<std::string>& names);
+
 /// What is wrong, in one line without the program's name.
 [[nodiscard]] std::string explain(const CLI::App& app, const CLI::ParseError& error);
 

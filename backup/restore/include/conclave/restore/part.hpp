@@ -1,21 +1,32 @@
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <vector>
 
 #include "conclave/client.hpp"
 #include "conclave/restore/state_rows.hpp"
+#include "conclave/rollback/rollback.hpp"
 
 namespace conclave::restore {
 
-/// What brings the keys under a prefix of a running cluster back to what a backup has.
-struct PartPlan {
-  Txn txn;                          ///< holds only as long as nobody changes one of these keys
-  std::vector<std::string> steps;   ///< "put KEY" and "delete KEY", for people
-  std::vector<std::string> leased;  ///< keys of the backup that are left out: they hung on a lease
+struct PartOptions {
+  std::string prefix;  ///< as the client's user sees it
+  std::string home{};  ///< of that user: the backup has it before each key, and the client adds it by itself
+  /// Also restore keys whose lease is still alive. Not the default, because a lock that was released since would be held again.
+  bool with_leases = false;
+  bool with_values = true;  ///< false: the plan is only listed, so its values are left empty
 };
 
-/// Compares the two. Errors: those of the backup and of the client; too_large, if it takes more than a transaction can do.
-[[nodiscard]] Result<PartPlan> plan_part(const RestoredState& state, const std::string& prefix, Client& client);
+/// What brings the keys under a prefix of a running cluster back to what a backup has. A key that is attached to a lease now is
+/// never deleted: a running program owns it.
+struct PartPlan {
+  std::vector<rollback::Change> changes;  ///< keys that exist now, then those that are missing; each in key order
+  std::vector<std::string> leased;        ///< keys that differ but are left out, because in the backup they have a lease
+  std::size_t keys_in_backup = 0;         ///< under the prefix
+};
+
+/// Compares the two in one pass; memory grows with the differences only. Errors: those of the backup and of the client.
+[[nodiscard]] Result<PartPlan> plan_part(const RestoredState& state, const PartOptions& options, Client& client);
 
 }  // namespace conclave::restore

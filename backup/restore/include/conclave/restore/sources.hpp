@@ -10,8 +10,10 @@
 /// Where a state comes from. All of it is checked before it is given; errors name file and place.
 namespace conclave::restore {
 
-/// What `conclavectl snapshot save` wrote. The file is read again for each use of the rows.
-[[nodiscard]] Result<RestoredState> state_of_copy(const std::filesystem::path& file, const backup::Key* key = nullptr);
+/// What `conclavectl snapshot save` wrote. The file is read again for each use of the rows. With a key, a file that is not
+/// encrypted is refused unless `allow_unencrypted`.
+[[nodiscard]] Result<RestoredState> state_of_copy(const std::filesystem::path& file, const backup::Key* key = nullptr,
+                                                  bool allow_unencrypted = false);
 /// What a machine holds, without its history.
 [[nodiscard]] RestoredState state_of_machine(std::unique_ptr<mvcc::Machine> machine, ClusterId cluster);
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -16,26 +17,32 @@ namespace conclave::restore {
 
 struct Survivor {
   std::string name;
+  std::string token;   ///< of its cluster
   raft::EntryId last;  ///< of its log; all of it is in the state, also what nobody knows to be committed
   raft::Membership membership;
   RestoredState state;
 };
-/// Opens the directory as a start of the member does, and changes nothing else. `log` is thread-safe. Errors: already_exists (the
-/// member runs), and those of a start.
+/// Reads the directory and changes nothing in it. `log` is thread-safe. Errors: those of storage::read_stopped_member(), and
+/// invalid_argument (the member never held anything).
 [[nodiscard]] Result<Survivor> open_survivor(const std::filesystem::path& directory, LogSink& log);
 
-/// What one member of the cluster says.
-struct Heard {
-  std::string name;
-  std::string address;  ///< where clients reach it
-  bool votes = false;
-  bool answers = false;  ///< something is there, also if it does not say more
-  std::optional<Index> index;
+enum class Presence : std::uint8_t {
+  gone,     ///< nothing answers at its addresses, or only a member without this cluster's data
+  running,  ///< it has told its last entry
+  unknown,  ///< it may be running, but could not be asked
 };
-/// Asks all members where the membership says that clients reach them, but not the survivor itself.
-[[nodiscard]] std::vector<Heard> ask_members(const Survivor& survivor, const std::optional<TlsOptions>& tls,
-                                             std::chrono::milliseconds timeout);
-/// With those of the others that answer the survivor is enough to go on as the cluster that it is from.
-[[nodiscard]] bool is_majority(const std::vector<Heard>& others);
+/// What was found of another member of the survivor's cluster.
+struct OtherMember {
+  std::string name;
+  bool votes = false;
+  Presence presence = Presence::unknown;
+  std::optional<Index> index{};  ///< of its last log entry, if it is running
+  std::string detail{};          ///< for people: where it was asked, and what came of it
+};
+/// Asks each other member at its client address, and tries its peer address if that gives nothing. Errors: those of the TLS files.
+[[nodiscard]] Result<std::vector<OtherMember>> ask_members(const Survivor& survivor, const std::optional<TlsOptions>& tls,
+                                                           std::chrono::milliseconds timeout);
+/// permission_denied, with what to do instead, if the old cluster has or may have a majority, or another member has a longer log.
+[[nodiscard]] Result<void> check_last_resort(const Survivor& survivor, const std::vector<OtherMember>& others);
 
 }  // namespace conclave::restore

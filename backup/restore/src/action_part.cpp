@@ -1,0 +1,77 @@
+#include <algorithm>
+#include <utility>
+
+#include "actions.hpp"
+#include "conclave/base/duration_text.hpp"
+#include "conclave/command_line/output.hpp"
+#include "conclave/restore/part.hpp"
+
+namespace conclave::restore {
+namespace {
+
+Result<Client> connect_to_cluster(const Flags& flags) {
+  ClientOptions options;
+  options.endpoints.clear();
+  for (std::size_t at = 0; at < flags.endpoints.size();) {
+    const std::size_t comma = std::min(flags.endpoints.find(',', at), flags.endpoints.size());
+    options.endpoints.push_back(flags.endpoints.substr(at, comma - at));
+    at = comma + 1;
+  }
+  options.tls = flags.tls();
+  options.request_timeout = *parse_duration(flags.timeout);
+  options.name = "conclave-restore";
+  options.user = flags.user;
+  options.password_file = flags.password_file;
+  return Client::open(std::move(options));
+}
+
+Result<std::string> home_of(const std::string& user, Client& client) {
+  if (user.empty()) return std::string();
+  const auto rules = client.access_list();
+  if (!rules) return rules.error().code == Errc::unsupported ? Result<std::string>(std::string()) : fail(rules.error());
+  const auto self = std::ranges::find(rules->users, user, &AccessUser::name);
+  return self == rules->users.end() ? std::string() : self->home;
+}
+
+int apply_part(const Flags& flags, const RestoredState& state, PartPlan plan, Client& client) {
+  rollback::Options options{.skip_changed = flags.skip_changed};
+  options.on_split = [count = plan.changes.size()] {
+    tell(std::to_string(count) + " keys do not fit one transaction: they are written in batches, which is not atomic");
+  };
+  options.on_skipped = [](const rollback::Change& change) { tell("skipped: '" + change.key + "' was changed meanwhile"); };
+  const rollback::Outcome outcome = rollback::apply(client, std::move(plan.changes), options);
+  if (outcome.error) {
+    // A continuous backup grows, and --to-time 10m moves, so the same words may mean another state the next time.
+    const bool may_move = state.span && !flags.to_revision;
+    tell(rollback::explain_failure(outcome) +
+         (may_move ? "; --to-revision " + to_string(state.meta.revision) + " selects the same state again" : ""));
+    return exit_failed;
+  }
+  if (outcome.transactions > 0) tell("wrote " + rollback::describe_writes(outcome));
+  command_line::write_output(outcome.skipped == 0 ? "Done.\n"
+                                                  : "Done, except for " + std::to_string(outcome.skipped) + " skipped.\n");
+  return 0;
+}
+
+}  // namespace
+
+int restore_part(const Flags& flags, const RestoredState& state) {
+  auto client = connect_to_cluster(flags);
+  if (!client) return complain(client.error());
+  const auto home = home_of(flags.user, *client);
+  if (!home) return complain(home.error());
+  if (!home->empty()) tell("the prefix and the keys are relative to '" + *home + "', the home of " + flags.user);
+  auto plan = plan_part(state, {*flags.prefix, *home, flags.with_leases, flags.apply}, *client);
+  if (!plan) return complain(plan.error());
+  if (plan->keys_in_backup == 0) tell("warning: the backup has no key under '" + *home + *flags.prefix + "'");
+  const char* const why = flags.with_leases ? ", whose lease has ended\n" : ", which hung on a lease\n";
+  for (const std::string& key : plan->leased) command_line::write_output("leave out " + key + why);
+  for (const auto& change : plan->changes) command_line::write_output((change.value ? "put " : "delete ") + change.key + "\n");
+  if (plan->changes.empty()) command_line::write_output(plan->leased.empty() ? "Nothing differs.\n" : "Nothing else differs.\n");
+  if (!plan->leased.empty() && !flags.with_leases) tell("--with-leases also restores the keys whose lease is still alive");
+  if (plan->changes.empty() || !flags.apply) return 0;
+  static_cast<void>(command_line::flush_output());  // main reports a failure
+  return apply_part(flags, state, std::move(*plan), *client);
+}
+
+}  // namespace conclave::restore

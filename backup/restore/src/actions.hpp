@@ -1,0 +1,36 @@
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "conclave/base/log_sink.hpp"
+#include "conclave/restore/state_rows.hpp"
+#include "flags.hpp"
+
+/// What conclave-restore does with a state. Each action prints its result and gives the exit code.
+namespace conclave::restore {
+
+inline constexpr int exit_failed = 1;
+inline constexpr int exit_usage = 2;
+
+/// One line on standard error, after everything that was printed before.
+void tell(const std::string& line);
+/// Prints the error and gives its exit code.
+int complain(const Error& why);
+
+/// What was read from --from.
+struct Source {
+  struct Member {
+    std::string name;
+    std::string token;
+  };
+  RestoredState state;
+  std::optional<Member> survivor{};  ///< set if it is a member's data directory
+};
+
+/// --to and --data-dir.
+[[nodiscard]] int write_directories(const Flags& flags, const Source& source, LogSink& log);
+/// --prefix.
+[[nodiscard]] int restore_part(const Flags& flags, const RestoredState& state);
+
+}  // namespace conclave::restore

@@ -1,0 +1,39 @@
+#pragma once
+
+#include <CLI/CLI.hpp>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "conclave/client.hpp"
+#include "conclave/restore/new_cluster.hpp"
+
+namespace conclave::restore {
+
+/// The command line of conclave-restore. An empty text is an option that was not given, because empty values are refused.
+struct Flags {
+  std::string from, endpoint, key_file, to_time;
+  std::optional<std::uint64_t> to_revision;
+  std::vector<std::string> skip;
+  bool allow_unencrypted = false;
+
+  std::string to, data_dir, token, members, name;
+  std::vector<std::string> only;
+  std::uint64_t margin = default_revision_margin;
+
+  std::optional<std::string> prefix;
+  bool apply = false, skip_changed = false, with_leases = false;
+  std::string endpoints = "127.0.0.1:7400", timeout = "5s";
+  std::string ca_file, cert_file, tls_key_file, user, password_file;
+
+  [[nodiscard]] bool writes_directories() const { return !to.empty() || !data_dir.empty(); }
+  [[nodiscard]] std::optional<TlsOptions> tls() const;
+};
+
+void add_flags(CLI::App& app, Flags& flags);
+
+/// Checks what can be checked before the backup is read, which may take long. Errors: invalid_argument.
+[[nodiscard]] Result<void> check_flags(const Flags& flags);
+
+}  // namespace conclave::restore

@@ -1,0 +1,95 @@
+#include "summary.hpp"
+
+#include <variant>
+#include <vector>
+
+#include "conclave/backup/times.hpp"
+#include "conclave/base/duration_text.hpp"
+#include "conclave/command_line/quantity.hpp"
+
+namespace conclave::restore {
+namespace {
+
+struct Census {
+  std::uint64_t keys = 0, leases = 0, users = 0, roles = 0, quotas = 0;
+  bool access_control = false;
+};
+
+Result<Census> take_census(const RestoredState& state) {
+  Census census;
+  const auto read = state.rows([&](codec::Table table, ByteView key, ByteView value) -> Result<void> {
+    if (table == codec::Table::keys) ++census.keys;
+    if (table == codec::Table::leases) ++census.leases;
+    if (table != codec::Table::access) return {};
+    const auto row = codec::decode_row(table, key, value);
+    if (!row) return fail(row.error());
+    const auto& item = std::get<mvcc::AccessRow>(*row).item;
+    if (const auto* settings = std::get_if<mvcc::AccessSettings>(&item)) census.access_control = settings->enabled;
+    if (std::holds_alternative<mvcc::UserRow>(item)) ++census.users;
+    if (std::holds_alternative<mvcc::RoleRow>(item)) ++census.roles;
+    if (std::holds_alternative<mvcc::QuotaRow>(item)) ++census.quotas;
+    return {};
+  });
+  if (!read) return fail(read.error());
+  return census;
+}
+
+std::string count_of(std::uint64_t count, const std::string& noun) {
+  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+}
+
+backup::TimeOfDay time_at(std::int64_t millis) { return backup::TimeOfDay(std::chrono::milliseconds(millis)); }
+
+std::string time_line(const std::optional<std::int64_t>& millis) {
+  if (!millis || *millis == 0) return "unknown";
+  const auto age = std::chrono::floor<std::chrono::seconds>(backup::time_now() - time_at(*millis));
+  return backup::text_of_time(time_at(*millis)) +
+         (age.count() < 0 ? " (ahead of this machine's clock)" : " (" + duration_text(age) + " ago)");
+}
+
+/// Those that differ from their defaults, by the names that `conclavectl cluster show` has.
+std::string settings_line(const std::optional<raft::ClusterSettings>& found) {
+  if (!found) return "not in this backup; apply them again with conclavectl cluster apply";
+  const raft::ClusterSettings& settings = *found;
+  const raft::ClusterSettings defaults;
+  std::string line;
+  const auto add = [&](const char* name, auto field, auto text) {
+    if (settings.*field != defaults.*field) line += (line.empty() ? "" : ", ") + std::string(name) + " = " + text(settings.*field);
+  };
+  const auto number = [](std::uint32_t value) { return std::to_string(value); };
+  const auto span = [](std::uint64_t millis) {
+    return millis == 0 ? "never" : duration_text(std::chrono::milliseconds(static_cast<std::int64_t>(millis)));
+  };
+  using Settings = raft::ClusterSettings;
+  add("voters", &Settings::voters, number);
+  add("spares", &Settings::spares, number);
+  add("replace-after", &Settings::replace_after_millis, span);
+  add("replace-after-start", &Settings::replace_after_start_millis, span);
+  add("quota-bytes", &Settings::quota_bytes, command_line::bytes_text);
+  add("history-retention", &Settings::history_retention_millis, span);
+  add("history-bytes", &Settings::history_bytes, command_line::bytes_text);
+  add("backup-key-file", &Settings::backup_key_file, [](const std::string& path) { return path; });
+  add("backup-copy-every", &Settings::backup_copy_every_millis, span);
+  add("backup-keep", &Settings::backup_keep_millis, span);
+  return (line.empty() ? "the defaults" : line) + "; the backup location is not restored";
+}
+
+}  // namespace
+
+Result<std::string> summary_of(const RestoredState& state) {
+  const auto census = take_census(state);
+  if (!census) return fail(census.error());
+  std::string text = "  time:      " + time_line(state.millis) + "\n";
+  if (state.span)
+    text += "  backup:    covers " + backup::text_of_time(time_at(state.span->first_millis)) + " (revision " +
+            to_string(state.span->first_revision) + ") to " + backup::text_of_time(time_at(state.span->last_millis)) + "\n";
+  text += "  origin:    cluster " + to_string(state.cluster) + ", timeline " +
+          (state.timeline.is_zero() ? "unknown" : to_string(state.timeline)) + "\n";
+  text += "  data:      " + count_of(census->keys, "key") + ", " + count_of(census->leases, "lease") + "\n";
+  text += std::string("  access:    access control is ") + (census->access_control ? "on" : "off") + "; " +
+          count_of(census->users, "user") + ", " + count_of(census->roles, "role") + ", " + count_of(census->quotas, "quota") +
+          "\n";
+  return text + "  settings:  " + settings_line(state.settings) + "\n";
+}
+
+}  // namespace conclave::restore

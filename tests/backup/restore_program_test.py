@@ -1,0 +1,171 @@
+#!/usr/bin/env python3
+"""restore_program_test.py BIN_DIR: what conclave-restore tells, where it writes, whom the files belong to, and what it leaves alone."""
+import calendar
+import os
+import re
+import shlex
+import shutil
+import socket
+import subprocess
+import threading
+import time
+
+from real import BackupTest, main, wait_until
+
+SERVICE = 12345  # a user and group id that needs no account
+
+
+def fingerprint(directory):
+    """Any write, rename, new link, or change of owner or mode moves the change time of a file or of its directory."""
+    found = {path: path.lstat() for path in [directory, *directory.rglob("*")]}
+    return {path: (it.st_ino, it.st_size, it.st_mode, it.st_uid, it.st_gid, it.st_mtime_ns, it.st_ctime_ns) for path, it in found.items()}
+
+
+def owners(directory):
+    return {(path.lstat().st_uid, path.lstat().st_gid) for path in [directory, *directory.rglob("*")]}
+
+
+class RestoreProgramTest(BackupTest):
+    def run_restore(self, *words, code=0, **how):
+        ran = subprocess.run([self.programs / "conclave-restore", *map(str, words)], capture_output=True, timeout=120, text=True, **how)
+        self.assertEqual(ran.returncode, code, ran.stdout + ran.stderr)
+        return ran
+
+    def survivor(self):
+        """A cluster of two, which needs both for a write, after both were killed."""
+        old = self.members("old", names=["n1", "n2"]).serve()
+        old.ctl("put", "k", "kept")
+        wait_until(lambda: all(member["clientURLs"][0] for member in old.json("member", "list")["members"]), "client addresses")
+        old.ctl("put", "last", "x")
+        old.kill()
+        return old, old.folder / "n1"
+
+    def snapshot(self):
+        old = self.members("old", names=["n1"]).serve()
+        old.ctl("put", "k", "kept")
+        old.ctl("snapshot", "save", self.folder / "copy")
+        old.kill()
+        return self.folder / "copy"
+
+    def test_reading_a_data_directory_changes_nothing_in_it(self):
+        old, source = self.survivor()
+        (source / "LOCK").unlink()
+        scratch = self.folder / "scratch"
+        scratch.mkdir()
+        environment = {**os.environ, "TMPDIR": str(scratch)}
+        before = fingerprint(source)
+        self.assertIn("2 keys", self.run_restore("--from", source, env=environment).stdout)
+        self.assertTrue(old.ctl("check", source, env=environment).stdout.endswith("whole\n"))
+        self.run_restore("--from", source, "--to", self.folder / "new", env=environment)
+        self.assertIn("never changed", self.run_restore("--from", source, "--to", source / "inside", code=2).stderr)
+        self.assertEqual(fingerprint(source), before)
+        self.assertEqual(list(scratch.iterdir()), [])
+
+        read_only = ["unshare", "--user", "--map-root-user", "--mount", "sh", "-c", 'mount --bind -o ro "$0" "$0" && exec "$@"', source]
+        for command in ([self.programs / "conclave-restore", "--from", source], [self.programs / "conclavectl", "check", source]):
+            ran = subprocess.run([*read_only, *command], capture_output=True, timeout=120, text=True)
+            self.assertEqual(ran.returncode, 0, ran.stderr)
+
+        segment = min((source / "log").glob("*.segment"))
+        segment.unlink()
+        segment.symlink_to(self.folder / "lost")
+        self.assertIn(str(segment), self.run_restore("--from", source, code=1).stderr)
+
+    def test_restored_files_belong_to_the_user_of_the_place_or_of_the_source(self):
+        _, source = self.survivor()
+        if os.geteuid() != 0:  # nobody else can give files away: they stay the caller's, and no chown is needed
+            self.assertNotIn("chown", self.run_restore("--from", source, "--to", self.folder / "new").stderr)
+            self.assertEqual({user for user, _ in owners(self.folder / "new")}, {os.geteuid()})
+            return
+        advised = self.run_restore("--from", source, "--data-dir", self.folder / "plain")
+        self.assertIn(f"chown -R conclave: {self.folder / 'plain'}", advised.stderr)
+        shutil.rmtree(self.folder / "plain")
+
+        state = self.folder / "state"
+        (state / "mounted").mkdir(parents=True)
+        os.chown(state, SERVICE, SERVICE)
+        for flags in (("--data-dir", state / "mounted"), ("--to", state / "a/b", "--members", "n1=127.0.0.1:1,n2=127.0.0.1:2")):
+            self.assertNotIn("chown", self.run_restore("--from", source, *flags).stderr)
+        self.assertEqual(owners(state), {(SERVICE, SERVICE)})
+        shutil.rmtree(state)
+
+        os.chown(source, SERVICE + 1, SERVICE + 2)
+        self.run_restore("--from", source, "--to", self.folder / "new/deep")
+        self.assertEqual(owners(self.folder / "new"), {(SERVICE + 1, SERVICE + 2)})
+        self.assertEqual(self.folder.stat().st_uid, 0)
+
+    def test_a_survivor_keeps_its_name_and_token_in_the_directory_that_is_named(self):
+        old, source = self.survivor()
+        new = self.members("new", names=["n1"], token=old.token)
+        (new.folder / "n1").mkdir()
+        flags = ("--from", source, "--data-dir", new.folder / "n1", "--members", new.initial_cluster)
+        command = shlex.split(self.run_restore(*flags).stdout.splitlines()[-1])
+        self.assertEqual(command, ["conclaved", "--name", "n1", "--data-dir", str(new.folder / "n1"), "--cluster-token", old.token,
+                                   "--members", new.initial_cluster])
+        self.assertIn("is a data directory already", self.run_restore(*flags, code=1).stderr)
+        self.assertEqual(new.serve().ctl("get", "k").stdout, "k\nkept\n")
+
+    def test_a_member_that_cannot_be_asked_is_not_taken_for_lost(self):
+        old, source = self.survivor()
+        self.assertIn(f"does not answer at 127.0.0.1:{old.client_ports['n2']} or 127.0.0.1:{old.peer_ports['n2']}",
+                      self.run_restore("--from", source).stdout)
+
+        def assert_refused():
+            refused = self.run_restore("--from", source, "--to", self.folder / "new", code=1)
+            self.assertIn("n2 could not be asked", refused.stderr)
+            self.assertNotIn("does not answer", refused.stdout)
+            self.assertFalse((self.folder / "new").exists())
+
+        with socket.create_server(("127.0.0.1", old.client_ports["n2"])) as listener:  # hangs up, as a port does that wants TLS
+            hang_up = threading.Thread(target=lambda: listener.accept()[0].close(), daemon=True)
+            hang_up.start()
+            assert_refused()
+            hang_up.join()
+        old.client_ports["n2"] = old.client_ports["n1"]  # n2 comes back at a client address that n1 never learned
+        old.start("n2")
+        wait_until(lambda: "conclaved ready" in old.log("n2").split("conclaved ready", 1)[1], "n2")
+        assert_refused()
+
+    def test_it_tells_what_the_state_holds(self):
+        cluster = self.members("old", names=["n1"]).serve()
+        (self.folder / "password").write_text("long enough\n")
+        (self.folder / "settings").write_text(f'quota-bytes = "64MiB"\nreplace-after = "never"\nbackup-to = "{self.folder}/backup"\n')
+        cluster.ctl("cluster", "apply", self.folder / "settings")
+        cluster.ctl("put", "k", "x")
+        revision = cluster.revision()
+        cluster.ctl("user", "add", "root", "--password-file", self.folder / "password")
+        cluster.ctl("user", "grant", "root", "root")
+        cluster.ctl("auth", "enable")
+        began = time.time()
+        saved = cluster.json("--user", "root", "--password-file", self.folder / "password", "snapshot", "save", self.folder / "copy")
+        said = self.run_restore("--from", self.folder / "copy").stdout
+        self.assertTrue(said.startswith(f"The state is that of revision {revision}.\n"), said)
+        made = calendar.timegm(time.strptime(re.search(r"time: +([-0-9]+T[0-9:]+)", said)[1], "%Y-%m-%dT%H:%M:%S"))
+        self.assertTrue(int(began) <= made <= time.time(), said)
+        self.assertRegex(said, f"cluster {saved['cluster_id']}, timeline [0-9]+\n")
+        self.assertRegex(said, "access control is on; 1 user, ")
+        self.assertIn("replace-after = never, quota-bytes = 64MiB; the backup location is not restored", said)
+
+    def test_wrong_options_are_refused_and_nothing_is_written(self):
+        copy, to = self.snapshot(), self.folder / "new"
+        two = "n1=127.0.0.1:1,n2=127.0.0.1:2"
+        wrong = [(("--only", "node1", "--initial-cluster", two), "not a member"), (("--only", "n1"), "not a member"),
+                 (("--name", "n3", "--members", two), "not a member"), (("--initial-cluster", "n1=http://127.0.0.1:7401"), "http://"),
+                 (("--members", two.replace(",", ", ")), " n2"), (("--members", "n1=127.0.0.1:1,n1=127.0.0.1:2"), "n1"),
+                 (("--cluster-token", "my token"), "my token"), (("--name", "a/b"), "a/b"), (("--name", ".."), "--data-dir"),
+                 (("--to-revision", "0"), "no revision 0"), (("--to-revision", ""), "--to-revision"), (("--prefix", "a/"), "excludes"),
+                 (("--data-dir", to), "excludes")]
+        wrong += [((flag, ""), "is empty") for flag in ("--to-time", "--key-file", "--skip", "--only", "--members", "--cluster-token", "--name",
+                                                        "--backup-endpoint", "--password-file", "--cacert")]
+        for flags, hint in wrong:
+            with self.subTest(flags):
+                self.assertIn(hint, self.run_restore("--from", copy, "--to", to, *flags, code=2).stderr)
+        for flag in ("--to", "--data-dir"):
+            self.assertIn("is empty", self.run_restore("--from", copy, flag, "", code=2).stderr)
+        self.assertIn("needs --name", self.run_restore("--from", copy, "--data-dir", to, "--members", two, code=2).stderr)
+        self.assertIn("No such file", self.run_restore("--from", self.folder / "typo", code=1).stderr)
+        self.assertFalse(to.exists())
+
+
+if __name__ == "__main__":
+    main()

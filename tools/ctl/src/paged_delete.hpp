@@ -1,0 +1,32 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "session.hpp"
+#include "undo_plan.hpp"
+
+/// Deletions of more keys than one request may change. They take many revisions, which `undo` must take back together.
+namespace conclave::ctl {
+
+/// Deletes page after page, in key order. Tells on standard error that this is not atomic and, also after a failure, how to undo
+/// it.
+[[nodiscard]] Result<Answer<DeleteResult>> delete_in_pages(Session& session, const Keys& keys, bool previous,
+                                                           const std::vector<Guard>& guards);
+
+struct PagedDelete {
+  RevisionRange revisions;
+  std::uint64_t keys = 0;
+  std::string prefix;  ///< common to all its keys
+};
+/// The command that takes it back.
+[[nodiscard]] std::string undo_command(const PagedDelete& deletion);
+
+/// The deletion under `prefix` of which `revision` seems to be one page. History does not link pages, so this is a guess from their
+/// size and order, good for a warning only. `now` is the newest revision.
+[[nodiscard]] std::optional<PagedDelete> guess_paged_delete(Session& session, const std::string& prefix, Revision revision,
+                                                            Revision now);
+
+}  // namespace conclave::ctl
