@@ -7,7 +7,7 @@ find_package(CURL REQUIRED)
 find_package(pugixml REQUIRED)
 conclave_layer(NAME archive DIR backup/archive DEPENDS base backup
   PRIVATE_LIBS CURL::libcurl OpenSSL::Crypto pugixml::pugixml nlohmann_json::nlohmann_json absl::time)
-conclave_layer(NAME shipper DIR backup/shipper DEPENDS base raft backup_core archive PUBLIC_LIBS Threads::Threads)
+conclave_layer(NAME shipper DIR backup/shipper DEPENDS base raft codec backup_core backup archive PUBLIC_LIBS Threads::Threads)
 conclave_layer(NAME rollback DIR backup/rollback DEPENDS base session_core client)
 conclave_layer(NAME restore DIR backup/restore DEPENDS base command_line session_core client rollback raft mvcc engine codec storage backup_core backup archive)
 foreach(layer archive shipper rollback restore)

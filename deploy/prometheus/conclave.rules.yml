@@ -79,6 +79,21 @@ groups:
           summary: "the data of {{ $labels.instance }} has reached its quota"
           description: "Writes that add are refused until keys are deleted."
 
+      - alert: ConclaveBackupFailing
+        expr: conclave_alarm{alarm="backup-behind"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "the backup that {{ $labels.instance }} keeps lacks writes or cannot be restored"
+          description: "conclavectl backup status gives the reason."
+
+      - alert: ConclaveBackupWarning
+        expr: conclave_backup_warning == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} found its backup empty, stale or damaged"
+          description: "The backup works again, but the cause may remain. conclavectl backup status says what to check."
+
       - alert: ConclaveDiskStalled
         expr: conclave_alarm{alarm="disk-stalled"} == 1
         for: 10s

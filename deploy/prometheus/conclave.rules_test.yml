@@ -230,6 +230,33 @@ tests:
         exp_alerts:
           - exp_labels: {"severity": "critical", "instance": "a", "alarm": "quota"}
             exp_annotations: {"summary": "the data of a has reached its quota", "description": "Writes that add are refused until keys are deleted."}
+  - name: ConclaveBackupFailing
+    interval: 15s
+    input_series:
+      - {series: "conclave_alarm{instance=\"a\",alarm=\"backup-behind\"}", values: "1x20"}
+      - {series: "conclave_alarm{instance=\"b\",alarm=\"backup-behind\"}", values: "1 1 0x20"}
+    alert_rule_test:
+      - eval_time: 30s
+        alertname: ConclaveBackupFailing
+        exp_alerts: []
+      - eval_time: 2m
+        alertname: ConclaveBackupFailing
+        exp_alerts:
+          - exp_labels: {"severity": "critical", "instance": "a", "alarm": "backup-behind"}
+            exp_annotations: {"summary": "the backup that a keeps lacks writes or cannot be restored", "description": "conclavectl backup status gives the reason."}
+  - name: ConclaveBackupWarning
+    interval: 15s
+    input_series:
+      - {series: "conclave_backup_warning{instance=\"a\"}", values: "0 0 1x20"}
+    alert_rule_test:
+      - eval_time: 15s
+        alertname: ConclaveBackupWarning
+        exp_alerts: []
+      - eval_time: 1m
+        alertname: ConclaveBackupWarning
+        exp_alerts:
+          - exp_labels: {"severity": "warning", "instance": "a"}
+            exp_annotations: {"summary": "a found its backup empty, stale or damaged", "description": "The backup works again, but the cause may remain. conclavectl backup status says what to check."}
   - name: ConclaveDiskStalled
     interval: 15s
     input_series:

@@ -4,6 +4,8 @@
 #include <fstream>
 
 #include "conclave/backup_core/sealed.hpp"
+#include "conclave/base/crc32c.hpp"
+#include "conclave/base/little_endian.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
 
@@ -110,4 +112,26 @@ TEST_CASE("an encrypted file cannot be changed by who makes its checksums fit") 
   REQUIRE_FALSE(read.has_value());
   CHECK(read.error().code == Errc::corruption);
   CHECK_FALSE(decrypted(encrypted("data", Forged(**key)), key->get()).has_value());
+}
+
+TEST_CASE("a reader with a key refuses a file that is not encrypted, unless that is allowed") {
+  const auto key = key_of(digits);
+  SealedWriter writer;
+  std::string file;
+  writer.begin({}, file);
+  writer.finish({}, file);
+  CHECK(decrypted(file, key.value().get()).error().code == Errc::unauthenticated);
+  CHECK(SealedReader(key->get(), true).feed(file, [](ByteView) { return Result<void>(); }).has_value());
+}
+
+TEST_CASE("a label behind the proof is refused") {
+  const auto key = key_of(digits);
+  std::string file = encrypted("data", *key.value());
+  const std::string label = "revision 99\n";
+  const auto end_at = static_cast<std::size_t>(get_little_endian<std::uint64_t>(file, file.size() - 8));
+  file.insert(file.size() - 8, label);
+  store_little_endian(file.data() + end_at + 12, static_cast<std::uint32_t>(file.size() - end_at - sealed_header_bytes));
+  store_little_endian(file.data() + end_at + 4, crc32c(ByteView(file).substr(end_at + 8)));
+  REQUIRE(number_in(read_end(file, file.size()).value(), "revision") == 99);
+  CHECK(decrypted(file, key->get()).error().code == Errc::corruption);
 }

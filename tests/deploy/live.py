@@ -157,7 +157,7 @@ def check_with(prometheus, cluster, root, leader):
     rules = prometheus.until("the rules were looked at", lambda: [
         rule for group in prometheus.ask("rules")["groups"] for rule in group["rules"] if rule["health"] != "unknown"])
     ill = [rule for rule in rules if rule["health"] != "ok"]
-    assert len(rules) == 16 and not ill, ill or len(rules)
+    assert len(rules) == 18 and not ill, ill or len(rules)
     assert not prometheus.alerts(), prometheus.alerts()
     cluster.kill((leader + 1) % 3)
     prometheus.until("the dead member", lambda: {("ConclaveMemberDown", "pending"), ("ConclaveMajorityAtRisk", "pending")} <= prometheus.alerts())

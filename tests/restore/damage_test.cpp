@@ -1,5 +1,6 @@
 /// Continuous backups as archives have them: every moment of them, and what a changed byte leaves.
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <regex>
 
@@ -18,6 +19,8 @@ namespace {
 
 constexpr std::uint64_t entries_in_segment = 5;
 
+std::int64_t millis_of(Index index) { return static_cast<std::int64_t>(1000 * index.value()); }
+
 /// Files in memory.
 class MemoryArchive final : public archive::Archive {
  public:
@@ -32,6 +35,7 @@ class MemoryArchive final : public archive::Archive {
     return {};
   }
   Result<std::string> get(const std::string& name) override {
+    if (before_get) before_get(name);
     const auto found = files.find(name);
     if (found == files.end()) return fail(Errc::key_not_found, name + " is gone");
     return found->second;
@@ -43,15 +47,16 @@ class MemoryArchive final : public archive::Archive {
   const std::string& place() const override { return place_; }
 
   std::map<std::string, std::string> files;
+  std::function<void(const std::string&)> before_get;
 
  private:
   std::string place_ = "memory";
 };
 
-/// A backup in two copies and some segments.
+/// A backup in two copies and some segments, with or without ranges in their names. Entry N was committed at N seconds.
 class BackedUp {
  public:
-  BackedUp(std::uint64_t seed, std::uint64_t entries) : log_(seed) {
+  BackedUp(std::uint64_t seed, std::uint64_t entries, bool ranges) : log_(seed) {
     log_.write(entries);
     at = log_.at;
     add_copy(Index(1));
@@ -60,8 +65,9 @@ class BackedUp {
     const auto& all = log_.entries();
     for (std::size_t i = 0; i < all.size(); i += entries_in_segment) {
       const std::span<const raft::EntryPtr> some(all.data() + i, std::min<std::size_t>(entries_in_segment, all.size() - i));
-      const backup::SegmentName name{some.front()->id.index, Term(1), i == 0};
-      archive.files[text_of(name)] = backup::make_segment(cluster, some, {1000, 1000}, end);
+      const Index last = some.back()->id.index;
+      const backup::SegmentName name{some.front()->id.index, Term(1), i == 0, ranges ? last : Index()};
+      archive.files[text_of(name)] = backup::make_segment({cluster}, some, {millis_of(last), millis_of(last)}, end);
     }
   }
 
@@ -77,7 +83,7 @@ class BackedUp {
     archive.files[text_of(backup::CopyPartName{index, 0})] = std::exchange(part, {});
     sealed.add(copy.bytes, part);
     sealed.finish({{"cluster", to_string(cluster)}}, part);
-    archive.files[text_of(backup::CopyPartName{index, 1, backup::CopyPartName::End{copy.revision, 1000}})] = part;
+    archive.files[text_of(backup::CopyPartName{index, 1, backup::CopyPartName::End{copy.revision, millis_of(index)}})] = part;
   }
 
   WrittenLog log_;
@@ -91,7 +97,7 @@ std::optional<std::string> found_in(const std::string& text, const std::string& 
 }  // namespace
 
 TEST_CASE("every revision behind the first copy can be restored") {
-  BackedUp backed(1, 40);
+  BackedUp backed(1, 40, GENERATE(true, false));
   const auto newest = restore::state_of_archive(backed.archive, {});
   REQUIRE(newest.has_value());
   CHECK(newest->cluster == cluster);
@@ -109,7 +115,7 @@ TEST_CASE("every revision behind the first copy can be restored") {
 }
 
 TEST_CASE("a byte that is changed anywhere is found with its place, and what the message promises can be restored") {
-  BackedUp backed(2, 40);
+  BackedUp backed(2, 40, GENERATE(true, false));
   const auto whole = restore::state_of_archive(backed.archive, {});
   REQUIRE(whole.has_value());
   const Keys newest = keys_of(*whole);
@@ -153,7 +159,7 @@ TEST_CASE("a byte that is changed anywhere is found with its place, and what the
 }
 
 TEST_CASE("a file that is gone is missed by its name") {
-  BackedUp backed(3, 40);
+  BackedUp backed(3, 40, GENERATE(true, false));
   for (const auto& [name, bytes] : std::map(backed.archive.files)) {
     backed.archive.files.erase(name);
     CAPTURE(name);
@@ -161,4 +167,64 @@ TEST_CASE("a file that is gone is missed by its name") {
     if (!state) CHECK(state.error().context.find("missing") != std::string::npos);
     backed.archive.files[name] = bytes;
   }
+}
+
+TEST_CASE("an empty place is no backup") {
+  MemoryArchive archive;
+  archive.files["notes.txt"] = "something else";
+  check_mentions(restore::state_of_archive(archive, {}).error().context, {"memory: no backup here"});
+}
+
+TEST_CASE("a restore tells the time of its state and the span, and warns about a time after the end") {
+  BackedUp backed(4, 40, GENERATE(true, false));
+  const auto within = restore::state_of_archive(backed.archive, {{}, 12'500}).value();
+  CHECK(within.millis == 12'000);
+  CHECK(within.span.value().first_millis == 1'000);
+  CHECK(within.span.value().last_millis == 40'000);
+  CHECK(within.warnings.empty());
+  CHECK(restore::state_of_archive(backed.archive, {{}, 40'000}).value().warnings.empty());
+  const auto after = restore::state_of_archive(backed.archive, {{}, 41'000}).value();
+  CHECK(after.millis == 40'000);
+  REQUIRE(after.warnings.size() == 1);
+  check_mentions(after.warnings[0], {"after the end of the backup, 1970-01-01T00:00:40Z"});
+}
+
+TEST_CASE("a time within a gap that the leader recorded gives the state before it, with a warning") {
+  BackedUp backed(5, 40, true);
+  auto& files = backed.archive.files;
+  const auto name_of = [](std::uint64_t first, bool anew) {
+    return text_of(backup::SegmentName{Index(first), Term(), anew, Index(first + entries_in_segment - 1)});
+  };
+  files.erase(name_of(11, false));
+  check_mentions(restore::state_of_archive(backed.archive, {{}, 13'000}).error().context, {"missing", "--to-revision"});
+  files[name_of(16, true)] = files.extract(name_of(16, false)).mapped();
+  const auto state = restore::state_of_archive(backed.archive, {{}, 13'000}).value();
+  CHECK(state.millis == 10'000);
+  CHECK(state.span.value().first_millis == 20'000);
+  REQUIRE(state.warnings.size() == 1);
+  check_mentions(state.warnings[0], {"lies in a gap", "1970-01-01T00:00:20Z"});
+}
+
+TEST_CASE("a restore goes on when the leader merges segments that it has listed") {
+  BackedUp backed(6, 40, true);
+  auto& files = backed.archive.files;
+  const backup::ArchiveFiles listed(backed.archive.list().value());
+  backed.archive.before_get = [&](const std::string& name) {
+    if (name != text_of(listed.segments[5]) || !files.contains(name)) return;
+    std::vector<backup::Segment> sources;
+    for (std::size_t i = 3; i < 7; ++i)
+      sources.push_back(backup::read_segment(files.extract(text_of(listed.segments[i])).mapped()).value());
+    files[text_of(backup::SegmentName{Index(16), Term(), false, Index(35), true})] = backup::merge_segments(sources).value();
+  };
+  CHECK(keys_of(restore::state_of_archive(backed.archive, {}).value()) == backed.at.rbegin()->second);
+  CHECK_FALSE(files.contains(text_of(listed.segments[5])));
+}
+
+TEST_CASE("a copy under the name of another one is refused") {
+  BackedUp backed(7, 40, true);
+  backup::CopyPartName name = backup::ArchiveFiles(backed.archive.list().value()).copies().back();
+  const std::string bytes = backed.archive.files.extract(text_of(name)).mapped();
+  name.end->revision = Revision(5);
+  backed.archive.files[text_of(name)] = bytes;
+  check_mentions(restore::state_of_archive(backed.archive, {Revision(6), {}}).error().context, {"does not match its name"});
 }

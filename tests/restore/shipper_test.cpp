@@ -1,258 +1,188 @@
 /// What leaders put into a backup, one after the other, and what a restore makes of it.
-#include "conclave/shipper/shipper.hpp"
-
-#include <condition_variable>
 #include <filesystem>
-#include <fstream>
-#include <functional>
-#include <mutex>
 
 #include "conclave/archive/archive.hpp"
-#include "conclave/backup/key_file.hpp"
-#include "conclave/backup_core/archive_names.hpp"
 #include "conclave/restore/archive_source.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
-#include "written_log.hpp"
+#include "fake_leader.hpp"
 
 using namespace conclave;
 using namespace conclave::restore_test;
 
-namespace {
-
-/// A leader whose log is written by the test.
-class FakeLeader final : public shipper::Member {
- public:
-  FakeLeader(WrittenLog& log, const std::filesystem::path& to, bool copies) : log_(log), copies_(copies) { plan_.to = to.string(); }
-
-  /// Before somebody ships.
-  void encrypt(const std::filesystem::path& key_file, Duration copy_every) {
-    plan_.key_file = key_file.string();
-    plan_.copy_every = copy_every;
-  }
-  void write(std::uint64_t entries) {
-    const std::scoped_lock lock(mutex_);
-    log_.write(entries);
-  }
-  /// Only entries from here on are left.
-  void cut(Index first) { first_ = first; }
-  void allow_copies() {
-    change([this] { copies_ = true; });
-  }
-  void end() {
-    change([this] { over_ = true; });
-  }
-  void await_shipped() {
-    std::unique_lock lock(mutex_);
-    REQUIRE(
-        changed_.wait_for(lock, seconds(60), [this] { return behind_ && behind_->shipped >= log_.entries().back()->id.index; }));
-  }
-  void await_copy() {
-    std::unique_lock lock(mutex_);
-    REQUIRE(changed_.wait_for(lock, seconds(60), [this] { return copied_; }));
-  }
-
-  Result<Now> now() override {
-    const std::scoped_lock lock(mutex_);
-    if (over_) return fail(Errc::shutting_down);
-    return Now{true, Term(1), log_.entries().back()->id, {}, plan_};
-  }
-  void await_plan() override {}
-  Result<std::vector<raft::EntryPtr>> log(Index from, std::size_t) override {
-    const std::scoped_lock lock(mutex_);
-    std::vector<raft::EntryPtr> found;
-    for (const raft::EntryPtr& entry : log_.entries())
-      if (from >= first_ && entry->id.index >= from) found.push_back(entry);
-    return found;
-  }
-  void tell_behind(std::optional<Behind> behind) override {
-    change([&] { behind_ = behind; });
-  }
-  /// Takes until it is allowed.
-  Result<std::optional<Piece>> copy(std::uint64_t) override {
-    std::unique_lock lock(mutex_);
-    changed_.wait(lock, [this] { return over_ || copies_; });
-    if (over_) return fail(Errc::shutting_down);
-    const raft::EntryId last = log_.entries().back()->id;
-    const std::string bytes = log_.copy(last.index).bytes;
-    return std::optional<Piece>(Piece{last, bytes.size(), Bytes(bytes)});
-  }
-  void end_copy() override {
-    change([this] { copied_ = !over_; });
-  }
-
- private:
-  void change(const std::function<void()>& what) {
-    {
-      const std::scoped_lock lock(mutex_);
-      what();
-    }
-    changed_.notify_all();
-  }
-
-  WrittenLog& log_;
-  shipper::Plan plan_;
-  Index first_;
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  bool copies_;
-  bool over_ = false;
-  bool copied_ = false;
-  std::optional<Behind> behind_;
-};
-
-/// Keeps why something failed.
-class Warnings final : public LogSink {
- public:
-  bool enabled(LogLevel level) const override { return level == LogLevel::warning; }
-  void write(LogLevel, std::string_view, std::initializer_list<LogField> fields) override {
-    {
-      const std::scoped_lock lock(mutex_);
-      for (const LogField& field : fields)
-        if (field.key == "why") why_ = std::get<std::string>(field.value);
-    }
-    changed_.notify_all();
-  }
-  std::string await() {
-    std::unique_lock lock(mutex_);
-    REQUIRE(changed_.wait_for(lock, seconds(60), [this] { return !why_.empty(); }));
-    return why_;
-  }
-
- private:
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  std::string why_;
-};
-
-/// The file is replaced as a whole: nobody reads half a key.
-void write_key(const std::filesystem::path& path, char digit) {
-  const std::filesystem::path next = path.string() + ".new";
-  std::ofstream(next) << std::string(64, digit);
-  std::filesystem::rename(next, path);
-}
-
-void damage_newest_segment(const std::filesystem::path& place) {
-  const auto archive = archive::in_directory(place.string());
-  const auto names = archive->list();
-  REQUIRE(names.has_value());
-  const backup::ArchiveFiles files(*names);
-  REQUIRE_FALSE(files.segments.empty());
-  const std::string name = text_of(files.segments.back());
-  auto bytes = archive->get(name);
-  REQUIRE(bytes.has_value());
-  bytes->back() = static_cast<char>(bytes->back() ^ 1);
-  REQUIRE(archive->put(name, *bytes).has_value());
-}
-
-void check_newest(const WrittenLog& log, const std::filesystem::path& place, const backup::Key* key = nullptr) {
-  const auto archive = archive::in_directory(place.string());
-  const auto state = restore::state_of_archive(*archive, {}, {key});
-  REQUIRE(state.has_value());
-  CHECK(state->meta.revision == log.at.rbegin()->first);
-  CHECK(keys_of(*state) == log.at.rbegin()->second);
-}
-
-}  // namespace
-
 TEST_CASE("the log is shipped while a copy of the state takes its time") {
   const test::ScratchDir place;
-  NullLogSink sink;
-  WrittenLog log(1);
-  log.write(3);
-  FakeLeader leader(log, place.path(), false);
-  {
-    const shipper::Shipper shipper(cluster, leader, sink);
-    for (int round = 0; round < 3; ++round) {
-      leader.write(5);
-      leader.await_shipped();
-    }
-    leader.allow_copies();
-    leader.await_copy();
-    leader.write(5);
-    leader.await_shipped();
-    leader.end();
-  }
+  WrittenLog log(1, 3);
+  FakeLeader leader(log, place.path());
+  leader.holds_copies = true;
+  leader.start().write_segments(3);
+  CHECK(leader.await([](const auto&) { return true; }).status.first_millis == 0);
+  leader.allow_copies();
+  leader.write_segments(3);
+  leader.await_healthy();
   check_newest(log, place.path());
 }
 
 TEST_CASE("a copy that a gap in the log needs is made by whoever leads next") {
   const test::ScratchDir place;
-  NullLogSink sink;
-  WrittenLog log(2);
-  log.write(3);
-  FakeLeader first(log, place.path(), true);
-  {
-    const shipper::Shipper shipper(cluster, first, sink);
-    first.await_copy();
-    first.await_shipped();
-    first.end();
-  }
+  WrittenLog log(2, 3);
+  FakeLeader(log, place.path()).start().await_healthy();
   log.write(20);
-  FakeLeader second(log, place.path(), false);
-  second.cut(Index(15));
-  {
-    const shipper::Shipper shipper(cluster, second, sink);
-    second.await_shipped();
-    second.write(2);
-    second.await_shipped();
-    second.end();
-  }
-  FakeLeader third(log, place.path(), true);
-  {
-    const shipper::Shipper shipper(cluster, third, sink);
-    third.await_copy();
-    third.write(2);
-    third.await_shipped();
-    third.end();
-  }
+  FakeLeader second(log, place.path());
+  second.holds_copies = true;
+  second.first_kept = Index(15);
+  second.start().write_segments(2);
+  second.stop();
+  FakeLeader third(log, place.path());
+  third.start().write(2);
+  const BackupStatus status = third.await_healthy().status;
+  CHECK(status.first_revision == files_in(place.path()).copies().back().end->revision);
   check_newest(log, place.path());
 }
 
 TEST_CASE("what a leader ships after it found the newest segment damaged can be restored") {
   const test::ScratchDir place;
-  NullLogSink sink;
-  WrittenLog log(3);
-  log.write(3);
-  FakeLeader first(log, place.path(), true);
-  {
-    const shipper::Shipper shipper(cluster, first, sink);
-    first.await_copy();
-    first.write(5);
-    first.await_shipped();
-    first.end();
-  }
-  damage_newest_segment(place.path());
-  FakeLeader second(log, place.path(), true);
-  {
-    const shipper::Shipper shipper(cluster, second, sink);
-    second.await_copy();
-    second.write(2);
-    second.await_shipped();
-    second.end();
-  }
+  WrittenLog log(3, 3);
+  FakeLeader first(log, place.path());
+  first.start().await_healthy();
+  first.write_segments(2);
+  first.stop();
+  damage(place.path() / text_of(files_in(place.path()).segments.back()));
+  FakeLeader second(log, place.path());
+  second.start().await_healthy();
+  check_newest(log, place.path());
+  second.write_segments(2);
+  check_newest(log, place.path());
+}
+
+TEST_CASE("a new leader continues a whole backup without a new copy") {
+  const test::ScratchDir place;
+  WrittenLog log(4, 3);
+  FakeLeader(log, place.path()).start().await_healthy();
+  log.write(2);
+  FakeLeader second(log, place.path());
+  second.look.first_use = false;
+  second.start().await_healthy();
+  CHECK(files_in(place.path()).copies().size() == 1);
+  CHECK(second.warnings().empty());
+  check_newest(log, place.path());
+}
+
+TEST_CASE("a leader that stops or steps down ships its last writes") {
+  const test::ScratchDir place;
+  WrittenLog log(5, 3);
+  FakeLeader leader(log, place.path());
+  leader.start().await_healthy();
+  SECTION("stops") { leader.write_and_drain(7); }
+  SECTION("steps down") { leader.write_and_step_down(7); }
+  leader.stop();
   check_newest(log, place.path());
 }
 
 TEST_CASE("a key that is replaced while a leader ships makes no copies that the log's key cannot read") {
   const test::ScratchDir place, keys;
-  const auto key_file = keys.path() / "key";
-  write_key(key_file, '1');
-  const auto key = backup::read_key_file(key_file);
-  REQUIRE(key.has_value());
-  Warnings warnings;
-  WrittenLog log(4);
-  log.write(3);
-  FakeLeader leader(log, place.path(), true);
-  leader.encrypt(key_file, milliseconds(50));
-  {
-    const shipper::Shipper shipper(cluster, leader, warnings);
-    leader.await_copy();
-    write_key(key_file, '2');
-    leader.write(5);
-    leader.await_shipped();
-    CHECK(warnings.await().find("the log is encrypted with the key " + (*key)->name()) != std::string::npos);
-    leader.end();
+  const auto key = write_key(keys.path() / "key", '1');
+  WrittenLog log(6, 3);
+  FakeLeader leader(log, place.path());
+  leader.look.plan.key_file = (keys.path() / "key").string();
+  leader.look.plan.copy_every = milliseconds(50);
+  leader.start().await_healthy();
+  write_key(keys.path() / "key", '2');
+  leader.write_segments(2);
+  check_mentions(leader.await_failing(), {"the log is encrypted with the key " + key->name()});
+  check_newest(log, place.path(), key.get());
+}
+
+TEST_CASE("after encryption is turned on, the key alone restores the backup, and older moments need the flag") {
+  const test::ScratchDir place, keys;
+  const auto key = write_key(keys.path() / "key", '1');
+  const auto archive = archive::in_directory(place.path().string());
+  WrittenLog log(7, 3);
+  FakeLeader plain(log, place.path());
+  plain.start().await_healthy();
+  plain.write_segments(3);
+  plain.stop();
+  const Revision before = log.at.rbegin()->first;
+  CHECK(restore::state_of_archive(*archive, {}, {key.get()}).error().code == Errc::unauthenticated);
+
+  log.write(2);
+  FakeLeader encrypted(log, place.path());
+  encrypted.look.plan.key_file = (keys.path() / "key").string();
+  encrypted.start().await_healthy();
+  encrypted.write_segments(2);
+  check_newest(log, place.path(), key.get());
+  const auto refused = restore::state_of_archive(*archive, {before, {}}, {key.get()});
+  check_mentions(refused.error().context, {"--allow-unencrypted"});
+  for (const Revision revision : {before, before.next()})
+    CHECK(keys_of(restore::state_of_archive(*archive, {revision, {}}, {key.get(), {}, true}).value()) == log.at.at(revision));
+}
+
+TEST_CASE("the backup holds timeline and settings, and never the login secret") {
+  const test::ScratchDir place;
+  const auto archive = archive::in_directory(place.path().string());
+  raft::Membership membership;
+  membership.timeline = {.id = timeline, .login_secret = "the secret that signs logins"};
+  membership.settings.quota_bytes = 1000;
+  membership.settings.backup_to = "/old/place";
+  WrittenLog log(8, 3);
+  log.change_membership(membership);
+  FakeLeader(log, place.path()).start().await_healthy();
+  const Revision before = log.at.rbegin()->first;
+  membership.settings.quota_bytes = 2000;
+  log.change_membership(membership);
+  log.write(1);
+  FakeLeader(log, place.path()).start().await_healthy();
+
+  for (const auto& [name, bytes] : content_of(place.path())) CHECK(bytes.find("signs logins") == std::string::npos);
+  const auto newest = restore::state_of_archive(*archive, {}).value();
+  CHECK(newest.timeline == timeline);
+  CHECK(newest.settings.value().quota_bytes == 2000);
+  CHECK(newest.settings.value().backup_to.empty());
+  CHECK(restore::state_of_archive(*archive, {before, {}}).value().settings.value().quota_bytes == 1000);
+}
+
+TEST_CASE("small segments are merged, and every revision can still be restored") {
+  const test::ScratchDir place;
+  const auto archive = archive::in_directory(place.path().string());
+  WrittenLog log(9, 1);
+  const Revision first = log.at.rbegin()->first;
+  for (int leaders = 0; leaders < 2; ++leaders) {
+    FakeLeader leader(log, place.path());
+    leader.tuning.merge_files = 10;
+    leader.tuning.full_listing_files_max = leaders == 0 ? 1000 : 0;
+    leader.start().await_healthy();
+    leader.write_segments(25);
+    leader.await([&](const auto&) { return files_in(place.path()).segments.size() <= (leaders == 0 ? 2 + 6 : 5 + 1); });
+    leader.await_healthy();
+    CHECK(leader.warnings().empty());
   }
-  check_newest(log, place.path(), key->get());
+  CHECK(files_in(place.path()).copies().size() == 1);
+  for (auto at = log.at.find(first); at != log.at.end(); ++at)
+    CHECK(keys_of(restore::state_of_archive(*archive, {at->first, {}}).value()) == at->second);
+}
+
+TEST_CASE("files that are older than the backup keeps are removed") {
+  const test::ScratchDir place;
+  WrittenLog log(10, 3);
+  FakeLeader leader(log, place.path());
+  leader.look.plan.copy_every = milliseconds(20);
+  leader.look.plan.keep = milliseconds(1);
+  leader.start().write_segments(20);
+  leader.await([&](const auto&) {
+    const backup::ArchiveFiles files = files_in(place.path());
+    return files.parts.size() == 1 && files.parts[0].index == Index(23) && files.segments.size() == 1;
+  });
+  leader.await_healthy();
+  CHECK(leader.warnings().empty());
+  check_newest(log, place.path());
+}
+
+TEST_CASE("a long log after the newest copy causes a new one") {
+  const test::ScratchDir place;
+  WrittenLog log(11, 3);
+  FakeLeader leader(log, place.path());
+  leader.tuning.chain_files_max = 8;
+  leader.start().await_healthy();
+  leader.write_segments(10);
+  leader.await([&](const auto&) { return files_in(place.path()).copies().size() == 2; });
 }

@@ -23,6 +23,28 @@ Keys keys_of(const restore::RestoredState& state) {
   return keys;
 }
 
+void check_mentions(const std::string& text, const std::vector<std::string>& parts) {
+  for (const std::string& part : parts) {
+    CAPTURE(text, part);
+    CHECK(text.find(part) != std::string::npos);
+  }
+}
+
+mvcc::ApplyResult WrittenLog::append(raft::EntryBody body) {
+  entries_.push_back(std::make_shared<const raft::Entry>(raft::Entry{{term_, Index(entries_.size() + 1)}, std::move(body)}));
+  return apply(*entries_.back(), live_);
+}
+
+void WrittenLog::begin_term() {
+  term_ = term_.next();
+  append(raft::NoOp{});
+}
+
+void WrittenLog::change_membership(const raft::Membership& membership) {
+  settings_ = membership.settings;
+  append(membership);
+}
+
 void WrittenLog::write(std::uint64_t entries) {
   for (; entries > 0; --entries) write_one();
 }
@@ -39,11 +61,10 @@ void WrittenLog::write_one() {
     mvcc::PutOp put{};
     put.key = key;
     put.value = value;
-    commands.push_back({MemberId(1), Incarnation(1), index.value(), "", 0, codec::encode_command(mvcc::Op{put})});
+    commands.push_back({MemberId(1), incarnation_, index.value(), "", 0, codec::encode_command(mvcc::Op{put})});
   }
-  const Bytes batch = batches_.encode({MachineVersion(1), ClusterTime{}}, commands);
-  entries_.push_back(std::make_shared<const raft::Entry>(raft::Entry{{Term(1), index}, batch}));
-  const auto responses = apply(*entries_.back(), live_).responses;
+  const ClusterTime stamp = cluster_time_from_millis(static_cast<std::int64_t>(1000 * index.value()));
+  const auto responses = append(batches_.encode({MachineVersion(1), stamp}, commands)).responses;
   for (std::size_t i = 0; i < after.size(); ++i) at[responses[i].revision] = after[i];
 }
 

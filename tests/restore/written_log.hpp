@@ -16,13 +16,20 @@ inline constexpr ClusterId cluster{7};
 
 using Keys = std::map<std::string, std::string>;
 [[nodiscard]] Keys keys_of(const restore::RestoredState& state);
+void check_mentions(const std::string& text, const std::vector<std::string>& parts);
 
 /// A log of puts, and what they come to.
 class WrittenLog {
  public:
-  explicit WrittenLog(std::uint64_t seed) : chance_(seed) {}
+  /// Logs of different seeds come from different data directories.
+  explicit WrittenLog(std::uint64_t seed, std::uint64_t entries = 0) : chance_(seed), incarnation_(seed) { write(entries); }
 
+  /// Entry N has the stamp N seconds.
   void write(std::uint64_t entries);
+  void begin_term();
+  void change_membership(const raft::Membership& membership);
+  [[nodiscard]] Incarnation incarnation() const { return incarnation_; }
+  [[nodiscard]] const raft::ClusterSettings& settings() const { return settings_; }
   [[nodiscard]] const std::vector<raft::EntryPtr>& entries() const { return entries_; }
   /// A snapshot as members send it.
   struct Copy {
@@ -35,9 +42,13 @@ class WrittenLog {
 
  private:
   void write_one();
+  mvcc::ApplyResult append(raft::EntryBody body);
   mvcc::ApplyResult apply(const raft::Entry& entry, mvcc::Machine& machine);
 
   Prng chance_;
+  Incarnation incarnation_;
+  Term term_{1};
+  raft::ClusterSettings settings_;
   codec::BatchCodec batches_;
   Arena arena_;
   mvcc::Machine live_;

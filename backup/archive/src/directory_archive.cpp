@@ -42,7 +42,9 @@ class DirectoryArchive final : public Archive {
         if (code == ENOENT) continue;  // retention removed it meanwhile
         return directory_error("read", path_of(name), code);
       }
-      if (S_ISREG(status.st_mode)) files.push_back({std::string(name), static_cast<std::uint64_t>(status.st_size)});
+      if (!S_ISREG(status.st_mode)) continue;
+      const std::string changed = std::to_string(status.st_ctim.tv_sec) + "." + std::to_string(status.st_ctim.tv_nsec);
+      files.push_back({std::string(name), static_cast<std::uint64_t>(status.st_size), changed});
     }
     std::ranges::sort(files, {}, &FileInfo::name);
     return files;

@@ -7,6 +7,9 @@ namespace conclave::backup {
 namespace {
 
 constexpr std::size_t digits = 16;
+/// In the second number of a segment's name. No term is that large.
+constexpr std::uint64_t range_bit = std::uint64_t{1} << 63;
+constexpr std::uint64_t merged_bit = std::uint64_t{1} << 62;
 
 std::string hexadecimal(std::uint64_t number) {
   std::string text(digits, '0');
@@ -32,11 +35,24 @@ bool take_hexadecimal(std::string_view& text, std::uint64_t& number) {
 }  // namespace
 
 std::string text_of(const SegmentName& name) {
-  return "log-" + hexadecimal(name.first.value()) + "-" + hexadecimal(name.term.value()) + (name.anew ? "-anew" : "");
+  const std::uint64_t second =
+      name.has_range() ? range_bit | (name.merged ? merged_bit : 0) | name.last.value() : name.term.value();
+  return prefix_of_segments(name.first) + "-" + hexadecimal(second) + (name.anew ? "-anew" : "");
+}
+
+std::string prefix_of_segments(Index first) { return std::string(segment_prefix) + hexadecimal(first.value()); }
+std::string prefix_of_copy(Index index) { return std::string(copy_prefix) + hexadecimal(index.value()); }
+
+std::string claim_name(const History& history) {
+  return std::string(claim_prefix) + hexadecimal(history.cluster.value()) + "-" + hexadecimal(history.timeline.value());
+}
+
+CopyPartName part_of(const CopyPartName& last, std::uint64_t number) {
+  return number == last.part ? last : CopyPartName{last.index, number};
 }
 
 std::string text_of(const CopyPartName& name) {
-  std::string text = "copy-" + hexadecimal(name.index.value()) + "-" + hexadecimal(name.part);
+  std::string text = prefix_of_copy(name.index) + "-" + hexadecimal(name.part);
   if (name.end)
     text += "-end-" + hexadecimal(name.end->revision.value()) + "-" + hexadecimal(static_cast<std::uint64_t>(name.end->made));
   return text;
@@ -45,15 +61,26 @@ std::string text_of(const CopyPartName& name) {
 std::optional<SegmentName> parse_segment_name(std::string_view text) {
   std::uint64_t first = 0, term = 0;
   const bool good =
-      take_word(text, "log-") && take_hexadecimal(text, first) && take_word(text, "-") && take_hexadecimal(text, term);
+      take_word(text, segment_prefix) && take_hexadecimal(text, first) && take_word(text, "-") && take_hexadecimal(text, term);
   const bool anew = take_word(text, "-anew");
   if (!good || !text.empty()) return std::nullopt;
-  return SegmentName{Index(first), Term(term), anew};
+  if ((term & range_bit) == 0) return SegmentName{Index(first), Term(term), anew};
+  const Index last(term & ~(range_bit | merged_bit));
+  if (first == 0 || last < Index(first)) return std::nullopt;
+  return SegmentName{Index(first), Term(), anew, last, (term & merged_bit) != 0};
+}
+
+std::optional<History> parse_claim_name(std::string_view text) {
+  std::uint64_t cluster = 0, timeline = 0;
+  const bool good =
+      take_word(text, claim_prefix) && take_hexadecimal(text, cluster) && take_word(text, "-") && take_hexadecimal(text, timeline);
+  if (!good || !text.empty()) return std::nullopt;
+  return History{ClusterId(cluster), TimelineId(timeline)};
 }
 
 std::optional<CopyPartName> parse_copy_part_name(std::string_view text) {
   std::uint64_t index = 0, part = 0, revision = 0, made = 0;
-  if (!take_word(text, "copy-") || !take_hexadecimal(text, index) || !take_word(text, "-") || !take_hexadecimal(text, part))
+  if (!take_word(text, copy_prefix) || !take_hexadecimal(text, index) || !take_word(text, "-") || !take_hexadecimal(text, part))
     return std::nullopt;
   CopyPartName name{Index(index), part};
   if (text.empty()) return name;
@@ -68,9 +95,24 @@ ArchiveFiles::ArchiveFiles(const std::vector<std::string>& names) {
   for (const std::string& name : names) {
     if (const auto segment = parse_segment_name(name)) segments.push_back(*segment);
     if (const auto part = parse_copy_part_name(name)) parts.push_back(*part);
+    if (const auto claim = parse_claim_name(name)) claims.push_back(*claim);
   }
   std::ranges::sort(segments);
   std::ranges::sort(parts);
+  std::ranges::sort(claims);
+}
+
+std::vector<CopyPartName> ArchiveFiles::copies() const {
+  std::vector<CopyPartName> found;
+  for (const CopyPartName& part : parts)
+    if (part.end) found.push_back(part);
+  return found;
+}
+
+std::optional<CopyPartName> ArchiveFiles::missing_part(const CopyPartName& last) const {
+  for (CopyPartName part{last.index}; part.part < last.part; ++part.part)
+    if (!std::ranges::binary_search(parts, part)) return part;
+  return std::nullopt;
 }
 
 }  // namespace conclave::backup

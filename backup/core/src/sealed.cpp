@@ -154,7 +154,11 @@ Result<void> SealedReader::take_head(ByteView payload) {
     return fail(Errc::version_mismatch,
                 "a file of format " + (*head_)["format"] + "; this program knows up to " + std::to_string(sealed_format));
   const auto cipher = head_->find("cipher");
-  if (cipher == head_->end()) return {};
+  if (cipher == head_->end()) {
+    // Anybody who can write to the backup can make a file that is not encrypted.
+    if (key_ == nullptr || allow_unencrypted_) return {};
+    return fail(Errc::unauthenticated, "it is not encrypted, so the key " + key_->name() + " cannot prove who wrote it");
+  }
   if (cipher->second != cipher_name)
     return fail(Errc::version_mismatch, "it is encrypted with the unknown cipher " + cipher->second);
   const std::string& wanted = (*head_)["key"];
@@ -180,6 +184,9 @@ Result<void> SealedReader::take_end(ByteView payload) {
     const std::size_t proof = std::min(payload.rfind(proof_label), payload.size());
     const auto good = cipher_->open(offset_, hex_bytes((*labels)["proof"]), payload.substr(0, proof));
     if (!good) return fail(good.error());
+    // The proof covers only what stands before it.
+    if (payload.size() - proof != proof_label.size() + 2 * FileCipher::added_bytes + 1 + pointer_bytes)
+      return wrong("labels behind the proof");
   }
   end_ = std::move(*labels);
   return {};
@@ -228,6 +235,13 @@ Result<void> SealedReader::finish() const {
   if (broken_) return fail(*broken_);
   if (!end_) return wrong_at(offset_ - file_at_, "the file ends in the middle");
   return {};
+}
+
+Result<Labels> read_head(ByteView start) {
+  const auto block = block_at(start, 0);
+  if (!block) return fail(placed(0, block.error()));
+  if (!*block || (*block)->kind != head_block) return wrong_at(0, "the file has no head");
+  return parse_labels((*block)->payload);
 }
 
 Result<Labels> read_end(ByteView tail, std::uint64_t size) {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "conclave/backup_core/origin.hpp"
+
 namespace conclave::shipper {
 namespace {
 
@@ -10,19 +12,40 @@ constexpr std::size_t part_bytes = std::size_t{4} << 20;
 }  // namespace
 
 Result<void> CopyShipment::put() {
-  const std::string name = text_of(backup::CopyPartName{last_.index, parts_, end_});
+  const std::string name = text_of(backup::CopyPartName{last_.index, parts_.size(), end_});
   if (auto done = target_.archive->put(name, waiting_); !done) return done;
-  ++parts_;
+  parts_.push_back({name, waiting_.size()});
   waiting_.clear();
   return {};
 }
 
-Result<bool> CopyShipment::has_it_already() {
-  const auto names = target_.archive->list();
-  if (!names) return fail(names.error());
-  const backup::ArchiveFiles files(*names);
-  return std::ranges::any_of(files.parts,
-                             [this](const backup::CopyPartName& part) { return part.end && part.index == last_.index; });
+/// Half of a new copy over an old one of the same name would leave none, so a good one is kept and any other is removed first.
+Result<void> CopyShipment::make_room() {
+  const auto listed = target_.archive->list_files(backup::prefix_of_copy(last_.index));
+  if (!listed) return fail(listed.error());
+  for (const archive::FileInfo& file : *listed) {
+    const auto part = backup::parse_copy_part_name(file.name);
+    if (!part || !part->end) continue;
+    done_ = !replace_;
+    if (done_) return {};
+    if (auto removed = target_.archive->remove(file.name); !removed) return removed;
+  }
+  return {};
+}
+
+/// A server can accept an upload and store nothing.
+Result<void> CopyShipment::check_listed() {
+  lost_ = true;
+  const auto listed = target_.archive->list_files(backup::prefix_of_copy(last_.index));
+  if (!listed) return fail(listed.error());
+  for (const archive::FileInfo& part : parts_) {
+    const auto found = std::ranges::lower_bound(*listed, part.name, {}, &archive::FileInfo::name);
+    if (found == listed->end() || found->name != part.name || found->bytes != part.bytes)
+      return fail(Errc::io_error, target_.archive->place() + " accepted " + part.name + ", but does not list it with its " +
+                                      std::to_string(part.bytes) + " bytes");
+  }
+  lost_ = false;
+  return {};
 }
 
 Result<void> CopyShipment::read() {
@@ -32,11 +55,11 @@ Result<void> CopyShipment::read() {
   if (!*piece) return fail(Errc::no_space, "the member cannot copy its state now");
   if (offset_ == 0) {
     last_ = (*piece)->last;
-    // Half of a new one over the old one of the same name would leave none.
-    const auto there = has_it_already();
-    if (!there) return fail(there.error());
-    if (*there) return done_ = true, Result<void>();
-    writer_.begin({{"kind", "copy"}, {"cluster", to_string(cluster_)}}, waiting_, target_.key.get());
+    if (auto room = make_room(); !room || done_) return room;
+    labels_ = backup::labels_of(backup::Origin{history_.timeline, (*piece)->settings});
+    labels_.merge(labels_of(history_));
+    labels_["kind"] = "copy";
+    writer_.begin(labels_, waiting_, target_.key.get());
   }
   if (auto good = check_.feed((*piece)->bytes.view()); !good) return good;
   writer_.add((*piece)->bytes.view(), waiting_);
@@ -53,8 +76,7 @@ Result<void> CopyShipment::seal() {
   if (!totals) return fail(totals.error());
   const std::int64_t made = wall_clock();
   backup::Labels labels = backup::labels_of(*totals);
-  labels["kind"] = "copy";
-  labels["cluster"] = to_string(cluster_);
+  labels.insert(labels_.begin(), labels_.end());
   labels["made"] = std::to_string(made);
   writer_.finish(labels, waiting_);
   end_ = backup::CopyPartName::End{totals->revision, made};
@@ -68,27 +90,9 @@ Result<bool> CopyShipment::step() {
   if (done_) return false;
   if (!end_ && waiting_.size() < part_bytes) return true;
   if (auto done = put(); !done) return fail(done.error());
-  return !end_;
-}
-
-Result<void> remove_old(archive::Archive& archive, std::int64_t keep_from) {
-  const auto names = archive.list();
-  if (!names) return fail(names.error());
-  const backup::ArchiveFiles files(*names);
-  // The newest copy that is older than all that is to be kept: it and what follows it stay.
-  Index base;
-  for (const auto& part : files.parts)
-    if (part.end && part.end->made <= keep_from) base = std::max(base, part.index);
-  if (base.is_zero()) return {};
-  for (const auto& part : files.parts) {
-    if (part.index >= base) continue;
-    if (auto removed = archive.remove(text_of(part)); !removed) return removed;
-  }
-  for (std::size_t i = 0; i + 1 < files.segments.size(); ++i) {
-    if (files.segments[i + 1].first > base.next()) break;
-    if (auto removed = archive.remove(text_of(files.segments[i])); !removed) return removed;
-  }
-  return {};
+  if (!end_) return true;
+  if (auto listed = check_listed(); !listed) return fail(listed.error());
+  return false;
 }
 
 }  // namespace conclave::shipper

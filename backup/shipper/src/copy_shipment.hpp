@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "conclave/backup_core/archive_names.hpp"
 #include "conclave/backup_core/copy_check.hpp"
@@ -13,7 +14,9 @@ namespace conclave::shipper {
 /// One copy of the state on its way into the archive, in files of some mebibytes.
 class CopyShipment {
  public:
-  CopyShipment(ClusterId cluster, Member& member, const Target& target) : cluster_(cluster), member_(member), target_(target) {}
+  /// `replace`: a copy of the same state that is already there is not trusted.
+  CopyShipment(const backup::History& history, Member& member, const Target& target, bool replace)
+      : history_(history), member_(member), target_(target), replace_(replace) {}
 
   /// Ships the next piece. False: the copy is whole. After an error of the archive the next call tries the same again.
   [[nodiscard]] Result<bool> step();
@@ -22,15 +25,18 @@ class CopyShipment {
 
  private:
   [[nodiscard]] Result<void> read();
-  [[nodiscard]] Result<bool> has_it_already();
+  [[nodiscard]] Result<void> make_room();
+  [[nodiscard]] Result<void> check_listed();
   [[nodiscard]] Result<void> seal();
   [[nodiscard]] Result<void> put();
 
-  ClusterId cluster_;
+  backup::History history_;
   Member& member_;
   const Target& target_;
+  const bool replace_;
   std::uint64_t offset_ = 0;
-  std::uint64_t parts_ = 0;
+  std::vector<archive::FileInfo> parts_;  // uploaded
+  backup::Labels labels_;
   raft::EntryId last_;
   backup::SealedWriter writer_;
   backup::CopyCheck check_;
@@ -39,8 +45,5 @@ class CopyShipment {
   bool done_ = false;                             // the archive has one of the same state
   bool lost_ = false;
 };
-
-/// Removes what is needed for nothing that was committed at `keep_from` (milliseconds since 1970) or later.
-[[nodiscard]] Result<void> remove_old(archive::Archive& archive, std::int64_t keep_from);
 
 }  // namespace conclave::shipper

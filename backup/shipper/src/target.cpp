@@ -28,8 +28,10 @@ Result<void> check(const Plan& plan) {
 std::int64_t wall_clock() { return std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count(); }
 
 void Trouble::note(const std::string& place, const Error& why) {
-  if (failing_ || why.code == Errc::shutting_down) return;
+  const bool refused = why.code == Errc::wrong_cluster;
+  if ((failing_ && refused == refused_) || why.code == Errc::shutting_down) return;
   failing_ = true;
+  refused_ = refused;
   log_.warning(fails_, {{"to", place}, {"why", why.message()}});
 }
 

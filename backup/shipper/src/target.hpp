@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <memory>
 #include <string>
 
@@ -13,11 +14,14 @@ namespace conclave::shipper {
 /// Where a thread puts its files, and what encrypts them.
 struct Target {
   std::unique_ptr<archive::Archive> archive;
-  std::unique_ptr<backup::Key> key;  ///< null: they are not encrypted
+  std::shared_ptr<const backup::Key> key;  ///< null: they are not encrypted
   [[nodiscard]] std::string key_name() const { return key ? key->name() : std::string(); }
 };
 /// Requests under way end soon after `over`, which outlives it.
 [[nodiscard]] Result<Target> open_target(const Plan& plan, const std::atomic<bool>* over);
+
+using SteadyClock = std::chrono::steady_clock;
+using SteadyTime = SteadyClock::time_point;
 
 /// Milliseconds since 1970.
 [[nodiscard]] std::int64_t wall_clock();
@@ -34,6 +38,7 @@ class Trouble {
   std::string_view fails_;
   std::string_view goes_on_;
   bool failing_ = false;
+  bool refused_ = false;  // the last line was about another history, which must be logged even if something else failed before
 };
 
 }  // namespace conclave::shipper

@@ -3,6 +3,8 @@
 #include <thread>
 #include <utility>
 
+#include "conclave/backup/times.hpp"
+#include "conclave/base/duration_text.hpp"
 #include "conclave/base/name_hash.hpp"
 
 namespace conclave::app {
@@ -11,6 +13,10 @@ namespace {
 constexpr std::size_t copied_piece_bytes = std::size_t{1} << 20;
 constexpr int tries_max = 20;
 constexpr auto next_try = milliseconds(50);
+/// How long a member that is asked to stop waits for its last writes to reach the backup.
+constexpr Duration drain_timeout = seconds(5);
+/// The shipper reports at least every two seconds, unless it waits for the place.
+constexpr Duration report_timeout = seconds(5);
 
 /// In the place of a peer's.
 const MemberId backup_reader(NameHash().add("backup").value());
@@ -27,8 +33,16 @@ shipper::Plan plan_with(const raft::ClusterSettings& settings, shipper::Plan own
 }
 
 BackupFeed::BackupFeed(const engine::Engine& engine, engine::LogStore& log, engine::SnapshotStore& snapshots, shipper::Plan own,
-                       std::function<void(engine::Event)> wake)
-    : engine_(engine), log_(log), snapshots_(snapshots), own_(std::move(own)), wake_(std::move(wake)), plan_(own_) {}
+                       LogSink& sink, std::function<void(engine::Event)> wake)
+    : engine_(engine),
+      log_(log),
+      snapshots_(snapshots),
+      own_(std::move(own)),
+      wake_(std::move(wake)),
+      sink_(sink),
+      settings_(engine.core().membership().settings),
+      founding_(engine.timeline().founding),
+      plan_(plan_with(settings_, own_)) {}
 
 bool BackupFeed::take(engine::Event& event) {
   auto* entries = std::get_if<engine::LogEntries>(&event);
@@ -46,21 +60,55 @@ bool BackupFeed::take(engine::Event& event) {
 
 void BackupFeed::look_at_settings() {
   const raft::ClusterSettings& settings = engine_.core().membership().settings;
+  if (founding_) first_use_term_ = engine_.core().term();
+  founding_ = founding_ && engine_.timeline().founding;
   if (settings == settings_) return;
   settings_ = settings;
   {
     const std::scoped_lock lock(mutex_);
-    plan_ = plan_with(settings, own_);
+    const shipper::Plan before = std::exchange(plan_, plan_with(settings, own_));
+    if (before.to != plan_.to || before.endpoint != plan_.endpoint) first_use_term_ = engine_.core().term();
   }
   changed_.notify_all();
 }
 
-void BackupFeed::answer() {
+void BackupFeed::look_at_shutdown(Instant now) {
+  const auto finished = engine_.finished();
+  draining_ = false;
+  if (!finished || finished->code != Errc::shutting_down) return;
+  if (!drain_until_) drain_until_ = now + drain_timeout;
+  const std::scoped_lock lock(mutex_);
+  const bool keeps_backup = reported_.behind.has_value() || engine_.core().is_leader();
+  if (drained_ || plan_.to.empty() || !keeps_backup) return;
+  draining_ = now < *drain_until_;
+  if (!draining_) sink_.warning("stopping before the backup has the last writes", {{"to", plan_.to}});
+}
+
+/// Needs the lock. A shipper whose request hangs cannot say so itself.
+void BackupFeed::look_for_hang() {
+  if (!reported_.status || reported_.status->failing || std::chrono::steady_clock::now() - reported_at_ < report_timeout) return;
+  BackupStatus status = *reported_.status;
+  status.failing = true;
+  status.error = "no answer from " + status.place + " for more than " + duration_text(report_timeout);
+  status.error_millis = backup::time_now().time_since_epoch().count();
+  reported_.status = std::make_shared<const BackupStatus>(std::move(status));
+  wake_(news());
+}
+
+void BackupFeed::drained() {
+  const std::scoped_lock lock(mutex_);
+  drained_ = true;
+  wake_(news());
+}
+
+void BackupFeed::answer(Instant now) {
   look_at_settings();
+  look_at_shutdown(now);
   std::vector<std::function<void()>> questions;
   {
     const std::scoped_lock lock(mutex_);
     questions.swap(questions_);
+    look_for_hang();
   }
   for (const auto& question : questions) question();
 }
@@ -74,34 +122,47 @@ void BackupFeed::close() {
 }
 
 engine::BackupNews BackupFeed::news() const {
-  if (!behind_) return {};
-  return {behind_->age, behind_->shipped};
+  engine::BackupNews news = reported_;
+  if (news.behind) *news.behind += std::chrono::steady_clock::now() - reported_at_;
+  return news;
 }
 
 Result<void> BackupFeed::ask(std::function<void()> question, const std::function<bool()>& is_answered) {
   std::unique_lock lock(mutex_);
   if (closed_) return fail(Errc::shutting_down);
   questions_.push_back(std::move(question));
-  const engine::BackupNews told = news();
-  lock.unlock();
-  wake_(told);
-  lock.lock();
+  wake_(news());  // under the lock, so that news of the two threads keep their order
   changed_.wait(lock, [&] { return closed_ || is_answered(); });
   return closed_ ? Result<void>(fail(Errc::shutting_down)) : Result<void>();
+}
+
+/// Without the plan, which needs the lock.
+shipper::Member::Now BackupFeed::look() const {
+  const engine::StatusReply status = engine_.status();
+  const mvcc::MetaRow& state = engine_.machine().meta();
+  Now now;
+  now.leads = engine_.core().is_leader();
+  now.term = status.term;
+  now.applied = {state.applied_term, state.applied};
+  now.time = cluster_time_from_millis(status.cluster_time_millis);
+  now.revision = state.revision;
+  now.timeline = engine_.timeline().id;
+  now.founding = engine_.timeline().founding;
+  now.adopted = engine_.timeline().adopted;
+  for (const raft::Member& member : engine_.core().membership().members) now.incarnations.push_back(member.incarnation);
+  now.first_use = status.term == first_use_term_;
+  now.stopping = drain_until_.has_value();
+  return now;
 }
 
 Result<shipper::Member::Now> BackupFeed::now() {
   now_.reset();
   const auto question = [this] {
-    const engine::StatusReply status = engine_.status();
-    const mvcc::MetaRow& state = engine_.machine().meta();
+    Now now = look();
     {
       const std::scoped_lock lock(mutex_);
-      now_ = Now{engine_.core().is_leader(),
-                 status.term,
-                 {state.applied_term, state.applied},
-                 cluster_time_from_millis(status.cluster_time_millis),
-                 plan_};
+      now.plan = plan_;
+      now_ = std::move(now);
     }
     changed_.notify_all();
   };
@@ -139,7 +200,7 @@ Result<std::optional<shipper::Member::Piece>> BackupFeed::copy(std::uint64_t off
   }
   if (!*chunk_) return std::optional<Piece>();
   copying_ = (*chunk_)->meta;
-  return std::optional<Piece>(Piece{copying_->last, copying_->total_bytes, (*chunk_)->bytes});
+  return std::optional<Piece>(Piece{copying_->last, copying_->total_bytes, (*chunk_)->bytes, copying_->membership.settings});
 }
 
 void BackupFeed::end_copy() {
@@ -147,12 +208,13 @@ void BackupFeed::end_copy() {
   static_cast<void>(ask([this] { snapshots_.release(backup_reader); }, [] { return true; }));
 }
 
-void BackupFeed::tell_behind(std::optional<Behind> behind) {
-  {
-    const std::scoped_lock lock(mutex_);
-    behind_ = behind;
-  }
-  if (!behind) wake_(engine::BackupNews{});  // nothing may be asked for a long time now
+void BackupFeed::report(std::optional<Report> report) {
+  engine::BackupNews told;
+  if (report) told = {report->behind, report->shipped, std::make_shared<const BackupStatus>(std::move(report->status))};
+  const std::scoped_lock lock(mutex_);
+  reported_ = told;
+  reported_at_ = std::chrono::steady_clock::now();
+  wake_(std::move(told));
 }
 
 }  // namespace conclave::app

@@ -193,7 +193,7 @@ Result<void> Member::open_backup() {
   if (!own.to.empty()) {
     if (auto possible = shipper::check(own); !possible.has_value()) return possible;
   }
-  feed_ = std::make_unique<BackupFeed>(*engine_, storage_->log(), storage_->snapshots(), own,
+  feed_ = std::make_unique<BackupFeed>(*engine_, storage_->log(), storage_->snapshots(), own, log_,
                                        [this](engine::Event event) { transport_->post(std::move(event)); });
   driver_->feed(*feed_);
   backup_ = std::make_unique<shipper::Shipper>(cluster_id(options_), *feed_, log_);

@@ -50,13 +50,15 @@ class EngineDriver final : public transport::Driven {
     meter_.pass_begins();
     engine_.run_once(now);
     meter_.pass_ended(engine_.machine().applied());
-    if (backup_ != nullptr) backup_->answer();
+    if (backup_ != nullptr) backup_->answer(now);
   }
   [[nodiscard]] bool pass_ended() override {
     return !storage_.claim_log(clock_now_ >= reads_until_) || threads_.away([this] { storage_.write_log(); });
   }
   [[nodiscard]] Instant next_deadline() const override { return engine_.next_deadline(); }
-  [[nodiscard]] bool finished() const override { return stopped_.has_value() || engine_.finished().has_value(); }
+  [[nodiscard]] bool finished() const override {
+    return stopped_.has_value() || (engine_.finished().has_value() && (backup_ == nullptr || !backup_->is_draining()));
+  }
   [[nodiscard]] transport::MemberNow now() const override {
     const auto& core = engine_.core();
     return {core.leader().value_or(MemberId()),

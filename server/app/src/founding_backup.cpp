@@ -34,7 +34,7 @@ Result<std::optional<Index>> newest_index_in(const std::string& place, const Opt
   if (!names) return fail(names.error());
   const backup::ArchiveFiles files(*names);
   if (files.segments.empty() && files.parts.empty()) return std::nullopt;
-  Index newest = files.segments.empty() ? Index() : files.segments.back().first;
+  Index newest = files.segments.empty() ? Index() : std::max(files.segments.back().first, files.segments.back().last);
   for (const backup::CopyPartName& part : files.parts)
     if (part.end) newest = std::max(newest, part.index);
   return newest;

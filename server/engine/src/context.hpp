@@ -49,7 +49,7 @@ struct Context {
   bool disk_full = false;
   bool memory_low = false;
   bool others_memory_low = false;  ///< of a member that is connected
-  std::optional<Duration> backup_behind{};
+  std::optional<Instant> backup_complete{};  ///< writes before this moment are in the backup that this member keeps
   std::optional<Index> backup_shipped{};  ///< the log behind it is kept as for a slow follower
   std::shared_ptr<const BackupStatus> backup_status{};
   raft::Timeline timeline{};  ///< as applied

@@ -72,7 +72,7 @@ void Engine::Parts::handle(Event& event) {
                  [&](DiskSpace& space) { handle_disk(space); },
                  [&](MemorySpace& space) { handle_memory(space); },
                  [&](BackupNews& news) {
-                   context.backup_behind = news.behind;
+                   context.backup_complete = news.behind ? std::optional(context.now - *news.behind) : std::nullopt;
                    context.backup_shipped = news.shipped;
                    context.backup_status = std::move(news.status);
                  },

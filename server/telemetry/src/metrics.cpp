@@ -93,6 +93,16 @@ void add_state(MetricsPage& page, const engine::StatusReply& status, const mvcc:
   if (status.backup_behind)
     page.gauge("conclave_backup_behind_seconds", "Age of the oldest write that is not in the backup this member keeps",
                std::chrono::duration<double>(*status.backup_behind).count());
+  if (const auto& backup = status.backup) {
+    const auto in_seconds = [](std::int64_t millis) { return static_cast<double>(millis) / 1000; };
+    page.gauge("conclave_backup_bytes", "Size of the backup", number(backup->bytes));
+    page.gauge("conclave_backup_files", "Files in the backup", number(backup->files));
+    page.gauge("conclave_backup_span_seconds", "Length of the span that can be restored",
+               in_seconds(backup->last_millis - backup->first_millis));
+    page.gauge("conclave_backup_checked_timestamp_seconds", "When the backup was last checked", in_seconds(backup->checked_millis));
+  }
+  const bool backup_warns = status.backup && !status.backup->warning.empty();
+  page.gauge("conclave_backup_warning", "1 while the backup status has a warning", backup_warns ? 1 : 0);
   for (const std::string_view alarm : engine::alarms_known) {
     const bool raised = std::find(status.alarms.begin(), status.alarms.end(), alarm) != status.alarms.end();
     page.gauge("conclave_alarm", "1 while the alarm is raised", raised ? 1 : 0, {{"alarm", std::string(alarm)}});

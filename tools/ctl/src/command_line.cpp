@@ -86,6 +86,7 @@ CommandLine::CommandLine()
   add_number(app, run);
   add_reboot(app, run);
   add_service(app, run);
+  add_backup(app, run);
   add_snapshot(app, run);
   add_history(app, run);
   add_undo(app, run);

@@ -34,6 +34,7 @@ void add_barrier(CLI::App& app, Run& run);
 void add_number(CLI::App& app, Run& run);
 void add_reboot(CLI::App& app, Run& run);
 void add_service(CLI::App& app, Run& run);
+void add_backup(CLI::App& app, Run& run);
 void add_snapshot(CLI::App& app, Run& run);
 void add_history(CLI::App& app, Run& run);
 void add_undo(CLI::App& app, Run& run);

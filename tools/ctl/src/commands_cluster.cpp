@@ -71,6 +71,14 @@ int run_status(Session& session) {
                         {"alarms", status.alarms},
                         {"step", status.step}});
         if (!status.step.empty()) steps.push_back(status.step);
+        if (status.backup && status.backup->failing) {
+          list.back()["backup_error"] = status.backup->error;
+          steps.push_back("backup fails: " + status.backup->error);
+        }
+        if (status.backup && !status.backup->warning.empty()) {
+          list.back()["backup_warning"] = status.backup->warning;
+          steps.push_back("backup warning: " + status.backup->warning);
+        }
         rows.push_back({endpoint, status.name, to_string(status.member), status.role, to_string(status.term),
                         to_string(status.index), to_string(status.applied), to_string(status.revision),
                         std::to_string(status.db_size), to_string(status.leader), alarms});

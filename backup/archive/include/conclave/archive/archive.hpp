@@ -15,7 +15,8 @@ namespace conclave::archive {
 struct FileInfo {
   std::string name;
   std::uint64_t bytes = 0;
-  bool operator==(const FileInfo&) const = default;
+  std::string version{};  ///< opaque; changes when the file is written again. Empty if the server does not tell
+  bool operator==(const FileInfo& other) const { return name == other.name && bytes == other.bytes; }
 };
 
 /// Where a continuous backup lives: a flat set of named files, none larger than some mebibytes. Calls block, and one thread at a

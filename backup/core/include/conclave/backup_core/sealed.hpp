@@ -70,7 +70,7 @@ class SealedReader {
       : key_(key), allow_unencrypted_(allow_unencrypted) {}
 
   /// Errors: corruption with the place of the block, version_mismatch, permission_denied (no key or another one than the file's),
-  /// or what `on_data` gave; after one the reader stays broken.
+  /// unauthenticated (there is a key, and the file is not encrypted), or what `on_data` gave; after one the reader stays broken.
   [[nodiscard]] Result<void> feed(ByteView piece, const OnData& on_data);
   /// What follows is in another file, which begins with a block: errors name places in that.
   [[nodiscard]] Result<void> next_file();
@@ -100,6 +100,8 @@ class SealedReader {
   std::optional<Error> broken_;
 };
 
+/// The labels of the head alone; no key vouches for them. `start` is the beginning of a file, at least its first block.
+[[nodiscard]] Result<Labels> read_head(ByteView start);
 /// The labels of the end alone. `tail` is the end of a file of `size` bytes, at most a block and its header.
 [[nodiscard]] Result<Labels> read_end(ByteView tail, std::uint64_t size);
 

@@ -1,12 +1,14 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <span>
 #include <string>
 #include <vector>
 
+#include "conclave/backup_core/archive_names.hpp"
+#include "conclave/backup_core/history.hpp"
 #include "conclave/backup_core/sealed.hpp"
+#include "conclave/base/time.hpp"
 #include "conclave/raft/types.hpp"
 
 /// A piece of the log in a sealed file: for each entry u32 bytes of its row (codec/log_codec.hpp), the row. Each row has the
@@ -20,24 +22,42 @@ struct LogEnd {
   bool operator==(const LogEnd&) const = default;
 };
 
-/// Both clocks when a segment was made: with the stamp of a batch they say when that was committed.
+/// The moment when a segment was made. With the stamp of a batch the two clocks say when that batch was committed.
 struct SegmentTime {
   std::int64_t made = 0;   ///< milliseconds since 1970
   std::int64_t stamp = 0;  ///< cluster time in milliseconds
+
+  /// Cluster time stands still without a leader, so the parts of a merged segment can differ in how the clocks relate.
+  struct Offset {
+    Index last;               ///< holds for the entries up to this one
+    std::int64_t millis = 0;  ///< wall clock minus cluster time
+  };
+  std::vector<Offset> earlier{};  ///< ascending
+
+  /// When the batch in entry `index` was committed, in milliseconds since 1970.
+  [[nodiscard]] std::int64_t committed(Index index, ClusterTime batch_stamp) const;
 };
 
-/// A whole file. Moves `end` behind the entries, which follow it. Without a key it is not encrypted.
-[[nodiscard]] std::string make_segment(ClusterId cluster, std::span<const raft::EntryPtr> entries, const SegmentTime& time,
+/// A whole file. Moves `end` behind the entries, which follow it. Without a key it is not encrypted. The login secret is left out
+/// of membership entries.
+[[nodiscard]] std::string make_segment(const History& history, std::span<const raft::EntryPtr> entries, const SegmentTime& time,
                                        LogEnd& end, const Key* key = nullptr);
 
 struct Segment {
-  ClusterId cluster;
+  History history;
   SegmentTime time;
   std::vector<raft::EntryPtr> entries;
   std::vector<std::uint32_t> checksums;  ///< of their rows
   std::uint32_t previous = 0;            ///< checksum of the row before the first
+  bool encrypted = false;
 };
-/// Verifies all of it.
-[[nodiscard]] Result<Segment> read_segment(ByteView file, const Key* key = nullptr);
+/// Verifies all of it. Errors: those of SealedReader.
+[[nodiscard]] Result<Segment> read_segment(ByteView file, const Key* key = nullptr, bool allow_unencrypted = false);
+/// Corruption if the segment does not hold the entries that its name promises.
+[[nodiscard]] Result<void> check_name(const Segment& segment, const SegmentName& name);
+
+/// One file with the entries and times of `segments`, which continues and is continued by the same files as they are. Corruption
+/// if they do not follow each other.
+[[nodiscard]] Result<std::string> merge_segments(std::span<const Segment> segments, const Key* key = nullptr);
 
 }  // namespace conclave::backup

@@ -27,7 +27,8 @@ struct Reading {
 
 /// The state that a copy in the archive and the log after it make. All files that it takes are read and checked before. Where one
 /// is missing or damaged the error names it, its place, and what can be restored without it. Errors beside the archive's:
-/// invalid_argument (there is no copy so old), permission_denied (another key).
+/// invalid_argument (no backup, or none of that moment), wrong_cluster (files of two histories), permission_denied (another key),
+/// unauthenticated (a file that the key does not vouch for). A time after the end of the backup or in a gap gives a warning.
 [[nodiscard]] Result<RestoredState> state_of_archive(archive::Archive& archive, const Until& until, const Reading& reading = {});
 
 }  // namespace conclave::restore

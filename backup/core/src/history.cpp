@@ -1,0 +1,26 @@
+#include "conclave/backup_core/history.hpp"
+
+#include "conclave/backup_core/sealed.hpp"
+
+namespace conclave::backup {
+
+std::string describe(const History& history) {
+  return "cluster " + to_string(history.cluster) +
+         (history.timeline.is_zero() ? " without a timeline" : ", timeline " + to_string(history.timeline));
+}
+
+Labels labels_of(const History& history) {
+  Labels labels{{"cluster", to_string(history.cluster)}};
+  if (!history.timeline.is_zero()) labels["timeline"] = to_string(history.timeline);
+  return labels;
+}
+
+History history_in(const Labels& labels) {
+  return {ClusterId(number_in(labels, "cluster")), TimelineId(number_in(labels, "timeline"))};
+}
+
+bool may_follow(const History& earlier, const History& later) {
+  return earlier.cluster == later.cluster && (earlier.timeline.is_zero() || earlier.timeline == later.timeline);
+}
+
+}  // namespace conclave::backup

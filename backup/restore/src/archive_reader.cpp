@@ -1,0 +1,96 @@
+#include "archive_reader.hpp"
+
+#include <algorithm>
+#include <vector>
+
+#include "conclave/backup_core/chain.hpp"
+#include "conclave/backup_core/segment.hpp"
+
+namespace conclave::restore {
+namespace {
+
+/// The oldest copy and so many of the newest are compared; each costs a download of up to 4 MiB.
+constexpr std::size_t compared_copies_max = 16;
+
+}  // namespace
+
+Result<void> ArchiveReader::list() {
+  auto names = archive_.list();
+  if (!names) return fail(names.error());
+  std::erase_if(*names, [this](const std::string& name) {
+    return std::ranges::any_of(reading_.skip, [&](const std::string& start) { return name.starts_with(start); });
+  });
+  files_ = backup::ArchiveFiles(*names);
+  return {};
+}
+
+Result<std::optional<backup::Labels>> ArchiveReader::head_of(const std::string& name) {
+  if (const auto known = heads_.find(name); known != heads_.end()) return known->second;
+  const auto file = archive_.get(name);
+  if (!file && file.error().code != Errc::key_not_found) return fail(file.error());
+  const auto head = backup::read_head(file ? ByteView(*file) : ByteView());
+  return heads_[name] = head ? std::optional(*head) : std::nullopt;
+}
+
+Unexpected ArchiveReader::two_histories(const Witness& one, const Witness& other, const std::string& evidence) const {
+  return fail(Errc::wrong_cluster, archive_.place() + " holds files of two histories: " + one.file + " is of " +
+                                       describe(one.history) + ", and " + other.file + " is of " + describe(other.history) +
+                                       evidence + ". Move the files of one of them away, or leave them out with --skip");
+}
+
+Unexpected ArchiveReader::bad_file(const std::string& name, const Error& why) const {
+  const char* const advice =
+      why.code == Errc::unauthenticated ? "; if it was written before encryption was turned on, use --allow-unencrypted" : "";
+  return fail(why.code, archive_.place() + "/" + name + ": " + why.context + advice);
+}
+
+Result<void> ArchiveReader::check_one_history() {
+  std::vector<std::string> names;
+  const auto copies = files_.copies();
+  for (std::size_t i = 0; i < copies.size(); ++i)
+    if (i == 0 || i + compared_copies_max >= copies.size()) names.push_back(text_of(part_of(copies[i], 0)));
+  const std::size_t copy_count = names.size();
+  if (!files_.segments.empty()) names.insert(names.end(), {text_of(files_.segments.front()), text_of(files_.segments.back())});
+
+  std::optional<Witness> known;  // one with a timeline, once there is any
+  const auto compare = [&](const Witness& next, bool is_later) -> Result<void> {
+    if (known && !may_follow(known->history, next.history)) {
+      if (is_later || !may_follow(next.history, known->history)) return two_histories(*known, next);
+      return {};
+    }
+    known = next;
+    return {};
+  };
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    const auto head = head_of(names[i]);
+    if (!head) return fail(head.error());
+    if (!*head) continue;
+    if (auto same = compare({names[i], backup::history_in(**head)}, i < copy_count); !same) return same;
+  }
+  for (const backup::History& claim : files_.claims)
+    if (auto same = compare({backup::claim_name(claim), claim}, true); !same) return same;
+  return {};
+}
+
+Result<BackupSpan> ArchiveReader::span() {
+  const backup::CopyPartName newest = files_.copies().back();
+  backup::CopyPartName oldest = backup::oldest_connected_copy(files_, newest);
+  if (reading_.key != nullptr && !reading_.allow_unencrypted) {
+    for (const backup::CopyPartName& copy : files_.copies()) {
+      if (copy < oldest) continue;
+      oldest = copy;
+      const auto head = head_of(text_of(part_of(copy, 0)));
+      if (!head) return fail(head.error());
+      if (*head && (*head)->contains("cipher")) break;
+    }
+  }
+  BackupSpan span{oldest.end->made, newest.end->made, oldest.end->revision};
+  if (files_.segments.empty()) return span;
+  const auto file = archive_.get(text_of(files_.segments.back()));
+  if (!file && file.error().code != Errc::key_not_found) return fail(file.error());
+  if (const auto last = backup::read_segment(file ? ByteView(*file) : ByteView(), reading_.key, reading_.allow_unencrypted))
+    span.last_millis = std::max(span.last_millis, last->time.made);
+  return span;
+}
+
+}  // namespace conclave::restore

@@ -1,0 +1,223 @@
+#include "duty.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "conclave/backup/times.hpp"
+#include "conclave/base/duration_text.hpp"
+
+namespace conclave::shipper {
+namespace {
+
+constexpr Duration idle_poll = milliseconds(200);
+constexpr Duration start_poll = milliseconds(20);
+constexpr Duration after_failure = seconds(1);
+/// A hanging check raises the alarm within the 30 s of backup-behind.
+constexpr Duration unchecked_max = seconds(15);
+/// Storage that damages every copy gets a new one ever less often, from 2 s up to 17 minutes.
+constexpr Duration repair_pause = seconds(2);
+constexpr int repair_doublings_max = 9;
+constexpr Duration warning_lasts = std::chrono::hours(24);
+
+}  // namespace
+
+Duty::Duty(const Context& context, const Member::Now& now)
+    : context_(context),
+      first_(now),
+      self_{context.cluster, now.timeline},
+      had_all_(SteadyClock::now()),
+      housekeeping_trouble_(context.log, "backup cannot merge or remove files", "backup merges and removes files again") {
+  status_.place = now.plan.to;
+  report();  // the lag counts from here, also if the first request hangs
+}
+
+Duty::~Duty() { context_.copies.end(); }
+
+bool Duty::applies_to(const Member::Now& now) const {
+  return now.leads && now.term == first_.term && now.timeline == first_.timeline && now.plan == first_.plan;
+}
+
+void Duty::warn(const std::string& text) {
+  context_.log.warning("backup needs attention", {{"to", status_.place}, {"why", text}});
+  const auto now = std::chrono::floor<seconds>(backup::time_now());
+  status_.warning = backup::text_of_time(now) + ": " + text;
+  warned_at_ = SteadyClock::now();
+}
+
+Result<void> Duty::warn_if_unexpected(const Survey& survey) {
+  if (first_.first_use) return {};
+  const std::string advice = "check that " + status_.place + " is mounted and that all members see the same files there";
+  if (survey.empty) warn("the place was empty when this member became leader; unless the backup is new, " + advice);
+  if (!survey.end) return {};
+  const auto stale = is_stale(context_.member, first_, *survey.end);
+  if (!stale) return fail(stale.error());
+  if (*stale) warn("the backup lacked writes of earlier leaders; unless they could not reach it, " + advice);
+  return {};
+}
+
+Unexpected Duty::refuse(const Conflict& conflict) {
+  conflict_ = conflict;
+  context_.copies.end();
+  auditor_.reset();
+  shipment_.reset();
+  findings_ = {};
+  return fail(conflict_->error(status_.place, self_));
+}
+
+void Duty::order_copy() {
+  context_.copies.begin({self_, first_.plan, target_.key_name(), false, 0});
+  awaits_copy_ = true;
+}
+
+Result<void> Duty::begin(const Member::Now& now) {
+  auto opened = open_target(first_.plan, &context_.over);
+  if (!opened) return fail(opened.error());
+  target_ = std::move(*opened);
+  status_.key = target_.key_name();
+  // The verdict stands while its evidence does: later this log may have grown past that backup and been cut, which hides the
+  // difference.
+  if (conflict_) {
+    const auto still_there = target_.archive->list_files(conflict_->file);
+    if (!still_there) return fail(still_there.error());
+    if (!still_there->empty()) return fail(conflict_->error(status_.place, self_));
+    conflict_.reset();
+  }
+  const auto survey = survey_place(target_, context_.member, self_);
+  if (!survey) return fail(survey.error());
+  if (survey->conflict) return refuse(*survey->conflict);
+  if (auto warned = warn_if_unexpected(*survey); !warned) return warned;
+  auto auditor = Auditor::start({self_, now.adopted, first_.plan, target_.key, context_.tuning});
+  if (!auditor) return fail(auditor.error());
+  auditor_ = std::move(*auditor);
+  valid_round_ = 1;
+  shipment_.emplace(self_, context_.member, target_, survey->end, now);
+  awaits_copy_ = survey->needs_copy;
+  if (survey->needs_copy) shipment_->restart_chain(now);
+  context_.copies.begin({self_, first_.plan, target_.key_name(), !survey->needs_copy, survey->copied});
+  context_.log.info("backup", {{"to", status_.place},
+                               {"continued", survey->end ? "yes" : "no"},
+                               {"encrypted", target_.key ? "with the key " + target_.key->name() : "no"}});
+  return {};
+}
+
+void Duty::review(const Member::Now& now) {
+  if (awaits_copy_ && !context_.copies.is_missing()) {
+    awaits_copy_ = false;
+    valid_round_ = auditor_->check_now();
+  }
+  if (awaits_copy_ || findings_.round < valid_round_) return;
+  if (findings_.loss != loss_) warn("older moments can no longer be restored: " + (loss_ = findings_.loss));
+  if (findings_.overlong_after > hurried_after_) context_.copies.hurry();
+  hurried_after_ = findings_.overlong_after;
+  if (findings_.fault.empty()) {
+    if (findings_.verified) repairs_ = 0;
+    // After a repair that did not help, a listing is not proof enough.
+    if (repairs_ <= 1) fault_.clear();
+    return;
+  }
+  fault_ = findings_.fault;
+  if (SteadyClock::now() < next_repair_) return;
+  next_repair_ = SteadyClock::now() + repair_pause * (1 << std::min(repairs_++, repair_doublings_max));
+  warn("the backup could not be restored (" + fault_ +
+       "), so it gets a new copy; check that the place is mounted and that nothing else changes or deletes files there");
+  shipment_->restart_chain(now);
+  order_copy();
+}
+
+Result<Duration> Duty::step(const Member::Now& now) {
+  const SteadyTime asked = SteadyClock::now();  // what came later is not in `now`
+  if (!shipment_) {
+    if (now.applied.term != now.term) return start_poll;
+    if (auto begun = begin(now); !begun) return fail(begun.error());
+    return Duration{};  // the survey took time, and segments need a fresh look at the clocks
+  }
+  findings_ = auditor_->findings();
+  if (findings_.conflict) return refuse(*findings_.conflict);
+  review(now);
+  const auto shipped = shipment_->ship(now);
+  if (!shipped) return fail(shipped.error());
+  if (*shipped == LogShipment::Shipped::gap) {
+    context_.log.warning("backup begins anew: log entries that it needs were cut", {{"to", status_.place}});
+    order_copy();
+    return Duration{};
+  }
+  auditor_->expect(shipment_->shipped());
+  if (*shipped == LogShipment::Shipped::some) return Duration{};
+  if (is_restorable()) {
+    had_all_ = asked;
+    status_.last_revision = now.revision;
+    status_.last_millis = wall_clock() - std::chrono::duration_cast<milliseconds>(SteadyClock::now() - asked).count();
+    drained_ = true;
+  }
+  const Duration interval = *shipped == LogShipment::Shipped::all ? context_.tuning.upload_every : idle_poll;
+  return std::max(Duration{}, asked + std::min(interval, context_.tuning.upload_every) - SteadyClock::now());
+}
+
+void Duty::note_problems(const std::optional<Error>& failure) {
+  std::optional<Error> problem = failure ? failure : findings_.error;
+  const Duration unchecked = SteadyClock::now() - findings_.listed_at - context_.tuning.check_every;
+  if (!problem && auditor_ && findings_.listed_at != SteadyTime() && unchecked > unchecked_max)
+    problem = Error{Errc::timeout, status_.place + " has not answered a check for more than " + duration_text(unchecked_max)};
+  if (problem) {
+    context_.trouble.note(status_.place, *problem);
+  } else if (findings_.round != 0) {
+    context_.trouble.over(status_.place);
+  }
+  // These two have log lines of their own.
+  if (!problem) problem = context_.copies.error();
+  if (!problem && !fault_.empty()) problem = Error{Errc::corruption, status_.place + " cannot be restored: " + fault_};
+  status_.failing = problem.has_value();
+  if (findings_.housekeeping_error) {
+    housekeeping_trouble_.note(status_.place, *findings_.housekeeping_error);
+    if (!problem) problem = findings_.housekeeping_error;
+  } else {
+    housekeeping_trouble_.over(status_.place);
+  }
+  if (!problem) return;
+  status_.error = problem->context.empty() ? problem->message() : problem->context;
+  status_.error_millis = wall_clock();
+}
+
+void Duty::report() {
+  if (SteadyClock::now() - warned_at_ > warning_lasts) status_.warning.clear();
+  BackupStatus status = status_;
+  status.bytes = findings_.bytes;
+  status.files = findings_.files;
+  status.checked_millis = findings_.checked_millis;
+  if (is_restorable() && findings_.round >= valid_round_ && findings_.span_start) {
+    const backup::CopyPartName::End& start = *findings_.span_start->end;
+    status.first_millis = start.made;
+    status.first_revision = start.revision;
+    status.last_millis = std::max(status.last_millis, start.made);
+    status.last_revision = std::max(status.last_revision, start.revision);
+  } else {
+    status.last_millis = 0;
+    status.last_revision = {};
+  }
+  context_.member.report(Member::Report{SteadyClock::now() - had_all_, shipment_ ? shipment_->shipped() : Index(), status});
+}
+
+Duration Duty::pass(const Member::Now& now) {
+  drained_ = false;
+  const auto wait = step(now);
+  if (!wait && wait.error().code == Errc::not_leader) return start_poll;
+  if (!wait && wait.error().code == Errc::shutting_down) return after_failure;
+  note_problems(wait ? std::nullopt : std::optional(wait.error()));
+  report();
+  if (wait) return *wait;
+  if (!conflict_) return after_failure;
+  drained_ = true;
+  // Two clusters that have withdrawn their claims together must not return together.
+  return after_failure + microseconds(self_.timeline.value() % 1'000'000);
+}
+
+void Duty::hand_over(const Member::Now& now) {
+  // A cluster without a timeline may have older members, whose segments must not overlap with ours.
+  if (!shipment_ || self_.timeline.is_zero() || now.plan != first_.plan || (now.leads && now.term == first_.term)) return;
+  if (status_.failing || auditor_->findings().conflict) return;
+  auditor_.reset();
+  while (shipment_->ship(now).value_or(LogShipment::Shipped::nothing) == LogShipment::Shipped::some) {
+  }
+}
+
+}  // namespace conclave::shipper

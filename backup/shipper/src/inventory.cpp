@@ -1,0 +1,142 @@
+#include "inventory.hpp"
+
+#include <algorithm>
+
+#include "conclave/backup_core/chain.hpp"
+
+namespace conclave::shipper {
+namespace {
+
+using FileState = Inventory::File::State;
+
+bool is_backup_file(const std::string& name) {
+  return backup::parse_segment_name(name) || backup::parse_copy_part_name(name) || backup::parse_claim_name(name);
+}
+
+std::string entries_missing(Index after, Index last) {
+  return "the log entries " + to_string(after.next()) + " to " + to_string(last) + " are missing";
+}
+
+}  // namespace
+
+std::string Inventory::update(std::span<const archive::FileInfo> listed, std::string_view prefix, std::string_view after) {
+  std::string vanished;
+  auto known = after < prefix ? files_.lower_bound(prefix) : files_.upper_bound(after);
+  while (known != files_.end() && known->first.starts_with(prefix)) {
+    if (std::ranges::binary_search(listed, known->first, {}, &archive::FileInfo::name)) {
+      ++known;
+      continue;
+    }
+    vanished = known->first;
+    known = files_.erase(known);
+  }
+  for (const archive::FileInfo& file : listed) {
+    const File* const before = find(file.name);
+    if (before != nullptr ? before->bytes == file.bytes && before->version == file.version : !is_backup_file(file.name)) continue;
+    files_[file.name] = File{file.bytes, file.version, indexed_ ? FileState::unread : FileState::inherited};
+    if (indexed_) mark_copy_unread(file.name);
+  }
+  return vanished;
+}
+
+void Inventory::mark_copy_unread(const std::string& part_name) {
+  const auto part = backup::parse_copy_part_name(part_name);
+  if (!part) return;
+  const std::string prefix = backup::prefix_of_copy(part->index);
+  for (auto file = files_.upper_bound(part_name); file != files_.end() && file->first.starts_with(prefix); ++file)
+    file->second.state = FileState::unread;
+}
+
+void Inventory::index() {
+  std::vector<std::string> names;
+  names.reserve(files_.size());
+  for (const auto& [name, file] : files_) names.push_back(name);
+  names_ = backup::ArchiveFiles(names);
+  indexed_ = true;
+}
+
+Inventory::File* Inventory::find(const std::string& name) {
+  const auto found = files_.find(name);
+  return found == files_.end() ? nullptr : &found->second;
+}
+
+const Inventory::File* Inventory::find(const std::string& name) const {
+  const auto found = files_.find(name);
+  return found == files_.end() ? nullptr : &found->second;
+}
+
+Inventory::File::State Inventory::state_of(const std::string& name) const {
+  const File* const file = find(name);
+  return file == nullptr ? FileState::bad : file->state;
+}
+
+std::uint64_t Inventory::bytes() const {
+  std::uint64_t sum = 0;
+  for (const auto& [name, file] : files_) sum += file.bytes;
+  return sum;
+}
+
+std::uint64_t Inventory::bytes_of_copy(const backup::CopyPartName& last) const {
+  std::uint64_t sum = 0;
+  const std::string prefix = backup::prefix_of_copy(last.index);
+  for (auto file = files_.lower_bound(prefix); file != files_.end() && file->first.starts_with(prefix); ++file)
+    sum += file->second.bytes;
+  return sum;
+}
+
+Inventory::Chain Inventory::chain(Index shipped) const {
+  Chain chain;
+  const auto copies = names_.copies();
+  if (copies.empty()) return {"there is no copy of the state"};
+  chain.copy = copies.back();
+  const File& copy = *find(text_of(*chain.copy));
+  chain.verified = copy.state == FileState::good;
+  // A listing can miss a file that is written meanwhile. If a copy that is still to be read lacks a part, reading will show it.
+  if (const auto missing = chain.verified ? names_.missing_part(*chain.copy) : std::nullopt) {
+    chain.fault = text_of(*missing) + " is missing";
+  } else if (copy.state == FileState::bad) {
+    chain.fault = copy.problem;
+  } else {
+    follow_log(shipped, chain);
+  }
+  chain.verified = chain.verified && chain.fault.empty();
+  return chain;
+}
+
+void Inventory::follow_log(Index shipped, Chain& chain) const {
+  Index reached = chain.copy->index;
+  std::uint32_t checksum = 0;
+  backup::SegmentCursor cursor(names_.segments, reached);
+  while (const auto step = cursor.next(reached)) {
+    if (reached >= shipped && step->name.first > reached.next()) break;  // what was written during the listing may be incomplete
+    const std::string name = text_of(step->name);
+    const File& file = *find(name);
+    const bool good = file.state == FileState::good;
+    if (file.state == FileState::bad) chain.fault = file.problem;
+    if (step->name.first > reached.next()) chain.fault = entries_missing(reached, step->name.first.prev());
+    if (good && step->chained && step->name.first == reached.next() && checksum != 0 && file.previous != 0 &&
+        file.previous != checksum)
+      chain.fault = name + " does not continue the segment before it";
+    if (!chain.fault.empty()) return;
+    chain.segments.push_back(step->name);
+    chain.log_bytes += file.bytes;
+    chain.verified = chain.verified && good;
+    // Until a segment without a range is read, it is assumed to reach the next one.
+    const Index assumed = step->name.has_range() ? step->name.last : cursor.following().value_or(shipped.next()).prev();
+    const Index last = good ? file.last : assumed;
+    if (last < reached) continue;
+    reached = last;
+    checksum = good ? file.checksum : 0;
+  }
+  if (reached < shipped) chain.fault = entries_missing(reached, shipped);
+}
+
+backup::CopyPartName Inventory::span_start(const backup::CopyPartName& newest) const {
+  backup::ArchiveFiles usable = names_;
+  const auto is_bad = [this](const auto& name) { return state_of(text_of(name)) == FileState::bad; };
+  std::erase_if(usable.segments, is_bad);
+  std::erase_if(usable.parts, is_bad);
+  return backup::oldest_connected_copy(usable, newest);
+}
+
+}  // namespace conclave::shipper

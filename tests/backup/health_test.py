@@ -1,0 +1,163 @@
+#!/usr/bin/env python3
+"""health_test.py BIN_DIR [NAMES OF TESTS]: the leader says truthfully whether its continuous backup can be restored."""
+import json
+import re
+import shutil
+import socket
+import subprocess
+import time
+import urllib.request
+
+from real import BackupTest, main, wait_until
+
+NOTICED_WITHIN = 30  # seconds, as for the alarm backup-behind
+UNHEALTHY = 3
+
+
+def backup_status(cluster, **how):
+    """Empty while no member leads."""
+    ran = cluster.ctl("-w", "json", "backup", "status", code=None, **how)
+    status = json.loads(ran.stdout or "{}")
+    assert ran.returncode == {True: 0, False: UNHEALTHY, None: 1}[status.get("healthy")], ran
+    return status
+
+
+def await_status(cluster, holds, what, **how):
+    return wait_until(lambda: holds(status := backup_status(cluster, **how)) and status, what)
+
+
+def await_healthy(cluster):
+    revision = cluster.revision()
+    return await_status(cluster, lambda status: status.get("healthy") and status["last_revision"] >= revision, "a healthy backup")
+
+
+def content_of(place):
+    return {file.name: file.read_bytes() for file in place.iterdir()}
+
+
+class HealthTest(BackupTest):
+    def look(self, place, *flags):
+        return subprocess.run([self.programs / "conclave-restore", "--from", place, *flags], capture_output=True, timeout=120, text=True)
+
+    def restored_revision(self, place):
+        ran = self.look(place)
+        self.assertEqual(ran.returncode, 0, ran.stderr)
+        return int(re.search("state is that of revision ([0-9]+)", ran.stdout)[1])
+
+    def test_a_vanished_backup_is_written_again(self):
+        place = self.folder / "backup"
+        cluster = self.members("cluster", names=["n1"], flags=["--backup-to", place]).serve()
+        cluster.ctl("put", "a", 1)
+        status = await_healthy(cluster)
+        self.assertEqual((status["place"], status["last_error"], status["warning"]), (str(place), "", ""))
+        self.assertGreater(status["bytes"], 0)
+        self.assertRegex(cluster.ctl("backup", "status").stdout, r"(?s)health: +ok.*restorable: .* to .*\(revision 2\)")
+
+        place.rename(self.folder / "gone")
+        began = time.monotonic()
+        cluster.ctl("put", "a", 2)
+        await_status(cluster, lambda status: status["warning"], "a warning")
+        self.assertLess(time.monotonic() - began, NOTICED_WITHIN)
+        self.assertIn("no copy", await_healthy(cluster)["last_error"])
+        self.assertEqual(self.restored_revision(place), cluster.revision())
+        self.assertIn("backup warning", cluster.ctl("status").stdout)
+
+    def test_a_rebuilt_cluster_leaves_the_old_backup_alone(self):
+        place = self.folder / "backup"
+        cluster = self.members("cluster", names=["n1"], flags=["--backup-to", place]).serve()
+        for number in range(5):
+            cluster.ctl("put", f"old/{number}", "x")
+        last = await_healthy(cluster)["last_revision"]
+        cluster.kill()
+        shutil.rmtree(cluster.folder / "n1")
+        before = content_of(place)
+
+        cluster.serve()
+        problem = await_status(cluster, lambda status: status.get("last_error"), "a refusal")["problem"]
+        self.assertEqual(len(set(re.findall("timeline ([0-9]+)", problem))), 2, problem)
+        self.assertEqual(cluster.json("status")[0]["alarms"], ["backup-behind"])
+        self.assertIn(problem, cluster.ctl("status").stdout)
+        self.assertIn("has the backup of another cluster", cluster.log("n1"))
+        for number in range(15):
+            cluster.ctl("put", f"new/{number}", "x")
+        cluster.processes["n1"].terminate()
+        self.assertEqual(cluster.processes["n1"].wait(60), 0)
+        self.assertEqual(content_of(place), before)
+        self.assertEqual(self.restored_revision(place), last)
+
+    def test_a_directory_on_each_members_own_disk_is_noticed(self):
+        cluster = self.members("cluster")
+        for name in cluster.names:
+            cluster.flags = ["--backup-to", self.folder / f"backup-{name}"]
+            cluster.start(name)
+        wait_until(lambda: cluster.ctl("put", "a", 1, code=None).returncode == 0, "a cluster that serves")
+        first = await_healthy(cluster)["leader"]
+        cluster.ctl("move-leader")
+        # The command finds the leader also if it is not among the endpoints.
+        status = await_status(cluster, lambda status: status.get("leader", first) != first and status.get("warning"), "a warning",
+                              endpoints=f"127.0.0.1:{cluster.client_ports[first]}")
+        self.assertIn("all members see the same files", status["warning"])
+        self.assertIn("backup needs attention", cluster.log(status["leader"]))
+        late = self.look(self.folder / f"backup-{first}", "--to-time", "2099-01-01T00:00:00Z")
+        self.assertIn("after the end of the backup", late.stderr)
+
+    def test_an_unwritable_place_shows_with_its_reason(self):
+        cluster = self.members("cluster", names=["n1"]).serve()
+        self.assertIn("no backup", backup_status(cluster)["problem"])
+        settings = self.folder / "cluster.toml"
+        settings.write_text(f'backup-to = "{settings}/backup"')
+        cluster.ctl("cluster", "apply", settings)
+        began = time.monotonic()
+        wait_until(lambda: re.search("(?s)backup-behind.*Not a directory", cluster.ctl("status").stdout), "the alarm and its reason")
+        self.assertLess(time.monotonic() - began, 10)
+
+    def test_the_lag_grows_while_a_request_hangs(self):
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            flags = ["--backup-to", "s3://backups/hang", "--backup-endpoint", f"http://127.0.0.1:{silent.getsockname()[1]}"]
+            login = {"AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test", "AWS_REGION": "us-east-1"}
+            cluster = self.members("cluster", names=["n1"], flags=flags, environment=login).serve()
+            cluster.ctl("put", "a", 1)
+            written = time.monotonic()
+
+            def lag_after_two_seconds():
+                age = time.monotonic() - written
+                with urllib.request.urlopen(f"http://127.0.0.1:{cluster.http_ports['n1']}/metrics", timeout=20) as page:
+                    found = re.search("^conclave_backup_behind_seconds (.*)", page.read().decode(), re.M)
+                return age > 2 and (age, float(found[1]))
+
+            age, lag = wait_until(lag_after_two_seconds, "a reading")
+            self.assertGreater(lag, age - 0.5)
+            await_status(cluster, lambda status: "s3://backups/hang" in status["problem"], "a reason")
+            self.assertLess(time.monotonic() - written, 15)
+            cluster.processes["n1"].terminate()
+            self.assertEqual(cluster.processes["n1"].wait(20), 0)
+            self.assertIn("stopping before the backup has the last writes", cluster.log("n1"))
+
+    def test_sigterm_ships_the_last_writes(self):
+        for names in (["n1"], ["n1", "n2", "n3"]):
+            with self.subTest(members=len(names)):
+                place = self.folder / f"backup{len(names)}"
+                cluster = self.members(f"cluster{len(names)}", names=names, flags=["--backup-to", place]).serve()
+                await_healthy(cluster)
+                for number in range(10):
+                    last = cluster.json("put", "a", number)["header"]["revision"]
+                for process in cluster.processes.values():
+                    process.terminate()
+                self.assertEqual([process.wait(60) for process in cluster.processes.values()], [0] * len(names))
+                self.assertEqual(self.restored_revision(place), last)
+                shutil.rmtree(cluster.folder)
+
+    def test_a_key_accepts_no_file_that_is_not_encrypted(self):
+        place, key, copy = self.folder / "backup", self.folder / "key", self.folder / "copy"
+        key.write_text("1" * 64)
+        cluster = self.members("cluster", names=["n1"], flags=["--backup-to", place]).serve()
+        await_healthy(cluster)
+        cluster.ctl("snapshot", "save", copy)
+        self.assertIn("not encrypted", cluster.ctl("snapshot", "verify", copy, "--key-file", key, code=1).stderr)
+        refused = self.look(place, "--key-file", key)
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn("not encrypted", refused.stderr)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,87 @@
+#pragma once
+
+#include <condition_variable>
+#include <filesystem>
+#include <functional>
+#include <mutex>
+#include <optional>
+
+#include "conclave/backup_core/archive_names.hpp"
+#include "conclave/backup_core/key.hpp"
+#include "conclave/shipper/shipper.hpp"
+#include "written_log.hpp"
+
+namespace conclave::restore_test {
+
+inline constexpr TimelineId timeline{11};
+
+/// A leader with a real shipper, whose log is written by the test.
+class FakeLeader final : public shipper::Member, private LogSink {
+ public:
+  FakeLeader(WrittenLog& log, const std::filesystem::path& to);
+  ~FakeLeader() override { stop(); }
+
+  /// To be set before start(). The tuning is many times faster than the real one.
+  Now look;
+  shipper::Tuning tuning;
+  Index first_kept;           ///< earlier entries are cut
+  bool holds_copies = false;  ///< until allow_copies()
+
+  FakeLeader& start();
+  void stop();
+  void write(std::uint64_t entries);
+  /// Each entry gets a segment of its own.
+  void write_segments(std::uint64_t count);
+  void allow_copies();
+  /// Writes the entries, loses the leadership, and waits until the shipper has noticed.
+  void write_and_step_down(std::uint64_t entries);
+  /// Writes the entries, asks the shipper to drain, and waits until it has.
+  void write_and_drain(std::uint64_t entries);
+
+  /// Waits for a report that `holds`, and returns it.
+  Report await(const std::function<bool(const Report&)>& holds);
+  void await_shipped();
+  /// Everything is shipped, and a check that began after this call has found no fault.
+  Report await_healthy();
+  /// Returns the reason.
+  std::string await_failing();
+  /// Waits until the shipper has read the place back once more.
+  void await_checks();
+  /// The reasons of all warnings so far.
+  [[nodiscard]] std::string warnings();
+
+  Result<Now> now() override;
+  void await_plan() override {}
+  Result<std::vector<raft::EntryPtr>> log(Index from, std::size_t bytes) override;
+  void report(std::optional<Report> report) override;
+  void drained() override;
+  Result<std::optional<Piece>> copy(std::uint64_t offset) override;
+  void end_copy() override {}
+
+ private:
+  bool enabled(LogLevel level) const override { return level == LogLevel::warning; }
+  void write(LogLevel level, std::string_view event, std::initializer_list<LogField> fields) override;
+  void change(const std::function<void()>& what);
+  void await_locked(const std::function<bool()>& holds);
+
+  WrittenLog& log_;
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  bool over_ = false;
+  bool drained_ = false;
+  std::optional<Report> report_;
+  std::string warnings_;
+  std::optional<shipper::Shipper> shipper_;
+};
+
+[[nodiscard]] backup::ArchiveFiles files_in(const std::filesystem::path& place);
+/// All files with their content.
+[[nodiscard]] std::map<std::string, std::string> content_of(const std::filesystem::path& place);
+/// Changes one bit in place; the size stays.
+void damage(const std::filesystem::path& file);
+/// The file is replaced as a whole: nobody reads half a key.
+std::unique_ptr<backup::Key> write_key(const std::filesystem::path& path, char digit);
+/// A restore gives the newest state of `log`.
+void check_newest(const WrittenLog& log, const std::filesystem::path& place, const backup::Key* key = nullptr);
+
+}  // namespace conclave::restore_test
