@@ -154,6 +154,7 @@ class ContinuousTest(BackupTest):
                 "--rate", "200", "--duration", AWAY_SECONDS, "--json"]
         self.assertEqual(json.loads(subprocess.check_output(load))["errors"], 0)
         self.assertGreater(self.behind(cluster), float(AWAY_SECONDS) - 2)
+        wait_until(lambda: "backup fails" in cluster.log("n1"), "a request that has used up its retries")
         bucket.mode = "well"
         wait_until(lambda: self.behind(cluster) < 1 and "backup goes on" in cluster.log("n1"), "a backup that has caught up and says so")
         print(f"the member had {before} MiB, and at most {peak_mib()}")
