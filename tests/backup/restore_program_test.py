@@ -146,6 +146,23 @@ class RestoreProgramTest(BackupTest):
         self.assertRegex(said, "access control is on; 1 user, ")
         self.assertIn("replace-after = never, quota-bytes = 64MiB; the backup location is not restored", said)
 
+    def test_a_continuous_backup_tells_its_span_and_warns_of_a_time_beyond_it(self):
+        place = self.folder / "backup"
+        cluster = self.members("old", names=["n1"], flags=["--backup-to", place]).serve()
+        cluster.ctl("put", "k", "x")
+        self.await_shipped(place, cluster.revision())
+        cluster.kill()
+        self.assertRegex(self.run_restore("--from", place).stdout, r"time: +2.*\n  backup: +covers 2\S+ \(revision \d+\) to 2\S+\n")
+        self.assertIn("conclave-restore: warning: ", self.run_restore("--from", place, "--to-time", "2999-01-01T00:00:00Z").stderr)
+
+    def test_with_a_key_a_plain_snapshot_is_taken_only_on_request(self):
+        (self.folder / "key").write_text("5a" * 32)
+        flags = ("--from", self.snapshot(), "--key-file", self.folder / "key", "--to", self.folder / "new")
+        self.assertRegex(self.run_restore(*flags, code=1).stderr, "not encrypted.*--allow-unencrypted")
+        self.assertFalse((self.folder / "new").exists())
+        self.run_restore(*flags, "--allow-unencrypted")
+        self.assertTrue((self.folder / "new/default/IDENTITY").exists())
+
     def test_wrong_options_are_refused_and_nothing_is_written(self):
         copy, to = self.snapshot(), self.folder / "new"
         two = "n1=127.0.0.1:1,n2=127.0.0.1:2"

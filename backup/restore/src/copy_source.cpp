@@ -10,6 +10,8 @@ namespace conclave::restore {
 namespace {
 
 Unexpected in_copy(const std::filesystem::path& file, const Error& why) {
+  if (why.code == Errc::unauthenticated)
+    return fail(why.code, file.string() + ": " + why.context + "; if you trust it, use conclave-restore --allow-unencrypted");
   return fail(why.code, why.code == Errc::io_error ? why.context : file.string() + ": " + why.context);
 }
 
