@@ -4,16 +4,18 @@
 
 namespace conclave::engine::test {
 
-Bench::Bench(std::size_t members, const std::function<void(Config&)>& adjust, std::size_t absent, bool raises_version) {
+Bench::Bench(std::size_t members, const std::function<void(Config&)>& adjust, std::size_t absent, bool raises_version,
+             const raft::Timeline& timeline) {
   codec_.raises_version = raises_version;
   raft::Membership membership;
+  membership.timeline = timeline;
   for (std::size_t i = 0; i < members + absent; ++i) {
     membership.voters.emplace_back(i + 1);
     membership.members.push_back({MemberId(i + 1), Incarnation(100 + i), "n" + std::to_string(i + 1), "", ""});
   }
   for (std::size_t i = 0; i < members; ++i) {
     auto& node = *nodes_.emplace_back(std::make_unique<Node>());
-    Config config;
+    Config& config = node.config;
     config.self = MemberId(i + 1);
     config.incarnation = Incarnation(100 + i);
     config.name = "n" + std::to_string(i + 1);
@@ -21,13 +23,19 @@ Bench::Bench(std::size_t members, const std::function<void(Config&)>& adjust, st
     Recovered recovered;
     recovered.raft.membership = membership;
     recovered.machine = std::make_unique<mvcc::Machine>(config.machine);
-    const Ports ports{node.log, node.state, node.snapshots, node.peers, node.clients, codec_, encoder_, node.passwords};
-    node.engine = std::make_unique<Engine>(config, std::move(recovered), ports, sink_, Prng(7 + i), now);
-    node.engine->deliver(ClientConnected{connection, {}});
+    restart(i, std::move(recovered));
     for (std::size_t peer = 0; peer < members; ++peer)
       if (peer != i) node.engine->deliver(PeerConnected{MemberId(peer + 1), Incarnation(100 + peer)});
   }
   settle();
+}
+
+void Bench::restart(std::size_t number, Recovered recovered) {
+  Node& node = *nodes_[number];
+  node.log.pending.clear();
+  const Ports ports{node.log, node.state, node.snapshots, node.peers, node.clients, codec_, encoder_, node.passwords};
+  node.engine = std::make_unique<Engine>(node.config, std::move(recovered), ports, sink_, Prng(7 + number), now);
+  node.engine->deliver(ClientConnected{connection, {}});
 }
 
 bool Bench::step() {

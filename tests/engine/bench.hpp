@@ -14,13 +14,14 @@ namespace conclave::engine::test {
 class Bench {
  public:
   explicit Bench(std::size_t members, const std::function<void(Config&)>& adjust = {}, std::size_t absent = 0,
-                 bool raises_version = false);
+                 bool raises_version = false, const raft::Timeline& timeline = {});
   /// With members that follow the newest machine version, and `absent` more in the membership that do not run.
   [[nodiscard]] static std::unique_ptr<Bench> of_newest_version(std::size_t members, std::size_t absent = 0) {
     return std::make_unique<Bench>(members, std::function<void(Config&)>(), absent, true);
   }
 
   struct Node {
+    Config config;
     FakeLog log;
     FakePasswords passwords;
     FakeState state;
@@ -35,6 +36,8 @@ class Bench {
     bool paused = false;
   };
 
+  /// Gives a member a new engine, which has no peer links yet.
+  void restart(std::size_t number, Recovered recovered);
   /// Time passes in ticks of 10 ms; after each tick everything is delivered until nothing moves.
   void run(Duration time);
   /// Delivers until nothing moves, without time passing.

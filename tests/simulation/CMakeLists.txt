@@ -1,6 +1,7 @@
 # The simulated worlds, the program that runs their seeds, and the test that runs some of them.
 file(GLOB simulation_sources CONFIGURE_DEPENDS scenarios.cpp core/*.cpp raft/*.cpp engine/*.cpp recipes/*.cpp scheduler/*.cpp locksmith/*.cpp members/*.cpp)
-add_library(conclave_simulation STATIC ${simulation_sources})
+file(GLOB founding_sources CONFIGURE_DEPENDS founding/*.cpp)
+add_library(conclave_simulation STATIC ${simulation_sources} ${founding_sources})
 target_include_directories(conclave_simulation PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}")
 target_link_libraries(conclave_simulation PUBLIC conclave_base conclave_raft conclave_mvcc conclave_engine
   conclave_codec conclave_session_core conclave_recipes_core conclave_locksmith_fleet conclave_scheduler_core conclave_scheduler conclave_test_support)
@@ -48,7 +49,7 @@ if(CONCLAVE_MUTANTS)
     conclave_mutant(mvcc ${name})
   endforeach()
   foreach(name STAMP_ACROSS_PAUSE LOSE_EVENT_AT_COMPACTION REPLACE_THE_SLOW REPLACE_ACROSS_PARTITION
-      PROMOTE_ABSENT SHARE_ADDRESS RAISE_UNHEARD)
+      PROMOTE_ABSENT SHARE_ADDRESS RAISE_UNHEARD FOUND_ON_SILENCE)
     conclave_mutant(engine ${name})
   endforeach()
   foreach(name TRUST_LEASE_TOO_LONG IGNORE_FEWER_SLOTS GIVE_SLOT_UNSEEN IGNORE_LOCK_DELAY LEAVE_PLACE_BEHIND

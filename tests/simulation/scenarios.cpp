@@ -2,6 +2,7 @@
 
 #include "engine/engine_cluster.hpp"
 #include "engine/healthy_program.hpp"
+#include "founding/founding_world.hpp"
 #include "locksmith/locksmith_world.hpp"
 #include "members/members_world.hpp"
 #include "members/replacements_world.hpp"
@@ -20,7 +21,7 @@ const std::vector<NamedScenario>& scenarios() {
                                               {"queue", run_queue_world},         {"gates", run_gate_world},
                                               {"scheduler", run_scheduler_world}, {"locksmith", run_locksmith_world},
                                               {"schedules", run_schedule_world},  {"members", run_members_world},
-                                              {"replacements", run_replacements_world}};
+                                              {"replacements", run_replacements_world}, {"founding", run_founding_world}};
   return all;
 }
 

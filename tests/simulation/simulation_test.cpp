@@ -1,5 +1,6 @@
 #include "conclave/test/catch.hpp"
 
+#include "founding/founding_world.hpp"
 #include "scenarios.hpp"
 
 namespace conclave::sim {
@@ -23,6 +24,25 @@ void check_every_world(std::uint64_t first_seed, std::uint64_t last_seed) {
 TEST_CASE("every world keeps its rules under faults, recovers from them, and runs the same way twice") { check_every_world(1, 28); }
 
 TEST_CASE("every world keeps its rules with later seeds", "[later]") { check_every_world(29, 60); }
+
+TEST_CASE("the founding world really founds, loses directories, rejoins and restores", "[later]") {
+  FoundingReport report;
+  const Scenario counted = [&](World& world, const RunOptions& options) { run_founding(world, options, report); };
+  for (std::uint64_t seed = 101; seed <= 200; ++seed) {
+    CAPTURE(seed);
+    REQUIRE(run_once(counted, seed, RunOptions{}).violation.value_or("") == "");
+  }
+  CHECK(report.foundings >= 50);
+  CHECK(report.listed_restores >= 20);
+  CHECK(report.lone_restores >= 20);
+  CHECK(report.rejoins >= 100);
+  CHECK(report.directories_lost >= 200);
+  CHECK(report.interrupted_starts >= 50);
+  CHECK(report.writes >= 5'000);
+  CHECK(report.clients_refused >= 50);
+  CHECK(report.timelines_refused >= 5);
+  CHECK(report.self_repairs >= 20);
+}
 
 TEST_CASE("seeds that found bugs stay good") {
   struct Found {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "engine/engine_node.hpp"
 #include "engine/sim_client.hpp"
 
 namespace conclave::sim {
@@ -52,17 +51,34 @@ void ClientDoor::receive(engine::ConnectionId id, const std::string& bytes) {
 
 void ClientDoor::greet(engine::ConnectionId id, Connection& connection, const protocol::Frame& frame) {
   const auto hello = protocol::decode_client_hello(frame.payload);
-  require(hello.has_value() && protocol::judge(*hello, {shared_.cluster, 0, node_.id(), node_.config().incarnation}).has_value(),
-          [] { return std::string("a client's hello is not good"); });
+  require(hello.has_value(), [] { return std::string("a client's hello does not decode"); });
+  const engine::Config& config = node_.config();
+  const auto verdict = protocol::judge(*hello, {config.cluster, 0, config.self, config.incarnation, node_.engine()->timeline().id});
+  if (!verdict) {
+    (void)send(id, std::string(protocol::encode_farewell(verdict.error()).view()), false);
+    return lost(id);
+  }
   connection.greeted = true;
+  send_hello(id);
+  node_.deliver(engine::ClientConnected{id, {}});
+}
+
+void ClientDoor::send_hello(engine::ConnectionId id) {
   protocol::ServerHello welcome;
-  welcome.cluster = shared_.cluster;
-  welcome.member = node_.id();
+  welcome.cluster = node_.config().cluster;
+  welcome.member = node_.config().self;
   welcome.member_name = node_.config().name;
   welcome.leader = node_.engine()->core().leader().value_or(MemberId());
   welcome.machine_version = mvcc::machine_version_max;
+  welcome.timeline = node_.engine()->timeline().id;
   (void)send(id, std::string(protocol::encode(welcome).view()), false);
-  node_.deliver(engine::ClientConnected{id, {}});
+}
+
+void ClientDoor::pass_ended() {
+  const TimelineId timeline = node_.engine()->timeline().id;
+  if (std::exchange(announced_, timeline) == timeline) return;
+  for (const auto& [id, connection] : connections_)
+    if (connection.greeted) send_hello(id);
 }
 
 void ClientDoor::handle(engine::ConnectionId id, Connection& connection, const protocol::Frame& frame) {
@@ -73,7 +89,7 @@ void ClientDoor::handle(engine::ConnectionId id, Connection& connection, const p
   }
   auto body = codec::decode_request(frame.kind, frame.payload, node_.config().machine.limits);
   if (!body) {
-    reply(id, engine::RequestId(frame.id), {node_.id(), MemberId(), Term(), Revision()},
+    reply(id, engine::RequestId(frame.id), {node_.config().self, MemberId(), Term(), Revision()},
           mvcc::Refused{body.error().code, body.error().context, Revision()});
     return;
   }
@@ -90,11 +106,12 @@ void ClientDoor::lost(engine::ConnectionId id) {
 
 void ClientDoor::process_ended() {
   for (const auto& [id, connection] : connections_) {
-    if (shared_.network.is_cut(node_.id().value(), connection.client)) continue;  // found out by silence
+    if (shared_.network.is_cut(endpoint_, connection.client)) continue;  // found out by silence
     shared_.world.after(prng_.between(microseconds(50), milliseconds(3)), "reset",
                         [this, client = connection.client, link = connection.link] { shared_.clients.at(client)->lost(link); });
   }
   connections_.clear();
+  announced_ = {};
 }
 
 void ClientDoor::process_resumed() {
@@ -111,7 +128,7 @@ std::size_t ClientDoor::send(engine::ConnectionId id, std::string bytes, bool co
   const auto [client, link] = std::pair(found->second.client, found->second.link);
   // Streams have two directions; even numbers are this one.
   shared_.network.send_stream(
-      id.value() * 2, node_.id().value(), client,
+      id.value() * 2, endpoint_, client,
       [this, id, client = client, link = link, counted, frame = std::move(bytes)] {
         if (counted) node_.deliver(engine::ClientWritten{id, frame.size()});
         shared_.clients.at(client)->receive(link, frame);

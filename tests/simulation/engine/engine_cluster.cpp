@@ -13,6 +13,12 @@ namespace {
 
 constexpr std::size_t clients_max = 4;
 
+std::int64_t draw_drift(const Swarm& swarm, Prng& prng) {
+  return static_cast<std::int64_t>(prng.below(static_cast<std::uint64_t>(swarm.drift_ppm_max) * 2 + 1)) - swarm.drift_ppm_max;
+}
+
+}  // namespace
+
 engine::Config draw_config(const Swarm& swarm, MemberId self, Prng& prng) {
   engine::Config config;
   config.name = "m" + to_string(self);
@@ -55,15 +61,9 @@ client::SessionOptions draw_options(const Swarm& swarm, Prng& prng) {
   return options;
 }
 
-std::int64_t draw_drift(const Swarm& swarm, Prng& prng) {
-  return static_cast<std::int64_t>(prng.below(static_cast<std::uint64_t>(swarm.drift_ppm_max) * 2 + 1)) - swarm.drift_ppm_max;
-}
-
-}  // namespace
-
 EngineCluster::EngineCluster(World& world, Network& network, RaftOracle& raft, StoreOracle& store, const Swarm& swarm,
                              const MakeProgram& make)
-    : shared_{world, network, swarm, raft, store, codec::BatchCodec(), {}, ClusterId(77), {}, {}, 0}, mesh_(shared_) {
+    : shared_{{world, network, {}, {}, 0}, swarm, raft, store, codec::BatchCodec(), {}, {}}, mesh_(shared_) {
   Prng draws = world.stream(5);
   raft::Membership membership;
   for (std::uint64_t id = 1; id <= swarm.members; ++id) {

@@ -3,6 +3,7 @@
 #include <memory>
 #include <vector>
 
+#include "conclave/client/session_core.hpp"
 #include "conclave/test/history.hpp"
 #include "core/nemesis.hpp"
 #include "core/runner.hpp"
@@ -11,6 +12,9 @@
 #include "engine/program.hpp"
 
 namespace conclave::sim {
+
+[[nodiscard]] engine::Config draw_config(const Swarm& swarm, MemberId self, Prng& prng);
+[[nodiscard]] client::SessionOptions draw_options(const Swarm& swarm, Prng& prng);
 
 /// A cluster of real engines with real clients.
 class EngineCluster final : public Target {

@@ -63,6 +63,8 @@ std::uint64_t source_of(const engine::Event& event) {
   return 0;
 }
 
+}  // namespace
+
 std::string wire_bytes_of(const protocol::OutFrame& frame) {
   std::string bytes(frame.head.view());
   for (const auto& part : frame.tail) bytes += part.view();
@@ -84,8 +86,6 @@ protocol::Frame frame_of(const std::string& bytes) {
   return std::move(**frame);
 }
 
-}  // namespace
-
 raft::Member record_of(MemberId id) {
   return raft::Member{id, incarnation_of(id), "m" + to_string(id), "peer" + to_string(id), "client" + to_string(id)};
 }
@@ -96,7 +96,7 @@ EngineNode::EngineNode(EngineWorld& shared, PeerMesh& mesh, engine::Config confi
       mesh_(mesh),
       config_(std::move(config)),
       storage_(shared.world, shared.swarm.disk, config_.self.value(), bootstrap),
-      door_(shared, *this),
+      door_(shared, config_.self.value(), *this),
       clock_(drift_ppm, Instant{} + seconds(config_.self.value() % 1000)),
       prng_(shared.world.stream(2000 + config_.self.value())),
       address_(record_of(config_.self).peer_address) {
@@ -231,6 +231,7 @@ void EngineNode::wake(Instant when) {
 void EngineNode::run() {
   const raft::Stamp before = std::max(engine_->core().stamp(), heard_);
   engine_->run_once(clock_.local(shared_.world.now()));
+  door_.pass_ended();
   observe(before);
   heard_ = raft::Stamp();
   if (const auto finished = engine_->finished()) return end(*finished);

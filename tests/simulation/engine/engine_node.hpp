@@ -19,19 +19,23 @@ namespace conclave::sim {
 
 class PeerMesh;
 
+/// A frame as it travels between members, and back.
+[[nodiscard]] std::string wire_bytes_of(const protocol::OutFrame& frame);
+[[nodiscard]] protocol::Frame frame_of(const std::string& bytes);
+
 /// One member: the real engine over a simulated disk, clock and network, its messages in frames of the real codec.
-class EngineNode final : public engine::PeerLinks {
+class EngineNode final : public engine::PeerLinks, public DoorOwner {
  public:
   EngineNode(EngineWorld& shared, PeerMesh& mesh, engine::Config config, const raft::Membership& bootstrap, std::int64_t drift_ppm);
   ~EngineNode() override;
 
   [[nodiscard]] MemberId id() const { return config_.self; }
   [[nodiscard]] bool is_up() const { return engine_ != nullptr; }
-  [[nodiscard]] bool is_paused() const { return paused_; }
-  [[nodiscard]] const engine::Engine* engine() const { return engine_.get(); }
+  [[nodiscard]] bool is_paused() const override { return paused_; }
+  [[nodiscard]] const engine::Engine* engine() const override { return engine_.get(); }
   [[nodiscard]] SimStorage& storage() { return storage_; }
   [[nodiscard]] ClientDoor& door() { return door_; }
-  [[nodiscard]] const engine::Config& config() const { return config_; }
+  [[nodiscard]] const engine::Config& config() const override { return config_; }
   /// Whether this member's membership names `other`.
   [[nodiscard]] bool knows(MemberId other) const { return known_.contains(other); }
   /// Whether it would find `other` where its membership says. Who is not in there comes by itself.
@@ -58,7 +62,7 @@ class EngineNode final : public engine::PeerLinks {
   /// Asks the engine to end in order; it starts again a little later.
   void shut_down() { deliver(engine::ShutdownAsked{}); }
   /// Now, or after the pause, or never if the process ends before.
-  void deliver(engine::Event event);
+  void deliver(engine::Event event) override;
 
   // engine::PeerLinks
   void send(MemberId to, engine::PeerMessage message) override;

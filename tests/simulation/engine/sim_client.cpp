@@ -4,7 +4,7 @@
 
 #include "conclave/protocol/limits.hpp"
 #include "core/overload.hpp"
-#include "engine/engine_node.hpp"
+#include "engine/client_door.hpp"
 
 namespace conclave::sim {
 namespace {
@@ -13,7 +13,7 @@ constexpr std::uint64_t links_of_a_life = 1'000'000;
 
 }  // namespace
 
-SimClient::SimClient(EngineWorld& shared, Endpoint endpoint, const client::SessionOptions& options, std::int64_t drift_ppm)
+SimClient::SimClient(ClientWorld& shared, Endpoint endpoint, const client::SessionOptions& options, std::int64_t drift_ppm)
     : shared_(shared),
       endpoint_(endpoint),
       options_(options),
@@ -33,9 +33,9 @@ void SimClient::crash() {
   shared_.world.trace().note("client crash", {endpoint_});
   ++life_;
   for (const auto& [number, link] : links_) {
-    if (!link.up || shared_.network.is_cut(endpoint_, link.member.value())) continue;
+    if (!link.up || shared_.network.is_cut(endpoint_, link.member)) continue;
     shared_.world.after(milliseconds(1), "reset",
-                        [this, id = link.connection, member = link.member] { shared_.nodes.at(member)->door().lost(id); });
+                        [this, id = link.connection, member = link.member] { shared_.doors.at(member)->lost(id); });
   }
   links_.clear();
   operations_.clear();
@@ -46,6 +46,16 @@ void SimClient::crash() {
   meanwhile_.clear();
   start();
   on_crash();
+}
+
+void SimClient::restart_with(const client::SessionOptions& options) {
+  options_ = options;
+  crash();
+}
+
+void SimClient::stop() {
+  crash();
+  core_->close(now());
 }
 
 void SimClient::pause(Duration span) {
@@ -186,7 +196,7 @@ void SimClient::carry_out(const client::Action& action) {
 }
 
 void SimClient::connect(const client::Connect& it) {
-  const MemberId member(std::stoull(it.endpoint.substr(std::string_view("client").size())));
+  const Endpoint member = std::stoull(it.endpoint.substr(std::string_view("client").size()));
   const std::uint64_t number = life_ * links_of_a_life + it.link.value();
   links_[number] = Link{{}, member, false, std::make_unique<protocol::FrameParser>(protocol::reply_bytes_max)};
   shared_.world.after(prng_.between(microseconds(100), milliseconds(5)), "connect",
@@ -197,12 +207,12 @@ void SimClient::connected(std::uint64_t number) {
   const auto found = links_.find(number);
   if (found == links_.end()) return;
   Link& link = found->second;
-  if (shared_.network.is_cut(endpoint_, link.member.value()) || shared_.network.is_cut(link.member.value(), endpoint_))
+  if (shared_.network.is_cut(endpoint_, link.member) || shared_.network.is_cut(link.member, endpoint_))
     return;  // nobody answers; the core gives up by itself
-  EngineNode& node = *shared_.nodes.at(link.member);
-  if (!node.is_up()) return lost(number);
+  ClientDoor& door = *shared_.doors.at(link.member);
+  if (!door.is_open()) return lost(number);
   link.up = true;
-  link.connection = node.door().accept(endpoint_, number);
+  link.connection = door.accept(endpoint_, number);
   core_->on_connected(client::LinkId(number % links_of_a_life), now());
   pump();
 }
@@ -212,15 +222,15 @@ void SimClient::send(const client::Send& it) {
   const auto found = links_.find(number);
   if (found == links_.end() || !found->second.up) return;
   const engine::ConnectionId connection = found->second.connection;
-  const MemberId member = found->second.member;
+  const Endpoint member = found->second.member;
   shared_.world.trace().note("client sends", {number, mix(0, it.frame.view())});
   shared_.network.send_stream(
-      connection.value() * 2 + 1, endpoint_, member.value(),
+      connection.value() * 2 + 1, endpoint_, member,
       [this, connection, member, bytes = std::string(it.frame.view())] {
-        shared_.nodes.at(member)->door().receive(connection, bytes);
+        shared_.doors.at(member)->receive(connection, bytes);
       },
       [this, connection, member, number] {
-        shared_.nodes.at(member)->door().lost(connection);
+        shared_.doors.at(member)->lost(connection);
         lost(number);
       });
 }
@@ -230,9 +240,9 @@ void SimClient::disconnect(std::uint64_t number) {
   if (found == links_.end()) return;
   if (found->second.up) {
     const engine::ConnectionId connection = found->second.connection;
-    const MemberId member = found->second.member;
-    const auto close = [this, connection, member] { shared_.nodes.at(member)->door().lost(connection); };
-    shared_.network.send_stream(connection.value() * 2 + 1, endpoint_, member.value(), close, close);
+    const Endpoint member = found->second.member;
+    const auto close = [this, connection, member] { shared_.doors.at(member)->lost(connection); };
+    shared_.network.send_stream(connection.value() * 2 + 1, endpoint_, member, close, close);
   }
   links_.erase(found);
 }
@@ -243,6 +253,7 @@ void SimClient::receive(std::uint64_t number, const std::string& bytes) {
   while (fed < bytes.size()) {
     const auto found = links_.find(number);
     if (found == links_.end()) return;
+    last_heard_on_ = found->second.connection;
     protocol::FrameParser& parser = *found->second.parser;
     const auto space = parser.space();
     const std::size_t count = std::min(space.size(), bytes.size() - fed);

@@ -19,7 +19,7 @@ class SimClient {
   using OnOutcome = std::function<void(const Outcome&)>;
   using OnNotice = std::function<void(const WatchNotice&)>;
 
-  SimClient(EngineWorld& shared, Endpoint endpoint, const client::SessionOptions& options, std::int64_t drift_ppm);
+  SimClient(ClientWorld& shared, Endpoint endpoint, const client::SessionOptions& options, std::int64_t drift_ppm);
 
   [[nodiscard]] Endpoint endpoint() const { return endpoint_; }
   [[nodiscard]] client::SessionCore& core() { return *core_; }
@@ -36,6 +36,12 @@ class SimClient {
   void forget_lease(LeaseId lease);
   /// The process dies without a word: what it asked is never answered, its leases are renewed no more.
   void crash();
+  /// Like crash(), and the next process has these options.
+  void restart_with(const client::SessionOptions& options);
+  /// The process dies, and none follows before restart_with().
+  void stop();
+  /// The connection on which the newest frame came; in an OnOutcome of a success, the one that answered.
+  [[nodiscard]] engine::ConnectionId last_heard_on() const { return last_heard_on_; }
   std::function<void()> on_crash = [] {};
   /// The process is stopped (SIGSTOP) for a while; its clock goes on, and what comes meanwhile waits for it.
   void pause(Duration span);
@@ -53,7 +59,7 @@ class SimClient {
  private:
   struct Link {
     engine::ConnectionId connection;
-    MemberId member;
+    Endpoint member = 0;
     bool up = false;
     std::unique_ptr<protocol::FrameParser> parser;
   };
@@ -69,7 +75,7 @@ class SimClient {
   /// Now, or when the process goes on.
   void when_running(std::function<void()> work);
 
-  EngineWorld& shared_;
+  ClientWorld& shared_;
   Endpoint endpoint_;
   client::SessionOptions options_;
   NodeClock clock_;
@@ -81,6 +87,7 @@ class SimClient {
   std::map<client::OperationId, OnOutcome> operations_;
   std::map<client::LocalWatchId, OnNotice> watches_;
   std::optional<Instant> wake_at_;
+  engine::ConnectionId last_heard_on_;
   bool pumping_ = false;
   bool paused_ = false;
   std::vector<std::function<void()>> meanwhile_;  ///< what came while it was stopped

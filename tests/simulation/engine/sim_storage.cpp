@@ -61,6 +61,16 @@ SimStorage::SimStorage(World& world, const DiskSettings& settings, std::uint64_t
 
 SimStorage::~SimStorage() = default;
 
+void SimStorage::restore(decltype(StateImage::rows) rows, raft::EntryId last) {
+  StorageShared& shared = parts_->shared;
+  LogImage& log = shared.disk.mutable_image();
+  shared.image.rows = std::move(rows);
+  shared.image.applied = last;
+  shared.image.memberships = {{last.index, log.base_membership}};
+  log.base = last;
+  log.hard_state.term = last.term;
+}
+
 Result<engine::Recovered> SimStorage::open(const mvcc::MachineConfig& config, const engine::BatchCodec& batches) {
   StorageShared& shared = parts_->shared;
   shared.memberships = shared.image.memberships;

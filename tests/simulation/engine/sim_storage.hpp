@@ -42,6 +42,8 @@ class SimStorage {
   /// The state up to this index may go to the disk: a place for an oracle.
   std::function<void(Index)> on_set_durable;
 
+  /// Fills a new disk with a restored state, which stands at `last`. The bootstrap membership is the one at that index.
+  void restore(decltype(StateImage::rows) rows, raft::EntryId last);
   /// Recovers from the disk. None are open before.
   [[nodiscard]] Result<engine::Recovered> open(const mvcc::MachineConfig& config, const engine::BatchCodec& batches);
   /// The process dies. The disk keeps what it must and, at random, some of what it may.

@@ -1,0 +1,89 @@
+#include "founding/founding_oracle.hpp"
+
+#include <algorithm>
+
+namespace conclave::sim {
+namespace {
+
+std::string life_text(const ClusterLife& life) { return "history " + std::to_string(life.number); }
+
+bool has_key(const mvcc::Machine& machine, const KeptKey& kept) {
+  const mvcc::KeyValuePtr found = machine.get(kept.key);
+  return found != nullptr && found->value() == kept.key && found->create_revision() <= kept.revision;
+}
+
+}  // namespace
+
+SavedState save_state(ClusterId cluster, const mvcc::Machine& machine) {
+  SavedState saved{cluster, machine.meta(), {}, {}};
+  machine.for_each_row([&](const mvcc::Row& row) {
+    codec::RowBytes bytes = codec::encode_row(row);
+    if (bytes.table == codec::Table::meta || bytes.table == codec::Table::history) return;
+    saved.rows[{bytes.table, std::move(bytes.key)}] = std::move(bytes.value);
+    if (const auto* key = std::get_if<mvcc::KeyRow>(&row))
+      saved.keys.push_back({std::string(key->kv->key()), key->kv->mod_revision()});
+  });
+  return saved;
+}
+
+ClusterLife& FoundingOracle::begin(const SavedState* from) {
+  ClusterLife& life = lives_.emplace_back();
+  life.number = lives_.size();
+  if (from != nullptr) {
+    life.restored = from->keys;
+    life.committed = from->meta.applied;
+  }
+  return life;
+}
+
+void FoundingOracle::saw_member(ClusterLife& life, const engine::Config& config, const engine::Engine& engine, Progress& progress) {
+  const mvcc::Machine& machine = engine.machine();
+  const auto where = [&] { return config.name + " of " + life_text(life) + " at index " + to_string(machine.applied()); };
+  // A name can have several directories in one history, and Raft's rules are about directories.
+  life.raft.saw_core(MemberId(config.incarnation.value()), engine.core());
+  check_commit(life, engine.core().status().committed);
+  check_timeline(life, config.name, engine.timeline().id);
+  if (machine.applied().is_zero()) return;
+  const auto known = life.state_hashes.emplace(machine.applied(), machine.state_hash()).first;
+  require(known->second == machine.state_hash(), [&] { return where() + " holds another state than another member did"; });
+  for (; progress.restored < life.restored.size(); ++progress.restored) {
+    const KeptKey& kept = life.restored[progress.restored];
+    require(has_key(machine, kept), [&] { return where() + " lacks the restored key " + kept.key; });
+  }
+  require(!engine.timeline().id.is_zero() || machine.key_count() == life.restored.size(),
+          [&] { return where() + " has no timeline, and other keys than its cluster began with"; });
+  for (; progress.acknowledged < life.acknowledged.size(); ++progress.acknowledged) {
+    const KeptKey& kept = life.acknowledged[progress.acknowledged];
+    if (kept.revision > machine.revision()) break;
+    require(has_key(machine, kept), [&] { return where() + " lacks the acknowledged key " + kept.key; });
+  }
+}
+
+void FoundingOracle::check_timeline(ClusterLife& life, const std::string& member, TimelineId timeline) {
+  if (timeline.is_zero() || timeline == life.timeline) return;
+  require(life.timeline.is_zero(), [&] { return member + " has a second timeline for " + life_text(life); });
+  require(std::ranges::count(lives_, timeline, &ClusterLife::timeline) == 0,
+          [&] { return life_text(life) + " has the timeline of another history"; });
+  life.timeline = timeline;
+}
+
+void FoundingOracle::check_commit(ClusterLife& life, Index committed) {
+  if (committed <= life.committed) return;
+  life.committed = committed;
+  const bool resumes = std::exchange(life.has_committed, true) && serving_ != &life;
+  require(!resumes || (life.may_overlap && serving_->may_overlap),
+          [&] { return life_text(life) + " and " + life_text(*serving_) + " both commit, and nobody has restored"; });
+  serving_ = &life;
+}
+
+const ClusterLife* FoundingOracle::saw_acknowledgement(const ClusterLife* before, engine::ConnectionId connection,
+                                                       KeptKey written) {
+  ClusterLife& life = *connections_.at(connection)->life;
+  require(before == nullptr || before == &life, [&] {
+    return "one client has writes acknowledged by " + life_text(*before) + " and, with " + written.key + ", by " + life_text(life);
+  });
+  life.acknowledged.push_back(std::move(written));
+  return &life;
+}
+
+}  // namespace conclave::sim
