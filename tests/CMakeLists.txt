@@ -227,6 +227,24 @@ file(GLOB released CONFIGURE_DEPENDS upgrade/testdata/*.tar.xz)
 add_test(NAME upgrade_directory COMMAND Python3::Interpreter "${CMAKE_SOURCE_DIR}/tests/upgrade/directory.py" check
   "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/conclaved" ${released})
 set_tests_properties(upgrade_directory PROPERTIES TIMEOUT 120)
+# The programs of the last release, built from git once for all presets. The idle test begins early; the fixture waits for it, or builds them.
+set(release d3e0663)
+set(release_dir "${CMAKE_SOURCE_DIR}/build/releases/${release}")
+set(build_release "${CMAKE_SOURCE_DIR}/tests/upgrade/build_release.sh" "${CMAKE_SOURCE_DIR}" ${release} "${release_dir}")
+add_test(NAME upgrade_programs_early COMMAND ${when_idle} ${build_release})
+set_tests_properties(upgrade_programs_early PROPERTIES ${idle_properties} RESOURCE_LOCK ninja DEPENDS build COST 200)
+add_test(NAME upgrade_programs COMMAND ${build_release})
+set_tests_properties(upgrade_programs PROPERTIES FIXTURES_SETUP release RUN_SERIAL ON TIMEOUT 3600)
+foreach(part rolling released)
+  add_test(NAME upgrade_${part} COMMAND Python3::Interpreter "${CMAKE_SOURCE_DIR}/tests/upgrade/${part}.py" "${release_dir}/bin"
+    "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+  set_tests_properties(upgrade_${part} PROPERTIES FIXTURES_REQUIRED release TIMEOUT 600)
+endforeach()
+
+# Two rounds of each disaster; by hand with more (docs/testing.md).
+add_test(NAME disaster COMMAND Python3::Interpreter "${CMAKE_SOURCE_DIR}/tests/disaster/disaster.py" "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}"
+  --seed 0 --rounds 14)
+set_tests_properties(disaster PROPERTIES TIMEOUT 600 COST 100)
 
 # Members that come, go, move and die.
 add_library(service_records MODULE members/service_records.c)
