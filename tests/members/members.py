@@ -215,7 +215,16 @@ def meet(fleet: Fleet) -> None:
     url = fleet.ctl("discovery", "new", "--size", "3").strip()
     assert fleet.run("discovery", "new", "--size", "0").returncode == 2
     with Fleet(fleet.programs) as met:
-        for name in ("a", "b", "c"):
+        met.add("a", "--discovery", url).start()
+        wait_for("a has come", lambda: "members that have met" in met.nodes["a"].log())
+        for name, flags, words in (("twin", ["--discovery", url, "--name", "a"], "give each member its own --name"),
+                                   ("lost", ["--discovery", url + "0"], "--join ENDPOINT")):
+            refused = met.add(name, *flags)
+            refused.is_named = False
+            refused.start()
+            wait_for(f"{name} is refused", lambda: not refused.runs())
+            assert words in met.nodes.pop(name).log()
+        for name in ("b", "c"):
             met.add(name, "--discovery", url).start()
         whole(met, "a", "b", "c")
         late = met.add("d", "--discovery", url)
@@ -254,6 +263,7 @@ def replace(fleet: Fleet) -> None:
         node.start()
         wait_for(f"{name} follows", lambda: any(status["name"] == name and status["leader"] for status in fleet.status()))
         fleet.await_members(**kinds)
+        wait_for(f"{name} has its client address", lambda: f"127.0.0.1:{node.client}" in fleet.ctl("member", "list"), 10)
 
 
 PARTS = {"grow": grow, "heal": heal, "calm": calm, "settings": settings, "meet": meet, "replace": replace}

@@ -29,6 +29,7 @@ void Stewardship::on_peer_connected(MemberId peer, Incarnation incarnation) {
   known.incarnation = incarnation;
   context_.core.set_patient(peer, !known.news.serves_clients);
   send_news(peer);
+  if (!known.news.client_address.empty()) record_members();
 }
 
 void Stewardship::on_peer_closed(MemberId peer) {
@@ -47,6 +48,7 @@ void Stewardship::on_news(MemberId from, const MemberNews& news) {
   note_memory_of_others();
   context_.core.set_patient(from, !news.serves_clients);
   turns_.on_news(from, news);
+  record_members();  // before a learner can catch up and be promoted, so that a voter has its addresses
 }
 
 void Stewardship::send_news(MemberId to) const {
