@@ -59,11 +59,14 @@ TEST_CASE("seeds that found bugs stay good") {
   // its place was taken. scheduler: a job that ran began to run once more, because the answer to its first progress was lost;
   // an agent took what it had accepted in another life, on another machine, for an earlier try of its own.
   // members: one that was paused heard of a new link before the end of the old one.
+  // founding: a member that rejoined elected itself with the vote of its lost directory; one that had not applied the timeline yet
+  // refused a leader whose directory had been replaced.
   for (const auto& found :
        {Found{"raft", 262}, Found{"engine", 3}, Found{"engine", 2033}, Found{"engine", 2190}, Found{"engine", 2202},
         Found{"engine", 31392}, Found{"engine", 31107}, Found{"engine", 32036}, Found{"queue", 2}, Found{"queue", 39},
         Found{"queue", 11036}, Found{"queue", 10115}, Found{"recipes", 100642}, Found{"gates", 165}, Found{"locksmith", 114},
-        Found{"scheduler", 3}, Found{"scheduler", 1012}, Found{"members", 69}}) {
+        Found{"scheduler", 3}, Found{"scheduler", 1012}, Found{"members", 69}, Found{"founding", 61},
+        Found{"founding", 224}, Found{"founding", 782}, Found{"founding", 936}, Found{"founding", 946}, Found{"founding", 1097}}) {
     for (const auto& scenario : scenarios()) {
       if (scenario.name != found.world) continue;
       const auto failure = check_seed(scenario.run, found.seed, RunOptions{});

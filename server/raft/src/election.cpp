@@ -9,13 +9,23 @@ namespace {
 /// Campaigns after one closed link, at most: then the ordinary timeout decides.
 constexpr std::uint32_t fast_campaigns_max = 8;
 
+/// A member that replaced a lost directory replays memberships in which that directory voted, perhaps as the only voter. Those votes
+/// are not this directory's: with them it could elect itself without the committed log.
+[[nodiscard]] bool names_other_directory(const Parts& p, const Membership& membership) {
+  for (const Member& member : membership.members)
+    if (member.id == p.self()) return !member.incarnation.is_zero() && member.incarnation != p.config.incarnation;
+  return false;
+}
+
 /// A voter may stand, and so may one that the newest membership removes as long as that is not committed: it may be the only one
 /// whose log can win, and then it leads those that remain until they have the entry (4.2.2).
 [[nodiscard]] bool may_stand(const Parts& p) {
+  if (names_other_directory(p, p.membership())) return false;
   if (is_voter(p.membership(), p.self())) return true;
   const auto& history = p.memberships.history();
   if (history.size() < 2 || p.memberships.since() <= p.log.committed()) return false;
-  return is_voter(history[history.size() - 2].second, p.self());
+  const Membership& before = history[history.size() - 2].second;
+  return is_voter(before, p.self()) && !names_other_directory(p, before);
 }
 
 [[nodiscard]] bool may_campaign(const Parts& p) {

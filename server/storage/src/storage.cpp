@@ -263,9 +263,14 @@ Result<void> write_first_state(const Options& options, const raft::SnapshotMeta&
   return fill_directory(options.directory, [&](const std::filesystem::path& staging) -> Result<void> {
     Options staged = options;
     staged.directory = staging;
+    if (staged.incarnation.is_zero()) staged.incarnation = draw_incarnation();
+    // A later directory of this member may receive this snapshot, and must not take the vote in it for its own.
+    raft::SnapshotMeta recorded = meta;
+    for (raft::Member& member : recorded.membership.members)
+      if (member.id == staged.owner.member) member.incarnation = staged.incarnation;
     auto ground = open_ground(staged, log);
     if (!ground.has_value()) return fail(ground.error());
-    auto begun = begin_with(staged, *ground, meta, rows);
+    auto begun = begin_with(staged, *ground, recorded, rows);
     const auto closed = ground->connection->close();
     return begun.has_value() ? closed : begun;
   });

@@ -188,9 +188,12 @@ void PeerTable::meet(const protocol::PeerHello& hello) {
   const bool later = hello.membership_index > hub_.member.membership && !hello.address.empty();
   if (hello.probe || !of_us || !later || is_other_timeline(hello.timeline) || newcomers_.size() >= protocol::members_max) return;
   if (const auto record = record_of(hello.member)) {
-    // It was replaced while this member was away. Only the same timeline makes its later index proof of that.
+    // It was replaced while this member was away. Its later index proves that only within one history: it has the timeline that
+    // this member has applied or has in its log, or it has recorded this member's directory.
     const bool replaced = !record->incarnation.is_zero() && record->incarnation != hello.incarnation;
-    if (!replaced || hello.timeline.is_zero() || hello.timeline != hub_.member.timeline) return;
+    const bool same_history = hello.timeline == hub_.member.timeline || hello.timeline == membership_.timeline.id ||
+                              hello.known_incarnation == config.incarnation;
+    if (!replaced || hello.timeline.is_zero() || !same_history) return;
   }
   std::erase_if(newcomers_, [&](const Newcomer& newcomer) { return newcomer.record.id == hello.member; });
   newcomers_.push_back({{hello.member, hello.incarnation, hello.name, hello.address, ""}, hello.membership_index});

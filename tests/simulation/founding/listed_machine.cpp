@@ -97,6 +97,8 @@ DataDirectory& ListedMachine::create(ClusterId cluster, ClusterLife& life, const
 }
 
 DataDirectory& ListedMachine::restore(ClusterId cluster, raft::Membership founders, const SavedState& saved) {
+  reserve_incarnation();
+  std::ranges::find(founders.members, config_.self, &raft::Member::id)->incarnation = config_.incarnation;
   founders.timeline.restored_from = std::max(saved.meta.revision, Revision(1));
   mvcc::MetaRow meta = saved.meta;
   meta.compacted = meta.revision = Revision(meta.revision.value() + restore_revision_margin);

@@ -171,7 +171,9 @@ void PeerPort::meet(const protocol::PeerHello& hello) {
   if (hello.cluster != identity().cluster || !later || is_other_timeline(hello.timeline)) return;
   if (const raft::Member* record = record_of(hello.member)) {
     const bool replaced = !record->incarnation.is_zero() && record->incarnation != hello.incarnation;
-    if (!replaced || hello.timeline.is_zero() || hello.timeline != identity().timeline) return;
+    const bool same_history = hello.timeline == identity().timeline || hello.timeline == membership_.timeline.id ||
+                              hello.known_incarnation == identity().incarnation;
+    if (!replaced || hello.timeline.is_zero() || !same_history) return;
   }
   std::erase_if(newcomers_, [&](const Newcomer& newcomer) { return newcomer.record.id == hello.member; });
   newcomers_.push_back({{hello.member, hello.incarnation, hello.name, hello.address, ""}, hello.membership_index});
