@@ -29,8 +29,8 @@ def http_get(node, path):
 class ListedTest(unittest.TestCase):
     def cluster(self, *flags, count=3, option="--members"):
         """Members that are not started yet."""
-        self.fleet = Fleet(str(PROGRAMS))
-        self.addCleanup(lambda: self.fleet.__exit__(not self._outcome.success))
+        fleet = self.fleet = Fleet(str(PROGRAMS))
+        self.addCleanup(lambda: fleet.__exit__(not self._outcome.success))
         self.folder = pathlib.Path(self.fleet.directory)
         nodes = [self.fleet.add(f"n{number + 1}") for number in range(count)]
         self.list(option, *flags)

@@ -56,6 +56,12 @@ Result<void> ask_member(const raft::Member& member, ClusterId cluster, const std
     if (!link) return fail(link.error());
     const auto state = state_at(*link, timeout);
     if (state) return judge_answer(*state, cluster, member.client_address, other), Result<void>();
+    // Only a member that waits with an empty directory refuses a client that expects no timeline in this way.
+    if (state.error().code == Errc::no_leader) {
+      other.presence = Presence::gone;
+      other.detail = "has no data; it is waiting to start at " + member.client_address;
+      return {};
+    }
     other.detail = "could not be asked at " + member.client_address + ": " + state.error().context;
     if (!shows_absence(state.error())) return {};
   }

@@ -92,7 +92,7 @@ Result<void> Duty::begin(const Member::Now& now) {
   valid_round_ = 1;
   shipment_.emplace(self_, context_.member, target_, survey->end, now);
   awaits_copy_ = survey->needs_copy;
-  if (survey->needs_copy) shipment_->restart_chain(now);
+  if (!survey->log_continues) shipment_->restart_chain(now);
   context_.copies.begin({self_, first_.plan, target_.key_name(), !survey->needs_copy, survey->copied});
   context_.log.info("backup", {{"to", status_.place},
                                {"continued", survey->end ? "yes" : "no"},

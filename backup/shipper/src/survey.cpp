@@ -119,7 +119,8 @@ class Surveyor {
       if (!predates_timeline()) refuse(newest, newest_);
       if (names_strangers_ && !names_members_) refuse(newest, newest_, "none of whose data directories appears in that log");
     }
-    survey_.needs_copy = !has_copy_ || !log_is_usable_ || !survey_.end || (!labelled && !proven_);
+    survey_.log_continues = log_is_usable_ && survey_.end && (labelled || proven_);
+    survey_.needs_copy = !has_copy_ || !survey_.log_continues;
     return {};
   }
 

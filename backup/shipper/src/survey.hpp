@@ -16,6 +16,7 @@ struct Survey {
   bool empty = false;
   std::optional<backup::LogEnd> end{};  ///< of the log that can be read there
   bool needs_copy = true;               ///< the files there are not enough, or not known to be
+  bool log_continues = false;           ///< new segments may build on `end`, even if a new copy is needed
   std::int64_t copied = 0;              ///< when the newest copy was made, in milliseconds since 1970
 };
 
