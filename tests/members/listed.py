@@ -264,6 +264,24 @@ class ListedTest(unittest.TestCase):
         self.start(*nodes)
         self.await_waiting(nodes[0], f"{second} holds the backup of a cluster")
 
+    def test_a_backup_that_is_source_and_location_is_restored_only_once(self):
+        node, = self.cluster(count=1)
+        place = self.folder / "share/backup"
+        self.list("--members", "--backup-to", place)
+        node.start()
+        self.await_waiting(node, "its parent directory is missing")
+        place.parent.mkdir()
+        self.fleet.ctl("put", "k", "old")
+        self.await_backup(place)
+        self.lose(node)
+        self.list("--members", "--backup-to", place, "--restore-from", place)
+        self.serve(node)
+        self.assertEqual(self.value(node), "old")
+        self.fleet.ctl("put", "k", "new")
+        self.lose(node)
+        node.start()
+        self.await_waiting(node, "was restored before")
+
     def test_the_founder_does_not_restore_an_older_backup_than_another_member_sees(self):
         nodes = self.cluster()
         self.serve(*nodes)

@@ -15,6 +15,9 @@
 namespace conclave::app {
 namespace {
 
+/// Names the file that marks a backup which was restored while it was also the backup location.
+constexpr std::string_view restored_mark = "restored-as-cluster-";
+
 bool is_snapshot_file(const std::string& path) {
   std::error_code ignored;
   return std::filesystem::is_regular_file(path, ignored);
@@ -68,14 +71,44 @@ void log_restored(const Options& options, const restore::RestoredState& state, L
     log.warning("restore", {{"warning", "the restored cluster cannot continue the old backup: give --backup-to a new location"}});
 }
 
+/// The restored cluster cannot continue that backup, so its writes are elsewhere or nowhere. After the next disaster the same
+/// options would silently bring back the old state.
+std::string obstacle_to_restoring_again(const Options& options) {
+  const auto archive = archive::open_archive(options.backup_to, options.backup_endpoint);
+  const auto marks = archive ? (*archive)->list_files(restored_mark) : fail(archive.error());
+  if (!marks) return "cannot read " + options.backup_to + ": " + marks.error().context;
+  if (marks->empty()) return {};
+  return options.backup_to + " was restored before (" + marks->front().name +
+         ") and lacks everything written since. Set --restore-from to that cluster's own backup, or to this one if it had none, "
+         "and give --backup-to a new location";
+}
+
+Result<void> mark_as_restored(const Options& options, ClusterId cluster) {
+  const auto archive = archive::open_archive(options.backup_to, options.backup_endpoint);
+  if (!archive) return fail(archive.error());
+  return (*archive)->put(std::string(restored_mark) + to_string(cluster), "A cluster was founded from this backup.\n");
+}
+
+/// A directory that is missing together with its parent is more likely mistyped or not mounted than new.
+bool has_no_parent(const std::string& place) {
+  if (place.find("://") != std::string::npos) return false;
+  std::error_code ignored;
+  const auto directory = std::filesystem::absolute(place.substr(0, place.find_last_not_of('/') + 1), ignored);
+  return !std::filesystem::exists(directory.parent_path(), ignored);
+}
+
 }  // namespace
 
 BackupCheck check_backups(const Options& options) {
   BackupCheck check{{}, restorable_index(options)};
-  if (options.backup_to.empty() || is_same_location(options.backup_to, options.restore_from)) return check;
+  if (options.backup_to.empty()) return check;
+  if (is_same_location(options.backup_to, options.restore_from)) return {obstacle_to_restoring_again(options), check.restorable};
   const auto newest = newest_index_in(options.backup_to, options);
   if (!newest) {
     check.obstacle = "cannot tell whether " + options.backup_to + " holds the backup of a cluster: " + newest.error().context;
+  } else if (!*newest && has_no_parent(options.backup_to)) {
+    check.obstacle = "cannot tell whether " + options.backup_to +
+                     " holds the backup of a cluster: its parent directory is missing. Mount or create it, or correct --backup-to";
   } else if (*newest) {
     check.obstacle = options.backup_to + " holds the backup of a cluster. To restore it, start every member with --restore-from " +
                      options.backup_to + " and a new --backup-to; to do without it, give --backup-to an empty location";
@@ -105,7 +138,12 @@ Result<void> found_from_backup(const Options& options, const engine::start::Foun
   // The others get the state from this member, so the id need not follow from it and can be one that never repeats.
   cluster->id = step.cluster;
   cluster->membership.members = step.membership.members;
-  return restore::write_member(*cluster, options.name, options.data_dir, log);
+  if (auto written = restore::write_member(*cluster, options.name, options.data_dir, log); !written) return written;
+  if (!is_same_location(options.backup_to, options.restore_from)) return {};
+  if (const auto marked = mark_as_restored(options, step.cluster); !marked)
+    log.warning("restore",
+                {{"warning", "remove --restore-from, or a later disaster restores this state again: " + marked.error().context}});
+  return {};
 }
 
 }  // namespace conclave::app

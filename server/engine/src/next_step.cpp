@@ -67,8 +67,10 @@ NextStep about_silent(const ClusterSeen& seen, const MemberSeen& silent) {
   const std::string by_hand = "`conclavectl member replace " + silent.name + "`";
   if (seen.wanted.replace_after_millis == 0) return {{}, since + "; members are replaced by hand only: " + by_hand};
   const Duration patience = millis_of(silent.was_heard ? seen.wanted.replace_after_millis : seen.wanted.replace_after_start_millis);
-  if (silent.silent < patience && !mutants::replace_the_slow)
+  if (silent.silent < patience && !mutants::replace_the_slow) {
+    if (std::ranges::all_of(seen.members, &MemberSeen::votes)) return {{}, since + "; there is no spare to take its place"};
     return {{}, since + "; after " + spoken(patience) + " a spare takes its place"};
+  }
   const Duration calm = calm_of(seen.wanted);
   for (const MemberSeen& other : seen.members) {
     if (casts_doubt(other, silent, calm) && !mutants::replace_across_partition)
