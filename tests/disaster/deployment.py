@@ -38,8 +38,9 @@ def decode(text):
 
 
 def fingerprint(folder):
-    """Changes when any file in `folder` does."""
-    return {path.name: hashlib.sha256(path.read_bytes()).hexdigest() for path in folder.iterdir()}
+    """Changes when any file of the backup in `folder` does."""
+    return {path.name: hashlib.sha256(path.read_bytes()).hexdigest() for path in folder.iterdir()
+            if not path.name.startswith("restored-as-cluster-")}
 
 
 class Member(Node):

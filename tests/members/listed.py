@@ -282,6 +282,23 @@ class ListedTest(unittest.TestCase):
         node.start()
         self.await_waiting(node, "was restored before")
 
+    def test_a_backup_that_was_moved_away_points_to_its_successor(self):
+        node, = self.cluster(count=1)
+        first, second = self.folder / "first", self.folder / "second"
+        self.list("--members", "--backup-to", first)
+        self.serve(node)
+        self.await_backup(first)
+        for number, place in enumerate((second, first, second)):
+            self.fleet.apply(backup_to=str(place))
+            self.fleet.ctl("put", "k", str(number))
+            self.await_backup(place)
+            self.assertNotIn("was moved", self.restore(place).stderr)
+        self.lose(node)
+        self.assertIn(f"was moved to {second}", self.restore(first).stderr)
+        self.list("--members", "--restore-from", first)
+        node.start()
+        self.await_waiting(node, f"was moved to {second}")
+
     def test_the_founder_does_not_restore_an_older_backup_than_another_member_sees(self):
         nodes = self.cluster()
         self.serve(*nodes)

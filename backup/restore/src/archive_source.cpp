@@ -67,6 +67,16 @@ Result<void> explain_early_end(const ArchiveReader& reader, const Until& until, 
 
 }  // namespace
 
+Result<std::string> discontinuation_of(archive::Archive& archive) {
+  constexpr std::size_t place_bytes_max = 1024;
+  const auto mark = archive.get(std::string(backup::discontinued_name));
+  if (!mark) return mark.error().code == Errc::key_not_found ? Result<std::string>() : fail(mark.error());
+  std::string next = mark->substr(0, place_bytes_max);
+  std::erase_if(next, [](unsigned char byte) { return byte < 0x20 || byte == 0x7f; });  // no key vouches for this file
+  return archive.place() +
+         " lacks the cluster's later writes: " + (next.empty() ? "its backup was turned off" : "its backup was moved to " + next);
+}
+
 Result<RestoredState> state_of_archive(archive::Archive& archive, const Until& until, const Reading& reading) {
   ArchiveReader reader(archive, reading);
   if (auto listed = reader.list(); !listed) return fail(listed.error());
@@ -93,6 +103,9 @@ Result<RestoredState> state_of_archive(archive::Archive& archive, const Until& u
     state.span = *span;
     state.span->last_millis = std::max(span->last_millis, *state.millis);
     if (replay->reached_moment()) return state;
+    const auto discontinued = discontinuation_of(archive);
+    if (!discontinued) return fail(discontinued.error());
+    if (!discontinued->empty()) state.warnings.push_back(*discontinued);
     if (auto explained = explain_early_end(reader, until, state); !explained) return fail(explained.error());
     return state;
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "conclave/backup/times.hpp"
+#include "conclave/backup_core/archive_names.hpp"
 #include "conclave/base/duration_text.hpp"
 
 namespace conclave::shipper {
@@ -35,6 +36,19 @@ Duty::~Duty() { context_.copies.end(); }
 
 bool Duty::applies_to(const Member::Now& now) const {
   return now.leads && now.term == first_.term && now.timeline == first_.timeline && now.plan == first_.plan;
+}
+
+void Duty::mark_if_discontinued(const Member::Now& now) {
+  if (!shipment_ || now.plan.to == first_.plan.to) return;
+  const auto marked = target_.archive->put(std::string(backup::discontinued_name), now.plan.to + "\n");
+  if (!marked)
+    warn("the old place could not be marked as discontinued, so do not restore from it by mistake: " + marked.error().context);
+}
+
+Result<void> Duty::remove_discontinued_mark() {
+  const auto marks = target_.archive->list_files(backup::discontinued_name);
+  if (!marks) return fail(marks.error());
+  return marks->empty() ? Result<void>() : target_.archive->remove(std::string(backup::discontinued_name));
 }
 
 void Duty::warn(const std::string& text) {
@@ -86,6 +100,7 @@ Result<void> Duty::begin(const Member::Now& now) {
   if (!survey) return fail(survey.error());
   if (survey->conflict) return refuse(*survey->conflict);
   if (auto warned = warn_if_unexpected(*survey); !warned) return warned;
+  if (auto removed = remove_discontinued_mark(); !removed) return removed;
   auto auditor = Auditor::start({self_, now.adopted, first_.plan, target_.key, context_.tuning});
   if (!auditor) return fail(auditor.error());
   auditor_ = std::move(*auditor);

@@ -38,12 +38,15 @@ class Duty {
   [[nodiscard]] bool is_drained() const { return drained_; }
   /// Ships the rest of this term after the member has lost the leadership: the next leader may be stopping, too.
   void hand_over(const Member::Now& now);
+  /// If the cluster has moved or stopped its backup, says so in the old place, which would else pass for the newest state.
+  void mark_if_discontinued(const Member::Now& now);
 
  private:
   [[nodiscard]] Result<Duration> step(const Member::Now& now);
   [[nodiscard]] Result<void> begin(const Member::Now& now);
   [[nodiscard]] Result<void> warn_if_unexpected(const Survey& survey);
   [[nodiscard]] Unexpected refuse(const Conflict& conflict);
+  [[nodiscard]] Result<void> remove_discontinued_mark();
   void review(const Member::Now& now);
   void order_copy();
   void warn(const std::string& text);

@@ -47,6 +47,7 @@ Duration Shipper::Parts::pass() {
   if (!now) return follower_poll;
   if (duty && !duty->applies_to(*now)) {
     duty->hand_over(*now);
+    duty->mark_if_discontinued(*now);
     duty.reset();
     member.report(std::nullopt);
     return Duration{};

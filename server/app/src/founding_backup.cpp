@@ -56,6 +56,12 @@ Result<restore::RestoredState> read_backup(const Options& options, const backup:
   if (is_snapshot_file(options.restore_from)) return restore::state_of_copy(options.restore_from, key);
   const auto archive = archive::open_archive(options.restore_from, options.backup_endpoint);
   if (!archive) return fail(archive.error());
+  // Nobody reads a warning of an unattended start.
+  const auto discontinued = restore::discontinuation_of(**archive);
+  if (!discontinued) return fail(discontinued.error());
+  if (!discontinued->empty())
+    return fail(Errc::invalid_argument, *discontinued + ". Restore from the newest backup, or delete the file '" +
+                                            std::string(backup::discontinued_name) + "' in this one to use it all the same");
   return restore::state_of_archive(**archive, {}, {key});
 }
 
@@ -124,7 +130,10 @@ Result<void> found_from_backup(const Options& options, const engine::start::Foun
     key = std::move(*read);
   }
   auto state = read_backup(options, key.get());
-  if (!state) return fail(state.error());
+  if (!state) {
+    const bool names_option = state.error().context.find(" --") != std::string::npos;
+    return fail(state.error().code, state.error().context + (names_option ? " (options of conclave-restore)" : ""));
+  }
   if (state->meta.applied < step.backup_index) {
     return fail(Errc::invalid_argument, "it ends at log entry " + to_string(state->meta.applied) + " here, but reaches entry " +
                                             to_string(step.backup_index) + " at " + step.backup_seen_by +

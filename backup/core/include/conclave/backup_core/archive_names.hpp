@@ -19,10 +19,12 @@
 ///     copy-INDEX-PART                     a piece of a copy of the state at INDEX; together, in order, they are one sealed file
 ///     copy-INDEX-PART-end-REVISION-MADE   the last piece: there is a copy only with it. MADE is in milliseconds since 1970
 ///     timeline-CLUSTER-TIMELINE           the claim of the history that writes here
+///     discontinued                        the cluster went on without this place; holds its next place as text, if it has one
 ///
 /// Older programs read LAST as a term, which they use for nothing but the order, and ignore claims.
 namespace conclave::backup {
 
+inline constexpr std::string_view discontinued_name = "discontinued";
 inline constexpr std::string_view segment_prefix = "log-";
 inline constexpr std::string_view copy_prefix = "copy-";
 inline constexpr std::string_view claim_prefix = "timeline-";

@@ -31,4 +31,7 @@ struct Reading {
 /// unauthenticated (a file that the key does not vouch for). A time after the end of the backup or in a gap gives a warning.
 [[nodiscard]] Result<RestoredState> state_of_archive(archive::Archive& archive, const Until& until, const Reading& reading = {});
 
+/// For the operator: that the cluster went on without this backup, and where its next one is. Empty: nothing says so.
+[[nodiscard]] Result<std::string> discontinuation_of(archive::Archive& archive);
+
 }  // namespace conclave::restore
