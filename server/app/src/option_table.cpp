@@ -176,7 +176,7 @@ const std::string discovery_allowed = "conclave://HOST:PORT,.../TOKEN";
 const std::string join_allowed = "true, false, or HOST:PORT of members, separated by commas";
 const std::string cors_allowed = "* or http(s)://HOST[:PORT], separated by commas";
 const std::string name_allowed = "1 to 64 letters, digits, '-', '_' or '.'";
-const std::string cluster_allowed = "NAME=HOST:PORT, 1 to 9 of them separated by commas, no name or address twice";
+const std::string cluster_allowed = "NAME=HOST:PORT, 1 to 9 of them separated by commas, no name twice, no address twice";
 const std::string level_allowed = "debug, info, warning, error";
 
 std::vector<OptionSpec> identity_options() {
