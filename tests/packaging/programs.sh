@@ -21,7 +21,7 @@ done
 echo "every key of the example configuration is known; a member of another name would have no place in it"
 status=0
 timeout 10 "$scratch/bin/conclaved" --config "$scratch/share/conclave/conclaved.toml" --name n4 2>"$scratch/log" || status=$?
-if [ "$status" != 2 ] || ! grep -q 'initial-cluster: n1, n2, n3' "$scratch/log"; then
+if [ "$status" != 2 ] || ! grep -q 'members: n1, n2, n3' "$scratch/log"; then
   cat "$scratch/log"
   fail "conclaved ended with $status"
 fi
