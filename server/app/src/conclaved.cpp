@@ -138,7 +138,6 @@ class Member {
 };
 
 Result<void> Member::open(const FirstStart& first) {
-  if (auto may = come_first(options_); !may.has_value()) return may;
   auto opened = open_storage(options_, first, batches_, relay_, log_);
   if (!opened.has_value()) return fail(opened.error());
   storage_ = std::move(opened->storage);
@@ -265,6 +264,7 @@ int run(const Options& given, const std::string& version, LogSink& log) {
   if (given.check) return check_data(given, log);
   Options options = given;
   exit_on_signals_during_start();
+  if (auto may = come_first(options); !may.has_value()) return refuse_to_start(log, may.error());
   const auto first = find_cluster(options, log);
   if (!first.has_value()) return refuse_to_start(log, first.error());
   log.info("starting",
