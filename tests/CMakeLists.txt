@@ -40,25 +40,15 @@ conclave_test(NAME support_test IDLE LAYERS base)
 conclave_test(NAME raft IDLE LAYERS raft)
 conclave_test(NAME mvcc IDLE LAYERS mvcc)
 conclave_test(NAME engine IDLE LAYERS engine)
-if(TARGET engine_test)
-  target_include_directories(engine_test PRIVATE "${CMAKE_SOURCE_DIR}/server/engine/src")  # the cluster clock is private to the layer
-endif()
+target_include_directories(engine_test PRIVATE "${CMAKE_SOURCE_DIR}/server/engine/src")  # the cluster clock is private to the layer
 conclave_test(NAME codec IDLE LAYERS codec)
-if(TARGET codec_test)
-  target_include_directories(codec_test PRIVATE "${CMAKE_SOURCE_DIR}/server/codec/src")  # and which version brought which field
-endif()
-if(TARGET conclave_protocol)
-  conclave_test(NAME protocol IDLE LAYERS protocol)
-endif()
+target_include_directories(codec_test PRIVATE "${CMAKE_SOURCE_DIR}/server/codec/src")  # and which version brought which field
+conclave_test(NAME protocol IDLE LAYERS protocol)
 conclave_test(NAME session_core IDLE LAYERS session_core)
-if(TARGET session_core_test)
-  target_include_directories(session_core_test PRIVATE "${CMAKE_SOURCE_DIR}/clients/cpp/core/src")  # its containers are private to the layer
-endif()
+target_include_directories(session_core_test PRIVATE "${CMAKE_SOURCE_DIR}/clients/cpp/core/src")  # its containers are private to the layer
 conclave_test(NAME contract LAYERS storage)
 conclave_test(NAME storage LAYERS storage FORKS)
-if(TARGET storage_test)
-  target_include_directories(storage_test PRIVATE "${CMAKE_SOURCE_DIR}/server/storage/src")  # so are WiredTiger's handles
-endif()
+target_include_directories(storage_test PRIVATE "${CMAKE_SOURCE_DIR}/server/storage/src")  # so are WiredTiger's handles
 conclave_test(NAME backup_core IDLE LAYERS backup_core)
 conclave_test(NAME backup LAYERS backup)
 conclave_test(NAME archive IDLE LAYERS archive)
@@ -74,33 +64,25 @@ conclave_test(NAME http_core IDLE LAYERS http_core)
 conclave_test(NAME http LAYERS http LIBS ${NGHTTP2})
 conclave_test(NAME grpc_core IDLE LAYERS grpc_core)
 conclave_test(NAME grpc LAYERS grpc grpc_standard LIBS ${NGHTTP2})
-if(TARGET grpc_test)
-  target_sources(grpc_test PRIVATE http/http2_client.cpp)
-  target_include_directories(grpc_test PRIVATE http)
-  # The clients of Debian are modules of its own Python.
-  add_test(NAME grpc_clients COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/grpc/clients.py" $<TARGET_FILE:grpc_test>)
-  set_tests_properties(grpc_clients PROPERTIES TIMEOUT 180)
-endif()
+target_sources(grpc_test PRIVATE http/http2_client.cpp)
+target_include_directories(grpc_test PRIVATE http)
+# The clients of Debian are modules of its own Python.
+add_test(NAME grpc_clients COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/grpc/clients.py" $<TARGET_FILE:grpc_test>)
+set_tests_properties(grpc_clients PROPERTIES TIMEOUT 180)
 conclave_test(NAME telemetry IDLE LAYERS telemetry)
 conclave_test(NAME dashboard_origins IDLE LAYERS dashboard)
 conclave_test(NAME gateway_core IDLE LAYERS gateway_core)
-if(TARGET conclave_app)
-  conclave_test(NAME app LAYERS app)
-  target_include_directories(app_test PRIVATE "${CMAKE_SOURCE_DIR}/server/app/src")  # the threads of the loop are private
-endif()
-if(TARGET conclave_load)
-  conclave_test(NAME bench IDLE LAYERS load)
-endif()
+conclave_test(NAME app LAYERS app)
+target_include_directories(app_test PRIVATE "${CMAKE_SOURCE_DIR}/server/app/src")  # the threads of the loop are private
+conclave_test(NAME bench IDLE LAYERS load)
 conclave_test(NAME command_line IDLE LAYERS command_line)
 # All our programs' options, in one program.
 conclave_test(NAME command_lines IDLE LAYERS command_line app load
   LIBS conclave_ctl conclave_scheduler_program conclave_discovery_program conclave_locksmithctl conclave_locksmith_daemon conclave_locksmith_fleetlock)
 target_include_directories(command_lines_test PRIVATE "${CMAKE_SOURCE_DIR}")
 conclave_test(NAME locksmith_report IDLE LAYERS locksmith_report)
-if(TARGET conclave_scheduler_core)
-  conclave_test(NAME scheduler_core IDLE LAYERS scheduler_core)
-  conclave_test(NAME scheduler_api IDLE LAYERS scheduler_api LIBS nlohmann_json::nlohmann_json)
-endif()
+conclave_test(NAME scheduler_core IDLE LAYERS scheduler_core)
+conclave_test(NAME scheduler_api IDLE LAYERS scheduler_api LIBS nlohmann_json::nlohmann_json)
 add_subdirectory(client_c)
 add_subdirectory(examples)
 add_subdirectory(simulation)
@@ -137,16 +119,14 @@ conclave_warnings(recipes_worker)
 add_dependencies(recipes_test conclaved recipes_worker)
 
 # locksmith: its pure core, its groups against real members.
-if(TARGET conclave_locksmith_core)
-  conclave_test(NAME locksmith_core IDLE LAYERS locksmith_core)
-  conclave_test(NAME locksmith_groups LAYERS locksmith_groups TIMEOUT 300)
-  target_link_libraries(locksmith_groups_test PRIVATE conclave_test_cluster)
-  add_dependencies(locksmith_groups_test conclaved)
-  conclave_test(NAME locksmith_daemon LAYERS locksmith_daemon TIMEOUT 600)
-  target_link_libraries(locksmith_daemon_test PRIVATE conclave_test_cluster)
-  target_link_libraries(locksmith_daemon_test PRIVATE ${SYSTEMD})
-  add_dependencies(locksmith_daemon_test conclaved locksmithd)
-endif()
+conclave_test(NAME locksmith_core IDLE LAYERS locksmith_core)
+conclave_test(NAME locksmith_groups LAYERS locksmith_groups TIMEOUT 300)
+target_link_libraries(locksmith_groups_test PRIVATE conclave_test_cluster)
+add_dependencies(locksmith_groups_test conclaved)
+conclave_test(NAME locksmith_daemon LAYERS locksmith_daemon TIMEOUT 600)
+target_link_libraries(locksmith_daemon_test PRIVATE conclave_test_cluster)
+target_link_libraries(locksmith_daemon_test PRIVATE ${SYSTEMD})
+add_dependencies(locksmith_daemon_test conclaved locksmithd)
 
 # locksmithctl against real members.
 conclave_test(NAME locksmith_ctl LAYERS client LIBS conclave_locksmithctl TIMEOUT 300)
@@ -168,23 +148,19 @@ add_test(NAME locksmith_man
 set_tests_properties(locksmith_man PROPERTIES TIMEOUT 60)
 
 # locksmith-fleetlock against real members.
-if(TARGET conclave_locksmith_fleetlock)
-  conclave_test(NAME locksmith_fleetlock LAYERS client LIBS conclave_locksmith_fleetlock nlohmann_json::nlohmann_json TIMEOUT 300)
-  target_link_libraries(locksmith_fleetlock_test PRIVATE conclave_test_cluster)
-  target_sources(locksmith_fleetlock_test PRIVATE http/raw_http.cpp locksmith_daemon/notify_socket.cpp)
-  target_include_directories(locksmith_fleetlock_test PRIVATE locksmith_daemon)
-  add_dependencies(locksmith_fleetlock_test conclaved locksmith-fleetlock)
-endif()
+conclave_test(NAME locksmith_fleetlock LAYERS client LIBS conclave_locksmith_fleetlock nlohmann_json::nlohmann_json TIMEOUT 300)
+target_link_libraries(locksmith_fleetlock_test PRIVATE conclave_test_cluster)
+target_sources(locksmith_fleetlock_test PRIVATE http/raw_http.cpp locksmith_daemon/notify_socket.cpp)
+target_include_directories(locksmith_fleetlock_test PRIVATE locksmith_daemon)
+add_dependencies(locksmith_fleetlock_test conclaved locksmith-fleetlock)
 
 # The scheduler's program: real members, schedulers, agents and work, and the settings that its manual page names.
-if(TARGET conclave-scheduler)
-  conclave_test(NAME scheduler LAYERS client LIBS nlohmann_json::nlohmann_json TIMEOUT 600)
-  target_link_libraries(scheduler_test PRIVATE conclave_test_cluster)
-  add_dependencies(scheduler_test conclaved conclave-scheduler)
-  add_test(NAME scheduler_man
-    COMMAND "${CMAKE_SOURCE_DIR}/tests/locksmith_man/pages.sh" "${CMAKE_SOURCE_DIR}/examples/scheduler/man" "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
-  set_tests_properties(scheduler_man PROPERTIES TIMEOUT 60)
-endif()
+conclave_test(NAME scheduler LAYERS client LIBS nlohmann_json::nlohmann_json TIMEOUT 600)
+target_link_libraries(scheduler_test PRIVATE conclave_test_cluster)
+add_dependencies(scheduler_test conclaved conclave-scheduler)
+add_test(NAME scheduler_man
+  COMMAND "${CMAKE_SOURCE_DIR}/tests/locksmith_man/pages.sh" "${CMAKE_SOURCE_DIR}/examples/scheduler/man" "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+set_tests_properties(scheduler_man PROPERTIES TIMEOUT 60)
 
 # Service discovery: its pure core, the program's parts.
 conclave_test(NAME discovery_core IDLE LAYERS discovery_core)

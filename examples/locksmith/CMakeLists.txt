@@ -12,7 +12,5 @@ endforeach()
 
 # Programs have a directory and rules of their own.
 foreach(part daemon ctl fleetlock man deploy)
-  if(EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt")
-    add_subdirectory(${part})
-  endif()
+  add_subdirectory(${part})
 endforeach()
