@@ -17,7 +17,7 @@ endif()
 
 # The sources of a target are compiled together, some at a time, which takes less than half of the processor time: most of it is spent
 # on the headers they share. Names in anonymous namespaces are therefore unique within a target. Without it a missing include is found,
-# which the builds with sanitizers do.
+# which the preset debug does.
 option(CONCLAVE_UNITY "Compile the sources of a target of conclave in batches" ON)
 set(CMAKE_UNITY_BUILD ${CONCLAVE_UNITY})
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
@@ -45,55 +45,39 @@ find_package(Threads REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_program(FLATC flatc REQUIRED)
+if(PROJECT_IS_TOP_LEVEL)  # the libraries for clients need none of these
+  foreach(package CLI11 CURL Protobuf pugixml tomlplusplus)
+    find_package(${package} REQUIRED)
+  endforeach()
+  find_package(absl CONFIG REQUIRED)
+  find_package(prometheus-cpp CONFIG REQUIRED COMPONENTS core)
+  foreach(library http_parser ldns nghttp2 systemd wiredtiger)
+    string(TOUPPER ${library} variable)
+    find_library(${variable} ${library} REQUIRED)
+  endforeach()
+endif()
 
+include(GNUInstallDirs)
 include(cmake/warnings.cmake)
 include(cmake/sanitizers.cmake)
 include(cmake/flatc.cmake)
 include(cmake/precompiled.cmake)
 include(cmake/layer.cmake)
-include(cmake/protoc.cmake)
 include(cmake/asio.cmake)
 
-# Layers, in dependency order. An edge not in cmake/layers.txt fails here.
-conclave_layer(NAME base DIR base PURE)
-# The one file of a pure layer that may write to standard error is an object of its own, so that the check can tell it apart.
-set_source_files_properties("${conclave_SOURCE_DIR}/base/src/assert.cpp" PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-# What both ends of a connection need beside sockets: names looked up, TLS whose files are followed.
-conclave_layer(NAME net DIR net DEPENDS base PUBLIC_LIBS conclave_asio OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
-add_subdirectory(protocol)
-add_subdirectory(clients/cpp)
+add_subdirectory(common)
+add_subdirectory(clients)
 add_subdirectory(recipes)
-add_subdirectory(clients/c)
 include(cmake/install.cmake)
 if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()
 
-find_package(absl CONFIG REQUIRED)
-find_library(WIREDTIGER wiredtiger REQUIRED)
-conclave_layer(NAME v2_nodes DIR protocol/v2_nodes PURE DEPENDS base)
-conclave_layer(NAME raft DIR server/raft PURE DEPENDS base)
-conclave_layer(NAME mvcc DIR server/mvcc PURE DEPENDS base PRIVATE_LIBS absl::btree absl::flat_hash_set)
-conclave_layer(NAME engine DIR server/engine PURE DEPENDS base raft mvcc)
-conclave_layer(NAME codec DIR server/codec PURE DEPENDS base protocol raft mvcc engine)
-conclave_layer(NAME storage DIR server/storage DEPENDS base raft mvcc engine codec
-  PRIVATE_LIBS ${WIREDTIGER} Threads::Threads absl::btree absl::flat_hash_map)
-conclave_layer(NAME transport DIR server/transport DEPENDS base protocol raft mvcc engine codec
-  PUBLIC_LIBS OpenSSL::SSL OpenSSL::Crypto Threads::Threads PRIVATE_LIBS conclave_net conclave_asio absl::flat_hash_map absl::flat_hash_set)
-
-# Ninja begins with what comes first. The longest batches (server/http, after what generates its headers, and tools/ctl) come before the
-# short ones, or one processor would wait for them at the end.
-foreach(part server/http/core grpc server/dashboard server/http tools/ctl server/app command_line http backup server/telemetry
-    bench examples/locksmith examples/scheduler examples/discovery)
-  add_subdirectory(${part})
+add_subdirectory(ctl)
+add_subdirectory(server)
+foreach(example locksmith scheduler discovery)
+  add_subdirectory(examples/${example})
 endforeach()
-
-# Large layers are one batch each, because a second one costs 4 to 9 s for the same headers and templates. mvcc, where most
-# changes begin, keeps its small batches.
-foreach(layer raft engine codec storage recipes_core ctl gateway app client_c scheduler_core scheduler_program discovery_program)
-  set_target_properties(conclave_${layer} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
-endforeach()
-
 include(cmake/package.cmake)
 
 enable_testing()

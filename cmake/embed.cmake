@@ -1,8 +1,5 @@
-# cmake -DFROM=DIRECTORY -DTO=FILE.cpp [-DNAMESPACE=NAME] -P embed.cmake: a C++ source with every file of the directory (src/files.hpp says in
+# cmake -DFROM=DIRECTORY -DTO=FILE.cpp -DNAMESPACE=NAME -P embed.cmake: a C++ source with every file of the directory (src/files.hpp says in
 # what form).
-if(NOT NAMESPACE)
-  set(NAMESPACE "conclave::dashboard")
-endif()
 file(GLOB names RELATIVE "${FROM}" "${FROM}/*")
 list(SORT names)
 set(type_html "text/html; charset=utf-8")

@@ -3,14 +3,7 @@
 set(when_idle chrt --idle 0)
 set(idle_properties LABELS idle TIMEOUT 3600)
 
-# conclave_idle_program(NAME TARGET ARGUMENT...): an idle test whose program no other test needs.
-function(conclave_idle_program name target)
-  add_test(NAME ${name} COMMAND ${when_idle} $<TARGET_FILE:${target}> ${ARGN} WORKING_DIRECTORY "${conclave_BINARY_DIR}")
-  set_tests_properties(${name} PROPERTIES ${idle_properties} DEPENDS build)
-  set_target_properties(${target} PROPERTIES CONCLAVE_IDLE ON)
-endfunction()
-
-# Makes `before_tests` depend on everything that `all` compiles in DIRECTORY and below, except for those programs.
+# Makes `before_tests` depend on everything that `all` compiles in DIRECTORY and below, except for the programs of idle tests.
 function(conclave_build_before_tests directory)
   get_directory_property(targets DIRECTORY "${directory}" BUILDSYSTEM_TARGETS)
   foreach(target IN LISTS targets)

@@ -5,16 +5,15 @@
 #
 # One archive holds the objects of all layers under the client and of Asio, so that a program links one library in no particular order and
 # the headers of the inner layers, the generated ones among them, stay inside.
-include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
-set(api_dirs base/include clients/cpp/core/include clients/cpp/include recipes/include)
+set(api_dirs common/base/include clients/cpp/core/include clients/cpp/include recipes/include)
 set(api_headers
-  base/include/conclave/base/backup_status.hpp
-  base/include/conclave/base/error.hpp
-  base/include/conclave/base/ids.hpp
-  base/include/conclave/base/result.hpp
-  base/include/conclave/base/strong_id.hpp
+  common/base/include/conclave/base/backup_status.hpp
+  common/base/include/conclave/base/error.hpp
+  common/base/include/conclave/base/ids.hpp
+  common/base/include/conclave/base/result.hpp
+  common/base/include/conclave/base/strong_id.hpp
   clients/cpp/core/include/conclave/client/access.hpp
   clients/cpp/core/include/conclave/client/keys.hpp
   clients/cpp/core/include/conclave/client/request.hpp
@@ -86,7 +85,7 @@ foreach(pair conclavectl:client conclaved:server conclave-restore:server conclav
   list(GET pair 0 program)
   list(GET pair 1 component)
   foreach(shell bash zsh)
-    configure_file("${CMAKE_CURRENT_LIST_DIR}/../completions/${shell}.in" "${CMAKE_BINARY_DIR}/completions/${shell}/${program}" @ONLY)
+    configure_file("${conclave_SOURCE_DIR}/common/command_line/completions/${shell}.in" "${CMAKE_BINARY_DIR}/completions/${shell}/${program}" @ONLY)
   endforeach()
   install(FILES "${CMAKE_BINARY_DIR}/completions/bash/${program}" DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions COMPONENT ${component})
   install(FILES "${CMAKE_BINARY_DIR}/completions/zsh/${program}" RENAME _${program} DESTINATION ${zsh_dir} COMPONENT ${component})

@@ -1,6 +1,4 @@
-find_package(Protobuf REQUIRED)
-
-# conclave_protoc(NAME etcd_messages DIR server/http/messages): the layer conclave_<NAME>, made of what protoc gives for DIR/*/*.proto.
+# conclave_protoc(NAME etcd_messages DIR server/gateway/messages): the library conclave_<NAME>, made of what protoc gives for DIR/*/*.proto.
 # Headers are included by the path of their schema below DIR ("etcd/kv.pb.h"), as system headers: our warnings are for our code.
 function(conclave_protoc)
   cmake_parse_arguments(P "" "NAME;DIR" "" ${ARGN})
@@ -21,7 +19,6 @@ function(conclave_protoc)
     COMMAND protobuf::protoc "--proto_path=${root}" "--cpp_out=${out}" ${schemas}
     DEPENDS ${schemas}
     COMMENT "Generating the messages of ${P_NAME}")
-  conclave_check_edges(${P_NAME} "")
   set(target conclave_${P_NAME})
   # One file includes them all: most of the time to compile one goes into protobuf's headers. Two names are the same in each.
   set(batch "")

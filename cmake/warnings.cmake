@@ -20,13 +20,7 @@ function(conclave_warnings target)
   endforeach()
 endfunction()
 
-# For what runs once for a command, reads options or waits for answers: it takes half as long to compile as with -O3, and nobody feels the
-# difference when it runs. The layers that a request of the binary protocol passes keep -O3.
-function(conclave_compile_quickly target)
-  target_compile_options(${target} PRIVATE $<$<CONFIG:Release,RelWithDebInfo>:-O1>)
-endfunction()
-
-# For what serves sockets beside them: it takes a fifth less.
-function(conclave_optimise_less target)
-  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O2>)
+# conclave_optimise(TARGET LEVEL): another level than -O3 in a release. Other builds have one level for all.
+function(conclave_optimise target level)
+  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:${level}>)
 endfunction()

@@ -1,23 +1,5 @@
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME client)
-find_package(nlohmann_json REQUIRED)
-find_package(OpenSSL REQUIRED)
-file(GLOB ctl_sources CONFIGURE_DEPENDS src/*.cpp src/*.hpp)
-list(FILTER ctl_sources EXCLUDE REGEX "/main\\.cpp$")
-# Everything but main(), so that the parsers can be tested.
-add_library(conclave_ctl STATIC ${ctl_sources})
-target_include_directories(conclave_ctl PUBLIC src)
-target_link_libraries(conclave_ctl PUBLIC conclave_client conclave_recipes conclave_command_line conclave_backup conclave_rollback nlohmann_json::nlohmann_json
-  PRIVATE OpenSSL::Crypto)
-target_compile_definitions(conclave_ctl PUBLIC CONCLAVE_VERSION="${PROJECT_VERSION}")
-conclave_warnings(conclave_ctl)
-# The largest batch of ./dev up, and all of it runs once for a command: -Og takes a quarter less time than -O1.
-target_compile_options(conclave_ctl PRIVATE $<$<CONFIG:Release,RelWithDebInfo>:-Og>)
-set_target_properties(conclave_ctl PROPERTIES POSITION_INDEPENDENT_CODE ON)
-conclave_use_precompiled(conclave_ctl layers)
-add_executable(conclavectl src/main.cpp)
-target_link_libraries(conclavectl PRIVATE conclave_ctl)
-conclave_warnings(conclavectl)
-conclave_compile_quickly(conclavectl)
-install(TARGETS conclavectl RUNTIME)
-include(GNUInstallDirs)
-install(FILES man/conclavectl.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
+
+# The largest batch of ./dev up, and all of it runs once for a command: -Og compiles in a quarter less time than -O1.
+conclave_program(conclavectl ctl ONE_BATCH OPTIMISE -Og PUBLIC_LIBS nlohmann_json::nlohmann_json PRIVATE_LIBS OpenSSL::Crypto)
+conclave_man_pages(man)

@@ -6,7 +6,7 @@
 
 #include "conclave/backup/times.hpp"
 #include "conclave/backup/whole_file.hpp"
-#include "conclave/backup_core/origin.hpp"
+#include "conclave/backup/origin.hpp"
 #include "conclave/member_link.hpp"
 
 namespace conclave::ctl {

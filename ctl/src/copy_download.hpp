@@ -2,7 +2,7 @@
 
 #include <filesystem>
 
-#include "conclave/backup_core/copy_check.hpp"
+#include "conclave/backup/copy_check.hpp"
 #include "session.hpp"
 
 namespace conclave::ctl {

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "conclave/rollback/rollback.hpp"
+#include "conclave/backup/rollback.hpp"
 #include "session.hpp"
 
 /// Works out from history what `undo` has to write.

@@ -1,16 +1,16 @@
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME locksmith)
-# locksmith: machines that reboot a few at a time. A pure core, its coroutines over the port of the recipes, their face over a client
-# with this machine's zone database, and programs on top.
-find_package(nlohmann_json REQUIRED)
-conclave_layer(NAME locksmith_core DIR examples/locksmith/core PURE DEPENDS base PRIVATE_LIBS nlohmann_json::nlohmann_json)
-conclave_layer(NAME locksmith_fleet DIR examples/locksmith/fleet DEPENDS base session_core recipes_core locksmith_core)
-conclave_layer(NAME locksmith_groups DIR examples/locksmith/groups
-  DEPENDS base session_core client recipes_core recipes locksmith_core locksmith_fleet PRIVATE_LIBS absl::time)
-foreach(layer core fleet groups)
-  conclave_compile_quickly(conclave_locksmith_${layer})
-endforeach()
 
-# Programs have a directory and rules of their own.
-foreach(part daemon ctl fleetlock man deploy)
-  add_subdirectory(${part})
-endforeach()
+# Policies, windows and a machine's state; coroutines for them over the port of the recipes; reboot groups over a client.
+conclave_layer(locksmith_core OPTIMISE -O1 PRIVATE_LIBS nlohmann_json::nlohmann_json)
+conclave_layer(locksmith_fleet OPTIMISE -O1)
+conclave_layer(locksmith_groups OPTIMISE -O1 PRIVATE_LIBS absl::time)
+
+conclave_program(locksmithd locksmith_daemon OPTIMISE -O1 PUBLIC_LIBS ${SYSTEMD} PRIVATE_LIBS nlohmann_json::nlohmann_json)
+conclave_program(locksmith-fleetlock locksmith_fleetlock OPTIMISE -O1 PUBLIC_LIBS ${SYSTEMD} PRIVATE_LIBS nlohmann_json::nlohmann_json)
+conclave_program(locksmithctl locksmithctl ONE_BATCH OPTIMISE -O1 PUBLIC_LIBS nlohmann_json::nlohmann_json)
+target_include_directories(conclave_locksmithctl PRIVATE .)  # it requests a reboot with the code of locksmithd
+
+conclave_man_pages(man)
+install(FILES deploy/locksmithd.service fleetlock/deploy/locksmith-fleetlock.service DESTINATION lib/systemd/system)
+install(FILES deploy/locksmithd.default fleetlock/deploy/fleetlock.toml DESTINATION ${CMAKE_INSTALL_DATADIR}/conclave)
+install(FILES deploy/policy.json DESTINATION ${CMAKE_INSTALL_DATADIR}/conclave RENAME locksmith-policy.json)

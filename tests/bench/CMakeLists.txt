@@ -1,4 +1,33 @@
-# load: the program conclave-bench. chain: conclave-least-chain. slow_disk: conclave-slow-disk, for disks that are not there. micro: benchmarks of single functions. scheduler: the program conclave-scheduler-bench. compare: scripts that run conclave beside others.
-foreach(part load chain slow_disk micro scheduler)
-  add_subdirectory(${part})
-endforeach()
+# The programs that ./dev bench runs, and their own tests.
+
+# The load generator.
+conclave_program(conclave-bench load NO_INSTALL OPTIMISE -O2 PRIVATE_LIBS nlohmann_json::nlohmann_json)
+
+# conclave_bench_program(NAME FOLDER LIBRARY...)
+function(conclave_bench_program name folder)
+  file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.cpp)
+  conclave_test_program(${name} ${sources} LIBS conclave_command_line ${ARGN})
+  target_compile_definitions(${name} PRIVATE CONCLAVE_VERSION="${PROJECT_VERSION}")
+  conclave_optimise(${name} -O1)
+endfunction()
+
+# The lower bound of a replicated write: the messages and flushes of one put, and nothing else.
+conclave_bench_program(conclave-least-chain chain)
+# Delays the flushes of every program that is started under it.
+conclave_bench_program(conclave-slow-disk slow_disk Threads::Threads)
+# A scheduler, agents that only pretend to work, and a user.
+conclave_bench_program(conclave-scheduler-bench scheduler/src conclave_recipes conclave_scheduler)
+
+# Benchmarks of single functions, private ones too. ./dev bench micro installs Google Benchmark and builds them.
+find_package(benchmark QUIET)
+if(benchmark_FOUND)
+  conclave_bench_program(conclave-micro micro conclave_storage conclave_session_core benchmark::benchmark)
+  conclave_optimise(conclave-micro -O3)
+  set_target_properties(conclave-micro PROPERTIES EXCLUDE_FROM_ALL ON)
+  target_include_directories(conclave-micro PRIVATE "${conclave_SOURCE_DIR}/server/mvcc/src" "${conclave_SOURCE_DIR}/clients/cpp/core/src")
+endif()
+
+conclave_test(bench self_test IDLE LAYERS load)
+conclave_script_test(bench_compare self_test/compare_test.py)
+conclave_script_test(bench_least_chain self_test/least_chain.sh ARGS $<TARGET_FILE:conclave-least-chain> "${CMAKE_CURRENT_BINARY_DIR}")
+conclave_script_test(bench_slow_disk self_test/slow_disk.sh ARGS $<TARGET_FILE:conclave-slow-disk> "${CMAKE_CURRENT_BINARY_DIR}")

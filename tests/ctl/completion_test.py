@@ -7,7 +7,7 @@ import subprocess
 
 from bench import Bench, main
 
-COMPLETIONS = pathlib.Path(__file__).resolve().parent.parent.parent / "completions"
+COMPLETIONS = pathlib.Path(__file__).resolve().parent.parent.parent / "common/command_line/completions"
 
 
 def file_of(shell, program, folder):

@@ -22,14 +22,15 @@ function(conclave_fuzz)
     target_link_options(${target} PRIVATE -fsanitize=fuzzer)
   else()
     target_sources(${target} PRIVATE driver.cpp)
-    conclave_idle_program(${target} ${target} "${CMAKE_CURRENT_SOURCE_DIR}/corpus/${F_NAME}" ${F_RUNS})
+    set_target_properties(${target} PROPERTIES CONCLAVE_IDLE ON)
+    conclave_command_test(${target} IDLE COMMAND $<TARGET_FILE:${target}> "${CMAKE_CURRENT_SOURCE_DIR}/corpus/${F_NAME}" ${F_RUNS})
   endif()
 endfunction()
 
 set(client_core "${CMAKE_SOURCE_DIR}/clients/cpp/core/src")
 set(fleetlock "${CMAKE_SOURCE_DIR}/examples/locksmith/fleetlock/src")
 conclave_fuzz(NAME http_request LAYERS http_core)
-conclave_fuzz(NAME http2 LAYERS http_core grpc_core RUNS 5000)
+conclave_fuzz(NAME http2 LAYERS http_core RUNS 5000)
 conclave_fuzz(NAME gateway_json LAYERS gateway_core RUNS 10000)
 conclave_fuzz(NAME gateway_v2 LAYERS gateway_core http_core)
 conclave_fuzz(NAME frames LAYERS codec session_core RUNS 5000 INCLUDES "${client_core}")
@@ -41,14 +42,13 @@ conclave_fuzz(NAME recipes_json LAYERS session_core SOURCES "${recipes}/src/reco
 conclave_fuzz(NAME scheduler_json LAYERS scheduler_core RUNS 10000)
 conclave_fuzz(NAME locksmith_json LAYERS locksmith_core http_core RUNS 10000 SOURCES "${fleetlock}/protocol.cpp" INCLUDES "${fleetlock}")
 set(discovery "${CMAKE_SOURCE_DIR}/examples/discovery")
-find_library(LDNS ldns REQUIRED)
-conclave_fuzz(NAME dns_packet LAYERS session_core SOURCES "${discovery}/program/src/dns_packet.cpp" "${discovery}/program/src/dns_wire.cpp"
-  "${discovery}/program/src/dns_relay.cpp" "${discovery}/core/src/dns_zone.cpp"
+conclave_fuzz(NAME dns_packet LAYERS session_core SOURCES "${discovery}/program/src/dns/dns_packet.cpp" "${discovery}/program/src/dns/dns_wire.cpp"
+  "${discovery}/program/src/dns/dns_relay.cpp" "${discovery}/core/src/dns_zone.cpp"
   "${discovery}/core/src/services.cpp" "${recipes}/src/service_record.cpp"
   INCLUDES "${discovery}/program/src" "${discovery}/core/include" "${recipes}/include")
 target_link_libraries(fuzz_dns_packet PRIVATE ${LDNS})
 
 # Writes the binary part of the corpus anew, after a change of the format.
-add_executable(fuzz_seeds EXCLUDE_FROM_ALL seeds.cpp "${CMAKE_SOURCE_DIR}/tests/codec/samples.cpp")
+add_executable(fuzz_seeds EXCLUDE_FROM_ALL seeds.cpp "${CMAKE_SOURCE_DIR}/tests/server/codec/samples.cpp")
 target_link_libraries(fuzz_seeds PRIVATE conclave_codec conclave_test_main conclave_test_support)
-target_include_directories(fuzz_seeds PRIVATE "${CMAKE_SOURCE_DIR}/tests/codec")
+target_include_directories(fuzz_seeds PRIVATE "${CMAKE_SOURCE_DIR}/tests/server/codec")

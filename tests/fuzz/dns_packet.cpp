@@ -1,8 +1,8 @@
 // Packets that anybody can send to the DNS server, and what a resolver can answer it.
-#include "dns_packet.hpp"
+#include "dns/dns_packet.hpp"
 
 #include "conclave/discovery_core/services.hpp"
-#include "dns_relay.hpp"
+#include "dns/dns_relay.hpp"
 #include "fuzz.hpp"
 
 using namespace conclave;

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "conclave/grpc_core/wire.hpp"
+#include "conclave/http_core/grpc_wire.hpp"
 #include "fuzz.hpp"
 
 namespace {

@@ -6,7 +6,7 @@ target_include_directories(conclave_simulation PUBLIC "${CMAKE_CURRENT_SOURCE_DI
 target_link_libraries(conclave_simulation PUBLIC conclave_base conclave_raft conclave_mvcc conclave_engine
   conclave_codec conclave_session_core conclave_recipes_core conclave_locksmith_fleet conclave_scheduler_core conclave_scheduler conclave_test_support)
 conclave_warnings(conclave_simulation)
-conclave_optimise_less(conclave_simulation)
+conclave_optimise(conclave_simulation -O2)
 set_target_properties(conclave_simulation PROPERTIES UNITY_BUILD_BATCH_SIZE 16)  # it is built last, and by both processors
 
 add_executable(conclave-sim main.cpp)
@@ -14,10 +14,10 @@ target_link_libraries(conclave-sim PRIVATE conclave_simulation)
 conclave_warnings(conclave-sim)
 
 # The simulated stores keep the contract that the real ones keep.
-set(contract_sources ../contract/scenario.cpp ../contract/log_store_contract.cpp ../contract/state_store_contract.cpp
-  ../contract/snapshot_store_contract.cpp)
+set(contract_sources ../server/storage/contract/scenario.cpp ../server/storage/contract/log_store_contract.cpp ../server/storage/contract/state_store_contract.cpp
+  ../server/storage/contract/snapshot_store_contract.cpp)
 add_executable(simulation_test simulation_test.cpp recipe_costs_test.cpp recipe_races_test.cpp storage_contract_test.cpp ${contract_sources})
-target_include_directories(simulation_test PRIVATE "${CMAKE_SOURCE_DIR}/tests" "${CMAKE_SOURCE_DIR}/tests/contract")
+target_include_directories(simulation_test PRIVATE "${CMAKE_SOURCE_DIR}/tests/server/storage" "${CMAKE_SOURCE_DIR}/tests/server/storage/contract")
 target_link_libraries(simulation_test PRIVATE conclave_simulation conclave_test_main conclave_test_support)
 conclave_warnings(simulation_test)
 conclave_use_precompiled(simulation_test tests)
@@ -38,7 +38,7 @@ function(conclave_mutant layer name)
   target_compile_definitions(${target} PRIVATE CONCLAVE_MUTANT_${name}=1)
   target_link_libraries(${target} PRIVATE conclave_simulation)
   conclave_warnings(${target})
-  conclave_optimise_less(${target})
+  conclave_optimise(${target} -O2)
   set_property(GLOBAL APPEND PROPERTY CONCLAVE_MUTANT_TARGETS ${target})
 endfunction()
 if(CONCLAVE_MUTANTS)
@@ -59,7 +59,7 @@ if(CONCLAVE_MUTANTS)
   foreach(name ONE_SLOT_TOO_MANY TRUST_OLD_WINDOW RELEASE_UNHEALTHY FORGET_JOURNAL)
     conclave_mutant(locksmith_core ${name})
   endforeach()
-  foreach(name REPORT_WITHOUT_EPOCH START_UNACCEPTED)
+  foreach(name REPORT_WITHOUT_EPOCH START_UNACCEPTED OUTLIVE_THE_LEASE ORPHAN_AT_ONCE)
     conclave_mutant(scheduler ${name})
   endforeach()
   conclave_mutant(scheduler_core BELIEVE_CLOCK_PUT_BACK)

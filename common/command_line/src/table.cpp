@@ -1,11 +1,11 @@
-#include "conclave/locksmith_report/table.hpp"
+#include "conclave/command_line/table.hpp"
 
 #include <algorithm>
 #include <optional>
 
-#include "conclave/locksmith_report/text.hpp"
+#include "conclave/command_line/text.hpp"
 
-namespace conclave::locksmith::report {
+namespace conclave::terminal {
 namespace {
 
 constexpr std::size_t gap = 2;
@@ -119,4 +119,4 @@ std::string table(const std::vector<Column>& columns, const std::vector<std::vec
   return out;
 }
 
-}  // namespace conclave::locksmith::report
+}  // namespace conclave::terminal

@@ -1,4 +1,4 @@
-#include "conclave/locksmith_report/text.hpp"
+#include "conclave/command_line/text.hpp"
 
 #include <algorithm>
 #include <array>
@@ -6,7 +6,7 @@
 
 #include "conclave/base/text.hpp"
 
-namespace conclave::locksmith::report {
+namespace conclave::terminal {
 namespace {
 
 struct Span {
@@ -164,4 +164,4 @@ std::string count_text(std::uint64_t count, std::string_view singular, std::stri
   return plural.empty() ? text.append(singular).append("s") : text.append(plural);
 }
 
-}  // namespace conclave::locksmith::report
+}  // namespace conclave::terminal

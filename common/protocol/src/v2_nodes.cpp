@@ -1,4 +1,4 @@
-#include "conclave/v2_nodes/nodes.hpp"
+#include "conclave/protocol/v2_nodes.hpp"
 
 #include <algorithm>
 

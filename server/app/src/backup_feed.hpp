@@ -11,7 +11,7 @@
 
 #include "conclave/engine/engine.hpp"
 #include "conclave/engine/ports.hpp"
-#include "conclave/shipper/shipper.hpp"
+#include "conclave/archive/shipper.hpp"
 
 namespace conclave::app {
 

@@ -9,7 +9,7 @@
 #include "backup_feed.hpp"
 #include "conclave/engine/engine.hpp"
 #include "conclave/storage/storage.hpp"
-#include "conclave/telemetry/meter.hpp"
+#include "conclave/monitoring/meter.hpp"
 #include "conclave/transport/transport.hpp"
 #include "loop_threads.hpp"
 #include "memory_guard.hpp"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "bucket_archive.hpp"
+#include "bucket/bucket_archive.hpp"
 
 namespace conclave::archive {
 

@@ -1,4 +1,4 @@
-#include "conclave/backup_core/archive_names.hpp"
+#include "conclave/backup/archive_names.hpp"
 
 #include <algorithm>
 #include <charconv>

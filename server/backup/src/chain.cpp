@@ -1,4 +1,4 @@
-#include "conclave/backup_core/chain.hpp"
+#include "conclave/backup/chain.hpp"
 
 #include <algorithm>
 

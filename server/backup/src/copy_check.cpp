@@ -1,4 +1,4 @@
-#include "conclave/backup_core/copy_check.hpp"
+#include "conclave/backup/copy_check.hpp"
 
 #include <variant>
 

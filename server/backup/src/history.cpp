@@ -1,6 +1,6 @@
-#include "conclave/backup_core/history.hpp"
+#include "conclave/backup/history.hpp"
 
-#include "conclave/backup_core/sealed.hpp"
+#include "conclave/backup/sealed.hpp"
 
 namespace conclave::backup {
 

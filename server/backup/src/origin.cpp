@@ -1,6 +1,6 @@
-#include "conclave/backup_core/origin.hpp"
+#include "conclave/backup/origin.hpp"
 
-#include "conclave/backup_core/sealed.hpp"
+#include "conclave/backup/sealed.hpp"
 #include "conclave/base/hex.hpp"
 #include "conclave/codec/settings_codec.hpp"
 

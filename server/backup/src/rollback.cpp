@@ -1,4 +1,4 @@
-#include "conclave/rollback/rollback.hpp"
+#include "conclave/backup/rollback.hpp"
 
 #include <algorithm>
 #include <array>

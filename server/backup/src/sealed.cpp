@@ -1,4 +1,4 @@
-#include "conclave/backup_core/sealed.hpp"
+#include "conclave/backup/sealed.hpp"
 
 #include <algorithm>
 #include <charconv>

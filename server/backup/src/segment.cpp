@@ -1,4 +1,4 @@
-#include "conclave/backup_core/segment.hpp"
+#include "conclave/backup/segment.hpp"
 
 #include <algorithm>
 #include <charconv>

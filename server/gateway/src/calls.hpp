@@ -7,8 +7,8 @@
 #include "conclave/gateway_core/json_writer.hpp"
 #include "conclave/gateway_core/kv_answer.hpp"
 #include "conclave/mvcc/limits.hpp"
-#include "engine_link.hpp"
-#include "event_forms.hpp"
+#include "link/engine_link.hpp"
+#include "v3/event_forms.hpp"
 
 namespace conclave::gateway {
 

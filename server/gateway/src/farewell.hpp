@@ -6,7 +6,7 @@
 
 #include "conclave/grpc/services.hpp"
 #include "conclave/http/server.hpp"
-#include "engine_link.hpp"
+#include "link/engine_link.hpp"
 
 namespace conclave::gateway {
 

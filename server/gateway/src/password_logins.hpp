@@ -9,7 +9,7 @@
 
 #include "conclave/gateway_core/api_error.hpp"
 #include "conclave/http/exchange.hpp"
-#include "engine_link.hpp"
+#include "link/engine_link.hpp"
 
 namespace conclave::gateway {
 

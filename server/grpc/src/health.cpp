@@ -1,6 +1,6 @@
 #include <memory>
 
-#include "conclave/grpc_standard/standard.hpp"
+#include "conclave/grpc/standard.hpp"
 #include "grpc/health/v1/health.pb.h"
 
 namespace conclave::grpc {

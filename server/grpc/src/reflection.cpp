@@ -4,7 +4,7 @@
 #include <set>
 
 #include "conclave/grpc/coroutine.hpp"
-#include "conclave/grpc_standard/standard.hpp"
+#include "conclave/grpc/standard.hpp"
 #include "grpc/reflection/v1/reflection.pb.h"
 #include "grpc/reflection/v1alpha/reflection.pb.h"
 

@@ -8,7 +8,7 @@
 
 #include "conclave/grpc/call.hpp"
 #include "conclave/grpc/counters.hpp"
-#include "conclave/grpc_core/wire.hpp"
+#include "conclave/http_core/grpc_wire.hpp"
 #include "deadlines.hpp"
 
 namespace conclave::grpc {

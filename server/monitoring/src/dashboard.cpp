@@ -1,4 +1,4 @@
-#include "conclave/dashboard/dashboard.hpp"
+#include "conclave/monitoring/dashboard.hpp"
 
 #include <algorithm>
 

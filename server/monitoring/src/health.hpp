@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "conclave/http/exchange.hpp"
-#include "conclave/telemetry/pages.hpp"
+#include "conclave/monitoring/pages.hpp"
 
 namespace conclave::telemetry {
 

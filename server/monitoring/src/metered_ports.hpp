@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "conclave/telemetry/meter.hpp"
+#include "conclave/monitoring/meter.hpp"
 
 namespace conclave::telemetry {
 

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "conclave/http/metrics.hpp"
-#include "conclave/telemetry/pages.hpp"
+#include "conclave/monitoring/pages.hpp"
 
 namespace conclave::telemetry {
 

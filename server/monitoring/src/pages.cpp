@@ -1,4 +1,4 @@
-#include "conclave/telemetry/pages.hpp"
+#include "conclave/monitoring/pages.hpp"
 
 #include <chrono>
 #include <memory>

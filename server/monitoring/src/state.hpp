@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "conclave/dashboard/dashboard.hpp"
+#include "conclave/monitoring/dashboard.hpp"
 
 namespace conclave::dashboard {
 

@@ -8,7 +8,7 @@
 namespace conclave::mvcc::rules {
 
 /// The state hash holds the codes of refusals and not their texts. Until then the texts are as members of version 1 have them
-/// (tests/mvcc/version_one_test.cpp).
+/// (tests/server/mvcc/version_one_test.cpp).
 inline constexpr MachineVersion hash_without_texts{2};
 /// What a session remembers of an outcome: see outcome.hpp.
 inline constexpr MachineVersion outcomes_whole{2};

@@ -6,7 +6,7 @@
 #include "conclave/base/limit.hpp"
 
 /// Texts of refusals. They are remembered in session outcomes, so they are short whatever the request holds. Under machine version
-/// 1 they are part of the state hash: what tests/mvcc/version_one_test.cpp has of them stays as it is while that version may be in
+/// 1 they are part of the state hash: what tests/server/mvcc/version_one_test.cpp has of them stays as it is while that version may be in
 /// force.
 namespace conclave::mvcc {
 

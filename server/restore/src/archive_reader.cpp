@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <vector>
 
-#include "conclave/backup_core/chain.hpp"
-#include "conclave/backup_core/segment.hpp"
+#include "conclave/backup/chain.hpp"
+#include "conclave/backup/segment.hpp"
 
 namespace conclave::restore {
 namespace {

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "conclave/backup_core/archive_names.hpp"
+#include "conclave/backup/archive_names.hpp"
 #include "conclave/restore/archive_source.hpp"
 
 namespace conclave::restore {

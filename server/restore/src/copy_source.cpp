@@ -2,8 +2,8 @@
 #include <variant>
 
 #include "conclave/backup/whole_file.hpp"
-#include "conclave/backup_core/origin.hpp"
-#include "conclave/backup_core/sealed.hpp"
+#include "conclave/backup/origin.hpp"
+#include "conclave/backup/sealed.hpp"
 #include "conclave/restore/sources.hpp"
 
 namespace conclave::restore {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "conclave/backup_core/origin.hpp"
+#include "conclave/backup/origin.hpp"
 #include "conclave/engine/entry_batch.hpp"
 #include "conclave/restore/sources.hpp"
 

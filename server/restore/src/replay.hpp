@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "archive_reader.hpp"
-#include "conclave/backup_core/chain.hpp"
-#include "conclave/backup_core/segment.hpp"
+#include "conclave/backup/chain.hpp"
+#include "conclave/backup/segment.hpp"
 #include "conclave/base/arena.hpp"
 #include "conclave/codec/batch_codec.hpp"
 #include "conclave/mvcc/machine.hpp"

@@ -1,8 +1,8 @@
 """Runs conclave, etcd and ZooKeeper side by side on this machine and prints one table.
 
-    python3 bench/compare --quick            under five minutes
-    python3 bench/compare                    everything
-    python3 bench/compare --report           only the table and the chart, of results that are there
+    python3 tests/bench/compare --quick            under five minutes
+    python3 tests/bench/compare                    everything
+    python3 tests/bench/compare --report           only the table and the chart, of results that are there
 """
 import argparse
 import os
@@ -22,7 +22,7 @@ import results  # noqa: E402
 import table  # noqa: E402
 from rounds import Round  # noqa: E402
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../.."))
 
 
 def parse(arguments):

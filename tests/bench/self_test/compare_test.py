@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The pure parts of bench/compare, and that what it starts does not outlive it."""
+"""The pure parts of tests/bench/compare, and that what it starts does not outlive it."""
 import os
 import pathlib
 import signal
@@ -11,7 +11,7 @@ import unittest
 import xml.dom.minidom
 
 sys.dont_write_bytecode = True
-COMPARE = pathlib.Path(__file__).resolve().parents[2] / "bench" / "compare"
+COMPARE = pathlib.Path(__file__).resolve().parents[3] / "tests" / "bench" / "compare"
 sys.path.insert(0, str(COMPARE))
 
 import chart  # noqa: E402

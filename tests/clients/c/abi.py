@@ -17,7 +17,7 @@ import subprocess
 import sys
 import tempfile
 
-C_LIBRARY = pathlib.Path(__file__).resolve().parents[2] / "clients/c"
+C_LIBRARY = pathlib.Path(__file__).resolve().parents[3] / "clients/c"
 RECORD = C_LIBRARY / "abi/libconclave.abi"
 MAP = C_LIBRARY / "libconclave.map"
 SONAME = "libconclave.so.0"

@@ -1,6 +1,6 @@
 #include <csignal>
 
-#include "../integration/cluster.hpp"
+#include "cluster.hpp"
 #include "conclave/test/catch.hpp"
 
 // The C library as its users meet it: programs in C11 and in Python against three real members.

@@ -13,7 +13,7 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "members"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "cluster/members"))
 from fleet import Fleet, Node  # noqa: E402
 
 TIMEOUT = 60  # seconds that anything may take on a busy machine

@@ -11,7 +11,7 @@ import sys
 import time
 import urllib.error
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "gateway"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../server/gateway"))
 from cluster import Cluster  # noqa: E402
 
 SETTLED_SECONDS = 4  # the allocator gives free pages back after one, which rightly ends an alarm

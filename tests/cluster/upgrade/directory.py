@@ -12,7 +12,7 @@ import sys
 import tarfile
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "gateway"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../server/gateway"))
 from cluster import Cluster  # noqa: E402
 
 ALL = {"key": "AA==", "range_end": "AA=="}

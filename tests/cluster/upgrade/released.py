@@ -11,7 +11,7 @@ import shutil
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "disaster"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "cluster/disaster"))
 import reactions  # noqa: E402
 import rule  # noqa: E402
 from deployment import Deployment, succeeded, wait_for  # noqa: E402

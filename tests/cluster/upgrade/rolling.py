@@ -14,7 +14,7 @@ import threading
 import time
 import urllib.error
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "gateway"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../server/gateway"))
 from cluster import Cluster  # noqa: E402
 
 PATIENCE_SECONDS = 60

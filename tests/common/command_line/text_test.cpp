@@ -1,9 +1,9 @@
-#include "conclave/locksmith_report/text.hpp"
+#include "conclave/command_line/text.hpp"
 
-#include "conclave/locksmith_report/table.hpp"
+#include "conclave/command_line/table.hpp"
 #include "conclave/test/catch.hpp"
 
-using namespace conclave::locksmith::report;
+using namespace conclave::terminal;
 
 TEST_CASE("nothing that a terminal obeys comes through") {
   CHECK(clean("\x1b[2Jgone\r\n") == "\uFFFD[2Jgone\uFFFD\uFFFD");

@@ -1,6 +1,6 @@
 #include <memory>
 
-#include "bench/load/src/options.hpp"
+#include "tests/bench/load/src/options.hpp"
 #include "conclave/command_line/parse.hpp"
 #include "conclave/test/catch.hpp"
 #include "examples/discovery/program/src/command_line.hpp"
@@ -9,7 +9,7 @@
 #include "examples/locksmith/fleetlock/src/command_line.hpp"
 #include "examples/scheduler/program/src/command_line.hpp"
 #include "server/app/src/command_line.hpp"
-#include "tools/ctl/src/command_line.hpp"
+#include "ctl/src/command_line.hpp"
 
 /// Goes through all options of all our programs, also those that are added later, and gives each the words that get lost most
 /// easily.

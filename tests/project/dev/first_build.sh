@@ -4,7 +4,7 @@
 #   test  until all tests have run
 # Anything else that the machine does meanwhile counts, too. docs/testing.md has the figures.
 set -euo pipefail
-tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 readonly tree what=${1:-}
 case $what in
   up | test) [ "$(id -u)" = 0 ] || exec sudo -- "${BASH_SOURCE[0]}" "$@" ;;

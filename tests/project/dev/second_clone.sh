@@ -1,7 +1,7 @@
 #!/bin/bash
 # second_clone.sh TREE: a second clone finds in the compiler cache what the first one compiled, although its precompiled header is another file.
 set -euo pipefail
-readonly tree=$1 object=CMakeFiles/conclave_v2_nodes.dir/Unity/unity_0_cxx.cxx.o
+readonly tree=$1 object=common/CMakeFiles/conclave_base.dir/Unity/unity_0_cxx.cxx.o
 scratch=$(mktemp -d)
 readonly scratch
 trap 'rm -rf "$scratch"' EXIT

@@ -5,7 +5,7 @@ import re
 import subprocess
 import sys
 
-TREE = pathlib.Path(__file__).resolve().parents[2]
+TREE = pathlib.Path(__file__).resolve().parents[3]
 
 
 def read(path):
@@ -28,7 +28,7 @@ def undocumented_options(programs):
 
 
 def declared_methods():
-    for path in sorted(TREE.glob("server/http/messages/etcd/*.proto")):
+    for path in sorted(TREE.glob("server/gateway/messages/etcd/*.proto")):
         text = read(path)
         package = re.search(r"^package ([\w.]+);", text, re.M)[1]
         for service, body in re.findall(r"^service (\w+) \{(.*?)^\}", text, re.M | re.S):
@@ -38,7 +38,7 @@ def declared_methods():
 def unregistered_methods():
     declared = list(declared_methods())
     assert "/etcdserverpb.KV/Put" in declared, declared
-    registered = read("server/http/src/methods.cpp") + read("server/http/src/stream_methods.cpp")
+    registered = read("server/gateway/src/v3/methods.cpp") + read("server/gateway/src/v3/stream_methods.cpp")
     return [f"{name} is in neither methods.cpp nor stream_methods.cpp" for name in declared if f'"{name}"' not in registered]
 
 

@@ -21,7 +21,7 @@ import subprocess
 import sys
 import tempfile
 
-TREE = pathlib.Path(__file__).resolve().parents[2]
+TREE = pathlib.Path(__file__).resolve().parents[3]
 SECONDS = 120  # for a page
 MARK = re.compile(r"\s*<!-- test: (background|options) -->$")
 FENCE = re.compile(r"( *)```(\w*)$")

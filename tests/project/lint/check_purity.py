@@ -30,7 +30,7 @@ FORBIDDEN = {
                         r"std::locale::.*", r"std::(cin|cout|cerr|clog|wcout)"],
     "standard output": [r"v?f?printf", r"f?puts", r"f?putc(har)?", r"fwrite", r"stdout", r"stderr", r"stdin"],
 }
-# The one place that may speak before it dies: base/src/assert.cpp.
+# The one place that may speak before it dies: common/base/src/assert.cpp.
 ALLOWED_OBJECTS = {"standard output": {("base", "assert.cpp.o")}}
 # Names that a layer may ask for all the same. Protobuf's descriptions complete themselves once, when they are first read.
 ALLOWED_NAMES = {"gateway_core": {"std::__once_call", "std::__once_callable", "pthread_once"}}

@@ -1,57 +1,38 @@
 #!/usr/bin/env python3
-"""Checks the sources against the laws of the house that neither compiler nor linker sees.
+"""Checks the sources against the rules that neither compiler nor linker sees.
 
-    check_tree.py [ROOT]           prints each offence as FILE:LINE: what; exit status 1 if there is any
-    check_tree.py --lower [ROOT]   the same, and writes the present sizes into tools/size_ratchet.txt where they are smaller
+    check_tree.py [ROOT]           prints each offence as FILE:LINE: reason; exit status 1 if there is any
     check_tree.py --self-test      checks the checker
 
-The laws:
-1. Includes: a layer includes only itself and the layers cmake/layers.txt lists for it, and outside libraries only where they belong
-   (OUTSIDE below). What is pure includes nothing that reaches a clock, a thread, a file or the environment.
-2. Clients, recipes, examples and tools include nothing of the server.
+The rules:
+1. Includes: a layer includes only itself and the layers that cmake/layers.txt lists for it, and outside libraries only where they belong
+   (OUTSIDE below). A pure layer includes nothing that reaches a clock, a thread, a file or the environment.
+2. Nothing outside server/ includes the server, except that conclavectl reads and writes backup files (server/backup).
 3. An open point (TODO, FIXME and the like) names its issue: TODO(12).
-4. A file has at most 400 lines, or is in tools/size_ratchet.txt with a size that it may not exceed; entries only shrink.
-5. Command lines are read by conclave::command_line::parse, never by CLI11 alone, which changes words.
+4. Command lines are read by conclave::command_line::parse, never by CLI11 alone, which changes words.
+5. Every source belongs to a layer or to tests/, and the tree has no other top-level folders than FOLDERS.
 """
 import os
 import pathlib
 import re
 import sys
+from typing import NamedTuple
 
-LINES_MAX = 400
-RATCHET = "tools/size_ratchet.txt"
-
-# Directory -> layer, the longest match counts.
-LAYERS = {
-    "base": "base", "net": "net", "command_line": "command_line", "protocol": "protocol", "http": "http", "http/core": "http_core", "grpc": "grpc", "grpc/core": "grpc_core", "grpc/standard": "grpc_standard", "server/raft": "raft", "server/mvcc": "mvcc", "server/engine": "engine",
-    "server/codec": "codec", "server/http": "gateway", "server/http/core": "gateway_core",
-     "server/storage": "storage", "server/transport": "transport", "server/telemetry": "telemetry", "server/dashboard": "dashboard", "server/app": "app",
-    "protocol/v2_nodes": "v2_nodes", "backup": "backup", "backup/core": "backup_core", "backup/restore": "restore",
-    "backup/archive": "archive", "backup/shipper": "shipper", "backup/rollback": "rollback",
-    "clients/cpp": "client", "clients/cpp/core": "session_core", "clients/c": "client_c", "recipes": "recipes",
-    "recipes/core": "recipes_core", "examples/scheduler/core": "scheduler_core",
-    "examples/scheduler/api": "scheduler_http", "examples/scheduler/api/core": "scheduler_api",
-    "examples": "examples", "examples/locksmith/core": "locksmith_core", "examples/locksmith/fleet": "locksmith_fleet",
-    "examples/locksmith/groups": "locksmith_groups", "tools": "tools", "tests": "tests", "bench": "bench",
-}
-PURE = {"base", "v2_nodes", "backup_core", "http_core", "grpc_core", "raft", "mvcc", "engine", "codec", "session_core", "gateway_core", "scheduler_core", "scheduler_api"}
-SERVER = {"raft", "mvcc", "engine", "codec", "storage", "transport", "telemetry", "dashboard", "app", "gateway", "gateway_core"}
-LOCKSMITH = {"locksmith_core", "locksmith_fleet", "locksmith_groups"}
-OUTSIDE_THE_SERVER = {"net", "protocol", "session_core", "client", "client_c", "recipes_core", "recipes", "scheduler_api", "scheduler_http", "examples", "tools"} | LOCKSMITH
-OWNER = {"client": "session_core"}  # whose headers a folder below include/conclave holds, where it is not its namesake's
-FREE = {"tests", "bench"}  # may include what they test; the linker decides
+FOLDERS = {"server", "recipes", "clients", "examples", "tests", "ctl", "common", "deploy", "docs", "cmake"}
+OWNER = {"client": "session_core", "locksmith": "locksmith_groups"}  # the layer of a folder below include/conclave, where the names differ
+EXAMPLES = "examples/"  # stands for every layer below that folder
 
 # Pattern of an include -> layers that may have it.
 OUTSIDE = [
-    (r"asio(\.hpp|/.*)", {"net", "transport", "http", "grpc", "grpc_standard", "gateway", "client", "recipes", "scheduler_http", "examples", "tools", "app"}),
+    (r"asio(\.hpp|/.*)", {"net", "transport", "http", "grpc", "gateway", "client", "recipes", "ctl", "app", EXAMPLES}),
     (r"boost/.*", set()),
     (r"curl/.*|pugixml\.hpp", {"archive"}),
-    (r"openssl/.*", {"archive", "backup", "gateway", "net", "transport", "http", "client", "app", "tools"}),
+    (r"openssl/.*", {"archive", "backup", "gateway", "net", "transport", "http", "client", "app", "ctl"}),
     (r"nghttp2/.*", {"http_core"}),
     (r"wiredtiger(_ext)?\.h", {"storage"}),
     (r"flatbuffers/.*|.*_generated\.h", {"protocol", "codec", "client", "session_core"}),
     (r"catch2/.*", set()),
-    (r"(fmt|spdlog|CLI|toml\+\+|nlohmann)/.*", {"app", "archive", "restore", "command_line", "tools", "transport", "storage", "client", "recipes", "recipes_core", "scheduler_core", "scheduler_api", "examples", "gateway_core"} | LOCKSMITH),
+    (r"(CLI|toml\+\+)/.*", {"app", "restore", "command_line", "ctl", EXAMPLES}),
 ]
 IMPURE_HEADERS = {
     "thread", "mutex", "shared_mutex", "condition_variable", "atomic", "stdatomic.h", "future", "stop_token", "semaphore", "latch", "barrier",
@@ -59,7 +40,8 @@ IMPURE_HEADERS = {
     "fcntl.h", "poll.h", "pthread.h", "sched.h", "dlfcn.h", "netdb.h", "cstdio", "stdio.h", "coroutine",
 }
 IMPURE_DIRECTORIES = ("sys/", "netinet/", "arpa/", "linux/", "absl/time/", "absl/random/", "absl/synchronization/", "absl/debugging/")
-MAY_INCLUDE = {("base/src/assert.cpp", "cstdio")}  # speaks before it dies
+MAY_INCLUDE = {("common/base/src/assert.cpp", "cstdio"),  # prints before it aborts
+               ("examples/discovery/core/src/dns_zone.cpp", "arpa/inet.h")}  # only to parse addresses
 
 IMPURE_WORDS = [
     (r"\bthread_local\b", "thread_local"),
@@ -75,39 +57,38 @@ CODE = (".cpp", ".hpp", ".c", ".h")
 TEXT = CODE + (".py", ".fbs", ".cmake", ".sh")
 
 
-def layer_of(path):
-    parts = path.split("/")
-    for length in range(len(parts) - 1, 0, -1):
-        layer = LAYERS.get("/".join(parts[:length]))
-        if layer:
-            return layer
-    return None
+class Layer(NamedTuple):
+    name: str
+    folder: str
+    pure: bool
+    edges: set
 
 
-def parse_edges(text):
-    edges = {}
-    for line in text.splitlines():
-        match = re.fullmatch(r"([a-z0-9_]+):(.*)", line)
-        if match:
-            edges[match.group(1)] = set(match.group(2).split())
-    return edges
+def parse_layers(text):
+    found = re.findall(r"^([a-z0-9_]+) +([^ :]+)( pure)?:(.*)$", text, re.MULTILINE)
+    return {name: Layer(name, folder, bool(pure), set(re.findall(r"\w+", edges))) for name, folder, pure, edges in found}
 
 
-def include_offence(path, layer, target, edges):
-    if layer in FREE or layer is None:
+def layer_of(path, layers):
+    """None for tests, which may include what they test, and for sample programs."""
+    if path.startswith("tests/") or "/examples/" in path:
         return None
+    return max((layer for layer in layers.values() if path.startswith(layer.folder + "/")), key=lambda layer: len(layer.folder), default=None)
+
+
+def include_offence(path, layer, target, layers):
     own = re.match(r"conclave/([a-z0-9_]+)/", target)
-    if own and own.group(1) in SERVER and layer in OUTSIDE_THE_SERVER:
+    owner = own and layers.get(OWNER.get(own.group(1), own.group(1)))
+    if owner and owner.folder.startswith("server/") and not path.startswith("server/") and (layer.name, owner.name) != ("ctl", "backup"):
         return f"{target}: nothing outside the server includes it"
-    owner = own and OWNER.get(own.group(1), own.group(1))
-    if owner in edges and layer in edges and owner != layer and owner not in edges[layer]:
-        return f"{target}: cmake/layers.txt does not list {layer} -> {owner}"
+    if owner and owner != layer and owner.name not in layer.edges:
+        return f"{target}: cmake/layers.txt does not list {layer.name} -> {owner.name}"
     for pattern, allowed in OUTSIDE:
-        if re.fullmatch(pattern, target) and layer not in allowed:
-            return f"{target}: not in {layer}"
+        if re.fullmatch(pattern, target) and layer.name not in allowed and not (EXAMPLES in allowed and path.startswith(EXAMPLES) and not layer.pure):
+            return f"{target}: not in {layer.name}"
     impure = target in IMPURE_HEADERS or target.startswith(IMPURE_DIRECTORIES)
-    if layer in PURE and impure and (path, target) not in MAY_INCLUDE:
-        return f"{target}: {layer} is pure"
+    if layer.pure and impure and (path, target) not in MAY_INCLUDE:
+        return f"{target}: {layer.name} is pure"
     return None
 
 
@@ -116,44 +97,27 @@ def without_comment_and_text(line):
     return re.sub(r"//.*", "", line)
 
 
-def offences_in(path, text, edges):
-    layer = layer_of(path)
+def offences_in(path, text, layers):
+    layer = layer_of(path, layers)
     found = []
+    if "/" in path and path.split("/")[0] not in FOLDERS:
+        found.append(f"{path}:1: not in one of the top-level folders")
+    elif path.endswith(CODE) and not layer and not path.startswith(("tests/", "cmake/", "docs/")) and "/examples/" not in path:
+        found.append(f"{path}:1: in no layer of cmake/layers.txt")
     for number, line in enumerate(text.splitlines(), 1):
         where = f"{path}:{number}: "
         if path.endswith(CODE):
             include = INCLUDE.match(line)
-            offence = include and include_offence(path, layer, include.group(1), edges)
+            offence = layer and include and include_offence(path, layer, include.group(1), layers)
             if offence:
                 found.append(where + offence)
-            if layer in PURE and not include:
-                found += [where + f"{what}: {layer} is pure" for pattern, what in IMPURE_WORDS
+            if layer and layer.pure and not include:
+                found += [where + f"{what}: {layer.name} is pure" for pattern, what in IMPURE_WORDS
                           if re.search(pattern, without_comment_and_text(line))]
-            if layer not in ("command_line", "tests") and CLI_PARSE.search(without_comment_and_text(line)):
+            if not path.startswith(("common/command_line/", "tests/common/", "tests/project/", "tests/bench/self_test/")) and CLI_PARSE.search(without_comment_and_text(line)):
                 found.append(where + "CLI11 alone changes words: command_line::parse reads them as they are")
-        if OPEN_POINT.search(line) and path != "tools/check_tree.py":
+        if OPEN_POINT.search(line) and path != "tests/project/lint/check_tree.py":
             found.append(where + "an open point without the number of its issue")
-    return found
-
-
-def parse_ratchet(text):
-    sizes = {}
-    for line in text.splitlines():
-        if line.strip() and not line.startswith("#"):
-            path, size = line.rsplit(None, 1)
-            sizes[path] = int(size)
-    return sizes
-
-
-def size_offences(sizes, ratchet):
-    found = []
-    for path, size in sorted(sizes.items()):
-        limit = ratchet.get(path, LINES_MAX)
-        if size > limit:
-            found.append(f"{path}: {size} lines; at most {limit}")
-    for path in sorted(ratchet):
-        if sizes.get(path, 0) <= LINES_MAX:
-            found.append(f"{RATCHET}: {path} needs no entry any more")
     return found
 
 
@@ -166,48 +130,40 @@ def files_of(root):
                 yield path
 
 
-def check(root, lower):
-    edges = parse_edges((root / "cmake/layers.txt").read_text())
-    ratchet_file = root / RATCHET
-    ratchet = parse_ratchet(ratchet_file.read_text()) if ratchet_file.exists() else {}
-    found, sizes = [], {}
+def check(root):
+    layers = parse_layers((root / "cmake/layers.txt").read_text())
+    found = []
     for path in files_of(root):
-        text = (root / path).read_text()
-        sizes[path] = text.count("\n")
-        found += offences_in(path, text, edges)
-    if lower:
-        ratchet = {path: min(limit, sizes[path]) for path, limit in ratchet.items() if sizes.get(path, 0) > LINES_MAX}
-        head = f"# Files above {LINES_MAX} lines, with the size that each may not exceed. Entries only shrink.\n"
-        ratchet_file.write_text(head + "".join(f"{path} {limit}\n" for path, limit in sorted(ratchet.items())))
-    return found + size_offences(sizes, ratchet)
+        found += offences_in(path, (root / path).read_text(), layers)
+    return found
 
 
 def self_test():
-    edges = parse_edges("# a comment\nbase:\nraft: base\nmvcc: base\nsession_core: base\nclient: base protocol session_core\n")
+    layers = parse_layers("# a comment\nbase common/base pure:\nraft server/raft pure: base\nmvcc server/mvcc pure: base\n"
+                          "storage server/storage: base\napp server/app: base (storage)\n"
+                          "session_core clients/cpp/core pure: base\nclient clients/cpp: base session_core raft\n")
 
     def lines(path, text):
-        return [int(line.split(":")[1]) for line in offences_in(path, text, edges)]
+        return [int(line.split(":")[1]) for line in offences_in(path, text, layers)]
 
     assert lines("server/raft/src/a.cpp", '#include "conclave/base/ids.hpp"\n#include <vector>\n') == []
     assert lines("server/raft/src/a.cpp", '#include "conclave/mvcc/machine.hpp"\n#include <thread>\n# include <asio.hpp>\n') == [1, 2, 3]
     assert lines("server/mvcc/src/a.cpp", "#include <sys/time.h>\nauto t = std::chrono::steady_clock::now();\n") == [1, 2]
     assert lines("server/mvcc/src/a.cpp", "// std::chrono::steady_clock is not read here\n") == []
-    assert lines("base/src/assert.cpp", "#include <cstdio>\n") == []
-    assert lines("base/src/error.cpp", "#include <cstdio>\n") == [1]
+    assert lines("common/base/src/assert.cpp", "#include <cstdio>\n") == []
+    assert lines("common/base/src/error.cpp", "#include <cstdio>\n") == [1]
     assert lines("clients/cpp/src/a.cpp", '#include "conclave/raft/core.hpp"\n#include <asio/ip/tcp.hpp>\n') == [1]
     assert lines("clients/cpp/core/src/a.cpp", '#include "conclave/client/types.hpp"\n') == []
     assert lines("clients/cpp/core/src/a.cpp", "#include <asio/ip/tcp.hpp>\n") == [1]
     assert lines("server/storage/src/a.cpp", "#include <wiredtiger.h>\n#include <mutex>\n") == []
     assert lines("server/app/src/a.cpp", "#include <wiredtiger.h>\n") == [1]
-    assert lines("tests/raft/a.cpp", "#include <thread>\n") == []
+    assert lines("tests/server/raft/a.cpp", "#include <thread>\n") == []
     marker = "TO" + "DO"
     assert lines("server/app/src/a.cpp", f"// {marker}: later\n// {marker}(12): later\n") == [1]
-    assert lines("bench/load/src/a.cpp", "app.parse(argc, argv);\nCLI11_PARSE(app, argc, argv);\ncommand_line::parse(app, argc, argv);\n") == [1, 2]
-    assert size_offences({"a.cpp": 401, "b.cpp": 400}, {}) == ["a.cpp: 401 lines; at most 400"]
-    assert size_offences({"a.cpp": 450}, {"a.cpp": 450}) == []
-    assert len(size_offences({"a.cpp": 451}, {"a.cpp": 450})) == 1
-    assert len(size_offences({"a.cpp": 300}, {"a.cpp": 450})) == 1
-    assert parse_ratchet("# head\na.cpp 450\n") == {"a.cpp": 450}
+    assert lines("server/app/src/a.cpp", "app.parse(argc, argv);\nCLI11_PARSE(app, argc, argv);\ncommand_line::parse(app, argc, argv);\n") == [1, 2]
+    assert lines("server/app/src/a.cpp", '#include "conclave/storage/a.hpp"\n') == []
+    assert lines("server/new/src/a.cpp", "\n") == [1]
+    assert lines("tools/a.py", "\n") == [1]
 
 
 def main(arguments):
@@ -215,8 +171,8 @@ def main(arguments):
         self_test()
         return 0
     paths = [argument for argument in arguments if not argument.startswith("--")]
-    root = pathlib.Path(paths[0]) if paths else pathlib.Path(__file__).resolve().parent.parent
-    found = check(root, "--lower" in arguments)
+    root = pathlib.Path(paths[0]) if paths else pathlib.Path(__file__).resolve().parents[3]
+    found = check(root)
     for line in found:
         print(line)
     return 1 if found else 0

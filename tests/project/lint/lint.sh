@@ -4,27 +4,39 @@
 # lint.sh --tidy BUILD_DIRECTORY: clang-tidy instead, which takes minutes the first time.
 set -euo pipefail
 shopt -s lastpipe  # so that what `check` notes at the end of a pipe is not lost
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 readonly RELEASED=a13455f
+readonly MYPY=(/usr/bin/python3 -m mypy --disallow-untyped-defs --check-untyped-defs --ignore-missing-imports --follow-imports=silent --scripts-are-modules --explicit-package-bases)
 
 git cat-file -e "$RELEASED^{commit}" 2>/dev/null ||
   { echo "lint: the history does not reach back to $RELEASED, so new files cannot be told from old ones; fetch all of it" >&2; exit 1; }
 
-# added PATTERN...: files that the release did not have, with names that git's patterns match. A file that only moved is an old one.
-added() { git diff --name-only --diff-filter=A --find-renames=50% "$RELEASED" -- "$@"; }
+# The files that the release had, under their present names. Renames are followed commit by commit, because a file that moves and later
+# changes a lot no longer resembles the released one.
+released_files() {
+  { git ls-tree -r --name-only "$RELEASED" | sed 's/^/A\t/'
+    git log --reverse --format= --name-status --diff-filter=RD --find-renames=50% -l0 "$RELEASED..HEAD"
+    git diff --name-status --diff-filter=RD --find-renames=50% -l0 HEAD
+  } | awk -F '\t' '$1 == "A" { old[$2] }  $1 ~ /^R/ && $2 in old { old[$3] }  $1 != "A" { delete old[$2] }  END { for (file in old) print file }'
+}
+released=$(released_files)
+
+# added PATTERN...: the other files, with names that git's patterns match.
+added() { git ls-files -- "$@" | { grep -vxFf <(printf '%s\n' "$released") || true; }; }
 
 failed=0
 # check COMMAND...: runs it over the files on standard input, if there are any.
 check() { xargs -r -d '\n' "$@" || failed=1; }
 
 if [ "${1:-}" = --tidy ]; then
-  added '*.cpp' '*.hpp' | check tools/tidy.py "$2"
+  added '*.cpp' '*.hpp' | check tests/project/lint/tidy.py "$2"
   exit "$failed"
 fi
 
 added '*.cpp' '*.hpp' '*.c' '*.h' | check clang-format --dry-run --Werror
 # Lines are as long as in the older files beside them.
 added '*.py' | check /usr/bin/python3 -m flake8 --extend-ignore=E501
-added '*.py' ':!tests' | check /usr/bin/python3 -m mypy --disallow-untyped-defs --check-untyped-defs --ignore-missing-imports --follow-imports=silent --scripts-are-modules --explicit-package-bases
+added '*.py' ':!tests' | check "${MYPY[@]}"
+added 'tests/bench/*.py' 'tests/project/lint/*.py' 'tests/support/*.py' ':!tests/bench/self_test' | check "${MYPY[@]}"
 added '*.sh' | check shellcheck --severity=warning --shell=bash
 exit "$failed"

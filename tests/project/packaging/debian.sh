@@ -3,7 +3,7 @@
 # as its unit says, used, upgraded with changed settings, and removed.
 set -euo pipefail
 [ "$(id -u)" = 0 ] || exec sudo -- "${BASH_SOURCE[0]}" "$@"
-tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 readonly build=$1 tree
 scratch=$(mktemp -d)
 readonly scratch root=$scratch/root

@@ -56,12 +56,12 @@ def check_user(unit, settings):
 
 def check_member(root):
     """The places that the manual names are writable in the sandbox, for an owner that outlives the process."""
-    settings = settings_of(root / "server/app/deploy/conclaved.service")
+    settings = settings_of(root / "deploy/systemd/conclaved.service")
     assert "DynamicUser" not in settings and settings["User"] == ["conclave"]
     assert settings["EnvironmentFile"] == ["-/etc/default/conclaved"]
     writable = [path.lstrip("-") for line in settings["ReadWritePaths"] for path in line.split()]
     writable += ["/var/lib/" + settings["StateDirectory"][0], "/var/log/" + settings["LogsDirectory"][0]]
-    pages = [root / "docs/operations.md", root / "docs/systemd.md", root / "server/app/deploy/conclaved.toml", root / "deploy/debian/conclaved.toml"]
+    pages = [root / "docs/operations.md", root / "docs/systemd.md", root / "deploy/systemd/conclaved.toml", root / "deploy/debian/conclaved.toml"]
     named = [path for page in pages for path in re.findall(r'(?:backup-to|audit-log|data-dir)(?: = "| )(/[\w/.-]+)', page.read_text())]
     assert len(named) >= 3, named
     for path in named:

@@ -1,4 +1,4 @@
-#include "../integration/cluster.hpp"
+#include "cluster.hpp"
 #include "conclave/test/catch.hpp"
 
 // The example programs of the client libraries say what their authors expect, against three real members.

@@ -1,10 +1,10 @@
 /// Which URLs the settings lead to. These tests only compute them: they send nothing.
 #include <fstream>
 
-#include "bucket_location.hpp"
+#include "bucket/bucket_location.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
-#include "credential_chain.hpp"
+#include "bucket/credential_chain.hpp"
 
 using namespace conclave;
 using namespace conclave::archive;

@@ -3,7 +3,7 @@
 
 #include <fstream>
 
-#include "conclave/backup_core/sealed.hpp"
+#include "conclave/backup/sealed.hpp"
 #include "conclave/base/crc32c.hpp"
 #include "conclave/base/little_endian.hpp"
 #include "conclave/test/catch.hpp"

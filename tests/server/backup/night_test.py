@@ -9,9 +9,9 @@ import subprocess
 
 from real import BackupTest, Members, main, wait_until
 
-TREE = pathlib.Path(__file__).resolve().parents[2]
+TREE = pathlib.Path(__file__).resolve().parents[3]
 PAGE = TREE / "docs/operations.md"
-UNIT = (TREE / "server/app/deploy/conclaved.service").read_text(encoding="utf-8")
+UNIT = (TREE / "deploy/systemd/conclaved.service").read_text(encoding="utf-8")
 SERVICE_ID = 64740  # stands for the unit's user, which this machine need not have
 # `ssh HOST COMMAND` runs it with that host's files; `systemctl` starts and stops its member.
 SSH = """#!/bin/bash

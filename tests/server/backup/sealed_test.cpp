@@ -1,5 +1,5 @@
 /// Sealed files: whatever happens to their bytes is found, with its place.
-#include "conclave/backup_core/sealed.hpp"
+#include "conclave/backup/sealed.hpp"
 
 #include "conclave/base/prng.hpp"
 #include "conclave/test/catch.hpp"

@@ -23,7 +23,7 @@ resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_N
 POLLS = 1000
 STREAMS = 200
 ROUNDS = 3
-CROWD = pathlib.Path(__file__).resolve().parents[2] / "bench" / "http" / "waiters.py"
+CROWD = pathlib.Path(__file__).resolve().parents[3] / "tests" / "bench" / "http" / "waiters.py"
 CROWD_SECONDS, CROWD_RATE = 5, 10
 MEMORY_MAX = 48 << 20  # what a member may grow by while four hundred wait at it and hear of everything
 

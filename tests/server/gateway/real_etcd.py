@@ -8,7 +8,7 @@ import time
 import urllib.request
 from types import TracebackType
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 from ports import free_ports  # noqa: E402
 
 PATIENCE = 60

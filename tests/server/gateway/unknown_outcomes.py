@@ -12,7 +12,7 @@ import urllib.request
 
 from cluster import Cluster
 
-MANUAL = pathlib.Path(__file__).resolve().parents[2] / "docs/http.md"
+MANUAL = pathlib.Path(__file__).resolve().parents[3] / "docs/http.md"
 
 
 def documented():

@@ -6,7 +6,7 @@
 #include <stdexcept>
 
 #include "conclave/grpc/coroutine.hpp"
-#include "conclave/grpc_standard/standard.hpp"
+#include "conclave/grpc/standard.hpp"
 
 namespace conclave::test {
 namespace {

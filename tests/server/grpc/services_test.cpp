@@ -1,7 +1,7 @@
 #include "conclave/grpc/services.hpp"
 
 #include "conclave/grpc/metrics.hpp"
-#include "conclave/grpc_core/wire.hpp"
+#include "conclave/http_core/grpc_wire.hpp"
 #include "conclave/test/catch.hpp"
 #include "grpc_site.hpp"
 #include "http2_client.hpp"

@@ -1,4 +1,4 @@
-#include "../../server/telemetry/src/health.hpp"
+#include "../../../server/monitoring/src/health.hpp"
 
 #include "conclave/test/catch.hpp"
 

@@ -1,4 +1,4 @@
-#include "conclave/telemetry/meter.hpp"
+#include "conclave/monitoring/meter.hpp"
 
 #include <map>
 

@@ -1,4 +1,4 @@
-#include "../../server/dashboard/src/origins.hpp"
+#include "../../../server/monitoring/src/origins.hpp"
 
 #include "conclave/test/catch.hpp"
 

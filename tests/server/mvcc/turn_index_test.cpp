@@ -5,7 +5,7 @@
 #include <ostream>
 #include <string>
 
-#include "../../server/mvcc/src/turn_index_board.hpp"
+#include "../../../server/mvcc/src/turn_index_board.hpp"
 #include "conclave/base/prng.hpp"
 #include "conclave/test/catch.hpp"
 

@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-#include "../../server/mvcc/src/interval_tree.hpp"
+#include "../../../server/mvcc/src/interval_tree.hpp"
 #include "conclave/base/prng.hpp"
 #include "conclave/test/catch.hpp"
 

@@ -5,8 +5,8 @@
 #include <regex>
 
 #include "conclave/archive/archive.hpp"
-#include "conclave/backup_core/archive_names.hpp"
-#include "conclave/backup_core/segment.hpp"
+#include "conclave/backup/archive_names.hpp"
+#include "conclave/backup/segment.hpp"
 #include "conclave/base/prng.hpp"
 #include "conclave/restore/archive_source.hpp"
 #include "conclave/test/catch.hpp"

@@ -6,9 +6,9 @@
 #include <mutex>
 #include <optional>
 
-#include "conclave/backup_core/archive_names.hpp"
-#include "conclave/backup_core/key.hpp"
-#include "conclave/shipper/shipper.hpp"
+#include "conclave/backup/archive_names.hpp"
+#include "conclave/backup/key.hpp"
+#include "conclave/archive/shipper.hpp"
 #include "written_log.hpp"
 
 namespace conclave::restore_test {

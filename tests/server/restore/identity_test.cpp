@@ -2,7 +2,7 @@
 #include <filesystem>
 
 #include "conclave/archive/archive.hpp"
-#include "conclave/backup_core/segment.hpp"
+#include "conclave/backup/segment.hpp"
 #include "conclave/restore/archive_source.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "../scheduler_core/zones.hpp"
+#include "../examples/scheduler/core/zones.hpp"
 #include "conclave/scheduler_core/keys.hpp"
 #include "conclave/scheduler_core/schedule.hpp"
 #include "conclave/test/watch_checker.hpp"

@@ -1,4 +1,4 @@
-#include "conclave/grpc_core/status.hpp"
+#include "conclave/http_core/grpc_status.hpp"
 
 namespace conclave::grpc {
 

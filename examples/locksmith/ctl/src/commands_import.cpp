@@ -2,7 +2,7 @@
 
 #include "commands.hpp"
 #include "conclave/locksmith/adoption.hpp"
-#include "conclave/locksmith_report/text.hpp"
+#include "conclave/command_line/text.hpp"
 #include "old_spelling.hpp"
 
 namespace conclave::locksmith::ctl {
@@ -18,8 +18,8 @@ int run_import(Session& session, const std::string& path) {
   if (!adopted) return report_error(adopted.error());
   Group group = session.group();
   return show_changed(session, group,
-                      "group " + group.name() + " has " + report::count_text(old->max, "slot") + " and " +
-                          report::count_text(old->holders.size(), "holder") + " now\n");
+                      "group " + group.name() + " has " + terminal::count_text(old->max, "slot") + " and " +
+                          terminal::count_text(old->holders.size(), "holder") + " now\n");
 }
 
 }  // namespace

@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "commands.hpp"
-#include "conclave/locksmith_report/text.hpp"
+#include "conclave/command_line/text.hpp"
 
 namespace conclave::locksmith::ctl {
 namespace {
@@ -14,9 +14,9 @@ using report::Json;
 std::string worry_of(const GroupView& view, WallMillis now) {
   if (view.broken) return "the group's record cannot be read";
   if (const auto late = report::overdue(view, now); late > 0)
-    return report::count_text(late, "holder is", "holders are") + " overdue";
+    return terminal::count_text(late, "holder is", "holders are") + " overdue";
   if (const auto stuck = machines_that_need_a_person(view); stuck > 0)
-    return report::count_text(stuck, "machine needs", "machines need") + " a person";
+    return terminal::count_text(stuck, "machine needs", "machines need") + " a person";
   return {};
 }
 

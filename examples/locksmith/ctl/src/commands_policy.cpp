@@ -4,7 +4,7 @@
 
 #include "commands.hpp"
 #include "conclave/locksmith_core/policy.hpp"
-#include "conclave/locksmith_report/text.hpp"
+#include "conclave/command_line/text.hpp"
 
 namespace conclave::locksmith::ctl {
 namespace {
@@ -112,10 +112,10 @@ int show_changed(Session& session, Group& group, const std::string& text) {
     print_json(report::json_of(*view, viewer));
     return exit_ok;
   }
-  print(text.empty() ? report::policy_text(*view, session.look()) : report::clean(text.substr(0, text.size() - 1)) + "\n");
+  print(text.empty() ? report::policy_text(*view, session.look()) : terminal::clean(text.substr(0, text.size() - 1)) + "\n");
   if (over_committed(*view) > 0)
     complain("group " + group.name() + " is over-committed by " + std::to_string(over_committed(*view)) + ": " +
-             report::count_text(view->slots.size(), "machine holds", "machines hold") +
+             terminal::count_text(view->slots.size(), "machine holds", "machines hold") +
              " a slot; they keep it until they are done");
   return exit_ok;
 }

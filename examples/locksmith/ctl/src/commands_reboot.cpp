@@ -2,7 +2,7 @@
 #include <nlohmann/json.hpp>
 
 #include "commands.hpp"
-#include "conclave/locksmith_report/text.hpp"
+#include "conclave/command_line/text.hpp"
 #include "daemon/src/logind.hpp"
 
 namespace conclave::locksmith::ctl {
@@ -67,7 +67,7 @@ int run_reboot(Session& session, const RebootFlags& flags, bool is_superuser) {
     print_json(
         {{"group", group.name()}, {"machine", claim->machine}, {"rebooting", true}, {"token", attempt->slot->token.value()}});
   else
-    print(report::clean(claim->machine) + " reboots now; fencing token " + to_string(attempt->slot->token) + "\n");
+    print(terminal::clean(claim->machine) + " reboots now; fencing token " + to_string(attempt->slot->token) + "\n");
   return exit_ok;
 }
 

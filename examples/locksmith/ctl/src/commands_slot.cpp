@@ -3,7 +3,7 @@
 
 #include "commands.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
-#include "conclave/locksmith_report/text.hpp"
+#include "conclave/command_line/text.hpp"
 #include "interrupt.hpp"
 
 namespace conclave::locksmith::ctl {
@@ -66,8 +66,8 @@ int run_lock(Session& session, const SlotFlags& flags) {
   if (!attempt->slot) return refuse("no slot for " + name_of_machine(*claim) + ": " + attempt->why_not);
   if (session.json()) return exit_ok;
   const SlotView& slot = *attempt->slot;
-  print(report::clean(name_of_machine(*claim)) +
-        (attempt->had_it ? " holds a slot already, since " + report::time_text(slot.claim.at) : " holds a slot now") +
+  print(terminal::clean(name_of_machine(*claim)) +
+        (attempt->had_it ? " holds a slot already, since " + terminal::time_text(slot.claim.at) : " holds a slot now") +
         "; fencing token " + to_string(slot.token) + "\n");
   return exit_ok;
 }
@@ -76,7 +76,7 @@ int show_unlocked(Session& session, const std::string& machine, bool unlocked, c
   if (session.json())
     print_json({{"group", session.group_name()}, {"machine", machine}, {"unlocked", unlocked}});
   else
-    print(report::clean(machine) + (unlocked ? what : " holds no slot\n"));
+    print(terminal::clean(machine) + (unlocked ? what : " holds no slot\n"));
   return exit_ok;
 }
 
@@ -103,7 +103,7 @@ int warn_of_eviction(Session& session, Group& group, const std::string& id) {
   const SlotView* const slot = slot_of(*view, id);
   if (slot == nullptr) return show_unlocked(session, id, false, "");
   const std::string state = report::state_text(*view, id);
-  return refuse(name_of_machine(slot->claim) + " holds a slot since " + report::time_text(slot->claim.at) +
+  return refuse(name_of_machine(slot->claim) + " holds a slot since " + terminal::time_text(slot->claim.at) +
                 (slot->claim.reason.empty() ? "" : " (" + slot->claim.reason + ")") +
                 (state.empty() ? "" : ", its daemon is " + state) + "; if it is gone, or in the middle of nothing, say --force");
 }
@@ -131,7 +131,7 @@ int run_need_reboot(Session& session, const SlotFlags& flags) {
   if (session.json())
     print_json({{"group", session.group_name()}, {"machine", id}, {"wished", true}, {"known", listens}});
   else
-    print(report::clean(id) + " is asked to reboot when it may\n");
+    print(terminal::clean(id) + " is asked to reboot when it may\n");
   if (view && !listens)
     complain("no daemon of " + id + " was ever heard in group " + group.name() +
              "; the wish waits for it, and locksmithctl forget takes it back");
@@ -146,7 +146,7 @@ int run_forget(Session& session, const SlotFlags& flags) {
   if (session.json())
     print_json({{"group", session.group_name()}, {"machine", flags.id}, {"forgotten", *forgotten}});
   else
-    print(report::clean(flags.id) + (*forgotten ? " is forgotten\n" : " was not known\n"));
+    print(terminal::clean(flags.id) + (*forgotten ? " is forgotten\n" : " was not known\n"));
   return exit_ok;
 }
 

@@ -12,7 +12,7 @@
 
 #include "conclave/locksmith/zones.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
-#include "conclave/locksmith_report/text.hpp"
+#include "conclave/command_line/text.hpp"
 #include "json_text.hpp"
 #include "old_spelling.hpp"
 
@@ -42,7 +42,7 @@ bool has_unicode() {
   return false;
 }
 
-report::Look look_of_output() {
+terminal::Look look_of_output() {
   if (isatty(STDOUT_FILENO) == 0) return {};
   const std::string terminal = environment("TERM");
   return {terminal_width(), environment("NO_COLOR").empty() && !terminal.empty() && terminal != "dumb", has_unicode()};
@@ -130,7 +130,7 @@ void print(const std::string& text) {
 void print_json(const report::Json& body) { print(report::document(body)); }
 
 void complain(const std::string& text) {
-  const std::string line = "locksmithctl: " + report::clean(text) + "\n";
+  const std::string line = "locksmithctl: " + terminal::clean(text) + "\n";
   std::fwrite(line.data(), 1, line.size(), stderr);
 }
 

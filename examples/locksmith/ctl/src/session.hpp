@@ -7,8 +7,8 @@
 
 #include "conclave/client.hpp"
 #include "conclave/locksmith/groups.hpp"
-#include "conclave/locksmith_report/json.hpp"
-#include "conclave/locksmith_report/render.hpp"
+#include "report/json.hpp"
+#include "report/render.hpp"
 
 /// What all verbs of locksmithctl share: the global flags, the client, how to print, and the exit codes.
 namespace conclave::locksmith::ctl {
@@ -48,16 +48,16 @@ class Session {
   /// Now, from this machine, and with the zone of the policy's windows (UTC and a word on standard error if that is not known
   /// here).
   [[nodiscard]] report::Viewer viewer(const Policy& policy) const;
-  [[nodiscard]] const report::Look& look() const { return look_; }
+  [[nodiscard]] const terminal::Look& look() const { return look_; }
 
  private:
-  Session(GlobalFlags flags, milliseconds timeout, Client client, report::Look look)
+  Session(GlobalFlags flags, milliseconds timeout, Client client, terminal::Look look)
       : flags_(std::move(flags)), timeout_(timeout), client_(std::move(client)), look_(look) {}
 
   GlobalFlags flags_;
   milliseconds timeout_;
   Client client_;
-  report::Look look_;
+  terminal::Look look_;
 };
 
 /// Standard output, whole.

@@ -12,7 +12,7 @@
 #include "commands.hpp"
 #include "conclave/locksmith/zones.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
-#include "conclave/locksmith_report/text.hpp"
+#include "conclave/command_line/text.hpp"
 #include "logind.hpp"
 #include "people.hpp"
 
@@ -111,7 +111,7 @@ void SystemHost::warn_users(std::function<void(bool)> done) {
   const Duration warn_time = options_.agent.life.warn_time;
   const std::string when = duration_text(std::chrono::duration_cast<milliseconds>(warn_time));
   const std::string text =
-      "\r\n*** " + report::clean(options_.agent.machine.host + " reboots in " + when + ": " + reason_) + " (locksmithd) ***\r\n";
+      "\r\n*** " + terminal::clean(options_.agent.machine.host + " reboots in " + when + ": " + reason_) + " (locksmithd) ***\r\n";
   start([warn_time, text, done = std::move(done)](const std::stop_token& stop) -> std::function<void()> {
     const bool anybody = warn_time > Duration::zero() && tell_users(text, logind_patience, stop) > 0;
     return [done, anybody] { done(anybody); };
@@ -157,7 +157,7 @@ void SystemHost::show(const fleet::Shown& shown) {
   std::string line = std::string(name_of(shown.stage));
   for (const std::string& more : {shown.detail, shown.trouble})
     if (!more.empty()) line += ": " + more;
-  line = report::clean(line);  // others' words, on a terminal and among systemd's settings
+  line = terminal::clean(line);  // others' words, on a terminal and among systemd's settings
   if (line != last_line_) std::fprintf(stderr, "locksmithd: %s\n", line.c_str());
   last_line_ = line;
   (void)sd_notify(0, ("STATUS=" + line).c_str());

@@ -1,4 +1,4 @@
-#include "conclave/scheduler_api/answers.hpp"
+#include "conclave/scheduler_http/answers.hpp"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>

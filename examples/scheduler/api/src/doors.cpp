@@ -1,4 +1,4 @@
-#include "conclave/scheduler_api/doors.hpp"
+#include "conclave/scheduler_http/doors.hpp"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "conclave/scheduler_api/feed.hpp"
+#include "conclave/scheduler_http/feed.hpp"
 
 #include <algorithm>
 #include <utility>

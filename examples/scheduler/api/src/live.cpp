@@ -1,7 +1,7 @@
-#include "conclave/scheduler_api/live.hpp"
+#include "conclave/scheduler_http/live.hpp"
 
 #include "conclave/http_core/response.hpp"
-#include "conclave/scheduler_api/answers.hpp"
+#include "conclave/scheduler_http/answers.hpp"
 
 namespace conclave::scheduler::api {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "conclave/http/metrics.hpp"
 #include "conclave/scheduler/board.hpp"
-#include "conclave/scheduler_api/requests.hpp"
+#include "conclave/scheduler_http/requests.hpp"
 #include "conclave/scheduler_http/service.hpp"
 #include "log_follower.hpp"
 #include "streams.hpp"

@@ -1,4 +1,4 @@
-#include "conclave/scheduler_api/requests.hpp"
+#include "conclave/scheduler_http/requests.hpp"
 
 #include <algorithm>
 #include <charconv>

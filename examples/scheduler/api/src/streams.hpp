@@ -8,7 +8,7 @@
 #include <set>
 
 #include "conclave/http/event_stream.hpp"
-#include "conclave/scheduler_api/live.hpp"
+#include "conclave/scheduler_http/live.hpp"
 
 namespace conclave::scheduler::api {
 

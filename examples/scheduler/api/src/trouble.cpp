@@ -1,4 +1,4 @@
-#include "conclave/scheduler_api/trouble.hpp"
+#include "conclave/scheduler_http/trouble.hpp"
 
 #include "conclave/http_core/response.hpp"
 

@@ -9,7 +9,7 @@
 
 #include "conclave/recipes/own/run.hpp"
 #include "conclave/recipes_core/cached_view.hpp"
-#include "conclave/scheduler_api/live.hpp"
+#include "conclave/scheduler_http/live.hpp"
 
 namespace conclave::scheduler::api {
 

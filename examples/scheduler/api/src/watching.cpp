@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "conclave/scheduler_api/answers.hpp"
+#include "conclave/scheduler_http/answers.hpp"
 #include "files.hpp"
 #include "parts.hpp"
 

@@ -4,17 +4,17 @@
 #include <array>
 #include <map>
 
-#include "conclave/locksmith_report/text.hpp"
+#include "conclave/command_line/text.hpp"
 
 namespace conclave::scheduler {
 namespace {
 
-using locksmith::report::clean;
-using locksmith::report::count_text;
-using locksmith::report::shorten;
-using locksmith::report::span_text;
-using locksmith::report::time_text;
-using locksmith::report::width_of;
+using terminal::clean;
+using terminal::count_text;
+using terminal::shorten;
+using terminal::span_text;
+using terminal::time_text;
+using terminal::width_of;
 
 constexpr std::size_t attempts_with_output = 3;
 constexpr std::size_t elements_listed_max = 100;

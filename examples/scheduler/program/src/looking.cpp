@@ -7,7 +7,7 @@
 #include <tuple>
 
 #include "conclave/command_line/output.hpp"
-#include "conclave/locksmith_report/text.hpp"
+#include "conclave/command_line/text.hpp"
 #include "conclave/scheduler_core/agents.hpp"
 #include "for_people.hpp"
 #include "verbs.hpp"
@@ -30,7 +30,7 @@ void print_freeze(const Picture& picture) {
   if (picture.freeze)
     std::printf(
         "FROZEN since %s: %llu of %llu agents vanished together; nothing is taken from them until they return or `unfreeze`\n",
-        locksmith::report::time_text(picture.freeze->since_ms).c_str(), static_cast<unsigned long long>(picture.freeze->gone),
+        terminal::time_text(picture.freeze->since_ms).c_str(), static_cast<unsigned long long>(picture.freeze->gone),
         static_cast<unsigned long long>(picture.freeze->agents));
 }
 

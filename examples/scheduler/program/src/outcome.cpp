@@ -6,7 +6,7 @@
 #include <thread>
 
 #include "bell.hpp"
-#include "conclave/locksmith_report/text.hpp"
+#include "conclave/command_line/text.hpp"
 
 namespace conclave::scheduler {
 namespace {
@@ -64,7 +64,7 @@ int await_outcome(Session& session, const std::vector<std::string>& specs) {
       if (job.record.phase == Phase::succeeded) continue;
       if (code == exit_ok) code = exit_code_of(job.record, last_run(session, *shown, name));
       if (++told > told_max) continue;
-      const std::string reason = locksmith::report::clean(job.record.reason);
+      const std::string reason = terminal::clean(job.record.reason);
       std::fprintf(stderr, "conclave-scheduler: %s is %s: %s\n", name.c_str(), std::string(name_of(job.record.phase)).c_str(),
                    reason.c_str());
     }

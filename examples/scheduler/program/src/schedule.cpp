@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "conclave/command_line/output.hpp"
-#include "conclave/locksmith_report/text.hpp"
+#include "conclave/command_line/text.hpp"
 #include "for_people.hpp"
 #include "spec_flags.hpp"
 #include "verbs.hpp"
@@ -52,7 +52,7 @@ std::vector<std::int64_t> next_times(const ScheduleRecord& record, std::int64_t 
 /// "2026-03-29 03:00 Europe/Berlin"
 std::string local_text(std::int64_t seconds, const std::string& zone) {
   const auto offset = zone_of(zone);
-  const std::string text = locksmith::report::time_text((seconds + (offset ? (*offset)(seconds) : 0)) * 1000);
+  const std::string text = terminal::time_text((seconds + (offset ? (*offset)(seconds) : 0)) * 1000);
   return text.substr(0, text.rfind(':')) + " " + (offset ? zone : "UTC");
 }
 
@@ -134,7 +134,7 @@ int list_schedules(const Session& session, bool as_json) {
     const std::string next = record.paused ? "paused" : times.empty() ? "never" : local_text(times.front(), record.time_zone);
     std::printf("%-24s %-18s %-34s %-34s %s\n", name.c_str(), record.cron.c_str(), next.c_str(),
                 record.last_run.empty() ? "-" : record.last_run.c_str(),
-                locksmith::report::clean(shell_text(record.job.command)).c_str());
+                terminal::clean(shell_text(record.job.command)).c_str());
   }
   if (as_json) std::printf("%s\n", json{{"schedules", all}}.dump().c_str());
   return exit_ok;
@@ -155,7 +155,7 @@ int history(const Session& session, const std::string& name) {
       const JobRecord& record = job->second.record;
       std::string line = job->first + " " + std::string(name_of(record.phase));
       if (record.started_ms != 0 && is_final(record.phase))
-        line += " after " + locksmith::report::span_text(record.changed_ms - record.started_ms);
+        line += " after " + terminal::span_text(record.changed_ms - record.started_ms);
       if (!record.reason.empty()) line += ": " + record.reason;
       lines.emplace_back(record.submitted_ms, std::move(line));
     }
@@ -164,7 +164,7 @@ int history(const Session& session, const std::string& name) {
     return report({Errc::key_not_found, "there is no schedule '" + name + "', and no run of one"});
   std::sort(lines.begin(), lines.end());
   for (const auto& [at_ms, line] : lines)
-    std::printf("%s  %s\n", locksmith::report::time_text(at_ms).c_str(), locksmith::report::clean(line).c_str());
+    std::printf("%s  %s\n", terminal::time_text(at_ms).c_str(), terminal::clean(line).c_str());
   return exit_ok;
 }
 

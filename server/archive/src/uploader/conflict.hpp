@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "conclave/backup_core/history.hpp"
+#include "conclave/backup/history.hpp"
 #include "conclave/base/error.hpp"
 
 namespace conclave::shipper {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "conclave/backup_core/origin.hpp"
+#include "conclave/backup/origin.hpp"
 
 namespace conclave::shipper {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "conclave/backup_core/archive_names.hpp"
-#include "conclave/backup_core/copy_check.hpp"
+#include "conclave/backup/archive_names.hpp"
+#include "conclave/backup/copy_check.hpp"
 #include "target.hpp"
 
 namespace conclave::shipper {

@@ -8,7 +8,7 @@
 #include <string>
 #include <thread>
 
-#include "conclave/backup_core/history.hpp"
+#include "conclave/backup/history.hpp"
 #include "target.hpp"
 
 namespace conclave::shipper {

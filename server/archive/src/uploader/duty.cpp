@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "conclave/backup/times.hpp"
-#include "conclave/backup_core/archive_names.hpp"
+#include "conclave/backup/archive_names.hpp"
 #include "conclave/base/duration_text.hpp"
 
 namespace conclave::shipper {

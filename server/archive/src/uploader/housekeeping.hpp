@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "conclave/backup_core/segment.hpp"
+#include "conclave/backup/segment.hpp"
 #include "inventory.hpp"
 
 namespace conclave::shipper {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "conclave/backup_core/chain.hpp"
+#include "conclave/backup/chain.hpp"
 
 namespace conclave::shipper {
 namespace {

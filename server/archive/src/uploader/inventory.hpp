@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "conclave/archive/archive.hpp"
-#include "conclave/backup_core/archive_names.hpp"
+#include "conclave/backup/archive_names.hpp"
 #include "target.hpp"
 
 namespace conclave::shipper {

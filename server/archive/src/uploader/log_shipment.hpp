@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "conclave/backup_core/segment.hpp"
+#include "conclave/backup/segment.hpp"
 #include "target.hpp"
 
 namespace conclave::shipper {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "conclave/backup_core/segment.hpp"
+#include "conclave/backup/segment.hpp"
 
 namespace conclave::shipper {
 namespace {

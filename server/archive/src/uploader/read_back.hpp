@@ -3,7 +3,7 @@
 #include <deque>
 #include <optional>
 
-#include "conclave/backup_core/copy_check.hpp"
+#include "conclave/backup/copy_check.hpp"
 #include "conflict.hpp"
 #include "inventory.hpp"
 

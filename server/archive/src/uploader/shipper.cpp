@@ -1,4 +1,4 @@
-#include "conclave/shipper/shipper.hpp"
+#include "conclave/archive/shipper.hpp"
 
 #include <pthread.h>
 

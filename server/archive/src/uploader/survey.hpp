@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "conclave/backup_core/segment.hpp"
+#include "conclave/backup/segment.hpp"
 #include "conflict.hpp"
 #include "target.hpp"
 

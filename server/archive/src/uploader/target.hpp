@@ -6,8 +6,8 @@
 #include <string>
 
 #include "conclave/archive/archive.hpp"
-#include "conclave/backup_core/key.hpp"
-#include "conclave/shipper/shipper.hpp"
+#include "conclave/backup/key.hpp"
+#include "conclave/archive/shipper.hpp"
 
 namespace conclave::shipper {
 

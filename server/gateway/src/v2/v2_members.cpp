@@ -31,7 +31,7 @@ http::Handler members_handler(const CallContext& context, RenderMembers render) 
   };
 }
 
-Answer member_list(const engine::ReplyHeader&, const raft::Membership& membership, const MemberUrls& urls) {
+Answer render_members(const engine::ReplyHeader&, const raft::Membership& membership, const MemberUrls& urls) {
   std::string out;
   JsonWriter json(out);
   json.begin_object();
@@ -46,7 +46,7 @@ Answer member_list(const engine::ReplyHeader&, const raft::Membership& membershi
   return done(out + "\n");
 }
 
-Answer leader(const engine::ReplyHeader& header, const raft::Membership& membership, const MemberUrls& urls) {
+Answer render_leader(const engine::ReplyHeader& header, const raft::Membership& membership, const MemberUrls& urls) {
   for (const raft::Member& member : membership.members) {
     if (member.id != header.leader) continue;
     std::string out;
@@ -116,10 +116,10 @@ void add_other_methods(http::Router& router, const std::string& path, const std:
 
 void add_members(http::Router& router, const CallContext& context) {
   const Answer by_ctl{501, "{\"message\":\"conclave: members are added and removed with conclavectl member\"}\n"};
-  router.add("GET", "/v2/members", members_handler(context, member_list));
+  router.add("GET", "/v2/members", members_handler(context, render_members));
   say(router, context, "POST", "/v2/members", by_ctl);
   add_other_methods(router, "/v2/members", "GET,POST");
-  router.add("GET", "/v2/members/leader", members_handler(context, leader));
+  router.add("GET", "/v2/members/leader", members_handler(context, render_leader));
   add_other_methods(router, "/v2/members/leader", "GET");
   for (const char* const method : {"PUT", "DELETE"}) say(router, context, method, "/v2/members/{id}", by_ctl);
   add_other_methods(router, "/v2/members/{id}", "PUT,DELETE");

@@ -1,4 +1,4 @@
-#include "conclave/grpc_core/wire.hpp"
+#include "conclave/http_core/grpc_wire.hpp"
 
 #include "conclave/test/catch.hpp"
 

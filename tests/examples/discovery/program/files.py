@@ -15,7 +15,7 @@ import subprocess
 import sys
 import urllib.request
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "gateway"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "server/gateway"))
 from cluster import Cluster, free_ports  # noqa: E402
 from live import World, until  # noqa: E402
 

@@ -5,10 +5,10 @@
 
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
-#include "output_file.hpp"
-#include "service_file.hpp"
-#include "skydns_record.hpp"
-#include "template_text.hpp"
+#include "render/output_file.hpp"
+#include "agent/service_file.hpp"
+#include "skydns/skydns_record.hpp"
+#include "render/template_text.hpp"
 
 using namespace conclave;
 using namespace conclave::discovery;

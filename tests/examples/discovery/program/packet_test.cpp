@@ -1,6 +1,6 @@
 #include "conclave/discovery_core/services.hpp"
 #include "conclave/test/catch.hpp"
-#include "dns_packet.hpp"
+#include "dns/dns_packet.hpp"
 #include "packets.hpp"
 
 using namespace conclave;

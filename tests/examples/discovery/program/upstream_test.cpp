@@ -9,8 +9,8 @@
 #include <map>
 
 #include "conclave/test/ports.hpp"
-#include "dns_framing.hpp"
-#include "dns_server.hpp"
+#include "dns/dns_framing.hpp"
+#include "dns/dns_server.hpp"
 #include "packets.hpp"
 
 using namespace conclave;

@@ -1,7 +1,7 @@
 #include <nlohmann/json.hpp>
 
-#include "conclave/locksmith_report/json.hpp"
-#include "conclave/locksmith_report/render.hpp"
+#include "report/json.hpp"
+#include "report/render.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/datadriven.hpp"
 

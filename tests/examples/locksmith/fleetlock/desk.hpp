@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "../http/raw_http.hpp"
+#include "raw_http.hpp"
 #include "cluster.hpp"
 #include "conclave/locksmith/groups.hpp"
 #include "conclave/test/certificates.hpp"

@@ -1,8 +1,8 @@
-#include "conclave/scheduler_api/live.hpp"
+#include "conclave/scheduler_http/live.hpp"
 
 #include <nlohmann/json.hpp>
 
-#include "conclave/scheduler_api/answers.hpp"
+#include "conclave/scheduler_http/answers.hpp"
 #include "conclave/scheduler_core/log_tail.hpp"
 #include "conclave/test/catch.hpp"
 

@@ -9,7 +9,7 @@ import pathlib
 import signal
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "dashboard"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "server/monitoring/dashboard"))
 from park import Park, free_ports, until  # noqa: E402
 from webdriver import Browser  # noqa: E402
 

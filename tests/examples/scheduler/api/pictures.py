@@ -8,7 +8,7 @@ import pathlib
 import signal
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "dashboard"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "server/monitoring/dashboard"))
 from page import Browser, Park, free_ports, phase_of, press  # noqa: E402
 
 

@@ -1,6 +1,6 @@
-#include "conclave/scheduler_api/requests.hpp"
+#include "conclave/scheduler_http/requests.hpp"
 
-#include "conclave/scheduler_api/doors.hpp"
+#include "conclave/scheduler_http/doors.hpp"
 #include "conclave/test/catch.hpp"
 
 using namespace conclave;

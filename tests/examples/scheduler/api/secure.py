@@ -12,7 +12,7 @@ import subprocess
 import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "dashboard"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "server/monitoring/dashboard"))
 from park import Park, free_ports, until  # noqa: E402
 from webdriver import Browser  # noqa: E402
 

@@ -47,7 +47,7 @@ TEST_CASE("settings of a service count however they were saved, and a line that 
 }
 
 TEST_CASE("every variable that the help or the manual page names may stand in the settings of a service") {
-  std::ifstream file(CONCLAVE_TEST_DIR "/../../examples/scheduler/man/conclave-scheduler.1");
+  std::ifstream file(CONCLAVE_TEST_DIR "/../../../../examples/scheduler/man/conclave-scheduler.1");
   const std::string page{std::istreambuf_iterator<char>(file), {}};
   const std::size_t of_runs = page.find("\nA run finds\n");  // what runs get is no setting
   REQUIRE(of_runs != std::string::npos);

@@ -16,7 +16,7 @@ import time
 import urllib.error
 import urllib.request
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "gateway"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "server/gateway"))
 from cluster import Cluster, free_ports  # noqa: E402
 from webdriver import Browser  # noqa: E402
 

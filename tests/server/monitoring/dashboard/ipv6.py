@@ -6,7 +6,7 @@
 import pathlib
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "gateway"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "server/gateway"))
 from cluster import Cluster, free_ports  # noqa: E402
 from webdriver import Browser  # noqa: E402
 

@@ -18,9 +18,9 @@ METRIC = re.compile(r"\b(?:conclave|process)_[a-z_]+\b")
 def metrics_of(root):
     """Every name that the sources give to a metric; those of the HTTP server are put together from a prefix."""
     names = set()
-    for path in ("server/telemetry/src/metrics.cpp", "http/src/metrics_process.cpp"):
+    for path in ("server/monitoring/src/metrics.cpp", "common/http/src/metrics_process.cpp"):
         names |= set(re.findall(r'"((?:conclave|process)_[a-z_]+)"', (root / path).read_text()))
-    for rest in re.findall(r'http \+ "([a-z_]+)"', (root / "http/src/metrics.cpp").read_text()):
+    for rest in re.findall(r'http \+ "([a-z_]+)"', (root / "common/http/src/metrics.cpp").read_text()):
         names.add("conclave_http_" + rest)
     return names
 

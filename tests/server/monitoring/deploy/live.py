@@ -19,7 +19,7 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "gateway"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "server/gateway"))
 from check import METRIC, base_of, expressions  # noqa: E402
 from cluster import Cluster, free_ports  # noqa: E402
 

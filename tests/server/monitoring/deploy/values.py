@@ -13,7 +13,7 @@ import sys
 import time
 import urllib.error
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "gateway"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "server/gateway"))
 from cluster import Cluster  # noqa: E402
 from live import coded, get  # noqa: E402
 from transcripts import Stream  # noqa: E402

@@ -1,7 +1,7 @@
 #include <fstream>
 #include <map>
 
-#include "../http/raw_http.hpp"
+#include "raw_http.hpp"
 #include "cluster.hpp"
 #include "conclave/test/catch.hpp"
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 /// Tables for a terminal. Pure: what the terminal can do is told by Look.
-namespace conclave::locksmith::report {
+namespace conclave::terminal {
 
 /// How to print.
 struct Look {
@@ -39,4 +39,4 @@ struct Column {
 [[nodiscard]] std::string table(const std::vector<Column>& columns, const std::vector<std::vector<Cell>>& rows, const Look& look,
                                 std::size_t indent = 0);
 
-}  // namespace conclave::locksmith::report
+}  // namespace conclave::terminal

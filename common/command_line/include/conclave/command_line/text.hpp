@@ -7,7 +7,7 @@
 #include <string_view>
 
 /// Text that came from other machines, made fit for a terminal. Pure.
-namespace conclave::locksmith::report {
+namespace conclave::terminal {
 
 /// The same text on one line, as valid UTF-8, without anything that a terminal would obey: control characters, escape sequences'
 /// first bytes, what turns the direction of writing or takes no room. Each such character and each byte that is no UTF-8 becomes
@@ -27,4 +27,4 @@ namespace conclave::locksmith::report {
 /// "1 machine", "2 machines".
 [[nodiscard]] std::string count_text(std::uint64_t count, std::string_view singular, std::string_view plural = {});
 
-}  // namespace conclave::locksmith::report
+}  // namespace conclave::terminal

@@ -9,7 +9,7 @@
 #include "conclave/http/server.hpp"
 #include "dns_server.hpp"
 #include "dns_service.hpp"
-#include "skydns_mirror.hpp"
+#include "skydns/skydns_mirror.hpp"
 #include "verbs.hpp"
 
 namespace conclave::discovery {

@@ -1,6 +1,6 @@
 #include "skydns_layout.hpp"
 
-#include "conclave/v2_nodes/nodes.hpp"
+#include "conclave/protocol/v2_nodes.hpp"
 #include "skydns_record.hpp"
 
 namespace conclave::discovery {

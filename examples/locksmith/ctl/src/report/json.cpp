@@ -1,9 +1,9 @@
-#include "conclave/locksmith_report/json.hpp"
+#include "report/json.hpp"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "conclave/locksmith_report/text.hpp"
+#include "conclave/command_line/text.hpp"
 
 namespace conclave::locksmith::report {
 namespace {

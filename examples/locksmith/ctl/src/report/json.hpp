@@ -3,7 +3,7 @@
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 
-#include "conclave/locksmith_report/render.hpp"
+#include "report/render.hpp"
 
 /// Groups as JSON: one object on one line, in ASCII. Its fields are a contract that locksmithctl(1) documents: with one "schema"
 /// none is removed, renamed or changed in type; new ones may be added. Times are RFC 3339 in UTC, with the age in seconds beside

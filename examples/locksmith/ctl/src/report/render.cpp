@@ -1,8 +1,8 @@
-#include "conclave/locksmith_report/render.hpp"
+#include "report/render.hpp"
 
 #include <algorithm>
 
-#include "conclave/locksmith_report/text.hpp"
+#include "conclave/command_line/text.hpp"
 
 namespace conclave::locksmith::report {
 namespace {

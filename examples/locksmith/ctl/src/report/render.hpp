@@ -5,10 +5,12 @@
 #include <vector>
 
 #include "conclave/locksmith_core/group_view.hpp"
-#include "conclave/locksmith_report/table.hpp"
+#include "conclave/command_line/table.hpp"
 
 /// Groups as text for people. Each text ends with a newline.
 namespace conclave::locksmith::report {
+
+using namespace terminal;
 
 /// Who looks, and when.
 struct Viewer {

@@ -1,8 +1,8 @@
 #include <algorithm>
 
 #include "conclave/locksmith_core/duration_text.hpp"
-#include "conclave/locksmith_report/render.hpp"
-#include "conclave/locksmith_report/text.hpp"
+#include "report/render.hpp"
+#include "conclave/command_line/text.hpp"
 
 namespace conclave::locksmith::report {
 namespace {

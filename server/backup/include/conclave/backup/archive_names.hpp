@@ -7,7 +7,7 @@
 #include <tuple>
 #include <vector>
 
-#include "conclave/backup_core/history.hpp"
+#include "conclave/backup/history.hpp"
 #include "conclave/base/ids.hpp"
 
 /// The names of the files of a continuous backup. Numbers are 16 hexadecimal digits, so that names sort as they do.

@@ -4,7 +4,7 @@
 #include <optional>
 #include <span>
 
-#include "conclave/backup_core/archive_names.hpp"
+#include "conclave/backup/archive_names.hpp"
 
 /// Which files of a continuous backup a restore needs. The leader checks its backup by the same rules, so that it reports a
 /// healthy backup exactly when a restore would succeed.

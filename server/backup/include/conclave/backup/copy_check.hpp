@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <memory>
 
-#include "conclave/backup_core/sealed.hpp"
+#include "conclave/backup/sealed.hpp"
 #include "conclave/base/ids.hpp"
 
 namespace conclave::backup {

@@ -2,8 +2,8 @@
 
 #include <filesystem>
 
-#include "conclave/backup_core/copy_check.hpp"
-#include "conclave/backup_core/sealed.hpp"
+#include "conclave/backup/copy_check.hpp"
+#include "conclave/backup/sealed.hpp"
 
 /// Copies of the whole state in files of their own: sealed files whose end tells what they hold.
 namespace conclave::backup {

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "conclave/backup_core/key.hpp"
+#include "conclave/backup/key.hpp"
 #include "conclave/base/ids.hpp"
 
 namespace conclave::backup {

@@ -3,7 +3,7 @@
 #include <filesystem>
 #include <memory>
 
-#include "conclave/backup_core/key.hpp"
+#include "conclave/backup/key.hpp"
 
 namespace conclave::backup {
 

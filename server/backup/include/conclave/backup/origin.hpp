@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "conclave/backup_core/key.hpp"
+#include "conclave/backup/key.hpp"
 #include "conclave/raft/types.hpp"
 
 namespace conclave::backup {

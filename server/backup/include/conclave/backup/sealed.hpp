@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "conclave/backup_core/key.hpp"
+#include "conclave/backup/key.hpp"
 #include "conclave/base/bytes.hpp"
 #include "conclave/base/result.hpp"
 #include "conclave/codec/pieces.hpp"

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "conclave/backup_core/archive_names.hpp"
-#include "conclave/backup_core/history.hpp"
-#include "conclave/backup_core/sealed.hpp"
+#include "conclave/backup/archive_names.hpp"
+#include "conclave/backup/history.hpp"
+#include "conclave/backup/sealed.hpp"
 #include "conclave/base/time.hpp"
 #include "conclave/raft/types.hpp"
 

@@ -9,7 +9,7 @@
 
 #include "conclave/base/result.hpp"
 #include "conclave/base/time.hpp"
-#include "conclave/grpc_core/status.hpp"
+#include "conclave/http_core/grpc_status.hpp"
 #include "conclave/http/exchange.hpp"
 
 namespace conclave::grpc {

@@ -5,7 +5,7 @@
 #include <deque>
 #include <string>
 
-#include "conclave/grpc_core/status.hpp"
+#include "conclave/http_core/grpc_status.hpp"
 
 namespace conclave::grpc {
 

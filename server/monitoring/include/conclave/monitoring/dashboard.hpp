@@ -5,7 +5,7 @@
 
 #include "conclave/engine/engine.hpp"
 #include "conclave/http/router.hpp"
-#include "conclave/telemetry/meter.hpp"
+#include "conclave/monitoring/meter.hpp"
 
 namespace conclave::dashboard {
 

@@ -8,7 +8,7 @@
 #include "conclave/grpc/counters.hpp"
 #include "conclave/http/counters.hpp"
 #include "conclave/http/router.hpp"
-#include "conclave/telemetry/meter.hpp"
+#include "conclave/monitoring/meter.hpp"
 #include "conclave/transport/counters.hpp"
 
 namespace conclave::telemetry {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "conclave/archive/archive.hpp"
-#include "conclave/backup_core/key.hpp"
+#include "conclave/backup/key.hpp"
 #include "conclave/restore/state_rows.hpp"
 
 namespace conclave::restore {

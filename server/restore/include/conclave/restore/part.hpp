@@ -6,7 +6,7 @@
 
 #include "conclave/client.hpp"
 #include "conclave/restore/state_rows.hpp"
-#include "conclave/rollback/rollback.hpp"
+#include "conclave/backup/rollback.hpp"
 
 namespace conclave::restore {
 

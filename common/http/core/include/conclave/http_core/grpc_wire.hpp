@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "conclave/base/time.hpp"
-#include "conclave/grpc_core/status.hpp"
+#include "conclave/http_core/grpc_status.hpp"
 
 /// What gRPC writes into the bodies and headers of HTTP/2.
 namespace conclave::grpc {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "conclave/scheduler_api/requests.hpp"
+#include "conclave/scheduler_http/requests.hpp"
 #include "conclave/scheduler_core/agents.hpp"
 #include "conclave/scheduler_core/picture.hpp"
 #include "conclave/scheduler_core/planner.hpp"

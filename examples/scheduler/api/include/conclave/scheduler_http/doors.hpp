@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "conclave/scheduler_api/trouble.hpp"
+#include "conclave/scheduler_http/trouble.hpp"
 
 namespace conclave::scheduler::api {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "conclave/scheduler_api/feed.hpp"
+#include "conclave/scheduler_http/feed.hpp"
 #include "conclave/scheduler_core/agents.hpp"
 #include "conclave/scheduler_core/picture.hpp"
 

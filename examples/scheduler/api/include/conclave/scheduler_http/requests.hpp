@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "conclave/base/ids.hpp"
-#include "conclave/scheduler_api/trouble.hpp"
+#include "conclave/scheduler_http/trouble.hpp"
 #include "conclave/scheduler_core/agents.hpp"
 #include "conclave/scheduler_core/records.hpp"
 

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "conclave/base/error.hpp"
-#include "conclave/grpc_core/status.hpp"
+#include "conclave/http_core/grpc_status.hpp"
 #include "conclave/mvcc/response.hpp"
 
 /// The interfaces of etcd as values: messages of its clients become requests of the engine, and what the engine answers becomes

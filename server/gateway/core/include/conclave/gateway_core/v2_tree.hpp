@@ -10,7 +10,7 @@
 #include "conclave/gateway_core/keep.hpp"
 #include "conclave/gateway_core/v2_request.hpp"
 #include "conclave/mvcc/command.hpp"
-#include "conclave/v2_nodes/nodes.hpp"
+#include "conclave/protocol/v2_nodes.hpp"
 
 /// The tree of the v2 keys API as keys of the replicated store: each node is one key, each change one transaction that compares
 /// what it was decided on, so the index of a change is its revision. The last change stands in a key of its own; its versions are

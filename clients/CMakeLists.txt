@@ -1,0 +1,19 @@
+# The pure half of the C++ client (retries, sequences, watch resume, lease renewal), and its Asio half.
+conclave_layer(session_core)
+conclave_layer(client PUBLIC_LIBS conclave_asio Threads::Threads PRIVATE_LIBS OpenSSL::SSL OpenSSL::Crypto)
+
+# The C ABI over the C++ client, and libconclave.so, which holds everything and exports nothing else.
+conclave_layer(client_c ONE_BATCH OPTIMISE -O1)
+set_target_properties(conclave_client_c PROPERTIES CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
+target_compile_definitions(conclave_client_c PRIVATE CONCLAVE_VERSION="${PROJECT_VERSION}")
+
+file(GLOB_RECURSE c_headers CONFIGURE_DEPENDS c/include/*.h)
+add_library(conclave_shared SHARED)
+target_sources(conclave_shared PRIVATE $<TARGET_OBJECTS:conclave_client_c>
+  PUBLIC FILE_SET HEADERS BASE_DIRS c/include FILES ${c_headers})
+target_link_libraries(conclave_shared PRIVATE conclave_recipes)
+set(symbol_map "${CMAKE_CURRENT_SOURCE_DIR}/c/libconclave.map")
+target_link_options(conclave_shared PRIVATE "LINKER:--version-script=${symbol_map}" LINKER:--no-undefined)
+# The soname changes when a program that was linked before would no longer work: tests/clients/c compares with the recorded interface.
+set_target_properties(conclave_shared PROPERTIES OUTPUT_NAME conclave EXPORT_NAME c LINKER_LANGUAGE CXX
+  VERSION ${PROJECT_VERSION} SOVERSION 0 LINK_DEPENDS "${symbol_map}" LIBRARY_OUTPUT_DIRECTORY "${conclave_BINARY_DIR}/lib")

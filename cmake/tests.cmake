@@ -1,0 +1,120 @@
+# The ways to add a test. None of them drops a test: missing sources stop the configuration, and a missing program fails the test.
+#
+# Tests run three at a time (./dev test). All functions take these options:
+#   TIMEOUT SECONDS   300 unless given
+#   COST SECONDS      for long tests, which then begin first
+#   ALONE             runs with no other beside it, because it bounds time or memory or uses short leases
+#   MEMORY            bounds the memory of a program, which a sanitizer multiplies: ./dev asan and tsan leave it out
+#   IDLE              has no clock, so it runs at idle priority beside the others (idle.cmake)
+
+# conclave_command_test(NAME [OPTION...] COMMAND WORD...). Exit status 77 shows as skipped: it is only for what the system forbids.
+function(conclave_command_test name)
+  cmake_parse_arguments(T "ALONE;MEMORY;IDLE" "TIMEOUT;COST" "COMMAND" ${ARGN})
+  if(T_IDLE)
+    list(PREPEND T_COMMAND ${when_idle})
+  endif()
+  if(NOT T_TIMEOUT)
+    set(T_TIMEOUT 300)
+  endif()
+  if(CONCLAVE_SANITIZE)
+    math(EXPR T_TIMEOUT "${T_TIMEOUT} * 4")
+  endif()
+  add_test(NAME ${name} COMMAND ${T_COMMAND} WORKING_DIRECTORY "${conclave_BINARY_DIR}")
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${T_TIMEOUT} RUN_SERIAL ${T_ALONE} SKIP_RETURN_CODE 77
+    ENVIRONMENT "PYTHONPATH=${conclave_SOURCE_DIR}/tests/support;PYTHONDONTWRITEBYTECODE=1")
+  if(T_COST)
+    set_tests_properties(${name} PROPERTIES COST ${T_COST})
+  endif()
+  if(T_MEMORY)
+    set_tests_properties(${name} PROPERTIES LABELS memory)
+  endif()
+  if(T_IDLE)
+    set_tests_properties(${name} PROPERTIES ${idle_properties} DEPENDS build)
+  endif()
+endfunction()
+
+# conclave_script_test(NAME SCRIPT [OPTION...] [ARGS WORD...]): a Python or shell script, relative to the current folder.
+# Python is Debian's, because the clients that tests try are modules of it.
+function(conclave_script_test name script)
+  cmake_parse_arguments(T "" "" "ARGS" ${ARGN})
+  cmake_path(ABSOLUTE_PATH script NORMALIZE OUTPUT_VARIABLE command)
+  if(NOT EXISTS "${command}")
+    message(FATAL_ERROR "test '${name}' has no script ${command}")
+  endif()
+  if(script MATCHES "\\.py$")
+    list(PREPEND command /usr/bin/python3)
+  endif()
+  conclave_command_test(${name} ${T_UNPARSED_ARGUMENTS} COMMAND ${command} ${T_ARGS})
+endfunction()
+
+# conclave_man_test(NAME FOLDER): the manual pages in FOLDER name every option of their programs.
+function(conclave_man_test name folder)
+  conclave_script_test(${name} "${conclave_SOURCE_DIR}/tests/project/man/pages.sh" ARGS "${conclave_SOURCE_DIR}/${folder}" "${bin}")
+endfunction()
+
+# Defines CONCLAVE_TEST_DIR (the source's own folder) and CONCLAVE_BIN_DIR for those of the sources that use them. Only for those:
+# a path among a file's compiler flags keeps ccache from finding what another clone compiled.
+function(conclave_paths_for)
+  foreach(source IN LISTS ARGN)
+    file(STRINGS "${source}" uses REGEX "CONCLAVE_(TEST|BIN)_DIR" LIMIT_COUNT 1)
+    if(uses)
+      get_filename_component(path "${source}" ABSOLUTE)
+      get_filename_component(folder "${path}" DIRECTORY)
+      set_property(SOURCE "${path}" APPEND PROPERTY COMPILE_DEFINITIONS CONCLAVE_TEST_DIR="${folder}" CONCLAVE_BIN_DIR="${bin}")
+    endif()
+  endforeach()
+endfunction()
+
+# conclave_test(NAME FOLDER [OPTION...] [FILES ...] [LAYERS ...] [INTERNALS LAYER] [LIBS ...] [RUNS PROGRAM...] [FORKS]):
+# the Catch2 program <NAME>_test, from FOLDER/*.cpp.
+#   FILES      only these sources of a folder that has several programs; the last program of the folder gets the rest
+#   LAYERS     the layers that it links, beside tests/support
+#   INTERNALS  a layer whose private headers it may include
+#   RUNS       programs that it starts; it then links the cluster harness of tests/support/processes
+#   FORKS      its cases fork without running another program
+function(conclave_test name folder)
+  cmake_parse_arguments(T "FORKS" "INTERNALS" "FILES;LAYERS;LIBS;RUNS" ${ARGN})
+  set(target ${name}_test)
+  cmake_path(ABSOLUTE_PATH folder NORMALIZE)
+  if(T_FILES)
+    list(TRANSFORM T_FILES PREPEND "${folder}/" OUTPUT_VARIABLE sources)
+    set_property(GLOBAL APPEND PROPERTY CONCLAVE_TAKEN_SOURCES ${sources})
+  else()
+    file(GLOB sources CONFIGURE_DEPENDS "${folder}/*.cpp")
+    get_property(taken GLOBAL PROPERTY CONCLAVE_TAKEN_SOURCES)
+    list(REMOVE_ITEM sources "" ${taken})
+  endif()
+  if(NOT sources)
+    message(FATAL_ERROR "test '${name}' has no sources in ${folder}")
+  endif()
+  add_executable(${target} ${sources})
+  list(TRANSFORM T_LAYERS PREPEND conclave_)
+  target_link_libraries(${target} PRIVATE ${T_LAYERS} conclave_test_main conclave_test_support ${T_LIBS})
+  if(T_INTERNALS)
+    get_target_property(root conclave_${T_INTERNALS} CONCLAVE_FOLDER)
+    target_include_directories(${target} PRIVATE "${root}/src")
+  endif()
+  if(T_RUNS)
+    target_link_libraries(${target} PRIVATE conclave_test_cluster)
+    add_dependencies(${target} ${T_RUNS})
+  endif()
+  conclave_paths_for(${sources})
+  conclave_warnings(${target})
+  conclave_use_precompiled(${target} tests)
+  set(command $<TARGET_FILE:${target}> --order rand --rng-seed time)
+  if(T_FORKS AND CONCLAVE_SANITIZE STREQUAL "thread")  # which cannot follow a process that forks when it has had threads
+    set(command "${conclave_SOURCE_DIR}/tests/support/one_by_one.sh" $<TARGET_FILE:${target}>)
+  endif()
+  if("IDLE" IN_LIST T_UNPARSED_ARGUMENTS)
+    set_target_properties(${target} PROPERTIES CONCLAVE_IDLE ON)
+  endif()
+  conclave_command_test(${name} ${T_UNPARSED_ARGUMENTS} COMMAND ${command})
+endfunction()
+
+# conclave_test_program(NAME SOURCE... LIBS ...): a program that tests start.
+function(conclave_test_program name)
+  cmake_parse_arguments(P "" "" "LIBS" ${ARGN})
+  add_executable(${name} ${P_UNPARSED_ARGUMENTS})
+  target_link_libraries(${name} PRIVATE ${P_LIBS})
+  conclave_warnings(${name})
+endfunction()

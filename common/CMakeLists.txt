@@ -1,0 +1,25 @@
+# Used by the server and by other programs.
+
+# Identifiers, errors, bytes and text.
+conclave_layer(base)
+# The one file of a pure layer that may write to standard error is an object of its own, so that the check can tell it apart.
+set_source_files_properties(base/src/assert.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
+# Name lookup, and TLS contexts that reload their files.
+conclave_layer(net PUBLIC_LIBS conclave_asio OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
+
+# Schemas and frames of the binary protocol, and the layout of etcd v2 keys.
+conclave_layer(protocol)
+file(GLOB schemas CONFIGURE_DEPENDS protocol/schema/*.fbs)
+conclave_flatc(conclave_protocol ${schemas})
+
+if(NOT PROJECT_IS_TOP_LEVEL)
+  return()
+endif()
+
+# HTTP/1.1, HTTP/2 and gRPC's framing as values; the server for them, over Asio.
+conclave_layer(http_core PRIVATE_LIBS ${HTTP_PARSER} ${NGHTTP2})
+conclave_layer(http OPTIMISE -O2 PUBLIC_LIBS conclave_asio PRIVATE_LIBS OpenSSL::SSL OpenSSL::Crypto prometheus-cpp::core)
+
+# What all programs share. Debian's toml++ is compiled: its headers alone would double the time for this layer.
+conclave_layer(command_line OPTIMISE -O1 PUBLIC_LIBS CLI11::CLI11 PRIVATE_LIBS tomlplusplus::tomlplusplus)

@@ -1,7 +1,0 @@
-include(GNUInstallDirs)
-foreach(section 1 5 8)
-  file(GLOB pages CONFIGURE_DEPENDS "*.${section}")
-  if(pages)
-    install(FILES ${pages} DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section})
-  endif()
-endforeach()

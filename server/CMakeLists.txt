@@ -1,0 +1,50 @@
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME server)
+include(../cmake/protoc.cmake)
+
+# Ninja begins with what comes first, so the longest batches come before the short ones, or one processor would wait for them at the end.
+
+# etcd's API: its messages and what they mean to the engine; the services over HTTP and gRPC.
+conclave_protoc(NAME etcd_messages DIR server/gateway/messages)
+conclave_optimise(conclave_etcd_messages -O2)
+conclave_layer(gateway_core OPTIMISE -O2 PUBLIC_LIBS conclave_etcd_messages nlohmann_json::nlohmann_json)
+conclave_layer(gateway ONE_BATCH OPTIMISE -O2)
+
+# gRPC services and calls on the HTTP server, with health and reflection.
+conclave_protoc(NAME grpc_messages DIR server/grpc/messages)
+conclave_optimise(conclave_grpc_messages -O1)
+conclave_layer(grpc OPTIMISE -O2 PUBLIC_LIBS conclave_asio conclave_grpc_messages)
+
+# Options, threads, start and shutdown.
+conclave_program(conclaved app ONE_BATCH OPTIMISE -O1 PRIVATE_LIBS resolv ${SYSTEMD})
+# Versions of keys are allocated on the loop and freed on the state thread; decision 0021 says why that needs this allocator.
+find_library(JEMALLOC jemalloc)
+if(JEMALLOC AND NOT CONCLAVE_SANITIZE)
+  target_link_libraries(conclaved PRIVATE ${JEMALLOC})
+  target_compile_definitions(conclaved PRIVATE CONCLAVE_JEMALLOC)
+endif()
+
+# Consensus; the key-value state machine; the engine that joins them; their encodings; the disk; the network.
+conclave_layer(raft ONE_BATCH)
+conclave_layer(mvcc PRIVATE_LIBS absl::btree absl::flat_hash_set)  # most changes begin here, so it keeps small batches
+conclave_layer(engine ONE_BATCH)
+conclave_layer(codec ONE_BATCH)
+conclave_layer(storage ONE_BATCH PRIVATE_LIBS ${WIREDTIGER} Threads::Threads absl::btree absl::flat_hash_map)
+conclave_layer(transport PUBLIC_LIBS OpenSSL::SSL OpenSSL::Crypto Threads::Threads
+  PRIVATE_LIBS conclave_asio absl::flat_hash_map absl::flat_hash_set)
+
+# Health, metrics and the dashboard.
+conclave_layer(monitoring OPTIMISE -O1)
+conclave_embed_page(monitoring conclave::dashboard)
+
+# Backup formats and files, and rollback of keys; continuous backup to a directory or bucket; data directories from either.
+conclave_layer(backup OPTIMISE -O2 PRIVATE_LIBS OpenSSL::Crypto)
+conclave_layer(archive OPTIMISE -O1 PUBLIC_LIBS Threads::Threads
+  PRIVATE_LIBS CURL::libcurl OpenSSL::Crypto pugixml::pugixml nlohmann_json::nlohmann_json absl::time)
+conclave_program(conclave-restore restore OPTIMISE -O1)
+
+conclave_man_pages(app/man)
+conclave_man_pages(restore/man)
+set(units "${conclave_SOURCE_DIR}/deploy/systemd")
+install(FILES "${units}/conclaved.service" DESTINATION lib/systemd/system)
+install(FILES "${units}/conclaved.sysusers" DESTINATION lib/sysusers.d RENAME conclaved.conf)
+install(FILES "${units}/conclaved.toml" DESTINATION ${CMAKE_INSTALL_DATADIR}/conclave)

@@ -1,0 +1,26 @@
+conclave_test(session_core cpp/core IDLE LAYERS session_core INTERNALS session_core)
+conclave_test(client cpp FORKS LAYERS client)
+
+# The C library: programs compiled as C11 against its header and shared library alone, and run against real members.
+conclave_test(client_c c TIMEOUT 600 COST 40 RUNS conclaved)
+target_compile_definitions(client_c_test PRIVATE CONCLAVE_BIN_DIR="${bin}")
+if(NOT CONCLAVE_SANITIZE)  # neither Python nor valgrind runs what a sanitizer has instrumented
+  target_compile_definitions(client_c_test PRIVATE CONCLAVE_PYTHON="/usr/bin/python3" CONCLAVE_VALGRIND="/usr/bin/valgrind"
+    CONCLAVE_SHARED_LIBRARY="$<TARGET_FILE:conclave_shared>")
+endif()
+file(GLOB programs CONFIGURE_DEPENDS c/programs/*.c c/programs/*.cpp)
+foreach(program IN LISTS programs)
+  cmake_path(GET program STEM stem)
+  add_executable(c_${stem} "${program}")
+  target_link_libraries(c_${stem} PRIVATE conclave_shared Threads::Threads)
+  target_compile_options(c_${stem} PRIVATE -Wall -Wextra -pedantic -Werror)
+  set_target_properties(c_${stem} PROPERTIES C_STANDARD 11 C_STANDARD_REQUIRED ON C_EXTENSIONS OFF RUNTIME_OUTPUT_DIRECTORY "${bin}/client_c")
+  add_dependencies(client_c_test c_${stem})
+endforeach()
+
+# The exported symbols and the binary interface, against the record in clients/c/abi.
+conclave_script_test(client_c_abi c/abi.py ARGS --cc "${CMAKE_C_COMPILER}" $<TARGET_FILE:conclave_shared>)
+conclave_script_test(client_c_abi_checker c/abi.py ARGS --cc "${CMAKE_C_COMPILER}" --self-test)
+
+# The reference pages of C and C++ are complete and free of warnings.
+conclave_script_test(doxygen "${conclave_SOURCE_DIR}/docs/doxygen/check.sh" ARGS doxygen)

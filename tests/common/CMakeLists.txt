@@ -1,0 +1,7 @@
+conclave_test(base base IDLE LAYERS base)
+conclave_test(net net LAYERS net)
+conclave_test(protocol protocol IDLE LAYERS protocol)
+conclave_test(grpc_core http/core IDLE FILES wire_test.cpp LAYERS http_core)
+conclave_test(http_core http/core IDLE LAYERS http_core)
+conclave_test(http http LAYERS http LIBS conclave_test_http ${NGHTTP2})
+conclave_test(command_line command_line IDLE LAYERS command_line)

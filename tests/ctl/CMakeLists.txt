@@ -1,0 +1,6 @@
+# conclavectl as people and scripts use it: commands, pipes, a terminal.
+foreach(part access commands pipes reach terminal completion)
+  conclave_script_test(ctl_${part} ${part}_test.py TIMEOUT 600 ARGS "${bin}")
+endforeach()
+set_tests_properties(ctl_commands PROPERTIES COST 40)
+conclave_script_test(ctl_man man_test.py ARGS $<TARGET_FILE:conclavectl> "${conclave_SOURCE_DIR}/ctl/man/conclavectl.1")

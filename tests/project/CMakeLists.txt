@@ -1,0 +1,86 @@
+# The project as a whole: its rules, documentation, samples, packages and ./dev.
+set(tree "${conclave_SOURCE_DIR}")
+
+# Rules that the compiler does not check; the scripts say which.
+conclave_script_test(tree lint/check_tree.py ARGS "${tree}")
+conclave_script_test(tree_checker lint/check_tree.py ARGS --self-test)
+get_property(pure_archives GLOBAL PROPERTY CONCLAVE_PURE_LAYERS)
+list(TRANSFORM pure_archives REPLACE "(.+)" "\\1=$<TARGET_FILE:conclave_\\1>")
+conclave_script_test(purity lint/check_purity.py ARGS ${pure_archives})
+conclave_script_test(purity_checker lint/check_purity.py ARGS --self-test)
+conclave_script_test(lint lint/lint.sh)
+
+# The options of all programs, in one program.
+conclave_test(command_lines command_lines IDLE
+  LAYERS command_line app restore ctl load scheduler_program discovery_program locksmithctl locksmith_daemon locksmith_fleetlock)
+target_include_directories(command_lines_test PRIVATE "${tree}")
+
+# The sample programs of the clients and the recipes, compiled as their users compile them.
+conclave_test(examples samples RUNS conclaved)
+target_compile_definitions(examples_test PRIVATE CONCLAVE_BIN_DIR="${bin}")
+function(conclave_samples prefix pattern library)
+  file(GLOB sources CONFIGURE_DEPENDS "${tree}/${pattern}")
+  foreach(source IN LISTS sources)
+    cmake_path(GET source STEM stem)
+    set(sample example_${prefix}_${stem})
+    add_executable(${sample} "${source}")
+    target_link_libraries(${sample} PRIVATE ${library})
+    target_compile_options(${sample} PRIVATE -Wall -Wextra -pedantic -Werror)
+    set_target_properties(${sample} PROPERTIES OUTPUT_NAME ${prefix}_${stem} C_STANDARD 11 C_EXTENSIONS OFF
+      RUNTIME_OUTPUT_DIRECTORY "${bin}/examples")
+    add_dependencies(examples_test ${sample})
+  endforeach()
+endfunction()
+conclave_samples(cpp "clients/cpp/examples/*.cpp" conclave_client)
+conclave_samples(c "clients/c/examples/*.c" conclave_shared)
+conclave_samples(recipes "recipes/examples/*.cpp" conclave_recipes)
+# g++ 12 takes Asio's coroutine frames, which have their own new and delete, for a mismatch when it inlines only one.
+target_compile_options(example_cpp_awaits PRIVATE -Wno-mismatched-new-delete)
+
+# Every command of the documentation, as it stands there.
+file(GLOB pages CONFIGURE_DEPENDS RELATIVE "${tree}" "${tree}/docs/*.md" "${tree}/examples/*/README.md")
+foreach(page README.md ${pages})
+  string(REGEX REPLACE "^docs/|\\.md$" "" name "${page}")
+  string(REPLACE "/" "_" name "docs_${name}")
+  conclave_script_test(${name} docs/page.py TIMEOUT 150 ARGS "${bin}" "${tree}/${page}")
+endforeach()
+conclave_script_test(docs_operations_commands docs/operations.py ALONE ARGS "${bin}")
+conclave_script_test(docs_links docs/links.py ARGS "${tree}")
+conclave_script_test(docs_changing_steps docs/changing.py ARGS "${bin}")
+
+conclave_script_test(deploy_units packaging/units.py ARGS "${tree}")
+conclave_script_test(deploy_maintainer_scripts packaging/maintainer_scripts.py ARGS "${tree}")
+foreach(part progress one_build first_run)
+  conclave_script_test(dev_${part} dev/${part}.sh TIMEOUT 60 ARGS "${tree}")
+endforeach()
+
+# The rest compiles or installs, and runs nothing that a sanitizer could watch.
+if(CONCLAVE_SANITIZE)
+  return()
+endif()
+
+# Headers compile alone: those that are installed, and in a build without batches those of every layer.
+if(CONCLAVE_UNITY)
+  set(alone_headers conclave_package_verify_interface_header_sets)
+  # Without batches clang-tidy would read the same headers for each file.
+  conclave_script_test(tidy lint/lint.sh IDLE ARGS --tidy "${conclave_BINARY_DIR}")
+  set_tests_properties(tidy PROPERTIES RESOURCE_LOCK ninja)
+else()
+  set(alone_headers all_verify_interface_header_sets)
+endif()
+conclave_command_test(headers IDLE COMMAND "${CMAKE_COMMAND}" --build "${conclave_BINARY_DIR}" --target ${alone_headers})
+set_tests_properties(headers PROPERTIES RESOURCE_LOCK ninja)
+
+# Programs use what is installed.
+conclave_script_test(packaging_library packaging/library.sh COST 50
+  ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${CMAKE_CXX_COMPILER}" "${CMAKE_C_COMPILER}")
+set_tests_properties(packaging_library PROPERTIES ${idle_properties})
+conclave_script_test(packaging_programs packaging/programs.sh TIMEOUT 600 ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${PROJECT_VERSION}")
+conclave_script_test(packaging_debian packaging/debian.sh TIMEOUT 600 COST 100 ARGS "${conclave_BINARY_DIR}")
+
+conclave_script_test(dev_second_clone dev/second_clone.sh IDLE ARGS "${tree}")
+
+# The builds with sanitizers are seldom made, so at least their configuration is.
+foreach(preset asan tsan)
+  conclave_command_test(preset_${preset} COMMAND "${CMAKE_COMMAND}" -S "${tree}" --preset ${preset} -B "${CMAKE_CURRENT_BINARY_DIR}/preset_${preset}")
+endforeach()
