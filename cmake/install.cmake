@@ -62,7 +62,8 @@ install(TARGETS conclave_shared EXPORT conclave_c
   FILE_SET HEADERS DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development)
 
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/conclave)
-write_basic_package_version_file("${conclave_BINARY_DIR}/conclaveConfigVersion.cmake" COMPATIBILITY SameMinorVersion)
+# Releases keep the API of earlier ones, so find_package(conclave 0.1) accepts 0.2.
+write_basic_package_version_file("${conclave_BINARY_DIR}/conclaveConfigVersion.cmake" COMPATIBILITY SameMajorVersion)
 install(FILES "${CMAKE_CURRENT_LIST_DIR}/conclaveConfig.cmake" "${conclave_BINARY_DIR}/conclaveConfigVersion.cmake"
   DESTINATION ${package_dir} COMPONENT development)
 install(EXPORT conclave FILE conclaveTargets.cmake NAMESPACE conclave:: DESTINATION ${package_dir} COMPONENT development)
