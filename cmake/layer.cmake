@@ -28,7 +28,7 @@ function(conclave_layer name)
     message(FATAL_ERROR "layer '${name}' has no sources in ${root}/src")
   endif()
   add_library(${target} STATIC ${sources})
-  if(headers)
+  if(IS_DIRECTORY "${root}/include")
     target_sources(${target} PUBLIC FILE_SET HEADERS BASE_DIRS "${root}/include" FILES ${headers})
     target_include_directories(${target} PRIVATE "${root}/src")
   else()  # a program, whose headers only its main() and its tests include
