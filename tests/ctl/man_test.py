@@ -13,9 +13,11 @@ def help_of(ctl, verb):
 def verbs_of(ctl, verb=()):
     """All verbs with what their help says."""
     text = help_of(ctl, verb)
-    inner = re.findall(r"^  ([a-z-]+) ", text.partition("Subcommands:\n")[2], re.M)
-    if not inner:
+    if not re.search(r"^Usage: .*SUBCOMMAND", text, re.M):
         return {" ".join(verb): text}
+    offered = subprocess.run([ctl, "__complete", *verb, ""], capture_output=True, text=True, check=True).stdout
+    inner = re.findall(r"^([a-z-]+)\t", offered, re.M)
+    assert inner, verb
     found = {}
     for name in inner:
         found.update(verbs_of(ctl, (*verb, name)))

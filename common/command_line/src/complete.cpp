@@ -1,9 +1,11 @@
 #include "conclave/command_line/complete.hpp"
 
-#include <cstdlib>
+#include <algorithm>
 #include <utility>
 
 #include "conclave/command_line/output.hpp"
+#include "conclave/command_line/parse.hpp"
+#include "help.hpp"
 
 namespace conclave::command_line {
 namespace {
@@ -33,9 +35,11 @@ void set(CLI::Option& option, const std::string& value) {
 }
 
 void set_from_environment(CLI::App& app) {
-  for (CLI::Option* option : app.get_options())
-    if (const char* const value = option->get_envname().empty() ? nullptr : std::getenv(option->get_envname().c_str()))
-      set(*option, value);
+  for (CLI::Option* option : app.get_options()) {
+    const std::vector<std::string> names = variables_of(*option);
+    const auto name = std::ranges::find_if(names, [](const std::string& one) { return process_environment(one).has_value(); });
+    if (name != names.end()) set(*option, *process_environment(*name));
+  }
 }
 
 /// Takes one word that is complete.
@@ -66,21 +70,8 @@ struct Offers {
   }
 };
 
-/// "TEXT:{simple,json}" and "TEXT:value in {l->linearizable,...}" name all values that there are.
-void offer_choices(Offers& offers, const std::string& type) {
-  const std::size_t open = type.find('{');
-  const std::size_t close = type.find('}', open);
-  if (close == std::string::npos) return;
-  for (std::size_t at = open + 1; at < close;) {
-    const std::size_t comma = std::min(type.find(',', at), close);
-    const std::string choice = type.substr(at, comma - at);
-    offers.add(choice.substr(0, choice.find("->")));
-    at = comma + 1;
-  }
-}
-
 void offer_values(Offers& offers, const Place& place, const CLI::Option& option, const KnownValues& values) {
-  offer_choices(offers, option.get_type_name());
+  for (const std::string& choice : choices_in(option.get_type_name())) offers.add(choice);
   if (!values) return;
   std::string verbs;
   for (std::size_t i = 1; i < place.verbs.size(); ++i) verbs += (i == 1 ? "" : " ") + place.verbs[i]->get_name();

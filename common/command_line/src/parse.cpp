@@ -2,17 +2,126 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 #include <cstdint>
+#include <cstdlib>
+#include <filesystem>
 #include <iostream>
+#include <map>
+#include <utility>
 
+#include "conclave/base/duration_text.hpp"
 #include "conclave/command_line/complete.hpp"
 #include "conclave/command_line/output.hpp"
-#include "marks.hpp"
+#include "help.hpp"
 
 namespace conclave::command_line {
 namespace {
 
 constexpr int exit_usage = 2;
+
+/// Escapes an argument that CLI11 would change. It is removed before a callback sees the argument.
+constexpr char mark = '\x01';
+
+std::string value_with_mark(std::string_view value) {
+  const bool changes = value.starts_with('[') || value == "++" || value.starts_with(mark);
+  return (changes ? std::string(1, mark) : std::string()).append(value);
+}
+
+std::string without_mark(std::string word) {
+  if (word.starts_with(mark)) word.erase(0, 1);
+  return word;
+}
+
+CLI::App* verb_in(CLI::App& app, const std::string& word) {
+  for (CLI::App* verb : app.get_subcommands([](CLI::App*) { return true; }))
+    if (verb->check_name(word)) return verb;
+  return nullptr;
+}
+
+/// The option that is called that, "-n" or "--name", for the last of these verbs or one that it belongs to; null: there is none.
+const CLI::Option* option_of(const std::vector<CLI::App*>& verbs, const std::string& name) {
+  for (auto verb = verbs.rbegin(); verb != verbs.rend(); ++verb)
+    if (const CLI::Option* option = (*verb)->get_option_no_throw(name)) return option;
+  return nullptr;
+}
+
+/// How many words there must be that belong to no option.
+int words_needed(const CLI::App& verb) {
+  int needed = 0;
+  for (const CLI::Option* option : verb.get_options())
+    if (option->get_positional() && option->get_required()) needed += option->get_items_expected_min();
+  return needed;
+}
+
+struct Flag {
+  std::string name;       ///< with its dashes
+  std::string separator;  ///< "=" or nothing
+  std::string value;
+};
+/// Nothing if the word is none.
+std::optional<Flag> flag_of(const std::string& word) {
+  if (word.size() < 2 || word[0] != '-') return std::nullopt;
+  if (word[1] != '-') return Flag{word.substr(0, 2), "", word.substr(2)};
+  const std::size_t equals = word.find('=');
+  if (equals == std::string::npos) return Flag{word, "", ""};
+  return Flag{word.substr(0, equals), "=", word.substr(equals + 1)};
+}
+
+struct Marked {
+  std::vector<std::string> words;
+  CLI::App* verb = nullptr;                          ///< the innermost verb
+  std::optional<int> before_dashes;                  ///< number of positional arguments before "--", if there is a "--"
+  std::map<const CLI::Option*, std::string> values;  ///< the flags that were given, each with its last value
+};
+
+/// Escapes the arguments, and repeats the name of a list option before each of its values.
+Marked with_marks(CLI::App& app, const std::vector<std::string>& words) {
+  std::vector<std::string> marked;
+  std::vector<CLI::App*> verbs = {&app};
+  std::optional<int> before_dashes;
+  std::map<const CLI::Option*, std::string> values;
+  const CLI::Option* option = nullptr;
+  bool only_values = false;  // after "--"
+  bool value_next = false;   // after an option that takes one
+  std::string list;          // "--tag" after "--tag a", if b is a tag as well
+  int plain = 0;             // words of the last verb that belong to no option
+  for (const std::string& word : words) {
+    if (std::exchange(value_next, false) || only_values) {
+      if (!only_values) values[option] = word;
+      marked.push_back(value_with_mark(word));
+    } else if (word == "--") {
+      only_values = true;
+      before_dashes = plain;
+      marked.push_back(word);
+    } else if (const auto flag = flag_of(word)) {
+      option = option_of(verbs, flag->name);
+      values[option] = flag->value;
+      list = option != nullptr && option->get_allow_extra_args() ? flag->name : std::string();
+      if (option == nullptr || option->get_items_expected_max() == 0) {
+        marked.push_back(value_with_mark(word));
+        continue;
+      }
+      value_next = flag->separator.empty() && flag->value.empty();
+      // An option without a value after its "=" would take the next word.
+      const bool empty = flag->value.empty() && !flag->separator.empty();
+      marked.push_back(flag->name + flag->separator + (empty ? std::string(1, mark) : value_with_mark(flag->value)));
+    } else if (CLI::App* verb = verb_in(*verbs.back(), word)) {
+      verbs.push_back(verb);
+      plain = 0;
+      list.clear();
+      marked.push_back(word);
+    } else if (!list.empty() && plain >= words_needed(*verbs.back())) {
+      marked.push_back(list);
+      marked.push_back(value_with_mark(word));
+    } else {
+      ++plain;
+      list.clear();
+      marked.push_back(value_with_mark(word));
+    }
+  }
+  return {std::move(marked), verbs.back(), before_dashes, std::move(values)};
+}
 
 bool is_list(const CLI::Option& option) { return option.get_expected_max() == CLI::detail::expected_max_vector_size; }
 
@@ -58,6 +167,7 @@ void prepare(CLI::Option& option) {
 }
 
 void prepare(CLI::App& app) {
+  app.formatter(help_formatter());
   for (CLI::Option* option : app.get_options()) prepare(*option);
   for (CLI::App* verb : app.get_subcommands([](CLI::App*) { return true; })) prepare(*verb);
 }
@@ -108,18 +218,110 @@ std::string without_jargon(const std::string& text) {
   if (word.starts_with("Check ")) word.erase(0, 6);
   for (const char* const joint : {" value in ", " not in "}) {
     if (!word.ends_with(joint)) continue;
-    std::string choices;
-    for (const std::string& choice : CLI::detail::split(text.substr(open + 1, close - open - 1), ','))
-      choices += (choices.empty() ? "" : ", ") + choice.substr(0, choice.find("->"));
+    const std::string choices = CLI::detail::join(choices_in(text), ", ");
     return text.substr(0, colon) + ": '" + word.substr(0, word.size() - std::string(joint).size()) + "' is none of " + choices;
   }
   return text;
 }
 
+bool is_shared_variable(const std::string& name, const Sources& sources) {
+  return name.starts_with("CONCLAVE_") && sources.known.prefix != "CONCLAVE_";
+}
+
+/// Finds the values of options that no flag has set.
+class Fallbacks {
+ public:
+  Fallbacks(CLI::App& app, const Marked& marked, Sources& sources) : app_(app), marked_(marked), sources_(sources) {}
+
+  void read_files() {
+    KnownSettings known = known_settings();
+    for (const Sources::File& file : sources_.files) {
+      const CLI::Option* const option = app_.get_option("--" + file.flag);
+      std::erase(known.flags, file.flag);
+      std::string path;
+      if (const auto given = marked_.values.find(option); given != marked_.values.end())
+        path = given->second;
+      else if (const auto found = find(*option, true))
+        path = found->values.back();
+      std::error_code ignored;
+      if (path.empty() || (file.may_be_missing && !std::filesystem::exists(path, ignored))) continue;
+      auto settings = read_settings(path, file.kind, known);
+      if (!settings) throw CLI::FileError(settings.error().context);
+      // An empty value counts as unset, as it does in the environment.
+      if (file.kind == FileKind::variables)
+        std::erase_if(*settings, [](const auto& setting) { return setting.second.values.back().empty(); });
+      files_.push_back(std::move(*settings));
+    }
+  }
+
+  void apply(CLI::App& verb) {
+    for (CLI::Option* option : verb.get_options()) {
+      if (marked_.values.contains(option) || option->get_lnames().empty()) continue;
+      const auto found = find(*option, &verb == &app_ && is_setting(*option));
+      if (!found) continue;
+      for (const std::string& value : found->values) option->add_result(value_with_mark(value));
+      sources_.used[option->get_lnames().front()] = *found;
+    }
+    for (CLI::App* inner : verb.get_subcommands([](CLI::App*) { return true; })) apply(*inner);
+  }
+
+ private:
+  [[nodiscard]] bool is_setting(const CLI::Option& option) const {
+    return &option != app_.get_help_ptr() && &option != app_.get_version_ptr() && !option.get_group().empty();
+  }
+
+  [[nodiscard]] KnownSettings known_settings() const {
+    KnownSettings known = sources_.known;
+    for (const CLI::Option* option : app_.get_options()) {
+      if (!is_setting(*option) || option->get_lnames().empty()) continue;
+      known.flags.insert(known.flags.end(), option->get_lnames().begin(), option->get_lnames().end());
+      for (const std::string& name : variables_of(*option))
+        if (!is_shared_variable(name, sources_)) known.also.emplace_back(name, option->get_lnames().front());
+    }
+    return known;
+  }
+
+  [[nodiscard]] std::optional<Setting> find_variable(const std::vector<std::string>& names, bool shared) const {
+    for (const std::string& name : names) {
+      if (is_shared_variable(name, sources_) != shared) continue;
+      if (const auto value = sources_.environment(name); value && !value->empty()) return Setting{{*value}, name};
+    }
+    return std::nullopt;
+  }
+
+  [[nodiscard]] std::optional<Setting> find(const CLI::Option& option, bool is_top_level) const {
+    std::vector<std::string> names;
+    if (is_top_level && !sources_.known.prefix.empty())
+      for (const std::string& name : option.get_lnames()) names.push_back(variable_name(sources_.known.prefix, name));
+    for (std::string& name : variables_of(option)) names.push_back(std::move(name));
+    if (auto own = find_variable(names, false)) return own;
+    for (const Settings& file : files_)
+      for (const std::string& name : option.get_lnames())
+        if (const auto found = file.find(name); is_top_level && found != file.end() && !found->second.values.empty())
+          return found->second;
+    return find_variable(names, true);
+  }
+
+  CLI::App& app_;
+  const Marked& marked_;
+  Sources& sources_;
+  std::vector<Settings> files_;
+};
+
+CLI::Option* add_duration_option(CLI::App& app, const std::string& names, const std::function<void(milliseconds)>& set,
+                                 const std::string& help, milliseconds unit) {
+  const auto read = [set, unit](const std::string& text) { set(*parse_duration_in(text, unit)); };
+  const auto check = [unit](std::string& text) {
+    const auto span = parse_duration_in(text, unit);
+    return span ? std::string() : span.error().context;
+  };
+  return app.add_option_function<std::string>(names, read, help)->check(validator_of(check))->type_name("DURATION");
+}
+
 }  // namespace
 
-void parse(CLI::App& app, const std::vector<std::string>& words) {
-  // A shell that completes is answered as people are who ask for the version: with a text and success.
+void parse(CLI::App& app, const std::vector<std::string>& words, Sources& sources) {
+  // A completion request ends as --version does: with a text and success.
   if (auto lines = completions(app, words)) {
     lines->erase(lines->find_last_not_of('\n') + 1);
     throw CLI::CallForVersion(*lines, 0);
@@ -127,12 +329,70 @@ void parse(CLI::App& app, const std::vector<std::string>& words) {
   Marked marked = with_marks(app, words);
   if (marked.before_dashes) leave_to_list(*marked.verb, *marked.before_dashes);
   prepare(app);
-  std::reverse(marked.words.begin(), marked.words.end());  // as CLI11 takes them
-  app.parse(std::move(marked.words));
+  // A broken file must not hide the help.
+  const bool wants_text = std::ranges::any_of(marked.values, [](const auto& given) {
+    return given.first != nullptr && (given.first->check_lname("help") || given.first->check_lname("version"));
+  });
+  Fallbacks fallbacks(app, marked, sources);
+  if (!wants_text) {
+    fallbacks.read_files();
+    fallbacks.apply(app);
+  }
+  std::reverse(marked.words.begin(), marked.words.end());  // CLI11 reads from the back
+  try {
+    app.parse(std::move(marked.words));
+  } catch (const CLI::ParseError& error) {
+    if (error.get_exit_code() == 0) throw;
+    const std::string what = explain(app, error);
+    const std::string with_origin = with_place(sources.used, what);
+    if (with_origin == what || dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr) throw;
+    throw CLI::ValidationError(with_origin);
+  }
+}
+
+void parse(CLI::App& app, const std::vector<std::string>& words) {
+  Sources sources;
+  parse(app, words, sources);
 }
 
 void parse(CLI::App& app, int argc, const char* const* argv) {
   parse(app, std::vector<std::string>(argv + std::min(argc, 1), argv + argc));
+}
+
+std::optional<std::string> process_environment(const std::string& name) {
+  const char* const value = std::getenv(name.c_str());
+  return value == nullptr || *value == '\0' ? std::nullopt : std::optional<std::string>(value);
+}
+
+// CLI11 has room for one name. It finds no variable that is called like a list, and leaves the option to Fallbacks.
+CLI::Option* set_variables(CLI::Option* option, const std::vector<std::string>& names) {
+  return option->envname(CLI::detail::join(names, " ") + (names.empty() ? "" : " "));
+}
+
+std::vector<std::string> variables_of(const CLI::Option& option) {
+  return option.get_envname().empty() ? std::vector<std::string>() : CLI::detail::split(option.get_envname(), ' ');
+}
+
+Result<milliseconds> parse_duration_in(const std::string& text, milliseconds unit) {
+  constexpr double millis_max = 200 * 366 * 86'400'000.0;  // as in parse_duration()
+  char* end = nullptr;
+  const double millis = std::strtod(text.c_str(), &end) * static_cast<double>(unit.count());
+  if (text.empty() || *end != '\0' || !(millis >= 0 && millis <= millis_max)) return parse_duration(text);
+  return milliseconds(std::llround(millis));
+}
+
+CLI::Option* add_duration(CLI::App& app, const std::string& names, milliseconds& value, const std::string& help,
+                          milliseconds unit) {
+  CLI::Option* const option = add_duration_option(
+      app, names, [&value](milliseconds span) { value = span; }, help, unit);
+  return value == milliseconds(0) ? option : option->default_str(duration_text(value));
+}
+
+CLI::Option* add_duration(CLI::App& app, const std::string& names, std::optional<milliseconds>& value, const std::string& help,
+                          milliseconds unit) {
+  CLI::Option* const option = add_duration_option(
+      app, names, [&value](milliseconds span) { value = span; }, help, unit);
+  return value ? option->default_str(duration_text(*value)) : option;
 }
 
 void refuse_empty(CLI::App& app, const std::vector<std::string>& names) {

@@ -24,12 +24,6 @@ std::string flag_form(std::string_view name) {
   return flag;
 }
 
-std::string variable_form(const std::string& prefix, std::string flag) {
-  std::transform(flag.begin(), flag.end(), flag.begin(),
-                 [](char c) { return c == '-' ? '_' : static_cast<char>(c >= 'a' && c <= 'z' ? c - 'a' + 'A' : c); });
-  return prefix + flag;
-}
-
 bool has_small_letter(std::string_view name) {
   return std::any_of(name.begin(), name.end(), [](char c) { return c >= 'a' && c <= 'z'; });
 }
@@ -58,7 +52,7 @@ class Names {
     if (is_ours || has_prefix) return fail(Errc::invalid_argument, "the key '" + name + "' is not known; " + names_of_keys());
     if (std::find(known_.foreign.begin(), known_.foreign.end(), name) != known_.foreign.end()) return std::nullopt;
     if (const auto flag = flag_of_wrong_prefix(words))
-      return fail(Errc::invalid_argument, "'" + name + "' is not read; write " + variable_form(known_.prefix, *flag));
+      return fail(Errc::invalid_argument, "'" + name + "' is not read; write " + variable_name(known_.prefix, *flag));
     return std::nullopt;
   }
 
@@ -96,6 +90,12 @@ bool has_doubtful_comment(const SettingsLine& line) {
 bool ends_in_toml(const std::string& path) { return flag_form(path).ends_with(".toml"); }
 
 }  // namespace
+
+std::string variable_name(const std::string& prefix, std::string flag) {
+  std::transform(flag.begin(), flag.end(), flag.begin(),
+                 [](char c) { return c == '-' ? '_' : static_cast<char>(c >= 'a' && c <= 'z' ? c - 'a' + 'A' : c); });
+  return prefix + flag;
+}
 
 Result<Settings> parse_settings(std::string_view bytes, const std::string& path, FileKind kind, const KnownSettings& known) {
   const auto text = decode_text(bytes, path);

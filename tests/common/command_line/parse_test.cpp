@@ -1,9 +1,11 @@
 #include "conclave/command_line/parse.hpp"
 
 #include <cstdint>
+#include <fstream>
 #include <optional>
 
 #include "conclave/test/catch.hpp"
+#include "conclave/test/scratch_dir.hpp"
 
 namespace command_line = conclave::command_line;
 using Words = std::vector<std::string>;
@@ -171,4 +173,88 @@ TEST_CASE("what is wrong is said of the word that is meant") {
   CHECK(Sample().refusal({"lock"}) == "NAME is required");
   CHECK(Sample().refusal({"lock", "n", "--order", "left"}) == "--order: 'left' is none of up, down");
   CHECK(Sample().refusal({"lock", "n", "--format", "table"}) == "--format: 'table' is none of json, simple");
+}
+
+TEST_CASE("a duration has units, or is a number of the option's own unit") {
+  using namespace std::chrono_literals;
+  for (const char* text : {"1m30s", "90", "90.0", "9e1", "00:01:30"})
+    CHECK(command_line::parse_duration_in(text, 1s).value() == 90s);
+  CHECK(command_line::parse_duration_in(".5", 1s).value() == 500ms);
+  CHECK(command_line::parse_duration_in("250", 1ms).value() == 250ms);
+  CHECK(command_line::parse_duration_in("2s", 1ms).value() == 2s);
+  for (const char* text : {"", "-1", "nan", "inf", "1e30", "5x"}) CHECK_FALSE(command_line::parse_duration_in(text, 1s));
+}
+
+TEST_CASE("a flag wins over the program's variable, that over the files in their order, and those over a shared variable") {
+  const conclave::test::ScratchDir directory;
+  const std::string first = directory.path() / "first", second = directory.path() / "second.toml";
+  const int best = GENERATE(0, 1, 2, 3, 4);
+  std::ofstream(first) << "TOOL_CONFIG=" << second << "\nTOOL_SLOTS=" << (best <= 2 ? "2" : "") << "\n";
+  std::ofstream(second) << (best <= 3 ? "slots = 3\n" : "");
+  CLI::App app("", "tool");
+  std::string environment_file, config;
+  int slots = -1;
+  app.add_option("--environment-file", environment_file);
+  app.add_option("--config", config);
+  command_line::set_variables(app.add_option("--slots", slots), {"CONCLAVE_SLOTS"});
+  command_line::Sources sources{.files = {{"environment-file", command_line::FileKind::variables}, {"config"}},
+                                .known = {.prefix = "TOOL_"}};
+  sources.environment = [&](const std::string& name) {
+    return name == "CONCLAVE_SLOTS" ? "4" : name == "TOOL_SLOTS" && best <= 1 ? "1" : "";
+  };
+  Words words = {"--environment-file", first};
+  if (best == 0) words.emplace_back("--slots=0");
+  command_line::parse(app, words, sources);
+  CHECK(slots == best);
+  CHECK(sources.used.contains("slots") == (best != 0));
+}
+
+TEST_CASE("an invalid value in a file is reported with its line, and does not hide the help") {
+  const conclave::test::ScratchDir directory;
+  std::string path = directory.path() / "tool.toml";
+  std::ofstream(path) << "\nslots = 'many'\n";
+  CLI::App app("", "tool");
+  int slots = 0;
+  app.add_option("--config", path);
+  app.add_option("--slots", slots);
+  command_line::Sources sources{.files = {{"config"}}};
+  if (GENERATE(true, false))
+    CHECK_THROWS_WITH(command_line::parse(app, {"--config", path}, sources), Catch::StartsWith(path + ":2: --slots: "));
+  else
+    CHECK_THROWS_AS(command_line::parse(app, {"--config", path, "--help"}, sources), CLI::CallForHelp);
+}
+
+TEST_CASE("the help is grouped and wrapped, and has none of CLI11's type descriptions") {
+  CLI::App app("Do things.", "tool");
+  std::string address;
+  int format = 0;
+  std::chrono::milliseconds wait{90'000};
+  app.add_subcommand("put", "Write a key\nMore about it.")->group("Keys");
+  app.add_option("-w,--format", format, "Output format")
+      ->transform(CLI::CheckedTransformer(std::map<std::string, int>{{"simple", 0}, {"json", 1}}));
+  command_line::hide_aliases(app.add_option("--listen,--bind", address, "Address")->type_name("HOST:PORT")->required());
+  command_line::add_duration(app, "--wait", wait, "Maximum time to wait for the lock before giving up and exiting with code 3")
+      ->group("Locks")
+      ->envname("TOOL_WAIT");
+  app.footer("Examples:\n  tool  put a");
+  CHECK_THROWS_AS(command_line::parse(app, {"--help"}), CLI::CallForHelp);
+  CHECK(app.help() == R"(Do things.
+
+Usage: tool [OPTIONS] [SUBCOMMAND]
+
+Keys:
+  put  Write a key
+
+Options:
+  -w,--format json|simple  Output format
+  --listen HOST:PORT       Address (required)
+  -h,--help                Print this help message and exit
+
+Locks:
+  --wait DURATION          Maximum time to wait for the lock before giving up and exiting with code
+                           3 (default: 1m30s; env: TOOL_WAIT)
+
+Examples:
+  tool  put a
+)");
 }

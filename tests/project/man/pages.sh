@@ -33,7 +33,7 @@ check_words() {
   local program=$1 page=$2 said words
   said=$(text "$page")
   words=$("$bin/$program" --help | grep -oE -e '--[a-z][a-z-]+' | sed 's/^--/-/' | sort -u)
-  words+=" $("$bin/$program" --help | awk '/^Subcommands:/ { inside = 1; next } inside && /^  [a-z]/ { sub(",.*", "", $1); print $1 }')"
+  words+=" $("$bin/$program" __complete '' | awk -F '\t' 'NF > 1 { print $1 }')"
   for word in $words; do
     case $word in -help|-endpoints) continue ;; esac
     grep -qF -e "$word" <<<"$said" || complain "$page does not tell of $word"

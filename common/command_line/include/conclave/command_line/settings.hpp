@@ -21,7 +21,7 @@ using Settings = std::map<std::string, Setting>;
 
 /// What a program can be told. Letter case does not matter in the names of a file, nor whether words are joined by "-" or "_".
 struct KnownSettings {
-  std::vector<std::string> flags;                              ///< without their dashes
+  std::vector<std::string> flags = {};                         ///< without their dashes
   std::string prefix = {};                                     ///< of their variables in the environment, such as "LOCKSMITHD_"
   std::vector<std::pair<std::string, std::string>> also = {};  ///< other names, with the flags that they mean
   std::vector<std::string> foreign = {};                       ///< names of other programs that look like ours
@@ -33,6 +33,9 @@ enum class FileKind : std::uint8_t {
   variables,  ///< lines of NAME=VALUE, as of the environment; names of other programs are passed over
   by_name,    ///< TOML if the file's name ends in .toml
 };
+
+/// "LOCKSMITHD_HEALTH_HOLD" for "LOCKSMITHD_" and "health-hold".
+[[nodiscard]] std::string variable_name(const std::string& prefix, std::string flag);
 
 /// Errors: io_error if the file cannot be read; malformed and invalid_argument with file, line and cause.
 [[nodiscard]] Result<Settings> read_settings(const std::string& path, FileKind kind, const KnownSettings& known);
