@@ -2,28 +2,11 @@
 #include <utility>
 
 #include "actions.hpp"
-#include "conclave/base/duration_text.hpp"
 #include "conclave/command_line/output.hpp"
 #include "conclave/restore/part.hpp"
 
 namespace conclave::restore {
 namespace {
-
-Result<Client> connect_to_cluster(const Flags& flags) {
-  ClientOptions options;
-  options.endpoints.clear();
-  for (std::size_t at = 0; at < flags.endpoints.size();) {
-    const std::size_t comma = std::min(flags.endpoints.find(',', at), flags.endpoints.size());
-    options.endpoints.push_back(flags.endpoints.substr(at, comma - at));
-    at = comma + 1;
-  }
-  options.tls = flags.tls();
-  options.request_timeout = *parse_duration(flags.timeout);
-  options.name = "conclave-restore";
-  options.user = flags.user;
-  options.password_file = flags.password_file;
-  return Client::open(std::move(options));
-}
 
 Result<std::string> home_of(const std::string& user, Client& client) {
   if (user.empty()) return std::string();
@@ -56,11 +39,11 @@ int apply_part(const Flags& flags, const RestoredState& state, PartPlan plan, Cl
 }  // namespace
 
 int restore_part(const Flags& flags, const RestoredState& state) {
-  auto client = connect_to_cluster(flags);
+  auto client = program::open_client(flags.connection, program_name);
   if (!client) return complain(client.error());
-  const auto home = home_of(flags.user, *client);
+  const auto home = home_of(flags.connection.user, *client);
   if (!home) return complain(home.error());
-  if (!home->empty()) tell("the prefix and the keys are relative to '" + *home + "', the home of " + flags.user);
+  if (!home->empty()) tell("the prefix and the keys are relative to '" + *home + "', the home of " + flags.connection.user);
   auto plan = plan_part(state, {*flags.prefix, *home, flags.with_leases, flags.apply}, *client);
   if (!plan) return complain(plan.error());
   if (plan->keys_in_backup == 0) tell("warning: the backup has no key under '" + *home + *flags.prefix + "'");

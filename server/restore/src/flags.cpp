@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "conclave/base/duration_text.hpp"
 #include "conclave/base/member_list.hpp"
 #include "conclave/command_line/parse.hpp"
 
@@ -49,13 +48,6 @@ void add_part_flags(CLI::App& app, Flags& flags) {
   app.add_flag("--skip-changed", flags.skip_changed, "leave keys alone that change during the restore, instead of stopping")
       ->needs(apply);
   app.add_flag("--with-leases", flags.with_leases, "also restore keys whose lease is still alive")->needs(prefix);
-  app.add_option("--endpoints", flags.endpoints, "HOST:PORT of members of that cluster, comma-separated")->capture_default_str();
-  app.add_option("--timeout", flags.timeout, "how long a request to that cluster may take")->capture_default_str();
-  app.add_option("--user", flags.user, "user name for authentication at that cluster");
-  app.add_option("--password-file", flags.password_file, "file with the user's password");
-  app.add_option("--cacert", flags.ca_file, "PEM file of the authority that signed the members' certificates; turns TLS on");
-  app.add_option("--cert", flags.cert_file, "PEM file of a client certificate");
-  app.add_option("--key", flags.tls_key_file, "PEM file of its private key");
 }
 
 Result<void> check_name(const char* flag, const std::string& name) {
@@ -81,15 +73,13 @@ Result<void> check_members(const Flags& flags) {
 
 }  // namespace
 
-std::optional<TlsOptions> Flags::tls() const {
-  if (ca_file.empty() && cert_file.empty()) return std::nullopt;
-  return TlsOptions{ca_file, cert_file, tls_key_file, {}};
-}
+std::optional<TlsOptions> Flags::tls() const { return program::client_options(connection, program_name)->tls; }
 
 void add_flags(CLI::App& app, Flags& flags) {
   add_source_flags(app, flags);
   add_cluster_flags(app, flags);
   add_part_flags(app, flags);
+  program::add_connection_flags(app, flags.connection);
   // An empty --prefix means all keys, as it does for conclavectl.
   command_line::refuse_empty(
       app, {"--from", "--to-time", "--backup-endpoint", "--key-file", "--skip", "--to", "--data-dir", "--members", "--name",
@@ -99,8 +89,7 @@ void add_flags(CLI::App& app, Flags& flags) {
 Result<void> check_flags(const Flags& flags) {
   if (flags.to_revision == std::uint64_t{0})
     return fail(Errc::invalid_argument, "--to-revision: there is no revision 0; leave the option out to restore the newest state");
-  if (const auto timeout = parse_duration(flags.timeout); !timeout)
-    return fail(Errc::invalid_argument, "--timeout: " + timeout.error().context);
+  if (const auto options = program::client_options(flags.connection, program_name); !options) return fail(options.error());
   if (auto good = check_name("--cluster-token", flags.token); !good) return good;
   if (auto good = check_name("--name", flags.name); !good) return good;
   return check_members(flags);

@@ -6,10 +6,12 @@
 #include <string>
 #include <vector>
 
-#include "conclave/client.hpp"
+#include "conclave/program/connection.hpp"
 #include "conclave/restore/new_cluster.hpp"
 
 namespace conclave::restore {
+
+inline constexpr const char* program_name = "conclave-restore";
 
 /// The command line of conclave-restore. An empty text is an option that was not given, because empty values are refused.
 struct Flags {
@@ -24,10 +26,10 @@ struct Flags {
 
   std::optional<std::string> prefix;
   bool apply = false, skip_changed = false, with_leases = false;
-  std::string endpoints = "127.0.0.1:7400", timeout = "5s";
-  std::string ca_file, cert_file, tls_key_file, user, password_file;
+  program::ConnectionFlags connection;
 
   [[nodiscard]] bool writes_directories() const { return !to.empty() || !data_dir.empty(); }
+  /// Only after check_flags() has succeeded.
   [[nodiscard]] std::optional<TlsOptions> tls() const;
 };
 

@@ -127,7 +127,7 @@ int run_words(const std::vector<std::string>& words) {
 
 void tell(const std::string& line) {
   static_cast<void>(command_line::flush_output());
-  std::fprintf(stderr, "conclave-restore: %s\n", line.c_str());
+  program::print_error(program_name, line);
 }
 
 int complain(const Error& why) {

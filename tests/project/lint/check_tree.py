@@ -32,7 +32,7 @@ OUTSIDE = [
     (r"wiredtiger(_ext)?\.h", {"storage"}),
     (r"flatbuffers/.*|.*_generated\.h", {"protocol", "codec", "client", "session_core"}),
     (r"catch2/.*", set()),
-    (r"(CLI|toml\+\+)/.*", {"app", "restore", "command_line", "ctl", EXAMPLES}),
+    (r"(CLI|toml\+\+)/.*", {"app", "restore", "command_line", "program", "ctl", EXAMPLES}),
 ]
 IMPURE_HEADERS = {
     "thread", "mutex", "shared_mutex", "condition_variable", "atomic", "stdatomic.h", "future", "stop_token", "semaphore", "latch", "barrier",
