@@ -29,5 +29,6 @@ endif()
 
 conclave_test(bench self_test IDLE LAYERS load)
 conclave_script_test(bench_compare self_test/compare_test.py)
+set_property(TEST bench_compare PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_append:${conclave_SOURCE_DIR}/tests")
 conclave_script_test(bench_least_chain self_test/least_chain.sh ARGS $<TARGET_FILE:conclave-least-chain> "${CMAKE_CURRENT_BINARY_DIR}")
 conclave_script_test(bench_slow_disk self_test/slow_disk.sh ARGS $<TARGET_FILE:conclave-slow-disk> "${CMAKE_CURRENT_BINARY_DIR}")

@@ -4,18 +4,19 @@ import json
 import os
 import pty
 
-from bench import PATIENCE, Bench, main, wait_until
+from bench import Bench
+from harness import TIMEOUT, main, wait_for
 
 
 class AccessControl(Bench):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.environment = {**cls.environment, "CONCLAVECTL_TIMEOUT": f"{PATIENCE - 1}s"}  # passwords take their time on purpose
+        cls.environment = {**cls.environment, "CONCLAVECTL_TIMEOUT": f"{TIMEOUT - 1:g}s"}  # passwords take their time on purpose
         for name in ("root", "ann", "bo"):
-            with open(f"{cls.home.name}/{name}", "w", encoding="utf-8") as file:
+            with open(f"{cls.home}/{name}", "w", encoding="utf-8") as file:
                 file.write(f"the one of {name}\n")
-        wait_until(lambda: cls.ctl("role", "add", "team").returncode == 0, "rules of a new member")
+        wait_for("rules of a new member", lambda: cls.ctl("role", "add", "team").returncode == 0)
         cls.add_user("root")
         for words in (("user", "grant", "root", "root"), ("role", "grant", "team", "readwrite", "--prefix", "team/"),
                       ("role", "grant", "team", "read", "a", "c")):
@@ -28,7 +29,7 @@ class AccessControl(Bench):
 
     @classmethod
     def add_user(cls, name):
-        cls.succeed("user", "add", name, "--password-file", f"{cls.home.name}/{name}")
+        cls.succeed("user", "add", name, "--password-file", f"{cls.home}/{name}")
 
     @classmethod
     def succeed(cls, *words, **how):
@@ -37,7 +38,7 @@ class AccessControl(Bench):
         return done.stdout.decode()
 
     def as_user(self, name, *words, **how):
-        return self.ctl("--user", name, "--password-file", f"{self.home.name}/{name}", *words, **how)
+        return self.ctl("--user", name, "--password-file", f"{self.home}/{name}", *words, **how)
 
     def test_a_user_may_do_what_the_roles_grant(self):
         self.assertEqual(self.as_user("ann", "put", "team/a", "1").returncode, 0)
@@ -51,7 +52,7 @@ class AccessControl(Bench):
         self.assertIn(b"unauthenticated", nobody.stderr)
 
     def test_the_environment_says_who_asks(self):
-        environment = {**self.environment, "CONCLAVECTL_USER": "root", "CONCLAVECTL_PASSWORD_FILE": f"{self.home.name}/root"}
+        environment = {**self.environment, "CONCLAVECTL_USER": "root", "CONCLAVECTL_PASSWORD_FILE": f"{self.home}/root"}
         self.assertEqual(self.ctl("put", "anything", "1", env=environment).returncode, 0)
         self.assertIn(b"on", self.ctl("auth", "status", env=environment).stdout)
 

@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 """commands_test.py BIN_DIR: commands that conclavectl runs while something is held, and what ends them."""
 import os
+import pathlib
 import re
 import signal
 import subprocess
 import time
 
-from bench import Bench, main, wait_until
+from bench import Bench
+from harness import main, processes, wait_for
 
 # All verbs that run a command while something is held, with what follows its name.
 HOLDING = {"lock": [], "rwlock": [], "semaphore": [], "elect": ["me"], "double-barrier": ["1"], "queue pop": []}
@@ -19,17 +21,11 @@ def times_in(text):
     return [float(word) for word in re.findall(r"\d+\.\d+(?=\n)", text)]
 
 
-def runs(pid):
-    try:
-        with open(f"/proc/{pid}/stat", encoding="ascii") as file:
-            return file.read().rpartition(")")[2].split()[0] not in "ZX"
-    except (FileNotFoundError, ProcessLookupError):
-        return False
-
-
 def is_stopped(pid):
-    with open(f"/proc/{pid}/stat", encoding="ascii") as file:
-        return file.read().rpartition(")")[2].split()[0] == "T"
+    """sh starts commands with vfork. If the child is stopped before its exec, sh waits for it in state D and never shows T."""
+    children = pathlib.Path(f"/proc/{pid}/task/{pid}/children")
+    state = processes.state(pid)
+    return state == "T" or state == "D" and any(processes.state(int(child)) == "T" for child in children.read_text().split())
 
 
 class Commands(Bench):
@@ -54,24 +50,24 @@ class Commands(Bench):
     def test_cut_off_commands_end_before_another_can_begin(self):
         def check(verb):
             holder = self.start(*verb, "--ttl", "4s", "--grace", "1s", "--", "sh", "-c", STUBBORN)
-            wait_until(lambda: self.text("beats"), "the command")
+            wait_for("the command", lambda: self.text("beats"))
             cut_off = time.time()
-            self.member.send_signal(signal.SIGSTOP)
+            self.member.pause()
             try:
                 self.assertEqual(holder.wait(30), 1)
             finally:
-                self.member.send_signal(signal.SIGCONT)
+                self.member.resume()
             told, last = times_in(self.text("told"))[0], times_in(self.text("beats"))[-1]
             self.assertLess(last, cut_off + 4.0, "it ran when another could hold it")
             self.assertGreater(last - told, 0.7, "it had its grace")
-            wait_until(lambda: self.ctl("get", "ready").returncode == 0, "a member that serves again")
+            wait_for("a member that serves again", lambda: self.ctl("get", "ready").returncode == 0)
 
         self.with_each_verb(check)
 
     def test_what_the_command_left_running_is_waited_for(self):
         def check(verb):
             holder = self.start(*verb, "--", "sh", "-c", f"sh -c 'echo begun >begun; {UNTIL_OVER}; echo last >>log' & exit 5")
-            wait_until(lambda: self.text("begun"), "the command")
+            wait_for("the command", lambda: self.text("begun"))
             self.assertEqual(self.ctl(*verb, "--try", "--", "true").returncode if verb[0] == "lock" else 3, 3)
             (self.here / "over").touch()
             self.assertEqual(holder.wait(30), 5)
@@ -87,14 +83,14 @@ class Commands(Bench):
     def test_what_stops_conclavectl_stops_the_command(self):
         def check(verb):
             holder = self.start(*verb, "--ttl", "10m", "--", "sh", "-c", STUBBORN, stdin=subprocess.DEVNULL)
-            pid = int(wait_until(lambda: self.text("pid"), "the command"))
+            pid = int(wait_for("the command", lambda: self.text("pid")))
             holder.send_signal(signal.SIGTSTP)
-            wait_until(lambda: is_stopped(holder.pid) and is_stopped(pid), "both stopped")
+            wait_for("both stopped", lambda: is_stopped(holder.pid) and is_stopped(pid))
             beats = self.text("beats")
             holder.send_signal(signal.SIGCONT)
-            wait_until(lambda: self.text("beats") != beats, "the command goes on")
+            wait_for("the command goes on", lambda: self.text("beats") != beats)
             holder.send_signal(signal.SIGTERM)
-            wait_until(lambda: self.text("told"), "the command is told")
+            wait_for("the command is told", lambda: self.text("told"))
             os.kill(pid, signal.SIGKILL)
             self.assertEqual(holder.wait(30), 128 + signal.SIGKILL)
 
@@ -102,22 +98,22 @@ class Commands(Bench):
 
     def test_who_slept_longer_than_the_lease_does_not_go_on(self):
         holder = self.start("lock", "x", "--ttl", "2s", "--", "sh", "-c", STUBBORN)
-        pid = int(wait_until(lambda: self.text("pid"), "the command"))
+        pid = int(wait_for("the command", lambda: self.text("pid")))
         holder.send_signal(signal.SIGTSTP)
-        wait_until(lambda: is_stopped(holder.pid) and is_stopped(pid), "both stopped")
+        wait_for("both stopped", lambda: is_stopped(holder.pid) and is_stopped(pid))
         self.assertEqual(self.ctl("lock", "x", "--", "true").returncode, 0)  # after the TTL
         beats = len(times_in(self.text("beats")))
         holder.send_signal(signal.SIGCONT)
         self.assertEqual(holder.wait(30), 1)
         self.assertLess(len(times_in(self.text("beats"))) - beats, 3)
-        self.assertFalse(runs(pid))
+        self.assertEqual(processes.state(pid), "Z")
 
     def test_a_queue_goes_on_after_a_worker_that_crashed(self):
         for body in ("1", "2", "3"):
             self.ctl("queue", "push", "crash", body, "--id", body, "--attempts", "1")
         script = 'read x; echo "$x" >>seen; [ "$x" != 1 ] || kill -SEGV $$'
         worker = self.start("queue", "pop", "crash", "--repeat", "--", "bash", "-c", script)
-        wait_until(lambda: self.text("seen") == "1\n2\n3\n", "all items")
+        wait_for("all items", lambda: self.text("seen") == "1\n2\n3\n")
         self.assertIn(b"exit code 139", self.ctl("queue", "dead", "crash").stdout)
         worker.terminate()
         self.assertEqual(worker.wait(30), 128 + signal.SIGTERM)
@@ -133,7 +129,7 @@ class Commands(Bench):
     def test_an_interrupted_worker_ends_though_its_command_ended_well(self):
         self.ctl("queue", "push", "end", "1")
         worker = self.start("queue", "pop", "end", "--repeat", "--", "sh", "-c", "trap 'exit 0' TERM; echo >begun; for i in $(seq 1200); do sleep 0.05; done")
-        wait_until(lambda: self.text("begun"), "the command")
+        wait_for("the command", lambda: self.text("begun"))
         worker.terminate()
         self.assertEqual(worker.wait(30), 0)
 

@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 """completion_test.py BIN_DIR: what bash and zsh offer while a command line is typed."""
+import os
 import pathlib
 import re
 import shlex
 import subprocess
 
-from bench import Bench, main
+from bench import Bench
+from harness import main, require
 
 COMPLETIONS = pathlib.Path(__file__).resolve().parent.parent.parent / "common/command_line/completions"
 
@@ -70,4 +72,6 @@ class Completion(Bench):
 
 
 if __name__ == "__main__":
+    require("zsh")
+    assert os.path.exists("/usr/share/bash-completion/bash_completion"), "install the Debian package bash-completion"
     main()

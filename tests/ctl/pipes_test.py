@@ -6,7 +6,8 @@ import os
 import signal
 import subprocess
 
-from bench import Bench, main, wait_until
+from bench import Bench
+from harness import main, wait_for
 
 BINARY = bytes(range(256)) + b"\0\n\n"
 PRINTING = [
@@ -40,7 +41,7 @@ class Pipes(Bench):
                         self.ctl(*change)
                     return writer.poll() is not None
 
-                wait_until(ended, "its end")
+                wait_for("its end", ended)
                 self.assertEqual(writer.returncode, -signal.SIGPIPE)
 
     def test_values_come_back_byte_for_byte(self):
@@ -58,13 +59,13 @@ class Pipes(Bench):
         self.start("watch", "event", "--rev", str(revision), "--", "sh", "-c", script)
         for value, variable in ((b"small", "small"), (b"ab\0cd", "none"), (b"a" * 140_000, "none"), (large, "none"), (b"", "")):
             self.ctl("put", "event", input=value)
-            wait_until(lambda revision=revision: self.text(f"variable.{revision}"), "the command")
+            wait_for("the command", lambda revision=revision: self.text(f"variable.{revision}"))
             self.assertEqual((self.here / f"value.{revision}").read_bytes(), value)
             self.assertEqual(self.text(f"variable.{revision}"), variable + "\n")
             revision += 1
         self.start("-w", "json", "watch", "event", "--rev", str(revision), "--prev-kv", "--", "sh", "-c", "cat >json; mv json event.json")
         self.ctl("put", "event", input=BINARY)
-        event = json.loads(wait_until(lambda: self.text("event.json"), "the command"))
+        event = json.loads(wait_for("the command", lambda: self.text("event.json")))
         self.assertEqual(base64.b64decode(event["kv"]["value"]), BINARY)
         self.assertIn("prev_kv", event)
 

@@ -4,7 +4,8 @@ import re
 import subprocess
 import time
 
-from bench import Bench, free_ports, main, wait_until
+from bench import Bench
+from harness import MemberGroup, free_ports, main, wait_for
 
 # What waits for something, and what goes on for ever.
 WAITING = [["lock", "x"], ["rwlock", "x"], ["semaphore", "x"], ["elect", "x", "v"], ["double-barrier", "x", "1"], ["queue", "pop", "x"],
@@ -15,7 +16,8 @@ QUOTA = 1 << 20
 
 class Reach(Bench):
     def test_who_goes_on_trying_says_so_once_and_when_it_is_over(self):
-        port, peer = free_ports(2)
+        member = self.own(MemberGroup(self.programs)).add("late")
+        port = member.client
         heard = [(self.here / f"heard.{number}").open("wb") for number in range(len(ENDLESS))]
         for words, file in zip(ENDLESS, heard):
             self.start("--endpoints", f"127.0.0.1:{port}", *words, stdout=subprocess.DEVNULL, stderr=file)
@@ -27,16 +29,12 @@ class Reach(Bench):
         refused = f"conclavectl: no member can be reached, trying on: cannot connect to 127.0.0.1:{port}: Connection refused"
         for number, words in enumerate(ENDLESS):
             with self.subTest(words):
-                wait_until(lambda number=number: lines(number), "a word about it")
+                wait_for("a word about it", lambda number=number: lines(number))
                 self.assertEqual(lines(number), [refused])
-        with (self.here / "log").open("wb") as log:
-            member = subprocess.Popen([self.bin / "conclaved", "--data-dir", self.here / "late", "--listen-client", f"127.0.0.1:{port}",
-                                       "--listen-peer", f"127.0.0.1:{peer}"], stdout=log, stderr=log)
-        self.addCleanup(member.wait)
-        self.addCleanup(member.terminate)
+        member.start()
         for number, words in enumerate(ENDLESS):
             with self.subTest(words):
-                wait_until(lambda number=number: len(lines(number)) > 1, "a word about its end")
+                wait_for("a word about its end", lambda number=number: len(lines(number)) > 1)
                 self.assertEqual(lines(number)[:2], [refused, "conclavectl: a member can be reached again"])
 
     def test_who_would_wait_a_second_does_not_wait_longer_for_a_member(self):
@@ -57,17 +55,14 @@ class Reach(Bench):
                 self.assertIn(b"the limit is " + limit + b" (definite)", ran.stderr)
 
     def test_without_room_everything_that_adds_is_refused_at_once_and_the_rest_goes_on(self):
-        port, peer = free_ports(2)
-        with (self.here / "log").open("wb") as log:
-            member = subprocess.Popen([self.bin / "conclaved", "--data-dir", self.here / "full", "--listen-client", f"127.0.0.1:{port}",
-                                       "--listen-peer", f"127.0.0.1:{peer}", "--quota-bytes", "1MiB"], stdout=log, stderr=log)
-        self.addCleanup(member.wait)
-        self.addCleanup(member.terminate)
+        member = self.own(MemberGroup(self.programs)).add("full", "--quota-bytes", "1MiB")
+        port = member.client
+        member.start()
 
         def ctl(*words, **how):
             return self.ctl("--endpoints", f"127.0.0.1:{port}", "--timeout", "25s", *words, **how)
 
-        wait_until(lambda: ctl("get", "ready").returncode == 0, "a member that serves")
+        wait_for("a member that serves", lambda: ctl("get", "ready").returncode == 0)
         lease = ctl("lease", "grant", "600").stdout.split()[1].decode()
         # To the last byte: a key takes more than its name and value.
         would_take = int(re.search(rb"would take (\d+) bytes", ctl("put", "a", input=bytes(QUOTA)).stderr).group(1))

@@ -7,7 +7,8 @@ import select
 import signal
 import time
 
-from bench import PATIENCE, Bench, main, wait_until
+from bench import Bench
+from harness import TIMEOUT, main, require, wait_for
 
 
 class Terminal:
@@ -23,7 +24,7 @@ class Terminal:
 
     def wait_for(self, pattern):
         """What was shown up to there; it is not looked at again."""
-        end = time.monotonic() + PATIENCE
+        end = time.monotonic() + TIMEOUT
         while not (found := re.search(pattern, self.seen)):
             assert time.monotonic() < end, f"no {pattern!r} in {self.seen!r}"
             if select.select([self.file], [], [], 1)[0]:
@@ -92,7 +93,7 @@ class AtATerminal(Bench):
         self.terminal.type("\x03")
         self.assertEqual(self.terminal.wait_for("READY> ").count("told"), 1)
         self.terminal.type("bash script\n")
-        wait_until(lambda: b"holds" in self.ctl("lock", "t", "--show").stdout, "the lock")
+        wait_for("the lock", lambda: b"holds" in self.ctl("lock", "t", "--show").stdout)
         self.terminal.type("\x03")
         self.assertNotIn("not reached", self.terminal.wait_for("READY> "))
         self.assertEqual(self.ctl("lock", "t", "--try", "--", "true").returncode, 0)
@@ -114,4 +115,5 @@ class AtATerminal(Bench):
 
 
 if __name__ == "__main__":
+    require("less")
     main()

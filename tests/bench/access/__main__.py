@@ -7,13 +7,10 @@ import json
 import pathlib
 import statistics
 import subprocess
-import sys
 import tempfile
 from typing import Any
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "compare"))
-import conclave  # noqa: E402
+from ..compare import conclave
 
 TIMEOUT_SECONDS = 60
 
@@ -28,7 +25,7 @@ class Admin:
         self.password.chmod(0o600)
 
     def run(self, *words: str) -> None:
-        command = [self.members.program("conclavectl"), "--endpoints", ",".join(self.members.endpoints()), "--user", "root",
+        command = [self.members.program("conclavectl"), "--endpoints", self.members.endpoints(), "--user", "root",
                    "--password-file", str(self.password), *words]
         subprocess.run(command, check=True, stdout=subprocess.DEVNULL, timeout=TIMEOUT_SECONDS)
 
@@ -42,7 +39,7 @@ class Admin:
 
 
 def puts(members: Any, admin: Admin, options: argparse.Namespace) -> float:
-    command = [members.program("conclave-bench"), "put", "--endpoints", ",".join(members.endpoints()), "--user", "bench", "--password-file",
+    command = [members.program("conclave-bench"), "put", "--endpoints", members.endpoints(), "--user", "bench", "--password-file",
                str(admin.password), "--clients", str(options.clients), "--duration", str(options.seconds), "--warm-up", "0.3", "--json"]
     ran = subprocess.run(command, check=True, capture_output=True, text=True, timeout=TIMEOUT_SECONDS + options.seconds)
     report = json.loads(ran.stdout)

@@ -11,14 +11,14 @@ import pathlib
 import shutil
 import statistics
 import subprocess
-import sys
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compare"))
-import conclave  # noqa: E402
+from harness import wait_for
+
+from ..compare import conclave
 
 TIMEOUT_SECONDS = 600
 SETTLE_SECONDS = 25  # for merges and freed blocks, which would flatter the ratio
@@ -31,7 +31,7 @@ def seconds_of(*command: Any) -> float:
 
 
 def asking(members: Any, program: str, *words: Any) -> list[str]:
-    return [members.program(program), "--endpoints", ",".join(members.endpoints()), *map(str, words)]
+    return [members.program(program), "--endpoints", members.endpoints(), *map(str, words)]
 
 
 def p99_of_puts(members: Any, rate: int, seconds: float) -> float:
@@ -52,11 +52,7 @@ def fill(members: Any, options: argparse.Namespace) -> None:
 
 def await_copies_deleted(folder: pathlib.Path) -> None:
     """Members delete theirs slowly, which must not count as time without a save."""
-    deadline = time.monotonic() + TIMEOUT_SECONDS
-    while any(folder.glob("**/snapshots/*")):
-        if time.monotonic() > deadline:
-            raise SystemExit("a member keeps its copy")
-        time.sleep(0.2)
+    wait_for("the members delete their snapshots", lambda: not any(folder.glob("**/snapshots/*")), TIMEOUT_SECONDS)
 
 
 def compare_saves(members: Any, copy: pathlib.Path, options: argparse.Namespace) -> None:

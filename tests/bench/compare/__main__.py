@@ -1,26 +1,18 @@
 """Runs conclave, etcd and ZooKeeper side by side on this machine and prints one table.
 
-    python3 tests/bench/compare --quick            under five minutes
-    python3 tests/bench/compare                    everything
-    python3 tests/bench/compare --report           only the table and the chart, of results that are there
+    ./dev bench --quick            under five minutes
+    ./dev bench                    everything
+    ./dev bench --report           only the table and the chart, of results that are there
 """
 import argparse
 import os
 import subprocess
 import sys
 
-sys.dont_write_bytecode = True  # the source tree stays as it is
+from harness import processes
 
-import chart  # noqa: E402
-import floors  # noqa: E402
-import longer  # noqa: E402
-import machine  # noqa: E402
-import plan as plans  # noqa: E402
-import processes  # noqa: E402
-import programs  # noqa: E402
-import results  # noqa: E402
-import table  # noqa: E402
-from rounds import Round  # noqa: E402
+from . import chart, floors, longer, machine, plan as plans, programs, results, table
+from .rounds import Round
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../.."))
 

@@ -2,7 +2,7 @@
 import html
 import math
 
-import summary
+from . import summary
 
 COLOURS = {"conclave": "#1b6ca8", "etcd": "#d98f2b", "zookeeper": "#8a8a8a"}
 WIDTH, LEFT, RIGHT, TOP = 900, 170, 150, 60

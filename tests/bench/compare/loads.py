@@ -6,8 +6,9 @@ import subprocess
 import threading
 import time
 
-import processes
-import sampling
+from harness import processes
+
+from . import sampling
 
 GRACE_SECONDS = 60
 
@@ -41,7 +42,7 @@ class LoadProcess:
         command = list(self.command) + (["--serve"] if self.serves else arguments)
         stdin = subprocess.PIPE if self.serves else subprocess.DEVNULL
         self.lines = queue.Queue()
-        self.process = processes.start(command, stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        self.process = processes.start(command, stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True)
         for name, stream in (("out", self.process.stdout), ("error", self.process.stderr)):
             threading.Thread(target=self.read, args=(name, stream, self.lines), daemon=True).start()
 

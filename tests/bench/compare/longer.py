@@ -1,11 +1,11 @@
 """Measures that need many keys, watches or leases, or a long time: each once, on a cluster of its own for each system."""
 import time
 
-import plan as plans
-import sampling
-from cluster import ClusterFailed
-from loads import LoadFailed
-from rounds import Round, brief
+from harness import Failure
+
+from . import plan as plans, sampling
+from .loads import LoadFailed
+from .rounds import Round, brief
 
 FEW_KEYS, MANY_KEYS = 10_000, 1_000_000
 FEW_WATCHES, MANY_WATCHES = 1, 10_000
@@ -66,7 +66,7 @@ def memory(measure):
     measure.fill(FEW_KEYS)
     measure.add("fill", resident_bytes=measure.resident())
     plan = plans.override(measure.plan, seconds=MEMORY_SECONDS, warm_up=0.0)
-    arguments = plans.arguments(PUT, plan, measure.cluster.endpoints()) + ["--rate", str(MEMORY_RATE)]
+    arguments = plans.arguments(PUT, plan, measure.cluster.client_addresses()) + ["--rate", str(MEMORY_RATE)]
     report = measure.load.run(arguments, measure.cluster.pids(), MEMORY_SECONDS + 60)
     measure.add(f"{MEMORY_RATE * MEMORY_SECONDS:,} puts", resident_bytes=measure.resident(), **report)
     measure.say(f"    {brief(report)}  resident {[resident >> 20 for resident in measure.resident()]} MiB")
@@ -85,7 +85,10 @@ def keys(measure):
     measure.long_cost(f"{MANY_KEYS:,} keys", PUT)
     measure.add(f"{MANY_KEYS:,} keys", resident_bytes=measure.resident())
     measure.cluster.stop()
-    seconds = measure.cluster.start()
+    begin = time.monotonic()
+    measure.cluster.start()
+    measure.cluster.await_ready()
+    seconds = time.monotonic() - begin
     measure.add("start", start_seconds=seconds)
     measure.say(f"    started again in {seconds:.2f} s")
 
@@ -121,7 +124,7 @@ def run(name, plan, systems, directory, say):
                 measure = Measure(name, plan, cluster, load, say)
                 MEASURES[name](measure)
                 found += measure.found
-        except (ClusterFailed, LoadFailed) as failure:
+        except (Failure, LoadFailed) as failure:
             say(f"    failed: {failure}")
             found.append({"measure": name, "system": system, "at": "", "failed": str(failure)})
     return found

@@ -2,7 +2,7 @@
 import os
 import platform
 
-import sampling
+from . import sampling
 
 
 def processor():

@@ -3,10 +3,9 @@ import glob
 import os
 import subprocess
 
-import conclave
-import etcd
-import loads
-import zookeeper
+from harness import processes
+
+from . import conclave, etcd, loads, zookeeper
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 BUILD_SECONDS = 600
@@ -57,7 +56,8 @@ class Conclave:
         return loads.LoadProcess([os.path.join(self.programs, "conclave-bench")], serves=False, directory=directory)
 
     def version(self):
-        return conclave.Conclave("", self.programs).version()
+        words = processes.output_of([os.path.join(self.programs, "conclaved"), "--version"]).split()
+        return words[-1] if words else "unknown"
 
 
 class Etcd:
@@ -72,7 +72,8 @@ class Etcd:
         return loads.LoadProcess([self.program], serves=False, directory=directory)
 
     def version(self):
-        return etcd.Etcd("", self.etcd).version()
+        words = processes.output_of([self.etcd, "--version"]).split()
+        return words[2] if len(words) > 2 else "unknown"
 
 
 class ZooKeeper:

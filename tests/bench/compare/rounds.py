@@ -1,7 +1,8 @@
 """One round: every system's cases, one system after the other, each on a new cluster."""
-import plan as plans
-from cluster import ClusterFailed
-from loads import LoadFailed
+from harness import Failure
+
+from . import plan as plans
+from .loads import LoadFailed
 
 FILL_SECONDS = 300
 FILL_CLIENTS = 64
@@ -17,11 +18,11 @@ class Round:
 
     def fill(self, load, cluster, plan):
         case = plans.Case("fill", FILL_CLIENTS, keys=plan.keys)
-        return load.run(plans.arguments(case, plan, cluster.endpoints()), cluster.pids(), FILL_SECONDS)
+        return load.run(plans.arguments(case, plan, cluster.client_addresses()), cluster.pids(), FILL_SECONDS)
 
     def run_case(self, load, cluster, case):
         """A report, or one that has nothing but the reason why there is none."""
-        arguments = plans.arguments(case, self.plan, cluster.endpoints())
+        arguments = plans.arguments(case, self.plan, cluster.client_addresses())
         if case.workload == "recover":
             arguments += ["--pids", ",".join(str(pid) for pid in cluster.pids())]
         try:
@@ -48,7 +49,7 @@ class Round:
         for name in plans.order(tuple(self.systems), number):
             try:
                 found["runs"] += self.run_system(name)
-            except (ClusterFailed, LoadFailed) as failure:
+            except (Failure, LoadFailed) as failure:
                 self.say(f"    {name} failed: {failure}")
                 found["failures"][name] = str(failure)
         return found

@@ -1,5 +1,5 @@
 """The results as a text that is a table in Markdown too. Pure."""
-import summary
+from . import summary
 
 COLUMNS = ("system", "workload", "clients", "rate/s", "p50 ms", "p99 ms", "p99.9 ms", "members CPU s/1,000", "load CPU s/1,000",
            "memory MiB", "disk bytes/op", "conclave: rate", "p99")

@@ -5,25 +5,20 @@ The rate counts answers for each second of processor time that the server took, 
 answered in a second of the clock stands beside it. The latency is that of single questions at a steady rate that both can take.
 """
 import argparse
-import contextlib
 import json
 import os
-import pathlib
 import re
 import statistics
 import subprocess
 import sys
 import tempfile
-import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compare"))
-import churn  # noqa: E402
-import cluster  # noqa: E402
-import conclave  # noqa: E402
-import processes  # noqa: E402
+from harness import Failure, Group, free_ports, processes, processor_seconds, wait_for
+
+from . import churn
+from ..compare import conclave
 
 SERVER_PROCESSOR, CLIENT_PROCESSOR = 0, 1
-TICKS = os.sysconf("SC_CLK_TCK")
 OPERATIONS_MAX = 128  # of a transaction
 SYSTEMS = ("conclave-discovery", "dnsmasq")
 
@@ -32,80 +27,57 @@ def on_processor(number: int, command: list[str]) -> list[str]:
     return ["taskset", "--cpu-list", str(number), *command]
 
 
-def processor_seconds(pid: int) -> float:
-    """Of the process, since it began."""
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="ascii").rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / TICKS
-
-
 def figure(said: str, name: str) -> float:
     """One that dnsperf tells by this name."""
     found = re.search(rf"{name}:\s+([\d.]+)", said)
     if found is None:
-        raise cluster.ClusterFailed(f"dnsperf tells no '{name}': {said}")
+        raise Failure(f"dnsperf tells no '{name}': {said}")
     return float(found[1])
 
 
-class Servers:
+class Servers(Group):
     """A cluster with services, and two DNS servers that know them."""
 
     def __init__(self, members: conclave.Conclave, directory: str, options: argparse.Namespace) -> None:
-        self.members, self.directory, self.options = members, pathlib.Path(directory), options
-        self.ports = dict(zip(SYSTEMS, processes.free_ports(2)))
-        self.running: dict[str, subprocess.Popen[bytes]] = {}
+        super().__init__(directory)
+        self.start_options["start_new_session"] = True
+        self.members, self.options = members, options
+        self.ports = dict(zip(SYSTEMS, free_ports(2)))
         self.questions = self.directory / "questions"
 
     def register(self) -> None:
         """Writes what agents would: a key for each instance."""
-        endpoints = ",".join(self.members.endpoints())
         names = [f"service{number}" for number in range(self.options.services)]
         records = [(f"/conclave/service/{name}//{i}", json.dumps({"address": f"10.0.{number % 250}.{i + 1}", "port": 80}))
                    for number, name in enumerate(names) for i in range(self.options.instances)]
         for start in range(0, len(records), OPERATIONS_MAX):
             puts = "".join(f"put {key} {json.dumps(value)}\n" for key, value in records[start:start + OPERATIONS_MAX])
-            subprocess.run([self.members.program("conclavectl"), "--endpoints", endpoints, "txn"], input="\n" + puts, text=True,
-                           capture_output=True, check=True, timeout=30)
+            self.members.ctl("txn", input="\n" + puts)
         self.questions.write_text("".join(f"{name}.service.conclave. A\n" for name in names), encoding="ascii")
 
-    def __enter__(self) -> "Servers":
+    def await_ready(self) -> None:
         port = self.ports["conclave-discovery"]
         # Answers may be kept for an hour, so dnsmasq needs to ask once.
-        self.start("conclave-discovery", [self.members.program("conclave-discovery"), "--endpoints", ",".join(self.members.endpoints()), "dns",
-                                          "--listen", f"127.0.0.1:{port}", "--ttl", "3600", "--rate", "0"])
-        self.start("dnsmasq", ["dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--pid-file",
-                               "--user=", "--group=", f"--server=127.0.0.1#{port}", f"--port={self.ports['dnsmasq']}",
-                               "--listen-address=127.0.0.1", "--bind-interfaces", "--cache-size=10000"])
-        return self
-
-    def start(self, system: str, command: list[str]) -> None:
-        with open(self.directory / f"{system}.log", "ab") as log:
-            self.running[system] = processes.start(on_processor(SERVER_PROCESSOR, command), log)
-
-    def __exit__(self, *_: object) -> None:
-        processes.kill_all(list(self.running.values()))
+        self.spawn("conclave-discovery", on_processor(SERVER_PROCESSOR, [
+            self.members.program("conclave-discovery"), "--endpoints", self.members.endpoints(), "dns", "--listen", f"127.0.0.1:{port}",
+            "--ttl", "3600", "--rate", "0"]))
+        self.spawn("dnsmasq", on_processor(SERVER_PROCESSOR, [
+            "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--pid-file", "--user=", "--group=",
+            f"--server=127.0.0.1#{port}", f"--port={self.ports['dnsmasq']}", "--listen-address=127.0.0.1", "--bind-interfaces", "--cache-size=10000"]))
+        for system in SYSTEMS:  # afterwards dnsmasq has every name in its cache
+            wait_for(f"{system} knows all services", lambda: f"NOERROR {self.options.services} (100.00%)" in self.ask(system, "-n", "1", "-t", "1"),
+                     ignore=Failure)
 
     def ask(self, system: str, *words: str) -> str:
         command = ["dnsperf", "-s", "127.0.0.1", "-p", str(self.ports[system]), "-d", str(self.questions), *words]
         done = subprocess.run(on_processor(CLIENT_PROCESSOR, command), capture_output=True, text=True, timeout=120, check=False)
         if done.returncode != 0:
-            raise cluster.ClusterFailed(f"dnsperf: {done.stdout}{done.stderr}")
+            raise Failure(f"dnsperf: {done.stdout}{done.stderr}")
         return done.stdout
-
-    def await_answers(self, system: str) -> None:
-        """Until every name has one; after that dnsmasq has them all."""
-        end = time.monotonic() + 30
-        while True:
-            with contextlib.suppress(cluster.ClusterFailed):
-                said = self.ask(system, "-n", "1", "-t", "1")
-                if f"NOERROR {self.options.services} (100.00%)" in said:
-                    return
-            if time.monotonic() > end:
-                raise cluster.ClusterFailed(f"{system} does not know all services")
-            time.sleep(0.1)
 
     def speed(self, system: str) -> tuple[float, float]:
         """Answers for each second of the server's processor time, and of the clock."""
-        pid = self.running[system].pid
+        pid = self[system].pid
         before = processor_seconds(pid)
         said = self.ask(system, "-l", str(self.options.seconds), "-q", "200", "-c", "8")
         spent = processor_seconds(pid) - before
@@ -132,8 +104,6 @@ def print_speed(directory: str, options: argparse.Namespace) -> None:
         servers = Servers(members, directory, options)
         servers.register()
         with servers:
-            for system in SYSTEMS:
-                servers.await_answers(system)
             found = compare(servers, options)
     print(f"{options.services} names with {options.instances} addresses each; medians of {options.rounds} rounds\n")
     print("| server | answers for a second of its processor | answers a second | p50 | p99 |")
@@ -169,5 +139,5 @@ def main() -> int:
 if __name__ == "__main__":
     try:
         sys.exit(main())
-    except (processes.Interrupted, cluster.ClusterFailed) as why:
+    except (processes.Interrupted, Failure) as why:
         sys.exit(f"bench discovery: {why}")

@@ -1,6 +1,5 @@
 """Many instances that change all the time: whether DNS stays right and how soon, how often `render` reloads, and what memory both take."""
 import argparse
-import base64
 import http.client
 import itertools
 import json
@@ -11,9 +10,9 @@ import threading
 import time
 import typing
 
-import cluster
-import conclave
-import processes
+from harness import Failure, encode, free_ports, processes, resident
+
+from ..compare import conclave
 
 PUTTERS = 16
 INSTANCES_OF_A_SERVICE = 10
@@ -21,17 +20,10 @@ RELOAD_EVERY = 1.0
 PATIENCE = 60
 
 
-class WithHttp(conclave.Conclave):
-    ports_per_member = 3
-
-    def command(self, number: int) -> list[str]:
-        return [*super().command(number), "--listen-http", f"127.0.0.1:{self.ports[number][2]}"]
-
-
 class Registrations:
     """What agents would write, through the HTTP interface of the members."""
 
-    def __init__(self, members: WithHttp, count: int) -> None:
+    def __init__(self, members: conclave.Conclave, count: int) -> None:
         self.members, self.count = members, count
         self.addresses = {number: self.address(number, 0) for number in range(count)}
         self.over = False
@@ -45,16 +37,16 @@ class Registrations:
         for number in numbers:
             value = json.dumps({"address": self.addresses[number], "port": 80})
             key = f"/conclave/service/s{number // INSTANCES_OF_A_SERVICE}//{number}"
-            body = {"key": base64.b64encode(key.encode()).decode(), "value": base64.b64encode(value.encode()).decode()}
+            body = {"key": encode(key), "value": encode(value)}
             connection.request("POST", "/v3/kv/put", json.dumps(body))
             answer = connection.getresponse()
             if answer.status != 200:
-                raise cluster.ClusterFailed(f"put: {answer.status} {answer.read()!r}")
+                raise Failure(f"put: {answer.status} {answer.read()!r}")
             answer.read()
 
     def in_threads(self, work: typing.Callable[[http.client.HTTPConnection, int], None]) -> None:
         def run(part: int) -> None:
-            connection = http.client.HTTPConnection("127.0.0.1", self.members.ports[part % cluster.MEMBERS][2], timeout=30)
+            connection = http.client.HTTPConnection("127.0.0.1", self.members[part % 3].http, timeout=30)
             work(connection, part)
             connection.close()
         self.threads = [threading.Thread(target=run, args=(part,)) for part in range(PUTTERS)]
@@ -113,29 +105,22 @@ class Questions:
             if self.ask(services) == wanted:
                 return time.monotonic() - begin
             if time.monotonic() > begin + PATIENCE:
-                raise cluster.ClusterFailed(f"DNS is not right after {PATIENCE} s")
-
-
-def memory(pid: int) -> float:
-    """The most that the process had, in MB."""
-    for line in pathlib.Path(f"/proc/{pid}/status").read_text(encoding="ascii").splitlines():
-        if line.startswith("VmHWM:"):
-            return int(line.split()[1]) / 1000
-    return 0.0
+                raise Failure(f"DNS is not right after {PATIENCE} s")
 
 
 def measure(directory: str, options: argparse.Namespace) -> None:
     place = pathlib.Path(directory)
     reloads = place / "reloads"
-    with WithHttp(directory, options.programs) as members:
+    with conclave.Conclave(directory, options.programs, http=True) as members:
         registrations = Registrations(members, options.churn_instances)
         registrations.register()
-        port = processes.free_ports(1)[0]
-        program = [members.program("conclave-discovery"), "--endpoints", ",".join(members.endpoints())]
+        port = free_ports(1)[0]
+        program = [members.program("conclave-discovery"), "--endpoints", members.endpoints()]
         with open(place / "churn.log", "ab") as log:
-            dns = processes.start([*program, "dns", "--listen", f"127.0.0.1:{port}", "--rate", "0"], log)
-            render = processes.start([*program, "render", "--template", "haproxy", "--output", str(place / "haproxy.cfg"),
-                                      "--interval", str(RELOAD_EVERY), "--reload", f"date +%s.%N >> {reloads}"], log)
+            how: dict[str, typing.Any] = {"stdout": log, "stderr": log, "start_new_session": True}
+            dns = processes.start([*program, "dns", "--listen", f"127.0.0.1:{port}", "--rate", "0"], **how)
+            render = processes.start([*program, "render", "--template", "haproxy", "--output", place / "haproxy.cfg",
+                                      "--interval", RELOAD_EVERY, "--reload", f"date +%s.%N >> {reloads}"], **how)
         try:
             questions = Questions(port, place)
             every = list(range(options.churn_instances // INSTANCES_OF_A_SERVICE))
@@ -155,6 +140,6 @@ def measure(directory: str, options: argparse.Namespace) -> None:
             print(f"| a service's addresses in DNS were right after, p50 and most | {statistics.median(delays):.3f} s, {max(delays):.3f} s |")
             print(f"| all addresses right after the last change | {last:.2f} s |")
             print(f"| reloads, least time between two | {len(times)}, {min(gaps, default=0):.2f} s |")
-            print(f"| memory of dns, render | {memory(dns.pid):.0f} MB, {memory(render.pid):.0f} MB |")
+            print(f"| memory of dns, render | {resident(dns.pid, peak=True) / 1e6:.0f} MB, {resident(render.pid, peak=True) / 1e6:.0f} MB |")
         finally:
             processes.kill_all([dns, render])

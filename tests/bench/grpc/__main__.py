@@ -12,14 +12,9 @@ import sys
 import tempfile
 from typing import Any
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "compare"))
-import cluster  # noqa: E402
-import conclave  # noqa: E402
-import etcd  # noqa: E402
-import loads  # noqa: E402
-import processes  # noqa: E402
-import programs  # noqa: E402
+from harness import Failure, processes
+
+from ..compare import conclave, etcd, loads, programs
 
 KEYS = 10_000
 MARGIN_SECONDS = 120
@@ -32,29 +27,15 @@ CASES: list[Case] = [
     ("lease grants, 64 callers", "lease-grant", 64), ("events, 1,000 watchers", "watch", 1000)]
 
 
-class ConclaveOverGrpc(conclave.Conclave):
-    ports_per_member = 3
-
-    def command(self, number: int) -> list[str]:
-        return super().command(number) + ["--listen-http", f"127.0.0.1:{self.ports[number][2]}"]
-
-    def grpc_endpoints(self) -> list[str]:
-        return [f"127.0.0.1:{ports[2]}" for ports in self.ports]
-
-
-class Etcd(etcd.Etcd):
-    def grpc_endpoints(self) -> list[str]:
-        return self.endpoints()
-
-
-def arguments(workload: str, clients: int, endpoints: list[str], options: argparse.Namespace) -> list[str]:
+def arguments(workload: str, clients: int, endpoints: str, options: argparse.Namespace) -> list[str]:
     return ["--workload", workload, "--clients", str(clients), "--connections", str(min(clients, CONNECTIONS)), "--keys", str(KEYS),
-            "--duration", str(options.seconds), "--warm-up", "1", "--endpoints", ",".join(endpoints)]
+            "--duration", str(options.seconds), "--warm-up", "1", "--endpoints", endpoints]
 
 
 def measure(members: Any, load: Any, case: Case, options: argparse.Namespace) -> dict[str, float]:
     name, workload, clients = case
-    report = load.run(arguments(workload, clients, members.grpc_endpoints(), options), members.pids(), options.seconds + MARGIN_SECONDS)
+    endpoints = members.http_endpoints() if members.name == "conclave" else members.endpoints()
+    report = load.run(arguments(workload, clients, endpoints, options), members.pids(), options.seconds + MARGIN_SECONDS)
     done = report["events"] or report["operations"]
     if done == 0 or report["errors"] > 0:
         raise loads.LoadFailed(f"{members.name}, {name}: {done} done, {report['errors']} errors: {report['extra']}")
@@ -101,7 +82,7 @@ def main() -> None:
     processes.end_on_signals(options.rounds * len(found) * (len(cases) + 1) * (options.seconds + MARGIN_SECONDS))
     with tempfile.TemporaryDirectory(prefix="conclave-bench-", dir=options.directory) as directory:
         options.directory = directory
-        make = {"conclave": lambda: ConclaveOverGrpc(directory, options.programs), "etcd": lambda: Etcd(directory)}
+        make = {"conclave": lambda: conclave.Conclave(directory, options.programs, http=True), "etcd": lambda: etcd.Etcd(directory)}
         for number in range(options.rounds):
             print(f"round {number + 1}", file=sys.stderr, flush=True)
             for name in list(found)[::1 if number % 2 == 0 else -1]:
@@ -114,5 +95,5 @@ def main() -> None:
 if __name__ == "__main__":
     try:
         main()
-    except (cluster.ClusterFailed, loads.LoadFailed, programs.BuildFailed, processes.Interrupted) as failure:
+    except (Failure, loads.LoadFailed, programs.BuildFailed, processes.Interrupted) as failure:
         sys.exit(f"bench grpc: {failure}")

@@ -16,53 +16,12 @@ import statistics
 import subprocess
 import sys
 import tempfile
-import urllib.request
+
+from harness import Failure, processes, processor_seconds, resident
+
+from ..compare import conclave
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "compare"))
-import cluster  # noqa: E402
-import conclave  # noqa: E402
-import processes  # noqa: E402
-
-
-class WithHttp(conclave.Conclave):
-    ports_per_member = 3
-
-    def __init__(self, directory, programs, flags):
-        self.flags = flags
-        super().__init__(directory, programs)
-
-    def command(self, number):
-        return super().command(number) + ["--listen-http", self.http(number), *self.flags]
-
-    def http(self, number):
-        return f"127.0.0.1:{self.ports[number][2]}"
-
-    def roles(self):
-        """The numbers of the leader and of a follower."""
-        for number in range(cluster.MEMBERS):
-            with urllib.request.urlopen(f"http://{self.http(number)}/v3/maintenance/status", b"{}", timeout=5) as answer:
-                status = json.load(answer)
-            if status["leader"] == status["header"]["member_id"]:
-                return number, (number + 1) % cluster.MEMBERS
-        raise cluster.ClusterFailed("nobody leads")
-
-
-def resident(pids):
-    pages = 0
-    for pid in pids:
-        with open(f"/proc/{pid}/statm", encoding="ascii") as statm:
-            pages += int(statm.read().split()[1])
-    return pages * 4096
-
-
-def processor_seconds(pids):
-    ticks = 0
-    for pid in pids:
-        with open(f"/proc/{pid}/stat", encoding="ascii") as stat:
-            fields = stat.read().rpartition(")")[2].split()
-        ticks += int(fields[11]) + int(fields[12])
-    return ticks / 100
 
 
 def as_from_elsewhere():
@@ -70,30 +29,31 @@ def as_from_elsewhere():
 
 
 def put(members, options):
-    command = [members.program("conclave-bench"), "put", "--endpoints", ",".join(members.endpoints()), "--clients", str(options.clients),
+    command = [members.program("conclave-bench"), "put", "--endpoints", members.endpoints(), "--clients", str(options.clients),
                "--rate", str(options.put_rate), "--duration", str(options.seconds), "--warm-up", "1", "--keys", "1000", "--prefix", "puts/", "--json"]
-    before = processor_seconds(members.pids())
+    before = sum(map(processor_seconds, members.pids()))
     ran = subprocess.run(command, capture_output=True, text=True, timeout=options.seconds + 30, check=False,
                          preexec_fn=None if options.shared else as_from_elsewhere)
     if ran.returncode != 0:
-        raise cluster.ClusterFailed(f"conclave-bench: {ran.stderr}")
-    return {**json.loads(ran.stdout), "members_cpu": (processor_seconds(members.pids()) - before) / (options.seconds + 1)}
+        raise Failure(f"conclave-bench: {ran.stderr}")
+    return {**json.loads(ran.stdout), "members_cpu": (sum(map(processor_seconds, members.pids())) - before) / (options.seconds + 1)}
 
 
 @contextlib.contextmanager
 def crowd(members, options, told):
-    where = {"leader": [members.roles()[0]], "follower": [members.roles()[1]], "all": range(cluster.MEMBERS)}[options.at]
-    command = [sys.executable, str(HERE / "waiters.py"), "--endpoints", ",".join(members.http(i) for i in where), "--polls", str(options.polls),
+    leader = members.await_leader()
+    where = {"leader": [leader], "follower": [(leader + 1) % 3], "all": range(3)}[options.at]
+    command = [sys.executable, str(HERE / "waiters.py"), "--endpoints", ",".join(f"127.0.0.1:{members[i].http}" for i in where), "--polls", str(options.polls),
                "--v2-streams", str(options.streams // 2), "--v3-streams", str(options.streams - options.streams // 2), "--rate",
                str(options.rate), "--duration", str(options.seconds + 2)] + ([] if options.shared else ["--idle"])
-    process = processes.start(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    process = processes.start(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True)
     try:
         if process.stdout.readline() != "ready\n":
-            raise cluster.ClusterFailed(f"waiters: {process.stderr.read()}")
+            raise Failure(f"waiters: {process.stderr.read()}")
         yield
         out, why = process.communicate(timeout=60)
         if process.returncode != 0:
-            raise cluster.ClusterFailed(f"waiters: {out} {why}")
+            raise Failure(f"waiters: {out} {why}")
         told.update(json.loads(out))
     finally:
         processes.kill_all([process])
@@ -104,14 +64,14 @@ def run_round(members, options):
     told = {}
     with crowd(members, options, told):
         beside = put(members, options)
-        told["resident"] = resident(members.pids())
+        told["resident"] = sum(map(resident, members.pids()))
     return alone, beside, told
 
 
 def may_take_priority():
     probe = subprocess.run([sys.executable, "-c", "import os; os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(1))"], stderr=subprocess.DEVNULL, check=False)
     if probe.returncode != 0:
-        raise cluster.ClusterFailed("no real-time priority for this user: run it as root, raise `ulimit -r`, or measure with --shared")
+        raise Failure("no real-time priority for this user: run it as root, raise `ulimit -r`, or measure with --shared")
 
 
 def millis(outcome, percentile):
@@ -135,7 +95,7 @@ def main():
     if not options.shared:
         may_take_priority()
     ratios = []
-    with tempfile.TemporaryDirectory(prefix="conclave-bench-") as directory, WithHttp(directory, options.programs, [] if options.shared else ["--realtime"]) as members:
+    with tempfile.TemporaryDirectory(prefix="conclave-bench-") as directory, conclave.Conclave(directory, options.programs, [] if options.shared else ["--realtime"], http=True) as members:
         put(members, options)
         print(f"{options.polls} long polls and {options.streams} streams at {options.at}, {options.rate:g} writes/s that concern all of them; "
               f"{options.clients} binary clients, {options.put_rate:g} puts/s\n")
@@ -154,5 +114,5 @@ def main():
 if __name__ == "__main__":
     try:
         sys.exit(main())
-    except (processes.Interrupted, cluster.ClusterFailed) as why:
+    except (processes.Interrupted, Failure) as why:
         sys.exit(f"bench http: {why}")

@@ -8,68 +8,58 @@ difference of the members' own counters over a time without work and over the wo
 import argparse
 import contextlib
 import json
-import pathlib
 import statistics
 import subprocess
 import sys
 import tempfile
-import urllib.request
 from typing import Iterator
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "compare"))
-import cluster  # noqa: E402
-import conclave  # noqa: E402
-import processes  # noqa: E402
+from harness import Failure, processes
+
+from ..compare import conclave
 
 COUNTED = {"requests": "conclave_requests_total", "commands": "conclave_commands_proposed_total", "revision": "conclave_revision",
            "events": "conclave_watch_events_total"}
 
 
 class WithMetrics(conclave.Conclave):
-    ports_per_member = 3
     fleets = 0
-
-    def command(self, number):
-        return super().command(number) + ["--listen-http", f"127.0.0.1:{self.ports[number][2]}"]
 
     def sums(self):
         """The members' counters, added up; the revision is the highest."""
         found = dict.fromkeys(COUNTED, 0.0)
-        for number in range(cluster.MEMBERS):
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.ports[number][2]}/metrics", timeout=5) as answer:
-                page = answer.read().decode()
-            for line in page.splitlines():
-                name, _, value = line.rpartition(" ")
+        for member in self.members:
+            for name, value in member.metrics().items():
                 for what, metric in COUNTED.items():
                     if name.partition("{")[0] == metric:
-                        found[what] = max(found[what], float(value)) if what == "revision" else found[what] + float(value)
+                        found[what] = max(found[what], value) if what == "revision" else found[what] + value
         return found
 
 
 @contextlib.contextmanager
 def new_cluster(programs: str) -> Iterator[WithMetrics]:
-    with tempfile.TemporaryDirectory(prefix="conclave-bench-") as directory, WithMetrics(directory, programs) as members:
+    with tempfile.TemporaryDirectory(prefix="conclave-bench-") as directory, WithMetrics(directory, programs, http=True) as members:
         yield members
 
 
 def run(members, options, agents, jobs, rest):
     """One life of a fleet: what it told, and what the members counted while it rested and while it worked."""
     members.fleets += 1
-    command = [members.program("conclave-scheduler-bench"), "--endpoints", ",".join(members.endpoints()), "--name", f"fleet{members.fleets}",
+    command = [members.program("conclave-scheduler-bench"), "--endpoints", members.endpoints(), "--name", f"fleet{members.fleets}",
                "--agents", str(agents), "--jobs", str(jobs), "--rest", str(rest), "--slots", str(options.slots), "--work-ms", str(options.work_ms),
                "--ttl", str(options.ttl)]
-    process = processes.start(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    process = processes.start(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True)
     try:
         seen = {}
         for moment in ("ready", "rested", "done"):
             if process.stdout.readline() != moment + "\n":
-                raise cluster.ClusterFailed(f"conclave-scheduler-bench: {process.stderr.read()}")
+                raise Failure(f"conclave-scheduler-bench: {process.stderr.read()}")
             seen[moment] = members.sums()
             process.stdin.write("\n")
             process.stdin.flush()
         out, why = process.communicate(timeout=120)
         if process.returncode != 0:
-            raise cluster.ClusterFailed(f"conclave-scheduler-bench: {out} {why}")
+            raise Failure(f"conclave-scheduler-bench: {out} {why}")
     finally:
         processes.kill_all([process])
     spent = {part: {what: seen[end][what] - seen[begin][what] for what in COUNTED}
@@ -129,5 +119,5 @@ def main():
 if __name__ == "__main__":
     try:
         sys.exit(main())
-    except (processes.Interrupted, cluster.ClusterFailed) as why:
+    except (processes.Interrupted, Failure) as why:
         sys.exit(f"bench scheduler: {why}")

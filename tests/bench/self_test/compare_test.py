@@ -1,29 +1,15 @@
 #!/usr/bin/env python3
 """The pure parts of tests/bench/compare, and that what it starts does not outlive it."""
 import os
-import pathlib
 import signal
 import subprocess
 import sys
-import time
 import types
 import unittest
 import xml.dom.minidom
 
-sys.dont_write_bytecode = True
-COMPARE = pathlib.Path(__file__).resolve().parents[3] / "tests" / "bench" / "compare"
-sys.path.insert(0, str(COMPARE))
-
-import chart  # noqa: E402
-import conclave  # noqa: E402
-import floors  # noqa: E402
-import longer  # noqa: E402
-import plan as plans  # noqa: E402
-import processes  # noqa: E402
-import results  # noqa: E402
-import sampling  # noqa: E402
-import summary  # noqa: E402
-import table  # noqa: E402
+from bench.compare import chart, conclave, floors, longer, plan as plans, results, sampling, summary, table
+from harness import free_ports, processes, wait_for
 
 FLOORS = {"flush_1": {"per_second": 4000, "p50_us": 250, "p99_us": 400}, "flush_3": {"per_second": 2000, "p50_us": 480, "p99_us": 900},
           "echo": {"per_second": 50000, "p50_us": 20, "p99_us": 60}}
@@ -205,20 +191,16 @@ class Texts(unittest.TestCase):
 
 class Processes(unittest.TestCase):
     def test_ports_are_different(self):
-        ports = processes.free_ports(9)
+        ports = free_ports(9)
         self.assertEqual(len(set(ports)), 9)
 
     def test_what_was_started_dies_with_its_parent_even_when_that_is_killed(self):
-        program = ("import sys; sys.path.insert(0, sys.argv[1]); sys.dont_write_bytecode = True; import processes\n"
-                   "print(processes.start(['sleep', '60']).pid, flush=True); sys.stdin.read()")
-        parent = subprocess.Popen([sys.executable, "-c", program, str(COMPARE)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        program = "import sys; from harness import processes; print(processes.start(['sleep', '60']).pid, flush=True); sys.stdin.read()"
+        parent = subprocess.Popen([sys.executable, "-c", program], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         with parent:
             child = int(parent.stdout.readline())
             parent.send_signal(signal.SIGKILL)
-        deadline = time.monotonic() + 10
-        while alive(child) and time.monotonic() < deadline:
-            time.sleep(0.01)
-        self.assertFalse(alive(child))
+        wait_for("the child dies", lambda: processes.state(child) == "Z", 10)
 
     def test_a_process_that_does_not_want_to_end_is_made_to(self):
         stubborn = processes.start([sys.executable, "-c", "import signal, sys\nsignal.signal(signal.SIGTERM, signal.SIG_IGN)\nprint(flush=True)\n"
@@ -229,18 +211,12 @@ class Processes(unittest.TestCase):
         self.assertEqual(stubborn.returncode, -signal.SIGKILL)
 
     def test_members_find_programs_that_were_named_by_a_relative_path(self):
-        self.assertEqual(conclave.Conclave("", "build/bin").program("conclaved"), os.path.join(os.getcwd(), "build/bin/conclaved"))
+        cluster = conclave.Conclave(None, "build/bin")
+        self.addCleanup(cluster.close)
+        self.assertEqual(cluster.program("conclaved"), os.path.join(os.getcwd(), "build/bin/conclaved"))
 
     def test_the_echo_floor_is_measured_between_two_processes(self):
         self.assertGreater(floors.echo_floor(0.05)["per_second"], 0)
-
-
-def alive(pid):
-    """Whether it still runs; one that has ended and waits to be collected does not."""
-    try:
-        return pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="utf-8").rpartition(")")[2].split()[0] != "Z"
-    except OSError:
-        return False
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@ or that only the library makes. Anything else breaks programs that were linked b
 import argparse
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -118,6 +119,8 @@ def main():
     parser.add_argument("--record", action="store_true")
     parser.add_argument("--self-test", action="store_true")
     arguments = parser.parse_args()
+    if shutil.which("abidiff") is None:
+        sys.exit("abidiff is not on PATH: install the Debian package abigail-tools")
     with tempfile.TemporaryDirectory() as directory:
         scratch = pathlib.Path(directory)
         if arguments.self_test:

@@ -1,40 +1,15 @@
 """Real members, the machines they run on, and the programs that an operator has."""
-import base64
 import hashlib
 import http.client
 import json
 import os
-import pathlib
 import re
 import shutil
-import signal
-import ssl
 import subprocess
-import sys
-import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "cluster/members"))
-from fleet import Fleet, Node  # noqa: E402
+from harness import TIMEOUT, Certificates, Member, MemberGroup, wait_for
 
-TIMEOUT = 60  # seconds that anything may take on a busy machine
 ROOT_PASSWORD = "root's secret"
-
-
-def wait_for(what, holds):
-    """Returns the first true value of `holds`."""
-    deadline = time.monotonic() + TIMEOUT
-    while not (found := holds()):
-        assert time.monotonic() < deadline, f"not within {TIMEOUT} s: {what}"
-        time.sleep(0.05)
-    return found
-
-
-def encode(text):
-    return base64.b64encode(text.encode()).decode()
-
-
-def decode(text):
-    return base64.b64decode(text).decode()
 
 
 def fingerprint(folder):
@@ -43,21 +18,12 @@ def fingerprint(folder):
             if not path.name.startswith("restored-as-cluster-")}
 
 
-class Member(Node):
-    """A node that can run another build than the others, and tells its last run's output from earlier ones'."""
+class Machine(Member):
+    """A member whose requests wait out elections."""
 
-    def __init__(self, fleet, name):
-        super().__init__(fleet, name, [])
-        self.programs = fleet.programs
-        self.endpoint = f"127.0.0.1:{self.client}"
-        self.log_start = 0
-        self.connection = None  # kept open, because TLS handshakes would take most of a round
-
-    def command(self):
-        return [os.path.join(self.programs, "conclaved"), *super().command()[1:]]
+    connection = None  # kept open, because TLS handshakes would take most of a round
 
     def start(self):
-        self.log_start = len(self.log())
         self.disconnect()
         super().start()
 
@@ -66,14 +32,11 @@ class Member(Node):
             self.connection.close()
         self.connection = None
 
-    def output(self):
-        return self.log()[self.log_start:]
-
     def request(self, path, body=None, token=None, timeout=20):
         """HTTP status and text of the response to a GET, or with `body` to a POST. The status is 0 if there was no response."""
         try:
             if not self.connection:
-                tls = self.fleet.tls
+                tls = self.group.tls
                 self.connection = http.client.HTTPSConnection("127.0.0.1", self.http, context=tls) if tls else http.client.HTTPConnection("127.0.0.1", self.http)
             self.connection.timeout = timeout
             if self.connection.sock:
@@ -107,51 +70,43 @@ class Member(Node):
     def is_ready(self):
         return self.runs() and self.request("/readyz")[0] == 200
 
-    def metrics(self):
-        return {name: float(value) for name, value in re.findall(r"(?m)^(conclave_\S+) (\S+)$", self.answer("/metrics", None)[1])}
+    def get(self, path):
+        return self.answer(path, None)
 
     def status(self):
-        return json.loads(self.fleet.ctl("-w", "json", "status", at=[self], login=False))[0]
+        return self.group.json("status", at=[self], login=False)[0]
 
 
-class Deployment(Fleet):
+class Deployment(MemberGroup):
     """`programs` has the operator's tools; `scheduler` is the path of conclave-scheduler."""
 
     def __init__(self, programs, count=3, tls=False, scheduler=None):
-        super().__init__(str(programs))
-        self.folder = pathlib.Path(self.directory)
+        super().__init__(programs)
+        self.folder = self.directory
         self.scheduler = scheduler or os.path.join(programs, "conclave-scheduler")
-        self.nodes = {f"n{number}": Member(self, f"n{number}") for number in range(1, count + 1)}
-        self.all = list(self.nodes.values())
+        self.all = [Machine(self, f"n{number}") for number in range(1, count + 1)]
         self.flags = ["--election-timeout", "500ms", "--heartbeat-interval", "50ms"]
         self.root_password = self.write_file("root.password", ROOT_PASSWORD)
         self.join_login = ["--join-user", "root", "--join-password-file", self.root_password]
         self.has_root = False  # whether the tools log in
         self.journal = []  # what was started and restored, for the report of a failure
-        self.tls, self.tls_flags = None, []
+        self.tls_flags = []
         if tls:
             self.use_tls()
 
+    def __enter__(self):
+        return self  # each round starts the members with its own flags
+
     def use_tls(self):
-        certificate, key = str(self.folder / "tls.pem"), str(self.folder / "tls.key")
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "1",
-                        "-subj", "/CN=member", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate],
-                       check=True, capture_output=True, timeout=TIMEOUT)
-        for side in ("--", "--peer-"):
-            self.flags += [f"{side}cert-file", certificate, f"{side}key-file", key, f"{side}trusted-ca-file", certificate]
-        self.tls, self.tls_flags = ssl.create_default_context(cafile=certificate), ["--cacert", certificate]
+        certificates = Certificates(self.folder, "member")
+        self.flags += certificates.member_flags("member")
+        self.tls, self.tls_flags = certificates.client_context(), ["--cacert", certificates.ca]
 
     def write_file(self, name, text):
         (self.folder / name).write_text(text + "\n")
         return str(self.folder / name)
 
-    def member_list(self, members=None):
-        return ",".join(f"{member.name}=127.0.0.1:{member.peer}" for member in members or self.all)
-
-    def running(self):
-        return [member for member in self.all if member.runs()]
-
-    def start(self, member, *flags):
+    def start_with(self, member, *flags):
         member.flags = [str(flag) for flag in flags]
         self.journal.append(f"start {member.name} {' '.join(member.flags)}")
         member.start()
@@ -159,17 +114,10 @@ class Deployment(Fleet):
     def await_listening(self, members):
         wait_for("the members listen", lambda: all("conclaved ready" in member.output() for member in members))
 
-    def kill(self, members):
-        """All at the same moment, as a power failure does."""
-        members = [member for member in members if member.runs()]
-        for member in members:
-            member.process.send_signal(signal.SIGKILL)
-        for member in members:
-            member.process.wait()
-
     def wipe(self, members):
         self.journal.append(f"kill and wipe {' '.join(member.name for member in members)}")
-        self.kill(members)
+        if members:  # without arguments, kill means all
+            self.kill(*members)
         for member in members:
             if os.path.exists(member.directory):
                 shutil.rmtree(member.directory)
@@ -184,8 +132,9 @@ class Deployment(Fleet):
     def run(self, *words, **how):
         return run(self.ctl_command(*words, **how))
 
-    def ctl(self, *words, **how):
-        return succeeded(self.run(*words, **how)).stdout
+    def ctl(self, *words, code=0, **how):
+        ran = self.run(*words, **how)
+        return ran if code is None else succeeded(ran)
 
     def scheduler_ctl(self, verb, *words, at=None):
         return succeeded(run([self.scheduler, verb, *self.client_flags(at), *words])).stdout

@@ -1,7 +1,7 @@
 """What can happen to a cluster. Each function leaves the round's `lost` members without data."""
 import shutil
 
-from deployment import wait_for
+from harness import wait_for
 
 
 def one_disk(r):
@@ -19,10 +19,10 @@ def majority(r):
         member.call("/v3/kv/range", {"key": "AA=="}, r.model.token)  # linearizable, so it has everything afterwards
     r.survivor_moment = r.model.newest
     if r.rng.random() < 0.5:
-        r.site.kill(r.survivors)
+        r.site.kill(*r.survivors)
         r.model.change(2)
     r.await_backup()
-    r.site.kill(r.all)
+    r.site.kill(*r.all)
     r.site.wipe(r.lost)
 
 
@@ -37,7 +37,7 @@ def all_disks(r):
 
 def power_failure(r):
     r.survivors = r.all
-    r.site.kill(r.all)
+    r.site.kill(*r.all)
 
 
 def damage_backup(r, how):

@@ -5,7 +5,7 @@ import json
 import subprocess
 import time
 
-from deployment import decode, encode, wait_for
+from harness import decode, encode, wait_for
 
 ALL_KEYS = {"key": "AA==", "range_end": "AA=="}
 LEASE_SECONDS = 3600  # no lease expires during a test

@@ -29,10 +29,10 @@ def start_again(r):
 def restore_survivor(r):
     """One survivor becomes a cluster of one, which the others join."""
     survivor = r.rng.choice(r.survivors)
-    r.site.kill(r.all)
+    r.site.kill(*r.all)
     r.site.wipe([member for member in r.all if member is not survivor])
-    os.rename(survivor.directory, survivor.directory + ".old")
-    succeeded(r.restore(survivor.directory + ".old", [survivor], cluster=[survivor], key=None))
+    os.rename(survivor.directory, f"{survivor.directory}.old")
+    succeeded(r.restore(f"{survivor.directory}.old", [survivor], cluster=[survivor], key=None))
     r.option = MEMBERS
     r.use_new_location()
     r.start(r.all)
@@ -207,7 +207,7 @@ def second_try(r):
     allowed = at_revision(r, revision)
     restore_backup(r)
     first_try, place = r.model.newest, r.backup
-    r.site.kill(r.all)
+    r.site.kill(*r.all)
     r.expect_restore_refused(r.restore(original, r.all, "--to-revision", revision), "exists|not empty")
     r.site.wipe(r.all)
     before = fingerprint(place)

@@ -2,7 +2,8 @@
 import os
 
 import rule
-from deployment import fingerprint, succeeded, wait_for
+from deployment import fingerprint, succeeded
+from harness import wait_for
 from model import Model, Moment
 
 MEMBERS, INITIAL_CLUSTER = "--members", "--initial-cluster"
@@ -64,9 +65,9 @@ class Round:
         option = option or self.option
         key = self.key if key is True else key
         for member in members:
-            self.site.start(member, option, self.site.member_list(), "--cluster-token", self.token,
-                            "--backup-to", self.location or self.local_backups.get(member, self.backup), *(["--backup-key-file", key] if key else []),
-                            *(self.site.join_login if login and option == MEMBERS else []), *flags)
+            self.site.start_with(member, option, self.site.member_list(), "--cluster-token", self.token,
+                                 "--backup-to", self.location or self.local_backups.get(member, self.backup), *(["--backup-key-file", key] if key else []),
+                                 *(self.site.join_login if login and option == MEMBERS else []), *flags)
 
     def use_new_location(self):
         self.location = self.site.folder / self.model.name("backup-")

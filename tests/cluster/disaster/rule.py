@@ -4,7 +4,8 @@ import dataclasses
 import json
 import re
 
-from deployment import ROOT_PASSWORD, decode, encode, wait_for
+from deployment import ROOT_PASSWORD
+from harness import decode, encode, wait_for
 from model import ALL_KEYS, SESSION_SECONDS, State, keys_in
 
 REVISION_MARGIN = 1_000_000_000
@@ -52,9 +53,9 @@ def check_refusal(ran, cause):
 def read_state(site, members, token):
     """The revision and the state of each member. What only conclavectl shows is read once, because it may move to the leader."""
     def listed(kind):
-        return json.loads(site.ctl("-w", "json", kind, "list", at=members, login=bool(token)))[kind + "s"]
+        return site.json(kind, "list", at=members, login=bool(token))[kind + "s"]
 
-    shown = site.ctl("cluster", "show", at=members, login=bool(token))
+    shown = site.ctl("cluster", "show", at=members, login=bool(token)).stdout
     shared = State(
         users={row["user"]: {"roles": row["roles"], "home": decode(row["home"]), "rate": row["rate"]} for row in listed("user")},
         roles={row["role"]: [decode(grant["key"]) for grant in row["grants"] if grant["permission"] == "readwrite"] for row in listed("role")},
@@ -131,7 +132,7 @@ def check_history(member, token, moment, earlier):
 def await_equal_hashes(site, members, login):
     """The hash covers what clients cannot read, too."""
     def rows_at_one_entry():
-        rows = json.loads(site.ctl("-w", "json", "hash", at=members, login=login))
+        rows = site.json("hash", at=members, login=login)
         return len({row["applied"] for row in rows}) == 1 and rows
 
     if len(members) > 1:
@@ -142,13 +143,13 @@ def await_equal_hashes(site, members, login):
 def check_recipes(site, moment):
     """Locks, queue items and jobs, as their own programs see them."""
     for lock in moment.locks[-1:]:
-        shown = site.ctl("lock", lock, "--show")
+        shown = site.ctl("lock", lock, "--show").stdout
         assert f"holder-of-{lock}" in shown, f"{lock} is not held: {shown}"
-    items = [item["id"] for item in json.loads(site.ctl("-w", "json", "queue", "list", "work"))["items"]]
+    items = [item["id"] for item in site.json("queue", "list", "work")["items"]]
     assert items == moment.queue_items, f"the queue has {items} instead of {moment.queue_items}"
     jobs = re.findall(r"(?m)^job\d+\b", site.scheduler_ctl("list"))
     assert sorted(jobs) == sorted(moment.jobs), f"the scheduler has {jobs} instead of {moment.jobs}"
 
 
 def await_all_voting(site):
-    wait_for("all members vote", lambda: site.members() == {member.name: "voter" for member in site.all})
+    wait_for("all members vote", lambda: site.roles() == {member.name: "voter" for member in site.all})

@@ -2,73 +2,51 @@
 """listed.py BIN_DIR [TEST...]: how members start with --members, and what happens when two histories meet."""
 import json
 import os
-import pathlib
 import shutil
 import signal
 import subprocess
-import sys
-import unittest
-import urllib.error
-import urllib.request
 
-from fleet import PATIENCE_SECONDS, Fleet, Load, wait_for
-
-PROGRAMS = pathlib.Path(sys.argv[1]).resolve()
+from fleet import Fleet, Load
+from harness import TIMEOUT, TestCase, main, wait_for
 
 
-def http_get(node, path):
-    try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{node.http}{path}", timeout=10) as answer:
-            return answer.status, answer.read().decode()
-    except urllib.error.HTTPError as error:
-        return error.code, error.read().decode()
-    except OSError as error:
-        return 0, str(error)
-
-
-class ListedTest(unittest.TestCase):
+class ListedTest(TestCase):
     def cluster(self, *flags, count=3, option="--members"):
         """Members that are not started yet."""
-        fleet = self.fleet = Fleet(str(PROGRAMS))
-        self.addCleanup(lambda: fleet.__exit__(not self._outcome.success))
-        self.folder = pathlib.Path(self.fleet.directory)
+        self.fleet = self.own(Fleet(self.programs))
+        self.folder = self.fleet.directory
         nodes = [self.fleet.add(f"n{number + 1}") for number in range(count)]
         self.list(option, *flags)
         return nodes
 
     def list(self, option, *flags):
-        self.fleet.flags = [option, ",".join(f"{node.name}=127.0.0.1:{node.peer}" for node in self.fleet.nodes.values()), *map(str, flags)]
-
-    def start(self, *nodes):
-        for node in nodes:
-            node.start()
+        self.fleet.flags = [option, self.fleet.member_list(), *map(str, flags)]
 
     def serve(self, *nodes):
-        self.start(*nodes)
+        self.fleet.start(*nodes)
         for node in nodes:
-            wait_for(f"{node.name} is ready", lambda: http_get(node, "/readyz")[0] == 200)
+            wait_for(f"{node.name} is ready", lambda: node.get("/readyz")[0] == 200)
 
     def lose(self, *nodes):
         for node in nodes:
             if node.runs():
                 node.stop(signal.SIGKILL)
             shutil.rmtree(node.directory)
-            os.truncate(node.directory + ".log", 0)
+            os.truncate(node.log_file, 0)
 
     def await_waiting(self, node, reason):
-        wait_for(f"{node.name} waits with '{reason}'", lambda: reason in http_get(node, "/readyz")[1])
-        self.assertEqual(http_get(node, "/readyz")[0], 503)
-        self.assertEqual(http_get(node, "/livez")[0], 200)
-        self.assertFalse((pathlib.Path(node.directory) / "IDENTITY").exists())
+        wait_for(f"{node.name} waits with '{reason}'", lambda: reason in node.get("/readyz")[1])
+        self.assertEqual(node.get("/readyz")[0], 503)
+        self.assertEqual(node.get("/livez")[0], 200)
+        self.assertFalse((node.directory / "IDENTITY").exists())
 
     def await_exit(self, node, *words):
-        self.assertEqual(node.process.wait(PATIENCE_SECONDS), 1)
+        self.assertEqual(node.process.wait(TIMEOUT), 1)
         for word in words:
             self.assertIn(word, node.log().splitlines()[-1])
 
     def at(self, node, *words, timeout="20s"):
-        command = [PROGRAMS / "conclavectl", "--endpoints", f"127.0.0.1:{node.client}", "--timeout", timeout, *words]
-        return subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_SECONDS)
+        return self.fleet.ctl("--timeout", timeout, *words, endpoints=node.endpoint, code=None)
 
     def value(self, node, key="k", *login):
         ran = self.at(node, *login, "get", key, "--print-value-only")
@@ -76,22 +54,24 @@ class ListedTest(unittest.TestCase):
         return ran.stdout.strip()
 
     def identity(self, node):
+        self.value(node)  # a linearizable read, after which the member has applied its timeline
         status = json.loads(self.at(node, "-w", "json", "status").stdout)[0]
         return status["cluster_id"], status["timeline_id"]
 
     def restore(self, source, *flags):
-        ran = subprocess.run([PROGRAMS / "conclave-restore", "--from", source, *map(str, flags)], capture_output=True, text=True, timeout=PATIENCE_SECONDS)
+        ran = subprocess.run([self.programs / "conclave-restore", "--from", source, *map(str, flags)], capture_output=True, text=True, timeout=TIMEOUT)
         return ran
 
     def await_backup(self, place):
-        revision = json.loads(self.fleet.ctl("-w", "json", "get", "k"))["header"]["revision"]
+        revision = self.fleet.json("get", "k")["header"]["revision"]
         wait_for("the backup has everything", lambda: f"revision {revision}" in self.restore(place).stdout)
 
     def test_a_cluster_is_founded_only_when_every_member_has_answered(self):
         n1, n2, n3 = self.cluster()
-        self.start(n1, n2)
+        self.fleet.start(n1, n2)
         self.await_waiting(n1, "no answer from n3")
-        self.assertIn("no answer from n3", n1.log())
+        n1.await_output("no answer from n3")
+        wait_for("n2 listens", lambda: n2.get("/livez")[0] == 200)
         refused = self.at(n2, "put", "k", "v", timeout="1s")
         self.assertNotEqual(refused.returncode, 0)
         self.assertIn("n2 is waiting to start", refused.stderr)
@@ -108,7 +88,6 @@ class ListedTest(unittest.TestCase):
                     self.fleet.flags = []
                 self.serve(*nodes)
                 self.fleet.ctl("put", "k", "v")
-                self.value(nodes[0])
                 first = self.identity(nodes[0])
                 for node in nodes:
                     node.stop()
@@ -117,7 +96,6 @@ class ListedTest(unittest.TestCase):
                 self.lose(*nodes)
                 self.serve(*nodes)
                 self.fleet.ctl("put", "k", "v")
-                self.value(nodes[0])
                 second = self.identity(nodes[0])
                 self.assertNotIn(second[1], (0, first[1]))
                 self.assertEqual(second[0] == first[0], option == "--initial-cluster")
@@ -129,7 +107,7 @@ class ListedTest(unittest.TestCase):
         self.fleet.ctl("put", "k", "old")
         output = self.folder / "watch"
         with open(output, "w") as file:
-            watch = subprocess.Popen([PROGRAMS / "conclavectl", "--endpoints", self.fleet.endpoints(), "watch", "k", "--rev", "1"], stdout=file, stderr=file)
+            watch = subprocess.Popen([self.programs / "conclavectl", "--endpoints", self.fleet.endpoints(), "watch", "k", "--rev", "1"], stdout=file, stderr=file)
         self.addCleanup(watch.wait)
         self.addCleanup(watch.kill)
         wait_for("the watch runs", lambda: "old" in output.read_text())
@@ -147,15 +125,15 @@ class ListedTest(unittest.TestCase):
         self.value(n3)
         n3.stop()
         self.lose(n1, n2)
-        self.start(n1, n2)
+        self.fleet.start(n1, n2)
         self.await_waiting(n1, "no answer from n3")
         n3.start()
         for node in (n1, n2):
             self.await_waiting(node, "no leader that could admit")
         n3.stop()
         alone = f"n3=127.0.0.1:{n3.peer}"
-        os.rename(n3.directory, n3.directory + ".old")
-        ran = self.restore(n3.directory + ".old", "--to", self.folder, "--cluster-token", "conclave", "--initial-cluster", alone)
+        os.rename(n3.directory, f"{n3.directory}.old")
+        ran = self.restore(f"{n3.directory}.old", "--to", self.folder, "--cluster-token", "conclave", "--initial-cluster", alone)
         self.assertEqual(ran.returncode, 0, ran.stderr)
         self.serve(n3)
         self.fleet.await_members(n1="voter", n2="voter", n3="voter")
@@ -170,8 +148,8 @@ class ListedTest(unittest.TestCase):
                 self.lose(node)
                 self.serve(node)
                 self.fleet.await_members(n1="voter", n2="voter", n3="voter")
-                listed = json.loads(self.fleet.ctl("-w", "json", "member", "list"))["members"]
-                self.assertEqual([member["clientURLs"] for member in listed if member["name"] == node.name], [[f"127.0.0.1:{node.client}"]])
+                wait_for(f"{node.name} has its client address", lambda: [[node.endpoint]] == [
+                    member["clientURLs"] for member in self.fleet.json("member", "list")["members"] if member["name"] == node.name])
         load.check()
 
     def test_a_member_that_missed_a_replacement_stops_nobody_and_catches_up(self):
@@ -213,7 +191,7 @@ class ListedTest(unittest.TestCase):
         n3.start()
         self.await_waiting(n3, "--join-user")
         self.fleet.ctl(*root, "member", "replace", "n3")
-        wait_for("n3 is ready", lambda: http_get(n3, "/readyz")[0] == 200)
+        wait_for("n3 is ready", lambda: n3.get("/readyz")[0] == 200)
         self.lose(n2)
         n2.flags = ["--join-user", "root", "--join-password-file", root[3]]
         self.serve(n2)
@@ -222,7 +200,7 @@ class ListedTest(unittest.TestCase):
     def test_founders_must_share_their_options(self):
         n1, n2, n3 = self.cluster()
         n3.flags = ["--restore-from", str(self.folder / "nothing")]
-        self.start(n1, n2, n3)
+        self.fleet.start(n1, n2, n3)
         self.await_waiting(n1, "n3 was started with other --members or --restore-from")
         n3.stop()
         n3.flags = ["--cluster-token", "other"]
@@ -238,18 +216,18 @@ class ListedTest(unittest.TestCase):
         self.fleet.ctl("put", "k", "old")
         self.await_backup(first)
         self.lose(*nodes)
-        self.start(*nodes)
+        self.fleet.start(*nodes)
         self.await_waiting(nodes[0], "holds the backup of a cluster")
         for source, reason in ((self.folder / "mistyped", "cannot restore from"), (first, None)):
             for node in nodes:
                 self.assertEqual(node.stop(), 0)
             self.list("--members", "--backup-to", second, "--restore-from", source)
             if reason:
-                self.start(*nodes)
+                self.fleet.start(*nodes)
                 self.await_waiting(nodes[0], reason)
         self.serve(*nodes)
         self.assertEqual([self.value(node) for node in nodes], ["old"] * 3)
-        settings = self.fleet.ctl("cluster", "show")
+        settings = self.fleet.ctl("cluster", "show").stdout
         self.assertRegex(settings, r"(?m)^quota-bytes = \"64 ?MiB\"")
         self.assertNotIn(str(first), settings)
 
@@ -261,7 +239,7 @@ class ListedTest(unittest.TestCase):
         self.serve(*nodes)
         self.assertEqual([self.value(node) for node in nodes], ["new"] * 3, "a second start restores nothing")
         self.lose(*nodes)
-        self.start(*nodes)
+        self.fleet.start(*nodes)
         self.await_waiting(nodes[0], f"{second} holds the backup of a cluster")
 
     def test_a_backup_that_is_source_and_location_is_restored_only_once(self):
@@ -308,11 +286,11 @@ class ListedTest(unittest.TestCase):
         self.lose(*nodes)
         for node, name in zip(nodes, ("early", "late", "absent")):
             node.flags = ["--restore-from", str(self.folder / name)]
-        self.start(*nodes)
+        self.fleet.start(*nodes)
         self.await_waiting(nodes[0], "that of n2")
         shutil.copy(self.folder / "late", self.folder / "early")
         for node in nodes:
-            wait_for("it is ready", lambda: http_get(node, "/readyz")[0] == 200)
+            wait_for("it is ready", lambda: node.get("/readyz")[0] == 200)
             self.assertEqual(self.value(node), "late")
 
     def test_members_restored_from_different_moments_refuse_each_other(self):
@@ -342,14 +320,12 @@ class ListedTest(unittest.TestCase):
                 n1, n2, n3 = self.cluster(option=first_option)
                 self.serve(n1, n2, n3)
                 self.fleet.ctl("put", "k", "old")
-                self.value(n1)
                 timeline = self.identity(n1)[1]
                 n1.stop()
                 self.lose(n2, n3)
                 self.list("--initial-cluster")
                 self.serve(n2, n3)
                 self.fleet.ctl("put", "k", "new")
-                self.value(n2)
                 usurper = self.identity(n2)[1]
                 n1.move()  # it calls the others, who cannot reach it
                 n1.start()
@@ -363,13 +339,13 @@ class ListedTest(unittest.TestCase):
         self.serve(*nodes)
         wait_for("all directories are known", lambda: "with_known_directory=3" in n1.log())
         n1.stop()
-        os.rename(n1.directory, n1.directory + ".stale")
+        os.rename(n1.directory, f"{n1.directory}.stale")
         self.lose(n2, n3)
         self.serve(*nodes)
         self.fleet.ctl("put", "k", "new")
         wait_for("all directories are known", lambda: all("with_known_directory=3" in node.log() for node in (n2, n3)))
         self.lose(n1)
-        os.rename(n1.directory + ".stale", n1.directory)
+        os.rename(f"{n1.directory}.stale", n1.directory)
         n1.start()
         wait_for("the histories have met", lambda: all("link refused" in node.log() for node in nodes))
         self.assertEqual([self.value(n2), self.value(n3)], ["new", "new"])
@@ -382,8 +358,8 @@ class ListedTest(unittest.TestCase):
             ran = self.fleet.run("member", "add", member)
             self.assertNotEqual(ran.returncode, 0)
             self.assertIn(words, ran.stderr)
-        self.assertEqual(self.fleet.members(), {"n1": "voter"})
+        self.assertEqual(self.fleet.roles(), {"n1": "voter"})
 
 
 if __name__ == "__main__":
-    unittest.main(argv=[sys.argv[0], *sys.argv[2:]])
+    main()

@@ -10,7 +10,8 @@ import sys
 import time
 import urllib.request
 
-from fleet import Fleet, Load, Node, wait_for
+from fleet import Fleet, Load
+from harness import Member, wait_for
 
 ELECTION_SECONDS = 3  # long enough that a busy machine is not taken for an election
 DELAY_SECONDS = 12  # after which a silent voter is replaced; the least calm after a change is ten
@@ -25,9 +26,9 @@ def whole(fleet: Fleet, *names: str) -> None:
     fleet.await_members(**{name: "voter" for name in names})
 
 
-def announce(fleet: Fleet, node: Node) -> Node:
+def announce(fleet: Fleet, node: Member) -> Member:
     """As programs for etcd add a member: by its address. It has a name when it joins."""
-    answer = Load.call(fleet.await_leader(), "/v3/cluster/member/add", {"peerURLs": [f"http://127.0.0.1:{node.peer}"]})
+    answer = fleet.call(fleet.await_leader(), "/v3/cluster/member/add", {"peerURLs": [f"http://127.0.0.1:{node.peer}"]})
     assert answer["member"]["peerURLs"] == [f"http://127.0.0.1:{node.peer}"] and "name" not in answer["member"], answer
     return node
 
@@ -48,7 +49,7 @@ def grow(fleet: Fleet) -> None:
             old = node.peer
             node.move()
             fleet.ctl("member", "update", node.name, "--peer", f"127.0.0.1:{node.peer}")
-            assert f":{old}" not in fleet.ctl("member", "list")
+            wait_for("the old address is gone", lambda: f":{old}" not in fleet.ctl("member", "list").stdout)
             node.stop()
             node.start()
             wait_for(f"{node.name} serves at its new address", lambda: fleet.run("--endpoints", f"127.0.0.1:{node.client}", "get", "x").returncode == 0)
@@ -66,16 +67,16 @@ def grow(fleet: Fleet) -> None:
             load.await_writes()
         print("  all replaced", flush=True)
         fleet.apply(voters=3)
-        wait_for("two spares", lambda: sorted(fleet.members().values()) == ["spare", "spare", "voter", "voter", "voter"])
+        wait_for("two spares", lambda: sorted(fleet.roles().values()) == ["spare", "spare", "voter", "voter", "voter"])
         load.await_writes()
     load.check()
     assert not load.refused, f"{len(load.refused)} calls failed: {load.refused[:5]}"
     assert load.longest < ELECTION_SECONDS, "an orderly change waited for an election"
 
 
-def alarms_told(leader: Node) -> list[str]:
+def alarms_told(leader: Member) -> list[str]:
     """What its metrics, its gRPC API (as JSON) and the dashboard say."""
-    address = f"http://127.0.0.1:{leader.http}"
+    address = leader.url
     told = []
     for request in (f"{address}/metrics", urllib.request.Request(f"{address}/v3/maintenance/status", b"{}", method="POST"), f"{address}/ui/state"):
         with urllib.request.urlopen(request, timeout=10) as answer:
@@ -84,7 +85,7 @@ def alarms_told(leader: Node) -> list[str]:
     return told
 
 
-def come_back(fleet: Fleet, node: Node) -> None:
+def come_back(fleet: Fleet, node: Member) -> None:
     """A member that was replaced, with its directory: it says so and ends, and is a spare when it is told to."""
     node.start()
     wait_for(f"{node.name} finds out that it was replaced", lambda: not node.runs())
@@ -92,8 +93,8 @@ def come_back(fleet: Fleet, node: Node) -> None:
     assert "the cluster went on without this member" in last and f"conclavectl member add {node.name}=127.0.0.1:{node.peer}" in last, last
     fleet.ctl("member", "add", f"{node.name}=127.0.0.1:{node.peer}", "--standby")
     node.start()
-    wait_for(f"{node.name} is a spare", lambda: any(status["name"] == node.name and status["leader"] for status in fleet.status()))
-    assert fleet.members()[node.name] == "spare"
+    wait_for(f"{node.name} follows", lambda: any(status["name"] == node.name and status["leader"] for status in fleet.statuses()))
+    wait_for(f"{node.name} is listed as a spare", lambda: fleet.roles().get(node.name) == "spare", details=fleet.roles)
 
 
 def heal(fleet: Fleet) -> None:
@@ -103,34 +104,36 @@ def heal(fleet: Fleet) -> None:
         fleet.join(name)
     whole(fleet, "n1", "n2", "n3")
     fleet.apply(voters=3, spares=1, replace_after=f"{DELAY_SECONDS}s")
-    wait_for("the alarm for a spare", lambda: any("spare-missing" in status["alarms"] for status in fleet.status()))
+    wait_for("the alarm for a spare", lambda: any("spare-missing" in status["alarms"] for status in fleet.statuses()))
     fleet.join("s1", "--standby")
     fleet.await_members(n1="voter", n2="voter", n3="voter", s1="spare")
     with Load(fleet) as load:
-        for lost in ("n2", fleet.await_leader().name if fleet.await_leader().name != "n2" else "n1"):
+        leader = fleet.await_leader().name
+        for lost in ("n2", leader if leader != "n2" else "n1"):
             node = fleet.nodes[lost]
             node.stop(signal.SIGKILL)
             if lost == "n2":
                 shutil.rmtree(node.directory)
             killed = time.monotonic()
-            wait_for(f"somebody takes the place of {lost}", lambda: lost not in fleet.members(), DELAY_SECONDS + 30)
+            wait_for(f"somebody takes the place of {lost}", lambda: lost not in fleet.roles(), DELAY_SECONDS + 30)
             print(f"  {lost} was replaced after {time.monotonic() - killed:.0f} s", flush=True)
-            wait_for("three voters", lambda: list(fleet.members().values()).count("voter") == 3)
+            wait_for("three voters", lambda: list(fleet.roles().values()).count("voter") == 3)
             load.await_writes()
             if lost == "n2":
                 del fleet.nodes[lost]
                 fleet.join("n2b", "--standby")  # somebody sets up a new machine
-                wait_for("the spare is there", lambda: fleet.members().get("n2b") == "spare")
+                wait_for("the spare is there", lambda: fleet.roles().get("n2b") == "spare")
             else:
                 come_back(fleet, node)
-        spare = next(name for name, kind in fleet.members().items() if kind == "spare")
-        wait_for("the spare follows", lambda: any(status["name"] == spare and status["leader"] for status in fleet.status()))
+        spare = wait_for("a spare", lambda: next((name for name, kind in fleet.roles().items() if kind == "spare"), None))
+        wait_for("the spare follows", lambda: any(status["name"] == spare and status["leader"] for status in fleet.statuses()))
         fleet.ctl("member", "remove", spare)
         wait_for("the spare ends", lambda: not fleet.nodes[spare].runs())
-        victim = next(name for name in fleet.members() if fleet.nodes[name] is not fleet.await_leader())
+        leader = fleet.await_leader().name
+        victim = next(node.name for node in fleet.running() if node.name != leader)
         fleet.nodes[victim].stop(signal.SIGKILL)
         wait_for("it says what to do", lambda: f"conclavectl member replace {victim}" in fleet.run("status").stdout)
-        assert victim in fleet.members()
+        assert victim in fleet.roles()
         wait_for("the alarm is everywhere", lambda: all("member-down" in told for told in alarms_told(fleet.await_leader())))
     load.check()
 
@@ -145,30 +148,28 @@ def calm(fleet: Fleet) -> None:
     fleet.apply(voters=5, replace_after=f"{DELAY_SECONDS}s")
     before = {name: "spare" if name == "s1" else "voter" for name in fleet.nodes}
     fleet.await_members(**before)
-    others = [node for node in fleet.nodes.values() if node is not fleet.await_leader() and node.name != "s1"]
+    leader = fleet.await_leader().name
+    others = [node for node in fleet.nodes.values() if node.name not in (leader, "s1")]
 
     def away(count: int, seconds: float) -> None:
         for node in others[:count]:
-            assert node.process is not None
-            node.process.send_signal(signal.SIGSTOP)
+            node.pause()
         until = time.monotonic() + seconds
         while time.monotonic() < until:
-            assert fleet.members() == before
+            assert fleet.roles() == before
             time.sleep(0.5)
         for node in others[:count]:
-            assert node.process is not None
-            node.process.send_signal(signal.SIGCONT)
+            node.resume()
 
     away(1, DELAY_SECONDS - 3)
     away(2, 2 * DELAY_SECONDS)
     for node in fleet.nodes.values():
         node.stop()
-    for node in fleet.nodes.values():
-        node.start()
+    fleet.start()
     fleet.await_leader()
     until = time.monotonic() + DELAY_SECONDS + 3
     while time.monotonic() < until:
-        assert fleet.members() == before
+        assert fleet.roles() == before
         time.sleep(0.5)
 
 
@@ -178,7 +179,7 @@ def settings(fleet: Fleet) -> None:
     shown = fleet.apply(quota_bytes="1MiB")
     assert "quota-bytes: as each member has it -> \"1MiB\"" in shown and "applied" in shown, shown
     assert fleet.apply(quota_bytes="1MiB") == "nothing changes\n"
-    assert 'quota-bytes = "1MiB"' in fleet.ctl("cluster", "show")
+    assert 'quota-bytes = "1MiB"' in fleet.ctl("cluster", "show").stdout
     big = "x" * 100_000
     for number in range(10):
         fleet.ctl("put", f"big/{number}", big)
@@ -187,7 +188,7 @@ def settings(fleet: Fleet) -> None:
     fleet.ctl("put", "big/more", big)
     wrong = fleet.run("cluster", "apply", "/nowhere.toml")
     assert wrong.returncode == 2, wrong
-    assert fleet.ctl("upgrade", "check").startswith("yes: ")
+    assert fleet.ctl("upgrade", "check").stdout.startswith("yes: ")
     old = os.path.join(fleet.directory, "older")
     with open(old, "w", encoding="ascii") as file:  # as the first release answers, which knows machine version 1
         file.write("#!/bin/sh\n[ \"$1\" = --version ] && echo conclaved 0.1.0\n")
@@ -212,7 +213,7 @@ def settings(fleet: Fleet) -> None:
 def meet(fleet: Fleet) -> None:
     """New clusters whose members find each other: at a meeting place in this one, and by the records of a name server."""
     first(fleet)
-    url = fleet.ctl("discovery", "new", "--size", "3").strip()
+    url = fleet.ctl("discovery", "new", "--size", "3").stdout.strip()
     assert fleet.run("discovery", "new", "--size", "0").returncode == 2
     with Fleet(fleet.programs) as met:
         met.add("a", "--discovery", url).start()
@@ -235,7 +236,7 @@ def meet(fleet: Fleet) -> None:
         met.nodes["a"].stop()
         fleet.nodes["n1"].stop()  # nobody needs the meeting place any more
         met.nodes["a"].start()
-        wait_for("a is back", lambda: all(status["leader"] for status in met.status()) and len(met.status()) == 3)
+        wait_for("a is back", lambda: all(status["leader"] for status in met.statuses()) and len(met.statuses()) == 3)
     with Fleet(fleet.programs) as named:
         nodes = [named.add(name) for name in ("x", "y", "z")]
         records = " ".join(f"localhost:{node.peer}" for node in nodes)
@@ -261,9 +262,9 @@ def replace(fleet: Fleet) -> None:
         shutil.rmtree(node.directory)
         fleet.ctl("member", "replace", name)
         node.start()
-        wait_for(f"{name} follows", lambda: any(status["name"] == name and status["leader"] for status in fleet.status()))
+        wait_for(f"{name} follows", lambda: any(status["name"] == name and status["leader"] for status in fleet.statuses()))
         fleet.await_members(**kinds)
-        wait_for(f"{name} has its client address", lambda: f"127.0.0.1:{node.client}" in fleet.ctl("member", "list"), 10)
+        wait_for(f"{name} has its client address", lambda: f"127.0.0.1:{node.client}" in fleet.ctl("member", "list").stdout, 10)
 
 
 PARTS = {"grow": grow, "heal": heal, "calm": calm, "settings": settings, "meet": meet, "replace": replace}

@@ -3,16 +3,13 @@
 
     room.py BIN quota|memory
 """
-import base64
 import json
-import os
 import subprocess
 import sys
 import time
 import urllib.error
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../server/gateway"))
-from cluster import Cluster  # noqa: E402
+from harness import Cluster, encode, wait_for
 
 SETTLED_SECONDS = 4  # the allocator gives free pages back after one, which rightly ends an alarm
 AT_ONCE_SECONDS = 4  # conclavectl gives up after 5
@@ -24,12 +21,10 @@ class Place:
     """Members and conclavectl."""
 
     def __init__(self, programs: str, members: int, flags: list[str]) -> None:
-        self.ctl = os.path.join(programs, "conclavectl")
-        self.cluster = Cluster(os.path.join(programs, "conclaved"), members, flags)
+        self.cluster = Cluster(programs, members, flags)
 
     def run(self, *words: str, value: bytes = b"") -> subprocess.CompletedProcess[bytes]:
-        endpoints = ",".join(f"127.0.0.1:{port}" for port in self.cluster.client_ports)
-        return subprocess.run([self.ctl, "--endpoints", endpoints, *words], input=value, capture_output=True, timeout=60, check=False)
+        return self.cluster.ctl("--timeout", "5s", *words, input=value, text=False, code=None)
 
     def works(self, *words: str, value: bytes = b"") -> str:
         done = self.run(*words, value=value)
@@ -51,14 +46,12 @@ class Place:
         return {alarm for member in self.status() for alarm in member["alarms"]}
 
     def await_alarms(self, wanted: set[str]) -> None:
-        until = time.monotonic() + 90  # memory is given back when what was in it is on the disk, after a minute
-        while self.alarms() != wanted:
-            assert time.monotonic() < until, f"alarms {self.alarms()}, not {wanted}"
-            time.sleep(0.1)
+        # Memory is given back when what was in it is on the disk, after a minute.
+        wait_for(f"the alarms {wanted}", lambda: self.alarms() == wanted, 90, details=self.alarms)
 
     def http_put(self, key: str) -> int:
         try:
-            self.cluster.call(0, "/v3/kv/put", {"key": base64.b64encode(key.encode()).decode(), "value": "eA=="})
+            self.cluster.call(0, "/v3/kv/put", {"key": encode(key), "value": "eA=="})
         except urllib.error.HTTPError as error:
             assert b"database space exceeded" in error.read()
             return error.code
@@ -80,9 +73,11 @@ def quota(programs: str) -> None:
         with place.cluster:
             place.works("put", "a", value=b"a" * 1_000_000)
             place.has_no_room("put", "b", value=b"b" * 1_000_000)
-            assert place.alarms() == {"quota"}
+            place.await_alarms({"quota"})
+            place.cluster.settle()
             left = QUOTA_BYTES - int(place.status()[0]["data_bytes"])
             place.works("put", "rest", value=b"r" * (left - KEY_BYTES - len("rest")))
+            place.cluster.settle()
             assert all(member["data_bytes"] == QUOTA_BYTES for member in place.status())
             what_adds_is_refused(place)
             place.works("get", "rest", "--count-only")
@@ -91,7 +86,7 @@ def quota(programs: str) -> None:
             place.works("del", "a")
             place.works("lock", "x", "--", "true")
             place.works("put", "b", value=b"b" * 900_000)
-            assert place.alarms() == set()
+            wait_for("the alarm ends", lambda: not place.alarms(), 10)
 
 
 def stays_full(place: Place) -> bool:

@@ -4,16 +4,13 @@
     directory.py check CONCLAVED ARCHIVE...
     directory.py record BIN ARCHIVE         # with the programs of a release, once
 """
-import base64
 import json
 import os
-import subprocess
 import sys
 import tarfile
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../server/gateway"))
-from cluster import Cluster  # noqa: E402
+from harness import Cluster, encode
 
 ALL = {"key": "AA==", "range_end": "AA=="}
 MADE_AGAIN = ("BALLAST", "spare")  # large, and without content
@@ -26,19 +23,8 @@ class Alone(Cluster):
     def __init__(self, conclaved: str, flags: tuple[str, ...] = ()) -> None:
         super().__init__(conclaved, members=1, flags=flags)
 
-    def start(self, i: int) -> None:
-        listen = [f"--listen-{what}=127.0.0.1:{ports[i]}"
-                  for what, ports in (("client", self.client_ports), ("peer", self.peer_ports), ("http", self.http_ports))]
-        address = "127.0.0.1:7401"
-        command = [self.conclaved, "--name", self.names[i], "--data-dir", os.path.join(self.directory, self.names[i]), *listen,
-                   "--advertise-peer", address, "--initial-cluster", f"{self.names[i]}={address}", *self.flags]
-        with open(os.path.join(self.directory, self.names[i] + ".log"), "ab") as log:
-            self.processes[i] = subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
-
-
-def text(value: str) -> str:
-    """As the gateway wants bytes."""
-    return base64.b64encode(value.encode()).decode()
+    def member_flags(self) -> list[object]:
+        return ["--advertise-peer", "127.0.0.1:7401", "--initial-cluster", "n1=127.0.0.1:7401", *self.flags]
 
 
 def seen(cluster: Cluster, old_revision: int) -> dict[str, object]:
@@ -51,27 +37,26 @@ def seen(cluster: Cluster, old_revision: int) -> dict[str, object]:
             "leases": {lease: [row["grantedTTL"], row.get("keys", [])] for lease, row in granted.items() if int(row["grantedTTL"]) > 60}}
 
 
-def write(cluster: Cluster, conclavectl: str) -> None:
+def write(cluster: Cluster) -> None:
     def put(key: str, value: str, lease: int = 0) -> None:
-        cluster.call(0, "/v3/kv/put", {"key": text(key), "value": text(value), "lease": str(lease)})
+        cluster.call(0, "/v3/kv/put", {"key": encode(key), "value": encode(value), "lease": str(lease)})
 
     for number in range(200):
         put(f"k{number % 120:03}", "v" * (number * number % 4000))
     for lease in (101, 102):
         cluster.call(0, "/v3/lease/grant", {"TTL": "86000", "ID": str(lease)})
         put(f"leased/{lease}", "x", lease)
-    cluster.call(0, "/v3/kv/deleterange", {"key": text("k00"), "range_end": text("k01")})
+    cluster.call(0, "/v3/kv/deleterange", {"key": encode("k00"), "range_end": encode("k01")})
     cluster.call(0, "/v3/kv/compaction", {"revision": "50"})
     # Of a session, which remembers no more than the revision of so large an outcome, and of smaller ones all.
     puts = "".join(f'put "many/{number}" "v{number}"\n' for number in range(60))
     for given in (puts, 'put "one" "1"\n'):
-        subprocess.run([conclavectl, "--endpoints", f"127.0.0.1:{cluster.client_ports[0]}", "txn"], input=f"\n{given}\n", text=True,
-                       stdout=subprocess.DEVNULL, timeout=60, check=True)
+        cluster.ctl("txn", input=f"\n{given}\n")
 
 
 def record(binaries: str, archive: str) -> None:
-    with Alone(os.path.join(binaries, "conclaved"), ("--snapshot-entries", "100")) as cluster:
-        write(cluster, os.path.join(binaries, "conclavectl"))
+    with Alone(binaries, ("--snapshot-entries", "100")) as cluster:
+        write(cluster)
         expected = seen(cluster, 150)
         cluster.kill(0)
         with tempfile.NamedTemporaryFile("w", encoding="ascii") as file, tarfile.open(archive, "w:xz") as tar:
@@ -92,7 +77,7 @@ def check(conclaved: str, archive: str) -> None:
         found = seen(cluster, expected["old_revision"])
         for what, value in expected.items():
             assert found[what] == value, f"{what} of {os.path.basename(archive)}: {found[what]} instead of {value}"
-        cluster.call(0, "/v3/kv/put", {"key": text("new"), "value": text("1")})
+        cluster.call(0, "/v3/kv/put", {"key": encode("new"), "value": encode("1")})
         assert int(cluster.call(0, "/v3/kv/range", ALL)["header"]["revision"]) == int(expected["revision"]) + 1
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """released.py OLD_BIN NEW_BIN [TEST...]: a cluster of the last release, with every kind of state, is upgraded or restored.
 
-The state and its checks are those of the disaster test.
+The state and its checks are those of the disaster test, so tests/cluster/disaster must be on PYTHONPATH, too.
 """
 import copy
 import json
@@ -11,22 +11,21 @@ import shutil
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "cluster/disaster"))
-import reactions  # noqa: E402
-import rule  # noqa: E402
-from deployment import Deployment, succeeded, wait_for  # noqa: E402
-from model import ALL_KEYS, DEFAULT_SETTINGS  # noqa: E402
-from round import INITIAL_CLUSTER, MEMBERS, Round  # noqa: E402
+import reactions
+import rule
+from deployment import Deployment, succeeded
+from harness import TestCase, wait_for
+from model import ALL_KEYS, DEFAULT_SETTINGS
+from round import INITIAL_CLUSTER, MEMBERS, Round
 
 OLD, NEW = (str(pathlib.Path(folder).resolve()) for folder in sys.argv[1:3])
 OLD_MACHINE_VERSION, NEW_MACHINE_VERSION = 4, 5
 
 
-class ReleasedTest(unittest.TestCase):
+class ReleasedTest(TestCase):
     def old_cluster(self, count=3, tls=False, encrypted=False):
         """Members and tools of the release, after they have made a snapshot file and a continuous backup."""
-        self.site = site = Deployment(OLD, count, tls, scheduler=f"{NEW}/conclave-scheduler")
-        self.addCleanup(lambda: site.__exit__(not self._outcome.success))
+        self.site = site = self.own(Deployment(OLD, count, tls, scheduler=f"{NEW}/conclave-scheduler"))
         self.round = Round(site, random.Random(self.id()), INITIAL_CLUSTER, encrypted, local_backups=False)
         self.model = self.round.model
         self.round.live()
@@ -48,7 +47,7 @@ class ReleasedTest(unittest.TestCase):
     def await_new_rules(self):
         """The machine version and the timeline come without a step by the operator."""
         def upgraded():
-            found = {(status["machine_version"], status["timeline_id"]) for status in self.site.status()}
+            found = {(status["machine_version"], status["timeline_id"]) for status in self.site.statuses()}
             return len(found) == 1 and min(found)[0] == NEW_MACHINE_VERSION and min(found)[1]
 
         self.round.timeline = wait_for(f"machine version {NEW_MACHINE_VERSION} and a timeline", upgraded)
@@ -72,7 +71,7 @@ class ReleasedTest(unittest.TestCase):
         status = json.loads(ran.stdout)
         self.assertLessEqual(status["first_revision"], self.round.first_shipped.revision)
         self.assertEqual(status["warning"], "")
-        self.assertEqual([status["alarms"] for status in self.site.status()], [[]] * len(self.site.all))
+        wait_for("no alarms", lambda: [status["alarms"] for status in self.site.statuses()] == [[]] * len(self.site.all), details=self.site.statuses)
         for member in self.site.all:
             self.assertNotRegex(member.log(), "backup fails|backup begins anew")
 
@@ -88,7 +87,7 @@ class ReleasedTest(unittest.TestCase):
         self.restart(n1, NEW)
         for leader in (n2, n3, n1):
             self.use_with_leader(leader)
-        self.assertEqual({status["machine_version"] for status in self.site.status()}, {OLD_MACHINE_VERSION})
+        self.assertEqual({status["machine_version"] for status in self.site.statuses()}, {OLD_MACHINE_VERSION})
         self.restart(n3, NEW)
         self.await_new_rules()
         self.assertEqual(n1.status()["cluster_id"], cluster)
@@ -105,7 +104,7 @@ class ReleasedTest(unittest.TestCase):
 
     def upgrade_after_power_failure(self):
         r = self.old_cluster()
-        self.site.kill(r.all)
+        self.site.kill(*r.all)
         self.install()
         r.start(r.all)
         rule.await_serving(r.all)
@@ -131,7 +130,7 @@ class ReleasedTest(unittest.TestCase):
     def test_a_surviving_directory_restores_whole(self):
         r = self.old_cluster()
         r.survivors, r.survivor_moment = [self.site.await_leader()], self.model.newest
-        self.site.kill(r.all)
+        self.site.kill(*r.all)
         self.install()
         reactions.restore_survivor(r)
 

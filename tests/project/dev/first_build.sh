@@ -29,7 +29,7 @@ parts() {
   printf '\n%s%-12s %5d s\n%-12s %5d s\n' "$table" "$name" $((SECONDS - since)) together $((SECONDS - start))
 }
 
-"$tree/tools/bare_debian.sh" "$root" --quiet --include=git,mount
+"$tree/tests/project/dev/bare_debian.sh" "$root" --quiet --include=git,mount
 git clone --quiet "file://$tree" "$root/conclave"
 
 # Not chroot, in which tests could make no namespaces of their own. Mounts and processes end with the command.

@@ -2,7 +2,7 @@
 # first_run.sh TREE: only the first ./dev test leaves programs to the test `build`, and a failure in either group of tests ends ./dev.
 set -euo pipefail
 # shellcheck source=/dev/null
-. "$1/tests/dev/fakes.sh"
+. "$1/tests/project/dev/fakes.sh"
 
 fake ninja 'echo "$*" | awk "{ print \$NF }" >target'
 dev_test || fail "it fails though builds and tests pass"

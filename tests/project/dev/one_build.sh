@@ -2,7 +2,7 @@
 # one_build.sh TREE: the build that ./dev test runs beside apt has ended before another begins, and its failure ends ./dev.
 set -euo pipefail
 # shellcheck source=/dev/null
-. "$1/tests/dev/fakes.sh"
+. "$1/tests/project/dev/fakes.sh"
 
 # Only the first build fails, which ./dev can know only if it has waited for it.
 fake ninja 'echo build >>builds; [ "$(wc -l <builds)" -gt 1 ]'

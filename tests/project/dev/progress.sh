@@ -28,8 +28,8 @@ rule link
   command = printf '#!/bin/sh\necho "it runs"\n' >$out && chmod +x $out
   description = Linking CXX executable $out
 build CMakeFiles/conclave_raft.dir/one.o: make
-build server/http/CMakeFiles/conclave_gateway.dir/two.o: make
-build bin/conclave-sim: link CMakeFiles/conclave_raft.dir/one.o server/http/CMakeFiles/conclave_gateway.dir/two.o
+build server/CMakeFiles/conclave_gateway.dir/two.o: make
+build bin/conclave-sim: link CMakeFiles/conclave_raft.dir/one.o server/CMakeFiles/conclave_gateway.dir/two.o
 build conclave-sim: phony bin/conclave-sim
 NINJA
 

@@ -8,31 +8,23 @@ import pathlib
 import re
 import subprocess
 import sys
-import tempfile
-import time
 
 import page as pages
+from harness import TIMEOUT, Group, wait_for
 
 PAGE = pages.TREE / "docs/operations.md"
 OF_OTHERS = r"^## Lost members$.*?^(?=## )"
-PATIENCE_SECONDS = 60
 # In the text, with a letter or a word in capitals where the reader puts something in.
 PLACES = {"REVISION": "2", "KEY": "greeting"}
 NAMED_ONLY = {"conclavectl", "conclaved", "conclavectl discovery new", "conclavectl member add"}  # verbs that a longer command has, or the program says
 
 
-def wait_for(what, holds):
-    until = time.monotonic() + PATIENCE_SECONDS
-    while not holds():
-        assert time.monotonic() < until, f"not in time: {what}"
-        time.sleep(0.1)
-
-
-class Site:
+class Site(Group):
     """The machines of the page, each a folder."""
 
-    def __init__(self, programs, folder):
-        self.folder = folder
+    def __init__(self, programs):
+        super().__init__()
+        self.folder = self.start_options["cwd"] = self.directory
         self.text = re.sub(OF_OTHERS, "", PAGE.read_text(encoding="utf-8"), flags=re.M | re.S)
         self.left = {self.plain(command) for start, mark, lines in pages.blocks(self.text) if mark == "options"
                      for _, command in pages.commands(start, lines) if command.strip()}
@@ -40,7 +32,7 @@ class Site:
         self.left |= {self.plain(code) for code in re.findall(r"`([^`]+)`", prose) if re.match(r"(conclaved|conclavectl)( |$)", code)} - NAMED_ONLY
         self.environment = {**os.environ, "PATH": f"{programs}:{os.environ['PATH']}",
                             "CONCLAVECTL_ENDPOINTS": "10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400"}
-        self.members = {}
+        self.commands = {}  # by machine
 
     @staticmethod
     def plain(command):
@@ -60,83 +52,75 @@ class Site:
         return self.shell(command, code)
 
     def shell(self, command, code=0):
-        ran = subprocess.run(["bash", "-c", command], cwd=self.folder, env=self.environment, capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=False)
+        ran = subprocess.run(["bash", "-c", command], cwd=self.folder, env=self.environment, capture_output=True, text=True, timeout=TIMEOUT, check=False)
         assert ran.returncode == code, f"{command}: {ran.returncode}\n{ran.stdout}{ran.stderr}"
         print(f"  {command}", flush=True)
         return ran.stdout
 
-    def directory(self, name):
+    def data(self, name):
         return self.folder / name / "data"
 
-    def start(self, name, command, awaited="conclaved ready"):
+    def boot(self, name, command, awaited="conclaved ready"):
         """`command` is of the page, for the machine `name`."""
         own = re.search(r"--advertise-peer ([\d.]+):", command)
-        command = command.replace("/var/lib/conclave/data", str(self.directory(name))).replace("0.0.0.0", own[1] if own else "0.0.0.0")
-        self.directory(name).parent.mkdir(exist_ok=True)
-        log = open(self.directory(name).parent / "log", "ab")
-        ready = self.log(name).count(awaited)
-        process = subprocess.Popen(["bash", "-c", f"exec {command}"], cwd=self.folder, env=self.environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        self.members[name] = (command, process)
-        wait_for(f"{name} is ready:\n{command}\n{self.log(name)}", lambda: self.log(name).count(awaited) > ready)
+        command = command.replace("/var/lib/conclave/data", str(self.data(name))).replace("0.0.0.0", own[1] if own else "0.0.0.0")
+        self.data(name).parent.mkdir(exist_ok=True)
+        self.commands[name] = command
+        self.spawn(name, ["bash", "-c", f"exec {command}"]).await_output(awaited)
         print(f"  {command}", flush=True)
 
-    def log(self, name):
-        path = self.directory(name).parent / "log"
-        return path.read_text(encoding="utf-8") if path.exists() else ""
-
-    def stop(self, name):
-        process = self.members[name][1]
-        process.terminate()
-        assert process.wait(PATIENCE_SECONDS) == 0, self.log(name)
+    def shut_down(self, name):
+        assert self[name].stop() == 0
 
     def await_kinds(self, **kinds):
         """What `conclavectl member list` says of each."""
         def holds():
             rows = [line.split() for line in subprocess.run(["conclavectl", "member", "list"], env=self.environment, capture_output=True, text=True,
-                                                            timeout=PATIENCE_SECONDS, check=False).stdout.splitlines()]
+                                                            timeout=TIMEOUT, check=False).stdout.splitlines()]
             return all(any(name in row and kind in row for row in rows) for name, kind in kinds.items())
         wait_for(f"members {kinds}", holds)
 
 
 def run_page(site):
     alone = site.take("conclaved --data-dir")
-    site.start("alone", alone)
+    site.boot("alone", alone)
     site.shell("conclavectl --endpoints 127.0.0.1:7400 put greeting hello")
-    site.stop("alone")
+    site.shut_down("alone")
 
     first = site.take("conclaved --name n1")
     for number in (1, 2, 3):  # each with its own name and addresses
         own = first.replace("--name n1", f"--name n{number}").replace("advertise-client 10.0.0.1", f"advertise-client 10.0.0.{number}")
-        site.start(f"n{number}", own.replace("advertise-peer 10.0.0.1", f"advertise-peer 10.0.0.{number}"),
-                   "waiting to start" if number < 3 else "conclaved ready")
-    wait_for("all are ready", lambda: all("conclaved ready" in site.log(name) for name in ("n1", "n2")))
+        site.boot(f"n{number}", own.replace("advertise-peer 10.0.0.1", f"advertise-peer 10.0.0.{number}"),
+                  "waiting to start" if number < 3 else "conclaved ready")
+    wait_for("all are ready", lambda: all("conclaved ready" in site[name].log() for name in ("n1", "n2")))
     site.shell("conclavectl put greeting hello")
+    wait_for("two followers", lambda: site.shell("conclavectl status || true").count("follower") == 2)
     assert site.run("conclavectl --endpoints 10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400 status").count("follower") == 2
     site.run("conclavectl status")
     assert "://" in site.run("conclavectl discovery new --size 3")
     site.run("conclavectl compact")
 
-    site.stop("n3")
-    site.shell(f"rm -r {site.directory('n3')}")
+    site.shut_down("n3")
+    site.shell(f"rm -r {site.data('n3')}")
     site.run("conclavectl --endpoints 10.0.0.1:7400,10.0.0.2:7400 member replace n3")
-    site.start("n3", site.members["n3"][0])
+    site.boot("n3", site.commands["n3"])
     site.await_kinds(n1="voter", n2="voter", n3="voter")
     site.run("conclavectl member list")
 
-    site.start("n4", site.take("conclaved --join 10.0.0.1:7400 --name n4"))
+    site.boot("n4", site.take("conclaved --join 10.0.0.1:7400 --name n4"))
     site.await_kinds(n4="voter")
     site.run("conclavectl --endpoints 10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400 member update n2")
-    site.stop("n2")
-    moved = site.members["n2"][0].replace("--listen-peer 10.0.0.2", "--listen-peer 10.0.0.9").replace("advertise-peer 10.0.0.2", "advertise-peer 10.0.0.9")
-    site.start("n2", moved)
+    site.shut_down("n2")
+    moved = site.commands["n2"].replace("--listen-peer 10.0.0.2", "--listen-peer 10.0.0.9").replace("advertise-peer 10.0.0.2", "advertise-peer 10.0.0.9")
+    site.boot("n2", moved)
     wait_for("n2 follows", lambda: site.shell("conclavectl --endpoints 10.0.0.2:7400 get greeting --print-value-only") == "hello\n")
     if "n4" in site.shell("conclavectl status | grep leader"):
         site.shell("conclavectl move-leader")
     site.run("conclavectl --endpoints 10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400 member remove n4")
-    wait_for("n4 ends", lambda: site.members["n4"][1].poll() is not None)
+    wait_for("n4 ends", lambda: not site["n4"].runs())
     site.run("conclavectl move-leader")
 
-    site.start("s1", site.take("conclaved --join 10.0.0.1:7400 --standby"))
+    site.boot("s1", site.take("conclaved --join 10.0.0.1:7400 --standby"))
     site.await_kinds(s1="spare")
     site.run("conclavectl cluster show")
     site.run("conclavectl cluster apply cluster.toml --dry-run")
@@ -146,25 +130,20 @@ def run_page(site):
     site.run("conclavectl hash")
     assert site.run("conclavectl upgrade check").startswith("yes")
     assert '"machine_version"' in site.run("conclavectl -w json status")
-    site.stop("s1")
-    assert site.run("conclavectl check", DIR=str(site.directory("s1"))).endswith("whole\n")
+    site.shut_down("s1")
+    assert site.run("conclavectl check", DIR=str(site.data("s1"))).endswith("whole\n")
     site.take("conclaved --check")
-    site.shell(f"conclaved --check --name s1 --data-dir {site.directory('s1')}")
+    site.shell(f"conclaved --check --name s1 --data-dir {site.data('s1')}")
     assert not site.left, f"nothing runs these commands of the page: {sorted(site.left)}"
 
 
 def main(directory):
     if "CONCLAVE_ALONE" not in os.environ:
+        pages.check_namespaces()
         return subprocess.run([*pages.ALONE, sys.executable, __file__, directory], env={**os.environ, "CONCLAVE_ALONE": "1"}, check=False).returncode
     subprocess.run("ip link set lo up && for n in 1 2 3 4 5 9; do ip address add 10.0.0.$n/32 dev lo || exit 1; done", shell=True, check=True)
-    with tempfile.TemporaryDirectory(prefix="conclave-operations-") as folder:
-        site = Site(pathlib.Path(directory).resolve(), pathlib.Path(folder))
-        try:
-            run_page(site)
-        finally:
-            for _, process in site.members.values():
-                process.kill()
-                process.wait()
+    with Site(pathlib.Path(directory).resolve()) as site:
+        run_page(site)
     return 0
 
 

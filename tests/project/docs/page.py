@@ -17,6 +17,7 @@ import os
 import pathlib
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -137,6 +138,14 @@ def lay_out(scratch, programs):
     (scratch / "build/build.ninja").write_text(f"rule link\n  command = ln -sfn {shlex.quote(str(programs))}/$out bin/$out\n{targets}")
 
 
+def check_namespaces():
+    if shutil.which("ip") is None:
+        sys.exit("ip is not on PATH: install the Debian package iproute2")
+    if subprocess.run([*ALONE, "true"], check=False).returncode != 0:
+        print("skipped: this system forbids user namespaces")
+        sys.exit(77)
+
+
 def main(directory, page):
     programs, text = pathlib.Path(directory).resolve(), pathlib.Path(page).read_text(encoding="utf-8")
     name = os.path.relpath(page, TREE)
@@ -144,6 +153,7 @@ def main(directory, page):
     run = "".join(script(name, text))
     if not run:
         return 0
+    check_namespaces()
     with tempfile.TemporaryDirectory(prefix="conclave-page-") as scratch:
         lay_out(pathlib.Path(scratch), programs)
         (pathlib.Path(scratch) / "page.sh").write_text(BEFORE + run, encoding="utf-8")

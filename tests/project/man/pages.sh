@@ -4,6 +4,7 @@ set -euo pipefail
 # shellcheck disable=SC1003  # a backslash is meant
 readonly pages=$1 bin=$2
 status=0
+command -v groff >/dev/null || { echo "groff is not on PATH: install the Debian package groff-base" >&2; exit 1; }
 
 complain() {
   printf '%s\n' "$*" >&2
@@ -42,10 +43,10 @@ check_words() {
 
 for page in "$pages"/*.[18]; do
   program=$(basename "${page%.*}")
-  [ -x "$bin/$program" ] && check_words "$program" "$page"
+  if [ -x "$bin/$program" ]; then check_words "$program" "$page"; else complain "$page: $bin/$program is not built"; fi
 done
 # The settings of locksmithd are its flags.
-if [ -f "$pages/locksmithd.conf.5" ] && [ -x "$bin/locksmithd" ]; then
+if [ -f "$pages/locksmithd.conf.5" ]; then
   settings=$(text "$pages/locksmithd.conf.5")
   for flag in $("$bin/locksmithd" --help | grep -oE -e '--[a-z][a-z-]+' | sort -u); do
     case $flag in --help|--version|--config) continue ;; esac

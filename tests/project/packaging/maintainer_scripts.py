@@ -22,7 +22,7 @@ class MaintainerScripts(unittest.TestCase):
         self.addCleanup(folder.cleanup)
         self.root = pathlib.Path(folder.name)
         (self.root / "run/systemd/system").mkdir(parents=True)
-        for part in ("server", "examples"):
+        for part in ("deploy", "examples"):
             for unit in (TREE / part).rglob("*.service"):
                 self.write(f"usr/lib/systemd/system/{unit.name}", unit.read_text())
         for tool in ("systemctl", "deb-systemd-invoke", "systemd-sysusers"):

@@ -6,10 +6,11 @@ keys of TLS, at the places that the examples of its configuration name.
 """
 import pathlib
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
+
+from harness import require
 
 DIRECTORY = "/etc/conclave/tls"
 EXAMPLES = ("*.toml", "*.default")
@@ -70,16 +71,13 @@ def check_member(root):
 
 def verify(units):
     """By systemd itself, with programs that are there."""
-    analyze = shutil.which("systemd-analyze")
-    if analyze is None:
-        print("there is no systemd-analyze here")
-        return
+    require("systemd-analyze")
     with tempfile.TemporaryDirectory(prefix="conclave-units-") as folder:
         copies = []
         for unit in units:
             copies.append(pathlib.Path(folder) / unit.name)
             copies[-1].write_text(re.sub(r"^ExecStart=\S+", "ExecStart=/bin/true", unit.read_text(), flags=re.M))
-        ran = subprocess.run([analyze, "verify", "--man=no", *copies], capture_output=True, text=True, timeout=60, check=False)
+        ran = subprocess.run(["systemd-analyze", "verify", "--man=no", *copies], capture_output=True, text=True, timeout=60, check=False)
         said = [line for line in ran.stderr.splitlines() if any(unit.name in line for unit in units)]
         # Before version 254 the agent does without a control group of its own.
         wrong = [line for line in said if "DelegateSubgroup" not in line]
@@ -88,7 +86,7 @@ def verify(units):
 
 
 def main(root):
-    units = [path for part in ("server", "examples") for path in sorted((root / part).rglob("*.service"))]
+    units = [path for part in ("deploy", "examples") for path in sorted((root / part).rglob("*.service"))]
     assert len(units) >= 6, units
     for unit in units:
         settings = settings_of(unit)

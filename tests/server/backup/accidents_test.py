@@ -8,7 +8,8 @@ import shlex
 import signal
 import subprocess
 
-from real import BackupTest, main
+from harness import main
+from real import BackupTest
 
 
 class Accident(BackupTest):
@@ -20,7 +21,7 @@ class Accident(BackupTest):
         self.copy = self.folder / "copy"
 
     def fill(self, prefix, count, size=0, per_request=128):
-        link = http.client.HTTPConnection("127.0.0.1", self.cluster.http_ports["n1"], timeout=60)
+        link = http.client.HTTPConnection("127.0.0.1", self.cluster["n1"].http, timeout=60)
         for first in range(0, count, per_request):
             puts = [{"request_put": {"key": base64.b64encode(f"{prefix}{number:06}".encode()).decode(),
                                      "value": base64.b64encode(f"value {number}".ljust(size, ".").encode()).decode()}}
@@ -41,7 +42,7 @@ class Accident(BackupTest):
         return self.cluster.json(*login, "del", prefix, "--prefix")["header"]["revision"]
 
     def part_command(self, prefix, *flags):
-        return [self.programs / "conclave-restore", "--from", self.copy, "--prefix", prefix, "--endpoints", self.cluster.endpoints, "--timeout", "20s", *flags]
+        return [self.programs / "conclave-restore", "--from", self.copy, "--prefix", prefix, "--endpoints", self.cluster.endpoints(), "--timeout", "20s", *flags]
 
     def part(self, prefix, *flags, code=0):
         ran = subprocess.run(self.part_command(prefix, *flags), capture_output=True, timeout=300, text=True)
@@ -49,7 +50,7 @@ class Accident(BackupTest):
         return ran
 
     def undo_command(self, *words):
-        return [self.programs / "conclavectl", "--endpoints", self.cluster.endpoints, "--timeout", "20s", "undo", *map(str, words)]
+        return [self.programs / "conclavectl", "--endpoints", self.cluster.endpoints(), "--timeout", "20s", "undo", *map(str, words)]
 
     def disturbed(self, command, first_word, disturb):
         """Runs `command`, whose output is more than a pipe holds, and calls `disturb` while it waits for its reader."""

@@ -1,5 +1,4 @@
 """An S3-compatible server, npm's s3rver, behind a door that can fail in all ways that servers do."""
-import contextlib
 import hashlib
 import hmac
 import http.client
@@ -11,7 +10,7 @@ import subprocess
 import threading
 import time
 
-from real import free_ports, wait_until
+from harness import free_ports, http_get, processes, require, wait_for
 
 S3RVER = "s3rver@3.7.1"
 INSTALL_SECONDS = 240
@@ -20,6 +19,7 @@ CREDENTIALS = {"AWS_ACCESS_KEY_ID": "S3RVER", "AWS_SECRET_ACCESS_KEY": "S3RVER",
 
 def installed(build):
     """The program, fetched once."""
+    require("node", "npm")
     folder = pathlib.Path(build) / "bucket_program"
     program = folder / "node_modules/.bin/s3rver"
     if not program.exists():
@@ -55,9 +55,9 @@ class Bucket:
         self.endpoint = f"http://127.0.0.1:{door}"
         # s3rver encrypts its continuation tokens with DES; without the option a listing of more than 1,000 names fails.
         environment = {**os.environ, **CREDENTIALS, "NODE_OPTIONS": "--openssl-legacy-provider"}
-        self.process = subprocess.Popen([program, "--directory", folder, "--address", "127.0.0.1", "--port", str(port), "--configure-bucket", "backups",
-                                         "--silent"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env=environment)
-        wait_until(self.answers, "a server with a bucket")
+        self.process = processes.start([program, "--directory", folder, "--address", "127.0.0.1", "--port", str(port), "--configure-bucket", "backups",
+                                        "--silent"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env=environment)
+        wait_for("a server with a bucket", lambda: http_get(f"http://127.0.0.1:{port}/")[0])
         bucket = self
 
         class Door(http.server.BaseHTTPRequestHandler):
@@ -79,14 +79,6 @@ class Bucket:
 
         self.door = Server(("127.0.0.1", door), Door)
         threading.Thread(target=self.door.serve_forever, daemon=True).start()
-
-    def answers(self):
-        with contextlib.suppress(OSError):
-            link = http.client.HTTPConnection("127.0.0.1", self.port, timeout=5)
-            link.request("GET", "/")
-            with contextlib.closing(link):
-                return link.getresponse().status
-        return None
 
     def answer(self, asked, body):
         mode = self.mode
@@ -120,5 +112,4 @@ class Bucket:
     def close(self):
         self.door.shutdown()
         self.door.server_close()
-        self.process.kill()
-        self.process.wait()
+        processes.kill_all([self.process])

@@ -11,14 +11,15 @@ import re
 import shutil
 import subprocess
 import time
-import urllib.request
 
 from bucket import CREDENTIALS, Bucket, installed
-from real import BackupTest, main, wait_until
+from harness import main, resident, wait_for
+from real import BackupTest
 from writers import Writers, plain
 
 ROUNDS = int(os.environ.get("CONCLAVE_ROUNDS", "1"))
 SEED = int(os.environ.get("CONCLAVE_SEED", "26"))
+BEHIND = "conclave_backup_behind_seconds"
 AWAY_SECONDS = os.environ.get("CONCLAVE_AWAY", "3")
 
 
@@ -43,7 +44,7 @@ class ContinuousTest(BackupTest):
         old = self.members(f"old{seed}", token=f"old{seed}",
                            flags=["--backup-to", place, "--backup-copy-every", "2s", "--election-timeout", "500ms", *flags], **how).serve()
         self.await_shipped(place, 0, *flags, **how)  # it reaches back to its first copy, and no further
-        writers = Writers(old.http_ports.values(), seed)
+        writers = Writers(old.http_ports, seed)
         self.addCleanup(writers.stop)
         killed = chance.choice(old.names)
         end = time.monotonic() + 4 + 4 * chance.random()
@@ -93,15 +94,9 @@ class ContinuousTest(BackupTest):
             with self.subTest(seed=seed):
                 self.lose_everything(f"s3://backups/of/{seed}", seed, ("--backup-endpoint", bucket.endpoint), environment=CREDENTIALS)
 
-    @staticmethod
-    def metrics(port):
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=20) as page:
-            return page.read().decode()
-
     def behind(self, cluster):
-        """As the metric has it; None: this member keeps no backup."""
-        found = re.search("^conclave_backup_behind_seconds ([0-9.e+-]+)", self.metrics(next(iter(cluster.http_ports.values()))), re.M)
-        return float(found[1]) if found else None
+        """Infinite while the member keeps no backup."""
+        return cluster[0].metrics().get(BEHIND, float("inf"))
 
     def test_a_bucket_that_fails_in_every_way_holds_up_nothing(self):
         bucket = self.bucket()
@@ -115,7 +110,7 @@ class ContinuousTest(BackupTest):
         write_login("S3RVER")
         found = {"AWS_SHARED_CREDENTIALS_FILE": str(login), "AWS_PROFILE": "backup", "AWS_REGION": "eu-north-1"}
         cluster = self.members("faults", names=["n1"], flags=flags, environment=found).serve()
-        wait_until(lambda: (self.behind(cluster) or 99) < 1, "a backup that is up to date")
+        wait_for("a backup that is up to date", lambda: self.behind(cluster) < 1)
         for number, mode in enumerate(["late", "500", "503", "half", "refusing", "away"]):
             with self.subTest(mode):
                 bucket.mode = "well" if mode == "refusing" else mode
@@ -124,14 +119,14 @@ class ContinuousTest(BackupTest):
                 began = time.monotonic()
                 cluster.ctl("put", f"w/{mode}", number)
                 self.assertLess(time.monotonic() - began, 5)
-                wait_until(lambda before=asked: bucket.requests > before, "a request that meets it")
+                wait_for("a request that meets it", lambda before=asked: bucket.requests > before)
                 if mode not in ("late", "half"):
-                    wait_until(lambda: cluster.log("n1").count("backup fails") > cluster.log("n1").count("backup goes on"), "a line that says so")
+                    wait_for("a line that says so", lambda: cluster["n1"].log().count("backup fails") > cluster["n1"].log().count("backup goes on"))
                 bucket.mode = "well"
                 write_login("S3RVER")
-                wait_until(lambda: self.behind(cluster) < 1, "a backup that has caught up")
+                wait_for("a backup that has caught up", lambda: self.behind(cluster) < 1)
         last = cluster.revision()
-        self.assertIn("backup goes on", cluster.log("n1"))
+        cluster["n1"].await_output("backup goes on")
         self.await_shipped(place, last, "--backup-endpoint", bucket.endpoint, environment=CREDENTIALS)
         cluster.kill()
         revision, keys = self.restored(place, "after", "--backup-endpoint", bucket.endpoint, environment=CREDENTIALS)
@@ -145,18 +140,17 @@ class ContinuousTest(BackupTest):
         self.await_shipped(place, 0, *flags, environment=CREDENTIALS)
 
         def peak_mib():
-            with open(f"/proc/{cluster.processes['n1'].pid}/status", encoding="ascii") as status:
-                return int(re.search(r"VmHWM:\s+([0-9]+)", status.read())[1]) // 1024
+            return resident(cluster[0].pid, peak=True) >> 20
 
         before = peak_mib()
         bucket.mode = "away"
-        load = [self.programs / "conclave-bench", "put", "--endpoints", cluster.endpoints, "--prefix", "w/", "--keys", "100", "--value-size", "4000",
+        load = [self.programs / "conclave-bench", "put", "--endpoints", cluster.endpoints(), "--prefix", "w/", "--keys", "100", "--value-size", "4000",
                 "--rate", "200", "--duration", AWAY_SECONDS, "--json"]
         self.assertEqual(json.loads(subprocess.check_output(load))["errors"], 0)
-        self.assertGreater(self.behind(cluster), float(AWAY_SECONDS) - 2)
-        wait_until(lambda: "backup fails" in cluster.log("n1"), "a request that has used up its retries")
+        self.assertGreater(cluster[0].metrics()[BEHIND], float(AWAY_SECONDS) - 2)
+        wait_for("a request that has used up its retries", lambda: "backup fails" in cluster["n1"].log())
         bucket.mode = "well"
-        wait_until(lambda: self.behind(cluster) < 1 and "backup goes on" in cluster.log("n1"), "a backup that has caught up and says so")
+        wait_for("a backup that has caught up and says so", lambda: self.behind(cluster) < 1 and "backup goes on" in cluster["n1"].log())
         print(f"the member had {before} MiB, and at most {peak_mib()}")
         self.assertLess(peak_mib() - before, 256)
         keys = cluster.keys("w")
@@ -185,8 +179,7 @@ class ContinuousTest(BackupTest):
         self.await_shipped(second, last, "--key-file", keys["right"])
         self.assertEqual([file.name for file in second.iterdir() if b"nobody" in file.read_bytes()], [])
         declare("off")
-        leading = re.compile("^conclave_backup_behind_seconds", re.M)
-        wait_until(lambda: not any(leading.search(self.metrics(port)) for port in cluster.http_ports.values()), "a member that keeps none any more")
+        wait_for("a member that keeps none any more", lambda: not any(BEHIND in member.metrics() for member in cluster.members))
         cluster.ctl("put", "w", "after")
         cluster.kill()
         for flags, why in (((), "no key file"), (("--key-file", keys["wrong"]), "the key file has the key")):
@@ -198,7 +191,7 @@ class ContinuousTest(BackupTest):
     def test_damage_is_found_and_what_is_before_it_can_be_restored(self):
         place = self.folder / "backup"
         cluster = self.members("damaged", names=["n1"], flags=["--backup-to", place]).serve()
-        wait_until(lambda: any("end" in file.name for file in place.glob("copy-*")), "a copy")
+        wait_for("a copy", lambda: any("end" in file.name for file in place.glob("copy-*")))
         cluster.ctl("put", "w1", "before")
         before = cluster.revision()
         self.await_shipped(place, before)
@@ -221,7 +214,7 @@ class ContinuousTest(BackupTest):
     def test_a_time_is_that_of_the_writes(self):
         place = self.folder / "backup"
         cluster = self.members("timed", names=["n1"], flags=["--backup-to", place]).serve()
-        wait_until(lambda: any("end" in file.name for file in place.glob("copy-*")), "a copy")
+        wait_for("a copy", lambda: any("end" in file.name for file in place.glob("copy-*")))
         times = []
         for number in range(4):
             cluster.ctl("put", "w", number)

@@ -1,13 +1,11 @@
 #!/usr/bin/env python3
 """cost_test.py BIN_DIR: what ten small writes a second upload to a bucket in a minute, with and without a key."""
-import base64
-import json
 import struct
 import time
-import urllib.request
 
 from bucket import CREDENTIALS, Bucket, installed
-from real import BackupTest, main
+from harness import encode, main
+from real import BackupTest
 
 SECONDS = 60
 WRITES_PER_SECOND = 10
@@ -22,11 +20,6 @@ class CountingBucket(Bucket):
         if asked.command == "PUT":
             self.uploads.append((asked.path, body))
         super().answer(asked, body)
-
-
-def put(cluster):
-    body = json.dumps({"key": base64.b64encode(b"k").decode(), "value": base64.b64encode(b"v").decode()}).encode()
-    urllib.request.urlopen(f"http://127.0.0.1:{cluster.http_ports['n1']}/v3/kv/put", body, timeout=20).close()
 
 
 def log_bytes(segments):
@@ -58,7 +51,7 @@ class CostTest(BackupTest):
         for number in range(SECONDS * WRITES_PER_SECOND):
             time.sleep(max(0, began + number / WRITES_PER_SECOND - time.monotonic()))  # the rate is the subject
             for cluster in clusters.values():
-                put(cluster)
+                cluster.call(0, "/v3/kv/put", {"key": encode("k"), "value": encode("v")})
         self.await_shipped("s3://backups/plain", clusters["plain"].revision(), *endpoint, environment=CREDENTIALS)
         self.await_shipped("s3://backups/encrypted", clusters["encrypted"].revision(), *endpoint, "--key-file", key, environment=CREDENTIALS)
         logged = log_bytes(body for path, body in bucket.uploads if "/plain/log-" in path)

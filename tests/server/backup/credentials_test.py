@@ -6,8 +6,9 @@ import json
 import os
 import time
 
+from harness import main, wait_for
 from probe import ArchiveError, Probe
-from real import BackupTest, main, wait_until
+from real import BackupTest
 from scripted_aws import WEB_PAGE, ScriptedAws, error
 
 ROLE = "arn:aws:iam::123456789012:role/backup"
@@ -141,7 +142,7 @@ class CredentialsTest(BackupTest):
         archive = self.archive(**self.web_identity)
         self.assertEqual(self.signed(archive).key_id, "sts1")
         self.token.write_text("rotated")
-        wait_until(lambda: self.signed(archive).key_id == "sts2", "renewed credentials")
+        wait_for("renewed credentials", lambda: self.signed(archive).key_id == "sts2")
         self.assertLess(self.sts.requests[1].time - self.sts.requests[0].time, self.lifetime)
         self.assertEqual(self.sts.requests[1].parameters["WebIdentityToken"], "rotated")
 
@@ -151,7 +152,7 @@ class CredentialsTest(BackupTest):
         self.signed(archive)
         self.sts.always = 403, "<ErrorResponse><Error><Code>AccessDenied</Code><Message>Not authorized</Message></Error></ErrorResponse>", {}
         with self.assertRaisesRegex(ArchiveError, f"{ROLE}: .*403 AccessDenied: Not authorized"):
-            wait_until(lambda: self.signed(archive).key_id != "sts1", "an error")
+            wait_for("an error", lambda: self.signed(archive).key_id != "sts1")
         self.assertGreater(self.s3.requests[-1].time, self.sts.requests[1].time)
         self.assertGreaterEqual(time.monotonic() - self.sts.requests[0].time, self.lifetime)
 
@@ -201,7 +202,7 @@ class CredentialsTest(BackupTest):
         pid = self.folder / "pid"
         archive = self.archive("[default]\n" + self.program(f"echo $$ > {pid}.new; mv {pid}.new {pid}; exec sleep 60"))
         archive.send("list")
-        wait_until(pid.exists, "the process")
+        wait_for("the process", pid.exists)
         archive.process.terminate()
         with self.assertRaisesRegex(ArchiveError, "^shutting down"):
             archive.result()

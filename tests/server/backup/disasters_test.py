@@ -3,7 +3,8 @@
 import shutil
 import subprocess
 
-from real import BackupTest, main, wait_until
+from harness import main, wait_for
+from real import BackupTest
 
 
 class DisastersTest(BackupTest):
@@ -25,8 +26,8 @@ class DisastersTest(BackupTest):
         old.kill("n2")
         self.assertIn("start it again", self.look(survivor).stderr)
         old.start("n1")
-        wait_until(lambda: old.ctl("get", "ready", code=None).returncode == 0, "a majority again")
-        wait_until(lambda: old.keys(endpoints=f"127.0.0.1:{old.client_ports['n1']}") == before, "all keys at n1")
+        wait_for("a majority again", lambda: old.ctl("get", "ready", code=None).returncode == 0)
+        wait_for("all keys at n1", lambda: old.keys(endpoints=old["n1"].endpoint) == before)
         old.kill()
         for name in ("n2", "n3"):
             shutil.rmtree(old.folder / name)

@@ -6,9 +6,9 @@ import shutil
 import socket
 import subprocess
 import time
-import urllib.request
 
-from real import BackupTest, main, wait_until
+from harness import main, wait_for
+from real import BackupTest
 
 NOTICED_WITHIN = 30  # seconds, as for the alarm backup-behind
 UNHEALTHY = 3
@@ -23,7 +23,7 @@ def backup_status(cluster, **how):
 
 
 def await_status(cluster, holds, what, **how):
-    return wait_until(lambda: holds(status := backup_status(cluster, **how)) and status, what)
+    return wait_for(what, lambda: holds(status := backup_status(cluster, **how)) and status)
 
 
 def await_healthy(cluster):
@@ -60,7 +60,7 @@ class HealthTest(BackupTest):
         self.assertLess(time.monotonic() - began, NOTICED_WITHIN)
         self.assertIn("no copy", await_healthy(cluster)["last_error"])
         self.assertEqual(self.restored_revision(place), cluster.revision())
-        self.assertIn("backup warning", cluster.ctl("status").stdout)
+        wait_for("the status shows it", lambda: "backup warning" in cluster.ctl("status").stdout)
 
     def test_a_rebuilt_cluster_leaves_the_old_backup_alone(self):
         place = self.folder / "backup"
@@ -75,13 +75,12 @@ class HealthTest(BackupTest):
         cluster.serve()
         problem = await_status(cluster, lambda status: status.get("last_error"), "a refusal")["problem"]
         self.assertEqual(len(set(re.findall("timeline ([0-9]+)", problem))), 2, problem)
-        self.assertEqual(cluster.json("status")[0]["alarms"], ["backup-behind"])
-        self.assertIn(problem, cluster.ctl("status").stdout)
-        self.assertIn("has the backup of another cluster", cluster.log("n1"))
+        wait_for("the alarm", lambda: cluster.json("status")[0]["alarms"] == ["backup-behind"])
+        wait_for("the status shows it", lambda: problem in cluster.ctl("status").stdout)
+        cluster["n1"].await_output("has the backup of another cluster")
         for number in range(15):
             cluster.ctl("put", f"new/{number}", "x")
-        cluster.processes["n1"].terminate()
-        self.assertEqual(cluster.processes["n1"].wait(60), 0)
+        self.assertEqual(cluster["n1"].stop(), 0)
         self.assertEqual(content_of(place), before)
         self.assertEqual(self.restored_revision(place), last)
 
@@ -90,14 +89,14 @@ class HealthTest(BackupTest):
         for name in cluster.names:
             cluster.flags = ["--backup-to", self.folder / f"backup-{name}"]
             cluster.start(name)
-        wait_until(lambda: cluster.ctl("put", "a", 1, code=None).returncode == 0, "a cluster that serves")
+        wait_for("a cluster that serves", lambda: cluster.ctl("put", "a", 1, code=None).returncode == 0)
         first = await_healthy(cluster)["leader"]
         cluster.ctl("move-leader")
         # The command finds the leader also if it is not among the endpoints.
         status = await_status(cluster, lambda status: status.get("leader", first) != first and status.get("warning"), "a warning",
-                              endpoints=f"127.0.0.1:{cluster.client_ports[first]}")
+                              endpoints=cluster[first].endpoint)
         self.assertIn("all members see the same files", status["warning"])
-        self.assertIn("backup needs attention", cluster.log(status["leader"]))
+        cluster[status["leader"]].await_output("backup needs attention")
         late = self.look(self.folder / f"backup-{first}", "--to-time", "2099-01-01T00:00:00Z")
         self.assertIn("after the end of the backup", late.stderr)
 
@@ -108,7 +107,7 @@ class HealthTest(BackupTest):
         settings.write_text(f'backup-to = "{settings}/backup"')
         cluster.ctl("cluster", "apply", settings)
         began = time.monotonic()
-        wait_until(lambda: re.search("(?s)backup-behind.*Not a directory", cluster.ctl("status").stdout), "the alarm and its reason")
+        wait_for("the alarm and its reason", lambda: re.search("(?s)backup-behind.*Not a directory", cluster.ctl("status").stdout))
         self.assertLess(time.monotonic() - began, 10)
 
     def test_the_lag_grows_while_a_request_hangs(self):
@@ -121,17 +120,15 @@ class HealthTest(BackupTest):
 
             def lag_after_two_seconds():
                 age = time.monotonic() - written
-                with urllib.request.urlopen(f"http://127.0.0.1:{cluster.http_ports['n1']}/metrics", timeout=20) as page:
-                    found = re.search("^conclave_backup_behind_seconds (.*)", page.read().decode(), re.M)
-                return age > 2 and (age, float(found[1]))
+                return age > 2 and (age, cluster[0].metrics()["conclave_backup_behind_seconds"])
 
-            age, lag = wait_until(lag_after_two_seconds, "a reading")
+            age, lag = wait_for("a reading", lag_after_two_seconds)
             self.assertGreater(lag, age - 0.5)
             await_status(cluster, lambda status: "s3://backups/hang" in status["problem"], "a reason")
             self.assertLess(time.monotonic() - written, 15)
-            cluster.processes["n1"].terminate()
-            self.assertEqual(cluster.processes["n1"].wait(20), 0)
-            self.assertIn("stopping before the backup has the last writes", cluster.log("n1"))
+            cluster["n1"].process.terminate()
+            self.assertEqual(cluster["n1"].process.wait(20), 0)
+            cluster["n1"].await_output("stopping before the backup has the last writes")
 
     def test_sigterm_ships_the_last_writes(self):
         for names in (["n1"], ["n1", "n2", "n3"]):
@@ -141,9 +138,8 @@ class HealthTest(BackupTest):
                 await_healthy(cluster)
                 for number in range(10):
                     last = cluster.json("put", "a", number)["header"]["revision"]
-                for process in cluster.processes.values():
-                    process.terminate()
-                self.assertEqual([process.wait(60) for process in cluster.processes.values()], [0] * len(names))
+                cluster.stop()
+                self.assertEqual([member.process.returncode for member in cluster.members], [0] * len(names))
                 self.assertEqual(self.restored_revision(place), last)
                 shutil.rmtree(cluster.folder)
 

@@ -6,7 +6,8 @@ import subprocess
 import time
 import urllib.request
 
-from real import BackupTest, main, wait_until
+from harness import main, wait_for
+from real import BackupTest
 
 
 class HistoryTest(BackupTest):
@@ -21,12 +22,12 @@ class HistoryTest(BackupTest):
         """The time at which the member has noted the revision of the put."""
         self.cluster.ctl("put", key, value)
         revision = self.cluster.revision()
-        wait_until(lambda: self.cluster.ctl("get", key, "--at", "0s", code=None).stdout.endswith(f"{value}\n"), f"a note of revision {revision}")
+        wait_for(f"a note of revision {revision}", lambda: self.cluster.ctl("get", key, "--at", "0s", code=None).stdout.endswith(f"{value}\n"))
         return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 1))
 
     def test_a_key_as_it_was_then_also_after_a_restart(self):
         first = self.put_and_note("k", "one")
-        wait_until(lambda: time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()) > first, "the next second")
+        wait_for("the next second", lambda: time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()) > first)
         self.put_and_note("k", "two")
         self.assertEqual(self.value("k", "--at", first), "one\n")
         self.assertEqual(self.value("k", "--at", "0s"), "two\n")
@@ -54,8 +55,8 @@ class HistoryTest(BackupTest):
     def test_a_long_log_names_the_owners_of_leases(self):
         lease = self.cluster.json("lease", "grant", "600", "--owner", "ann")["ID"]
         self.cluster.ctl("put", "first", "x", "--lease", lease)
-        puts = [self.programs / "conclave-bench", "put", "--no-fill", "--duration", "0.2", "--warm-up", "0", "--endpoints", self.cluster.endpoints]
-        wait_until(lambda: subprocess.check_output(puts, timeout=60) and self.cluster.revision() > 10000, "more revisions than conclavectl queues")
+        puts = [self.programs / "conclave-bench", "put", "--no-fill", "--duration", "0.2", "--warm-up", "0", "--endpoints", self.cluster.endpoints()]
+        wait_for("more revisions than conclavectl queues", lambda: subprocess.check_output(puts, timeout=60) and self.cluster.revision() > 10000)
         lines = self.cluster.ctl("log", timeout=30).stdout.splitlines()
         self.assertTrue(lines[0].endswith("first  lease of ann"), lines[0])
         self.assertGreaterEqual(len(lines), 10000)
@@ -84,7 +85,7 @@ class HistoryTest(BackupTest):
         self.cluster.ctl(*ann, "put", "a/1", "y")
         self.cluster.ctl(*root, "del", "a/1")
         self.cluster.ctl(*bo, "put", "k", "x")
-        put = urllib.request.Request(f"http://127.0.0.1:{self.cluster.http_ports['n1']}/v3/kv/put", b'{"key": "%s"}' % base64.b64encode(b"a/2"),
+        put = urllib.request.Request(f"http://127.0.0.1:{self.cluster['n1'].http}/v3/kv/put", b'{"key": "%s"}' % base64.b64encode(b"a/2"),
                                      {"Authorization": "Basic " + base64.b64encode(b"ann:long enough").decode()})
         urllib.request.urlopen(put, timeout=20).close()
         self.cluster.ctl(*root, "put", "last", "x")
@@ -92,8 +93,7 @@ class HistoryTest(BackupTest):
         self.assertEqual(self.changes(*root, "log", "a/"), wanted)
         self.assertEqual(json.loads(self.cluster.ctl(*root, "-w", "json", "log", "b/").stdout)["user"], "bo")
         self.cluster.ctl(*root, "auth", "disable")
-        self.cluster.processes["n1"].terminate()  # so that history is read from its files, and not made again from the log
-        self.cluster.processes["n1"].wait()
+        self.cluster["n1"].stop()  # so that history is read from its files, and not made again from the log
         self.cluster.serve()
         self.assertEqual(self.changes("log", "a/"), wanted)
 

@@ -5,7 +5,8 @@ import os
 import stat
 import subprocess
 
-from real import BackupTest, main, wait_until
+from harness import main, wait_for
+from real import BackupTest
 
 
 class InputTest(BackupTest):
@@ -14,7 +15,7 @@ class InputTest(BackupTest):
         self.cluster = self.members("one", names=["n1"], flags=["--backup-to", self.folder / "backup"]).serve()
 
     def shell(self, line, code=0):
-        environment = {**os.environ, "PATH": f"{self.programs}:{os.environ['PATH']}", "CONCLAVECTL_ENDPOINTS": self.cluster.endpoints,
+        environment = {**os.environ, "PATH": f"{self.programs}:{os.environ['PATH']}", "CONCLAVECTL_ENDPOINTS": self.cluster.endpoints(),
                        "CONCLAVECTL_TIMEOUT": "20s"}
         ran = subprocess.run(["bash", "-c", line], capture_output=True, timeout=120, text=True, env=environment, cwd=self.folder)
         self.assertEqual(ran.returncode, code, f"{line}: {ran.stderr}")
@@ -71,7 +72,7 @@ class InputTest(BackupTest):
         self.cluster.ctl("put", "k", "x")
         revision = self.cluster.revision()
         self.await_shipped(self.folder / "backup", revision)
-        wait_until(lambda: self.cluster.ctl("get", "k", "--at", "1s", code=None).stdout == "k\nx\n", "a note of the revision")
+        wait_for("a note of the revision", lambda: self.cluster.ctl("get", "k", "--at", "1s", code=None).stdout == "k\nx\n")
         as_logged = datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
         for time in ("$(TZ=EST+5 date -Is)", "$(date -Ins)", "$(LC_ALL=C date)", as_logged, "0s"):
             self.assertEqual(self.shell(f'conclavectl get k --at "{time}"').stdout, "k\nx\n")

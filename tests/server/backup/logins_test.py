@@ -15,14 +15,15 @@ import socketserver
 import struct
 import threading
 
-from real import PATIENCE, BackupTest, main, wait_until
+from harness import TIMEOUT, main, wait_for
+from real import BackupTest
 
 TOKEN_LIFETIME_MS = 70 * 60 * 1000
 INVALID_TOKEN = "etcdserver: invalid auth token"
 
 
 def send(cluster, member, path, token=None, /, **body):
-    connection = http.client.HTTPConnection("127.0.0.1", cluster.http_ports[member], timeout=PATIENCE)
+    connection = http.client.HTTPConnection("127.0.0.1", cluster[member].http, timeout=TIMEOUT)
     connection.request("POST", "/v3/" + path, json.dumps(body), {"Authorization": token} if token else {})
     return connection
 
@@ -59,7 +60,7 @@ class Recorder(socketserver.ThreadingTCPServer):
         class Relay(socketserver.BaseRequestHandler):
             def handle(self):
                 with socket.create_connection(("127.0.0.1", port)) as member:
-                    while ready := select.select([self.request, member], [], [], PATIENCE)[0]:
+                    while ready := select.select([self.request, member], [], [], TIMEOUT)[0]:
                         try:
                             if not (data := ready[0].recv(1 << 16)):
                                 return
@@ -93,7 +94,7 @@ class Logins(BackupTest):
             except OSError:
                 return None
 
-        return wait_until(attempt, f"a login at {name}")
+        return wait_for(f"a login at {name}", attempt)
 
     def accepts(self, cluster, name, token):
         answer = call(cluster, name, "kv/range", token, key="YQ==")
@@ -118,7 +119,7 @@ class Logins(BackupTest):
         token = self.log_in(cluster)
         secret, verifier = self.signing_key(cluster, token)
         self.assertGreater(len(set(secret)), 16, "the secret is not random")
-        recorder = Recorder(cluster.client_ports["n1"])
+        recorder = Recorder(cluster["n1"].client)
         self.addCleanup(recorder.server_close)
         self.addCleanup(recorder.shutdown)
         (self.folder / "settings.toml").write_text('history-retention = "2h"\n')
@@ -131,7 +132,7 @@ class Logins(BackupTest):
                   "copy": (self.folder / "copy").read_bytes(), "replies": bytes(recorder.recorded)}
         for where, data in stored.items():
             self.assertTrue(verifier in data, f"the search cannot read the {where}")
-        for where, data in {**stored, "log": cluster.log("n1").encode()}.items():
+        for where, data in {**stored, "log": cluster["n1"].log().encode()}.items():
             for form in (secret, secret.hex().encode(), base64.b64encode(secret)):
                 self.assertFalse(form in data, f"the secret is in the {where}")
 
@@ -141,7 +142,8 @@ class Logins(BackupTest):
         original.ctl(*self.root, "snapshot", "save", self.folder / "copy")
         restored = self.members("restored", names=["n1"], token="after")
         self.restore(self.folder / "copy", restored)
-        other = self.log_in(restored.start())
+        restored.start()
+        other = self.log_in(restored)
         self.assertEqual([self.accepts(original, "n1", each) for each in (token, other)], [True, False])
         self.assertEqual([self.accepts(restored, "n1", each) for each in (token, other)], [False, True])
         secret, verifier = self.signing_key(original, token)
@@ -153,6 +155,8 @@ class Logins(BackupTest):
     def test_a_token_in_use_outlasts_its_expiry_and_a_restart_of_all_members(self):
         cluster = self.secured()
         fresh = self.log_in(cluster)
+        cluster.headers = {"Authorization": fresh}
+        cluster.settle()
         key = b"".join(self.signing_key(cluster, fresh))
 
         def about_to_expire(in_ms):
@@ -164,7 +168,7 @@ class Logins(BackupTest):
         unused, _ = about_to_expire(5000)
         used, expiry = about_to_expire(5001)
         self.assertTrue(self.accepts(cluster, "n2", used))
-        wait_until(lambda: int(self.log_in(cluster).split(".")[3]) - TOKEN_LIFETIME_MS > expiry + 1000, "the expiry of both")
+        wait_for("the expiry of both", lambda: int(self.log_in(cluster).split(".")[3]) - TOKEN_LIFETIME_MS > expiry + 1000)
         call(cluster, "n1", "kv/put", fresh, key="YQ==")  # puts the time into the log
         cluster.kill()
         cluster.start()
@@ -177,7 +181,7 @@ class Logins(BackupTest):
         for name in ("ann", "nobody{}"):
             cluster.kill()  # so that the member does not know root's password
             cluster.start()
-            wait_until(lambda: "unauthenticated" in cluster.ctl("get", "a", code=None).stderr, "a member that answers")
+            wait_for("a member that answers", lambda: "unauthenticated" in cluster.ctl("get", "a", code=None).stderr)
             failing = [send(cluster, "n1", "auth/authenticate", name=name.format(i), password=f"old{i}") for i in range(100)]
             self.log_in(cluster)
             answered = select.select([each.sock for each in failing], [], [], 0)[0]

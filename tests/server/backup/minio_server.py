@@ -1,21 +1,18 @@
 """A real MinIO on a loopback port. Unlike the mocks it checks signatures and checksums as S3 does."""
-import contextlib
 import os
 import pathlib
 import shutil
 import subprocess
 import sys
-import urllib.request
 
-from real import free_ports, wait_until
+from harness import Group, Process, free_ports, http_get, require, wait_for
 
 CREDENTIALS = {"AWS_ACCESS_KEY_ID": "conclave", "AWS_SECRET_ACCESS_KEY": "a/secret+with:signs", "AWS_REGION": "eu-north-1"}
 INSTALL_SECONDS = 300
-SKIPPED = 77  # SKIP_RETURN_CODE in tests/CMakeLists.txt
 
 
 def find_minio(build):
-    """The program from PATH, else conda-forge's, installed once below `build`. Without either the test is skipped, or fails in CI."""
+    """The program from PATH, else conda-forge's, installed once below `build`."""
     if found := shutil.which("minio"):
         return pathlib.Path(found)
     folder = pathlib.Path(build) / "minio"
@@ -24,15 +21,16 @@ def find_minio(build):
         shutil.rmtree(folder, ignore_errors=True)  # an installation that was interrupted
         subprocess.run(["micromamba", "create", "--quiet", "--yes", "--prefix", folder, "--override-channels", "--channel", "conda-forge",
                         "minio-server"], timeout=INSTALL_SECONDS, check=True)
-    if program.exists():
-        return program
-    required = os.environ.get("CI", "").lower() in ("true", "1")
-    print(f"{'FAILED' if required else 'SKIPPED'}: this test needs minio on PATH, or micromamba to install conda-forge's minio-server")
-    sys.exit(1 if required else SKIPPED)
+    if not program.exists():
+        sys.exit("minio is not on PATH, and Debian has no package of it: install minio, or micromamba so that this test installs conda-forge's minio-server")
+    return program
 
 
-class Minio:
-    def __init__(self, program, folder):
+class Minio(Group):
+    def __init__(self, program):
+        require("curl")
+        super().__init__()
+        folder = self.directory
         port, = free_ports(1)
         self.endpoint = f"http://127.0.0.1:{port}"
         (folder / "data").mkdir(parents=True)
@@ -40,20 +38,11 @@ class Minio:
         environment = {"PATH": os.environ["PATH"], "HOME": str(folder), "MINIO_UPDATE": "off", "MINIO_BROWSER": "off", "MINIO_CI_CD": "on",
                        "MINIO_ROOT_USER": CREDENTIALS["AWS_ACCESS_KEY_ID"], "MINIO_ROOT_PASSWORD": CREDENTIALS["AWS_SECRET_ACCESS_KEY"],
                        "MINIO_SITE_REGION": CREDENTIALS["AWS_REGION"]}
-        with open(folder / "log", "wb") as log:
-            self.process = subprocess.Popen([program, "server", "--quiet", "--address", f"127.0.0.1:{port}", folder / "data"],
-                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
-        try:
-            wait_until(lambda: self.process.poll() is not None or self.is_ready(), "MinIO")
-            assert self.process.poll() is None, (folder / "log").read_text()
-        except BaseException:
-            self.close()
-            raise
+        self.start_options["env"] = environment
+        Process(self, "minio", [program, "server", "--quiet", "--address", f"127.0.0.1:{port}", folder / "data"])
 
-    def is_ready(self):
-        with contextlib.suppress(OSError), urllib.request.urlopen(f"{self.endpoint}/minio/health/cluster", timeout=5):
-            return True
-        return False
+    def await_ready(self):
+        wait_for("MinIO is ready", lambda: self[0].check_runs() and http_get(f"{self.endpoint}/minio/health/cluster")[0] == 200)
 
     def make_bucket(self, name, object_lock=False):
         self.request(name, "-H", f"x-amz-bucket-object-lock-enabled: {str(object_lock).lower()}")
@@ -66,7 +55,3 @@ class Minio:
         subprocess.run(["curl", "--silent", "--show-error", "--fail-with-body", "-X", "PUT", "--aws-sigv4", f"aws:amz:{CREDENTIALS['AWS_REGION']}:s3",
                         "--user", f"{CREDENTIALS['AWS_ACCESS_KEY_ID']}:{CREDENTIALS['AWS_SECRET_ACCESS_KEY']}",
                         "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", *options, f"{self.endpoint}/{path}"], timeout=30, check=True)
-
-    def close(self):
-        self.process.kill()
-        self.process.wait()

@@ -1,23 +1,15 @@
 #!/usr/bin/env python3
 """minio_test.py BIN_DIR [NAMES OF TESTS]: the bucket client, a backup and a restore against a real S3 server."""
-import pathlib
-import sys
-import tempfile
-
+from harness import main
 from minio_server import CREDENTIALS, Minio, find_minio
 from probe import ArchiveError, Probe, isolate_environment
-from real import BackupTest, main
+from real import BackupTest
 
 
 class MinioTest(BackupTest):
-    program = pathlib.Path()  # set below
-
     @classmethod
     def setUpClass(cls):
-        folder = tempfile.TemporaryDirectory(prefix="conclave-minio-")
-        cls.addClassCleanup(folder.cleanup)
-        cls.minio = Minio(cls.program, pathlib.Path(folder.name))
-        cls.addClassCleanup(cls.minio.close)
+        cls.minio = cls.enterClassContext(Minio(find_minio(cls.programs.parent)))
         cls.minio.make_bucket("backups")
 
     def archive(self, place, environment=CREDENTIALS):
@@ -90,6 +82,5 @@ class MinioTest(BackupTest):
 
 
 if __name__ == "__main__":
-    MinioTest.program = find_minio(pathlib.Path(sys.argv[1]).resolve().parent)
     isolate_environment()
     main()

@@ -7,7 +7,8 @@ import re
 import shutil
 import subprocess
 
-from real import BackupTest, Members, main, wait_until
+from harness import main, wait_for
+from real import BackupTest, Members
 
 TREE = pathlib.Path(__file__).resolve().parents[3]
 PAGE = TREE / "docs/operations.md"
@@ -66,8 +67,8 @@ class NightTest(BackupTest):
             self.make_service_directory(self.folder / name / "var")
             (self.folder / name / "etc/conclaved.toml").write_text("\n".join([
                 f'name = "{name}"', f'data-dir = "{self.folder}/{name}/var/data"', 'cluster-token = "production"',
-                f'listen-client = "127.0.0.1:{self.cluster.client_ports[name]}"', f'listen-peer = "127.0.0.1:{self.cluster.peer_ports[name]}"',
-                f'members = "{self.cluster.initial_cluster}"', f'backup-to = "{self.folder}/backup/1"',
+                f'listen-client = "127.0.0.1:{self.cluster[name].client}"', f'listen-peer = "127.0.0.1:{self.cluster[name].peer}"',
+                f'members = "{self.cluster.member_list()}"', f'backup-to = "{self.folder}/backup/1"',
                 'join-user = "root"', f'join-password-file = "{password}"', ""]))
         self.addCleanup(self.run_shell, "for n in n1 n2 n3; do ssh $n 'systemctl stop conclaved'; done")
         self.run_shell("for n in n1 n2 n3; do ssh $n 'systemctl start conclaved'; done")
@@ -83,8 +84,8 @@ class NightTest(BackupTest):
     def run_shell(self, script):
         """With the addresses of this machine in place of the page's."""
         for number, name in enumerate(self.cluster.names, 1):
-            script = script.replace(f"10.0.0.{number}:7400", f"127.0.0.1:{self.cluster.client_ports[name]}")
-            script = script.replace(f"10.0.0.{number}:7401", f"127.0.0.1:{self.cluster.peer_ports[name]}")
+            script = script.replace(f"10.0.0.{number}:7400", self.cluster[name].endpoint)
+            script = script.replace(f"10.0.0.{number}:7401", f"127.0.0.1:{self.cluster[name].peer}")
         ran = subprocess.run(["bash", "-e", "-c", script], env=self.environment, capture_output=True, text=True, timeout=240)
         self.assertEqual(ran.returncode, 0, f"{script}\n{ran.stdout}{ran.stderr}")
         return ran.stdout
@@ -96,13 +97,13 @@ class NightTest(BackupTest):
                 self.run_shell(f"ssh {name} '{step}'")
 
     def await_log(self, name, words):
-        wait_until(lambda: words in (self.folder / name / "log").read_text(), f"'{words}' in the log of {name}")
+        wait_for(f"'{words}' in the log of {name}", lambda: words in (self.folder / name / "log").read_text())
 
     def await_whole(self, value, location):
         """Three voters hold the value, demand a login, and keep a backup that has a new write."""
-        wait_until(lambda: self.cluster.ctl(*self.root, "member", "list", code=None).stdout.count("voter") == 3, "three voters")
-        for port in self.cluster.client_ports.values():
-            self.assertEqual(self.cluster.ctl(*self.root, "get", "k", "--print-value-only", endpoints=f"127.0.0.1:{port}").stdout, f"{value}\n")
+        wait_for("three voters", lambda: self.cluster.ctl(*self.root, "member", "list", code=None).stdout.count("voter") == 3)
+        for member in self.cluster.members:
+            self.assertEqual(self.cluster.ctl(*self.root, "get", "k", "--print-value-only", endpoints=member.endpoint).stdout, f"{value}\n")
         self.assertNotEqual(self.cluster.ctl("get", "k", code=None).returncode, 0)
         self.await_shipped(self.folder / "backup" / location, self.cluster.json(*self.root, "put", "later", "x")["header"]["revision"])
 

@@ -10,7 +10,8 @@ import subprocess
 import threading
 import time
 
-from real import BackupTest, main, wait_until
+from harness import main, wait_for
+from real import BackupTest
 
 SERVICE = 12345  # a user and group id that needs no account
 
@@ -35,7 +36,7 @@ class RestoreProgramTest(BackupTest):
         """A cluster of two, which needs both for a write, after both were killed."""
         old = self.members("old", names=["n1", "n2"]).serve()
         old.ctl("put", "k", "kept")
-        wait_until(lambda: all(member["clientURLs"][0] for member in old.json("member", "list")["members"]), "client addresses")
+        wait_for("client addresses", lambda: all(member["clientURLs"][0] for member in old.json("member", "list")["members"]))
         old.ctl("put", "last", "x")
         old.kill()
         return old, old.folder / "n1"
@@ -98,16 +99,16 @@ class RestoreProgramTest(BackupTest):
         old, source = self.survivor()
         new = self.members("new", names=["n1"], token=old.token)
         (new.folder / "n1").mkdir()
-        flags = ("--from", source, "--data-dir", new.folder / "n1", "--members", new.initial_cluster)
+        flags = ("--from", source, "--data-dir", new.folder / "n1", "--members", new.member_list())
         command = shlex.split(self.run_restore(*flags).stdout.splitlines()[-1])
         self.assertEqual(command, ["conclaved", "--name", "n1", "--data-dir", str(new.folder / "n1"), "--cluster-token", old.token,
-                                   "--members", new.initial_cluster])
+                                   "--members", new.member_list()])
         self.assertIn("is a data directory already", self.run_restore(*flags, code=1).stderr)
         self.assertEqual(new.serve().ctl("get", "k").stdout, "k\nkept\n")
 
     def test_a_member_that_cannot_be_asked_is_not_taken_for_lost(self):
         old, source = self.survivor()
-        self.assertIn(f"does not answer at 127.0.0.1:{old.client_ports['n2']} or 127.0.0.1:{old.peer_ports['n2']}",
+        self.assertIn(f"does not answer at 127.0.0.1:{old['n2'].client} or 127.0.0.1:{old['n2'].peer}",
                       self.run_restore("--from", source).stdout)
 
         def assert_refused():
@@ -116,14 +117,14 @@ class RestoreProgramTest(BackupTest):
             self.assertNotIn("does not answer", refused.stdout)
             self.assertFalse((self.folder / "new").exists())
 
-        with socket.create_server(("127.0.0.1", old.client_ports["n2"])) as listener:  # hangs up, as a port does that wants TLS
+        with socket.create_server(("127.0.0.1", old["n2"].client)) as listener:  # hangs up, as a port does that wants TLS
             hang_up = threading.Thread(target=lambda: listener.accept()[0].close(), daemon=True)
             hang_up.start()
             assert_refused()
             hang_up.join()
-        old.client_ports["n2"] = old.client_ports["n1"]  # n2 comes back at a client address that n1 never learned
+        old["n2"].client = old["n1"].client  # n2 comes back at a client address that n1 never learned
         old.start("n2")
-        wait_until(lambda: "conclaved ready" in old.log("n2").split("conclaved ready", 1)[1], "n2")
+        old["n2"].await_output("conclaved ready")
         assert_refused()
 
     def test_it_tells_what_the_state_holds(self):

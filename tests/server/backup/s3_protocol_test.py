@@ -4,11 +4,11 @@ import base64
 import concurrent.futures
 import hashlib
 import ssl
-import subprocess
 import time
 
+from harness import Certificates, main, wait_for
 from probe import ArchiveError, Probe
-from real import BackupTest, main, wait_until
+from real import BackupTest
 from scripted_aws import CUT, DROP, HANG, WEB_PAGE, ScriptedAws, error, listing
 
 KEYS = {"AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "secret"}
@@ -171,7 +171,7 @@ class S3ProtocolTest(BackupTest):
             server.always = fault
             archive = self.archive(server)
             archive.send("get", "a")
-            wait_until(lambda server=server: server.requests, "a request")
+            wait_for("a request", lambda server=server: server.requests)
             archive.process.terminate()
             with self.assertRaisesRegex(ArchiveError, "^shutting down"):
                 archive.result()
@@ -203,15 +203,13 @@ class S3ProtocolTest(BackupTest):
         self.assertEqual(other.requests, [])
 
     def test_a_private_certificate_needs_aws_ca_bundle(self):
-        certificate, key = self.folder / "server.crt", self.folder / "server.key"
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=bucket",
-                        "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate], check=True, capture_output=True)
+        certificates = Certificates(self.folder, "bucket")
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        tls.load_cert_chain(certificate, key)
+        tls.load_cert_chain(certificates.certificate("bucket"), certificates.key("bucket"))
         server = self.server(tls=tls)
         with self.assertRaisesRegex(ArchiveError, "certificate.*AWS_CA_BUNDLE"):
             self.archive(server).list()
-        self.assertEqual(self.archive(server, AWS_CA_BUNDLE=str(certificate)).list(), [])
+        self.assertEqual(self.archive(server, AWS_CA_BUNDLE=certificates.ca).list(), [])
 
 
 if __name__ == "__main__":

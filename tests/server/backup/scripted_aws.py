@@ -8,7 +8,7 @@ import time
 import urllib.parse
 from xml.sax.saxutils import escape
 
-from real import free_ports
+from harness import free_ports
 
 HANG, DROP, CUT = "never respond", "close without a response", "close in the middle of the body"
 WEB_PAGE = 200, "<html><body>Welcome</body></html>", {"Content-Type": "text/html", "ETag": '"5f3c-264"'}

@@ -7,7 +7,8 @@ import threading
 import time
 
 from broken_link import BrokenLink
-from real import BackupTest, main, wait_until
+from harness import main, wait_for
+from real import BackupTest
 
 
 class SnapshotTest(BackupTest):
@@ -21,7 +22,7 @@ class SnapshotTest(BackupTest):
         self.fill(cluster, 8, 1_000_000)
         for name in ("first", "second"):  # of the same state, while the image of the first may still be going
             self.assertEqual(cluster.json("snapshot", "save", self.folder / name), cluster.json("snapshot", "verify", self.folder / name))
-        wait_until(lambda: not any((cluster.folder / "n1/snapshots").iterdir()), "no images")
+        wait_for("no images", lambda: not any((cluster.folder / "n1/snapshots").iterdir()))
 
     def test_a_copy_makes_a_new_cluster_that_goes_on(self):
         old = self.members("old").serve()
@@ -56,7 +57,7 @@ class SnapshotTest(BackupTest):
         new.ctl("put", "k000", "and on")
         self.assertEqual(new.ctl("get", "k000", "--print-value-only").stdout, "and on\n")
         for name in new.names:
-            self.assertNotIn("error", new.log(name))
+            self.assertNotIn("error", new[name].log())
 
     def test_a_new_cluster_has_another_number(self):
         old = self.members("old", names=["n1"]).serve()
@@ -72,7 +73,7 @@ class SnapshotTest(BackupTest):
     def test_a_copy_goes_on_after_broken_connections(self):
         cluster = self.members("one", names=["n1"]).serve()
         self.fill(cluster)
-        link = BrokenLink(cluster.client_ports["n1"], 1_500_000)
+        link = BrokenLink(cluster["n1"].client, 1_500_000)
         self.addCleanup(link.close)
         copy = self.folder / "copy"
         cluster.ctl("snapshot", "save", copy, endpoints=link.endpoint)
@@ -83,10 +84,10 @@ class SnapshotTest(BackupTest):
         cluster = self.members("one", names=["n1"]).serve()
         self.fill(cluster)
         copy = self.folder / "copy"
-        saving = subprocess.Popen([self.programs / "conclavectl", "--endpoints", cluster.endpoints, "--timeout", "1s", "snapshot", "save", copy],
+        saving = subprocess.Popen([self.programs / "conclavectl", "--endpoints", cluster.endpoints(), "--timeout", "1s", "snapshot", "save", copy],
                                   stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
         part = self.folder / "copy.part"
-        wait_until(lambda: part.exists() or saving.poll() is not None, "a copy that is being made")
+        wait_for("a copy that is being made", lambda: part.exists() or saving.poll() is not None)
         cluster.kill()
         _, errors = saving.communicate(timeout=60)
         self.assertFalse(part.exists())
@@ -122,7 +123,7 @@ class SnapshotTest(BackupTest):
         before = cluster.revision()
 
         def part(*flags):
-            command = [self.programs / "conclave-restore", "--from", copy, "--prefix", "a/", "--endpoints", cluster.endpoints, *flags]
+            command = [self.programs / "conclave-restore", "--from", copy, "--prefix", "a/", "--endpoints", cluster.endpoints(), *flags]
             return subprocess.run(command, capture_output=True, timeout=60, text=True, check=True).stdout.splitlines()[1:]
 
         steps = ["put a/1", "delete a/3", "put a/2"]
@@ -146,8 +147,10 @@ class SnapshotTest(BackupTest):
 
         writer = threading.Thread(target=write)
         writer.start()
+        self.addCleanup(writer.join)
+        self.addCleanup(over.set)
         copy = self.folder / "copy"
-        wait_until(lambda: "a" in cluster.ctl("get", "a").stdout, "the first write")
+        wait_for("the first write", lambda: "a" in cluster.ctl("get", "a").stdout)
         cluster.ctl("snapshot", "save", copy)
         over.set()
         writer.join()

@@ -6,9 +6,7 @@ import random
 import threading
 import time
 
-
-def text(value):
-    return base64.b64encode(value.encode()).decode()
+from harness import encode
 
 
 class Writers:
@@ -27,7 +25,7 @@ class Writers:
             count += 1
             key, value = f"w{number}/{chance.randrange(40)}", f"{number}-{count}" + "x" * chance.choice([0, 10, 3000])
             gone = chance.random() < 0.1
-            call = ("deleterange", {"key": text(key)}) if gone else ("put", {"key": text(key), "value": text(value)})
+            call = ("deleterange", {"key": encode(key)}) if gone else ("put", {"key": encode(key), "value": encode(value)})
             sent = time.time()
             try:
                 link = link or http.client.HTTPConnection("127.0.0.1", chance.choice(self.ports), timeout=3)

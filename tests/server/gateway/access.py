@@ -5,28 +5,22 @@
 """
 import base64
 import json
-import pathlib
-import shutil
 import subprocess
 import sys
 import urllib.error
 import urllib.request
 
 from client_programs import go_program
-from cluster import Cluster
 from etcdctl import Etcdctl
+from harness import Cluster, encode
 
 PATIENCE = 120
 TREE = "_conclave/v2/"
 NO_NAME, NO_RIGHT = "etcdserver: user name is empty", "etcdserver: permission denied"
 
 
-def coded(text):
-    return base64.b64encode(text.encode()).decode()
-
-
 def prefix(text):
-    return {"key": coded(text), "range_end": coded(text[:-1] + chr(ord(text[-1]) + 1))}
+    return {"key": encode(text), "range_end": encode(text[:-1] + chr(ord(text[-1]) + 1))}
 
 
 class Door:
@@ -38,7 +32,7 @@ class Door:
         self.cluster = cluster
         self.headers = {}
         if user and basic:
-            self.headers = {"Authorization": "Basic " + coded(f"{user}:{user}-secret")}
+            self.headers = {"Authorization": "Basic " + encode(f"{user}:{user}-secret")}
         elif user:
             status, answer = self.v3("auth/authenticate", name=user, password=f"{user}-secret")
             assert status == 200, answer
@@ -90,31 +84,32 @@ def add_users(cluster):
         for kind, keys in granted:
             anybody.done("auth/role/grant", name=f"role-{user}", perm={"permType": kind, **prefix(keys)})
     for key in ("secret/a", "box/a"):
-        anybody.done("kv/put", key=coded(key), value=coded("hidden"))
+        anybody.done("kv/put", key=encode(key), value=encode("hidden"))
     assert anybody.ask("PUT", "/v2/keys/secret", b"")[0] == 201
     anybody.done("auth/enable")
     root = Door(cluster, "root")
     cluster.headers = root.headers
+    cluster.settle()
     return root, Door(cluster, "ann"), Door(cluster, "eve")
 
 
 def cve_2026_33343_nested_transactions(ann):
-    secret = {"key": coded("secret/a")}
+    secret = {"key": encode("secret/a")}
     for asked in ({"request_range": secret}, {"request_put": secret}, {"request_delete_range": secret}):
         inner = {"request_txn": {"success": [asked]}}
-        ann.refused(NO_RIGHT, "kv/txn", success=[{"request_put": {"key": coded("team/a")}}, inner])
+        ann.refused(NO_RIGHT, "kv/txn", success=[{"request_put": {"key": encode("team/a")}}, inner])
         ann.refused(NO_RIGHT, "kv/txn", failure=[{"request_txn": {"failure": [inner]}}])
-    ann.refused(NO_RIGHT, "kv/txn", compare=[{"key": coded("secret/a"), "target": "VALUE", "value": coded("hidden")}])
+    ann.refused(NO_RIGHT, "kv/txn", compare=[{"key": encode("secret/a"), "target": "VALUE", "value": encode("hidden")}])
 
 
 def cve_2026_44283_previous_values_and_leases(root, eve):
-    box = {"key": coded("box/a"), "value": coded("x")}
+    box = {"key": encode("box/a"), "value": encode("x")}
     eve.done("kv/put", **box)
     eve.refused(NO_RIGHT, "kv/put", **box, prev_kv=True)
     eve.refused(NO_RIGHT, "kv/txn", success=[{"request_put": {**box, "prev_kv": True}}])
-    eve.refused(NO_RIGHT, "kv/deleterange", key=coded("box/a"), prev_kv=True)
+    eve.refused(NO_RIGHT, "kv/deleterange", key=encode("box/a"), prev_kv=True)
     lease = root.done("lease/grant", TTL=600)["ID"]
-    root.done("kv/put", key=coded("secret/leased"), lease=lease)
+    root.done("kv/put", key=encode("secret/leased"), lease=lease)
     eve.refused(NO_RIGHT, "kv/txn", success=[{"request_put": {**box, "lease": lease}}])
     eve.refused(NO_RIGHT, "lease/revoke", ID=lease)
 
@@ -124,58 +119,58 @@ def cve_2026_33413_without_login(cluster):
     calls = ("cluster/member/list", "maintenance/alarm", "maintenance/status", "lease/grant", "lease/leases", "auth/user/list", "auth/disable")
     for call in calls:
         nobody.refused(NO_NAME, call)
-    nobody.watch_refused(NO_NAME, key=coded("team/a"))
+    nobody.watch_refused(NO_NAME, key=encode("team/a"))
     for path in ("/v2/keys/team", "/v2/members", "/v2/auth/enable", "/v2/stats/leader", "/v2/keys/team?wait=true"):
         assert nobody.ask("GET", path)[0] == 401, path
     assert nobody.ask("GET", "/ui/state")[0] == 400
     nobody.headers = {"Authorization": "nonsense"}
-    nobody.refused("etcdserver: invalid auth token", "kv/range", key=coded("team/a"))
+    nobody.refused("etcdserver: invalid auth token", "kv/range", key=encode("team/a"))
 
 
 def ghsa_xg4h_6gfc_h4m8_open_ended_watches(ann):
-    ann.watch_refused(NO_RIGHT, key=coded("team/a"), range_end=coded("\0"))
-    ann.watch_refused(NO_RIGHT, key=coded("team/a"), range_end=coded("z"))
-    ann.watch_refused(NO_RIGHT, key=coded("secret/a"), start_revision=1)
-    ann.refused(NO_RIGHT, "kv/range", key=coded("team/a"), range_end=coded("\0"))
+    ann.watch_refused(NO_RIGHT, key=encode("team/a"), range_end=encode("\0"))
+    ann.watch_refused(NO_RIGHT, key=encode("team/a"), range_end=encode("z"))
+    ann.watch_refused(NO_RIGHT, key=encode("secret/a"), start_revision=1)
+    ann.refused(NO_RIGHT, "kv/range", key=encode("team/a"), range_end=encode("\0"))
 
 
 def cve_2023_32082_keys_of_leases(root, ann):
     lease = root.done("lease/grant", TTL=600)["ID"]
-    root.done("kv/put", key=coded("secret/b"), lease=lease)
+    root.done("kv/put", key=encode("secret/b"), lease=lease)
     ann.refused(NO_RIGHT, "lease/timetolive", ID=lease, keys=True)
 
 
 def v2_goes_by_the_same_rules(cluster):
     ann, eve = Door(cluster, "ann", basic=True), Door(cluster, "eve", basic=True)
     assert ann.ask("PUT", "/v2/keys/team/a?value=1", b"")[0] == 201
+    cluster.settle()
     assert ann.ask("GET", "/v2/keys/team/a")[1]["node"]["value"] == "1"
     for door, method, path in ((ann, "GET", "/secret"), (ann, "PUT", "/secret?value=x"), (ann, "GET", "/?recursive=true"), (ann, "GET", "/team?wait=true"),
                                (eve, "GET", "/team/a"), (eve, "PUT", "/team/a?value=x"), (eve, "DELETE", "/team/a")):
         status, told = door.ask(method, "/v2/keys" + path, b"" if method == "PUT" else None)
         assert status == 401 and told["errorCode"] == 110 and told["cause"] == "Insufficient credentials", (method, path, told)
     wrong = Door(cluster)
-    wrong.headers = {"Authorization": "Basic " + coded("ann:wrong")}
+    wrong.headers = {"Authorization": "Basic " + encode("ann:wrong")}
     assert wrong.ask("GET", "/v2/keys/team/a")[0] == 401
 
 
 def a_home_is_not_seen(cluster, root):
     """It needs the fields that etcd does not have, so conclavectl gives it."""
-    ctl = shutil.which("conclavectl", path=str(pathlib.Path(cluster.conclaved).parent))
     root.done("auth/user/add", name="bo", password="bo-secret")
     root.done("auth/user/grant", user="bo", role="role-ann")
-    secret = pathlib.Path(cluster.directory) / "root.password"
+    secret = cluster.directory / "root.password"
     secret.write_text("root-secret\n")
     secret.chmod(0o600)
-    subprocess.run([ctl, "--endpoints", f"127.0.0.1:{cluster.client_ports[0]}", "--user", "root", "--password-file", secret, "user", "home", "bo", "team/"],
-                   check=True, timeout=PATIENCE)
+    cluster.ctl("--user", "root", "--password-file", secret, "user", "home", "bo", "team/")
+    cluster.settle()
     bo = Door(cluster, "bo")
-    bo.done("kv/put", key=coded("k"), value=coded("v"))
-    assert root.done("kv/range", key=coded("team/k"))["count"] == "1"
-    kvs = bo.done("kv/range", key=coded("\0"), range_end=coded("\0"))["kvs"]
-    assert coded("k") in [kv["key"] for kv in kvs] and all(not base64.b64decode(kv["key"]).startswith(b"team/") for kv in kvs), kvs
-    txn = bo.done("kv/txn", compare=[{"key": coded("k"), "target": "VALUE", "value": coded("v")}], success=[{"request_put": {"key": coded("k"), "prev_kv": True}}])
-    assert txn["responses"][0]["response_put"]["prev_kv"]["key"] == coded("k"), txn
-    lock = bo.done("lock/lock", name=coded("door"))["key"]
+    bo.done("kv/put", key=encode("k"), value=encode("v"))
+    assert root.done("kv/range", key=encode("team/k"))["count"] == "1"
+    kvs = bo.done("kv/range", key=encode("\0"), range_end=encode("\0"))["kvs"]
+    assert encode("k") in [kv["key"] for kv in kvs] and all(not base64.b64decode(kv["key"]).startswith(b"team/") for kv in kvs), kvs
+    txn = bo.done("kv/txn", compare=[{"key": encode("k"), "target": "VALUE", "value": encode("v")}], success=[{"request_put": {"key": encode("k"), "prev_kv": True}}])
+    assert txn["responses"][0]["response_put"]["prev_kv"]["key"] == encode("k"), txn
+    lock = bo.done("lock/lock", name=encode("door"))["key"]
     assert base64.b64decode(lock).startswith(b"door/"), lock
 
 
@@ -185,7 +180,7 @@ def a_home_has_a_tree_of_v2(cluster, root):
     status, made = bo.ask("PUT", "/v2/keys/brief?value=1&ttl=1", b"")
     assert status == 201, made
     index = made["node"]["modifiedIndex"]
-    assert root.done("kv/range", key=coded(f"team/{TREE}n/brief"), revision=index)["count"] == "1"
+    assert root.done("kv/range", key=encode(f"team/{TREE}n/brief"), revision=index)["count"] == "1"
     assert root.ask("PUT", "/v2/keys/brief?value=shared&prevExist=false", b"")[0] == 201
     _, told = bo.ask("GET", f"/v2/keys/?wait=true&recursive=true&waitIndex={index + 1}")
     assert (told["action"], told["node"]["key"]) == ("expire", "/brief"), told
@@ -203,17 +198,17 @@ def maintenance_is_for_root(root, ann):
 def the_whole_state_is_for_root(cluster, root):
     """Reading all keys, or all in one's home, is not enough. With the role root the home does not count."""
     root.done("auth/role/add", name="reader")
-    root.done("auth/role/grant", name="reader", perm={"permType": "READ", "key": coded("\0"), "range_end": coded("\0")})
+    root.done("auth/role/grant", name="reader", perm={"permType": "READ", "key": encode("\0"), "range_end": encode("\0")})
     root.done("auth/user/add", name="auditor", password="auditor-secret")
     root.done("auth/user/grant", user="auditor", role="reader")
+    cluster.settle()
     bo = Door(cluster, "bo")
     for door in (Door(cluster, "auditor"), bo):
         for call in ("hash", "hashkv", "snapshot"):
             door.refused(NO_RIGHT, f"maintenance/{call}")
     root.done("auth/user/grant", user="bo", role="root")
-    revision = root.done("kv/put", key=coded("outside"))["header"]["revision"]
-    for _ in cluster.names:
-        root.done("kv/range", key=coded("outside"))  # each member has applied the grant
+    revision = root.done("kv/put", key=encode("outside"))["header"]["revision"]
+    cluster.settle()
     assert bo.done("maintenance/hashkv", revision=revision)["hash"] == root.done("maintenance/hashkv", revision=revision)["hash"]
     request = urllib.request.Request(f"http://127.0.0.1:{cluster.http_ports[0]}/v3/maintenance/snapshot", b"{}", bo.headers)
     with urllib.request.urlopen(request, timeout=30) as stream:
@@ -222,8 +217,6 @@ def the_whole_state_is_for_root(cluster, root):
 
 
 def etcdctl_manages_users(cluster):
-    if shutil.which("etcdctl") is None:
-        return print("no etcdctl is installed")
     ctl = Etcdctl(cluster)
     # A password takes long to check on purpose, and a busy machine longer.
     ctl.environment.update(ETCDCTL_DIAL_TIMEOUT="60s", ETCDCTL_COMMAND_TIMEOUT="60s")
@@ -262,7 +255,7 @@ def etcdctl_manages_users(cluster):
 
 def clients_go_on(cluster, command):
     """Go's client makes its users, tries the same, and goes on as one of them while a leader is killed and then all members are."""
-    endpoints = ",".join(f"127.0.0.1:{port}" for port in cluster.http_ports)
+    endpoints = cluster.http_endpoints()
     with subprocess.Popen([*command, endpoints, "access"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as program:
         try:
             assert program.stdout.readline() == "going on\n", "the program has ended"
@@ -271,10 +264,8 @@ def clients_go_on(cluster, command):
             cluster.kill(leader)
             cluster.start(leader)
             cluster.await_leader(PATIENCE)
-            for member in range(3):
-                cluster.kill(member)
-            for member in range(3):
-                cluster.start(member)
+            cluster.kill()
+            cluster.start()
             cluster.await_leader(PATIENCE)
             program.communicate("\n", timeout=PATIENCE)
             assert program.returncode == 0
@@ -296,12 +287,7 @@ def main(arguments):
         maintenance_is_for_root(root, ann)
         the_whole_state_is_for_root(cluster, root)
         etcdctl_manages_users(cluster)
-    directory = pathlib.Path(arguments[1]) / "client_programs"
-    directory.mkdir(parents=True, exist_ok=True)
-    command = go_program(directory)
-    if command is None:
-        print("Go's client is not installed")
-        return 0
+    command = go_program(arguments[1])
     with Cluster(arguments[0]) as cluster:
         clients_go_on(cluster, command)
     return 0

@@ -12,7 +12,7 @@ import sys
 import time
 import urllib.error
 
-from cluster import Cluster
+from harness import Cluster
 
 WAIT_SECONDS_MAX = 15  # documented: up to eight seconds for a leader
 MIB = 1 << 20

@@ -5,20 +5,16 @@
 """
 import json
 import os
-import pathlib
 import socket
-import ssl
 import subprocess
 import sys
-import time
 import urllib.error
 import urllib.request
 
-from access import NO_RIGHT, coded
-from cluster import Cluster, free_ports
+from access import NO_RIGHT
+from harness import Certificates, Cluster, encode, free_ports, require, wait_for
 
 PATIENCE = 60
-KEY = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2")
 
 
 class Site(Cluster):
@@ -26,14 +22,10 @@ class Site(Cluster):
 
     def __init__(self, conclaved):
         super().__init__(conclaved, members=1)
-        self.folder = pathlib.Path(self.directory)
-        self.run("openssl", "req", "-x509", *KEY, "-subj", "/CN=ca", "-keyout", "ca.key", "-out", "ca.pem")
-        for name in ("n1", "root", "ann", "bo", "stranger"):
-            self.run("openssl", "req", "-x509", *KEY, "-subj", f"/CN={name}", "-CA", "ca.pem", "-CAkey", "ca.key", "-keyout", f"{name}.key", "-out", f"{name}.pem",
-                     "-addext", "subjectAltName=IP:127.0.0.1", "-addext", "basicConstraints=CA:FALSE")
-        for side in ("--", "--peer-"):
-            self.flags += [f"{side}cert-file", self.folder / "n1.pem", f"{side}key-file", self.folder / "n1.key", f"{side}trusted-ca-file", self.folder / "ca.pem"]
-        self.flags += ["--client-cert-auth", "--audit-log", self.folder / "audit"]
+        self.folder = self.directory
+        self.certificates = Certificates(self.folder, "n1", "root", "ann", "bo", "stranger")
+        self.tls = self.certificates.client_context("root")
+        self.flags += [*self.certificates.member_flags("n1"), "--client-cert-auth", "--audit-log", self.folder / "audit"]
 
     def run(self, *words, code=0):
         ran = subprocess.run(words, cwd=self.folder, capture_output=True, text=True, timeout=PATIENCE, env={**os.environ, "ETCDCTL_API": "3"})
@@ -45,26 +37,18 @@ class Site(Cluster):
         return "--cacert", "ca.pem", "--cert", f"{name}.pem", "--key", f"{name}.key"
 
     def ctl(self, name, *words, code=0):
-        program = pathlib.Path(self.conclaved).resolve().with_name("conclavectl")
-        return self.run(program, "--endpoints", f"127.0.0.1:{self.client_ports[0]}", "--timeout", "30s", *self.shown(name), *words, code=code)
+        return self.run(self.program("conclavectl"), "--endpoints", self.endpoints(), "--timeout", "30s", *self.shown(name), *words, code=code)
 
     def etcdctl(self, name, *words, code=0):
         return self.run("etcdctl", "--endpoints", f"https://127.0.0.1:{self.http_ports[0]}", "--command-timeout", "30s", *self.shown(name), *words, code=code)
 
     def http(self, name, method, path, body=None):
-        trust = ssl.create_default_context(cafile=self.folder / "ca.pem")
-        trust.load_cert_chain(self.folder / f"{name}.pem", self.folder / f"{name}.key")
         request = urllib.request.Request(f"https://127.0.0.1:{self.http_ports[0]}{path}", body and json.dumps(body).encode(), method=method)
         try:
-            with urllib.request.urlopen(request, timeout=PATIENCE, context=trust) as answer:
+            with urllib.request.urlopen(request, timeout=PATIENCE, context=self.certificates.client_context(name)) as answer:
                 return answer.status, json.load(answer)
         except urllib.error.HTTPError as refused:
             return refused.code, json.load(refused)
-
-    def call(self, i, path, body=None, timeout=10):
-        status, answer = self.http("root", "POST", path, body)
-        assert status == 200, answer
-        return answer
 
 
 def add_users(site):
@@ -81,9 +65,9 @@ def a_certificate_is_its_user(site):
         door("ann", "put", "team/a", "1")
         assert "permission denied" in door("ann", "get", "secret", code=1)
         door("stranger", "get", "team/a", code=1)
-    assert site.http("ann", "POST", "/v3/kv/put", {"key": coded("team/a")})[0] == 200
-    assert site.http("ann", "POST", "/v3/kv/range", {"key": coded("secret")})[1]["message"] == NO_RIGHT
-    assert "kvs" not in site.http("stranger", "POST", "/v3/kv/range", {"key": coded("team/a")})[1]
+    assert site.http("ann", "POST", "/v3/kv/put", {"key": encode("team/a")})[0] == 200
+    assert site.http("ann", "POST", "/v3/kv/range", {"key": encode("secret")})[1]["message"] == NO_RIGHT
+    assert "kvs" not in site.http("stranger", "POST", "/v3/kv/range", {"key": encode("team/a")})[1]
     assert site.http("ann", "PUT", "/v2/keys/a?value=1")[0] == 401
     assert site.http("ann", "GET", "/ui/state")[0] == 200
     assert site.http("stranger", "GET", "/ui/state")[0] >= 400
@@ -98,7 +82,7 @@ def a_certificate_is_nobody_else(site):
 def a_certificate_leads_home(site):
     site.ctl("bo", "--user", "bo", "put", "binary", "1")
     site.etcdctl("bo", "put", "grpc", "1")
-    site.http("bo", "POST", "/v3/kv/put", {"key": coded("json")})
+    site.http("bo", "POST", "/v3/kv/put", {"key": encode("json")})
     site.http("bo", "PUT", "/v2/keys/old?value=1")
     stored = site.ctl("root", "get", "--prefix", "--keys-only", "team/bo/").split()
     assert {f"team/bo/{key}" for key in ("binary", "grpc", "json", "_conclave/v2/n/old")} <= set(stored), stored
@@ -125,7 +109,7 @@ def etcd_3_6_12_member_update_promotes_no_learner(site):
 
 def ghsa_6vch_a_handshake_has_a_time_limit(site):
     links = []
-    for port in (*site.client_ports, *site.peer_ports, *site.http_ports):
+    for port in (site[0].client, site[0].peer, site[0].http):
         for begun in (b"", b"\x16\x03\x01\x02\x00\x01"):
             links.append(socket.create_connection(("127.0.0.1", port), timeout=20))
             links[-1].sendall(begun)
@@ -137,9 +121,8 @@ def ghsa_6vch_a_handshake_has_a_time_limit(site):
 
 def the_audit_log_names_everybody(site):
     site.ctl("root", "put", "last", "1")
-    end = time.monotonic() + PATIENCE
-    while '"last"' not in (text := (site.folder / "audit").read_text()):
-        assert time.monotonic() < end, text
+    wait_for("the last record", lambda: '"last"' in (site.folder / "audit").read_text())
+    text = (site.folder / "audit").read_text()
     assert "never in the log" not in text
     records = [json.loads(line) for line in text.split("\n")[:-1]]
     assert all(record["address"].startswith("127.0.0.1") for record in records), records
@@ -150,6 +133,7 @@ def the_audit_log_names_everybody(site):
 
 
 def main(conclaved):
+    require("etcdctl")
     with Site(conclaved) as site:
         add_users(site)
         a_certificate_is_its_user(site)

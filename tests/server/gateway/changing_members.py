@@ -3,13 +3,11 @@
 
     changing_members.py CONCLAVED BUILD_DIRECTORY
 """
-import pathlib
 import subprocess
 import sys
-import time
 
 from client_programs import go_program
-from cluster import Cluster
+from harness import Cluster, wait_for
 
 PATIENCE = 120
 
@@ -21,23 +19,14 @@ def await_progress(cluster: Cluster, member: int) -> None:
             return int(cluster.status(member)["header"].get("revision", 0))
         except OSError:
             return 0
-    until = time.monotonic() + PATIENCE
-    begin = 0
-    while begin == 0 or revision() < begin + 20:
-        begin = begin or revision()
-        assert time.monotonic() < until, "the program does not go on"
-        time.sleep(0.02)
+    begin = wait_for("the member responds", revision, PATIENCE)
+    wait_for("the program's writes", lambda: revision() >= begin + 20, PATIENCE)
 
 
 def main(arguments: list[str]) -> int:
-    directory = pathlib.Path(arguments[1]) / "client_programs"
-    directory.mkdir(parents=True, exist_ok=True)
-    command = go_program(directory)
-    if command is None:
-        print("Go's client is not installed")
-        return 0
+    command = go_program(arguments[1])
     with Cluster(arguments[0]) as cluster:
-        endpoints = ",".join(f"127.0.0.1:{port}" for port in cluster.http_ports)
+        endpoints = cluster.http_endpoints()
         program = subprocess.Popen([*command, endpoints, "changing"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         assert program.stdin is not None and program.stdout is not None
         try:
@@ -48,8 +37,7 @@ def main(arguments: list[str]) -> int:
                 assert program.stdout.readline().strip() == how, "the program has ended"
                 for member in range(3):
                     if how == "strict":
-                        cluster.processes[member].terminate()
-                        assert cluster.processes[member].wait(PATIENCE) == 0
+                        assert cluster[member].stop() == 0
                     else:
                         cluster.kill(member)
                     await_progress(cluster, (member + 1) % 3)

@@ -12,23 +12,15 @@ import tempfile
 import threading
 import time
 
-from cluster import Cluster
+from harness import TIMEOUT, Cluster, wait_for
 
 HANGS = 6
 HANGS_MAX = 20  # until a loop hung, not only a log's thread
-PATIENCE = 30
 QUICK = 0.0005  # seconds for a flush: with such a disk a loop flushes by itself, the limit is twice that
 
 
 def text(number):
     return base64.b64encode(f"k{number}".encode()).decode()
-
-
-def until(holds, what):
-    end = time.monotonic() + PATIENCE
-    while not holds():
-        assert time.monotonic() < end, what
-        time.sleep(0.02)
 
 
 def flush_time(directory):
@@ -61,19 +53,6 @@ class Puts:
         return True
 
 
-def lead(cluster, i):
-    """Makes the member the leader."""
-    def leads():
-        leader = cluster.leader()
-        if leader not in (None, i):
-            try:
-                cluster.call(leader, "/v3/maintenance/transfer-leadership", {"targetID": cluster.status(i)["header"]["member_id"]})
-            except OSError:
-                pass  # asked once more
-        return leader == i
-    until(leads, "the leadership did not move")
-
-
 def another_leads(cluster):
     """What member 1 says."""
     try:
@@ -83,19 +62,19 @@ def another_leads(cluster):
 
 
 def hang_once(cluster, puts, hangs):
-    lead(cluster, 0)
+    cluster.move_leader(0)
     for _ in range(20):
         puts.put(0)
-    pid = cluster.processes[0].pid
+    pid = cluster[0].pid
     flag = os.path.join(hangs, str(pid))
     with open(flag, "w", encoding="utf-8"):
         pass
-    stuck = threading.Thread(target=puts.cluster.call, args=(0, "/v3/kv/put", {"key": text("stuck"), "value": ""}, 2 * PATIENCE))
+    stuck = threading.Thread(target=puts.cluster.call, args=(0, "/v3/kv/put", {"key": text("stuck"), "value": ""}, TIMEOUT))
     stuck.start()
     try:
-        until(lambda: os.path.getsize(flag) > 0, "nothing was flushed")
-        until(lambda: another_leads(cluster), "nobody else leads")
-        until(lambda: puts.put(1), "no write came through while the disk hung")
+        wait_for("a flush", lambda: os.path.getsize(flag) > 0)
+        wait_for("another leader", lambda: another_leads(cluster))
+        wait_for("a write while the disk hangs", lambda: puts.put(1))
         began = time.monotonic()
         for _ in range(20):
             cluster.call(0, "/v3/kv/range", {"key": text(1), "serializable": True}, timeout=5)
@@ -116,14 +95,13 @@ def main(arguments):
             puts = Puts(cluster)
             while len(hung) < HANGS or (set(hung) == {"log"} and len(hung) < HANGS_MAX):
                 hung.append(hang_once(cluster, puts, hangs))
-                until(lambda: puts.put(0), "a disk that came back does not help")
+                wait_for("a write after the disk came back", lambda: puts.put(0))
             cluster.settle()
             for i in range(3):
                 kvs = cluster.call(i, "/v3/kv/range", {"key": "AA==", "range_end": "AA==", "serializable": True})["kvs"]
                 lost = set(puts.acknowledged) - {kv["key"] for kv in kvs}
                 assert not lost, f"{len(lost)} acknowledged writes are gone"
-            cluster.processes[0].terminate()
-            assert cluster.processes[0].wait(PATIENCE) == 0, "a member whose disk hung before does not stop in order"
+            assert cluster[0].stop() == 0, "a member whose disk hung before does not stop in order"
             takes = flush_time(cluster.directory)
     print(f"hung: {', '.join(hung)}; a flush takes {takes * 1000:.2f} ms")
     assert takes > QUICK or set(hung) != {"log"}, "no loop flushed by itself: what was to be tested did not happen"

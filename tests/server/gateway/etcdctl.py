@@ -3,16 +3,15 @@
 
     etcdctl.py CONCLAVED
 """
+import hashlib
 import json
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import sys
-import time
 
-from cluster import Cluster
+from harness import Cluster, processes, require, wait_for
 
 PATIENCE = 60
 FORMATS = ["simple", "json", "fields", "protobuf"]
@@ -21,7 +20,8 @@ SNAPSHOT_PAGE, CHECKSUM = 512, 32
 
 class Etcdctl:
     def __init__(self, cluster):
-        self.endpoints = ",".join(f"127.0.0.1:{port}" for port in cluster.http_ports)
+        require("etcdctl")
+        self.endpoints = cluster.http_endpoints()
         self.environment = {**os.environ, "ETCDCTL_API": "3"}
         self.failures = 0
 
@@ -35,8 +35,8 @@ class Etcdctl:
         return done.returncode, done.stdout.decode(errors="replace")
 
     def open(self, *arguments, stdout=subprocess.PIPE):
-        return subprocess.Popen(self.command(arguments), stdin=subprocess.PIPE, stdout=stdout, stderr=subprocess.STDOUT,
-                                env=self.environment, text=True, bufsize=1)
+        return processes.start(self.command(arguments), stdin=subprocess.PIPE, stdout=stdout, stderr=subprocess.STDOUT,
+                               env=self.environment, text=True, bufsize=1)
 
     def expect(self, arguments, pattern, code=0, given=""):
         """The whole output fits the pattern; gives its match."""
@@ -79,9 +79,10 @@ def transactions(ctl):
     ctl.expect(["get", "a", "--rev", "1"], ".*required revision has been compacted.*", code=1)
 
 
-def leases(ctl):
+def leases(ctl, cluster):
     lease = ctl.expect(["lease", "grant", "60"], r"lease (\w+) granted with TTL\(60s\)\n").group(1)
     ctl.expect(["put", "leased", "x", "--lease", lease], "OK\n")
+    cluster.settle()
     ctl.expect(["lease", "timetolive", lease, "--keys"], rf"lease {lease} granted with TTL\(60s\), remaining\(\d+s\), attached keys\(\[leased\]\)\n")
     ctl.expect(["lease", "keep-alive", "--once", lease], rf"lease {lease} keepalived with TTL\(60\)\n")
     ctl.expect(["lease", "list"], rf"found 1 leases\n{lease}\n")
@@ -89,6 +90,7 @@ def leases(ctl):
         ctl.expect(["lease", "timetolive", lease, "-w", form], ".+")
         ctl.expect(["lease", "list", "-w", form], ".+")
     ctl.expect(["lease", "revoke", lease], f"lease {lease} revoked\n")
+    cluster.settle()
     ctl.expect(["get", "leased"], "")
     ctl.expect(["lease", "timetolive", lease], f"lease {lease} already expired\n")
     ctl.expect(["lease", "revoke", lease], ".*requested lease not found.*", code=1)
@@ -110,9 +112,11 @@ def members(ctl, cluster):
     code, text = ctl.run("member", "add", "n4", "--peer-urls", "http://127.0.0.1:1", endpoints=leader)
     added = re.search(r"Member +(\w+) added to cluster", text)
     assert code == 0 and added and 'ETCD_INITIAL_CLUSTER="' in text, text
+    cluster.settle()
     ctl.expect(["member", "list"], rf"(.*\n)?{added[1]}, unstarted, , http://127.0.0.1:1, , (true|false)\n.*")
     code, text = ctl.run("member", "remove", added[1], endpoints=leader)
     assert code == 0 and "removed from cluster" in text, text
+    cluster.settle()
     ctl.expect(["endpoint", "health"], r"(127.0.0.1:\d+ is healthy: successfully committed proposal: took = [^\n]+\n){3}")
     for form in ["simple", "table", "json", "fields"]:
         ctl.expect(["endpoint", "status", "-w", form], ".+")
@@ -121,6 +125,7 @@ def members(ctl, cluster):
     assert len(status) == 3 and len({member["Status"]["leader"] for member in status}) == 1, status
     assert all(member["Status"]["dbSize"] > 0 for member in status), status
     ctl.expect(["put", "a", "6"], "OK\n")
+    cluster.settle()
     hashes = json.loads(ctl.expect(["endpoint", "hashkv", "--cluster", "-w", "json"], "(.*)").group(1))
     assert len({member["HashKV"]["hash"] for member in hashes}) == 1, hashes
     ctl.expect(["alarm", "list"], "")
@@ -150,7 +155,6 @@ def snapshots(ctl, cluster):
     with open(path, "rb") as file:
         saved = file.read()
     assert len(saved) % SNAPSHOT_PAGE == CHECKSUM, len(saved)
-    import hashlib  # pylint: disable=import-outside-toplevel
     assert hashlib.sha256(saved[:-CHECKSUM]).digest() == saved[-CHECKSUM:]
     assert b"\x0a\x01a" in saved, "the key that is there"
 
@@ -180,35 +184,27 @@ def watches(ctl, cluster):
         watch = ctl.open("watch", "--prefix", "w/", stdout=file)
     mirror = ctl.open("watch", "--rev", "1", "never")  # from the past: it was compacted
     assert "compacted" in mirror.communicate(timeout=PATIENCE)[0]
-    until = time.monotonic() + PATIENCE
-    while int(cluster.status(0).get("raftIndex", 0)) == 0 and time.monotonic() < until:
-        pass
     written = []
 
     def put(key):
         written.append(key)
-        until = time.monotonic() + PATIENCE
-        while ctl.run("put", key, "x")[0] != 0:
-            assert time.monotonic() < until
+        wait_for(f"a put of {key}", lambda: ctl.run("put", key, "x")[0] == 0)
 
     def heard_so_far():
         text = output.read_text()
-        assert watch.poll() is None and time.monotonic() < until, f"the watch has ended or stays behind {written}:\n{text}"
+        assert watch.poll() is None, f"the watch has ended:\n{text}"
         return re.findall(r"^(w/\d+)\n", text, re.MULTILINE)
 
     # The first change may come before the watch; it is there when one was heard of.
-    while not heard_so_far():
-        put(f"w/{len(written)}")
-    for victim in (cluster.leader(), 0):
-        if cluster.processes[victim].poll() is None:
-            cluster.kill(victim)
-            for _ in range(3):
-                put(f"w/{len(written)}")
-            cluster.start(victim)
-            cluster.await_leader()
-    until = time.monotonic() + PATIENCE
-    while (heard := heard_so_far())[-1] != written[-1]:
-        time.sleep(0.01)
+    wait_for("the first event", lambda: put(f"w/{len(written)}") or heard_so_far())
+    for victim in (cluster.await_leader(), 0):
+        cluster.kill(victim)
+        for _ in range(3):
+            put(f"w/{len(written)}")
+        cluster.start(victim)
+        cluster.await_leader()
+    wait_for("the last event", lambda: heard_so_far()[-1] == written[-1], details=output.read_text)
+    heard = heard_so_far()
     watch.terminate()
     watch.communicate(timeout=PATIENCE)
     # A put that was tried again may have happened twice.
@@ -218,27 +214,22 @@ def watches(ctl, cluster):
 
 def moving(ctl, cluster):
     """make-mirror copies what is there and what comes."""
-    with Cluster(cluster.conclaved, members=1) as other:
+    with Cluster(cluster.programs, members=1) as other:
         mirror = ctl.open("make-mirror", f"127.0.0.1:{other.http_ports[0]}")
         target = Etcdctl(other)
         ctl.expect(["put", "late", "comer"], "OK\n")
-        until = time.monotonic() + PATIENCE
-        while target.run("get", "late")[1] != "late\ncomer\n" or target.run("get", "a")[1] != ctl.run("get", "a")[1]:
-            assert mirror.poll() is None and time.monotonic() < until, "the mirror stays behind"
+        wait_for("the mirror catches up", lambda: target.run("get", "late")[1] == "late\ncomer\n" and target.run("get", "a")[1] == ctl.run("get", "a")[1])
         mirror.terminate()
         mirror.communicate(timeout=PATIENCE)
 
 
 def main(arguments):
-    if shutil.which("etcdctl") is None:
-        print("no etcdctl is installed")
-        return 0
     with Cluster(arguments[0]) as cluster:
         ctl = Etcdctl(cluster)
         ctl.expect(["version"], "etcdctl version: .*")
         keys(ctl)
         transactions(ctl)
-        leases(ctl)
+        leases(ctl, cluster)
         members(ctl, cluster)
         authentication(ctl)
         snapshots(ctl, cluster)

@@ -3,28 +3,24 @@
 
     journal.py CONCLAVED
 """
+import contextlib
 import json
 import os
 import socket
 import subprocess
 import sys
 
-from access import coded
-from cluster import Cluster
+from harness import Cluster, encode, skip
 
 OWN_RUN = ["unshare", "--user", "--map-root-user", "--mount", "sh", "-c", 'mount -t tmpfs none /run && exec "$@"', "sh"]
 FLAGS = ["--audit-log", "journald"]
 
 
 def a_member_does_not_start_without_it(conclaved):
-    cluster = Cluster(conclaved, members=1, flags=FLAGS)
-    cluster.start(0)
-    try:
-        assert cluster.processes[0].wait(timeout=30) != 0
-        with open(os.path.join(cluster.directory, "n1.log"), encoding="utf-8") as log:
-            assert "cannot write the audit log to the journal" in log.read()
-    finally:
-        cluster.__exit__(None)
+    with contextlib.closing(Cluster(conclaved, members=1, flags=FLAGS)) as cluster:
+        cluster.start()
+        assert cluster[0].process.wait(timeout=30) != 0
+        assert "cannot write the audit log to the journal" in cluster[0].log()
 
 
 def a_change_is_one_entry(conclaved):
@@ -34,7 +30,7 @@ def a_change_is_one_entry(conclaved):
         journal.bind("/run/systemd/journal/socket")
         journal.settimeout(30)
         with Cluster(conclaved, members=1, flags=FLAGS) as cluster:
-            cluster.call(0, "/v3/kv/put", {"key": coded(key)})
+            cluster.call(0, "/v3/kv/put", {"key": encode(key)})
             fields = dict(line.split("=", 1) for line in journal.recv(65536).decode().splitlines())
     assert (fields["SYSLOG_IDENTIFIER"], fields["PRIORITY"]) == ("conclave-audit", "5"), fields
     assert json.loads(fields["MESSAGE"])["keys"] == [key], fields
@@ -42,6 +38,8 @@ def a_change_is_one_entry(conclaved):
 
 if __name__ == "__main__":
     if sys.argv[2:] != ["inside"]:
+        if subprocess.run([*OWN_RUN, "true"], check=False).returncode != 0:
+            skip("this system forbids user namespaces")
         sys.exit(subprocess.run([*OWN_RUN, sys.executable, *sys.argv, "inside"], check=False).returncode)
     a_member_does_not_start_without_it(sys.argv[1])
     a_change_is_one_entry(sys.argv[1])

@@ -7,10 +7,9 @@ leader is killed over and over, every write that was acknowledged is there.
 import base64
 import json
 import sys
-import time
 import urllib.error
 
-from cluster import Cluster
+from harness import Cluster, wait_for
 
 
 def refused(cluster, i, body):
@@ -33,10 +32,7 @@ def main(arguments):
         assert refused(cluster, target, {"targetID": ids[target]}) == (400, "etcdserver: not leader")
         assert refused(cluster, leader, {"targetID": "12345"}) == (400, "etcdserver: bad leader transferee")
         cluster.call(leader, "/v3/maintenance/transfer-leadership", {"targetID": ids[target]})
-        until = time.monotonic() + 20
-        while cluster.leader() != target:
-            assert time.monotonic() < until, "the leadership did not move"
-            time.sleep(0.05)
+        wait_for("the target leads", lambda: cluster.leader() == target)
         acknowledged = []
         number = 0
         for _ in range(3):

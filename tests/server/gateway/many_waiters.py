@@ -15,7 +15,7 @@ import subprocess
 import sys
 import time
 
-from cluster import Cluster
+from harness import Cluster, resident
 
 # Twelve hundred connections on this side, and as many on the members', which inherit it.
 resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
@@ -91,22 +91,17 @@ def put(port, key, value):
     return body["node"]["modifiedIndex"]
 
 
-def resident(pid):
-    with open(f"/proc/{pid}/statm", encoding="ascii") as statm:
-        return int(statm.read().split()[1]) * 4096
-
-
 def crowd(cluster):
     """The same number, spread, and a writer at a fixed rate."""
-    before = [resident(process.pid) for process in cluster.processes]
-    endpoints = ",".join(f"127.0.0.1:{port}" for port in cluster.http_ports)
+    before = [resident(pid) for pid in cluster.pids()]
+    endpoints = cluster.http_endpoints()
     ran = subprocess.run([sys.executable, str(CROWD), "--endpoints", endpoints, "--polls", str(POLLS), "--v2-streams", str(STREAMS // 2),
                           "--v3-streams", str(STREAMS // 2), "--rate", str(CROWD_RATE), "--duration", str(CROWD_SECONDS)],
                          capture_output=True, text=True, timeout=120, check=False)
     assert ran.returncode == 0, ran
     told = json.loads(ran.stdout.splitlines()[-1])
     assert told["writes"] > 0 and told["missed"] == 0 and told["heard"] == told["writes"] * (POLLS + STREAMS), told
-    grown = [resident(process.pid) - was for process, was in zip(cluster.processes, before)]
+    grown = [resident(pid) - was for pid, was in zip(cluster.pids(), before)]
     assert max(grown) < MEMORY_MAX, f"the members grew by {grown} bytes"
     print(f"{told['writes']} changes in {CROWD_SECONDS} s reached {POLLS + STREAMS} clients each; the members grew by {[n >> 20 for n in grown]} MiB")
 

@@ -8,12 +8,9 @@ import json
 import os
 import subprocess
 import sys
-import tempfile
-import time
 from typing import Any
 
-import real_etcd
-from cluster import Cluster
+from harness import Cluster, Etcd, require, wait_for
 
 PATIENCE = 60
 KEYS = 3000
@@ -49,9 +46,7 @@ def mirror(source: str, target: str) -> None:
     try:
         ctl(source, "put", "late", source)
         ctl(source, "del", "gone")
-        until = time.monotonic() + PATIENCE
-        while pairs(source) != pairs(target):
-            assert process.poll() is None and time.monotonic() < until, "the mirror stays behind"
+        wait_for("the mirror catches up", lambda: pairs(source) == pairs(target))
     finally:
         process.kill()
         process.wait()
@@ -68,30 +63,28 @@ def check_snapshot(endpoint: str, directory: str) -> None:
     status = json.loads(ctl(endpoint, "snapshot", "status", path, "-w", "json"))
     assert status["revision"] == before["header"]["revision"], (status, before["header"])
     assert status["totalKey"] >= before["count"] and status["totalSize"] == os.path.getsize(path) - 32, status
-    with real_etcd.Etcd(directory, snapshot=path) as restored:
-        after = everything(restored.endpoint)
+    with Etcd(snapshot=path) as restored:
+        after = everything(restored.endpoints())
         assert after["kvs"] == before["kvs"], "other keys than before"
         assert after["header"]["revision"] >= before["header"]["revision"]
-        kept = json.loads(ctl(restored.endpoint, "lease", "timetolive", lease, "--keys", "-w", "json"))
+        kept = json.loads(ctl(restored.endpoints(), "lease", "timetolive", lease, "--keys", "-w", "json"))
         assert kept["granted-ttl"] == 3000 and [base64.b64decode(key) for key in kept["keys"]] == [b"leased"], kept
-        ctl(restored.endpoint, "put", "next", "v")
-        assert everything(restored.endpoint)["header"]["revision"] == after["header"]["revision"] + 1
+        ctl(restored.endpoints(), "put", "next", "v")
+        assert everything(restored.endpoints())["header"]["revision"] == after["header"]["revision"] + 1
 
 
 def main(arguments: list[str]) -> int:
-    if not real_etcd.installed():
-        print("etcd is not installed")
-        return 0
-    with tempfile.TemporaryDirectory(prefix="conclave-moving-") as directory, Cluster(arguments[0]) as cluster:
+    require("etcd", "etcdctl")
+    with Cluster(arguments[0]) as cluster:
         member = f"127.0.0.1:{cluster.http_ports[0]}"
-        with real_etcd.Etcd(directory) as etcd:
-            fill(etcd.endpoint, "in")
-            ctl(etcd.endpoint, "put", "gone", "soon")
-            mirror(etcd.endpoint, member)
+        with Etcd() as etcd:
+            fill(etcd.endpoints(), "in")
+            ctl(etcd.endpoints(), "put", "gone", "soon")
+            mirror(etcd.endpoints(), member)
             fill(member, "out")
-        with real_etcd.Etcd(directory) as etcd:
-            mirror(member, etcd.endpoint)
-        check_snapshot(member, directory)
+        with Etcd() as etcd:
+            mirror(member, etcd.endpoints())
+        check_snapshot(member, str(cluster.directory))
     print("mirrored both ways, and restored from a snapshot")
     return 0
 

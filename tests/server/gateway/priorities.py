@@ -2,7 +2,7 @@
 """What the system knows of a member's threads: who decides and flushes comes before who writes the state; with --realtime the loop and
 the log have a real-time priority and nothing else has, or the member says why it may not.
 
-    priorities.py CONCLAVED
+    priorities.py CONCLAVED [realtime]
 """
 import os
 import pathlib
@@ -11,7 +11,7 @@ import subprocess
 import sys
 import tempfile
 
-from cluster import Cluster
+from harness import Cluster, skip, wait_for
 
 ROUND_ROBIN = os.SCHED_RR | os.SCHED_RESET_ON_FORK, 0
 SHORT_TURNS = os.SCHED_OTHER | os.SCHED_RESET_ON_FORK, 0
@@ -48,8 +48,8 @@ def threads(pid):
 def check_threads(conclaved, flags, first):
     with Cluster(conclaved, flags=flags) as cluster:
         cluster.call(0, "/v3/kv/put", {"key": "YQ==", "value": "YQ=="})
-        for process in cluster.processes:
-            assert threads(process.pid) == {
+        for pid in cluster.pids():  # each thread sets its own name and priority
+            wait_for("the expected priorities", lambda: threads(pid) == {
                 "loop": {first},
                 "log": {first},
                 "log reader": {ORDINARY},
@@ -59,7 +59,7 @@ def check_threads(conclaved, flags, first):
                 "passwords": {ORDINARY},
                 "state": {GIVES_WAY},
                 os.path.basename(conclaved)[:15]: {GIVES_WAY},  # WiredTiger's
-            }, threads(process.pid)
+            }, details=lambda: threads(pid))
 
 
 def check_refusal(conclaved):
@@ -76,12 +76,13 @@ def check_refusal(conclaved):
 
 def main(arguments):
     conclaved = os.path.abspath(arguments[0])
-    check_refusal(conclaved)
-    check_threads(conclaved, [], SHORT_TURNS)
-    if not may():
-        print("this system gives no real-time priority: only the refusal was checked")
-        return 0
-    check_threads(conclaved, ["--realtime"], ROUND_ROBIN)
+    if arguments[1:] != ["realtime"]:
+        check_refusal(conclaved)
+        check_threads(conclaved, [], SHORT_TURNS)
+    elif may():
+        check_threads(conclaved, ["--realtime"], ROUND_ROBIN)
+    else:
+        skip("this system forbids real-time priorities")
     return 0
 
 

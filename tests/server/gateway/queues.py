@@ -3,27 +3,16 @@
 
     queues.py CONCLAVED
 """
-import base64
 import http.client
 import json
 import queue
 import sys
 import threading
-import time
 import urllib.error
 
-from cluster import Cluster
-from transcripts import Stream
+from harness import Cluster, Stream, decode, encode, wait_for
 
 PATIENCE = 20
-
-
-def b64(text):
-    return base64.b64encode(text.encode()).decode()
-
-
-def plain(text):
-    return base64.b64decode(text).decode()
 
 
 def refused(cluster, path, body):
@@ -68,30 +57,27 @@ class Later:
 
 def keys(cluster, prefix):
     end = prefix[:-1] + chr(ord(prefix[-1]) + 1)
-    return [plain(kv["key"]) for kv in cluster.call(0, "/v3/kv/range", {"key": b64(prefix), "range_end": b64(end)}).get("kvs", [])]
+    return [decode(kv["key"]) for kv in cluster.call(0, "/v3/kv/range", {"key": encode(prefix), "range_end": encode(end)}).get("kvs", [])]
 
 
 def is_of(answer, name, owner):
     """The key of a lock begins with the lock's name and its lease."""
-    return plain(answer["key"]).startswith(f"{name}/{int(owner):x}/")
+    return decode(answer["key"]).startswith(f"{name}/{int(owner):x}/")
 
 
 def until(count, cluster, prefix):
     """So many have put their keys."""
-    deadline = time.monotonic() + PATIENCE
-    while len(keys(cluster, prefix)) != count:
-        assert time.monotonic() < deadline, keys(cluster, prefix)
-        time.sleep(0.02)
+    wait_for(f"{count} keys", lambda: len(keys(cluster, prefix)) == count, details=lambda: keys(cluster, prefix))
 
 
 def locks(cluster):
     first, second, third, fourth = (lease(cluster) for _ in range(4))
-    held = cluster.call(0, "/v3/lock/lock", {"name": b64("door"), "lease": first})
+    held = cluster.call(0, "/v3/lock/lock", {"name": encode("door"), "lease": first})
     assert is_of(held, "door", first), held
-    assert cluster.call(1, "/v3/lock/lock", {"name": b64("door"), "lease": first})["key"] == held["key"], "the same lease holds the same lock"
+    assert cluster.call(1, "/v3/lock/lock", {"name": encode("door"), "lease": first})["key"] == held["key"], "the same lease holds the same lock"
     waiting = []
     for number, owner in enumerate((second, third, fourth)):
-        waiting.append(Later(cluster, number % 3, "/v3/lock/lock", {"name": b64("door"), "lease": owner}))
+        waiting.append(Later(cluster, number % 3, "/v3/lock/lock", {"name": encode("door"), "lease": owner}))
         until(2 + number, cluster, "door/")
     # Whoever goes gives up the place; the next in turn is not woken for that.
     waiting[1].go()
@@ -104,42 +90,42 @@ def locks(cluster):
     cluster.call(0, "/v3/lease/revoke", {"ID": second})
     assert is_of(waiting[2].get(), "door", fourth)
     # Without a lease one is made, which lasts a minute.
-    own = cluster.call(0, "/v3/lock/lock", {"name": b64("shed")})
-    number = int(plain(own["key"]).split("/")[1], 16)
+    own = cluster.call(0, "/v3/lock/lock", {"name": encode("shed")})
+    number = int(decode(own["key"]).split("/")[1], 16)
     assert 55 <= int(cluster.call(0, "/v3/lease/timetolive", {"ID": str(number)})["TTL"]) <= 60
     # A place that is taken away before its turn.
-    late = Later(cluster, 0, "/v3/lock/lock", {"name": b64("shed"), "lease": first})
+    late = Later(cluster, 0, "/v3/lock/lock", {"name": encode("shed"), "lease": first})
     until(2, cluster, "shed/")
-    cluster.call(0, "/v3/kv/deleterange", {"key": b64(next(key for key in keys(cluster, "shed/") if f"/{int(first):x}/" in key))})
+    cluster.call(0, "/v3/kv/deleterange", {"key": encode(next(key for key in keys(cluster, "shed/") if f"/{int(first):x}/" in key))})
     assert late.answers.get(timeout=PATIENCE) == (500, {"error": "mutex: session is expired", "message": "mutex: session is expired", "code": 2})
-    assert refused(cluster, "/v3/lock/lock", {"name": b64("door"), "lease": "12345"}) == (404, "etcdserver: requested lease not found")
+    assert refused(cluster, "/v3/lock/lock", {"name": encode("door"), "lease": "12345"}) == (404, "etcdserver: requested lease not found")
     assert refused(cluster, "/v3/lock/unlock", {}) == (400, "etcdserver: key is not provided")
 
 
 def elections(cluster):
     one, two = lease(cluster), lease(cluster)
-    assert refused(cluster, "/v3/election/leader", {"name": b64("boss")}) == (500, "election: no leader")
+    assert refused(cluster, "/v3/election/leader", {"name": encode("boss")}) == (500, "election: no leader")
     follows = Stream(cluster.http_ports[1], "/v3/election/observe")
-    follows.send(b'{"name":"%s"}' % b64("boss").encode())
-    won = cluster.call(0, "/v3/election/campaign", {"name": b64("boss"), "lease": one, "value": b64("a")})["leader"]
-    assert (plain(won["name"]), plain(won["key"]), won["lease"]) == ("boss", f"boss/{int(one):x}", one), won
+    follows.send(b'{"name":"%s"}' % encode("boss").encode())
+    won = cluster.call(0, "/v3/election/campaign", {"name": encode("boss"), "lease": one, "value": encode("a")})["leader"]
+    assert (decode(won["name"]), decode(won["key"]), won["lease"]) == ("boss", f"boss/{int(one):x}", one), won
     told = []
 
     def hear(count):
         while len(told) < count:
-            told.extend(plain(json.loads(line)["result"]["kv"]["value"]) for line in follows.read(1).split("\n") if line.startswith('{"result"'))
+            told.extend(decode(json.loads(line)["result"]["kv"]["value"]) for line in follows.read(1).split("\n") if line.startswith('{"result"'))
     hear(1)
-    waits = Later(cluster, 2, "/v3/election/campaign", {"name": b64("boss"), "lease": two, "value": b64("b")})
+    waits = Later(cluster, 2, "/v3/election/campaign", {"name": encode("boss"), "lease": two, "value": encode("b")})
     until(2, cluster, "boss/")
-    kv = cluster.call(1, "/v3/election/leader", {"name": b64("boss")})["kv"]
-    assert (plain(kv["value"]), kv["create_revision"]) == ("a", won["rev"])
+    kv = cluster.call(1, "/v3/election/leader", {"name": encode("boss")})["kv"]
+    assert (decode(kv["value"]), kv["create_revision"]) == ("a", won["rev"])
     for value in ("a2", "a3"):
-        cluster.call(0, "/v3/election/proclaim", {"leader": won, "value": b64(value)})
+        cluster.call(0, "/v3/election/proclaim", {"leader": won, "value": encode(value)})
     assert waits.waits()
     cluster.call(0, "/v3/election/resign", {"leader": won})
-    assert refused(cluster, "/v3/election/proclaim", {"leader": won, "value": b64("x")}) == (500, "election: not leader")
+    assert refused(cluster, "/v3/election/proclaim", {"leader": won, "value": encode("x")}) == (500, "election: not leader")
     cluster.call(0, "/v3/election/resign", {"leader": won})
-    assert refused(cluster, "/v3/election/proclaim", {"value": b64("x")})[0] == 400
+    assert refused(cluster, "/v3/election/proclaim", {"value": encode("x")})[0] == 400
     assert waits.get()["leader"]["lease"] == two
     hear(4)
     assert told == ["a", "a2", "a3", "b"], told
@@ -149,8 +135,8 @@ def through_a_leader_change(cluster):
     first, second = lease(cluster), lease(cluster)
     leader = cluster.await_leader()
     through = (leader + 1) % 3
-    held = cluster.call(through, "/v3/lock/lock", {"name": b64("gate"), "lease": first})
-    waits = Later(cluster, through, "/v3/lock/lock", {"name": b64("gate"), "lease": second})
+    held = cluster.call(through, "/v3/lock/lock", {"name": encode("gate"), "lease": first})
+    waits = Later(cluster, through, "/v3/lock/lock", {"name": encode("gate"), "lease": second})
     until(2, cluster, "gate/")
     cluster.kill(leader)
     cluster.await_leader()

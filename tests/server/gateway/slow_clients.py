@@ -15,7 +15,7 @@ import sys
 import threading
 import time
 
-from cluster import Cluster
+from harness import Cluster, resident, wait_for
 
 DRIBBLERS = 300
 HEAD_SECONDS, BODY_SECONDS, STALL_SECONDS = 10, 60, 30
@@ -30,17 +30,16 @@ def connect(port):
     return connection
 
 
-def resident(pid):
-    with open(f"/proc/{pid}/statm", encoding="ascii") as statm:
-        return int(statm.read().split()[1]) * 4096
-
-
 def refused(port, kind):
     page = http.client.HTTPConnection("127.0.0.1", port, timeout=10)
     page.request("GET", "/metrics")
     found = re.search(rf'conclave_http_refused_total\{{kind="{kind}"\}} (\d+)', page.getresponse().read().decode())
     page.close()
     return int(found[1]) if found else 0
+
+
+def await_refused(port, kind, count, timeout=10):
+    wait_for(f"{count} refusals for {kind}", lambda: refused(port, kind) == count, timeout, details=lambda: refused(port, kind))
 
 
 class Others:
@@ -99,7 +98,7 @@ def slow_heads(port):
     told = sum(text.startswith("HTTP/1.1 408") and "did not come in time" in text for text in words)
     # Who went on sending after it was told may have lost the answer to a reset.
     assert told > 0, words[:3]
-    assert refused(port, "head_timeout") == DRIBBLERS, refused(port, "head_timeout")
+    await_refused(port, "head_timeout", DRIBBLERS)
 
 
 def slow_bodies(port):
@@ -108,7 +107,7 @@ def slow_bodies(port):
         connection.sendall(b"POST /v3/kv/put HTTP/1.1\r\nHost: a\r\nContent-Length: 1000\r\n\r\n")
     dribble(slow, "{" + " " * 200, BODY_SECONDS + 1)
     assert any(last_words(connection).startswith("HTTP/1.1 408") for connection in slow)
-    assert refused(port, "body_timeout") == len(slow), refused(port, "body_timeout")
+    await_refused(port, "body_timeout", len(slow))
 
 
 def no_readers(port):
@@ -123,16 +122,13 @@ def no_readers(port):
     ask = b'{"key":"Ymln","range_end":"Ymlo"}'
     for connection in slow:
         connection.sendall(b"POST /v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%b" % (len(ask), ask))
-    until = time.monotonic() + STALL_SECONDS + 20
-    while refused(port, "slow_reader") < len(slow):
-        assert time.monotonic() < until, refused(port, "slow_reader")
-        time.sleep(0.5)
+    await_refused(port, "slow_reader", len(slow), STALL_SECONDS + 20)
 
 
 def main(arguments):
     with Cluster(arguments[0]) as cluster:
         member = cluster.await_leader()
-        port, pid = cluster.http_ports[member], cluster.processes[member].pid
+        port, pid = cluster.http_ports[member], cluster[member].pid
         before = resident(pid)
         others = Others(port)
         try:

@@ -8,17 +8,11 @@ import http.client
 import json
 import sys
 
-from cluster import Cluster
-from transcripts import Stream
+from harness import Cluster, Stream, resident
 
 WRITES = 2500
 VALUE = base64.b64encode(b"v" * 12_000).decode()
 MEMORY_MAX = 12 << 20  # what a member with such a watch may take beyond what another one takes
-
-
-def resident(pid):
-    with open(f"/proc/{pid}/statm", encoding="ascii") as statm:
-        return int(statm.read().split()[1]) * 4096
 
 
 def main(arguments):
@@ -28,7 +22,7 @@ def main(arguments):
         stream.send(b'{"create_request":{"key":"%s"}}' % base64.b64encode(b"slow"))
         created = json.loads(stream.read(1).split("\n", 1)[1])
         assert created["result"]["created"], created
-        before = [resident(process.pid) for process in cluster.processes]
+        before = [resident(pid) for pid in cluster.pids()]
         connection = http.client.HTTPConnection("127.0.0.1", cluster.http_ports[1], timeout=20)
         body = json.dumps({"key": base64.b64encode(b"slow").decode(), "value": VALUE})
         for _ in range(WRITES):
@@ -36,7 +30,7 @@ def main(arguments):
             answer = connection.getresponse()
             assert answer.status == 200, answer.read()
             last = int(json.loads(answer.read())["header"]["revision"])
-        grown = [resident(process.pid) - was for process, was in zip(cluster.processes, before)]
+        grown = [resident(pid) - was for pid, was in zip(cluster.pids(), before)]
         assert grown[member] < max(grown[1:]) + MEMORY_MAX, f"the members grew by {grown} bytes"
         first = last - WRITES + 1
         expected = first

@@ -1,43 +1,23 @@
 #!/usr/bin/python3
 """Programs written for etcd use a cluster of conclave, unmodified, and go on when the leader is killed.
 
-    third_party.py CONCLAVED
-
-Each part needs a Debian package (python3-etcd3gw, python3-tooz, patroni, python3-etcd, etcd-client); one that is not installed is named and not run.
+    third_party.py CONCLAVED [PART...]
 """
-import importlib.util
 import logging
-import shutil
 import subprocess
 import sys
 import threading
 import time
 
-from cluster import Cluster
+from harness import Cluster, eventually, require, require_modules
 
 PATIENCE = 20
-
-
-def eventually(attempt, what):
-    """What attempt() gives once it does not raise."""
-    until = time.monotonic() + PATIENCE
-    while True:
-        try:
-            return attempt()
-        except Exception as failed:  # the clients raise what they like
-            if time.monotonic() > until:
-                raise AssertionError(f"{what}: {failed!r}") from failed
-            time.sleep(0.1)
 
 
 def kill_leader(cluster):
     leader = cluster.await_leader()
     cluster.kill(leader)
     return leader
-
-
-def survivor(cluster):
-    return next(i for i, process in enumerate(cluster.processes) if process.poll() is None and i != cluster.leader())
 
 
 def etcd3gw_client(cluster, i):
@@ -94,12 +74,12 @@ def test_etcd3gw(cluster):
         assert client.lock("mutex", ttl=30).acquire() is False
         watched, stop = client.watch_prefix("after/")
         gone = kill_leader(cluster)
-        eventually(lambda: client.put("after/1", "x"), "a put after the leader has gone")
+        eventually("a put after the leader has gone", lambda: client.put("after/1", "x"))
         assert next(watched)["kv"]["value"] == b"x"
         stop()
         assert lock.refresh() == 30
         assert lock.is_acquired()
-    eventually(lambda: client.lock("mutex", ttl=30).acquire() or 1 / 0, "the lock is free again")
+    eventually("the lock is free again", lambda: client.lock("mutex", ttl=30).acquire() or 1 / 0)
     cluster.start(gone)
     cluster.await_ready()
 
@@ -129,9 +109,9 @@ def tooz_locks(cluster, driver, groups):
         assert lock.acquire(blocking=False)
         assert not second.get_lock(b"tooz").acquire(blocking=False)
         gone = kill_leader(cluster)
-        eventually(lambda: first.heartbeat(), "a heartbeat after the leader has gone")
-        assert not eventually(lambda: second.get_lock(b"tooz").acquire(blocking=False), "a try to lock after the leader has gone")
-        waiting = threading.Thread(target=lambda: second.get_lock(b"tooz").acquire(blocking=True))
+        eventually("a heartbeat after the leader has gone", lambda: first.heartbeat())
+        assert not eventually("a try to lock after the leader has gone", lambda: second.get_lock(b"tooz").acquire(blocking=False))
+        waiting = threading.Thread(target=lambda: second.get_lock(b"tooz").acquire(blocking=True), daemon=True)
         waiting.start()
         assert lock.release()
         waiting.join(PATIENCE)
@@ -165,19 +145,19 @@ def test_patroni(cluster):
     assert dcs.attempt_to_acquire_leader() is True
     assert not other.attempt_to_acquire_leader()
     assert dcs.set_config_value('{"ttl":30}') is True
-    view = eventually(dcs.get_cluster, "the first view")
-    assert view.leader.name == "pg1" and view.initialize == "71" and [member.name for member in view.members] == ["pg1"]
+
+    def sees(node, leader, members):  # a watch keeps each node's view up to date
+        view = node.get_cluster()
+        assert view.leader.name == leader and view.initialize == "71" and sorted(member.name for member in view.members) == members
+    eventually("the first view", lambda: sees(dcs, "pg1", ["pg1"]))
     gone = kill_leader(cluster)
-    eventually(lambda: dcs.update_leader(1000) or 1 / 0, "the leader key after the leader has gone")
-    eventually(lambda: other.touch_member({"conn_url": "postgres://y", "state": "running"}) or 1 / 0, "a member after that")
-    view = eventually(other.get_cluster, "a view after that")
-    assert view.leader.name == "pg1" and {member.name for member in view.members} == {"pg1", "pg2"}
+    eventually("the leader key after the leader has gone", lambda: dcs.update_leader(1000) or 1 / 0)
+    eventually("a member after that", lambda: other.touch_member({"conn_url": "postgres://y", "state": "running"}) or 1 / 0)
+    eventually("a view after that", lambda: sees(other, "pg1", ["pg1", "pg2"]))
     assert dcs.manual_failover("pg1", "pg2") is True
     dcs.delete_leader()
-    eventually(lambda: other.attempt_to_acquire_leader() or 1 / 0, "the next leader key")
-    def seen():  # what a watch of its own keeps up to date
-        assert dcs.get_cluster().leader.name == "pg2"
-    eventually(seen, "the last view")
+    eventually("the next leader key", lambda: other.attempt_to_acquire_leader() or 1 / 0)
+    eventually("the last view", lambda: sees(dcs, "pg2", ["pg1", "pg2"]))
     cluster.start(gone)
     cluster.await_ready()
 
@@ -222,9 +202,9 @@ def test_etcd(cluster):
     lock = etcd.Lock(client, "lock")
     assert lock.acquire(blocking=True, lock_ttl=60)
     gone = kill_leader(cluster)
-    eventually(lambda: client.write("/v2/after", "x"), "a write after the leader has gone")
-    assert eventually(lambda: client.read("/v2/after", quorum=True).value, "a read after that") == "x"
-    assert eventually(lambda: client.read("/v2/file", quorum=True).value, "what was there before") == "three"
+    eventually("a write after the leader has gone", lambda: client.write("/v2/after", "x"))
+    assert eventually("a read after that", lambda: client.read("/v2/after", quorum=True).value) == "x"
+    assert eventually("what was there before", lambda: client.read("/v2/file", quorum=True).value) == "three"
     assert lock.is_acquired
     lock.release()
     client.delete("/v2", recursive=True, dir=True)
@@ -237,6 +217,7 @@ def test_etcdctl(cluster):
     endpoints = ",".join(f"http://127.0.0.1:{port}" for port in cluster.http_ports)
 
     def ctl(*words, code=0):
+        cluster.settle()  # reads of v2 are local
         ran = subprocess.run(["etcdctl", "--endpoints", endpoints, *words], capture_output=True, text=True, timeout=PATIENCE, check=False,
                              env={"ETCDCTL_API": "2", "PATH": "/usr/bin:/bin"})
         assert ran.returncode == code, (words, ran)
@@ -250,7 +231,7 @@ def test_etcdctl(cluster):
     assert ctl("ls", "--sort", "/ctl").split() == ["/ctl/a", "/ctl/b"]
     ctl("rmdir", "/ctl", code=4)
     kill = kill_leader(cluster)
-    eventually(lambda: ctl("set", "/ctl/c", "x"), "a set after the leader has gone")
+    eventually("a set after the leader has gone", lambda: ctl("set", "/ctl/c", "x"))
     assert len(ctl("member", "list").splitlines()) == 3
     ctl("rm", "--recursive", "/ctl")
     ctl("get", "/ctl/a", code=4)
@@ -262,13 +243,13 @@ PARTS = [("etcd3gw", test_etcd3gw), ("tooz", test_tooz), ("patroni", test_patron
 
 
 def main(arguments):
+    require("etcdctl")
+    require_modules(etcd3gw="python3-etcd3gw", tooz="python3-tooz", patroni="patroni", etcd="python3-etcd")
+    assert set(arguments[1:]) <= set(dict(PARTS)), f"the parts are {list(dict(PARTS))}"
     logging.disable(logging.CRITICAL)  # what clients say of a member that is gone is no news
     with Cluster(arguments[0]) as cluster:
         for module, part in PARTS:
             if arguments[1:] and module not in arguments[1:]:
-                continue
-            if importlib.util.find_spec(module) is None and shutil.which(module) is None:
-                print(f"{module}: not installed, not run")
                 continue
             started = time.monotonic()
             part(cluster)

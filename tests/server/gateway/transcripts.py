@@ -22,10 +22,9 @@ answer of /v3/lock/lock gave, LOCK_KEY_2 that of the second.
 import http.client
 import pathlib
 import re
-import socket
 import sys
 
-from cluster import Cluster
+from harness import Cluster, Stream
 
 HERE = pathlib.Path(__file__).resolve().parent / "testdata"
 SHOWN = ["Allow", "Access-Control-Allow-Origin", "Access-Control-Allow-Methods", "Access-Control-Allow-Headers", "Vary", "X-Etcd-Index", "X-Etcd-Cluster-Id", "X-Raft-Index",
@@ -50,52 +49,6 @@ def masked(text):
     for pattern, by in MASKS:
         text = re.sub(pattern, by, text)
     return text
-
-
-class Stream:
-    """A request whose body and reply go on at the same time."""
-
-    def __init__(self, port, path):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=15)
-        self.socket.sendall(f"POST {path} HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n".encode())
-        self.file = self.socket.makefile("rb")
-        self.head = None
-
-    def send(self, text):
-        self.socket.sendall(b"%x\r\n%s\r\n" % (len(text), text))
-
-    def end(self):
-        self.socket.sendall(b"0\r\n\r\n")
-
-    def read_head(self):
-        if self.head is not None:
-            return ""
-        lines = []
-        while True:
-            line = self.file.readline().decode().rstrip("\r\n")
-            if not line:
-                break
-            lines.append(line)
-        self.head = lines
-        fields = dict(line.lower().split(": ", 1) for line in lines[1:])
-        self.chunked = fields.get("transfer-encoding") == "chunked"
-        self.length = int(fields.get("content-length", 0))
-        return lines[0].split(" ")[1] + " " + fields.get("content-type", "") + (" chunked" if self.chunked else "") + "\n"
-
-    def read(self, count):
-        """Chunks; -1: all to the end."""
-        text = self.read_head()
-        if not self.chunked:
-            return text + self.file.read(self.length).decode()
-        while count != 0:
-            size = int(self.file.readline(), 16)
-            chunk = self.file.read(size + 2)[:-2].decode()
-            if size == 0:
-                return text + "(end)\n"
-            assert chunk.endswith("\n") and chunk.count("\n") == 1, f"a chunk that is not one line: {chunk!r}"
-            text += chunk
-            count -= 1
-        return text
 
 
 def request(port, lines):

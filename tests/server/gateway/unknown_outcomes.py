@@ -5,12 +5,11 @@
 """
 import json
 import pathlib
-import signal
 import sys
 import urllib.error
 import urllib.request
 
-from cluster import Cluster
+from harness import Cluster
 
 MANUAL = pathlib.Path(__file__).resolve().parents[3] / "docs/http.md"
 
@@ -24,17 +23,17 @@ def documented():
 def put_without_quorum(cluster, headers):
     """The leader takes the write into its log, and cannot commit it before it answers."""
     leader = cluster.await_leader()
-    followers = [process for i, process in enumerate(cluster.processes) if i != leader]
+    followers = [member for i, member in enumerate(cluster.members) if i != leader]
     request = urllib.request.Request(f"http://127.0.0.1:{cluster.http_ports[leader]}/v3/kv/put", b'{"key":"YQ=="}', headers)
-    for process in followers:
-        process.send_signal(signal.SIGSTOP)
+    for member in followers:
+        member.pause()
     try:
         urllib.request.urlopen(request, timeout=60)
     except urllib.error.HTTPError as refused:
         return refused.code, json.load(refused)
     finally:
-        for process in followers:
-            process.send_signal(signal.SIGCONT)
+        for member in followers:
+            member.resume()
     raise AssertionError("a write succeeded without a quorum")
 
 

@@ -10,7 +10,7 @@ import random
 import sys
 import urllib.parse
 
-from cluster import Cluster
+from harness import Cluster
 
 
 class Failed(Exception):

@@ -9,9 +9,8 @@ import json
 import sys
 import time
 
-from cluster import Cluster
+from harness import Cluster, resident
 from many_waiters import Reader, connect, put, read_until
-from slow_watcher import resident
 
 KEPT = 1000  # changes that a member remembers for who comes back
 SLEEPERS = 20
@@ -91,7 +90,7 @@ def one_behind_the_other(port):
 
 def sleepers(cluster, member):
     """Who does not read costs bounded memory and, when it reads again, has lost nothing."""
-    port, process = cluster.http_ports[member], cluster.processes[member]
+    port, process = cluster.http_ports[member], cluster[member]
     streams = [wait(port, "sleep", more="&stream=true") for _ in range(SLEEPERS)]
     read_until(streams, begun)
     before = resident(process.pid)

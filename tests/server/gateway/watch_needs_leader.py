@@ -5,11 +5,10 @@
 """
 import json
 import sys
-import time
 import urllib.error
 import urllib.request
 
-from cluster import Cluster
+from harness import Cluster, wait_for
 
 PATIENCE = 30
 CREATE = {"create_request": {"key": "YQ=="}}
@@ -45,9 +44,7 @@ def main(conclaved):
         # Without a majority the election, which otherwise takes milliseconds, lasts as long as the test needs.
         cluster.kill((leader + 2) % 3)
         cluster.kill(leader)
-        until = time.monotonic() + PATIENCE
-        while "leader" in cluster.status(survivor):
-            assert time.monotonic() < until, "the member still follows the dead leader"
+        wait_for("the member gives up the dead leader", lambda: "leader" not in cluster.status(survivor))
         during = watch(cluster, survivor, CREATE, {"cancel_request": {"watch_id": 0}}, CREATE, {"progress_request": {}})
         for field in ("created", "canceled", "created", "header"):
             expect(during, field)

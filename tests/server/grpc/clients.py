@@ -10,7 +10,11 @@ import sys
 import tempfile
 import threading
 
-import grpc
+from harness import Certificates, require, require_modules
+
+require("curl")
+require_modules(grpc="python3-grpcio")
+import grpc  # noqa: E402
 
 SECONDS = 20
 
@@ -108,14 +112,12 @@ def main():
         assert curl(f"http://{address}/") == "not gRPC 1.1 200"
         assert curl("--http2-prior-knowledge", "-d", "x" * 120_000, f"http://{address}/") == "not gRPC 2 200"
     with tempfile.TemporaryDirectory() as directory:
-        cert, key = os.path.join(directory, "cert.pem"), os.path.join(directory, "key.pem")
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", key, "-out", cert, "-subj", "/CN=localhost",
-                        "-addext", "subjectAltName=DNS:localhost"], check=True, capture_output=True)
-        with server(program, CERT=cert, KEY=key) as address:
-            with open(cert, "rb") as file, grpc.secure_channel(address, grpc.ssl_channel_credentials(file.read())) as channel:
+        tls = Certificates(directory, "localhost")
+        with server(program, CERT=tls.certificate("localhost"), KEY=tls.key("localhost")) as address:
+            with open(tls.ca, "rb") as file, grpc.secure_channel(address, grpc.ssl_channel_credentials(file.read())) as channel:
                 talk(channel)
-            assert curl("--cacert", cert, f"https://{address}/") == "not gRPC 2 200"
-            assert curl("--cacert", cert, "--http1.1", f"https://{address}/") == "not gRPC 1.1 200"
+            assert curl("--cacert", tls.ca, f"https://{address}/") == "not gRPC 2 200"
+            assert curl("--cacert", tls.ca, "--http1.1", f"https://{address}/") == "not gRPC 1.1 200"
     print("grpcio and curl are content")
 
 

@@ -30,7 +30,7 @@ int end_of_ports() {
   return first > lowest ? std::min(first, usual_end) : usual_end;
 }
 
-/// tests/support/ports.py uses the same files. They stay; the lock goes with the process.
+/// tests/support/harness/ports.py uses the same files. They stay; the lock goes with the process.
 std::filesystem::path lock_directory() {
   auto path = std::filesystem::temp_directory_path() / "conclave-test-ports";
   if (::mkdir(path.c_str(), 0777) == 0) ::chmod(path.c_str(), 0777);  // other users run tests, too

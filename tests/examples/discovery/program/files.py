@@ -7,17 +7,13 @@ ready templates, whose results nginx and Prometheus must accept.
 import base64
 import json
 import os
-import pathlib
-import shutil
-import signal
 import socket
 import subprocess
 import sys
 import urllib.request
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "server/gateway"))
-from cluster import Cluster, free_ports  # noqa: E402
-from live import World, until  # noqa: E402
+from harness import Cluster, encode, free_ports, require, wait_for
+from live import World
 
 ODD = 'odd "name" {};\n$x #'
 CHECKS = {
@@ -43,12 +39,12 @@ def see_checks(world, services):
     world.start_verb("agent", "agent", "--services", str(services), "--ttl", "5", "--leave-after", "0")
     found = {name: (lambda name=name: world.dig(f"{name}.service.conclave.") == ["127.0.0.9"]) for name in CHECKS}
     for name, is_found in found.items():
-        until(f"{name} is found", is_found)
+        wait_for(f"{name} is found", is_found)
     listener.close()
     flag.unlink()
     os.utime(beat, (0, 0))
     for name, is_found in found.items():
-        until(f"{name} is not found any more", lambda: not is_found())
+        wait_for(f"{name} is not found any more", lambda: not is_found())
     listener = socket.create_server(("127.0.0.1", port))
     told = world.run("top", "--rounds", "1").stdout
     assert told.startswith("3 services, instances: ") and ": silent for " in told, told
@@ -57,7 +53,7 @@ def see_checks(world, services):
     flag.touch()
     beat.touch()
     for name, is_found in found.items():
-        until(f"{name} is found again", is_found)
+        wait_for(f"{name} is found again", is_found)
     assert "not now; 20" in world.run("show", "beat").stdout
     return listener
 
@@ -70,15 +66,15 @@ def see_edits(world, services):
         return world.dig(f"{tag}.command.service.conclave.") == ["127.0.0.9"]
 
     file.write_text(service_file("command", check, 'tags = ["blue"]'))
-    until("a new tag counts", lambda: tagged("blue"))
+    wait_for("a new tag counts", lambda: tagged("blue"))
     file.write_bytes(service_file("command", check, 'tags = ["green"]').replace("\n", "\r\n").encode("utf-16"))
-    until("a file of Windows counts", lambda: tagged("green") and not tagged("blue"))
+    wait_for("a file of Windows counts", lambda: tagged("green") and not tagged("blue"))
     file.write_text(service_file("command", check, 'tag = ["red"]'))
     log = world.directory / "agent.log"
-    until("the mistake is told", lambda: "command.toml: tag: there is no such key; it stays as it was" in log.read_text())
+    wait_for("the mistake is told", lambda: "command.toml: tag: there is no such key; it stays as it was" in log.read_text())
     assert tagged("green")
     file.unlink()
-    until("a removed file ends the service", lambda: world.dig("command.service.conclave.") == [])
+    wait_for("a removed file ends the service", lambda: world.dig("command.service.conclave.") == [])
 
 
 def see_mirror(world, cluster):
@@ -97,15 +93,15 @@ def see_mirror(world, cluster):
             nodes += node.get("nodes", [])
         return {node["key"]: json.loads(node["value"]) for node in nodes if "value" in node}
 
-    until("the mirror is right", lambda: {key.split("/")[4] for key in mirrored()} == {"socket", "beat"})
+    wait_for("the mirror is right", lambda: {key.split("/")[4] for key in mirrored()} == {"socket", "beat"})
     assert all(value["host"] == "127.0.0.9" and value["port"] == 80 for value in mirrored().values()), mirrored()
-    until("v2 has the same", lambda: in_tree(over_v2("")) == mirrored())
+    wait_for("v2 has the same", lambda: in_tree(over_v2("")) == mirrored())
     waiting = over_v2("&wait=true")
     world.run("drain", "beat", next(iter(json.loads(world.run("--json", "show", "beat").stdout)["instances"]))["id"])
-    until("what drains is not mirrored", lambda: {key.split("/")[4] for key in mirrored()} == {"socket"})
+    wait_for("what drains is not mirrored", lambda: {key.split("/")[4] for key in mirrored()} == {"socket"})
     told = json.load(waiting)
     assert told["action"] == "delete" and told["node"]["key"].startswith("/skydns/conclave/service/beat/"), told
-    assert in_tree(over_v2("")) == mirrored()
+    wait_for("v2 has the same again", lambda: in_tree(over_v2("")) == mirrored())
 
 
 def see_templates(world, cluster):
@@ -135,38 +131,29 @@ def see_templates(world, cluster):
 
 def see_end(world, cluster):
     """Asked to end with many writes of the mirror under way, the server ends well."""
-    def coded(text):
-        return base64.b64encode(text.encode()).decode()
-
-    value = coded(json.dumps({"address": "127.0.0.7", "port": 82}))
+    value = encode(json.dumps({"address": "127.0.0.7", "port": 82}))
     for first in range(0, 10240, 128):
-        puts = [{"request_put": {"key": coded(f"/conclave/service/many//{i}"), "value": value}} for i in range(first, first + 128)]
+        puts = [{"request_put": {"key": encode(f"/conclave/service/many//{i}"), "value": value}} for i in range(first, first + 128)]
         cluster.call(0, "/v3/kv/txn", {"success": puts})
     world.start_verb("second dns", "dns", "--listen", f"127.0.0.1:{free_ports(1)[0]}", "--skydns-prefix", "/again")
-    some = {"key": coded("/again/"), "range_end": coded("/again0"), "limit": 1}
-    until("the mirror has begun", lambda: "kvs" in cluster.call(0, "/v3/kv/range", some))
-    code = world.kill("second dns", signal.SIGTERM)
+    some = {"key": encode("/again/"), "range_end": encode("/again0"), "limit": 1}
+    wait_for("the mirror has begun", lambda: "kvs" in cluster.call(0, "/v3/kv/range", some))
+    code = world["second dns"].stop()
     assert code == 0, code
 
 
 def main(bin_dir):
-    missing = [needed for needed in ("dig", "nginx", "promtool") if shutil.which(needed) is None]
-    assert not missing, f"this test needs {missing}: see TEST_PACKAGES in ./dev"
-    with Cluster(os.path.join(bin_dir, "conclaved")) as cluster:
-        world, failed = World(bin_dir, cluster), True
+    require("dig", "nginx", "promtool")
+    with Cluster(bin_dir) as cluster, World(cluster) as world:
         services = world.directory / "services"
         services.mkdir()
-        try:
-            world.start_verb("dns", "dns", "--listen", f"127.0.0.1:{world.dns_port}", "--skydns-prefix", "/skydns")
-            with see_checks(world, services):
-                see_edits(world, services)
-                see_mirror(world, cluster)
-                see_templates(world, cluster)
-            world.kill("dns")
-            see_end(world, cluster)
-            failed = False
-        finally:
-            world.close(failed)
+        world.start_verb("dns", "dns", "--listen", f"127.0.0.1:{world.dns_port}", "--skydns-prefix", "/skydns")
+        with see_checks(world, services):
+            see_edits(world, services)
+            see_mirror(world, cluster)
+            see_templates(world, cluster)
+        world.kill("dns")
+        see_end(world, cluster)
 
 
 if __name__ == "__main__":

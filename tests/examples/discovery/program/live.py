@@ -5,10 +5,9 @@ whole cluster.
 
     live.py BIN_DIRECTORY
 """
+import contextlib
 import http.client
 import os
-import pathlib
-import shutil
 import signal
 import socket
 import subprocess
@@ -17,10 +16,8 @@ import threading
 import time
 import urllib.request
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "server/gateway"))
-from cluster import Cluster, free_ports  # noqa: E402
+from harness import Cluster, Group, free_ports, require, wait_for
 
-PATIENCE = 30
 CALLERS = 2
 WEB = """
 import http.server, sys
@@ -80,30 +77,21 @@ class Callers:
             thread.join()
 
 
-class World:
-    def __init__(self, bin_dir, cluster):
-        self.program = os.path.join(bin_dir, "conclave-discovery")
-        self.cluster = cluster
-        self.directory = pathlib.Path(cluster.directory)
+class World(Group):
+    def __init__(self, cluster):
+        super().__init__()
+        self.command = [cluster.program("conclave-discovery"), "--endpoints", cluster.endpoints()]
         self.web_port, self.proxy_port, self.dns_port, self.metrics_port = free_ports(4)
-        self.processes = {}
 
     def run(self, *words):
-        return subprocess.run([self.program, *self.global_flags(), *words], capture_output=True, text=True, timeout=60, check=False)
-
-    def global_flags(self):
-        return ["--endpoints", ",".join(f"127.0.0.1:{port}" for port in self.cluster.client_ports)]
-
-    def start(self, name, command):
-        with open(self.directory / f"{name}.log", "ab") as log:
-            self.processes[name] = subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
+        return subprocess.run([*self.command, *words], capture_output=True, text=True, timeout=60, check=False)
 
     def start_verb(self, name, *words):
-        self.start(name, [self.program, *self.global_flags(), *words])
+        self.spawn(name, [*self.command, *words])
 
     def add_web(self, address):
-        self.start("web " + address, [sys.executable, "-c", WEB, address, str(self.web_port)])
-        until(f"{address} listens", lambda: self.is_listening(address))
+        self.spawn("web " + address, [sys.executable, "-c", WEB, address, str(self.web_port)])
+        wait_for(f"{address} listens", lambda: self.is_listening(address))
         services = self.directory / f"services {address}"
         services.mkdir()
         (services / "web.toml").write_text(SERVICE.format(address=address, port=self.web_port))
@@ -112,11 +100,6 @@ class World:
     def is_listening(self, address):
         with socket.socket() as tried:
             return tried.connect_ex((address, self.web_port)) == 0
-
-    def kill(self, name, how=signal.SIGKILL):
-        process = self.processes.pop(name)
-        process.send_signal(how)
-        return process.wait(timeout=PATIENCE)
 
     def dig(self, *words):
         asked = ["dig", "@127.0.0.1", "-p", str(self.dns_port), "+short", "+tries=1", "+time=2", *words]
@@ -130,9 +113,8 @@ class World:
     def await_names(self, what, *addresses):
         """dig finds exactly these."""
         begin = time.monotonic()
-        while self.dig("web.service.conclave.") != sorted(addresses):
-            assert time.monotonic() < begin + PATIENCE, f"{what}: dig has {self.dig('web.service.conclave.')} instead of {addresses}"
-            time.sleep(0.02)
+        wait_for(f"{what}: dig has {addresses}", lambda: self.dig("web.service.conclave.") == sorted(addresses),
+                 details=lambda: self.dig("web.service.conclave."))
         print(f"{what}: dig was right after {time.monotonic() - begin:.2f} s")
 
     def metric(self, name):
@@ -142,24 +124,13 @@ class World:
                     return float(line.split()[1])
         return None
 
-    def close(self, failed):
-        for name in list(self.processes):
-            self.kill(name)
+    def close(self, failed=False):
+        self.kill()  # first, or render could start another HAProxy
         pid_file = self.directory / "haproxy.pid"
-        if pid_file.exists():
-            for pid in pid_file.read_text().split():
+        for pid in pid_file.read_text().split() if pid_file.exists() else ():
+            with contextlib.suppress(ProcessLookupError):
                 os.kill(int(pid), signal.SIGTERM)
-        if failed:
-            for log in sorted(self.directory.glob("*.log")):
-                if not log.name.startswith("n"):
-                    print(f"--- {log.name}\n" + "".join(log.read_text(errors="replace").splitlines(True)[-15:]))
-
-
-def until(what, holds):
-    end = time.monotonic() + PATIENCE
-    while not holds():
-        assert time.monotonic() < end, f"{what}: not within {PATIENCE} s"
-        time.sleep(0.02)
+        super().close(failed)
 
 
 def check_questions(world):
@@ -183,15 +154,15 @@ def tour(world, cluster):
     world.start_verb("render", "render", "--template", "haproxy", "--output", str(world.directory / "haproxy.cfg"), "--interval", "0.5",
                      "--set", f"bind=127.0.0.1:{world.proxy_port}", "--check", 'haproxy -c -f "$FILE"',
                      "--reload", f'date +%s.%N >>"{reloads}"; haproxy -D -f "$FILE" -p "{pid_file}" -sf $(cat "{pid_file}" 2>/dev/null)')
-    until("HAProxy listens", pid_file.exists)
+    wait_for("HAProxy listens", pid_file.exists)
     callers = Callers(world.proxy_port)
     try:
-        until("all answer", lambda: len(set(callers.answers)) == 3)
+        wait_for("all answer", lambda: len(set(callers.answers)) == 3)
         assert len(callers.failures) == 0, callers.failures
 
         world.kill("web 127.0.0.2")
         world.await_names("one killed", "127.0.0.3", "127.0.0.4")
-        until("a reload of its own", lambda: len(reloads.read_text().split()) > 1)  # or it would share one with the next changes
+        wait_for("a reload of its own", lambda: len(reloads.read_text().split()) > 1)  # or it would share one with the next changes
         assert len(callers.failures) <= CALLERS, callers.failures
         failed = len(callers.failures)
 
@@ -200,8 +171,8 @@ def tour(world, cluster):
         world.await_names("one drains", "127.0.0.4")
         world.add_web("127.0.0.5")
         world.await_names("one more", "127.0.0.4", "127.0.0.5")
-        until("the new one answers", lambda: "127.0.0.5" in callers.answers[-20:])
-        until("the drained one rests", lambda: "127.0.0.3" not in callers.answers[-200:])
+        wait_for("the new one answers", lambda: "127.0.0.5" in callers.answers[-20:])
+        wait_for("the drained one rests", lambda: "127.0.0.3" not in callers.answers[-200:])
         shown = world.run("show", "web").stdout
         assert "draining" in shown and "unhealthy" in shown and f"http://127.0.0.2:{world.web_port}/: " in shown, shown
 
@@ -212,13 +183,11 @@ def tour(world, cluster):
             assert found == ["127.0.0.4", "127.0.0.5"], f"{time.monotonic() - begin:.1f} s after the leader died: {found}"
         assert len(callers.failures) == failed, callers.failures
 
-        assert world.kill("agent 127.0.0.4", signal.SIGTERM) == 0
+        assert world["agent 127.0.0.4"].stop() == 0
         world.await_names("one left in order", "127.0.0.5")
-        until("a reload for it", lambda: len(reloads.read_text().split()) > 3)
-        for i, member in enumerate(cluster.processes):
-            if member.poll() is None:
-                cluster.kill(i)
-        until("the answers are known to be stale", lambda: world.metric("conclave_discovery_dns_stale") == 1)
+        wait_for("a reload for it", lambda: len(reloads.read_text().split()) > 3)
+        cluster.kill()
+        wait_for("the answers are known to be stale", lambda: world.metric("conclave_discovery_dns_stale") == 1)
         assert world.dig("web.service.conclave.") == ["127.0.0.5"]
         assert len(callers.failures) == failed, callers.failures
     finally:
@@ -229,15 +198,9 @@ def tour(world, cluster):
 
 
 def main(bin_dir):
-    missing = [needed for needed in ("dig", "haproxy") if shutil.which(needed) is None]
-    assert not missing, f"this test needs {missing}: see TEST_PACKAGES in ./dev"
-    with Cluster(os.path.join(bin_dir, "conclaved")) as cluster:
-        world, failed = World(bin_dir, cluster), True
-        try:
-            tour(world, cluster)
-            failed = False
-        finally:
-            world.close(failed)
+    require("dig", "haproxy")
+    with Cluster(bin_dir) as cluster, World(cluster) as world:
+        tour(world, cluster)
 
 
 if __name__ == "__main__":

@@ -10,7 +10,8 @@ import socket
 import sys
 import threading
 
-from park import Park, until
+from harness import wait_for
+from park import Park
 
 COMMAND = {"command": ["true"]}
 
@@ -36,7 +37,7 @@ def submit_several(park):
     assert park.post("/v1/jobs", [{"id": "one", **COMMAND}, {"id": "two", **COMMAND, "after": ["one"]}])["jobs"] == ["one", "two"]
     assert park.post("/v1/jobs", {"jobs": [{"id": "sweep", **COMMAND, "count": 12}]})["jobs"] == ["sweep"]
     park.await_phase("two", "succeeded")
-    until("the array is done", lambda: park.get("/v1/jobs?job=sweep&phase=succeeded")["total"] == 12)
+    wait_for("the array is done", lambda: park.get("/v1/jobs?job=sweep&phase=succeeded")["total"] == 12)
 
 
 def submit_once(park):
@@ -53,6 +54,7 @@ def submit_once(park):
 
 
 def list_in_pages(park):
+    park.await_phase("once", "succeeded")
     everything = park.get("/v1/jobs?limit=1000")
     names = [job["job"] for job in everything["jobs"]]
     assert everything["total"] == len(names) and "next" not in everything and names[0] == "hello", names
@@ -87,12 +89,13 @@ def call_off(park):
 
 
 def follow_output(park):
-    park.submit("steps", "echo one; sleep 2.5; echo two")
+    park.submit("steps", f"echo one; while [ ! -e {park.path('gate')} ]; do sleep 0.05; done; echo two")
     connection = http.client.HTTPConnection("127.0.0.1", park.port, timeout=30)
     connection.request("GET", "/v1/jobs/steps/logs?follow=true")
     answer = connection.getresponse()
     assert answer.status == 200 and answer.readline() == b"one\n"
     assert park.job("steps")["phase"] == "running", "the first line came before the end"
+    (park.directory / "gate").touch()
     assert answer.read() == b"two\n"
     connection.close()
     assert park.job("steps")["phase"] == "succeeded"
@@ -115,8 +118,8 @@ def look_after(park):
     status = park.get("/v1/status")
     assert status["agents"] == {"ready": 1} and status["frozen"] is False and status["freeze"] is None, status
     # Jobs of the parts before may end between the two answers.
-    until("status and metrics count alike", lambda: park.metric("conclave_scheduler_jobs{phase=\"succeeded\"}")
-          == park.get("/v1/status")["jobs"]["succeeded"])
+    wait_for("status and metrics count alike", lambda: park.metric("conclave_scheduler_jobs{phase=\"succeeded\"}")
+             == park.get("/v1/status")["jobs"]["succeeded"])
     assert park.metric('conclave_scheduler_agents{state="ready"}') == 1 and park.metric("conclave_scheduler_frozen") == 0
     assert park.metric('conclave_scheduler_api_requests_total{route="POST /v1/jobs",status="409"}') >= 2
     assert park.metric('conclave_scheduler_api_request_seconds_count{route="GET /v1/status"}') >= 1
@@ -128,7 +131,7 @@ def only_heads(park):
     for path in ("/", "/v1/jobs", "/v1/jobs/hello", "/v1/jobs/hello/logs?follow=true", "/v1/events", "/metrics"):
         status, _, text = park.ask("HEAD", path)
         assert status == 200 and text == "", (path, status, text)
-    assert park.metric("conclave_scheduler_api_streams") == 0
+    wait_for("no stream is open", lambda: park.metric("conclave_scheduler_api_streams") == 0)
 
 
 def refused(park, status, where, what, method, path, body=None, headers=None):
@@ -267,15 +270,14 @@ def page_rules(park):
 
 def without_the_store(park):
     """The store is gone: what cannot be known is refused, with a word on whether it may have happened, and what is alive says so."""
-    park.cluster.processes[0].kill()
-    park.cluster.processes[0].wait()
+    park.cluster.kill(0)
     status, headers, text = park.ask("POST", "/v1/jobs", COMMAND)
     assert status == 503 and headers["Retry-After"] == "1" and json.loads(text)["kind"] == "store", (status, text)
     assert park.ask("GET", "/livez")[0] == 200 and park.ask("GET", "/metrics")[0] == 200
-    until("it says that it is not ready", lambda: park.ask("GET", "/readyz")[0] == 503)
-    assert park.metric("conclave_scheduler_api_up") == 0
+    wait_for("it says that it is not ready", lambda: park.ask("GET", "/readyz")[0] == 503)
+    wait_for("the metric says so", lambda: park.metric("conclave_scheduler_api_up") == 0)
     park.cluster.start(0)
-    until("it is ready again", lambda: park.ask("GET", "/readyz")[0] == 200)
+    wait_for("it is ready again", lambda: park.ask("GET", "/readyz")[0] == 200)
     assert park.ask("POST", "/v1/jobs", COMMAND)[0] == 201
 
 
@@ -286,7 +288,7 @@ def main(arguments):
                      bad_paths, bad_parameters, foreign_pages, page_rules, only_heads, look_after, without_the_store):
             part(park)
             print(part.__name__)
-        assert park.kill("api", 15) == 0, "it ends in good order"
+        assert park["api"].stop() == 0, "it ends in good order"
     return 0
 
 

@@ -5,13 +5,10 @@ drained, a freeze is shown and ended, all without loading the page again. What u
     page.py BIN_DIRECTORY
 """
 import os
-import pathlib
-import signal
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "server/monitoring/dashboard"))
-from park import Park, free_ports, until  # noqa: E402
-from webdriver import Browser  # noqa: E402
+from harness import Browser, wait_for
+from park import Park
 
 ENTER, ESCAPE, TAB = "\ue007", "\ue00c", "\ue004"
 NASTY = "echo '<img src=x onerror=\"document.title=1\">'"
@@ -136,12 +133,12 @@ def freeze(browser, park):
     """Half of the agents vanish: it is shown, and work is not taken from them; it ends when they return, and the second time because somebody says so."""
     assert browser.run("return document.getElementById('freeze').hidden")
     for name in ("a0", "a1"):
-        park.processes[name].send_signal(signal.SIGSTOP)
+        park[name].pause()
     browser.until("the freeze", lambda: "2 of 4 agents vanished" in browser.text("#freeze:not([hidden])"))
     assert park.metric("conclave_scheduler_frozen") == 1 and park.get("/v1/status")["frozen"]
     browser.until("who is missed", lambda: state_of(browser, "a0") == state_of(browser, "a1") == "suspect")
     for name in ("a0", "a1"):
-        park.processes[name].send_signal(signal.SIGCONT)
+        park[name].resume()
     browser.until("the freeze ends", lambda: browser.run("return document.getElementById('freeze').hidden"))
     browser.until("they are back", lambda: state_of(browser, "a0") == state_of(browser, "a1") == "ready")
     for name in ("a2", "a3"):
@@ -185,17 +182,17 @@ def lose_the_interface(browser, park):
     park.kill("api")
     browser.until("it says so", lambda: "The connection is lost" in browser.text("#link.down"))
     park.start_api()
-    until("it is back", lambda: park.answers("/readyz"))
+    wait_for("it is back", lambda: park.answers("/readyz"))
     park.submit("meanwhile", "true")
     browser.until("it goes on", lambda: browser.text("#link") == "live" and phase_of(browser, "meanwhile") == "succeeded")
 
 
 def lose_the_store(browser, park):
     """The interface is there, but the cluster does not answer it: the page says how old it is."""
-    park.cluster.processes[0].send_signal(signal.SIGSTOP)
-    browser.until("it says so", lambda: "The cluster does not answer. What is shown is" in browser.text("#link.down"), patience=40)
-    park.cluster.processes[0].send_signal(signal.SIGCONT)
-    browser.until("it is live again", lambda: browser.text("#link") == "live", patience=40)
+    park.cluster[0].pause()
+    browser.until("it says so", lambda: "The cluster does not answer. What is shown is" in browser.text("#link.down"))
+    park.cluster[0].resume()
+    browser.until("it is live again", lambda: browser.text("#link") == "live")
 
 
 def check_narrow(browser):
@@ -207,7 +204,7 @@ def check_narrow(browser):
 
 def main(arguments):
     flags = ("--grace", "60", "--freeze-window", "10")
-    with Park(arguments[0], agents=4, scheduler_flags=flags) as park, Browser(free_ports(1)[0]) as browser:
+    with Park(arguments[0], agents=4, scheduler_flags=flags) as park, Browser() as browser:
         park.verb("schedule", "add", "yearly", "--cron", "@yearly", "--time-zone", "Europe/Berlin", "--overlap", "skip", "--", "true")
         browser.open(f"http://127.0.0.1:{park.port}/")
         browser.run("window.loadedOnce = true")

@@ -4,12 +4,11 @@
     pictures.py BIN_DIRECTORY DIRECTORY
 """
 import os
-import pathlib
-import signal
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "server/monitoring/dashboard"))
-from page import Browser, Park, free_ports, phase_of, press  # noqa: E402
+from harness import Browser
+from page import phase_of, press
+from park import Park
 
 
 def fill(park):
@@ -33,7 +32,7 @@ def take(browser, directory, name, scheme):
 def main(arguments):
     bin_dir, directory = arguments
     flags = ("--grace", "60", "--freeze-window", "10")
-    with Park(bin_dir, agents=5, slots=3, scheduler_flags=flags) as park, Browser(free_ports(1)[0], size=(1240, 1040)) as browser:
+    with Park(bin_dir, agents=5, slots=3, scheduler_flags=flags) as park, Browser(size=(1240, 1040)) as browser:
         fill(park)
         for job, phase in (("flaky", "dead"), ("nightly-report", "succeeded"), ("reindex", "running"), ("thumbnails.8", "running")):
             park.await_phase(job, phase)
@@ -49,7 +48,7 @@ def main(arguments):
             take(browser, directory, "scheduler-narrow", scheme)
         browser.resize(1240, 900)
         for name in ("a0", "a1"):
-            park.processes[name].send_signal(signal.SIGSTOP)
+            park[name].pause()
         browser.until("the freeze", lambda: "vanished" in browser.text("#freeze:not([hidden])"))
         take(browser, directory, "scheduler-frozen", "light")
         press(browser, "#jobs li[data-key='flaky'] .name")

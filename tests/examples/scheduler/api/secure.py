@@ -6,15 +6,12 @@ somebody who may use it, which is nothing.
 """
 import http.client
 import http.server
-import pathlib
-import ssl
 import subprocess
 import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "server/monitoring/dashboard"))
-from park import Park, free_ports, until  # noqa: E402
-from webdriver import Browser  # noqa: E402
+from harness import Browser, Certificates, free_ports, wait_for
+from park import Park
 
 JOB = '{"id": "stolen", "command": ["true"]}'
 STRANGER = """<!doctype html><title>stranger</title><iframe src="%(own)s/"></iframe>
@@ -31,25 +28,7 @@ STRANGER = """<!doctype html><title>stranger</title><iframe src="%(own)s/"></ifr
 </script>"""
 
 
-def openssl(directory, *words):
-    subprocess.run(["openssl", *words], cwd=directory, check=True, timeout=60, capture_output=True)
-
-
-def make_certificates(directory):
-    key = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes")
-    openssl(directory, "req", "-x509", *key, "-days", "2", "-subj", "/CN=ca", "-keyout", "ca.key", "-out", "ca.pem")
-    with open(pathlib.Path(directory) / "names", "w", encoding="ascii") as names:
-        names.write("subjectAltName=IP:127.0.0.1\n")
-    for name in ("server", "user"):
-        openssl(directory, "req", *key, "-subj", f"/CN={name}", "-keyout", f"{name}.key", "-out", f"{name}.csr")
-        openssl(directory, "x509", "-req", "-days", "2", "-in", f"{name}.csr", "-CA", "ca.pem", "-CAkey", "ca.key", "-CAcreateserial", "-extfile", "names",
-                "-out", f"{name}.pem")
-
-
-def answers_over_tls(park, port, user):
-    trust = ssl.create_default_context(cafile=park.path("ca.pem"))
-    if user:
-        trust.load_cert_chain(park.path("user.pem"), park.path("user.key"))
+def answers_over_tls(port, trust):
     link = http.client.HTTPSConnection("127.0.0.1", port, timeout=10, context=trust)
     try:
         link.request("GET", "/v1/status")
@@ -61,14 +40,15 @@ def answers_over_tls(park, port, user):
 
 
 def serve_over_tls(park):
-    make_certificates(park.cluster.directory)
+    certificates = Certificates(park.directory, "server", "user")
+    anonymous, user = certificates.client_context(), certificates.client_context("user")
     open_port, closed_port = free_ports(2)
     own = ("--tls-cert-file", park.path("server.pem"), "--tls-key-file", park.path("server.key"))
-    park.start("api-open", "api", "--listen", f"127.0.0.1:{open_port}", *own)
-    park.start("api-closed", "api", "--listen", f"127.0.0.1:{closed_port}", *own, "--tls-client-ca-file", park.path("ca.pem"), "--tls-require-client-cert")
-    until("it answers", lambda: answers_over_tls(park, open_port, user=False))
-    until("it answers who shows a certificate", lambda: answers_over_tls(park, closed_port, user=True))
-    assert not answers_over_tls(park, closed_port, user=False), "it demands a certificate"
+    park.start_verb("api-open", "api", "--listen", f"127.0.0.1:{open_port}", *own)
+    park.start_verb("api-closed", "api", "--listen", f"127.0.0.1:{closed_port}", *own, "--tls-client-ca-file", park.path("ca.pem"), "--tls-require-client-cert")
+    wait_for("it answers", lambda: answers_over_tls(open_port, anonymous))
+    wait_for("it answers who shows a certificate", lambda: answers_over_tls(closed_port, user))
+    assert not answers_over_tls(closed_port, anonymous), "it demands a certificate"
 
 
 def refuse_flags(park):
@@ -103,12 +83,12 @@ def keep_strangers_out(park):
     before = park.get("/v1/jobs")["jobs"]
     server = serve_stranger(f"http://127.0.0.1:{park.port}")
     try:
-        with Browser(free_ports(1)[0]) as browser:
+        with Browser() as browser:
             # Another name of the same machine is another site.
             browser.open(f"http://localhost:{server.server_port}/")
             came = browser.until("every try comes to something", lambda: browser.run("return Object.keys(came).length === 8 && came"))
             assert all(text in ("refused", "") for text in came.values()), came
-            assert any("frame-ancestors" in text for text in browser.complaints()), "it may not be framed"
+            browser.until("it may not be framed", lambda: any("frame-ancestors" in text for text in browser.complaints()))
     finally:
         server.shutdown()
         server.server_close()

@@ -13,7 +13,8 @@ import sys
 import threading
 import time
 
-from park import Park, until
+from harness import resident, wait_for
+from park import Park
 
 JOBS = 60
 ARRAYS = 4  # of 100 jobs
@@ -116,7 +117,7 @@ def cut_within_a_burst(park):
         reader.connect()
         while reader.read() != "ready":
             pass
-    threads = [threading.Thread(target=follow, args=(reader, "burst", random.Random(seed + i))) for i, reader in enumerate(readers)]
+    threads = [threading.Thread(target=follow, args=(reader, "burst", random.Random(seed + i)), daemon=True) for i, reader in enumerate(readers)]
     for thread in threads:
         thread.start()
     a_burst(park, "burst")
@@ -138,7 +139,7 @@ def come_back_too_late(park):
     """Ids of before the process began, of the future, and no ids at all: a picture of the whole."""
     park.kill("api")
     park.start_api()
-    until("it is back", lambda: park.answers("/readyz"))
+    wait_for("it is back", lambda: park.answers("/readyz"))
     now = state_of(park)
     for last_id in ("1", "999999999", "nonsense", ""):
         reader = Reader(park.port)
@@ -157,7 +158,7 @@ def come_back_too_late(park):
     reader.cut()
     park.kill("api")
     park.start_api()
-    until("it is back", lambda: park.answers("/readyz"))
+    wait_for("it is back", lambda: park.answers("/readyz"))
     park.submit("later", "true")
     reader.connect()
     while "later" not in reader.jobs or reader.jobs["later"]["phase"] != "succeeded":
@@ -184,11 +185,6 @@ def leader_killed(park):
     park.cluster.start(leader)
 
 
-def peak_kib(park):
-    with open(f"/proc/{park.processes['api'].pid}/status", encoding="ascii") as status:
-        return next(int(line.split()[1]) for line in status if line.startswith("VmRSS"))
-
-
 def readers_who_do_not_read(park):
     """They say hello and then nothing. Others go on as before, and memory does not grow with what they do not read."""
     idle = []
@@ -203,7 +199,7 @@ def readers_who_do_not_read(park):
     reader.connect()
     while reader.read() != "ready":
         pass
-    before, slowest = peak_kib(park), 0.0
+    before, slowest = resident(park["api"].pid) // 1024, 0.0
     for i in range(JOBS):
         began = time.monotonic()
         park.submit(f"beside{i}", "true")
@@ -214,7 +210,7 @@ def readers_who_do_not_read(park):
         park.submit(f"many{i}", "true", count=100)
     while not is_done(reader.jobs, "beside") or not is_done(reader.jobs, "many", 100 * ARRAYS):
         reader.read()
-    grown = peak_kib(park) - before
+    grown = resident(park["api"].pid) // 1024 - before
     assert slowest < 5, f"a reader waited {slowest:.1f} s for another"
     assert grown < 50 * 192, f"{grown} KiB for 50 readers who do not read"
     print(f"50 readers who do not read: {grown} KiB, the slowest change took {slowest * 1000:.0f} ms")
@@ -228,7 +224,7 @@ def readers_who_do_not_read(park):
     late.answer.close()
     for link in idle:
         link.close()
-    until("who is gone is forgotten", lambda: park.metric("conclave_scheduler_api_streams") <= 1)
+    wait_for("who is gone is forgotten", lambda: park.metric("conclave_scheduler_api_streams") <= 1)
 
 
 def main(arguments):

@@ -5,31 +5,20 @@ text, whatever it looks like.
 
     browser.py CONCLAVED
 """
-import base64
-import contextlib
 import json
-import pathlib
 import re
-import signal
 import sys
-import time
 import urllib.error
 import urllib.request
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "server/gateway"))
-from cluster import Cluster, free_ports  # noqa: E402
-from webdriver import Browser  # noqa: E402
+from harness import Browser, Cluster, encode
 
 DOWN, END, TAB = "\ue015", "\ue010", "\ue004"
 NASTY = "<img src=x onerror=\"document.title='taken'\"><script>document.title='taken'</script>"
 
 
-def coded(text):
-    return base64.b64encode(text.encode()).decode()
-
-
 def put(cluster, i, key, value, **more):
-    cluster.call(i, "/v3/kv/put", {"key": coded(key), "value": coded(value), **more})
+    cluster.call(i, "/v3/kv/put", {"key": encode(key), "value": encode(value), **more})
 
 
 def get(cluster, i, path, **headers):
@@ -92,7 +81,7 @@ def see_services(browser, cluster, writer):
     browser.until("the failure", lambda: "Connection refused" in browser.text("#services"))
     register(cluster, writer, "api", "a1", address="10.0.0.1", port=80, meta={"failed": "10:00 tcp 10.0.0.1:80: Connection refused"})
     browser.until("that it is over", lambda: "failed last: 10:00 tcp" in browser.text("#services"))
-    cluster.call(writer, "/v3/kv/deleterange", {"key": coded(f"/conclave/service/{NASTY}//{NASTY}")})
+    cluster.call(writer, "/v3/kv/deleterange", {"key": encode(f"/conclave/service/{NASTY}//{NASTY}")})
     browser.until("that one is gone", lambda: NASTY not in browser.text("#services"))
     assert browser.run("return document.title") == "conclave" and browser.run("return document.querySelectorAll('img').length") == 0
 
@@ -133,7 +122,7 @@ def see_rates(browser, cluster, writer):
 
     for title in ("requests a second", "writes a second", "disk flushes a second", "ms a flush"):
         browser.until(title, lambda: shows(title))
-    cluster.call(writer, "/v3/kv/deleterange", {"key": coded("app/rate")})
+    cluster.call(writer, "/v3/kv/deleterange", {"key": encode("app/rate")})
 
 
 def see_keys(browser, cluster, writer):
@@ -151,7 +140,7 @@ def see_keys(browser, cluster, writer):
     browser.until("the new value", lambda: browser.text("#key-detail pre") == "and changed")
     put(cluster, writer, "app/" + NASTY, NASTY)
     browser.until("markup as text", lambda: NASTY in browser.text("#key-list"))
-    cluster.call(writer, "/v3/kv/deleterange", {"key": coded("app/live")})
+    cluster.call(writer, "/v3/kv/deleterange", {"key": encode("app/live")})
     browser.until("the deletion", lambda: "app/live" not in browser.text("#key-list") and "was deleted" in browser.text("#key-detail"))
     assert browser.run("return document.title") == "conclave" and browser.run("return document.querySelectorAll('img').length") == 0
 
@@ -163,12 +152,8 @@ def complaints_of(browser):
 
 def kill_leader(browser, cluster, own):
     """Kills the one that leads, which is made to be another one than the page's."""
-    until = time.monotonic() + 30
-    while (leader := cluster.await_leader()) == own:
-        assert time.monotonic() < until, "the leadership does not move"
-        other = cluster.status((own + 1) % 3)["header"]["member_id"]
-        with contextlib.suppress(urllib.error.HTTPError):
-            cluster.call(own, "/v3/maintenance/transfer-leadership", {"targetID": other})
+    if (leader := cluster.await_leader()) == own:
+        cluster.move_leader(leader := (own + 1) % 3)
     cluster.kill(leader)
     cluster.await_leader()
     browser.until("that the old one is gone", lambda: "does not answer" in browser.text(f"#members tr[data-member={cluster.names[leader]}] .role"))
@@ -190,10 +175,10 @@ def lose_own_member(browser, cluster, own):
 
 
 def hang_own_member(browser, cluster, own):
-    cluster.processes[own].send_signal(signal.SIGSTOP)
+    cluster[own].pause()
     browser.until("that it says so", lambda: f"{cluster.names[own]} does not answer" in browser.text("#link.down"))
-    assert "not live" in browser.text("#keys-state")
-    cluster.processes[own].send_signal(signal.SIGCONT)
+    browser.until("that the keys are stale", lambda: "not live" in browser.text("#keys-state"))
+    cluster[own].resume()
     browser.until("that it is back", lambda: browser.text("#link") == "" and "live" in browser.text("#keys-state"))
 
 
@@ -300,7 +285,7 @@ def check_login(browser, cluster, own):
 
 
 def main(arguments):
-    with Cluster(arguments[0]) as cluster, Browser(free_ports(1)[0]) as browser:
+    with Cluster(arguments[0]) as cluster, Browser() as browser:
         check_headers(cluster)
         leader = cluster.await_leader()
         own = (leader + 1) % 3

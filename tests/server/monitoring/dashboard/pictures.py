@@ -8,7 +8,8 @@ import os
 import sys
 import time
 
-from browser import Cluster, Browser, fill, free_ports, put
+from browser import fill, put
+from harness import Browser, Cluster
 
 SECONDS = 60
 
@@ -30,7 +31,7 @@ def take(browser, directory):
 
 def main(arguments):
     conclaved, directory = arguments
-    with Cluster(conclaved) as cluster, Browser(free_ports(1)[0], size=(1200, 1420)) as browser:
+    with Cluster(conclaved) as cluster, Browser(size=(1200, 1420)) as browser:
         leader = cluster.await_leader()
         own, writer = (leader + 1) % 3, (leader + 2) % 3
         fill(cluster, leader)

@@ -4,18 +4,12 @@ the leader being replaced, as it does without. A stranger's page may not frame i
 
     secure.py CONCLAVED
 """
-import base64
 import http.server
-import json
-import os
-import ssl
-import subprocess
 import sys
 import threading
-import urllib.error
-import urllib.request
 
-from browser import Browser, Cluster, coded, complaints_of, fill, fill_with_nonsense, free_ports, kill_leader, put, see_members
+from browser import complaints_of, fill, fill_with_nonsense, kill_leader, put, see_members
+from harness import Browser, Certificates, Cluster, encode
 
 STRANGER = """<!doctype html><title>stranger</title><iframe id="frame" src="%(own)s/ui"></iframe>
 <script>
@@ -30,39 +24,12 @@ STRANGER = """<!doctype html><title>stranger</title><iframe id="frame" src="%(ow
 </script>"""
 
 
-def openssl(directory, *words, text=None):
-    return subprocess.run(["openssl", *words], cwd=directory, input=text, check=True, timeout=60, capture_output=True).stdout
-
-
-class TlsCluster(Cluster):
-    """Its members have one certificate, whose authority this test trusts; the browser is told its key."""
-
-    def __init__(self, conclaved):
-        super().__init__(conclaved)
-        path = lambda name: os.path.join(self.directory, name)
-        key = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes")
-        openssl(self.directory, "req", "-x509", *key, "-days", "2", "-subj", "/CN=ca", "-keyout", "ca.key", "-out", "ca.pem")
-        openssl(self.directory, "req", *key, "-subj", "/CN=member", "-keyout", "member.key", "-out", "member.csr")
-        with open(path("names"), "w", encoding="ascii") as names:
-            names.write("subjectAltName=IP:127.0.0.1\n")
-        openssl(self.directory, "x509", "-req", "-days", "2", "-in", "member.csr", "-CA", "ca.pem", "-CAkey", "ca.key", "-CAcreateserial",
-                "-extfile", "names", "-out", "member.pem")
-        self.flags += ["--cert-file", path("member.pem"), "--key-file", path("member.key")]
-        self.trust = ssl.create_default_context(cafile=path("ca.pem"))
-
-    def browser_flag(self):
-        public = openssl(self.directory, "x509", "-in", "member.pem", "-pubkey", "-noout")
-        digest = openssl(self.directory, "dgst", "-sha256", "-binary", text=openssl(self.directory, "pkey", "-pubin", "-outform", "der", text=public))
-        return "--ignore-certificate-errors-spki-list=" + base64.b64encode(digest).decode()
-
-    def call(self, i, path, body=None, timeout=10):
-        request = urllib.request.Request(f"https://127.0.0.1:{self.http_ports[i]}{path}", json.dumps(body or {}).encode(), method="POST")
-        with urllib.request.urlopen(request, timeout=timeout, context=self.trust) as answer:
-            return json.load(answer)
-
-
 def see_over_tls(conclaved):
-    with TlsCluster(conclaved) as cluster, Browser(free_ports(1)[0], flags=[cluster.browser_flag()]) as browser:
+    cluster = Cluster(conclaved)
+    certificates = Certificates(cluster.directory, "member")
+    cluster.flags += ["--cert-file", certificates.certificate("member"), "--key-file", certificates.key("member")]
+    cluster.tls = certificates.client_context()
+    with cluster, Browser(flags=[certificates.browser_flag("member")]) as browser:
         leader = cluster.await_leader()
         own = (leader + 1) % 3
         fill(cluster, leader)
@@ -97,7 +64,7 @@ def serve_stranger(own):
 
 
 def keep_strangers_out(conclaved):
-    with Cluster(conclaved, members=1) as cluster, Browser(free_ports(1)[0]) as browser:
+    with Cluster(conclaved, members=1) as cluster, Browser() as browser:
         cluster.await_leader()
         put(cluster, 0, "a", "secret")
         own = f"http://127.0.0.1:{cluster.http_ports[0]}"
@@ -112,7 +79,7 @@ def keep_strangers_out(conclaved):
             stranger.shutdown()
             stranger.server_close()
         for key in ("stolen", "_conclave/v2/"):
-            kept = cluster.call(0, "/v3/kv/range", {"key": coded(key), "range_end": coded(key[:-1] + chr(ord(key[-1]) + 1))})
+            kept = cluster.call(0, "/v3/kv/range", {"key": encode(key), "range_end": encode(key[:-1] + chr(ord(key[-1]) + 1))})
             assert "kvs" not in kept, f"a stranger's page wrote {kept['kvs']}"
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Checks what operators load into other programs: the rules and the dashboard name only metrics that the sources make, each alert has a test
-in which it is raised and one in which it is not, and promtool, if there is one, finds the rules right and the tests passed
+in which it is raised and one in which it is not, and promtool finds the rules right and the tests passed
 (deploy/prometheus/conclave.rules_test.yml). live.py asks real members.
 
     check.py ROOT
@@ -8,9 +8,10 @@ in which it is raised and one in which it is not, and promtool, if there is one,
 import json
 import pathlib
 import re
-import shutil
 import subprocess
 import sys
+
+from harness import require
 
 METRIC = re.compile(r"\b(?:conclave|process)_[a-z_]+\b")
 
@@ -62,13 +63,10 @@ def main(root):
     used = {base_of(name, known) for text in expressions(root) for name in METRIC.findall(text)}
     unknown = sorted(used - known)
     assert not unknown, "no member has these: " + ", ".join(unknown)
-    promtool = shutil.which("promtool")
-    if promtool is None:
-        print(f"{len(used)} of {len(known)} metrics are used; there is no promtool here")
-        return
+    require("promtool")
     folder = root / "deploy/prometheus"
     for words in (["check", "config", "prometheus.yml"], ["test", "rules", "conclave.rules_test.yml"]):
-        subprocess.run([promtool, *words], cwd=folder, check=True, timeout=60)
+        subprocess.run(["promtool", *words], cwd=folder, check=True, timeout=60)
 
 
 if __name__ == "__main__":

@@ -1,11 +1,9 @@
 #!/usr/bin/env python3
 """Real members, scraped by a real Prometheus as deploy/prometheus says: every metric and label that the alerts and the dashboard name is on
-the members' pages, every expression of theirs finds something, no alert is raised in good health, and the one of a dead member is. Where
-there is no Prometheus the pages alone are looked at.
+the members' pages, every expression of theirs finds something, no alert is raised in good health, and the one of a dead member is.
 
     live.py CONCLAVED ROOT
 """
-import base64
 import contextlib
 import json
 import pathlib
@@ -13,15 +11,12 @@ import re
 import shutil
 import subprocess
 import sys
-import tempfile
-import time
 import urllib.error
 import urllib.parse
 import urllib.request
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "server/gateway"))
-from check import METRIC, base_of, expressions  # noqa: E402
-from cluster import Cluster, free_ports  # noqa: E402
+from check import METRIC, base_of, expressions
+from harness import Cluster, Group, Process, encode, eventually, free_ports, require, wait_for
 
 SAMPLE = re.compile(r"^([a-zA-Z_:][a-zA-Z0-9_:]*)(?:\{(.*)\})? ")
 LABEL = re.compile(r'([a-z_]+)="((?:[^"\\]|\\.)*)"')
@@ -30,16 +25,11 @@ MATCHER = re.compile(r'([a-z_]+)\s*(=~|=|!=|!~)\s*"([^"]*)"')
 OF_PROMETHEUS = {"job", "instance"}  # labels that it adds itself
 SERIES_MAX = 700  # of one member: what it costs a Prometheus does not grow with what the cluster holds
 SCRAPE_SECONDS_MAX = 0.5
-PATIENCE = 40
 
 
 def get(url, body=None):
     with urllib.request.urlopen(url, body, timeout=10) as answer:
         return answer.read().decode()
-
-
-def coded(text):
-    return base64.b64encode(text.encode()).decode()
 
 
 def pages(cluster):
@@ -61,8 +51,8 @@ def labels_of(pages_seen):
 def do_something(cluster, leader):
     """A little of everything that is counted, refusals among it."""
     for number in range(20):
-        cluster.call(number % 3, "/v3/kv/put", {"key": coded(f"app/{number}"), "value": coded("v")})
-    cluster.call(leader, "/v3/kv/range", {"key": coded("app/1")})
+        cluster.call(number % 3, "/v3/kv/put", {"key": encode(f"app/{number}"), "value": encode("v")})
+    cluster.call(leader, "/v3/kv/range", {"key": encode("app/1")})
     cluster.call(leader, "/v3/lease/grant", {"TTL": "600"})
     for path, body in (("/v3/lease/revoke", b'{"ID":"77"}'), ("/v3/kv/put", b"{")):
         with contextlib.suppress(urllib.error.HTTPError):
@@ -99,11 +89,11 @@ def check_documented(root, found):
         assert f"`{alert}`" in text, f"docs/monitoring.md does not tell of {alert}"
 
 
-class Prometheus:
+class Prometheus(Group):
     """A server of its own, in a directory of its own."""
 
     def __init__(self, root, http_ports):
-        self.directory = tempfile.mkdtemp(prefix="conclave-prometheus-")
+        super().__init__()
         self.port = free_ports(1)[0]
         config = (root / "deploy/prometheus/prometheus.yml").read_text()
         for old, port in zip((7402, 7412, 7422), http_ports):
@@ -113,17 +103,8 @@ class Prometheus:
         assert "scrape_interval: 1s" in config, config
         pathlib.Path(self.directory, "prometheus.yml").write_text(config)
         shutil.copy(root / "deploy/prometheus/conclave.rules.yml", self.directory)
-
-    def __enter__(self):
-        self.process = subprocess.Popen(
-            ["prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data", f"--web.listen-address=127.0.0.1:{self.port}"],
-            cwd=self.directory, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        return self
-
-    def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait()
-        shutil.rmtree(self.directory, ignore_errors=True)
+        Process(self, "prometheus", ["prometheus", f"--config.file={self.directory}/prometheus.yml", f"--storage.tsdb.path={self.directory}/data",
+                                     f"--web.listen-address=127.0.0.1:{self.port}"])
 
     def ask(self, path, **parameters):
         answer = json.loads(get(f"http://127.0.0.1:{self.port}/api/v1/{path}?{urllib.parse.urlencode(parameters)}"))
@@ -134,13 +115,10 @@ class Prometheus:
         return self.ask("query", query=expression)["result"]
 
     def until(self, what, holds):
-        until = time.monotonic() + PATIENCE
-        while True:
-            with contextlib.suppress(OSError):
-                if value := holds():
-                    return value
-            assert time.monotonic() < until and self.process.poll() is None, f"{what}: not within {PATIENCE} s"
-            time.sleep(0.2)
+        return wait_for(what, holds, ignore=OSError)
+
+    def rules(self):
+        return [rule for group in self.ask("rules")["groups"] for rule in group["rules"]]
 
     def alerts(self):
         return {(each["labels"]["alertname"], each["state"]) for each in self.ask("alerts")["alerts"]}
@@ -154,8 +132,8 @@ def check_with(prometheus, cluster, root, leader):
     asked = {text.replace("$__rate_interval", "20s").replace("$job", "conclave") for text in expressions(root, rules=False)}
     for expression in sorted(asked):
         prometheus.until(expression + " finds something", lambda: prometheus.query(expression))
-    rules = prometheus.until("the rules were looked at", lambda: [
-        rule for group in prometheus.ask("rules")["groups"] for rule in group["rules"] if rule["health"] != "unknown"])
+    prometheus.until("all rules were evaluated", lambda: all(rule["health"] != "unknown" for rule in prometheus.rules()))
+    rules = prometheus.rules()
     ill = [rule for rule in rules if rule["health"] != "ok"]
     assert len(rules) == 18 and not ill, ill or len(rules)
     assert not prometheus.alerts(), prometheus.alerts()
@@ -165,21 +143,18 @@ def check_with(prometheus, cluster, root, leader):
 
 
 def main(conclaved, root):
+    require("prometheus", "promtool")
     with Cluster(conclaved) as cluster:
         leader = cluster.await_leader()
         do_something(cluster, leader)
+        eventually("the members show every name", lambda: check_names(root, labels_of(pages(cluster))))
         seen = pages(cluster)
-        check_names(root, labels_of(seen))
         check_documented(root, labels_of(seen))
         series = max(sum(not line.startswith("#") for line in page.splitlines()) for page in seen)
         assert series < SERIES_MAX, f"{series} series"
-        if promtool := shutil.which("promtool"):
-            for page in seen:
-                subprocess.run([promtool, "check", "metrics"], input=page, text=True, check=True, timeout=60)
+        for page in seen:
+            subprocess.run(["promtool", "check", "metrics"], input=page, text=True, check=True, timeout=60)
         print(f"every name is there; a member has up to {series} series")
-        if shutil.which("prometheus") is None:
-            print("there is no prometheus here")
-            return
         with Prometheus(root, cluster.http_ports) as prometheus:
             check_with(prometheus, cluster, root, leader)
 

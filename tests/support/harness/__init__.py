@@ -1,0 +1,22 @@
+"""Starts real processes for all Python tests and benchmarks, and waits for conditions.
+
+ctest and ./dev put tests/support on PYTHONPATH; set that variable yourself to run a script by hand.
+
+    with Cluster(sys.argv[1]) as cluster:
+        cluster.ctl("put", "k", "v")
+        cluster.kill(cluster.await_leader())
+        wait_for("k is readable", lambda: cluster.ctl("get", "k", code=None).returncode == 0)
+"""
+from .browser import Browser
+from .certificates import Certificates
+from .checks import TIMEOUT, Failure, eventually, require, require_modules, skip, wait_for
+from .cluster import Cluster, Member, MemberGroup
+from .etcd import Etcd
+from .ports import free_ports
+from .processes import Group, Process, processor_seconds, resident
+from .unit import TestCase, main
+from .web import Stream, decode, encode, http_get
+
+__all__ = ["TIMEOUT", "Browser", "Certificates", "Cluster", "Etcd", "Failure", "Group", "Member", "MemberGroup", "Process", "Stream", "TestCase",
+           "decode", "encode", "eventually", "free_ports", "http_get", "main", "processor_seconds", "require", "require_modules", "resident",
+           "skip", "wait_for"]

@@ -1,0 +1,60 @@
+"""Waiting for conditions, and ending a test that cannot run."""
+import importlib.util
+import shutil
+import sys
+import time
+from collections.abc import Callable
+from typing import NoReturn, TypeVar
+
+T = TypeVar("T")
+Errors = type[Exception] | tuple[type[Exception], ...]
+
+TIMEOUT = 60.0  # seconds that any one step may take on a busy machine
+SKIPPED = 77  # SKIP_RETURN_CODE in cmake/tests.cmake
+# The Debian packages of the programs whose package has another name.
+PACKAGES = {"chromedriver": "chromium-driver", "dig": "bind9-dnsutils", "etcd": "etcd-server", "etcdctl": "etcd-client", "go": "golang-go",
+            "ip": "iproute2", "nginx": "nginx-light", "node": "nodejs", "promtool": "prometheus", "systemd-analyze": "systemd"}
+
+
+class Failure(AssertionError):
+    """A process did not start, or a condition did not come true in time."""
+
+
+def wait_for(what: str, holds: Callable[[], T | None], timeout: float = TIMEOUT, ignore: Errors = (), details: Callable[[], object] = str) -> T:
+    """Polls `holds` and returns its first true result. Errors in `ignore` count as false. `details` adds to the failure message."""
+    deadline, pause, error = time.monotonic() + timeout, 0.005, None
+    while True:
+        try:
+            if found := holds():
+                return found
+        except ignore as raised:
+            error = raised
+        if time.monotonic() > deadline:
+            raise Failure(f"timed out after {timeout:g} s waiting for: {what}\n{details()}".rstrip()) from error
+        time.sleep(pause)
+        pause = min(2 * pause, 0.05)
+
+
+def eventually(what: str, attempt: Callable[[], T], timeout: float = TIMEOUT) -> T:
+    """Repeats `attempt` until it raises nothing, and returns its result. For assertions on eventually consistent state."""
+    return wait_for(what, lambda: [attempt()], timeout, ignore=Exception)[0]
+
+
+def require(*programs: str) -> None:
+    """Fails the test if a program is missing."""
+    for program in programs:
+        if shutil.which(program) is None:
+            sys.exit(f"{program} is not on PATH: install the Debian package {PACKAGES.get(program, program)}")
+
+
+def require_modules(**packages: str) -> None:
+    """Fails the test if a Python module is missing. Each argument is module="Debian package"."""
+    for module, package in packages.items():
+        if importlib.util.find_spec(module) is None:
+            sys.exit(f"{sys.executable} has no module {module}: install the Debian package {package}")
+
+
+def skip(reason: str) -> NoReturn:
+    """Only for what the system forbids, never for a missing program."""
+    print(f"skipped: {reason}")
+    sys.exit(SKIPPED)

@@ -1,0 +1,52 @@
+"""etcd itself, for tests and benchmarks that compare conclave with it or move data."""
+import subprocess
+from collections.abc import Iterable
+from typing import Any
+
+from .checks import TIMEOUT, require
+from .ports import free_ports
+from .processes import Group, Process
+from .web import http_get
+
+
+class EtcdMember(Process):
+    group: "Etcd"
+
+    def __init__(self, group: "Etcd", name: str) -> None:
+        super().__init__(group, name)
+        self.endpoint, peer = (f"127.0.0.1:{port}" for port in free_ports(2))
+        self.peer_url = f"http://{peer}"
+
+    def identity(self) -> list[str]:
+        """The flags that etcd and `etcdctl snapshot restore` share."""
+        members = ",".join(f"{member.name}={member.peer_url}" for member in self.group.nodes.values())
+        return ["--name", self.name, "--data-dir", str(self.group.directory / self.name), "--initial-cluster", members,
+                "--initial-advertise-peer-urls", self.peer_url]
+
+    def command(self) -> list[object]:
+        url = f"http://{self.endpoint}"
+        return [self.group.program, *self.identity(), "--listen-client-urls", url, "--advertise-client-urls", url,
+                "--listen-peer-urls", self.peer_url, "--logger", "zap", "--log-level", "error", *self.group.flags]
+
+    def is_healthy(self) -> bool:
+        """etcd's health check is a linearizable read."""
+        return '"true"' in http_get(f"http://{self.endpoint}/health")[1]
+
+
+class Etcd(Group[EtcdMember]):
+    """Starts empty, or from the file `snapshot`."""
+
+    def __init__(self, members: int = 1, flags: Iterable[object] = (), snapshot: str = "", program: str = "etcd", **group: Any) -> None:
+        require(program)
+        super().__init__(**group)
+        self.program, self.flags = program, list(flags)
+        for member in [EtcdMember(self, f"n{i + 1}") for i in range(members)]:
+            if snapshot:
+                subprocess.run(["env", "ETCDCTL_API=3", "etcdctl", "snapshot", "restore", snapshot, *member.identity()],
+                               check=True, capture_output=True, timeout=TIMEOUT)
+
+    def client_addresses(self) -> list[str]:
+        return [member.endpoint for member in self.nodes.values()]
+
+    def endpoints(self) -> str:
+        return ",".join(self.client_addresses())
