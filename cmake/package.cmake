@@ -5,6 +5,7 @@ set(CPACK_PACKAGE_NAME conclave)
 set(CPACK_PACKAGE_CONTACT "maintainers of conclave <maintainers@conclave.invalid>")
 set(CPACK_PACKAGE_DIRECTORY "${conclave_BINARY_DIR}/packages")
 set(CPACK_STRIP_FILES ON)
+set(CPACK_PRE_BUILD_SCRIPTS "${CMAKE_CURRENT_LIST_DIR}/package_files.cmake")
 # Settings go to /etc, everything else below /usr.
 set(CPACK_SET_DESTDIR ON)
 set(CPACK_INSTALL_PREFIX /usr)
@@ -14,6 +15,9 @@ set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS "${conclave_BINARY_DIR}/lib")
 set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
+set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS_POLICY ">=")
+set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
+set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "")
 set(CPACK_DEBIAN_PACKAGE_SECTION net)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libs)
@@ -25,7 +29,12 @@ function(conclave_debian component name description)
   cmake_parse_arguments(D "" "" "DEPENDS;UNITS;USERS;SETTINGS" ${ARGN})
   string(TOUPPER ${component} upper)
   set(CPACK_DEBIAN_${upper}_PACKAGE_NAME ${name} PARENT_SCOPE)
-  set(CPACK_COMPONENT_${upper}_DESCRIPTION "${description}" PARENT_SCOPE)
+  set(CPACK_DEBIAN_${upper}_DESCRIPTION "${description}
+conclave is a replicated key-value store for locks, leases, leader election and
+service discovery. It also serves the API of etcd." PARENT_SCOPE)
+  set(documents DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/${name} COMPONENT ${component} EXCLUDE_FROM_ALL)
+  install(FILES "${conclave_SOURCE_DIR}/deploy/debian/copyright" "${conclave_SOURCE_DIR}/deploy/debian/changelog" ${documents})
+  install(FILES "${conclave_SOURCE_DIR}/CHANGELOG.md" RENAME NEWS.md ${documents})
   string(REPLACE ";" ", " depends "${D_DEPENDS}")
   set(CPACK_DEBIAN_${upper}_PACKAGE_DEPENDS "${depends}" PARENT_SCOPE)
   if(NOT D_UNITS)
@@ -50,25 +59,24 @@ function(conclave_debian component name description)
   set(CPACK_DEBIAN_${upper}_PACKAGE_CONTROL_EXTRA "${control}/postinst;${control}/prerm;${control}/postrm;${control}/conffiles" PARENT_SCOPE)
 endfunction()
 
-conclave_debian(server conclave-server "Coordination service: a member of a cluster
- conclave keeps keys, locks, leases and elections for programs on many machines."
+conclave_debian(server conclave-server "coordination service: server and restore program"
   DEPENDS "systemd | systemd-standalone-sysusers"
   UNITS conclaved.service USERS conclaved.conf
   SETTINGS deploy/debian/conclaved.toml=/etc/conclave/conclaved.toml)
-conclave_debian(client conclave-client "Coordination service: conclavectl, its command line")
-conclave_debian(library libconclave0 "Coordination service: library for C and other languages")
-conclave_debian(development libconclave-dev "Coordination service: files to build programs in C++ and C"
+conclave_debian(client conclave-client "coordination service: command-line client")
+conclave_debian(library libconclave0 "coordination service: client library for C and other languages")
+conclave_debian(development libconclave-dev "coordination service: development files for C++ and C"
   DEPENDS "libconclave0 (= ${PROJECT_VERSION})" libssl-dev libexpected-dev)
-conclave_debian(locksmith conclave-locksmith "Coordination service: machines reboot a few at a time"
+conclave_debian(locksmith conclave-locksmith "coordination service: reboot manager"
   DEPENDS tzdata
   UNITS locksmithd.service locksmith-fleetlock.service
   SETTINGS examples/locksmith/deploy/locksmithd.default=/etc/default/locksmithd
     examples/locksmith/fleetlock/deploy/fleetlock.toml=/etc/conclave/fleetlock.toml)
-conclave_debian(scheduler conclave-scheduler "Coordination service: gives work to machines"
+conclave_debian(scheduler conclave-scheduler "coordination service: job scheduler"
   DEPENDS "systemd | systemd-standalone-sysusers" tzdata
   UNITS conclave-scheduler.service conclave-scheduler-agent.service conclave-scheduler-api.service USERS conclave-scheduler.conf
   SETTINGS examples/scheduler/deploy/conclave-scheduler.default=/etc/default/conclave-scheduler)
-conclave_debian(discovery conclave-discovery "Coordination service: registers services and finds them"
+conclave_debian(discovery conclave-discovery "coordination service: service registry with DNS and templates"
   UNITS conclave-discovery-agent.service conclave-discovery-dns.service conclave-discovery-render.service
   SETTINGS examples/discovery/deploy/conclave-discovery.default=/etc/default/conclave-discovery)
 include(CPack)

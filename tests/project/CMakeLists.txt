@@ -39,7 +39,7 @@ target_compile_options(example_cpp_awaits PRIVATE -Wno-mismatched-new-delete)
 
 # Every command of the documentation, as it stands there.
 file(GLOB pages CONFIGURE_DEPENDS RELATIVE "${tree}" "${tree}/docs/*.md" "${tree}/examples/*/README.md")
-foreach(page README.md ${pages})
+foreach(page README.md CONTRIBUTING.md ${pages})
   string(REGEX REPLACE "^docs/|\\.md$" "" name "${page}")
   string(REPLACE "/" "_" name "docs_${name}")
   conclave_script_test(${name} docs/page.py TIMEOUT 150 ARGS "${bin}" "${tree}/${page}")

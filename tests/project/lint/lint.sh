@@ -2,6 +2,7 @@
 # lint.sh: checks the files that came after the released commit: clang-format for C and C++, flake8 for Python and mypy for what of it is no
 # test, shellcheck for scripts. Files that the release had are left as they are. Prints every complaint; exit status 1 if there is any.
 # lint.sh --tidy BUILD_DIRECTORY: clang-tidy instead, which takes minutes the first time.
+# lint.sh --format: formats the C and C++ files among them.
 set -euo pipefail
 shopt -s lastpipe  # so that what `check` notes at the end of a pipe is not lost
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
@@ -28,6 +29,10 @@ failed=0
 # check COMMAND...: runs it over the files on standard input, if there are any.
 check() { xargs -r -d '\n' "$@" || failed=1; }
 
+if [ "${1:-}" = --format ]; then
+  added '*.cpp' '*.hpp' '*.c' '*.h' | check clang-format -i
+  exit "$failed"
+fi
 if [ "${1:-}" = --tidy ]; then
   added '*.cpp' '*.hpp' | check tests/project/lint/tidy.py "$2"
   exit "$failed"

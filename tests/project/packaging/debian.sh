@@ -22,9 +22,17 @@ apt() { quietly inside apt-get -y -qq --no-install-recommends -o Dpkg::Options::
 echo "the packages"
 (cd "$build" && quietly cpack -B "$scratch/packages")
 
+quietly lintian --fail-on error "$scratch"/packages/*.deb
+for file in "$scratch"/packages/*.deb; do dpkg-deb -x "$file" "$scratch/contents"; done
+for program in "$scratch"/contents/usr/bin/* "$scratch"/contents/usr/lib/*/libconclave.so; do
+  for library in $(readelf -d "$program" | sed -n 's/.*NEEDED.*\[\(lib[^.]*\)\..*/\1/p' | sed 's/^libabsl_.*/libabsl/'); do
+    grep -q -e "[( ]${library}[,)]" "$tree/deploy/debian/copyright" || fail "${program##*/} links $library, which deploy/debian/copyright does not list"
+  done
+done
+
 echo "a machine with nothing but apt"
 # The tree is thrown away, and its flushes would hold up the tests beside this one.
-quietly "$tree/tools/bare_debian.sh" "$root" --dpkgopt=force-unsafe-io
+quietly "$tree/tests/project/dev/bare_debian.sh" "$root" --dpkgopt=force-unsafe-io
 cp -r "$scratch/packages" "$root/packages"
 quietly inside apt-get update
 
