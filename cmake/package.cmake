@@ -65,6 +65,7 @@ conclave_debian(server conclave-server "coordination service: server and restore
   SETTINGS deploy/debian/conclaved.toml=/etc/conclave/conclaved.toml)
 conclave_debian(client conclave-client "coordination service: command-line client")
 conclave_debian(library libconclave0 "coordination service: client library for C and other languages")
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA "${conclave_SOURCE_DIR}/deploy/debian/triggers")
 conclave_debian(development libconclave-dev "coordination service: development files for C++ and C"
   DEPENDS "libconclave0 (= ${PROJECT_VERSION})" libssl-dev libexpected-dev)
 conclave_debian(locksmith conclave-locksmith "coordination service: reboot manager"
