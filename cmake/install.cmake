@@ -7,7 +7,7 @@
 # the headers of the inner layers, the generated ones among them, stay inside.
 include(CMakePackageConfigHelpers)
 
-set(api_dirs common/base/include clients/cpp/core/include clients/cpp/include recipes/include)
+set(api_dirs common/base/include clients/cpp/core/include clients/cpp/include recipes/core/include recipes/include)
 set(api_headers
   common/base/include/conclave/base/backup_status.hpp
   common/base/include/conclave/base/error.hpp
@@ -23,6 +23,14 @@ set(api_headers
   clients/cpp/include/conclave/io_thread.hpp)
 file(GLOB recipe_headers CONFIGURE_DEPENDS RELATIVE "${conclave_SOURCE_DIR}" "${conclave_SOURCE_DIR}/recipes/include/conclave/recipes/*.hpp")
 list(APPEND api_headers ${recipe_headers})
+# The port into the client and the building blocks over it, for programs with a recipe of their own, such as those in examples/.
+set(blocks cached_view call election hub item_record keeper listeners mirror names place queue record service_record task waiting wakener)
+list(TRANSFORM blocks REPLACE "(.+)" "recipes/core/include/conclave/recipes_core/\\1.hpp")
+list(APPEND api_headers ${blocks}
+  common/base/include/conclave/base/time.hpp
+  clients/cpp/core/include/conclave/client/store.hpp
+  clients/cpp/include/conclave/client_loop.hpp
+  recipes/include/conclave/recipes/own/run.hpp)
 list(TRANSFORM api_dirs PREPEND "${conclave_SOURCE_DIR}/")
 list(TRANSFORM api_headers PREPEND "${conclave_SOURCE_DIR}/")
 

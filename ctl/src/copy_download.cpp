@@ -4,10 +4,9 @@
 #include <random>
 #include <thread>
 
+#include "conclave/backup/origin.hpp"
 #include "conclave/backup/times.hpp"
 #include "conclave/backup/whole_file.hpp"
-#include "conclave/backup/origin.hpp"
-#include "conclave/member_link.hpp"
 
 namespace conclave::ctl {
 namespace {
@@ -27,8 +26,7 @@ std::uint64_t random_number() {
 /// One copy of one member.
 class CopyDownload {
  public:
-  CopyDownload(MemberLink& link, std::chrono::milliseconds timeout, Revision revision, const backup::Key* key,
-               backup::WholeFile& file)
+  CopyDownload(Client& link, std::chrono::milliseconds timeout, Revision revision, const backup::Key* key, backup::WholeFile& file)
       : link_(link), timeout_(timeout), revision_(revision), key_(key), file_(file) {}
 
   Result<backup::CopyTotals> run() {
@@ -37,30 +35,35 @@ class CopyDownload {
       if (!piece) return fail(piece.error());
       if (auto taken = take(std::move(*piece)); !taken) return fail(taken.error());
     }
-    static_cast<void>(link_.copy(number_, offset_, revision_, timeout_));  // the member may forget it
+    static_cast<void>(request_chunk());  // the member may forget it
     return finish();
   }
 
  private:
-  Result<StatePiece> next_piece() {
+  Result<Response<SnapshotChunk>> request_chunk() {
+    return response_as<SnapshotChunk>(
+        link_.submit(AdminRequest{AdminRequest::Snapshot{number_, offset_, revision_}}, timeout_).get());
+  }
+
+  Result<Response<SnapshotChunk>> next_piece() {
     const auto began = steady_clock::now();
     for (;;) {
-      auto piece = link_.copy(number_, offset_, revision_, timeout_);
+      auto piece = request_chunk();
       if (piece) return piece;
       const Errc code = piece.error().code;
       const bool making = code == Errc::timeout;
-      const bool broken = making || code == Errc::connection_lost || code == Errc::not_sent;
+      const bool broken = making || code == Errc::connection_lost || code == Errc::unknown_outcome || code == Errc::not_sent;
       if (!broken || steady_clock::now() - began > (making ? steady_clock::duration(making_max) : unreachable_max)) return piece;
       if (!making) std::this_thread::sleep_for(try_again_after);
     }
   }
 
-  Result<void> take(StatePiece piece) {
+  Result<void> take(Response<SnapshotChunk> piece) {
     std::string out;
     if (offset_ == 0) {
       labels_ = {{"kind", "copy"},
-                 {"cluster", to_string(piece.cluster)},
-                 {"member", to_string(piece.member)},
+                 {"cluster", to_string(piece.header.cluster)},
+                 {"member", to_string(piece.header.member)},
                  {"made", std::to_string(backup::time_now().time_since_epoch().count())}};
       labels_.merge(backup::origin_labels(piece.timeline, piece.settings));
       writer_.begin(labels_, out, key_);
@@ -84,14 +87,14 @@ class CopyDownload {
     return totals;
   }
 
-  MemberLink& link_;
+  Client& link_;
   std::chrono::milliseconds timeout_;
   Revision revision_;
   const backup::Key* key_;
   backup::WholeFile& file_;
   std::uint64_t number_ = random_number();
   std::uint64_t offset_ = 0;
-  StatePiece piece_;  // the last one
+  SnapshotChunk piece_;  // the last one
   backup::SealedWriter writer_;
   backup::CopyCheck check_;
   backup::Labels labels_;
@@ -105,7 +108,7 @@ Result<backup::CopyTotals> download_copy(const Session& session, const std::vect
   if (!file) return fail(file.error());
   Error last{Errc::invalid_argument, "no endpoints are given"};
   for (const std::string& endpoint : endpoints) {
-    auto link = MemberLink::open(endpoint, session.tls(), session.credentials());
+    auto link = session.client_of(endpoint, true);
     if (!link) return fail(link.error());
     for (int begun = 0; begun < begins_max && (begun == 0 || last.code == Errc::cancelled); ++begun) {
       auto totals = CopyDownload(*link, session.timeout(), revision, key, *file).run();

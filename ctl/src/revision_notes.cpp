@@ -4,14 +4,28 @@
 #include <utility>
 
 namespace conclave::ctl {
+namespace {
+
+Result<std::vector<RevisionTime>> all_revision_times(Client& member) {
+  std::vector<RevisionTime> times;
+  for (Revision from;; from = times.back().revision) {
+    const auto page = response_as<RevisionTimePage>(member.submit(AdminRequest{AdminRequest::RevisionTimes{from}}).get());
+    if (!page) return fail(page.error());
+    for (const RevisionTime& row : page->rows)
+      if (times.empty() || row.revision > times.back().revision) times.push_back(row);
+    if (!page->more || times.empty() || times.back().revision <= from) return times;
+  }
+}
+
+}  // namespace
 
 Result<RevisionNotes> RevisionNotes::read(const Session& session) {
   std::vector<RevisionTime> longest;
   Error last{Errc::unsupported, "no member has noted when revisions came"};
   for (const std::string& endpoint : session.endpoints()) {
-    auto link = MemberLink::open(endpoint, session.tls(), session.credentials());
+    auto link = session.client_of(endpoint, true);
     if (!link) return fail(link.error());
-    auto notes = link->times(Revision(), session.timeout());
+    auto notes = all_revision_times(*link);
     if (!notes)
       last = {notes.error().code, endpoint + ": " + notes.error().context};
     else if (!notes->empty() && (longest.empty() || notes->front().time < longest.front().time))

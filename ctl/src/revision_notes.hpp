@@ -3,12 +3,12 @@
 #include <vector>
 
 #include "conclave/backup/times.hpp"
-#include "conclave/member_link.hpp"
 #include "session.hpp"
 
 namespace conclave::ctl {
 
 using backup::TimeOfDay;
+using RevisionTime = RevisionTimePage::Row;
 
 /// When revisions came, as a member noted it about once a second.
 class RevisionNotes {

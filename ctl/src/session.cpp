@@ -98,11 +98,12 @@ Client& Session::client() {
   return *client_;
 }
 
-Result<Client> Session::client_of(const std::string& endpoint) const {
+Result<Client> Session::client_of(const std::string& endpoint, bool fail_fast) const {
   ClientOptions one = options();
   one.endpoints = {endpoint};
   one.follow_leader = false;
   one.exactly_once = false;
+  one.fail_fast = fail_fast;
   return Client::open(std::move(one));
 }
 

@@ -22,11 +22,11 @@ int main(int count, char** words) {
 
   auto leadership = election.campaign("10.0.0.7:9000", {.timeout = 10s});
   if (!leadership) return 1;
-  leadership->on_jeopardy([] { std::puts("no renewal for half a TTL: step down in time"); });
+  leadership->on_jeopardy([] { std::puts("the lease was not renewed for half its TTL: prepare to step down"); });
   // What a leader changes it changes under its guard: a former leader that wakes up late changes nothing.
   const auto written = client->put("scheduler/epoch", to_string(leadership->token()), {}, {.guards = {leadership->guard()}});
   if (!written || !leadership->is_leader() || !leadership->proclaim("10.0.0.7:9001")) return 1;
   if (!leadership->resign()) return 1;
   saw_the_end.get_future().wait();
-  std::puts("nobody leads");
+  std::puts("no leader");
 }

@@ -17,11 +17,11 @@ int main(int count, char** words) {
 
   RebootLock other(*client, "racks/a", {.machine = "m2", .boot = "monday"});
   const auto refused = other.acquire("me too", {}, {.timeout = 100ms});
-  std::printf("m2 %s\n", refused ? "may as well" : "has to wait");
-  std::printf("giving it back without a reboot: %s\n", before.release() ? "done" : "refused");
+  std::printf("m2 %s\n", refused ? "may reboot too" : "has to wait");
+  std::printf("release without a reboot: %s\n", before.release() ? "done" : "refused");
 
   RebootLock after(*client, "racks/a", {.machine = "m1", .boot = "tuesday"});  // said at each start of the machine
-  std::printf("after the reboot: %s\n", after.release() ? "given back" : "refused");
+  std::printf("after the reboot: %s\n", after.release() ? "released" : "refused");
   const auto status = after.status();
   if (status) std::printf("%d of %d slots in use\n", static_cast<int>(status->holders.size()), static_cast<int>(status->slots));
 }

@@ -14,7 +14,7 @@ int main(int count, char** words) {
   auto reader = catalogue.lock_shared({.timeout = 10s});
   auto another = catalogue.lock_shared({.timeout = 10s});
   if (!reader || !another) return 1;
-  std::printf("two read, a writer %s\n", *catalogue.try_lock() ? "writes beside them" : "has to wait");
+  std::printf("two readers hold the lock, a writer %s\n", *catalogue.try_lock() ? "writes at the same time" : "has to wait");
 
   // The writer stands in line. Whoever comes to read now comes after it.
   std::promise<bool> wrote;
@@ -22,5 +22,5 @@ int main(int count, char** words) {
   while (catalogue.holders().value_or(std::vector<conclave::recipes::Holder>{}).size() < 3) continue;
   std::printf("a third reader %s\n", *catalogue.try_lock_shared() ? "overtakes the writer" : "waits behind the writer");
   if (!reader->release() || !another->release()) return 1;
-  std::printf("the writer %s\n", wrote.get_future().get() ? "had it" : "failed");
+  std::printf("the writer %s\n", wrote.get_future().get() ? "acquired the lock" : "failed");
 }

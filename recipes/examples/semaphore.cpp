@@ -13,7 +13,7 @@ int main(int count, char** words) {
   auto small = downloads.acquire(1, {.timeout = 10s});
   auto large = downloads.acquire(2, {.timeout = 10s});
   if (!small || !large) return 1;
-  std::printf("three of three: %s\n", *downloads.try_acquire() ? "one more" : "no room");
+  std::printf("three of three: %s\n", *downloads.try_acquire() ? "one more" : "no permit left");
 
   // Nobody is thrown out when there are fewer; nobody is let in before there is room again.
   if (!downloads.resize(2)) return 1;
@@ -23,5 +23,5 @@ int main(int count, char** words) {
               static_cast<int>(status->over_committed));
   for (const auto& holder : status->holders) std::printf("%s: %d\n", holder.note.c_str(), static_cast<int>(holder.weight));
   if (!large->release()) return 1;
-  std::printf("room again: %s\n", *downloads.try_acquire() ? "yes" : "no");
+  std::printf("permit available again: %s\n", *downloads.try_acquire() ? "yes" : "no");
 }

@@ -170,7 +170,7 @@ Result<Hold> DoubleBarrier::enter(Wait wait) {
   return blocking<Hold>(state_->thing.loop(), [&](auto done) { enter(std::move(done), wait); });
 }
 void DoubleBarrier::leave(Hold inside, std::function<void(Result<void>)> done, Wait wait) {
-  if (inside.token().is_zero()) return done(fail(Errc::invalid_argument, "nobody is inside with an empty handle"));
+  if (inside.token().is_zero()) return done(fail(Errc::invalid_argument, "cannot leave the barrier with an empty handle"));
   const auto place = HoldAccess::place_of(inside);
   state_->thing.tell(
       wait, [place](const core::DoubleBarrier& barrier, core::Call call) { return barrier.leave(place, std::move(call)); },

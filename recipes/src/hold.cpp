@@ -41,7 +41,7 @@ bool Hold::is_held() const { return state_ && state_->place->is_kept(); }
 
 std::chrono::milliseconds Hold::certain_for() const {
   if (!is_held()) return std::chrono::milliseconds::zero();
-  const auto left = std::chrono::floor<std::chrono::milliseconds>(state_->place->lease()->until() - state_->loop->time());
+  const auto left = std::chrono::floor<std::chrono::milliseconds>(state_->place->lease()->until() - state_->loop->now());
   return std::max(left, std::chrono::milliseconds::zero());
 }
 

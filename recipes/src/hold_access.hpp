@@ -4,7 +4,7 @@
 
 #include "conclave/recipes/hold.hpp"
 #include "conclave/recipes_core/mutex.hpp"
-#include "run.hpp"
+#include "conclave/recipes/own/run.hpp"
 
 namespace conclave::recipes {
 

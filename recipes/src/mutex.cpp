@@ -10,8 +10,8 @@ constexpr std::chrono::hours lock_delay_max{12};
 
 Result<void> check(const std::string& name, const MutexOptions& options) {
   if (options.lock_delay < std::chrono::milliseconds::zero() || options.lock_delay > lock_delay_max)
-    return fail(Errc::invalid_argument, "a lock delay is at most 12 hours");
-  if (options.ttl < std::chrono::seconds(2)) return fail(Errc::invalid_argument, "a TTL is at least 2 s");
+    return fail(Errc::invalid_argument, "the lock delay must be at most 12 hours");
+  if (options.ttl < std::chrono::seconds(2)) return fail(Errc::invalid_argument, "the TTL must be at least 2s");
   return core::check_name(name);
 }
 

@@ -25,7 +25,7 @@ core::Machine machine_of(const RebootLockOptions& options) {
 }
 
 Result<void> check(const std::string& group, const RebootLockOptions& options) {
-  if (options.slots > 1000) return fail(Errc::invalid_argument, "a group has at most 1000 slots");
+  if (options.slots > 1000) return fail(Errc::invalid_argument, "a reboot group can have at most 1000 slots");
   return core::check_name(group);
 }
 
@@ -35,8 +35,8 @@ Result<void> check(const core::Machine& machine) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '-' || c == '_';
   };
   if (machine.id.empty() || machine.id.size() > 128 || !std::all_of(machine.id.begin(), machine.id.end(), allowed))
-    return fail(Errc::invalid_argument, "the machine's id '" + machine.id + "' is not of letters, digits and .-_");
-  if (machine.boot.empty()) return fail(Errc::invalid_argument, "the boot's id is not known");
+    return fail(Errc::invalid_argument, "the machine id '" + machine.id + "' must consist of letters, digits, '.', '-' and '_'");
+  if (machine.boot.empty()) return fail(Errc::invalid_argument, "cannot determine the boot id; set it in the options");
   return {};
 }
 
@@ -155,7 +155,7 @@ Result<void> RebootLock::resume(Wait wait) {
   return blocking<void>(*state_->base.loop, [&](auto done) { resume(std::move(done), wait); });
 }
 void RebootLock::resize(std::function<void(Result<void>)> done, std::uint64_t slots, Wait wait) {
-  if (slots > 1000) return done(fail(Errc::invalid_argument, "a group has at most 1000 slots"));
+  if (slots > 1000) return done(fail(Errc::invalid_argument, "a reboot group can have at most 1000 slots"));
   state_->change({slots, {}}, std::move(done), wait);
 }
 Result<void> RebootLock::resize(std::uint64_t slots, Wait wait) {

@@ -62,7 +62,7 @@ struct Registration::State {
     base.loop->post([core = registration, told = told, loop = base.loop, hub = base.hub] {
       told->end();
       core::Call call;
-      call.deadline = loop->time() + std::chrono::seconds(5);
+      call.deadline = loop->now() + std::chrono::seconds(5);
       core::start(core::Registration::end(core, call), [](const Result<bool>&) {});
     });
   }

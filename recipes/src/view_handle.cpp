@@ -23,7 +23,7 @@ ViewHandle::~ViewHandle() {
 std::optional<std::chrono::milliseconds> ViewHandle::age() const {
   const auto at = view_->confirmed_at();
   if (!at) return std::nullopt;
-  return std::chrono::ceil<std::chrono::milliseconds>(base_.loop->time() - *at);
+  return std::chrono::ceil<std::chrono::milliseconds>(base_.loop->now() - *at);
 }
 
 }  // namespace conclave::recipes

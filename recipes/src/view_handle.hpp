@@ -3,7 +3,7 @@
 #include <memory>
 #include <string>
 
-#include "client_store.hpp"
+#include "conclave/recipes/own/run.hpp"
 #include "conclave/recipes_core/cached_view.hpp"
 #include "teller.hpp"
 

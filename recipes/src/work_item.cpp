@@ -57,7 +57,7 @@ bool WorkItem::is_held() const { return state_ && state_->item->is_held(); }
 std::chrono::milliseconds WorkItem::certain_for() const {
   if (!is_held()) return std::chrono::milliseconds::zero();
   const auto until = std::min(state_->item->claim()->lease()->until(), state_->item->until());
-  return std::max(std::chrono::floor<std::chrono::milliseconds>(until - state_->loop->time()), std::chrono::milliseconds::zero());
+  return std::max(std::chrono::floor<std::chrono::milliseconds>(until - state_->loop->now()), std::chrono::milliseconds::zero());
 }
 const Guard& WorkItem::guard() const { return state_ ? state_->item->claim()->guard() : no_guard; }
 
@@ -71,12 +71,12 @@ void WorkItem::on_lost(std::function<void()> handler) {
 
 void WorkItem::extend(std::chrono::milliseconds span) {
   if (!state_) return;
-  state_->item->extend(state_->loop->time() + span);
+  state_->item->extend(state_->loop->now() + span);
   state_->loop->post([item = state_->item] { item->arm(); });
 }
 
 void WorkItem::acknowledge(std::function<void(Result<void>)> done, std::vector<Op> with, Wait wait) {
-  if (!state_) return done(fail(Errc::fenced, "there is no item"));
+  if (!state_) return done(fail(Errc::fenced, "the work item handle is empty"));
   run_to_end(
       state_->loop, wait,
       [item = state_->item, with = std::move(with)](core::Call call) {
@@ -85,12 +85,12 @@ void WorkItem::acknowledge(std::function<void(Result<void>)> done, std::vector<O
       std::move(done));
 }
 Result<void> WorkItem::acknowledge(std::vector<Op> with, Wait wait) {
-  if (!state_) return fail(Errc::fenced, "there is no item");
+  if (!state_) return fail(Errc::fenced, "the work item handle is empty");
   return blocking<void>(*state_->loop, [&](auto done) { acknowledge(std::move(done), std::move(with), wait); });
 }
 
 void WorkItem::reject(std::function<void(Result<void>)> done, std::string why, std::chrono::milliseconds delay, Wait wait) {
-  if (!state_) return done(fail(Errc::fenced, "there is no item"));
+  if (!state_) return done(fail(Errc::fenced, "the work item handle is empty"));
   run_to_end(
       state_->loop, wait,
       [item = state_->item, why = std::move(why), delay](core::Call call) {
@@ -99,18 +99,18 @@ void WorkItem::reject(std::function<void(Result<void>)> done, std::string why, s
       std::move(done));
 }
 Result<void> WorkItem::reject(std::string why, std::chrono::milliseconds delay, Wait wait) {
-  if (!state_) return fail(Errc::fenced, "there is no item");
+  if (!state_) return fail(Errc::fenced, "the work item handle is empty");
   return blocking<void>(*state_->loop, [&](auto done) { reject(std::move(done), std::move(why), delay, wait); });
 }
 
 void WorkItem::detach(std::function<void(Result<Guard>)> done, std::chrono::milliseconds ttl, Wait wait) {
-  if (!state_) return done(fail(Errc::fenced, "there is no item"));
+  if (!state_) return done(fail(Errc::fenced, "the work item handle is empty"));
   run<Guard>(
       state_->loop, wait,
       [item = state_->item, ttl](core::Call call) { return core::WorkQueue::detach(item, ttl, std::move(call)); }, std::move(done));
 }
 Result<Guard> WorkItem::detach(std::chrono::milliseconds ttl, Wait wait) {
-  if (!state_) return fail(Errc::fenced, "there is no item");
+  if (!state_) return fail(Errc::fenced, "the work item handle is empty");
   return blocking<Guard>(*state_->loop, [&](auto done) { detach(std::move(done), ttl, wait); });
 }
 

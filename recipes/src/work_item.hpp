@@ -4,7 +4,7 @@
 
 #include "conclave/recipes/work_queue.hpp"
 #include "conclave/recipes_core/work_queue.hpp"
-#include "run.hpp"
+#include "conclave/recipes/own/run.hpp"
 
 namespace conclave::recipes {
 

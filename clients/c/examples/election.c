@@ -15,7 +15,7 @@ static void on_leader(void* user, const conclave_error* error, const conclave_le
 }
 static void step_down(void* user) {
   (void)user;
-  puts("no renewal for half a TTL: step down in time");
+  puts("the lease was not renewed for half its TTL: prepare to step down");
 }
 
 int main(int count, char** words) {
@@ -44,7 +44,7 @@ int main(int count, char** words) {
     return fail(&error);
   const conclave_code late =
       conclave_put(client, conclave_text("dispatcher/state"), conclave_text("2"), &guarded, 5000, NULL, &error);
-  printf("a former leader is %s\n", late == CONCLAVE_FENCED ? "fenced" : "not kept out");
+  printf("a former leader is %s\n", late == CONCLAVE_FENCED ? "fenced" : "not fenced");
 
   conclave_observation_free(observation); /* nothing is told any more */
   conclave_leadership_free(leadership);

@@ -4,7 +4,7 @@
 
 static void on_lost(void* user) {
   (void)user;
-  puts("the lock is lost: stop what depends on it");
+  puts("the lock is lost: stop the work that depends on it");
 }
 
 /* Writes under the lock; the servers refuse it once the lock is not ours any more. */

@@ -31,11 +31,11 @@ int main(int count, char** words) {
   if (conclave_reboot_lock_acquire(before, "a new kernel", 0, 10000, NULL, &slot, &error)) return fail(&error);
   printf("%s may reboot: %s\n", slot->machine, slot->reason);
   const conclave_code waited = conclave_reboot_lock_acquire(other, "me too", 0, 100, NULL, &none, &error);
-  printf("m2 %s\n", waited == CONCLAVE_OK ? "may as well" : "has to wait");
+  printf("m2 %s\n", waited == CONCLAVE_OK ? "may reboot too" : "has to wait");
   const conclave_code early = conclave_reboot_lock_release(before, 5000, &error);
-  printf("giving it back without a reboot: %s\n", early == CONCLAVE_OK ? "done" : "refused");
+  printf("release without a reboot: %s\n", early == CONCLAVE_OK ? "done" : "refused");
   if (conclave_reboot_lock_release(after, 5000, &error)) return fail(&error);
-  puts("after the reboot: given back");
+  puts("after the reboot: released");
 
   conclave_reboot_slot_free(slot);
   conclave_reboot_lock_free(before);

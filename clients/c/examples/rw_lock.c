@@ -21,12 +21,12 @@ int main(int count, char** words) {
       conclave_rw_lock_take(catalogue, CONCLAVE_RW_READ, 10000, NULL, &another, &error))
     return fail(&error);
   const conclave_code code = conclave_rw_lock_try_take(catalogue, CONCLAVE_RW_WRITE, 5000, &writer, &error);
-  printf("two read, a writer %s\n", code == CONCLAVE_HELD ? "has to wait" : "writes beside them");
+  printf("two readers hold the lock, a writer %s\n", code == CONCLAVE_HELD ? "has to wait" : "writes at the same time");
 
   conclave_hold_free(one); /* gives it back, without waiting */
   conclave_hold_free(another);
   if (conclave_rw_lock_take(catalogue, CONCLAVE_RW_WRITE, 10000, NULL, &writer, &error)) return fail(&error);
-  puts("it writes");
+  puts("the writer holds the lock");
 
   conclave_hold_free(writer);
   conclave_rw_lock_free(catalogue);

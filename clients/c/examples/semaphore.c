@@ -23,7 +23,7 @@ int main(int count, char** words) {
       conclave_semaphore_acquire(downloads, 2, 10000, NULL, &large, &error))
     return fail(&error);
   const conclave_code code = conclave_semaphore_try_acquire(downloads, 1, 5000, &more, &error);
-  printf("three of three: %s\n", code == CONCLAVE_HELD ? "no room" : "one more");
+  printf("three of three: %s\n", code == CONCLAVE_HELD ? "no permit left" : "one more");
 
   /* Nobody is thrown out when there are fewer; nobody is let in before there is room again. */
   conclave_line* line = NULL;

@@ -16,8 +16,8 @@ std::string needed(Arguments& in, const char* text, const char* otherwise) {
 }
 
 decltype(AccessChange::body) change_of(Arguments& in, const conclave_access& from) {
-  const auto user = [&] { return needed(in, from.user, "the change names no user"); };
-  const auto role = [&] { return needed(in, from.role, "the change names no role"); };
+  const auto user = [&] { return needed(in, from.user, "the access change needs a user name"); };
+  const auto role = [&] { return needed(in, from.role, "the access change needs a role name"); };
   const auto prefix = [&] { return in.bytes(from.prefix, "the prefix"); };
   switch (from.verb) {
     case CONCLAVE_ACCESS_ENABLE: return AccessChange::Enable{};
@@ -26,7 +26,7 @@ decltype(AccessChange::body) change_of(Arguments& in, const conclave_access& fro
       return AccessChange::UserAdd{user(), from.password == nullptr ? std::nullopt : std::optional<std::string>(from.password)};
     case CONCLAVE_ACCESS_USER_REMOVE: return AccessChange::UserRemove{user()};
     case CONCLAVE_ACCESS_USER_PASSWORD:
-      return AccessChange::UserPassword{user(), needed(in, from.password, "the change has no password")};
+      return AccessChange::UserPassword{user(), needed(in, from.password, "the access change needs a password")};
     case CONCLAVE_ACCESS_USER_GRANT: return AccessChange::UserGrant{user(), role()};
     case CONCLAVE_ACCESS_USER_REVOKE: return AccessChange::UserRevoke{user(), role()};
     case CONCLAVE_ACCESS_USER_HOME: return AccessChange::UserHome{user(), prefix()};
@@ -34,7 +34,8 @@ decltype(AccessChange::body) change_of(Arguments& in, const conclave_access& fro
     case CONCLAVE_ACCESS_ROLE_ADD: return AccessChange::RoleAdd{role()};
     case CONCLAVE_ACCESS_ROLE_REMOVE: return AccessChange::RoleRemove{role()};
     case CONCLAVE_ACCESS_ROLE_GRANT: {
-      const auto permission = in.choice<Permission>(from.permission, CONCLAVE_PERMISSION_READ_WRITE, "an unknown permission");
+      const auto permission = in.choice<Permission>(from.permission, CONCLAVE_PERMISSION_READ_WRITE,
+                                                    "permission is not a valid CONCLAVE_PERMISSION_* value");
       return AccessChange::RoleGrant{role(), {in.keys(from.keys), permission}};
     }
     case CONCLAVE_ACCESS_ROLE_REVOKE: return AccessChange::RoleRevoke{role(), in.keys(from.keys)};
@@ -42,7 +43,7 @@ decltype(AccessChange::body) change_of(Arguments& in, const conclave_access& fro
       return AccessChange::QuotaSet{{prefix(), from.bytes_max, from.keys_max, from.leases_max, from.watches_max}};
     case CONCLAVE_ACCESS_QUOTA_REMOVE: return AccessChange::QuotaRemove{prefix()};
   }
-  in.require(false, "an unknown change of the rules");
+  in.require(false, "the kind of access change is not valid");
   return {};
 }
 

@@ -8,7 +8,7 @@ void Arguments::refuse(Errc code, std::string why) {
 
 std::string Arguments::bytes(conclave_bytes from, const char* name) {
   if (from.data == nullptr) {
-    if (from.size != 0) refuse(Errc::invalid_argument, std::string(name) + " is NULL and has a size");
+    if (from.size != 0) refuse(Errc::invalid_argument, std::string(name) + " is NULL but its size is not 0");
     return {};
   }
   return {static_cast<const char*>(from.data), from.size};
@@ -16,7 +16,7 @@ std::string Arguments::bytes(conclave_bytes from, const char* name) {
 
 Keys Arguments::keys(const conclave_keys& from) {
   Keys to;
-  to.kind = choice<Keys::Kind>(from.kind, CONCLAVE_KEYS_FROM, "an unknown kind of keys");
+  to.kind = choice<Keys::Kind>(from.kind, CONCLAVE_KEYS_FROM, "keys.kind is not a valid CONCLAVE_KEYS_* value");
   to.begin = bytes(from.begin, "the key");
   if (to.kind == Keys::Kind::range) to.end = bytes(from.end, "the end of the range");
   return to;
@@ -31,7 +31,7 @@ Guard Arguments::guard(const conclave_guard* from) {
 
 std::vector<Guard> Arguments::guards(const conclave_guard* from, std::size_t size) {
   std::vector<Guard> to;
-  require(from != nullptr || size == 0, "guards is NULL and has a size");
+  require(from != nullptr || size == 0, "guards is NULL but its size is not 0");
   for (std::size_t i = 0; from != nullptr && i < size; ++i)
     to.push_back({LeaseId(from[i].lease), bytes(from[i].key, "the key of a guard"), Revision(from[i].create_revision)});
   return to;
@@ -51,7 +51,8 @@ void Arguments::copy_options(void* to, std::size_t size, const void* from) {
   std::memcpy(to, from, std::min(size, given));
   const auto* bytes = static_cast<const unsigned char*>(from);
   for (std::size_t i = size; i < given; ++i)
-    if (bytes[i] != 0) return refuse(Errc::unsupported, "an option that this version of the library does not know");
+    if (bytes[i] != 0)
+      return refuse(Errc::unsupported, "an option is set that this version of libconclave does not support; upgrade the library");
 }
 
 }  // namespace conclave::c

@@ -46,7 +46,7 @@ std::function<void(const ClientNews&)> teller_of(const conclave_client_options& 
 ClientOptions client_options(Arguments& in, const conclave_client_options* given) {
   const conclave_client_options from = in.options(given);
   const auto millis = [&](std::int64_t value, std::chrono::milliseconds otherwise) {
-    in.require(value >= 0, "a time of the client's options is negative");
+    in.require(value >= 0, "a timeout or TTL in the client options is negative");
     return value > 0 ? std::chrono::milliseconds(value) : otherwise;
   };
   ClientOptions to;
@@ -71,11 +71,11 @@ ClientOptions client_options(Arguments& in, const conclave_client_options* given
 Result<std::unique_ptr<conclave_reply>> reply_of(Result<Reply> reply) {
   if (!reply) return fail(std::move(reply.error()));
   if (std::holds_alternative<AppliedEarlier>(reply->body))
-    return fail(Errc::outcome_forgotten, "applied once at revision " + to_string(reply->header.revision) + "; read again");
+    return fail(response_as<Acknowledged>(std::move(reply)).error());
   try {
     return std::make_unique<conclave_reply>(std::move(*reply));
   } catch (const std::bad_alloc&) {
-    return fail(Errc::unknown_outcome, "no memory for the answer");
+    return fail(Errc::unknown_outcome, "out of memory while reading the response");
   }
 }
 
@@ -96,8 +96,9 @@ conclave_code open(const conclave_client_options* options, conclave_client** cli
 
 std::optional<Error> refusal(const conclave_client* client, bool blocking) {
   const auto loop = client->client.loop();
-  if (client->home.is_left()) return loop->why_closed();
-  if (blocking && (InCallback::of(client) || loop->is_this_thread())) return Error{would_deadlock, "a blocking call in a callback"};
+  if (client->forks.in_child()) return loop->why_closed();
+  if (blocking && (InCallback::of(client) || loop->is_this_thread()))
+    return Error{would_deadlock, "cannot make a blocking call from a callback; use the _async form"};
   return std::nullopt;
 }
 
@@ -145,7 +146,7 @@ conclave_code conclave_client_open(const conclave_client_options* options, concl
 }
 
 conclave_code conclave_client_free(conclave_client* client) {
-  if (client == nullptr || client->home.is_left()) return CONCLAVE_OK;
+  if (client == nullptr || client->forks.in_child()) return CONCLAVE_OK;
   if (conclave::c::refusal(client, true)) return CONCLAVE_WOULD_DEADLOCK;
   client->handles->end_all();
   delete client;

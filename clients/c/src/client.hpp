@@ -15,7 +15,7 @@ struct conclave_client {
   conclave_client(conclave::Client opened, std::chrono::milliseconds timeout)
       : handles(std::make_shared<conclave::c::Handles>(this)), request_timeout(timeout), client(std::move(opened)) {}
 
-  conclave::HomeProcess home;
+  conclave::ForkDetector forks;
   std::shared_ptr<conclave::c::Handles> handles;
   std::chrono::milliseconds request_timeout;
   conclave::Client client;  ///< last, so that it goes first: its callbacks use the rest

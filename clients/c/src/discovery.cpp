@@ -19,7 +19,7 @@ static_assert(static_cast<int>(recipes::PickBy::weight) == CONCLAVE_PICK_BY_WEIG
 recipes::DiscoveryOptions options_of(Arguments& in, const conclave_discovery_options& from) {
   in.require(from.confirm_every_ms >= 0, "confirm_every_ms is negative");
   recipes::DiscoveryOptions to;
-  to.pick_by = in.choice<recipes::PickBy>(from.pick_by, CONCLAVE_PICK_BY_WEIGHT, "an unknown way to choose");
+  to.pick_by = in.choice<recipes::PickBy>(from.pick_by, CONCLAVE_PICK_BY_WEIGHT, "pick_by is not a valid CONCLAVE_PICK_* value");
   to.tag = Arguments::text(from.tag);
   to.confirm_every = std::chrono::milliseconds(from.confirm_every_ms);
   return to;
@@ -60,7 +60,7 @@ conclave_code pick(conclave_discovery* discovery, conclave_instance** instance, 
   in.require(instance != nullptr, "the out parameter is NULL");
   if (in.error()) return report(error, *in.error());
   auto picked = discovery->recipe.pick();
-  if (!picked) return report(error, Error{Errc::key_not_found, "no instance is up"});
+  if (!picked) return report(error, Error{Errc::key_not_found, "the service has no healthy instance"});
   *instance = new OwnedInstance(std::move(*picked));
   return report_success(error);
 }

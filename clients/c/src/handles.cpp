@@ -10,7 +10,7 @@ InCallback::~InCallback() { running_callback_of = outer_; }
 bool InCallback::of(const conclave_client* client) { return running_callback_of == client && client != nullptr; }
 
 void Body::end(const conclave_client* client) {
-  if (is_left()) return;
+  if (in_child()) return;
   if (!ending_.exchange(true)) {
     on_end();
     ended_ = true;

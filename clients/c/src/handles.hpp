@@ -5,7 +5,7 @@
 #include <mutex>
 #include <set>
 
-#include "conclave/home_process.hpp"
+#include "conclave/fork_detector.hpp"
 
 struct conclave_client;
 
@@ -34,14 +34,14 @@ class Body {
   /// return earlier, for that thread runs no callback meanwhile.
   void end(const conclave_client* client);
   /// This is a forked child, and it is the parent's.
-  [[nodiscard]] bool is_left() const { return home_.is_left(); }
+  [[nodiscard]] bool in_child() const { return forks_.in_child(); }
 
  protected:
   /// No callback may run after it. Called once.
   virtual void on_end() = 0;
 
  private:
-  const HomeProcess home_;
+  const ForkDetector forks_;
   std::atomic<bool> ending_{false};
   std::atomic<bool> ended_{false};
 };
@@ -72,7 +72,7 @@ struct Handle {
   std::shared_ptr<T> body;
 
   void free() {
-    if (body->is_left()) return;  // threads that are not here may have been changing it
+    if (body->in_child()) return;  // threads that are not here may have been changing it
     handles->remove(body);
     delete this;
   }

@@ -35,7 +35,7 @@ recipes::ServiceInstance instance_of(Arguments& in, const conclave_instance_opti
   for (std::size_t i = 0; i < from.tags_size; ++i) to.tags.push_back(Arguments::text(from.tags[i]));
   for (std::size_t i = 0; i < from.meta_size; ++i) {
     const auto [entry, is_new] = to.meta.emplace(Arguments::text(from.meta[i].name), Arguments::text(from.meta[i].value));
-    in.require(is_new, "a name of meta comes twice");
+    in.require(is_new, "meta has a duplicate name");
   }
   return to;
 }

@@ -11,7 +11,7 @@ using Done = std::function<void(Result<void>)>;
 auto acknowledge_of(conclave_item* item, const conclave_txn* with) {
   return [=](Arguments& in) {
     const bool plain = with == nullptr || (with->txn.compares.empty() && with->txn.failure.empty());
-    in.require(plain, "what happens with an acknowledgement has no conditions and no ELSE branch");
+    in.require(plain, "the transaction of an acknowledgement must have no conditions and no ELSE branch");
     return [item, operations = with == nullptr ? std::vector<Op>() : with->txn.success](const Wait& wait, Done done) {
       item->thing.acknowledge(std::move(done), operations, wait);
     };

@@ -20,7 +20,7 @@ struct ToItem {
     return std::make_unique<conclave_item>(operations, std::move(item));
   }
   [[nodiscard]] Made operator()(const Operations& operations, std::optional<recipes::WorkItem> item) const {
-    if (!item) return fail(held, "no item waits");
+    if (!item) return fail(held, "the queue has no ready item");
     return std::make_unique<conclave_item>(operations, std::move(*item));
   }
 };

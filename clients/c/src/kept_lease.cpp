@@ -22,25 +22,27 @@ class KeptLease final : public Body, public std::enable_shared_from_this<KeptLea
   void keep(const LeaseGranted& granted, Instant sent) {
     id_ = granted.id;
     ttl_ = granted.ttl;
-    loop_->keep_lease(id_, ttl_, sent, until_, [self = shared_from_this()](client::LeaseHealth health) { self->tell(health); });
+    observer_.on_deadline = [this](Instant until) { until_ = until.time_since_epoch().count(); };
+    observer_.on_health = [this](client::LeaseHealth health) { tell(health); };
+    loop_->keep_alive(id_, ttl_, sent, {shared_from_this(), &observer_});
   }
   /// Stops renewing. Whether it did, rather than somebody before.
   bool let_go() {
     if (gone_.exchange(true)) return false;
-    loop_->post([loop = loop_, id = id_] { loop->drop_lease(id); });
+    loop_->post([loop = loop_, id = id_] { loop->forget_lease(id); });
     return true;
   }
   [[nodiscard]] LeaseId id() const { return id_; }
   [[nodiscard]] std::int64_t ttl() const { return ttl_.count(); }
   [[nodiscard]] std::int64_t certain_for() const {
     if (gone_ || loop_->is_closed()) return -1;
-    const Duration left = Instant(Duration(until_->load())) - loop_->time();
+    const Duration left = Instant(Duration(until_.load())) - loop_->now();
     return left.count() <= 0 ? -1 : std::chrono::floor<std::chrono::milliseconds>(left).count();
   }
 
  private:
   void tell(client::LeaseHealth health) {
-    if (health == client::LeaseHealth::lost && !gone_.exchange(true)) loop_->drop_lease(id_);
+    if (health == client::LeaseHealth::lost && !gone_.exchange(true)) loop_->forget_lease(id_);
     if (on_state_ != nullptr) gate_.pass([&] { on_state_(user_, static_cast<conclave_lease_state>(health)); });
   }
   void on_end() override {
@@ -48,7 +50,7 @@ class KeptLease final : public Body, public std::enable_shared_from_this<KeptLea
     if (!let_go()) return;
     loop_->post([loop = loop_, id = id_] {
       constexpr Duration patience = seconds(5);
-      loop->ask(Write{Write::LeaseRevoke{id}, {}}, loop->time() + patience, [](const Result<Reply>&) {});
+      loop->submit(Write{Write::LeaseRevoke{id}, {}}, loop->now() + patience, [](const Result<Reply>&) {});
     });
   }
 
@@ -58,7 +60,8 @@ class KeptLease final : public Body, public std::enable_shared_from_this<KeptLea
   void* const user_;
   LeaseId id_;  ///< this and the next are set before the program has the handle
   std::chrono::milliseconds ttl_{};
-  std::shared_ptr<std::atomic<std::int64_t>> until_ = std::make_shared<std::atomic<std::int64_t>>(0);
+  client::LeaseObserver observer_;
+  std::atomic<std::int64_t> until_{0};
   std::atomic<bool> gone_{false};  ///< lost, or not renewed any more
 };
 
@@ -84,7 +87,7 @@ std::optional<Opening> opening(Arguments& in, conclave_client* client, std::int6
                                std::int64_t timeout_ms) {
   in.require(client != nullptr, "client is NULL");
   const conclave_lease_options options = in.options(given);
-  in.require(options.id == 0, "the id of a lease that is kept is the server's choice");
+  in.require(options.id == 0, "options.id must be 0: the server chooses the id of a lease that is kept alive");
   const auto timeout = in.timeout(timeout_ms);
   if (in.error()) return std::nullopt;
   return Opening{client,
@@ -105,9 +108,9 @@ Result<std::unique_ptr<conclave_lease>> take(const Opening& opening, Instant sen
 bool start(Opening opening, Opened done) {
   const auto loop = opening.client->client.loop();
   return loop->post([loop = loop.get(), opening = std::move(opening), done = std::move(done)] {
-    const Instant sent = loop->time();
-    loop->ask(Write{opening.grant, {}}, sent + opening.timeout,
-              [opening, sent, done](Result<Reply> reply) { done(take(opening, sent, std::move(reply))); });
+    const Instant sent = loop->now();
+    loop->submit(Write{opening.grant, {}}, sent + opening.timeout,
+                 [opening, sent, done](Result<Reply> reply) { done(take(opening, sent, std::move(reply))); });
   });
 }
 

@@ -24,7 +24,7 @@ RangeOp range_op(Arguments& in, const conclave_keys& keys, const conclave_range_
   op.limit_bytes = options.limit_bytes;
   op.keys_only = options.keys_only;
   op.count_only = options.count_only;
-  op.sort_target = in.choice<SortTarget>(options.sort, CONCLAVE_SORT_VALUE, "an unknown order");
+  op.sort_target = in.choice<SortTarget>(options.sort, CONCLAVE_SORT_VALUE, "sort is not a valid CONCLAVE_SORT_* value");
   op.sort_order = options.descending ? SortOrder::descending : SortOrder::ascending;
   op.min_mod = Revision(options.min_mod);
   op.max_mod = Revision(options.max_mod);
@@ -47,9 +47,10 @@ Request put_request(Arguments& in, conclave_bytes key, conclave_bytes value, con
 Request range_request(Arguments& in, const conclave_keys& keys, const conclave_range_options* given) {
   const conclave_range_options options = in.options(given);
   in.require(options.age_ms >= 0, "age_ms is negative");
-  return Read{
-      range_op(in, keys, options), in.choice<Consistency>(options.consistency, CONCLAVE_AT_MOST_OLD, "an unknown consistency"),
-      Revision(options.at_least), std::chrono::milliseconds(options.age_ms), in.guards(options.guards, options.guards_size)};
+  return Read{range_op(in, keys, options),
+              in.choice<Consistency>(options.consistency, CONCLAVE_AT_MOST_OLD, "consistency is not a valid consistency level"),
+              Revision(options.at_least), std::chrono::milliseconds(options.age_ms),
+              in.guards(options.guards, options.guards_size)};
 }
 
 Request delete_request(Arguments& in, const conclave_keys& keys, const conclave_delete_options* given) {

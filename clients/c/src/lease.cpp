@@ -14,7 +14,7 @@ namespace {
 
 Request grant(Arguments& in, std::int64_t ttl_ms, const conclave_lease_options* given) {
   const conclave_lease_options options = in.options(given);
-  in.require(options.on_state == nullptr, "on_state of a lease that nobody keeps");
+  in.require(options.on_state == nullptr, "on_state must be NULL for a lease that is not kept alive; use conclave_lease_open");
   return Write{Write::LeaseGrant{LeaseId(options.id), std::chrono::milliseconds(ttl_ms), Arguments::text(options.owner),
                                  Arguments::text(options.note)},
                {}};
@@ -23,7 +23,7 @@ Request grant(Arguments& in, std::int64_t ttl_ms, const conclave_lease_options* 
 Request revoke(conclave_lease_id id) { return Write{Write::LeaseRevoke{LeaseId(id)}, {}}; }
 
 Request renew(Arguments& in, const conclave_lease_id* ids, std::size_t size) {
-  in.require(ids != nullptr || size == 0, "ids is NULL and has a size");
+  in.require(ids != nullptr || size == 0, "ids is NULL but its size is not 0");
   Write::LeaseRenew body;
   for (std::size_t i = 0; ids != nullptr && i < size; ++i) body.ids.emplace_back(ids[i]);
   return Write{std::move(body), {}};

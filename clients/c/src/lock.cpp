@@ -33,7 +33,7 @@ auto holders_of(Handle* lock) {
 }
 
 void check(Arguments& in, conclave_rw_mode mode) {
-  in.require(mode == CONCLAVE_RW_READ || mode == CONCLAVE_RW_WRITE, "an unknown mode");
+  in.require(mode == CONCLAVE_RW_READ || mode == CONCLAVE_RW_WRITE, "mode must be CONCLAVE_RW_READ or CONCLAVE_RW_WRITE");
 }
 auto take_of(conclave_rw_lock* lock, conclave_rw_mode mode) {
   return [lock, mode](Arguments& in) {

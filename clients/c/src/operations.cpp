@@ -45,7 +45,7 @@ void Operations::on_loop(std::function<void()> work, bool wait_for_it) {
 }
 
 void Operations::end() {
-  if (home_.is_left()) return;
+  if (forks_.in_child()) return;
   std::map<Number, std::shared_ptr<Operation>> left;
   {
     const std::lock_guard lock(mutex_);
@@ -70,7 +70,7 @@ std::optional<Error> Attempt::refusal(bool blocking) const {
   if (in.error()) return in.error();
   if (operations_->loop()->is_closed()) return operations_->loop()->why_closed();
   if (blocking && (InCallback::of(operations_->client()) || operations_->loop()->is_this_thread()))
-    return Error{would_deadlock, "a blocking call in a callback"};
+    return Error{would_deadlock, "cannot make a blocking call from a callback; use the _async form"};
   return std::nullopt;
 }
 

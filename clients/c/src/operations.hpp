@@ -64,7 +64,7 @@ class Operations : public std::enable_shared_from_this<Operations> {
   /// Runs it on the client's thread: at once if this is it, or if there is none any more.
   void on_loop(std::function<void()> work, bool wait_for_it);
 
-  const HomeProcess home_;
+  const ForkDetector forks_;
   const conclave_client* const client_;  ///< only compared
   const std::shared_ptr<ClientLoop> loop_;
   const std::chrono::milliseconds default_timeout_;

@@ -89,7 +89,7 @@ auto count_of(conclave_queue* queue) {
 }
 auto list_of(conclave_queue* queue, conclave_item_state state, const char* from) {
   return [=](Arguments& in) {
-    return [queue, wanted = in.choice<recipes::ItemState>(state, CONCLAVE_ITEM_DEAD, "an unknown state"),
+    return [queue, wanted = in.choice<recipes::ItemState>(state, CONCLAVE_ITEM_DEAD, "state is not a valid CONCLAVE_ITEM_* value"),
             from = Arguments::text(from)](const Wait& wait, std::function<void(Result<QueuePage>)> done) {
       queue->recipe.list(std::move(done), wanted, from, wait);
     };
@@ -107,7 +107,7 @@ auto dispose_of(conclave_queue* queue, const char* id, Dispose dispose) {
     return [queue, name = Arguments::text(id), dispose](const Wait& wait, Done done) {
       const auto told = [done = std::move(done)](const Result<bool>& there) {
         if (!there) return done(fail(there.error()));
-        done(*there ? Result<void>() : fail(Errc::key_not_found, "no item with this id is dead"));
+        done(*there ? Result<void>() : fail(Errc::key_not_found, "there is no dead item with this id"));
       };
       (queue->recipe.*dispose)(told, name, wait);
     };
@@ -118,7 +118,7 @@ auto dispose_of(conclave_queue* queue, const char* id, Dispose dispose) {
 template <class T, class How>
 auto into_struct(const T* to, How how) {
   return [to, how](Arguments& in) {
-    in.require(to == nullptr || to->struct_size >= sizeof(std::size_t), "a struct_size is not set");
+    in.require(to == nullptr || to->struct_size >= sizeof(std::size_t), "struct_size of the output struct is not set");
     return begin_of(in, how);
   };
 }

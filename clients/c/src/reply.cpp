@@ -97,6 +97,9 @@ struct Fill {
   void operator()(const Compacted&) const { to.kind = CONCLAVE_REPLY_ACKNOWLEDGED; }
   void operator()(const AppliedEarlier&) const { to.kind = CONCLAVE_REPLY_ACKNOWLEDGED; }
   void operator()(const Acknowledged&) const { to.kind = CONCLAVE_REPLY_ACKNOWLEDGED; }
+  // The C library has no call that requests these two.
+  void operator()(const SnapshotChunk&) const { to.kind = CONCLAVE_REPLY_ACKNOWLEDGED; }
+  void operator()(const RevisionTimePage&) const { to.kind = CONCLAVE_REPLY_ACKNOWLEDGED; }
 };
 
 }  // namespace

@@ -22,7 +22,7 @@ void add(conclave_txn* txn, Arguments& in, Compare compare) {
 }
 
 void add(conclave_txn* txn, Arguments& in, conclave_branch branch, Op op) {
-  in.require(branch == CONCLAVE_THEN || branch == CONCLAVE_ELSE, "an unknown branch");
+  in.require(branch == CONCLAVE_THEN || branch == CONCLAVE_ELSE, "branch must be CONCLAVE_THEN or CONCLAVE_ELSE");
   if (in.error()) return;
   (branch == CONCLAVE_THEN ? txn->txn.success : txn->txn.failure).push_back(std::move(op));
 }
@@ -34,7 +34,8 @@ Request commit_request(Arguments& in, const conclave_txn* txn, const conclave_tx
   Txn copy = txn == nullptr ? Txn{} : txn->txn;
   auto guards = in.guards(options.guards, options.guards_size);
   if (!options.read_only) return Write{std::move(copy), std::move(guards)};
-  return Read{std::move(copy), in.choice<Consistency>(options.consistency, CONCLAVE_AT_MOST_OLD, "an unknown consistency"),
+  return Read{std::move(copy),
+              in.choice<Consistency>(options.consistency, CONCLAVE_AT_MOST_OLD, "consistency is not a valid consistency level"),
               Revision(options.at_least), std::chrono::milliseconds(options.age_ms), std::move(guards)};
 }
 
@@ -56,8 +57,8 @@ conclave_code conclave_txn_compare(conclave_txn* txn, conclave_keys keys, concla
   return build(txn, [&](Arguments& in) {
     Compare compare;
     compare.keys = in.keys(keys);
-    compare.target = in.choice<Compare::Target>(target, CONCLAVE_COMPARE_EXISTENCE, "an unknown target of a condition");
-    compare.relation = in.choice<Compare::Relation>(relation, CONCLAVE_GREATER, "an unknown relation");
+    compare.target = in.choice<Compare::Target>(target, CONCLAVE_COMPARE_EXISTENCE, "target is not a valid CONCLAVE_COMPARE_* value");
+    compare.relation = in.choice<Compare::Relation>(relation, CONCLAVE_GREATER, "relation is not a valid comparison operator");
     compare.number = number;
     compare.value = in.bytes(value, "the value of a condition");
     conclave::c::add(txn, in, std::move(compare));
@@ -89,7 +90,7 @@ conclave_code conclave_txn_put(conclave_txn* txn, conclave_branch branch, concla
                                const conclave_put_options* options) {
   return build(txn, [&](Arguments& in) {
     const conclave_put_options known = in.options(options);
-    in.require(known.guards_size == 0, "guards belong to the whole transaction");
+    in.require(known.guards_size == 0, "an operation in a transaction cannot have guards; set them on the transaction");
     conclave::c::add(txn, in, branch, conclave::c::put_op(in, key, value, known));
   });
 }
@@ -97,7 +98,7 @@ conclave_code conclave_txn_range(conclave_txn* txn, conclave_branch branch, conc
                                  const conclave_range_options* options) {
   return build(txn, [&](Arguments& in) {
     const conclave_range_options known = in.options(options);
-    in.require(known.guards_size == 0, "guards belong to the whole transaction");
+    in.require(known.guards_size == 0, "an operation in a transaction cannot have guards; set them on the transaction");
     conclave::c::add(txn, in, branch, conclave::c::range_op(in, keys, known));
   });
 }
@@ -105,7 +106,7 @@ conclave_code conclave_txn_delete(conclave_txn* txn, conclave_branch branch, con
                                   const conclave_delete_options* options) {
   return build(txn, [&](Arguments& in) {
     const conclave_delete_options known = in.options(options);
-    in.require(known.guards_size == 0, "guards belong to the whole transaction");
+    in.require(known.guards_size == 0, "an operation in a transaction cannot have guards; set them on the transaction");
     conclave::c::add(txn, in, branch, conclave::c::delete_op(in, keys, known));
   });
 }

@@ -104,7 +104,8 @@ Result<std::unique_ptr<conclave_notice>> RunningWatch::next(std::optional<std::c
   std::unique_lock lock(mutex_);
   resume_if_drained(lock);
   const auto something = [&] { return !notices_.empty() || over_; };
-  if (!changed_.wait_for(lock, patience.value_or(patience_), something)) return fail(Errc::timeout, "no notice yet");
+  if (!changed_.wait_for(lock, patience.value_or(patience_), something))
+    return fail(Errc::timeout, "no watch notification arrived before the timeout");
   if (notices_.empty()) return fail(Errc::shutting_down, "the watch has ended");
   auto notice = std::make_unique<conclave_notice>(notices_.front());
   notices_.pop_front();
@@ -166,12 +167,12 @@ conclave_code next(conclave_watch* watch, std::int64_t timeout_ms, conclave_noti
   Arguments in;
   in.require(watch != nullptr, "watch is NULL");
   in.require(notice != nullptr, "notice is NULL");
-  in.require(watch == nullptr || !watch->body->tells(), "the watch has a callback");
+  in.require(watch == nullptr || !watch->body->tells(), "cannot poll a watch that has a callback");
   const auto timeout = in.timeout(timeout_ms);
   if (in.error()) return report(error, *in.error());
-  if (watch->body->is_left()) return report(error, Error{Errc::shutting_down, made_by_parent});
+  if (watch->body->in_child()) return report(error, Error{Errc::shutting_down, made_by_parent});
   if (timeout_ms != 0 && InCallback::of(watch->body->client()))
-    return report(error, Error{would_deadlock, "a blocking call in a callback"});
+    return report(error, Error{would_deadlock, "cannot make a blocking call from a callback; use the _async form"});
   auto got = watch->body->next(timeout);
   if (!got) return report(error, got.error());
   *notice = got->release();
@@ -192,7 +193,7 @@ conclave_code conclave_watch_open(conclave_client* client, conclave_keys keys, c
 conclave_code conclave_watch_turn(conclave_client* client, conclave_bytes prefix, conclave_bytes own_key, uint64_t places,
                                   const conclave_watch_options* options, conclave_watch** watch, conclave_error* error) {
   return conclave::c::open(client, options, watch, error, [&](conclave::c::Arguments& in, const conclave_watch_options&) {
-    return conclave::TurnOptions{in.bytes(prefix, "the prefix"), in.bytes(own_key, "the own key"), places};
+    return conclave::TurnOptions{in.bytes(prefix, "the prefix"), in.bytes(own_key, "own_key"), places};
   });
 }
 void conclave_watch_free(conclave_watch* watch) {

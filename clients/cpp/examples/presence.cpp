@@ -10,7 +10,7 @@ int main(int count, char** words) {
 
   // The key goes when the lease does: at the end of this program, or ten seconds after it died.
   auto lease = client->lease(10s, {.owner = "presence"}, [](conclave::LeaseState state) {
-    if (state == conclave::LeaseState::lost) std::puts("the lease is lost: others may think that we are gone");
+    if (state == conclave::LeaseState::lost) std::puts("the lease is lost: other clients may consider this one gone");
   });
   if (!lease) return std::fprintf(stderr, "%s\n", lease.error().message().c_str()), 1;
   auto here = client->put("present/me", "on this machine", {.lease = lease->id()});

@@ -103,7 +103,7 @@ std::string Channel::text_of(const asio::error_code& error) {
   if (secure_ && error.category() == asio::error::get_ssl_category())
     return net::tls_failure(secure_->native_handle(), static_cast<unsigned int>(error.value()));
   if (secure_ && !ready_ && (error == asio::ssl::error::stream_truncated || error == asio::error::eof))
-    return "the other side ended the connection: perhaps it does not speak TLS at this port";
+    return "the peer closed the connection; perhaps it does not use TLS on this port";
   return error.message();
 }
 

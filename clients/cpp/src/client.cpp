@@ -4,7 +4,6 @@
 
 #include "client_impl.hpp"
 #include "conclave/credentials.hpp"
-#include "tls_setup.hpp"
 
 namespace conclave {
 namespace {
@@ -12,20 +11,35 @@ namespace {
 Result<void> validate_login(const ClientOptions& options) {
   const bool has_file = !options.password_file.empty();
   if (options.user.empty() && (has_file || !options.password.empty()))
-    return fail(Errc::invalid_argument, "a password is given without a user");
-  if (has_file && !options.password.empty()) return fail(Errc::invalid_argument, "a password is given twice, once in a file");
+    return fail(Errc::invalid_argument, "a password is set but no user name");
+  if (has_file && !options.password.empty()) return fail(Errc::invalid_argument, "set either a password or a password file, not both");
   if (!has_file) return {};
   const auto readable = read_password(options.password_file);
   return readable ? Result<void>() : fail(readable.error());
 }
 
 Result<void> validate(const ClientOptions& options) {
-  if (options.endpoints.empty()) return fail(Errc::invalid_argument, "no endpoints are given");
+  if (options.endpoints.empty()) return fail(Errc::invalid_argument, "no endpoints are configured");
   for (const std::string& endpoint : options.endpoints)
     if (const auto parts = client::split_endpoint(endpoint); !parts) return fail(parts.error());
   if (options.session_ttl < std::chrono::seconds(2)) return fail(Errc::invalid_argument, "session_ttl must be at least 2 s");
-  if (options.name.size() > 256) return fail(Errc::invalid_argument, "the name is longer than 256 bytes");
+  if (options.name.size() > 256) return fail(Errc::invalid_argument, "the client name is longer than 256 bytes");
   return validate_login(options);
+}
+
+/// `reloaded` learns whether changed files could be used.
+Result<std::shared_ptr<client::TlsSetup>> make_tls(const TlsOptions& options, std::function<void(const Result<void>&)> reloaded) {
+  net::TlsSettings settings;
+  settings.cert_file = options.cert_file;
+  settings.key_file = options.key_file;
+  settings.ca_file = options.ca_file;
+  settings.protocols = "\012conclave/1";  // ALPN: a length, then the name
+  settings.verify_mode = SSL_VERIFY_PEER;
+  settings.system_trust = true;
+  settings.reloaded = std::move(reloaded);
+  auto context = net::TlsContext::open(std::move(settings));
+  if (!context) return fail(context.error());
+  return std::make_shared<client::TlsSetup>(client::TlsSetup{std::move(*context), options.server_name});
 }
 
 /// Asks and waits.
@@ -59,7 +73,7 @@ Result<Client> Client::open(ClientOptions options) {
   std::shared_ptr<client::TlsSetup> tls;
   if (options.tls) {
     // Told on the client's thread, where the links are made.
-    auto made = client::make_tls(*options.tls, [tell = options.on_news](const Result<void>& outcome) {
+    auto made = make_tls(*options.tls, [tell = options.on_news](const Result<void>& outcome) {
       if (!outcome && tell) tell({ClientNews::Kind::files_not_read, outcome.error().context});
     });
     if (!made) return fail(made.error());
@@ -81,8 +95,8 @@ Client& Client::operator=(Client&& other) noexcept {
 }
 Client::~Client() {
   if (!impl_) return;
-  if (impl_->runner.home.is_left())
-    HomeProcess::keep(std::move(impl_));
+  if (impl_->runner.forks.in_child())
+    ForkDetector::keep(std::move(impl_));
   else
     impl_->stop();
 }

@@ -19,6 +19,7 @@ client::SessionOptions core_options(const ClientOptions& from) {
   client::SessionOptions to;
   to.endpoints = from.endpoints;
   to.follow_leader = from.follow_leader;
+  to.fail_fast = from.fail_fast;
   to.use_session = from.exactly_once;
   to.session_ttl = from.session_ttl;
   to.owner = from.name;
@@ -45,17 +46,24 @@ Client::Impl::Impl(ClientOptions options_in, std::shared_ptr<client::TlsSetup> t
       io_thread(options.io ? std::exchange(options.io, nullptr) : IoThread::start()),
       io_state(io_thread->state()),
       runner(*io_state) {
-  std::random_device entropy;
-  const std::uint64_t seed = (static_cast<std::uint64_t>(entropy()) << 32) | entropy();
-  core = std::make_unique<client::SessionCore>(core_options(options), Prng(seed), now());
+  core = std::make_unique<client::SessionCore>(core_options(options), Prng(random()), now());
 }
 
 Client::Impl::~Impl() = default;
 
-Instant Client::Impl::now() {
+Instant Client::Impl::now() const {
   timespec time{};
   clock_gettime(CLOCK_BOOTTIME, &time);
   return Instant(std::chrono::seconds(time.tv_sec) + nanoseconds(time.tv_nsec));
+}
+
+std::int64_t Client::Impl::wall_millis() const {
+  return std::chrono::duration_cast<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
+}
+
+std::uint64_t Client::Impl::random() {
+  std::random_device entropy;
+  return (static_cast<std::uint64_t>(entropy()) << 32) | entropy();
 }
 
 void Client::Impl::start() {
@@ -122,7 +130,7 @@ std::future<void> Client::Impl::begin(const std::function<void()>& work) {
 }
 
 bool Client::Impl::run_and_wait(const std::function<void()>& work) {
-  if (runner.home.is_left()) return false;
+  if (runner.forks.in_child()) return false;
   if (runner.is_this_thread()) {
     work();
     return true;
@@ -138,9 +146,9 @@ bool Client::Impl::run_and_wait(const std::function<void()>& work) {
 }
 
 void Client::Impl::execute(Request&& request, std::optional<std::chrono::milliseconds> timeout, Callback&& done) {
-  if (runner.home.is_left()) return done(fail(why_closed()));
+  if (runner.forks.in_child()) return done(fail(why_closed()));
   if (runner.is_this_thread()) {
-    submit(std::move(request), timeout, std::move(done));
+    submit_within(std::move(request), timeout, std::move(done));
     return pump_later();
   }
   {
@@ -163,10 +171,10 @@ void Client::Impl::drain_inbox() {
     const std::lock_guard lock(inbox_mutex);
     taken.swap(inbox);
   }
-  for (Submission& one : taken) submit(std::move(one.request), one.timeout, std::move(one.done));
+  for (Submission& one : taken) submit_within(std::move(one.request), one.timeout, std::move(one.done));
 }
 
-void Client::Impl::submit(Request&& request, std::optional<std::chrono::milliseconds> timeout, Callback&& done) {
+void Client::Impl::submit_within(Request&& request, std::optional<std::chrono::milliseconds> timeout, Callback&& done) {
   const Instant at = now();
   const client::OperationId id = core->submit(std::move(request), at + timeout.value_or(options.request_timeout), at);
   waiting.emplace(id, std::move(done));
@@ -224,8 +232,8 @@ void Client::Impl::carry_out(client::Action& action) {
     }
   } else if (auto* lease = std::get_if<client::LeaseTold>(&action)) {
     if (const auto mine = kept.find(lease->lease); mine != kept.end()) {
-      const auto tell = mine->second.told;
-      return tell(lease->health);
+      const auto observer = mine->second;  // the callback may forget the lease
+      return observer->on_health(lease->health);
     }
     const auto found = leases.find(lease->lease);
     if (found == leases.end() || !found->second) return;

@@ -41,7 +41,7 @@ struct Client::Impl final : ClientLoop, std::enable_shared_from_this<Client::Imp
 
   // On the client's thread.
   void pump();
-  void submit(Request&& request, std::optional<std::chrono::milliseconds> timeout, Callback&& done);
+  void submit_within(Request&& request, std::optional<std::chrono::milliseconds> timeout, Callback&& done);
   void drain_inbox();
   void carry_out(client::Action& action);
   void connect(const client::Connect& connect);
@@ -50,20 +50,21 @@ struct Client::Impl final : ClientLoop, std::enable_shared_from_this<Client::Imp
   // ClientLoop
   bool post(Work task) override;
   [[nodiscard]] bool is_this_thread() const override;
-  [[nodiscard]] bool is_closed() const override { return closed || runner.home.is_left(); }
+  [[nodiscard]] bool is_closed() const override { return closed || runner.forks.in_child(); }
   [[nodiscard]] Error why_closed() const override;
-  [[nodiscard]] Instant time() const override { return now(); }
-  client::OperationId ask(Request request, Instant deadline, std::function<void(Result<Reply>)> done) override;
-  void call_off(client::OperationId operation) override;
-  client::LocalWatchId start_watch(WatchOptions watch_options, WatchHandler handler) override;
-  client::LocalWatchId start_turn_watch(TurnOptions turn, WatchHandler handler) override;
-  client::QueuedUp queue_up(Write place, Instant deadline, Callback done, TurnOptions turn, WatchHandler handler) override;
-  void end_watch(client::LocalWatchId watch) override;
-  void keep_lease(LeaseId lease, milliseconds ttl, Instant granted_at, std::shared_ptr<std::atomic<std::int64_t>> until,
-                  std::function<void(client::LeaseHealth)> told) override;
-  void drop_lease(LeaseId lease) override;
-  TimerId call_at(Instant when, Work task) override;
-  void cancel_call(TimerId id) override;
+  [[nodiscard]] Instant now() const override;  ///< CLOCK_BOOTTIME
+  [[nodiscard]] std::int64_t wall_millis() const override;
+  [[nodiscard]] std::uint64_t random() override;
+  client::OperationId submit(Request request, Instant deadline, Callback done) override;
+  void cancel(client::OperationId operation) override;
+  client::LocalWatchId watch(WatchOptions watch_options, Notice notice) override;
+  client::LocalWatchId watch_turn(TurnOptions turn, Notice notice) override;
+  client::QueuedUp queue_up(Write place, Instant deadline, Callback done, TurnOptions turn, Notice notice) override;
+  void unwatch(client::LocalWatchId id) override;
+  void keep_alive(LeaseId lease, milliseconds ttl, Instant granted_at, std::shared_ptr<client::LeaseObserver> observer) override;
+  void forget_lease(LeaseId lease) override;
+  client::TimerId call_at(Instant when, Work task) override;
+  void cancel_timer(client::TimerId id) override;
   void on_close(Work task) override { closers.push_back(std::move(task)); }
   [[nodiscard]] std::string trouble() const override { return core->last_link_error(); }
   [[nodiscard]] std::shared_ptr<void> attachment(const std::function<std::shared_ptr<void>(ClientLoop&)>& make) override;
@@ -73,8 +74,6 @@ struct Client::Impl final : ClientLoop, std::enable_shared_from_this<Client::Imp
 
   /// Any thread: why a call that waits for the client's thread may not be made here.
   [[nodiscard]] std::optional<Error> why_not_wait() const;
-  /// CLOCK_BOOTTIME: it goes on while the machine sleeps.
-  [[nodiscard]] static Instant now();
 
   ClientOptions options;
   std::shared_ptr<client::TlsSetup> tls;
@@ -97,14 +96,10 @@ struct Client::Impl final : ClientLoop, std::enable_shared_from_this<Client::Imp
   std::atomic<bool> open{false};
   std::atomic<bool> closed{false};  ///< the core is closed
 
-  struct Kept {
-    std::shared_ptr<std::atomic<std::int64_t>> until;
-    std::function<void(client::LeaseHealth)> told;
-  };
-  std::map<LeaseId, Kept> kept;
-  std::map<std::pair<Instant, TimerId>, Work> calls;
-  std::map<TimerId, Instant> call_times;
-  TimerId calls_made = 0;
+  std::map<LeaseId, std::shared_ptr<client::LeaseObserver>> kept;
+  std::map<std::pair<Instant, client::TimerId>, Work> calls;
+  std::map<client::TimerId, Instant> call_times;
+  std::uint64_t calls_made = 0;
   std::vector<Work> closers;
 
   struct Submission {

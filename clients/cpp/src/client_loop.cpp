@@ -5,8 +5,8 @@
 namespace conclave {
 
 bool Client::Impl::post(Work task) {
-  if (runner.home.is_left()) {
-    HomeProcess::keep(std::make_shared<Work>(std::move(task)));
+  if (runner.forks.in_child()) {
+    ForkDetector::keep(std::make_shared<Work>(std::move(task)));
     return false;
   }
   const std::lock_guard lock(inbox_mutex);
@@ -24,65 +24,64 @@ bool Client::Impl::post(Work task) {
 bool Client::Impl::is_this_thread() const { return !is_closed() && runner.is_this_thread(); }
 
 Error Client::Impl::why_closed() const {
-  if (runner.home.is_left()) return {Errc::shutting_down, made_by_parent};
+  if (runner.forks.in_child()) return {Errc::shutting_down, made_by_parent};
   return {Errc::shutting_down, "the client is closed"};
 }
 
 std::optional<Error> Client::Impl::why_not_wait() const {
-  if (runner.home.is_left()) return why_closed();
-  if (runner.is_this_thread()) return Error{Errc::invalid_argument, "a blocking call from a callback of the client"};
+  if (runner.forks.in_child()) return why_closed();
+  if (runner.is_this_thread()) return Error{Errc::invalid_argument, blocking_in_callback};
   return std::nullopt;
 }
 
-client::OperationId Client::Impl::ask(Request request, Instant deadline, std::function<void(Result<Reply>)> done) {
+client::OperationId Client::Impl::submit(Request request, Instant deadline, Callback done) {
   const client::OperationId id = core->submit(std::move(request), deadline, now());
   waiting.emplace(id, std::move(done));
   pump_later();
   return id;
 }
 
-void Client::Impl::call_off(client::OperationId operation) {
+void Client::Impl::cancel(client::OperationId operation) {
   core->cancel(operation);
   pump_later();
 }
 
-client::LocalWatchId Client::Impl::start_watch(WatchOptions watch_options, WatchHandler handler) {
+client::LocalWatchId Client::Impl::watch(WatchOptions watch_options, Notice notice) {
   const client::LocalWatchId id = core->watch(std::move(watch_options), now());
-  watches[id] = std::make_shared<WatchEntry>(WatchEntry{std::move(handler)});
+  watches[id] = std::make_shared<WatchEntry>(WatchEntry{std::move(notice)});
   pump_later();
   return id;
 }
 
-client::LocalWatchId Client::Impl::start_turn_watch(TurnOptions turn, WatchHandler handler) {
+client::LocalWatchId Client::Impl::watch_turn(TurnOptions turn, Notice notice) {
   const client::LocalWatchId id = core->watch_turn(std::move(turn), now());
-  watches[id] = std::make_shared<WatchEntry>(WatchEntry{std::move(handler)});
+  watches[id] = std::make_shared<WatchEntry>(WatchEntry{std::move(notice)});
   pump_later();
   return id;
 }
 
-client::QueuedUp Client::Impl::queue_up(Write place, Instant deadline, Callback done, TurnOptions turn, WatchHandler handler) {
+client::QueuedUp Client::Impl::queue_up(Write place, Instant deadline, Callback done, TurnOptions turn, Notice notice) {
   const client::QueuedUp both = core->queue_up(std::move(place), deadline, std::move(turn), now());
   waiting.emplace(both.place, std::move(done));
-  watches[both.turn] = std::make_shared<WatchEntry>(WatchEntry{std::move(handler)});
+  watches[both.turn] = std::make_shared<WatchEntry>(WatchEntry{std::move(notice)});
   pump_later();
   return both;
 }
 
-void Client::Impl::end_watch(client::LocalWatchId watch) {
-  watches.erase(watch);
-  core->unwatch(watch);
+void Client::Impl::unwatch(client::LocalWatchId id) {
+  watches.erase(id);
+  core->unwatch(id);
   pump_later();
 }
 
-void Client::Impl::keep_lease(LeaseId lease, milliseconds ttl, Instant granted_at, std::shared_ptr<std::atomic<std::int64_t>> until,
-                              std::function<void(client::LeaseHealth)> told) {
+void Client::Impl::keep_alive(LeaseId lease, milliseconds ttl, Instant granted_at, std::shared_ptr<client::LeaseObserver> observer) {
   core->keep_alive(lease, ttl, granted_at);
-  kept[lease] = Kept{std::move(until), std::move(told)};
+  kept[lease] = std::move(observer);
   refresh_kept();
   pump_later();
 }
 
-void Client::Impl::drop_lease(LeaseId lease) {
+void Client::Impl::forget_lease(LeaseId lease) {
   kept.erase(lease);
   core->forget_lease(lease);
 }
@@ -93,19 +92,19 @@ void Client::Impl::refresh_kept() {
     if (mine == kept.end()) continue;
     const auto deadline = core->lease_deadline(lease);
     const auto health = core->lease_health(lease, now());
-    if (deadline && health && *health != client::LeaseHealth::lost) mine->second.until->store(deadline->time_since_epoch().count());
+    if (deadline && health && *health != client::LeaseHealth::lost) mine->second->on_deadline(*deadline);
   }
 }
 
-ClientLoop::TimerId Client::Impl::call_at(Instant when, Work task) {
-  const TimerId id = ++calls_made;
+client::TimerId Client::Impl::call_at(Instant when, Work task) {
+  const client::TimerId id(++calls_made);
   calls.emplace(std::pair(when, id), std::move(task));
   call_times.emplace(id, when);
   pump_later();
   return id;
 }
 
-void Client::Impl::cancel_call(TimerId id) {
+void Client::Impl::cancel_timer(client::TimerId id) {
   const auto found = call_times.find(id);
   if (found == call_times.end()) return;
   calls.erase({found->second, id});
@@ -125,7 +124,7 @@ bool Client::Impl::ring_due() {
 }
 
 std::shared_ptr<void> Client::Impl::attachment(const std::function<std::shared_ptr<void>(ClientLoop&)>& make) {
-  if (runner.home.is_left()) return make(*this);
+  if (runner.forks.in_child()) return make(*this);
   const std::lock_guard lock(attach_mutex);
   if (!attached) attached = make(*this);
   return attached;

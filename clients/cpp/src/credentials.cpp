@@ -29,7 +29,8 @@ Result<std::string> only_line_of(std::string_view text, const std::string& path)
   }
   if (lines.size() > 1) std::erase_if(lines, [](std::string_view line) { return line.find_first_not_of(" \t") == line.npos; });
   if (lines.empty()) return fail(Errc::invalid_argument, "the password file " + path + " is empty");
-  if (lines.size() > 1) return fail(Errc::invalid_argument, "the password file " + path + " has several lines");
+  if (lines.size() > 1)
+    return fail(Errc::invalid_argument, "the password file " + path + " has several lines; it must contain only the password");
   return std::string(lines.front());
 }
 
@@ -38,7 +39,8 @@ Result<std::string> read_password_now(const std::string& path) {
                                                              [](std::FILE* it) { return it == nullptr ? 0 : std::fclose(it); });
   std::string bytes(password_file_bytes_max + 1, '\0');
   if (file) bytes.resize(std::fread(bytes.data(), 1, bytes.size(), file.get()));
-  if (!file || std::ferror(file.get()) != 0) return fail(Errc::io_error, "the password file " + path + ": " + std::strerror(errno));
+  if (!file || std::ferror(file.get()) != 0)
+    return fail(Errc::io_error, "cannot read the password file " + path + ": " + std::strerror(errno));
   if (bytes.size() > password_file_bytes_max) return fail(Errc::invalid_argument, "the password file " + path + " is too long");
   const auto text = decode_text(bytes, path);
   if (!text) return text;

@@ -1,4 +1,4 @@
-#include "conclave/home_process.hpp"
+#include "conclave/fork_detector.hpp"
 
 #include <pthread.h>
 
@@ -25,11 +25,11 @@ std::uint64_t count_forks() {
 
 }  // namespace
 
-HomeProcess::HomeProcess() : forks_(count_forks()) {}
+ForkDetector::ForkDetector() : forks_(count_forks()) {}
 
-bool HomeProcess::is_left() const { return forks_ != forks_so_far; }
+bool ForkDetector::in_child() const { return forks_ != forks_so_far; }
 
-void HomeProcess::keep(std::shared_ptr<void> what) {
+void ForkDetector::keep(std::shared_ptr<void> what) {
   auto* node = new KeptForEver{std::move(what), kept_for_ever};
   while (!kept_for_ever.compare_exchange_weak(node->next, node)) {
   }

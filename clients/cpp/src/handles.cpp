@@ -47,7 +47,7 @@ client::LocalWatchId start_watch(Client::Impl& impl, WatchHandler handler, Start
     impl.watches[id] = std::make_shared<Client::Impl::WatchEntry>(Client::Impl::WatchEntry{std::move(handler)});
     impl.pump_later();
   });
-  if (!open && impl.runner.home.is_left()) handler(WatchEnded{impl.why_closed(), {}});
+  if (!open && impl.runner.forks.in_child()) handler(WatchEnded{impl.why_closed(), {}});
   return id;
 }
 
@@ -55,13 +55,13 @@ client::LocalWatchId start_watch(Client::Impl& impl, WatchHandler handler, Start
 
 Watch Client::watch(WatchOptions options, WatchHandler handler) {
   const auto id = start_watch(*impl_, std::move(handler),
-                              [&](client::SessionCore& core) { return core.watch(std::move(options), Impl::now()); });
+                              [&](client::SessionCore& core) { return core.watch(std::move(options), impl_->now()); });
   return Watch(std::make_unique<Watch::Handle>(Watch::Handle{impl_, id}));
 }
 
 Watch Client::watch_turn(TurnOptions options, WatchHandler handler) {
   const auto id = start_watch(*impl_, std::move(handler),
-                              [&](client::SessionCore& core) { return core.watch_turn(std::move(options), Impl::now()); });
+                              [&](client::SessionCore& core) { return core.watch_turn(std::move(options), impl_->now()); });
   return Watch(std::make_unique<Watch::Handle>(Watch::Handle{impl_, id}));
 }
 
@@ -69,7 +69,7 @@ Watch Client::queue_up(Write place, TurnOptions turn, std::optional<std::chrono:
                        WatchHandler handler) {
   client::LocalWatchId id;
   const bool open = impl_->run_and_wait([&] {
-    const Instant deadline = Impl::now() + timeout.value_or(impl_->options.request_timeout);
+    const Instant deadline = impl_->now() + timeout.value_or(impl_->options.request_timeout);
     id = impl_->queue_up(std::move(place), deadline, std::move(taken), std::move(turn), std::move(handler)).turn;
   });
   if (!open) {
@@ -131,7 +131,7 @@ std::chrono::milliseconds Lease::certain_for() const {
   if (!impl || !impl->open) return std::chrono::milliseconds(-1);
   std::chrono::milliseconds left(-1);
   impl->run_and_wait([&] {
-    const Instant now = Client::Impl::now();
+    const Instant now = impl->now();
     const auto deadline = impl->core->lease_deadline(handle_->id);
     const auto health = impl->core->lease_health(handle_->id, now);
     if (deadline && health && *health != client::LeaseHealth::lost)
@@ -161,7 +161,7 @@ Result<void> Lease::revoke() {
 }
 
 Result<Lease> Client::lease(std::chrono::milliseconds ttl, LeaseOptions options, LeaseHandler handler, CallOptions call) {
-  const Instant sent = Impl::now();
+  const Instant sent = impl_->now();
   auto granted = lease_grant(ttl, std::move(options), {}, std::move(call));
   if (!granted) return fail(granted.error());
   impl_->run_and_wait([&] {

@@ -13,8 +13,8 @@ std::shared_ptr<IoThread> IoThread::start() {
 IoThread::IoThread(std::shared_ptr<State> state) : state_(std::move(state)) {}
 
 IoThread::~IoThread() {
-  if (state_->home.is_left()) {
-    HomeProcess::keep(std::move(state_));
+  if (state_->forks.in_child()) {
+    ForkDetector::keep(std::move(state_));
     return;
   }
   state_->work.reset();

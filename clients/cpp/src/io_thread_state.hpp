@@ -4,7 +4,7 @@
 #include <asio/io_context.hpp>
 #include <thread>
 
-#include "conclave/home_process.hpp"
+#include "conclave/fork_detector.hpp"
 #include "conclave/io_thread.hpp"
 #include "conclave/net/lookups.hpp"
 
@@ -15,7 +15,7 @@ struct IoThread::State {
   net::Lookups lookups{io};
   asio::executor_work_guard<asio::io_context::executor_type> work{io.get_executor()};
   std::thread thread;
-  HomeProcess home;
+  ForkDetector forks;
 
   void run() {
     of_this_thread = this;

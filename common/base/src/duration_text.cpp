@@ -65,7 +65,7 @@ std::optional<std::uint64_t> millis_of_clock(std::string_view text) {
 }
 
 Unexpected no_duration(std::string_view text, std::string_view why) {
-  return fail(Errc::invalid_argument, "'" + std::string(text) + "' is no duration such as 1h30m: " + std::string(why));
+  return fail(Errc::invalid_argument, "'" + std::string(text) + "' is not a duration such as 1h30m: " + std::string(why));
 }
 
 /// "1h30m"
@@ -75,13 +75,13 @@ Result<std::uint64_t> millis_of_units(std::string_view text) {
   for (std::string_view rest = text; !rest.empty();) {
     const auto digits = static_cast<std::size_t>(std::ranges::find_if_not(rest, is_digit) - rest.begin());
     const auto number = whole_number(rest.substr(0, digits));
-    if (!number) return no_duration(text, "a whole number is missing");
+    if (!number) return no_duration(text, "each unit needs a whole number before it");
     rest.remove_prefix(digits);
     const auto letters = static_cast<std::size_t>(std::ranges::find_if(rest, is_digit) - rest.begin());
     const auto unit =
         static_cast<std::size_t>(std::ranges::find(time_units, rest.substr(0, letters), &TimeUnit::name) - time_units.begin());
     if (unit == time_units.size()) return no_duration(text, "the units are d, h, m, s and ms");
-    if (unit < next_unit) return no_duration(text, "larger units come first, and none twice");
+    if (unit < next_unit) return no_duration(text, "write larger units first, and each unit once");
     next_unit = unit + 1;
     total += product(*number, time_units[unit].millis);
     rest.remove_prefix(letters);
@@ -92,7 +92,7 @@ Result<std::uint64_t> millis_of_units(std::string_view text) {
 }  // namespace
 
 Result<milliseconds> parse_duration(std::string_view text) {
-  if (text.empty()) return no_duration(text, "it is empty");
+  if (text.empty()) return no_duration(text, "the value is empty");
   std::uint64_t millis = 0;
   if (const auto of_seconds = millis_of_seconds(text)) {
     millis = *of_seconds;
@@ -103,7 +103,7 @@ Result<milliseconds> parse_duration(std::string_view text) {
     if (!of_units) return fail(of_units.error());
     millis = *of_units;
   }
-  if (millis > millis_max) return no_duration(text, "it is longer than 200 years");
+  if (millis > millis_max) return no_duration(text, "the maximum is 200 years");
   return milliseconds(millis);
 }
 

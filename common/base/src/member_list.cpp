@@ -24,9 +24,10 @@ Result<std::vector<ListedMember>> parse_member_list(std::string_view text) {
     if (equals == std::string_view::npos || !parse_address(item.substr(equals + 1))) return invalid("is not NAME=HOST:PORT");
     ListedMember member{std::string(item.substr(0, equals)), std::string(item.substr(equals + 1))};
     if (!is_name(member.name)) return invalid("has an invalid name: use 1 to 64 letters, digits, '-', '_' or '.'");
-    if (std::ranges::count(members, member.name, &ListedMember::name) != 0) return invalid("repeats a name");
-    if (std::ranges::count(members, member.peer_address, &ListedMember::peer_address) != 0) return invalid("repeats an address");
-    if (members.size() == listed_max) return fail(Errc::invalid_argument, "the list has more than 9 members");
+    if (std::ranges::count(members, member.name, &ListedMember::name) != 0) return invalid("has the same name as another member");
+    if (std::ranges::count(members, member.peer_address, &ListedMember::peer_address) != 0)
+      return invalid("has the same address as another member");
+    if (members.size() == listed_max) return fail(Errc::invalid_argument, "the member list has more than 9 members");
     members.push_back(std::move(member));
   }
   if (members.empty()) return fail(Errc::invalid_argument, "the list of members is empty");

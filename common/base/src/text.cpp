@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <optional>
 
+#include "conclave/base/hex.hpp"
+
 namespace conclave {
 namespace {
 
@@ -64,12 +66,15 @@ std::optional<Flaw> utf16_to_utf8(std::string_view bytes, Utf16 order, std::stri
     return static_cast<char32_t>(static_cast<std::uint8_t>(bytes[at + low]) | static_cast<std::uint8_t>(bytes[at + 1 - low]) << 8);
   };
   for (std::size_t at = 0; at < bytes.size(); at += 2) {
-    if (at + 1 == bytes.size()) return Flaw{line_at_end_of(with_plain_line_ends(text)), "UTF-16 that ends within a character"};
+    if (at + 1 == bytes.size())
+      return Flaw{line_at_end_of(with_plain_line_ends(text)),
+                  "the file ends in the middle of a UTF-16 character; save the file as UTF-8"};
     char32_t point = unit(at);
     if (at == 0 && point == 0xFEFF) continue;
     if (point >= 0xD800 && point < 0xE000) {
       const char32_t second = point < 0xDC00 && at + 3 < bytes.size() ? unit(at + 2) : 0;
-      if (second < 0xDC00 || second > 0xDFFF) return Flaw{line_at_end_of(with_plain_line_ends(text)), "half a character of UTF-16"};
+      if (second < 0xDC00 || second > 0xDFFF)
+        return Flaw{line_at_end_of(with_plain_line_ends(text)), "unpaired UTF-16 surrogate; save the file as UTF-8"};
       point = 0x10000 + ((point - 0xD800) << 10U) + (second - 0xDC00);
       at += 2;
     }
@@ -79,14 +84,13 @@ std::optional<Flaw> utf16_to_utf8(std::string_view bytes, Utf16 order, std::stri
 }
 
 std::optional<Flaw> flaw_in(std::string_view text) {
-  constexpr std::string_view digits = "0123456789abcdef";
   for (std::size_t at = 0; at < text.size();) {
     const Utf8Character next = first_character(text.substr(at));
     const auto byte = static_cast<std::uint8_t>(text[at]);
-    if (byte == 0) return Flaw{line_at_end_of(text.substr(0, at)), "a zero byte: this is no text"};
+    if (byte == 0) return Flaw{line_at_end_of(text.substr(0, at)), "the file contains a NUL byte, so it is not a text file"};
     if (!next.valid)
       return Flaw{line_at_end_of(text.substr(0, at)),
-                  std::string("the byte 0x") + digits[byte >> 4U] + digits[byte & 15U] + " is not UTF-8; save the file as UTF-8"};
+                  "the byte 0x" + to_hex(text.substr(at, 1)) + " is not UTF-8; save the file as UTF-8"};
     at += next.bytes;
   }
   return std::nullopt;
@@ -116,7 +120,7 @@ Result<std::string> decode_text(std::string_view bytes, std::string_view name) {
     return fail(Errc::malformed, std::string(name) + ":" + std::to_string(flaw.line) + ": " + flaw.cause);
   };
   if (bytes.starts_with("\xFF\xFE\0\0"sv) || bytes.starts_with("\0\0\xFE\xFF"sv))
-    return refused({1, "this is UTF-32; save the file as UTF-8"});
+    return refused({1, "UTF-32 is not supported; save the file as UTF-8"});
   std::string text;
   if (const auto order = utf16_of(bytes)) {
     if (const auto flaw = utf16_to_utf8(bytes, *order, text)) return refused(*flaw);

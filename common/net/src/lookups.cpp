@@ -22,7 +22,7 @@ namespace {
 using Addresses = Result<std::vector<asio::ip::address>>;
 using Clock = std::chrono::steady_clock;
 
-/// How long an answer that came when nobody waited any more is good for who asks next.
+/// How long a result that arrived after its callers gave up is cached for the next caller.
 constexpr std::chrono::seconds kept_max{10};
 
 /// Blocks, for as long as the system's configuration of name servers says.
@@ -66,7 +66,7 @@ void start_detached(const std::function<void()>& work) {
 struct Lookups::Parts : std::enable_shared_from_this<Lookups::Parts> {
   explicit Parts(asio::io_context& context) : io(context) {}
 
-  struct Asker {
+  struct Caller {
     std::uint16_t port;
     Done done;
     asio::executor_work_guard<asio::io_context::executor_type> work;
@@ -77,7 +77,7 @@ struct Lookups::Parts : std::enable_shared_from_this<Lookups::Parts> {
   };
   struct Lookup {
     bool under_way = false;
-    std::map<Ticket, Asker> askers;
+    std::map<Ticket, Caller> callers;
     std::optional<Kept> kept;
   };
 
@@ -102,7 +102,7 @@ void Lookups::Parts::start(const std::string& host, Lookup& lookup) {
   try {
     start_detached([self = shared_from_this(), host] { self->post(host, look_up(host)); });
   } catch (const std::system_error& error) {
-    post(host, fail(Errc::not_sent, std::string("no thread for looking it up: ") + error.what()));
+    post(host, fail(Errc::not_sent, std::string("cannot start a thread for the DNS lookup: ") + error.what()));
   }
 }
 
@@ -115,28 +115,28 @@ void Lookups::Parts::post(const std::string& host, Addresses found) {
 void Lookups::Parts::tell(const std::string& host, Addresses found) {
   const auto lookup = lookups.find(host);
   if (lookup == lookups.end()) return;
-  const std::map<Ticket, Asker> askers = std::exchange(lookup->second.askers, {});
+  const std::map<Ticket, Caller> callers = std::exchange(lookup->second.callers, {});
   lookup->second.under_way = false;
-  if (askers.empty()) {
+  if (callers.empty()) {
     lookup->second.kept = Kept{std::move(found), Clock::now()};
     return;
   }
   lookups.erase(lookup);
-  for (const auto& [ticket, asker] : askers) {  // they may ask again
+  for (const auto& [ticket, caller] : callers) {  // a callback may start another lookup
     if (!found) {
-      asker.done(fail(found.error()));
+      caller.done(fail(found.error()));
       continue;
     }
     Endpoints endpoints;
-    for (const asio::ip::address& address : *found) endpoints.emplace_back(address, asker.port);
-    asker.done(std::move(endpoints));
+    for (const asio::ip::address& address : *found) endpoints.emplace_back(address, caller.port);
+    caller.done(std::move(endpoints));
   }
 }
 
 Lookups::Lookups(asio::io_context& io) : parts_(std::make_shared<Parts>(io)) {}
 
 Lookups::~Lookups() {
-  std::map<std::string, Parts::Lookup> left;  // goes without the lock
+  std::map<std::string, Parts::Lookup> left;  // destroyed outside the lock
   const std::lock_guard lock(parts_->mutex);
   parts_->open = false;
   left.swap(parts_->lookups);
@@ -145,14 +145,14 @@ Lookups::~Lookups() {
 Lookups::Ticket Lookups::find(const std::string& host, std::uint16_t port, Done done) {
   const Ticket ticket = ++parts_->last;
   Parts::Lookup& lookup = parts_->lookups[host];
-  lookup.askers.emplace(ticket, Parts::Asker{port, std::move(done), asio::make_work_guard(parts_->io)});
+  lookup.callers.emplace(ticket, Parts::Caller{port, std::move(done), asio::make_work_guard(parts_->io)});
   if (!lookup.under_way) parts_->start(host, lookup);
   return ticket;
 }
 
 void Lookups::forget(Ticket ticket) {
   for (auto& [host, lookup] : parts_->lookups)
-    if (lookup.askers.erase(ticket) != 0) return;
+    if (lookup.callers.erase(ticket) != 0) return;
 }
 
 }  // namespace conclave::net

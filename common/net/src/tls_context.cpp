@@ -6,17 +6,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <new>
 #include <system_error>
 
-#include "refused_certificate.hpp"
-
 namespace conclave::net {
 namespace {
 
-/// Whoever offers protocol names must offer ours; one that offers none is judged by what it says first.
+/// A peer that offers ALPN names must offer ours; a peer that offers none is judged by its first bytes.
 int choose_protocol(SSL*, const unsigned char** out, unsigned char* out_size, const unsigned char* in, unsigned int in_size,
                     void* ours) {
   const auto size = static_cast<unsigned int>(std::strlen(static_cast<const char*>(ours)));
@@ -36,25 +35,25 @@ void harden(SSL_CTX* context) {
   SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_RELEASE_BUFFERS);
 }
 
-/// What OpenSSL did not like about a file, in words for who wrote it. The oldest error says most.
+/// Why OpenSSL rejected a file, in words for an operator. The oldest error in the queue is the most specific.
 std::string reason_of_file() {
   const unsigned long code = ERR_peek_error();
   ERR_clear_error();
   const int library = ERR_GET_LIB(code);
   const int number = ERR_GET_REASON(code);
   if (library == ERR_LIB_OSSL_DECODER || (library == ERR_LIB_PEM && number == PEM_R_NO_START_LINE))
-    return "it holds no PEM text of that kind";
-  if (library == ERR_LIB_X509 && number == X509_R_NO_CERTIFICATE_OR_CRL_FOUND) return "it holds no certificate";
-  if (library == ERR_LIB_X509 && number == X509_R_KEY_VALUES_MISMATCH) return "the key does not belong to the certificate";
+    return "the file has no PEM block of the expected type";
+  if (library == ERR_LIB_X509 && number == X509_R_NO_CERTIFICATE_OR_CRL_FOUND) return "the file has no certificate";
+  if (library == ERR_LIB_X509 && number == X509_R_KEY_VALUES_MISMATCH) return "the key does not match the certificate";
   const char* reason = code == 0 || ERR_SYSTEM_ERROR(code) ? nullptr : ERR_reason_error_string(code);
-  return reason == nullptr ? "it cannot be read" : reason;
+  return reason == nullptr ? "the file is not readable" : reason;
 }
 
 Unexpected cannot_use(const char* what, const std::string& file, const std::string& why) {
-  return fail(Errc::io_error, std::string("the ") + what + " " + file + " cannot be used: " + why);
+  return fail(Errc::io_error, std::string("cannot use the ") + what + " " + file + ": " + why);
 }
 
-/// The system's own reason, for which OpenSSL has no words. What is no file, a pipe for example, can be read once only.
+/// The system's own reason, which OpenSSL does not report. A pipe can be read only once, so only regular files are opened.
 Result<void> check_readable(const char* what, const std::string& file) {
   struct stat info {};
   int code = ::stat(file.c_str(), &info) == 0 ? 0 : errno;
@@ -74,6 +73,105 @@ SslPtr connection_of(SSL_CTX* context) {
   SslPtr ssl(SSL_new(context));
   if (ssl == nullptr) throw std::bad_alloc();  // without it a connection would go on in plain text
   return ssl;
+}
+
+/// The names in a certificate are untrusted input, so a message quotes at most this many bytes of them.
+constexpr std::size_t name_bytes_max = 200;
+
+using BioPtr = std::unique_ptr<BIO, decltype(&BIO_free)>;
+
+std::string text_of(BIO* bio) {
+  char* data = nullptr;
+  const long size = BIO_get_mem_data(bio, &data);
+  std::string text(data, static_cast<std::size_t>(std::max(size, 0L)));
+  if (text.size() > name_bytes_max) text = text.substr(0, name_bytes_max) + "...";
+  std::replace_if(
+      text.begin(), text.end(), [](char byte) { return static_cast<unsigned char>(byte) < ' ' || byte == '\x7f'; }, ' ');
+  return text;
+}
+
+std::string name_text(const X509_NAME* name) {
+  const BioPtr bio(BIO_new(BIO_s_mem()), BIO_free);
+  if (bio == nullptr) return {};
+  X509_NAME_print_ex(bio.get(), name, 0, XN_FLAG_RFC2253);
+  return text_of(bio.get());
+}
+
+std::string time_text(const ASN1_TIME* time) {
+  const BioPtr bio(BIO_new(BIO_s_mem()), BIO_free);
+  if (bio == nullptr) return {};
+  ASN1_TIME_print_ex(bio.get(), time, ASN1_DTFLGS_ISO8601);
+  return text_of(bio.get());
+}
+
+/// The hosts that a certificate is for: "DNS:localhost, IP Address:127.0.0.1".
+std::string hosts_text(X509* certificate) {
+  const int at = X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1);
+  const BioPtr bio(BIO_new(BIO_s_mem()), BIO_free);
+  if (at < 0 || bio == nullptr || X509V3_EXT_print(bio.get(), X509_get_ext(certificate, at), 0, 0) != 1)
+    return "(no subject alternative name)";
+  return text_of(bio.get());
+}
+
+std::string why_refused(X509_STORE_CTX* store) {
+  X509* certificate = X509_STORE_CTX_get_current_cert(store);
+  const int verdict = X509_STORE_CTX_get_error(store);
+  if (certificate == nullptr) return X509_verify_cert_error_string(verdict);
+  const std::string whose = "the certificate of " + name_text(X509_get_subject_name(certificate)) + " ";
+  switch (verdict) {
+    case X509_V_ERR_CERT_HAS_EXPIRED: return whose + "expired on " + time_text(X509_get0_notAfter(certificate));
+    case X509_V_ERR_CERT_NOT_YET_VALID:
+      return whose + "is not valid before " + time_text(X509_get0_notBefore(certificate)) + ", according to this machine's clock";
+    case X509_V_ERR_HOSTNAME_MISMATCH:
+    case X509_V_ERR_IP_ADDRESS_MISMATCH: return whose + "is for another host: " + hosts_text(certificate);
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+    case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+    case X509_V_ERR_CERT_SIGNATURE_FAILURE:
+    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+      return "the certificate of " + name_text(X509_get_subject_name(X509_STORE_CTX_get0_cert(store))) +
+             " is signed by an untrusted certificate authority: " + name_text(X509_get_issuer_name(certificate));
+    default: return whose + "was rejected: " + X509_verify_cert_error_string(verdict);
+  }
+}
+
+void free_text(void*, void* text, CRYPTO_EX_DATA*, int, long, void*) { delete static_cast<std::string*>(text); }
+
+/// The ex-data index under which a connection stores the rejection text.
+int slot() {
+  static const int index = SSL_get_ex_new_index(0, nullptr, nullptr, nullptr, free_text);
+  return index;
+}
+
+/// The text for a peer's alert about our certificate or protocol; NULL for other errors.
+const char* objection(int reason) {
+  switch (reason) {
+    case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED: return "the peer rejected our certificate: it has expired";
+    case SSL_R_TLSV1_ALERT_UNKNOWN_CA: return "the peer does not trust the authority that signed our certificate";
+    case SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED: return "the peer rejected our certificate: it is revoked";
+    case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
+    case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
+    case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
+      return "the peer rejected our certificate: it is not valid yet, or is for another host or purpose";
+    case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED: return "the peer requires a client certificate";
+    case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE: return "the peer sent no certificate";
+    case SSL_R_TLSV1_ALERT_NO_APPLICATION_PROTOCOL: return "the peer uses another protocol on this port; check the port number";
+    case SSL_R_HTTP_REQUEST:
+    case SSL_R_WRONG_VERSION_NUMBER: return "the peer does not use TLS on this port";
+    default: return nullptr;
+  }
+}
+
+/// For SSL_CTX_set_verify(). It changes no verdict, but stores with the connection which certificate was rejected and why, because
+/// OpenSSL cannot say that afterwards.
+int remember_refused_certificate(int accepted, X509_STORE_CTX* store) {
+  if (accepted == 1) return accepted;
+  auto* ssl = static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  if (ssl == nullptr) return accepted;
+  delete static_cast<std::string*>(SSL_get_ex_data(ssl, slot()));
+  SSL_set_ex_data(ssl, slot(), new std::string(why_refused(store)));
+  return accepted;
 }
 
 }  // namespace
@@ -104,13 +202,13 @@ std::string TlsContext::stamp() const {
   return stamp;
 }
 
-/// `may_ask`: OpenSSL asks at the terminal for the pass phrase of a key. Only when the program starts.
-Result<SslContextPtr> TlsContext::load(bool may_ask) const {
+/// `may_prompt`: OpenSSL asks at the terminal for the pass phrase of a key. Only when the program starts.
+Result<SslContextPtr> TlsContext::load(bool may_prompt) const {
   ERR_clear_error();
   SslContextPtr context(SSL_CTX_new(TLS_method()));
-  if (context == nullptr) return fail(Errc::internal, "no TLS context: " + reason_of_file());
+  if (context == nullptr) return fail(Errc::internal, "cannot create a TLS context: " + reason_of_file());
   harden(context.get());
-  if (!may_ask) SSL_CTX_set_default_passwd_cb(context.get(), no_pass_phrase);
+  if (!may_prompt) SSL_CTX_set_default_passwd_cb(context.get(), no_pass_phrase);
   if (settings_.protocols != nullptr)
     SSL_CTX_set_alpn_select_cb(context.get(), choose_protocol, const_cast<char*>(settings_.protocols));
   SSL_CTX_set_verify(context.get(), settings_.verify_mode, remember_refused_certificate);
@@ -138,7 +236,7 @@ Result<void> TlsContext::read_files(SSL_CTX* context) const {
     if (auto readable = check_readable("CA file", ca); !readable) return readable;
     if (SSL_CTX_load_verify_locations(context, ca.c_str(), nullptr) != 1) return cannot_use("CA file", ca, reason_of_file());
   } else if (settings_.system_trust && SSL_CTX_set_default_verify_paths(context) != 1) {
-    return fail(Errc::io_error, "the system's authorities cannot be used: " + reason_of_file());
+    return fail(Errc::io_error, "cannot load the system's CA certificates: " + reason_of_file());
   }
   return {};
 }
@@ -187,6 +285,15 @@ bool is_address(const std::string& host) {
   if (address == nullptr) return false;
   ASN1_OCTET_STRING_free(address);
   return true;
+}
+
+std::string tls_failure(SSL* ssl, unsigned long code) {
+  const auto* refused = static_cast<const std::string*>(SSL_get_ex_data(ssl, slot()));
+  if (refused != nullptr) return *refused;
+  if (ERR_GET_LIB(code) == ERR_LIB_SSL)
+    if (const char* said = objection(ERR_GET_REASON(code))) return said;
+  const char* reason = code == 0 || ERR_SYSTEM_ERROR(code) ? nullptr : ERR_reason_error_string(code);
+  return reason == nullptr ? "TLS failed" : reason;
 }
 
 }  // namespace conclave::net

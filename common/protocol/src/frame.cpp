@@ -61,13 +61,13 @@ OutFrame make_frame(FrameKind kind, std::uint64_t id, ByteView head, std::vector
 
 Result<Sections> split(const Frame& frame) {
   if (!frame.has_tail) return Sections{frame.payload, {}};
-  if (frame.payload.size() < tail_prefix_bytes) return fail(Errc::malformed, "a frame with a tail that is too short");
+  if (frame.payload.size() < tail_prefix_bytes) return fail(Errc::malformed, "the frame is too short for its section header");
   const std::size_t head = load_little_endian<std::uint32_t>(frame.payload.data());
   const std::size_t rest = frame.payload.size() - tail_prefix_bytes;
   if (load_little_endian<std::uint32_t>(frame.payload.data() + 4) != 0)
-    return fail(Errc::malformed, "a frame with a tail: reserved bytes are set");
+    return fail(Errc::malformed, "reserved bytes are set in the frame's section header");
   if (head > rest || padding_of(head).size() > rest - head)
-    return fail(Errc::malformed, "a frame's head is longer than its payload");
+    return fail(Errc::malformed, "the frame's first section is longer than its payload");
   return Sections{frame.payload.slice(tail_prefix_bytes, head),
                   frame.payload.slice(tail_prefix_bytes + head + padding_of(head).size())};
 }

@@ -28,7 +28,7 @@ Result<Header> read_header(const char* at, std::size_t payload_bytes_max) {
   header.flags = static_cast<std::uint8_t>(at[5]);
   header.id = load_little_endian<std::uint64_t>(at + 8);
   if ((header.flags & ~frame_flag_tail) != 0 || at[6] != 0 || at[7] != 0) {
-    return fail(Errc::malformed, "a frame header with reserved bits");
+    return fail(Errc::malformed, "reserved bits are set in the frame header; the peer may be using TLS or another protocol");
   }
   if (header.payload_bytes > payload_bytes_max) return too_large("a frame", header.payload_bytes, "bytes", payload_bytes_max);
   return header;

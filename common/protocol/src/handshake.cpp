@@ -24,7 +24,7 @@ Result<const Table*> verified(const Bytes& payload) {
   if (payload.size() > hello_bytes_max) return too_large("a handshake frame", payload.size(), "bytes", hello_bytes_max);
   flatbuffers::Verifier verifier(reinterpret_cast<const std::uint8_t*>(payload.data()), payload.size(), hello_verify.depth_max,
                                  hello_verify.tables_max);
-  if (payload.empty() || !verifier.VerifyBuffer<Table>(nullptr)) return fail(Errc::malformed, "a handshake frame");
+  if (payload.empty() || !verifier.VerifyBuffer<Table>(nullptr)) return fail(Errc::malformed, "the handshake frame is invalid");
   return flatbuffers::GetRoot<Table>(payload.data());
 }
 
@@ -33,8 +33,10 @@ Result<void> check_start(const Bytes& payload, std::uint32_t magic) {
   const auto start = verified<wire::AnyHello>(payload);
   if (!start) return fail(start.error());
   if ((*start)->magic() != magic) {
-    return fail(Errc::version_mismatch, magic == client_magic ? "this port is for clients, and the hello is not a client's"
-                                                              : "this port is for members, and the hello is not a member's");
+    return fail(Errc::version_mismatch,
+                magic == client_magic
+                    ? "this is the client port, but the handshake is not from a client; check the port number"
+                    : "this is the peer port, but the handshake is not from a member; connect to the client port");
   }
   const auto version = choose_version((*start)->version_min(), (*start)->version_max());
   if (!version) return fail(version.error());
@@ -149,7 +151,7 @@ Result<ServerHello> decode_server_hello(const Bytes& payload) {
   auto name = text(wire.member_name(), name_bytes_max);
   if (!name) return fail(name.error());
   if (wire.version() < version_min || wire.version() > version_max)
-    return fail(Errc::version_mismatch, "the server chose another version");
+    return fail(Errc::version_mismatch, "the server chose a protocol version that this client does not support");
   ServerHello hello;
   hello.version = wire.version();
   hello.features = wire.features();
@@ -171,7 +173,7 @@ Result<PeerHello> decode_peer_hello(const Bytes& payload) {
   const auto table = verified<wire::PeerHello>(payload);
   if (!table) return fail(table.error());
   const wire::PeerHello& wire = **table;
-  if (wire.member() == 0) return fail(Errc::malformed, "a peer hello without a member id");
+  if (wire.member() == 0) return fail(Errc::malformed, "the peer's handshake has no member id");
   PeerHello hello;
   hello.version_min = wire.version_min();
   hello.version_max = wire.version_max();
@@ -202,7 +204,7 @@ Result<PeerWelcome> decode_peer_welcome(const Bytes& payload) {
   if (!table) return fail(table.error());
   const wire::PeerWelcome& wire = **table;
   if (wire.version() < version_min || wire.version() > version_max)
-    return fail(Errc::version_mismatch, "the peer chose another version");
+    return fail(Errc::version_mismatch, "the peer chose a protocol version that this member does not support");
   PeerWelcome welcome;
   welcome.version = wire.version();
   welcome.features = wire.features();

@@ -5,14 +5,14 @@ namespace conclave::protocol {
 namespace {
 
 Unexpected other_cluster(ClusterId expected, ClusterId own) {
-  return fail(Errc::wrong_cluster, "expected cluster " + to_string(expected) + ", this is " + to_string(own));
+  return fail(Errc::wrong_cluster, "expected cluster " + to_string(expected) + ", but this member belongs to cluster " + to_string(own));
 }
 Unexpected other_member(MemberId expected, MemberId own) {
-  return fail(Errc::wrong_member, "expected member " + to_string(expected) + ", this is " + to_string(own));
+  return fail(Errc::wrong_member, "expected member " + to_string(expected) + ", but this is member " + to_string(own));
 }
 Unexpected other_incarnation(MemberId member, Incarnation expected, Incarnation actual) {
-  return fail(Errc::wrong_member, "member " + to_string(member) + " is known with the data directory " + to_string(expected) +
-                                      ", and this one is " + to_string(actual));
+  return fail(Errc::wrong_member, "member " + to_string(member) + " is registered with data directory id " + to_string(expected) +
+                                      ", but its data directory has id " + to_string(actual));
 }
 /// Zero means "not known", which fits everything.
 template <class Id>
@@ -29,9 +29,10 @@ std::string history_text(ClusterId cluster, TimelineId timeline, Revision restor
 template <class Caller, class Called>
 Unexpected other_history(const Caller& caller, const Called& called) {
   return fail(Errc::wrong_cluster,
-              "two histories meet: the connecting member has " + history_text(caller.cluster, caller.timeline, caller.restored_from) +
-                  "; the accepting member has " + history_text(called.cluster, called.timeline, called.restored_from) +
-                  ". Decide which one counts, then stop the members of the other and start them with empty data directories");
+              "the members have different histories: the connecting member has " +
+                  history_text(caller.cluster, caller.timeline, caller.restored_from) + "; the accepting member has " +
+                  history_text(called.cluster, called.timeline, called.restored_from) +
+                  "; decide which history to keep, then restart the members of the other one with empty data directories");
 }
 
 }  // namespace
@@ -41,8 +42,9 @@ Result<std::uint16_t> judge(const ClientHello& hello, const OwnIdentity& self) {
   if (!version) return version;
   if (!hello.cluster.is_zero() && hello.cluster != self.cluster) return other_cluster(hello.cluster, self.cluster);
   if (differ(hello.timeline, self.timeline)) {
-    return fail(Errc::wrong_cluster, "expected timeline " + to_string(hello.timeline) + ", this is " + to_string(self.timeline) +
-                                         ": the cluster was founded again or restored; restart the client to use it");
+    return fail(Errc::wrong_cluster, "expected timeline " + to_string(hello.timeline) + ", but this member has timeline " +
+                                         to_string(self.timeline) +
+                                         ": the cluster was recreated or restored; restart the client to use it");
   }
   // Its requests would wait for a leader, and then be applied in whatever timeline that leader draws.
   if (!hello.timeline.is_zero() && self.timeline.is_zero())
@@ -59,7 +61,8 @@ Result<std::uint16_t> judge(const PeerHello& hello, const OwnIdentity& self, Inc
   if ((!cluster_unknown && hello.cluster != self.cluster) || differ(hello.timeline, self.timeline)) return other_history(hello, self);
   if (!hello.expected_member.is_zero() && hello.expected_member != self.member)
     return other_member(hello.expected_member, self.member);
-  if (hello.member == self.member) return fail(Errc::wrong_member, "the sender claims to be this member");
+  if (hello.member == self.member)
+    return fail(Errc::wrong_member, "the peer has this member's own id; check for duplicate member names or peer addresses");
   // A probe comes from an empty directory that asks whether it may start: it must get its answer although it is not the recorded
   // one.
   if (!hello.probe && differ(recorded, hello.incarnation)) return other_incarnation(hello.member, recorded, hello.incarnation);

@@ -7,8 +7,6 @@
 namespace conclave::recipes::core {
 namespace {
 
-Unexpected other_kind() { return fail(Errc::internal, "an answer of another kind than was asked for"); }
-
 PutOp put(std::string key, std::string value) {
   PutOp op;
   op.key = std::move(key);
@@ -85,14 +83,12 @@ Task<Result<bool>> Barrier::erase_key(Barrier self, Call call) {
 Task<Result<bool>> Barrier::await_open(Barrier self, Call call) {
   Store& store = self.hub_->store();
   for (bool is_closed = false;; is_closed = true) {
-    auto asked = execute(store, newest(row_of(self.key_)), call);
-    Result<Reply> reply = co_await std::move(asked);
-    if (const auto going = may_go_on(store, call); is_closed && !reply && !going) co_return fail(going.error());
-    if (!reply) co_return fail(std::move(reply.error()));
-    const auto* row = std::get_if<RangeResult>(&reply->body);
-    if (row == nullptr) co_return other_kind();
+    auto asked = execute<RangeResult>(store, newest(row_of(self.key_)), call);
+    auto row = co_await std::move(asked);
+    if (const auto going = may_go_on(store, call); is_closed && !row && !going) co_return fail(going.error());
+    if (!row) co_return fail(std::move(row.error()));
     if (row->kvs.empty()) co_return true;
-    WatchOptions options = changes_of(Keys::one(self.key_), reply->header.revision);
+    WatchOptions options = changes_of(Keys::one(self.key_), row->header.revision);
     options.no_put = true;
     options.keys_only = true;
     const auto is_open = [](const Event& event) { return event.kind == EventKind::erase; };
@@ -106,17 +102,15 @@ Task<Result<bool>> Barrier::await_open(Barrier self, Call call) {
 // -----------------------------------------------------------------------------------------------------------------------
 
 Task<Result<Number::Seen>> Number::look(Number self, Call call) {
-  auto asked = execute(self.hub_->store(), newest(row_of(self.key_)), call);
-  Result<Reply> reply = co_await std::move(asked);
-  if (!reply) co_return fail(std::move(reply.error()));
-  const auto* row = std::get_if<RangeResult>(&reply->body);
-  if (row == nullptr) co_return other_kind();
+  auto asked = execute<RangeResult>(self.hub_->store(), newest(row_of(self.key_)), call);
+  auto row = co_await std::move(asked);
+  if (!row) co_return fail(std::move(row.error()));
   Seen seen;
   seen.value = self.initial_;
-  seen.revision = reply->header.revision;
+  seen.revision = row->header.revision;
   if (row->kvs.empty()) co_return seen;
   const auto value = number_in(row->kvs.front().value);
-  if (!value) co_return fail(Errc::malformed, "the value of " + self.key_ + " is no number");
+  if (!value) co_return fail(Errc::malformed, "the value of " + self.key_ + " is not a number");
   seen.value = *value;
   seen.mod = row->kvs.front().mod_revision;
   co_return seen;
@@ -136,7 +130,7 @@ Task<Result<std::int64_t>> Number::change(Number self, std::int64_t delta, std::
     if (!seen) co_return fail(std::move(seen.error()));
     std::int64_t value = 0;
     if (__builtin_add_overflow(seen->value, delta, &value))
-      co_return fail(Errc::invalid_argument, "the sum is no number of 64 bits");
+      co_return fail(Errc::invalid_argument, "the sum overflows a 64-bit integer");
     value = std::max(value, floor);
     Txn txn;
     if (!mutants::add_unseen) txn.when(Compare::mod_revision_is(self.key_, seen->mod));
@@ -145,7 +139,7 @@ Task<Result<std::int64_t>> Number::change(Number self, std::int64_t delta, std::
     Result<Reply> reply = co_await std::move(asked);
     if (!reply) co_return fail(std::move(reply.error()));
     const auto succeeded = txn_succeeded(*reply);
-    if (!succeeded) co_return other_kind();
+    if (!succeeded) co_return unexpected_response();
     if (*succeeded) co_return value;
   }
 }
@@ -196,13 +190,11 @@ Task<Result<bool>> DoubleBarrier::await_count(DoubleBarrier self, Present presen
 }
 
 Task<Result<DoubleBarrier::Present>> DoubleBarrier::list(DoubleBarrier self, Call call) {
-  auto asked = execute(self.hub_->store(), newest(rows_of(self.directory_)), call);
-  Result<Reply> reply = co_await std::move(asked);
-  if (!reply) co_return fail(std::move(reply.error()));
-  const auto* rows = std::get_if<RangeResult>(&reply->body);
-  if (rows == nullptr) co_return other_kind();
+  auto asked = execute<RangeResult>(self.hub_->store(), newest(rows_of(self.directory_)), call);
+  auto rows = co_await std::move(asked);
+  if (!rows) co_return fail(std::move(rows.error()));
   Present present;
-  present.revision = reply->header.revision;
+  present.revision = rows->header.revision;
   for (const KeyValue& kv : rows->kvs) present.keys.insert(kv.key);
   co_return present;
 }

@@ -103,12 +103,10 @@ Task<Result<bool>> View::list(ViewPtr self) {
   page.keys = Keys::prefix(self->prefix_);
   page.limit_bytes = page_bytes;
   while (true) {
-    auto asking = execute(self->store_, newest(page), Call{self->store_.now() + page_patience, self->stop_});
-    Result<Reply> reply = co_await std::move(asking);
-    if (!reply) co_return fail(std::move(reply.error()));
-    auto* range = std::get_if<RangeResult>(&reply->body);
-    if (range == nullptr) co_return fail(Errc::internal, "an answer of another kind than was asked for");
-    if (revision.is_zero()) revision = reply->header.revision;
+    auto asking = execute<RangeResult>(self->store_, newest(page), Call{self->store_.now() + page_patience, self->stop_});
+    auto range = co_await std::move(asking);
+    if (!range) co_return fail(std::move(range.error()));
+    if (revision.is_zero()) revision = range->header.revision;
     for (KeyValue& kv : range->kvs) keys.insert_or_assign(kv.key, std::move(kv));
     if (!range->more) break;
     page.keys = rest_of_prefix(std::move(range->next_key), self->prefix_);

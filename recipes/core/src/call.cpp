@@ -5,8 +5,8 @@
 namespace conclave::recipes::core {
 
 Result<void> may_go_on(const Store& store, const Call& call) {
-  if (call.stop->raised()) return fail(Errc::cancelled, "stopped by the program; nothing is held");
-  if (store.now() >= call.deadline) return fail(deadline_passed, "the deadline passed while waiting; nothing is held");
+  if (call.stop->raised()) return fail(Errc::cancelled, "the caller cancelled the wait; nothing was acquired");
+  if (store.now() >= call.deadline) return fail(deadline_passed, "the wait timed out; nothing was acquired");
   return {};
 }
 
@@ -16,7 +16,7 @@ Error out_of_time(const Store& store, const std::string& what) {
 }
 
 Task<Result<Reply>> execute(Store& store, Request request, Call call) {
-  if (call.stop->raised()) co_return fail(Errc::cancelled, "stopped by the program");
+  if (call.stop->raised()) co_return fail(Errc::cancelled, "the caller cancelled the request");
   const bool reads = std::holds_alternative<Read>(request);  // nothing can have come of it
   const auto promise = std::make_shared<Promise<Result<Reply>>>();
   const auto operation =
@@ -24,12 +24,12 @@ Task<Result<Reply>> execute(Store& store, Request request, Call call) {
   const Subscription on_stop = call.stop->on_raise([&store, operation] { store.cancel(operation); });
   Result<Reply> reply = co_await promise->wait();
   if (!reply && reads && reply.error().certainty() == Certainty::unknown)
-    co_return fail(out_of_time(store, "no answer came in time: " + reply.error().message()));
+    co_return fail(out_of_time(store, "no response before the timeout: " + reply.error().message()));
   co_return reply;
 }
 
 Task<Result<Reply>> execute(Store& store, Write place, Call call, std::shared_ptr<ComingTurn> turn) {
-  if (call.stop->raised()) co_return fail(Errc::cancelled, "stopped by the program");
+  if (call.stop->raised()) co_return fail(Errc::cancelled, "the caller cancelled the request");
   const auto promise = std::make_shared<Promise<Result<Reply>>>();
   const auto operation =
       turn->send(store, std::move(place), call.deadline, [promise](Result<Reply> reply) { promise->set(std::move(reply)); });

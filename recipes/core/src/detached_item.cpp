@@ -23,20 +23,20 @@ Task<Result<bool>> settle_claim(Store& store, Txn txn, Guard claim, Call call) {
 }
 
 Error no_claim(const QueueKeys& keys, const Guard& claim) {
-  return {Errc::invalid_argument, "'" + claim.key + "' is no claim on an item under '" + keys.directory + "'"};
+  return {Errc::invalid_argument, "'" + claim.key + "' is not a claim on an item of the queue '" + keys.directory + "'"};
 }
 
 }  // namespace
 
 Task<Result<Guard>> WorkQueue::detach(TakenItemPtr item, milliseconds ttl, Call call) {
-  if (!item->is_held()) co_return fail(Errc::fenced, "the item is not held any more");
+  if (!item->is_held()) co_return fail(Errc::fenced, "this consumer no longer holds the item");
   Store& store = item->claim()->hub().store();
   Write::LeaseGrant body{LeaseId{}, ttl, "item " + item->record().item, "a detached item"};
   auto granting = execute(store, Write{std::move(body), {}}, call);
   Result<Reply> granted = co_await std::move(granting);
   if (!granted) co_return fail(std::move(granted.error()));
   const auto* lease = std::get_if<LeaseGranted>(&granted->body);
-  if (lease == nullptr) co_return fail(Errc::not_sent, "the answer to a grant was not kept; nothing hangs on it");
+  if (lease == nullptr) co_return fail(Errc::not_sent, "the response to the lease grant was lost; nothing was changed, so retry");
   Guard guard = item->claim()->guard();
   PutOp moved;
   moved.key = guard.key;
@@ -68,9 +68,10 @@ Task<Result<bool>> reject_claim(HubPtr hub, QueueKeys keys, Guard claim, millise
   Result<Reply> reply = co_await std::move(reading);
   if (!reply) co_return fail(std::move(reply.error()));
   const auto* range = std::get_if<RangeResult>(&reply->body);
-  if (range == nullptr || range->kvs.empty()) co_return fail(Errc::fenced, "the item is not held any more");
+  if (range == nullptr || range->kvs.empty()) co_return fail(Errc::fenced, "this consumer no longer holds the item");
   auto record = item_from_json(range->kvs.front().value);
-  if (!record || record->item != id) co_return fail(Errc::invalid_argument, "what is held under this id is no item");
+  if (!record || record->item != id)
+    co_return fail(Errc::invalid_argument, "the claimed key with this id does not contain a valid queue item");
   record->error = std::move(why);
   auto planning = rejection_of(hub->store(), keys, std::move(*record), claim.key, delay, call);
   Result<Txn> txn = co_await std::move(planning);
@@ -82,7 +83,7 @@ Task<Result<bool>> reject_claim(HubPtr hub, QueueKeys keys, Guard claim, millise
 
 Task<Result<Txn>> rejection_of(Store& store, QueueKeys keys, ItemRecord record, std::string claim_key, milliseconds delay,
                                Call call) {
-  if (delay > delay_max) co_return fail(Errc::invalid_argument, "a delay of more than a day");
+  if (delay > delay_max) co_return fail(Errc::invalid_argument, "the delay must be at most 24 hours");
   Txn txn;
   if (delay <= milliseconds::zero() || record.attempts >= record.attempts_max) {
     txn.then(put_back(keys, record)).then(DeleteOp{Keys::one(keys.held_item(record.item)), false});

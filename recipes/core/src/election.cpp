@@ -75,14 +75,12 @@ Task<Result<bool>> Election::proclaim(PlacePtr place, std::string value, Call ca
 
 Task<Result<bool>> Election::proclaim_by_guard(Election self, Guard leader, std::string value, Call call) {
   if (!leader.key.starts_with(self.directory_) || leader.lease.is_zero())
-    co_return fail(Errc::invalid_argument, "the guard is of no candidate of this election");
+    co_return fail(Errc::invalid_argument, "the guard does not belong to a candidate of this election");
   Store& store = self.hub_->store();
-  auto asked = execute(store, newest(row_of(leader.key)), call);
-  Result<Reply> reply = co_await std::move(asked);
-  if (!reply) co_return fail(std::move(reply.error()));
-  const auto* row = std::get_if<RangeResult>(&reply->body);
-  if (row == nullptr) co_return fail(Errc::internal, "an answer of another kind than was asked for");
-  if (row->kvs.empty()) co_return fail(Errc::fenced, "it leads no more");
+  auto asked = execute<RangeResult>(store, newest(row_of(leader.key)), call);
+  auto row = co_await std::move(asked);
+  if (!row) co_return fail(std::move(row.error()));
+  if (row->kvs.empty()) co_return fail(Errc::fenced, "this candidate is no longer the leader");
   Request request = proclamation(std::move(leader), row->kvs.front().value, std::move(value));
   auto writing = execute(store, std::move(request), call);
   Result<Reply> written = co_await std::move(writing);
@@ -93,11 +91,9 @@ Task<Result<bool>> Election::proclaim_by_guard(Election self, Guard leader, std:
 Task<Result<std::optional<Seat>>> Election::leader_of(Election self, Call call) {
   RangeOp first = rows_of(self.directory_);
   first.limit = 1;
-  auto asked = execute(self.hub_->store(), newest(std::move(first)), call);
-  Result<Reply> reply = co_await std::move(asked);
-  if (!reply) co_return fail(std::move(reply.error()));
-  const auto* range = std::get_if<RangeResult>(&reply->body);
-  if (range == nullptr) co_return fail(Errc::internal, "an answer of another kind than was asked for");
+  auto asked = execute<RangeResult>(self.hub_->store(), newest(std::move(first)), call);
+  auto range = co_await std::move(asked);
+  if (!range) co_return fail(std::move(range.error()));
   std::optional<Seat> leader;
   if (!range->kvs.empty()) leader = seat_of(range->kvs.front());
   co_return leader;
@@ -110,19 +106,18 @@ Detached Election::watch_leaders(Election self, OnLeader on_leader, std::shared_
   Call call;
   call.stop = stop;
   while (!stop->raised()) {
-    auto asked = execute(store, newest(rows_of(self.directory_)), call);
-    Result<Reply> reply = co_await std::move(asked);
+    auto asked = execute<RangeResult>(store, newest(rows_of(self.directory_)), call);
+    auto range = co_await std::move(asked);
     if (stop->raised()) co_return;
-    const auto* range = reply ? std::get_if<RangeResult>(&reply->body) : nullptr;
-    if (range == nullptr) {
-      on_leader(fail(reply ? Error{Errc::internal, "an answer of another kind than was asked for"} : reply.error()));
+    if (!range) {
+      on_leader(fail(range.error()));
       co_return;
     }
     candidates->by_age.clear();
     for (const KeyValue& kv : range->kvs)
       if (!kv.value.empty()) candidates->by_age[kv.create_revision] = kv;
     if (candidates->changed()) on_leader(candidates->leader());
-    auto following = follow(store, self.directory_, candidates, reply->header.revision, on_leader, stop);
+    auto following = follow(store, self.directory_, candidates, range->header.revision, on_leader, stop);
     Result<Error> end = co_await std::move(following);
     if (!end) co_return;
     if (end->code == Errc::compacted) continue;

@@ -3,7 +3,7 @@
 namespace conclave::recipes::core {
 namespace {
 
-constexpr Duration removal_patience = seconds(10);
+constexpr Duration attempt_timeout = seconds(10);
 constexpr Duration removal_pause = milliseconds(200);
 constexpr std::size_t crowds_max = 1024;
 
@@ -22,21 +22,23 @@ Request removal_of(const std::string& prefix, LeaseId lease, bool for_good) {
   return Write{std::move(txn), {}};
 }
 
-Detached remove_until_gone(Store& store, std::string prefix, KeptLeasePtr lease, bool for_good) {
-  Call call;
-  const Subscription on_lost = lease->lost().on_raise([stop = call.stop] { stop->raise(); });
-  while (lease->is_alive() && !store.is_closed() && !call.stop->raised()) {
-    call.deadline = store.now() + removal_patience;
-    Task<Result<Reply>> reply_task = execute(store, removal_of(prefix, lease->id(), for_good), call);
-    Result<Reply> reply = co_await std::move(reply_task);
-    if (reply || reply.error().code == Errc::lease_not_found) co_return;
-    Task<Result<bool>> rested_task = pause(store, removal_pause, Call{Instant::max(), call.stop});
-    Result<bool> rested = co_await std::move(rested_task);
-    if (!rested) co_return;
-  }
-}
-
 }  // namespace
+
+Task<bool> write_until_known(Store& store, Request write, Duration retry_interval, KeptLeasePtr lease) {
+  Call call;
+  Subscription on_lost;
+  if (lease) on_lost = lease->lost().on_raise([stop = call.stop] { stop->raise(); });
+  while ((!lease || lease->is_alive()) && !store.is_closed() && !call.stop->raised()) {
+    call.deadline = store.now() + attempt_timeout;
+    Task<Result<Reply>> sending = execute(store, write, call);
+    Result<Reply> reply = co_await std::move(sending);
+    if (reply) co_return true;
+    if (lease && reply.error().code == Errc::lease_not_found) break;
+    Task<Result<bool>> resting = pause(store, retry_interval, Call{Instant::max(), call.stop});
+    (void)co_await std::move(resting);
+  }
+  co_return false;
+}
 
 std::shared_ptr<Keeper> Hub::keeper(const KeeperOptions& options) {
   auto& keeper = keepers_[options];
@@ -47,7 +49,8 @@ std::shared_ptr<Keeper> Hub::keeper(const KeeperOptions& options) {
 Compare made_only_once(const std::string& key) { return Compare::missing(gone_key(key)); }
 
 void Hub::remove(std::string prefix, KeptLeasePtr lease, bool for_good) {
-  remove_until_gone(store_, std::move(prefix), std::move(lease), for_good);
+  Request removal = removal_of(prefix, lease->id(), for_good);
+  start(write_until_known(store_, std::move(removal), removal_pause, std::move(lease)), [](bool) {});
 }
 
 void Hub::end_undo(const std::string& name) {

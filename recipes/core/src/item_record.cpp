@@ -50,11 +50,11 @@ std::optional<ItemRecord> item_from_json(std::string_view text) {
 }
 
 Result<void> check_item_id(std::string_view id) {
-  if (id.empty()) return fail(Errc::invalid_argument, "an empty item id");
-  if (id.size() > id_bytes_max) return fail(Errc::invalid_argument, "an item id of more than 128 bytes");
+  if (id.empty()) return fail(Errc::invalid_argument, "the item id is empty");
+  if (id.size() > id_bytes_max) return fail(Errc::invalid_argument, "the item id is longer than 128 bytes");
   const bool bad =
       std::any_of(id.begin(), id.end(), [](char c) { return c == '/' || static_cast<unsigned char>(c) < 0x20 || c == 0x7f; });
-  if (bad) return fail(Errc::invalid_argument, "an item id with a slash or control characters");
+  if (bad) return fail(Errc::invalid_argument, "the item id must not contain slashes or control characters");
   return {};
 }
 

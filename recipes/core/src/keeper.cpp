@@ -1,6 +1,8 @@
 #include "conclave/recipes_core/keeper.hpp"
 
 #include <algorithm>
+#include <cinttypes>
+#include <cstdio>
 
 #include "mutants.hpp"
 
@@ -9,13 +11,6 @@ namespace {
 
 constexpr Duration grant_patience = seconds(5);
 constexpr Duration grant_pause = milliseconds(100);
-
-std::string hex(std::uint64_t number, std::size_t width) {
-  static constexpr char digits[] = "0123456789abcdef";
-  std::string text(width, '0');
-  for (std::size_t place = width; place-- > 0; number >>= 4) text[place] = digits[number & 15];
-  return text;
-}
 
 /// The part of a TTL in which the lease is lost here: somewhat more, because the servers' clock may be faster.
 milliseconds at_the_servers(milliseconds afterwards) { return afterwards + afterwards / 256; }
@@ -26,7 +21,8 @@ milliseconds at_the_servers(milliseconds afterwards) { return afterwards + after
 // ------------------------------------------------------------------------------------------------------------------------
 
 KeptLease::KeptLease(Store& store, LeaseId id, milliseconds ttl, Instant granted_at) : store_(store), id_(id), ttl_(ttl) {
-  view_->told = [this](client::LeaseHealth health) {
+  view_->on_deadline = [view = view_.get()](Instant until) { view->until = until.time_since_epoch().count(); };
+  view_->on_health = [this](client::LeaseHealth health) {
     const auto self = weak_from_this().lock();  // a listener may let go of the last reference
     health_.tell(health);
     if (health == client::LeaseHealth::lost) declare_lost();
@@ -50,7 +46,7 @@ void KeptLease::declare_lost() {
 }
 
 void KeptLease::give_up() {
-  view_->told = [](client::LeaseHealth) {};
+  view_->on_health = [](client::LeaseHealth) {};
   view_->until = 0;
   if (given_up_ || lost_.raised() || store_.is_closed()) return;
   given_up_ = true;
@@ -58,7 +54,11 @@ void KeptLease::give_up() {
   store_.submit(Write{Write::LeaseRevoke{id_}, {}}, store_.now() + ttl_, [](const Result<Reply>&) {});
 }
 
-std::string KeptLease::unique_name() { return hex(id_.value(), 16) + '-' + hex(++names_, 8); }
+std::string KeptLease::unique_name() {
+  char name[32];
+  std::snprintf(name, sizeof name, "%016" PRIx64 "-%08" PRIx32, id_.value(), ++names_);
+  return name;
+}
 
 // --- Keeper
 // ---------------------------------------------------------------------------------------------------------------------------
@@ -73,13 +73,13 @@ Task<Result<KeptLeasePtr>> Keeper::lease(Call call) {
   waiting_.push_back(promise);
   if (!granting_) run_grant();
   const Timer timer(store_, call.deadline, [promise, this] { promise->set(fail(too_late())); });
-  const Subscription on_stop = call.stop->on_raise([promise] { promise->set(fail(Errc::cancelled, "stopped by the program")); });
+  const Subscription on_stop = call.stop->on_raise([promise] { promise->set(fail(Errc::cancelled, "the caller cancelled the request")); });
   Granted granted = co_await promise->wait();
   co_return granted;
 }
 
 Error Keeper::too_late() const {
-  const std::string what = "no lease was granted in time; nothing is held";
+  const std::string what = "no lease was granted before the timeout; nothing was acquired";
   return trouble_.empty() ? out_of_time(store_, what) : Error{unanswered, what + " (" + trouble_ + ")"};
 }
 
@@ -117,10 +117,10 @@ Task<Keeper::Granted> Keeper::grant() {
   Result<Reply> reply = co_await std::move(reply_task);
   if (!reply) co_return fail(std::move(reply.error()));
   const auto* granted = std::get_if<LeaseGranted>(&reply->body);
-  if (granted == nullptr) co_return fail(Errc::unknown_outcome, "the grant's answer was not kept");
+  if (granted == nullptr) co_return fail(Errc::unknown_outcome, "the response to the lease grant was lost");
   const milliseconds ttl = mutants::ignore_lock_delay ? granted->ttl : std::min(granted->ttl, options_.ttl);
   const auto lease = std::make_shared<KeptLease>(store_, granted->id, ttl, sent);
-  if (!lease->is_alive()) co_return fail(Errc::unknown_outcome, "the grant was answered too late");
+  if (!lease->is_alive()) co_return fail(Errc::unknown_outcome, "the lease expired before the response to its grant arrived");
   co_return lease;
 }
 

@@ -39,9 +39,9 @@ ComingTurnPtr coming_turn(const PlaceRequest& request, const std::string& key) {
 /// What the program is told if taking a place failed: never "unknown", because what may have come of it is being removed.
 Error why_not(Error error, const Store& store, const Call& call, const KeptLease& lease) {
   if (call.stop->raised()) return may_go_on(store, call).error();
-  if (!lease.is_alive()) return {lease_lost, "the lease was lost while a place was taken; nothing is held"};
+  if (!lease.is_alive()) return {lease_lost, "the lease was lost while joining the wait queue; nothing was acquired"};
   if (error.certainty() == Certainty::unknown || error.code == Errc::not_sent)
-    return out_of_time(store, "no answer came in time, " + error.message() + "; nothing is held");
+    return out_of_time(store, "no response before the timeout: " + error.message() + "; nothing was acquired");
   return error;
 }
 
@@ -104,7 +104,7 @@ Task<Result<Entered>> enter(HubPtr hub, std::shared_ptr<Keeper> keeper, PlaceReq
       Entered entered = entered_of(hub, lease, key, request, std::move(*reply));
       if (entered.place) entered.turn = turn;
       if (entered.place && !entered.place->is_kept())
-        co_return fail(lease_lost, "the lease was lost while a place was taken; nothing is held");
+        co_return fail(lease_lost, "the lease was lost while joining the wait queue; nothing was acquired");
       co_return entered;
     }
     if (reply.error().code == Errc::lease_not_found) {
@@ -126,7 +126,7 @@ Task<Result<bool>> await_turn(PlacePtr place, std::string prefix, std::uint64_t 
   Waiting waiting(store, call, place->lease());
   waiting.on_turn({std::move(prefix), place->key(), places});
   Result<bool> turn = co_await waiting.wait();
-  if (turn && !place->is_kept()) co_return fail(lease_lost, "the lease was lost while waiting; nothing is held");
+  if (turn && !place->is_kept()) co_return fail(lease_lost, "the lease was lost while waiting; nothing was acquired");
   co_return turn;
 }
 
@@ -135,7 +135,7 @@ Task<Result<bool>> await_turn(PlacePtr place, ComingTurnPtr turn, Call call) {
   if (const auto going = may_go_on(store, call); !going) co_return fail(going.error());
   Waiting waiting(store, call, place->lease(), std::move(turn));
   Result<bool> come = co_await waiting.wait();
-  if (come && !place->is_kept()) co_return fail(lease_lost, "the lease was lost while waiting; nothing is held");
+  if (come && !place->is_kept()) co_return fail(lease_lost, "the lease was lost while waiting; nothing was acquired");
   co_return come;
 }
 

@@ -12,11 +12,9 @@ std::vector<Seat> seats_in(const RangeResult& range) {
 }
 
 Task<Result<std::vector<Seat>>> seats_under(HubPtr hub, std::string directory, Call call) {
-  auto asked = execute(hub->store(), newest(rows_of(std::move(directory))), call);
-  Result<Reply> reply = co_await std::move(asked);
-  if (!reply) co_return fail(std::move(reply.error()));
-  const auto* range = std::get_if<RangeResult>(&reply->body);
-  if (range == nullptr) co_return fail(Errc::internal, "an answer of another kind than was asked for");
+  auto asked = execute<RangeResult>(hub->store(), newest(rows_of(std::move(directory))), call);
+  auto range = co_await std::move(asked);
+  if (!range) co_return fail(std::move(range.error()));
   co_return seats_in(*range);
 }
 

@@ -50,16 +50,14 @@ Task<Result<ItemPage>> list_items(HubPtr hub, QueueKeys keys, Shelf shelf, std::
   const std::string prefix = prefix_of(keys, shelf);
   op.keys = from.starts_with(prefix) ? rest_of_prefix(std::move(from), prefix) : Keys::prefix(prefix);
   op.limit = std::clamp<std::uint64_t>(rows, 1, page_rows_max);
-  auto asking = execute(hub->store(), newest(std::move(op)), call);
-  Result<Reply> reply = co_await std::move(asking);
-  if (!reply) co_return fail(std::move(reply.error()));
-  auto* range = std::get_if<RangeResult>(&reply->body);
-  if (range == nullptr) co_return fail(Errc::internal, "an answer of another kind than was asked for");
+  auto asking = execute<RangeResult>(hub->store(), newest(std::move(op)), call);
+  auto range = co_await std::move(asking);
+  if (!range) co_return fail(std::move(range.error()));
   ItemPage page;
   for (const KeyValue& kv : range->kvs) page.items.push_back(listed(kv, shelf));
   if (range->more) page.next = std::move(range->next_key);
   if (shelf != Shelf::held || page.items.empty()) co_return page;
-  Read read{holders_at(keys, page.items, reply->header.revision), Consistency::linearizable, {}, {}, {}};
+  Read read{holders_at(keys, page.items, range->header.revision), Consistency::linearizable, {}, {}, {}};
   auto looking = execute(hub->store(), std::move(read), call);
   Result<Reply> seen = co_await std::move(looking);
   if (!seen) co_return fail(std::move(seen.error()));
@@ -102,7 +100,8 @@ Task<Result<bool>> revive_item(HubPtr hub, QueueKeys keys, std::string id, Call 
   if (!row) co_return fail(std::move(row.error()));
   if (!*row) co_return false;
   auto record = item_from_json((*row)->value);
-  if (!record || record->item != id) co_return fail(Errc::invalid_argument, "what is dead under this id is no item");
+  if (!record || record->item != id)
+    co_return fail(Errc::invalid_argument, "the dead-letter key with this id does not contain a valid queue item");
   record->attempts = 0;
   record->place.clear();
   record->error.clear();

@@ -121,7 +121,7 @@ Task<Result<bool>> Sweeper::put_back_one(SweeperPtr self, std::string id) {
       .when(Compare::missing(self->keys_.delay(id)))
       .then(DeleteOp{Keys::one(row->key), false});
   if (record && record->item == id) {
-    if (record->attempts > 0 && record->error.empty()) record->error = "its taker was lost or gave it back";
+    if (record->attempts > 0 && record->error.empty()) record->error = "the consumer lost its lease or released the item";
     txn.then(put_back(self->keys_, *record));
   } else {
     PutOp dead;

@@ -7,7 +7,6 @@
 namespace conclave::recipes::core {
 namespace {
 
-constexpr Duration undo_patience = seconds(10);
 constexpr Duration undo_pause = milliseconds(500);
 
 DeleteOp erase(std::string key) { return {Keys::one(std::move(key)), false}; }
@@ -126,7 +125,7 @@ Task<Result<RebootLock::Again>> RebootLock::take_again(RebootLock self, Call cal
     Result<Reply> reply = co_await std::move(writing);
     if (!reply && reply.error().certainty() == Certainty::unknown)
       co_return fail(out_of_time(self.hub_->store(),
-                                 "no answer came in time, " + reply.error().message() + "; the machine may have its slot still"));
+                                 "no response before the timeout: " + reply.error().message() + "; the machine may still hold its slot"));
     if (!reply) co_return fail(std::move(reply.error()));
     if (txn_succeeded(*reply).value_or(false)) co_return again;
   }
@@ -156,11 +155,12 @@ Task<Result<RebootHolding>> RebootLock::take_slot(RebootLock self, PlacePtr plac
     auto writing = execute(store, write_of(self.conversion(place, *view, *slot, value), std::move(guards)), converting);
     Result<Reply> reply = co_await std::move(writing);
     if (!reply) {
-      if (reply.error().code == Errc::fenced) co_return fail(lease_lost, "the place in the queue was lost; nothing is held");
+      if (reply.error().code == Errc::fenced)
+        co_return fail(lease_lost, "the waiter's key was deleted from the wait queue; nothing was acquired");
       if (reply.error().certainty() == Certainty::unknown) {
         undo(self, place, *slot, value);
-        if (call.stop->raised()) co_return fail(Errc::cancelled, "stopped by the program; nothing is held");
-        co_return fail(out_of_time(store, "no answer came in time, " + reply.error().message() + "; nothing is held"));
+        if (call.stop->raised()) co_return fail(Errc::cancelled, "the caller cancelled the wait; nothing was acquired");
+        co_return fail(out_of_time(store, "no response before the timeout: " + reply.error().message() + "; nothing was acquired"));
       }
       co_return fail(std::move(reply.error()));
     }
@@ -202,19 +202,12 @@ Detached RebootLock::undo(RebootLock self, PlacePtr place, std::uint64_t slot, s
   Store& store = self.hub_->store();
   const std::string name = self.machine_key(self.machine_.id);
   self.hub_->begin_undo(name);
-  while (!store.is_closed()) {
-    Txn txn;
-    txn.when(Compare::value_is(self.slot_key(slot), value));
-    txn.then(erase(self.slot_key(slot))).then(erase(self.machine_key(self.machine_.id))).then(erase(place->key()));
-    txn.otherwise(erase(place->key()));
-    Call call;
-    call.deadline = store.now() + undo_patience;
-    auto writing = execute(store, write_of(std::move(txn)), call);
-    Result<Reply> reply = co_await std::move(writing);
-    if (reply) break;  // on either way its place is gone
-    auto resting = pause(store, undo_pause, Call{});
-    (void)co_await std::move(resting);
-  }
+  Txn txn;
+  txn.when(Compare::value_is(self.slot_key(slot), value));
+  txn.then(erase(self.slot_key(slot))).then(erase(self.machine_key(self.machine_.id))).then(erase(place->key()));
+  txn.otherwise(erase(place->key()));
+  auto writing = write_until_known(store, write_of(std::move(txn)), undo_pause);  // either branch deletes its place
+  (void)co_await std::move(writing);
   self.hub_->end_undo(name);
 }
 
@@ -233,21 +226,19 @@ Task<Result<bool>> RebootLock::await_undone(RebootLock self, Call call) {
 Task<Result<RebootView>> RebootLock::look(RebootLock self, Call call) {
   Txn query;
   query.then(row_of(self.budget_)).then(rows_of(self.slots_directory())).then(rows_of(self.queue_directory()));
-  auto asked = execute(self.hub_->store(), read_of(std::move(query)), call);
-  Result<Reply> reply = co_await std::move(asked);
-  if (!reply) co_return fail(std::move(reply.error()));
-  auto* txn = std::get_if<TxnResult>(&reply->body);
-  if (txn == nullptr) co_return fail(Errc::internal, "an answer of another kind than was asked for");
+  auto asked = execute<TxnResult>(self.hub_->store(), read_of(std::move(query)), call);
+  auto txn = co_await std::move(asked);
+  if (!txn) co_return fail(std::move(txn.error()));
   const auto budget = result_at<RangeResult>(txn->results, 0);
   const auto slots = result_at<RangeResult>(txn->results, 1);
   const auto queue = result_at<RangeResult>(txn->results, 2);
-  if (!budget || !slots || !queue) co_return fail(Errc::internal, "an answer of another kind than was asked for");
+  if (!budget || !slots || !queue) co_return unexpected_response();
   RebootView view;
-  view.revision = reply->header.revision;
+  view.revision = txn->header.revision;
   view.budget.slots = self.slots_;
   if (!budget->kvs.empty()) {
     const auto record = slots_from_json(budget->kvs.front().value);
-    if (!record) co_return fail(Errc::malformed, "the reboot group's own record is none");
+    if (!record) co_return fail(Errc::malformed, "the reboot group's settings key does not contain a valid record");
     view.budget = *record;
     view.budget_mod = budget->kvs.front().mod_revision;
   }
@@ -281,7 +272,8 @@ Task<Result<bool>> RebootLock::give_back(RebootLock self, std::string machine, b
   if (!*found) co_return true;
   const RebootHolding holding = **found;
   if (only_after_reboot && holding.record.boot == self.machine_.boot)
-    co_return fail(Errc::invalid_argument, "the machine has not rebooted since it took the slot; only an eviction takes it away");
+    co_return fail(Errc::invalid_argument,
+                   "the machine has not rebooted since it acquired the slot; evict the machine to release the slot anyway");
   Txn txn;
   txn.when(Compare::create_revision_is(holding.guard.key, holding.token()));
   txn.then(erase(holding.guard.key)).then(erase(self.machine_key(machine)));
@@ -294,11 +286,9 @@ Task<Result<bool>> RebootLock::give_back(RebootLock self, std::string machine, b
 /// Makes the record if there is none.
 Task<Result<bool>> RebootLock::change_budget(RebootLock self, Change change, Call call) {
   while (true) {
-    auto asked = execute(self.hub_->store(), newest(row_of(self.budget_)), call);
-    Result<Reply> reply = co_await std::move(asked);
-    if (!reply) co_return fail(std::move(reply.error()));
-    const auto* row = std::get_if<RangeResult>(&reply->body);
-    if (row == nullptr) co_return fail(Errc::internal, "an answer of another kind than was asked for");
+    auto asked = execute<RangeResult>(self.hub_->store(), newest(row_of(self.budget_)), call);
+    auto row = co_await std::move(asked);
+    if (!row) co_return fail(std::move(row.error()));
     SlotsRecord record;
     record.slots = self.slots_;
     Compare unchanged = Compare::missing(self.budget_);

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "conclave/base/base64.hpp"
+#include "conclave/base/text.hpp"
 
 namespace conclave::recipes::core {
 namespace {
@@ -25,13 +26,13 @@ Json object_of(std::string_view text) {
   return json.is_object() ? json : Json();
 }
 
-bool is_utf8(const std::string& bytes) {
-  try {
-    (void)Json(bytes).dump();
-    return true;
-  } catch (const Json::exception&) {
-    return false;
+bool is_utf8(std::string_view bytes) {
+  while (!bytes.empty()) {
+    const Utf8Character next = first_character(bytes);
+    if (!next.valid) return false;
+    bytes.remove_prefix(next.bytes);
   }
+  return true;
 }
 
 }  // namespace

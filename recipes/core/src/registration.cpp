@@ -211,7 +211,7 @@ Task<Result<bool>> Registration::settled(Self self, Call call) {
   const std::uint64_t failures_before = self->failures_;
   while (true) {
     if (self->state_ == Registered::replaced) co_return fail(Errc::already_exists, "another process registered under this name");
-    if (self->state_ == Registered::ended) co_return fail(Errc::shutting_down, "it is deregistered");
+    if (self->state_ == Registered::ended) co_return fail(Errc::shutting_down, "the instance is deregistered");
     if (self->state_ == Registered::registered && !self->dirty_ && !self->writing_ && !self->failed_) co_return true;
     // What the servers refuse is told at once; it is tried again all the same.
     const bool is_refused = self->failed_ && self->failures_ != failures_before &&

@@ -67,19 +67,17 @@ Result<Semaphore::Standing> Semaphore::standing_in(std::vector<OpResult>& result
   if (record->kvs.empty()) return standing;
   standing.record = slots_from_json(record->kvs.front().value);
   standing.record_mod = record->kvs.front().mod_revision;
-  if (!standing.record) return fail(Errc::malformed, "the semaphore's own record is none");
+  if (!standing.record) return fail(Errc::malformed, "the semaphore's settings key does not contain a valid record");
   return standing;
 }
 
 Task<Result<Semaphore::Standing>> Semaphore::standing(Semaphore self, PlacePtr place, Call call) {
   Read read;
   read.query = self.standing_query(place);
-  auto asked = execute(self.hub_->store(), Request(std::move(read)), call);
-  Result<Reply> reply = co_await std::move(asked);
-  if (!reply) co_return fail(std::move(reply.error()));
-  auto* txn = std::get_if<TxnResult>(&reply->body);
-  if (txn == nullptr) co_return fail(Errc::internal, "an answer of another kind than was asked for");
-  co_return standing_in(txn->results, reply->header.revision);
+  auto asked = execute<TxnResult>(self.hub_->store(), Request(std::move(read)), call);
+  auto txn = co_await std::move(asked);
+  if (!txn) co_return fail(std::move(txn.error()));
+  co_return standing_in(txn->results, txn->header.revision);
 }
 
 Task<Result<bool>> Semaphore::make_record(Semaphore self, Call call) {
@@ -102,7 +100,7 @@ Task<Result<bool>> Semaphore::make_record(Semaphore self, Call call) {
 // -----------------------------------------------------------------------------------------------------------------------
 
 Task<Result<Semaphore::Held>> Semaphore::take(Semaphore self, std::uint64_t weight, Call call) {
-  if (weight == 0 || weight > weight_max) co_return fail(Errc::invalid_argument, "a weight is from 1 to 100");
+  if (weight == 0 || weight > weight_max) co_return fail(Errc::invalid_argument, "the weight must be between 1 and 100");
   while (true) {
     PlaceRequest request;
     request.directory = self.directory();
@@ -146,7 +144,7 @@ Task<Result<Semaphore::Held>> Semaphore::wait_for_room(Semaphore self, PlacePtr 
     Result<Standing> now = co_await std::move(reading);
     if (const auto going = may_go_on(self.hub_->store(), call); !now && !going) co_return fail(going.error());
     if (!now) co_return fail(std::move(now.error()));
-    if (!place->is_kept()) co_return fail(lease_lost, "the lease was lost while waiting; nothing is held");
+    if (!place->is_kept()) co_return fail(lease_lost, "the lease was lost while waiting; nothing was acquired");
     if (mutants::ignore_fewer_slots && seen && seen->record) now->record = seen->record;
     seen = *now;
     if (!seen->record || !lets_in(seen->ahead, weight, place->token(), *seen->record)) continue;
@@ -175,7 +173,7 @@ Task<Result<bool>> Semaphore::await_change(Semaphore self, PlacePtr place, std::
 }
 
 Task<Result<Semaphore::Held>> Semaphore::take_if_room(Semaphore self, std::uint64_t weight, Call call) {
-  if (weight == 0 || weight > weight_max) co_return fail(Errc::invalid_argument, "a weight is from 1 to 100");
+  if (weight == 0 || weight > weight_max) co_return fail(Errc::invalid_argument, "the weight must be between 1 and 100");
   auto reading = standing(self, nullptr, call);
   Result<Standing> now = co_await std::move(reading);
   if (!now) co_return fail(std::move(now.error()));
@@ -215,17 +213,15 @@ Task<Result<Semaphore::Held>> Semaphore::take_if_room(Semaphore self, std::uint6
 Task<Result<Semaphore::Whole>> Semaphore::whole(Semaphore self, Call call) {
   Read read;
   read.query = Txn().then(row_of(self.record_)).then(rows_of(self.directory()));
-  auto asked = execute(self.hub_->store(), Request(std::move(read)), call);
-  Result<Reply> reply = co_await std::move(asked);
-  if (!reply) co_return fail(std::move(reply.error()));
-  auto* answer = std::get_if<TxnResult>(&reply->body);
-  if (answer == nullptr) co_return fail(Errc::internal, "an answer of another kind than was asked for");
+  auto asked = execute<TxnResult>(self.hub_->store(), Request(std::move(read)), call);
+  auto answer = co_await std::move(asked);
+  if (!answer) co_return fail(std::move(answer.error()));
   const auto row = result_at<RangeResult>(answer->results, 0);
   const auto seats = result_at<RangeResult>(answer->results, 1);
-  if (!row || !seats) co_return fail(Errc::internal, "an answer of another kind than was asked for");
+  if (!row || !seats) co_return unexpected_response();
   Whole whole;
   whole.seats = seats_in(*seats);
-  whole.revision = reply->header.revision;
+  whole.revision = answer->header.revision;
   if (row->kvs.empty()) co_return whole;
   whole.record = slots_from_json(row->kvs.front().value);
   whole.record_mod = row->kvs.front().mod_revision;

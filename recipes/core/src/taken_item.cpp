@@ -61,7 +61,7 @@ void TakenItem::settle() {
 }
 
 Task<Result<bool>> WorkQueue::acknowledge(TakenItemPtr item, std::vector<Op> with, Call call) {
-  if (!item->is_held()) co_return fail(Errc::fenced, "the item is not held any more");
+  if (!item->is_held()) co_return fail(Errc::fenced, "this consumer no longer holds the item");
   Txn txn;
   txn.success = std::move(with);
   txn.then(DeleteOp{Keys::one(item->keys().item(item->record().item)), false});
@@ -73,8 +73,8 @@ Task<Result<bool>> WorkQueue::acknowledge(TakenItemPtr item, std::vector<Op> wit
 
 /// It is nobody's from the call on: the write may be carried out at any moment.
 Task<Result<bool>> WorkQueue::reject(TakenItemPtr item, milliseconds delay, std::string why, Call call) {
-  if (!item->is_held()) co_return fail(Errc::fenced, "the item is not held any more");
-  if (delay > delay_max) co_return fail(Errc::invalid_argument, "a delay of more than a day");
+  if (!item->is_held()) co_return fail(Errc::fenced, "this consumer no longer holds the item");
+  if (delay > delay_max) co_return fail(Errc::invalid_argument, "the delay must be at most 24 hours");
   const PlacePtr claim = item->claim();
   claim->stop_keeping();
   ItemRecord record = item->record();

@@ -12,7 +12,7 @@ Store::Notice ends_with_turn(const PromisePtr& promise) {
     const auto* fired = std::get_if<TurnFired>(&notice);
     if (fired == nullptr) return;
     if (fired->gone)
-      promise->set(fail(lease_lost, "the place in the queue is gone: its lease ended, or somebody removed it"));
+      promise->set(fail(lease_lost, "the waiter's key is gone: its lease ended, or another client deleted the key"));
     else
       promise->set(true);
   };
@@ -34,12 +34,12 @@ Waiting::Waiting(Store& store, const Call& call, const KeptLeasePtr& lease, Comi
       turn_(std::move(turn)),
       promise_(turn_ ? turn_->promise() : std::make_shared<Promise<Outcome>>()),
       timer_(store, call.deadline,
-             [promise = promise_] { promise->set(fail(deadline_passed, "the deadline passed while waiting; nothing is held")); }) {
-  const auto stop = [promise = promise_] { promise->set(fail(Errc::cancelled, "stopped while waiting; nothing is held")); };
+             [promise = promise_] { promise->set(fail(deadline_passed, "the wait timed out; nothing was acquired")); }) {
+  const auto stop = [promise = promise_] { promise->set(fail(Errc::cancelled, "the caller cancelled the wait; nothing was acquired")); };
   if (call.stop->raised()) stop();
   on_stop_ = call.stop->on_raise(stop);
   if (!lease) return;
-  const auto lost = [promise = promise_] { promise->set(fail(lease_lost, "the lease was lost while waiting; nothing is held")); };
+  const auto lost = [promise = promise_] { promise->set(fail(lease_lost, "the lease was lost while waiting; nothing was acquired")); };
   if (!lease->is_alive()) lost();
   on_lost_ = lease->lost().on_raise(lost);
 }

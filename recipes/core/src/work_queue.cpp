@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "conclave/base/hex.hpp"
+#include "conclave/base/little_endian.hpp"
 #include "conclave/recipes_core/record.hpp"
 
 namespace conclave::recipes::core {
@@ -12,13 +14,9 @@ constexpr std::size_t spread_max = 16;
 constexpr std::uint64_t rows_min = 4;
 
 std::string random_id(Store& store) {
-  static constexpr char digits[] = "0123456789abcdef";
-  std::string id;
-  for (int half = 0; half < 2; ++half) {
-    std::uint64_t number = store.random();
-    for (int i = 0; i < 16; ++i, number >>= 4U) id += digits[number & 15U];
-  }
-  return id;
+  char bytes[16];
+  for (const std::size_t at : {0U, 8U}) store_little_endian(bytes + at, store.random());
+  return to_hex({bytes, sizeof bytes});
 }
 
 RangeOp first_ready(const QueueKeys& keys, std::uint64_t rows) {
@@ -38,10 +36,10 @@ Compare none_before(const QueueKeys& keys, std::string key) {
 Result<void> check(const PushRequest& request) {
   if (!request.id.empty())
     if (const auto valid = check_item_id(request.id); !valid) return valid;
-  if (request.priority > priority_max) return fail(Errc::invalid_argument, "a priority above 99");
-  if (request.attempts_max == 0) return fail(Errc::invalid_argument, "an item that may not be tried");
+  if (request.priority > priority_max) return fail(Errc::invalid_argument, "the priority must be at most 99");
+  if (request.attempts_max == 0) return fail(Errc::invalid_argument, "the maximum number of attempts must be at least 1");
   if (request.delay < milliseconds::zero() || request.delay > delay_max)
-    return fail(Errc::invalid_argument, "a delay of less than nothing or more than a day");
+    return fail(Errc::invalid_argument, "the delay must be between 0 and 24 hours");
   return {};
 }
 
@@ -58,7 +56,7 @@ Task<Result<LeaseId>> grant_delay(Store& store, milliseconds ttl, std::string ow
   Result<Reply> reply = co_await std::move(asking);
   if (!reply) co_return fail(std::move(reply.error()));
   const auto* granted = std::get_if<LeaseGranted>(&reply->body);
-  if (granted == nullptr) co_return fail(Errc::not_sent, "the answer to a grant was not kept; nothing hangs on it");
+  if (granted == nullptr) co_return fail(Errc::not_sent, "the response to the lease grant was lost; nothing was changed, so retry");
   co_return granted->id;
 }
 
@@ -158,13 +156,11 @@ Task<Result<TakenItemPtr>> WorkQueue::take_in_line(WorkQueue self, Call call) {
 /// Reads who waits first, and gives the revision at which that was so.
 Task<Result<Revision>> WorkQueue::look(WorkQueue self, Call call) {
   const std::uint64_t rows = std::max<std::uint64_t>(rows_min, 2 * self.consumer_->spread);
-  auto asking = execute(self.hub_->store(), newest(first_ready(self.keys_, rows)), call);
-  Result<Reply> reply = co_await std::move(asking);
-  if (!reply) co_return fail(std::move(reply.error()));
-  auto* range = std::get_if<RangeResult>(&reply->body);
-  if (range == nullptr) co_return fail(Errc::internal, "an answer of another kind than was asked for");
+  auto asking = execute<RangeResult>(self.hub_->store(), newest(first_ready(self.keys_, rows)), call);
+  auto range = co_await std::move(asking);
+  if (!range) co_return fail(std::move(range.error()));
   self.consumer_->next = std::move(range->kvs);
-  co_return reply->header.revision;
+  co_return range->header.revision;
 }
 
 /// One of the first few with the priority of the first; it is not picked twice.
@@ -278,12 +274,12 @@ Task<Result<bool>> WorkQueue::await_item(WorkQueue self, PlacePtr in_line, Revis
     }
   }));
   const Subscription on_lost = in_line->lease()->lost().on_raise(
-      [promise] { promise->set(fail(lease_lost, "the lease was lost while waiting; nothing is held")); });
+      [promise] { promise->set(fail(lease_lost, "the lease was lost while waiting; nothing was acquired")); });
   const Subscription on_stop =
-      call.stop->on_raise([promise] { promise->set(fail(Errc::cancelled, "stopped while waiting; nothing is held")); });
+      call.stop->on_raise([promise] { promise->set(fail(Errc::cancelled, "the caller cancelled the wait; nothing was acquired")); });
   const Timer timer(store, call.deadline,
-                    [promise] { promise->set(fail(deadline_passed, "the deadline passed while waiting; nothing is held")); });
-  if (!in_line->is_kept()) co_return fail(lease_lost, "the lease was lost while waiting; nothing is held");
+                    [promise] { promise->set(fail(deadline_passed, "the wait timed out; nothing was acquired")); });
+  if (!in_line->is_kept()) co_return fail(lease_lost, "the lease was lost while waiting; nothing was acquired");
   Result<bool> told = co_await promise->wait();
   co_return told;
 }
@@ -297,18 +293,16 @@ Task<Result<QueueCounts>> WorkQueue::count(HubPtr hub, QueueKeys keys, Call call
   for (const std::string& prefix : {keys.ready(), keys.held_items(), keys.claims(), keys.delays(), keys.dead()})
     txn.then(count_of(prefix));
   txn.then(first_ready(keys, 1));
-  auto asking = execute(hub->store(), Read{std::move(txn), Consistency::linearizable, {}, {}, {}}, std::move(call));
-  Result<Reply> reply = co_await std::move(asking);
-  if (!reply) co_return fail(std::move(reply.error()));
-  auto* done = std::get_if<TxnResult>(&reply->body);
-  if (done == nullptr) co_return fail(Errc::internal, "an answer of another kind than was asked for");
+  auto asking = execute<TxnResult>(hub->store(), Read{std::move(txn), Consistency::linearizable, {}, {}, {}}, std::move(call));
+  auto done = co_await std::move(asking);
+  if (!done) co_return fail(std::move(done.error()));
   std::vector<std::uint64_t> numbers;
   for (std::size_t at = 0; at < 5; ++at) {
     const auto range = result_at<RangeResult>(done->results, at);
     if (!range) co_return fail(range.error());
     numbers.push_back(range->count);
   }
-  QueueCounts counts{numbers[0], numbers[3], numbers[2], 0, numbers[4], {}, reply->header.revision};
+  QueueCounts counts{numbers[0], numbers[3], numbers[2], 0, numbers[4], {}, done->header.revision};
   counts.returning = numbers[1] - std::min(numbers[1], counts.taken + counts.delayed);
   const auto first = result_at<RangeResult>(done->results, 5);
   if (first && !first->kvs.empty()) counts.first = item_from_json(first->kvs.front().value);

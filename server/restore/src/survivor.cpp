@@ -4,8 +4,8 @@
 #include <memory>
 #include <utility>
 
+#include "conclave/client.hpp"
 #include "conclave/codec/batch_codec.hpp"
-#include "conclave/member_link.hpp"
 #include "conclave/restore/sources.hpp"
 #include "conclave/storage/check.hpp"
 
@@ -31,17 +31,30 @@ bool shows_absence(const Error& why) {
   return why.code == Errc::not_sent && why.context.find("no answer from the name servers") == std::string::npos;
 }
 
-Result<MemberState> state_at(MemberLink& link, std::chrono::milliseconds timeout) {
+/// A client whose requests fail with the connection's own error. It has no user: a login that waits for a leader would end as
+/// not_sent, and a running member would count as absent.
+Result<Client> open_probe(const std::string& address, const std::optional<TlsOptions>& tls, std::chrono::milliseconds timeout) {
+  return Client::open({.endpoints = {address},
+                       .tls = tls,
+                       .request_timeout = timeout,
+                       .connect_timeout = timeout,
+                       .name = "conclave-restore",
+                       .exactly_once = false,
+                       .follow_leader = false,
+                       .fail_fast = true});
+}
+
+Result<Response<Status>> state_at(Client& link, std::chrono::milliseconds timeout) {
   // A link waits only briefly for a name server, but the lookup goes on and the next request shares it.
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   for (;;) {
-    auto state = link.state(timeout);
+    auto state = link.status();
     const bool is_resolving = !state && state.error().code == Errc::not_sent && !shows_absence(state.error());
     if (!is_resolving || std::chrono::steady_clock::now() >= deadline) return state;
   }
 }
 
-void judge_answer(const MemberState& state, ClusterId cluster, const std::string& address, OtherMember& other) {
+void judge_answer(const Status& state, ClusterId cluster, const std::string& address, OtherMember& other) {
   other.presence = state.cluster == cluster && !state.index.is_zero() ? Presence::running : Presence::gone;
   if (other.presence == Presence::running) other.index = state.index;
   other.detail = state.cluster != cluster ? "is gone: another cluster answers at " + address
@@ -52,7 +65,7 @@ void judge_answer(const MemberState& state, ClusterId cluster, const std::string
 Result<void> ask_member(const raft::Member& member, ClusterId cluster, const std::optional<TlsOptions>& tls,
                         std::chrono::milliseconds timeout, OtherMember& other) {
   if (!member.client_address.empty()) {
-    auto link = MemberLink::open(member.client_address, tls);
+    auto link = open_probe(member.client_address, tls, timeout);
     if (!link) return fail(link.error());
     const auto state = state_at(*link, timeout);
     if (state) return judge_answer(*state, cluster, member.client_address, other), Result<void>();
@@ -67,7 +80,7 @@ Result<void> ask_member(const raft::Member& member, ClusterId cluster, const std
   }
   // The client address may be unknown, outdated or filtered. The peer port answers no client, but a running member turns one away,
   // with or without TLS.
-  auto link = MemberLink::open(member.peer_address, std::nullopt);
+  auto link = open_probe(member.peer_address, std::nullopt, timeout);
   if (!link) return fail(link.error());
   const auto state = state_at(*link, timeout);
   const std::string client = member.client_address.empty() ? "" : member.client_address + " or ";

@@ -86,12 +86,12 @@ TEST_CASE("an endpoint that is a URL or no host is refused with the right form")
 
 TEST_CASE("a client tells once that no endpoint can be reached, and why") {
   auto options = to_nobody();
-  std::promise<ClientNews> promise;
-  options.on_news = [&](const ClientNews& news) { promise.set_value(news); };  // a second one would throw
+  std::promise<ConnectionEvent> promise;
+  options.on_news = [&](const ConnectionEvent& news) { promise.set_value(news); };  // a second one would throw
   const auto client = Client::open(options);
   REQUIRE(client.has_value());
-  const ClientNews news = promise.get_future().get();
-  CHECK(news.kind == ClientNews::Kind::unreachable);
+  const ConnectionEvent news = promise.get_future().get();
+  CHECK(news.kind == ConnectionEvent::Kind::unreachable);
   CHECK(news.why.find("cannot connect to 127.0.0.1:1: Connection refused") != std::string::npos);
 }
 
@@ -103,7 +103,7 @@ TEST_CASE("a blocking call in a callback is refused at once") {
         {text_of(client.get("a")), text_of(client.put("a", "1")), text_of(client.lease(seconds(5))), text_of(client.members())});
   });
   for (const std::string& text : promise.get_future().get())
-    CHECK(text == "invalid argument: a blocking call from a callback of the client");
+    CHECK(text == "invalid argument: cannot make a blocking call from a callback of the client; use the asynchronous form");
 }
 
 TEST_CASE("in a forked child every call on the parent's client fails at once, and exit() ends") {

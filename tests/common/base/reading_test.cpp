@@ -58,7 +58,7 @@ TEST_CASE("a duration may be seconds, numbers with units, or a clock") {
     INFO(text);
     const auto read = parse_duration(text);
     REQUIRE_FALSE(read);
-    CHECK(read.error().context.starts_with("'" + std::string(text) + "' is no duration such as 1h30m: "));
+    CHECK(read.error().context.starts_with("'" + std::string(text) + "' is not a duration such as 1h30m: "));
   }
 }
 

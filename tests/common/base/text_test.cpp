@@ -50,8 +50,8 @@ TEST_CASE("what is no text that can be told for certain is refused with its line
   using namespace std::string_literals;
   CHECK(refusal("one\ntwo\nK\xF6ln\n") == "a.txt:3: the byte 0xf6 is not UTF-8; save the file as UTF-8");
   CHECK(refusal("one\r\ntw\xC0\xAFo") == "a.txt:2: the byte 0xc0 is not UTF-8; save the file as UTF-8");
-  CHECK(refusal("one\rtw\0o"s) == "a.txt:2: a zero byte: this is no text");
-  CHECK(refusal("\xFF\xFE\0\0a\0\0\0"s) == "a.txt:1: this is UTF-32; save the file as UTF-8");
-  CHECK(refusal("\xFF\xFE"s + "a\0\n\0b"s) == "a.txt:2: UTF-16 that ends within a character");
-  CHECK(refusal(utf16(u"\uFEFFa\xD800z", true)) == "a.txt:1: half a character of UTF-16");
+  CHECK(refusal("one\rtw\0o"s) == "a.txt:2: the file contains a NUL byte, so it is not a text file");
+  CHECK(refusal("\xFF\xFE\0\0a\0\0\0"s) == "a.txt:1: UTF-32 is not supported; save the file as UTF-8");
+  CHECK(refusal("\xFF\xFE"s + "a\0\n\0b"s) == "a.txt:2: the file ends in the middle of a UTF-16 character; save the file as UTF-8");
+  CHECK(refusal(utf16(u"\uFEFFa\xD800z", true)) == "a.txt:1: unpaired UTF-16 surrogate; save the file as UTF-8");
 }

@@ -106,26 +106,26 @@ TEST_CASE("a refused certificate is named with the reason, on both sides") {
   CHECK(shake(made().client("alice"), "localhost", good).client.empty());
 
   const auto expired = shake(made().client(""), "127.0.0.1", made().server("old"));
-  CHECK(says(expired.client, "CN=old has expired, on 20"));
-  CHECK(says(expired.server, "the certificate it was shown has expired"));
+  CHECK(says(expired.client, "CN=old expired on 20"));
+  CHECK(says(expired.server, "rejected our certificate: it has expired"));
   const auto foreign = shake(made().client("", "other-ca"), "127.0.0.1", good);
-  CHECK(says(foreign.client, "CN=server comes from an authority that is not trusted here: CN=ca"));
+  CHECK(says(foreign.client, "CN=server is signed by an untrusted certificate authority: CN=ca"));
   CHECK(says(foreign.server, "does not trust the authority"));
   const auto elsewhere = shake(made().client(""), "127.0.0.2", good);
   CHECK(says(elsewhere.client, "CN=server is for another host: IP Address:127.0.0.1, DNS:localhost"));
-  CHECK(says(elsewhere.server, "refuses the certificate it was shown"));
+  CHECK(says(elsewhere.server, "rejected our certificate: it is not valid yet, or is for another host"));
 }
 
 TEST_CASE("so is a client's") {
   const auto expired = shake(made().client("old"), "127.0.0.1", made().server("server"));
-  CHECK(says(expired.server, "CN=old has expired, on 20"));
-  CHECK(says(expired.client, "the certificate it was shown has expired"));
+  CHECK(says(expired.server, "CN=old expired on 20"));
+  CHECK(says(expired.client, "rejected our certificate: it has expired"));
   const auto foreign = shake(made().client("mallory"), "127.0.0.1", made().server("server"));
-  CHECK(says(foreign.server, "CN=mallory comes from an authority that is not trusted here: CN=other-ca"));
+  CHECK(says(foreign.server, "CN=mallory is signed by an untrusted certificate authority: CN=other-ca"));
   CHECK(says(foreign.client, "does not trust the authority"));
   const auto none = shake(made().client(""), "127.0.0.1", made().server("server", SSL_VERIFY_FAIL_IF_NO_PEER_CERT));
-  CHECK(says(none.server, "shows no certificate"));
-  CHECK(says(none.client, "demands a certificate"));
+  CHECK(says(none.server, "sent no certificate"));
+  CHECK(says(none.client, "requires a client certificate"));
 }
 
 TEST_CASE("names are asked for by name, literal addresses are not, and both are checked") {
@@ -156,7 +156,7 @@ TEST_CASE("renewed files serve the next connection, and unusable ones leave the 
   CHECK(shake(*client, "localhost", *of_ca).server.empty());
   CHECK(shake(*client, "localhost", *of_ca).server.empty());
   REQUIRE(told.size() == 1);
-  CHECK(says(told.back(), "alice.key cannot be used: the key does not belong to the certificate"));
+  CHECK(says(told.back(), "alice.key: the key does not match the certificate"));
   std::filesystem::copy_file(own.cert("renewed"), own.cert("alice"), std::filesystem::copy_options::overwrite_existing);
   std::filesystem::resize_file(own.cert("alice"), 100);
   CHECK(shake(*client, "localhost", *of_ca).server.empty());
@@ -173,7 +173,7 @@ TEST_CASE("renewed files serve the next connection, and unusable ones leave the 
   CHECK(shake(*client, "127.0.0.1", *of_other).client.empty());
   std::filesystem::remove(own.cert("trusted"));
   CHECK(shake(*client, "127.0.0.1", *of_other).client.empty());
-  CHECK(says(told.back(), "trusted.pem cannot be used: No such file or directory"));
+  CHECK(says(told.back(), "trusted.pem: No such file or directory"));
 }
 
 TEST_CASE("a file of TLS that cannot be used is named with the reason") {
@@ -189,10 +189,10 @@ TEST_CASE("a file of TLS that cannot be used is named with the reason") {
   const std::string directory = std::filesystem::path(own.cert("ca")).parent_path();
   std::ofstream(directory + "/text") << "hello\n";
   CHECK(why(own.cert("alice"), own.key("alice"), own.cert("ca")).empty());
-  CHECK(why("/no/cert.pem", "", "") == "io error: the certificate file /no/cert.pem cannot be used: No such file or directory");
-  CHECK(says(why(own.cert("alice"), "/no/alice.key", ""), "the key file /no/alice.key cannot be used: No such file"));
-  CHECK(says(why("", "", directory), "the CA file " + directory + " cannot be used: Is a directory"));
-  CHECK(says(why("", "", directory + "/text"), "/text cannot be used: it holds no certificate"));
-  CHECK(says(why(directory + "/text", "", ""), "/text cannot be used: it holds no PEM text of that kind"));
-  CHECK(says(why(own.cert("alice"), own.key("server"), ""), "does not belong to the certificate"));
+  CHECK(why("/no/cert.pem", "", "") == "io error: cannot use the certificate file /no/cert.pem: No such file or directory");
+  CHECK(says(why(own.cert("alice"), "/no/alice.key", ""), "cannot use the key file /no/alice.key: No such file"));
+  CHECK(says(why("", "", directory), "cannot use the CA file " + directory + ": Is a directory"));
+  CHECK(says(why("", "", directory + "/text"), "/text: the file has no certificate"));
+  CHECK(says(why(directory + "/text", "", ""), "/text: the file has no PEM block of the expected type"));
+  CHECK(says(why(own.cert("alice"), own.key("server"), ""), "does not match the certificate"));
 }

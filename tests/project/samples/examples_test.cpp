@@ -42,10 +42,10 @@ TEST_CASE("the C examples print what they should") {
   c_prints("first", "hello\n");
   c_prints("lock", "written\nfenced\n");
   c_prints("watch", "put news/1\ngone news/1\n");
-  c_prints("rw_lock", "two read, a writer has to wait\nit writes\n");
-  c_prints("semaphore", "three of three: no room\n3 of 2, 1 too many\nnightly mirror: 1\nnightly mirror: 2\n");
+  c_prints("rw_lock", "two readers hold the lock, a writer has to wait\nthe writer holds the lock\n");
+  c_prints("semaphore", "three of three: no permit left\n3 of 2, 1 too many\nnightly mirror: 1\nnightly mirror: 2\n");
   c_prints("reboot",
-           "m1 may reboot: a new kernel\nm2 has to wait\ngiving it back without a reboot: refused\nafter the reboot: given back\n");
+           "m1 may reboot: a new kernel\nm2 has to wait\nrelease without a reboot: refused\nafter the reboot: released\n");
   c_prints("election", "leader: 10.0.0.7:9000\nleader: 10.0.0.7:9001\na former leader is fenced\n");
   c_prints("queue", "sent: ann\nsent: bob\ndead after 2 attempts: nobody (no such mailbox)\n");
   c_prints("gates", "the start is closed\narrived after 2 laps, 0 to come\n");
@@ -56,14 +56,17 @@ TEST_CASE("the C examples print what they should") {
 TEST_CASE("the examples of recipes print what they should") {
   recipe_prints(
       "mutex",
-      "held by one who is writing the report\nanother try: somebody has it\nwhile it is held: written\nafterwards: fenced\n");
-  recipe_prints("rw_lock", "two read, a writer has to wait\na third reader waits behind the writer\nthe writer had it\n");
+      "the holder is writing the report\nanother try: already held\nwhile it is held: written\nafterwards: fenced\n");
+  recipe_prints(
+      "rw_lock",
+      "two readers hold the lock, a writer has to wait\na third reader waits behind the writer\nthe writer acquired the lock\n");
   recipe_prints("semaphore",
-                "three of three: no room\n3 of 2, 1 too many\nnightly mirror: 1\nnightly mirror: 2\nroom again: yes\n");
+                "three of three: no permit left\n3 of 2, 1 too many\nnightly mirror: 1\nnightly mirror: 2\npermit available again: yes\n");
   recipe_prints("reboot_lock",
-                "m1 may reboot: a new kernel\nm2 has to wait\ngiving it back without a reboot: refused\n"
-                "after the reboot: given back\n0 of 1 slots in use\n");
-  recipe_prints("election", "leader: 10.0.0.7:9000\nleader: 10.0.0.7:9001\nnobody leads\n");
+                "m1 may reboot: a new kernel\nm2 has to wait\nrelease without a reboot: refused\n"
+                "after the reboot: released\n0 of 1 slots in use\n");
+  recipe_prints("election", "leader: 10.0.0.7:9000\nleader: 10.0.0.7:9001\nno leader\n");
+  recipe_prints("own_recipe", "received: hello\nsecond receive: timed out\n");
   recipe_prints("gates", "all have arrived after 6 laps\n");
   recipe_prints("work_queue", "sent: ann\nsent: bob\ndead after 2 attempts: mail-to-nobody (no such mailbox)\n");
   recipe_prints("service", "we paint green\nwork goes to 10.0.0.7:8080\ndraining: not chosen any more\ninstances left: 0\n");

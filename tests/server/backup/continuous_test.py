@@ -168,7 +168,7 @@ class ContinuousTest(BackupTest):
             (self.folder / "cluster.toml").write_text("\n".join(lines))
             return cluster.ctl("cluster", "apply", self.folder / "cluster.toml", code=None)
 
-        self.assertIn("whole path", declare("relative").stderr)
+        self.assertIn("absolute path", declare("relative").stderr)
         first, second = self.folder / "first", self.folder / "second"
         declare(first)
         cluster.ctl("put", "w", "one")

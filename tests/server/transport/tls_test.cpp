@@ -100,7 +100,7 @@ TEST_CASE("with client-cert-auth a client without a certificate, or with one of 
   CHECK_FALSE(is_served(node, tls_as("")));
   CHECK_FALSE(is_served(node, tls_as("mallory")));
   CHECK(node.wait_until([&] { return node.transport().counters().refused_for(Refusal::tls_failed) == 2; }));
-  CHECK(node.log().has({"link refused", "reason=tls_failed", "port=client", "CN=mallory", "an authority that is not trusted here"}));
+  CHECK(node.log().has({"link refused", "reason=tls_failed", "port=client", "CN=mallory", "an untrusted certificate authority"}));
   CHECK(is_served(node, tls_as("alice")));
 }
 

@@ -38,7 +38,7 @@ class KeyWriter {
 
   void restart_if_refused() {
     const std::string& error = client_.core().last_link_error();
-    const bool by_timeline = error.find("founded again or restored") != std::string::npos;
+    const bool by_timeline = error.find("recreated or restored") != std::string::npos;
     if (!by_timeline && error.find("expected cluster") == std::string::npos) return;
     if (!std::exchange(refused_, true)) {
       ++site_.report.clients_refused;

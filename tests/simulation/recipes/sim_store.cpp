@@ -12,7 +12,7 @@ SimStore::SimStore(EngineWorld& shared, SimClient& client)
     const auto found = leases_.find(told.lease);
     if (found == leases_.end()) return;
     const auto view = found->second;
-    view->told(told.health);
+    view->on_health(told.health);
   };
   client_.on_pumped = [this] { refresh(); };
 }
@@ -22,7 +22,7 @@ void SimStore::refresh() {
     const auto until = client_.core().lease_deadline(lease);
     const auto health = client_.core().lease_health(lease, now());
     if (!until || !health || *health == client::LeaseHealth::lost) continue;
-    view->until = until->time_since_epoch().count();
+    view->on_deadline(*until);
     trusted_[lease] = *until;
   }
 }
@@ -114,7 +114,7 @@ void SimStore::unwatch(client::LocalWatchId watch) {
   if (!closed_) client_.unwatch(watch);
 }
 
-void SimStore::keep_alive(LeaseId lease, milliseconds ttl, Instant granted_at, std::shared_ptr<recipes::core::LeaseView> view) {
+void SimStore::keep_alive(LeaseId lease, milliseconds ttl, Instant granted_at, std::shared_ptr<client::LeaseObserver> view) {
   if (closed_) return;
   leases_[lease] = std::move(view);
   client_.keep_alive(lease, ttl, granted_at);

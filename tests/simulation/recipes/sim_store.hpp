@@ -3,7 +3,7 @@
 #include <map>
 #include <memory>
 
-#include "conclave/recipes_core/store.hpp"
+#include "conclave/recipes_core/call.hpp"
 #include "engine/sim_client.hpp"
 
 namespace conclave::sim {
@@ -22,7 +22,7 @@ class SimStore : public recipes::core::Store {
   client::LocalWatchId watch_turn(TurnOptions options, Notice notice) override;
   client::QueuedUp queue_up(Write place, Instant deadline, Callback done, TurnOptions turn, Notice notice) override;
   void unwatch(client::LocalWatchId watch) override;
-  void keep_alive(LeaseId lease, milliseconds ttl, Instant granted_at, std::shared_ptr<recipes::core::LeaseView> view) override;
+  void keep_alive(LeaseId lease, milliseconds ttl, Instant granted_at, std::shared_ptr<client::LeaseObserver> view) override;
   void forget_lease(LeaseId lease) override;
   recipes::core::TimerId call_at(Instant when, std::function<void()> work) override;
   void cancel_timer(recipes::core::TimerId timer) override;
@@ -63,7 +63,7 @@ class SimStore : public recipes::core::Store {
   std::map<std::uint64_t, Callback> waiting_;
   std::map<recipes::core::TimerId, std::function<void()>> timers_;
   std::map<client::LocalWatchId, std::shared_ptr<Notice>> watches_;
-  std::map<LeaseId, std::shared_ptr<recipes::core::LeaseView>> leases_;
+  std::map<LeaseId, std::shared_ptr<client::LeaseObserver>> leases_;
 };
 
 }  // namespace conclave::sim

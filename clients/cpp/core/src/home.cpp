@@ -12,9 +12,9 @@ void Home::move_to(std::string prefix) {
   end_ = end_of_prefix(prefix_);
 }
 
-// --- Into the home ---
+// --- Adding the prefix ---
 
-/// An empty key stays one, so that it is refused and does not become that of the home itself.
+/// An empty key stays empty, so that the server rejects it and it does not name the prefix itself.
 void Home::enter(std::string& key) const {
   if (!key.empty()) key.insert(0, prefix_);
 }
@@ -67,7 +67,7 @@ void Home::put_before(TurnOptions& options) const {
   enter(options.own_key);
 }
 
-// --- Out of it ---
+// --- Removing the prefix ---
 
 void Home::leave(std::string& key) const {
   if (holds(key)) key.erase(0, prefix_.size());
@@ -89,7 +89,7 @@ void Home::leave(TxnResult& result) const {
   for (OpResult& one : result.results) std::visit([this](auto& body) { leave(body); }, one.body);
 }
 
-/// Keys of others may hang on a lease that is shared.
+/// Other users' keys may be attached to a shared lease.
 void Home::leave(LeaseInfo& info) const {
   std::erase_if(info.keys, [this](const std::string& key) { return !holds(key); });
   for (std::string& key : info.keys) leave(key);

@@ -9,8 +9,8 @@
 
 namespace conclave::client {
 
-/// The prefix under which all keys of a user lie. Programs do not see it: it is put before every key they name and taken off every
-/// key they get, so that nothing they ask reaches beyond it. Without one, nothing changes.
+/// A user's namespace (`home` in the API): a prefix that is added to every key of a request and removed from every key of a
+/// response, so that programs do not see it and no request reaches beyond it. An empty prefix changes nothing.
 class Home {
  public:
   void move_to(std::string prefix);

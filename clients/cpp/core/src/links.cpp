@@ -76,7 +76,7 @@ void Links::tell_outage() {
   if (!useless_since_ || outage_told_ || shared_.now - *useless_since_ < outage_told_after) return;
   const std::string& why = shared_.last_link_error;
   outage_told_ = true;
-  shared_.act(OutageTold{false, *useless_since_, why.empty() ? "no member has answered yet" : why});
+  shared_.act(OutageTold{false, *useless_since_, why.empty() ? "no member has responded yet" : why});
 }
 
 void Links::on_leader(MemberId leader) {
@@ -97,11 +97,11 @@ std::optional<Error> Links::fault_of(const Link& link) const {
   const SessionOptions& options = shared_.options;
   if (!link.ready) {
     if (shared_.now - link.since < options.connect_timeout) return std::nullopt;
-    return Error{Errc::connection_lost, link.endpoint + " did not answer in time"};
+    return Error{Errc::not_sent, link.endpoint + " did not respond within the connect timeout"};
   }
-  if (shared_.now - link.last_received >= options.silence_max) return Error{Errc::connection_lost, link.endpoint + " is silent"};
+  if (shared_.now - link.last_received >= options.silence_max) return Error{Errc::connection_lost, link.endpoint + " stopped responding"};
   if (retired_ && retired_->id == link.id && shared_.now >= link.until)
-    return Error{Errc::connection_lost, link.endpoint + " did not answer all requests"};
+    return Error{Errc::connection_lost, link.endpoint + " did not respond to all pending requests"};
   return std::nullopt;
 }
 
@@ -134,6 +134,7 @@ void Links::on_closed(LinkId id, const Error& why) {
     next_move_ = shared_.now + move_pause;
   else if (link != &retired_)
     fail_attempt(why, lasted);
+  if (!main_ && !candidate_ && link != &retired_) failure_ = why;
   if (was_ready) news_.push_back({LinkNews::Kind::lost, id, why.message()});
 }
 
@@ -195,7 +196,8 @@ void Links::on_hello(Link& link, const protocol::Frame& frame) {
   // The timeline may have been learned on another link after this one's hello was sent.
   if (!shared_.timeline.is_zero() && !hello->timeline.is_zero() && hello->timeline != shared_.timeline) {
     return cut(link.id, {Errc::wrong_cluster, link.endpoint + " has timeline " + to_string(hello->timeline) + ", not " +
-                                                  to_string(shared_.timeline) + ": the cluster was founded again or restored"});
+                                                  to_string(shared_.timeline) +
+                                                  ": the cluster was recreated or restored; restart the client to use it"});
   }
   shared_.cluster = hello->cluster;
   if (shared_.timeline.is_zero()) shared_.timeline = hello->timeline;
@@ -226,14 +228,14 @@ void Links::take_over() {
 
 /// Only one link at a time is retired: the one before is cut.
 void Links::retire(LinkNews::Kind kind, Duration longest) {
-  if (retired_) cut(retired_->id, {Errc::connection_lost, retired_->endpoint + " did not answer all requests"});
+  if (retired_) cut(retired_->id, {Errc::connection_lost, retired_->endpoint + " did not respond to all pending requests"});
   retired_ = std::exchange(main_, std::nullopt);
   retired_->until = shared_.now + longest;
   news_.push_back({kind, retired_->id, {}});
 }
 
 void Links::let_go() {
-  if (retired_) cut(retired_->id, {Errc::cancelled, "no longer needed"});
+  if (retired_) cut(retired_->id, {Errc::cancelled, "the connection is no longer needed"});
 }
 
 void Links::abandon(const Error& why) {

@@ -51,6 +51,8 @@ class Links {
   [[nodiscard]] std::optional<LinkId> retired() const;
   /// What became of links since the last call.
   [[nodiscard]] std::vector<LinkNews> take_news() { return std::exchange(news_, {}); }
+  /// Why the last link failed, if one did since the last call and no other is left.
+  [[nodiscard]] std::optional<Error> take_failure() { return std::exchange(failure_, std::nullopt); }
   [[nodiscard]] std::optional<Instant> next_deadline() const;
   [[nodiscard]] std::uint32_t requests_max() const { return requests_max_; }
   /// What both sides of the serving link know (protocol/version.hpp); nothing while there is none.
@@ -102,6 +104,7 @@ class Links {
   std::map<MemberId, std::string> addresses_;
   std::uint32_t requests_max_ = 1024;
   std::vector<LinkNews> news_;
+  std::optional<Error> failure_;
   bool closed_ = false;
   bool started_ = false;
 };

@@ -27,7 +27,7 @@ Result<Bytes> Login::begin(LinkId link, std::uint64_t wire_id) {
   return fail(password.error());
 }
 
-/// The home is that of the first login for as long as the client lives: what it holds has its keys there.
+/// The client keeps the namespace of its first login, because its locks and watches have their keys there.
 void Login::on_done(LinkId link, const WireLoggedIn& answer) {
   token_ = answer.token;
   refusals_ = 0;
@@ -38,7 +38,7 @@ void Login::on_done(LinkId link, const WireLoggedIn& answer) {
 std::optional<Error> Login::on_refused(LinkId link, const Error& why) {
   if (link != link_) return std::nullopt;
   state_ = State::none;
-  if (why.code == Errc::unsupported) {  // a member with an older program, which asks nobody
+  if (why.code == Errc::unsupported) {  // a member of an older version, which has no authentication
     state_ = State::done;
     has_home_ = true;
     return std::nullopt;

@@ -8,25 +8,25 @@
 
 namespace conclave::client {
 
-/// Whose requests a client's are. Each link is told before anything else goes over it: with the token of an earlier login, and then
-/// requests follow at once; or with the password, and then they wait for the answer, which also tells the user's home. A login
-/// ends when the password changes or the token is too old; then the password is shown again.
+/// Authenticates each link before any other request goes over it. With the token of an earlier login, requests follow at once. With
+/// the password they wait for the response, which also carries the user's namespace. A login ends when the password changes or the
+/// token expires; the password is then sent again.
 class Login {
  public:
   explicit Login(Shared& shared) : shared_(shared) {}
 
   /// Requests may go over `link`.
   [[nodiscard]] bool opens(LinkId link) const;
-  /// It has to be told, now. `wanted`: something waits for that; who was refused does not try again without need.
+  /// Whether a login must be sent now. After a rejection that is so only if a request waits for it (`wanted`).
   [[nodiscard]] bool is_due(LinkId link, bool wanted) const;
-  /// The frame that tells it, to be sent before any other. Errors: why there is no password.
+  /// The login frame, to be sent before any other. Errors: why there is no password.
   [[nodiscard]] Result<Bytes> begin(LinkId link, std::uint64_t wire_id);
 
   void on_done(LinkId link, const WireLoggedIn& answer);
-  /// Nothing: it is tried again. Else the login is refused for good, and so is what waits for it.
+  /// Returns nothing if the login will be retried, else the final error for the requests that wait.
   [[nodiscard]] std::optional<Error> on_refused(LinkId link, const Error& why);
   void on_link_lost(LinkId link);
-  /// A request that was sent over `link` as `wire_id` was refused because nobody known had sent it.
+  /// A request that was sent over `link` as `wire_id` was rejected as unauthenticated.
   void on_unknown_caller(LinkId link, std::uint64_t wire_id);
 
   [[nodiscard]] std::optional<Instant> next_deadline(LinkId link, bool wanted) const;
@@ -34,8 +34,8 @@ class Login {
  private:
   enum class State : std::uint8_t {
     none,
-    asked,    ///< its answer is waited for
-    assumed,  ///< asked with a token that was good the last time
+    asked,    ///< the response is pending
+    assumed,  ///< sent with a token that was valid the last time
     done,
   };
   void pause();

@@ -15,7 +15,8 @@ constexpr Duration order_kept_for = milliseconds(100);
 bool is_about_one_member(const Request& request) {
   const auto* ask = std::get_if<Ask>(&request);
   return ask != nullptr && (std::holds_alternative<Ask::Status>(ask->body) || std::holds_alternative<Ask::MemberList>(ask->body) ||
-                            std::holds_alternative<Ask::Hash>(ask->body));
+                            std::holds_alternative<Ask::Hash>(ask->body) || std::holds_alternative<Ask::Snapshot>(ask->body) ||
+                            std::holds_alternative<Ask::RevisionTimes>(ask->body));
 }
 
 /// The key that a sequence put completed; empty for other requests.
@@ -30,7 +31,7 @@ Result<std::string> key_made_by(const Result<Reply>& outcome) {
 OperationId Operations::submit(Request&& request, Instant deadline) {
   const OperationId id(next_id_++);
   if (operations_.size() >= shared_.options.requests_queued_max) {
-    shared_.act(Completed{id, fail(Errc::overloaded, "too many requests wait in this client")});
+    shared_.act(Completed{id, fail(Errc::overloaded, "too many requests are pending in this client; retry later")});
     return id;
   }
   operations_.try_emplace(id, std::move(request), deadline);
@@ -161,7 +162,7 @@ std::optional<OperationId> Operations::take_answered(LinkId link, std::uint64_t 
 
 void Operations::on_unreadable(LinkId link, std::uint64_t wire_id, const Error& why) {
   if (const auto id = take_answered(link, wire_id))
-    complete(*id, fail(Errc::internal, "the server's answer cannot be read: " + why.message()));
+    complete(*id, fail(Errc::internal, "cannot decode the server's response: " + why.message()));
 }
 
 Operations::After Operations::on_reply(LinkId link, std::uint64_t wire_id, WireReply&& reply) {
@@ -175,7 +176,7 @@ Operations::After Operations::on_reply(LinkId link, std::uint64_t wire_id, WireR
     complete(id, std::move(*body));
     return After::done;
   }
-  complete(id, fail(Errc::malformed, "the server answered something else than was asked"));
+  complete(id, fail(Errc::malformed, "the server sent a response of an unexpected type"));
   return After::done;
 }
 
@@ -195,7 +196,8 @@ Operations::After Operations::on_refused(OperationId id, Operation& operation, c
     const bool earlier_try = operation.may_have_happened;
     release_sequence(operation);
     if (earlier_try) {
-      complete(id, fail(Errc::unknown_outcome, "the session expired before the answer of an earlier try was heard"));
+      complete(id, fail(Errc::unknown_outcome,
+                        "the session expired before an earlier attempt got a response; the write may have been applied"));
     } else {
       to_send_.insert(id);
     }
@@ -208,7 +210,7 @@ Operations::After Operations::on_refused(OperationId id, Operation& operation, c
   }
   if (code == Errc::no_space && operation.may_have_happened) {
     // Refused at the door, where the session's memory is not asked, and so would be every repeat until there is room.
-    complete(id, fail(Errc::unknown_outcome, refused.error.message() + "; an earlier try may have been carried out"));
+    complete(id, fail(Errc::unknown_outcome, refused.error.message() + "; an earlier attempt may have been applied"));
     return After::done;
   }
   complete(id, fail(refused.error));
@@ -239,7 +241,8 @@ void Operations::on_session_gone(LeaseId session) {
     else
       release_sequence(operation);  // it was never sent: it gets a number of the next session
   }
-  for (const OperationId id : sent) complete(id, fail(Errc::unknown_outcome, "the session was lost before the answer was heard"));
+  for (const OperationId id : sent)
+    complete(id, fail(Errc::unknown_outcome, "the session was lost before the response arrived; the write may have been applied"));
 }
 
 void Operations::on_session_refused(const Error& why) {
@@ -247,7 +250,7 @@ void Operations::on_session_refused(const Error& why) {
   for (const OperationId id : all()) {
     Operation& operation = operations_.at(id);
     if (!needs_session(operation) || !operation.sequence.is_zero()) continue;
-    operation.refusal = "no session could be opened: " + why.message();
+    operation.refusal = "cannot open a session: " + why.message();
     if (!may_change) complete(id, fail(why));
   }
 }
@@ -256,7 +259,7 @@ void Operations::on_login_refused(const Error& why) {
   for (const OperationId id : std::vector<OperationId>(to_send_.begin(), to_send_.end())) {
     const bool earlier_try = operations_.at(id).may_have_happened;
     complete(id,
-             fail(earlier_try ? Error{Errc::unknown_outcome, why.message() + "; an earlier try may have been carried out"} : why));
+             fail(earlier_try ? Error{Errc::unknown_outcome, why.message() + "; an earlier attempt may have been applied"} : why));
   }
 }
 
@@ -281,7 +284,7 @@ void Operations::complete(OperationId id, Result<Reply>&& outcome) {
 
 void Operations::give_up(OperationId id, Operation& operation) {
   const bool sent = operation.in_flight || operation.may_have_happened;
-  std::string why = "the deadline passed";
+  std::string why = "the request timed out";
   if (!operation.refusal.empty()) why += " (" + operation.refusal + ")";
   if (!shared_.last_link_error.empty()) why = shared_.last_link_error;
   complete(id, fail(sent ? Errc::timeout : Errc::not_sent, why));
@@ -292,7 +295,7 @@ void Operations::cancel(OperationId id) {
   if (it == operations_.end()) return;
   const bool write = std::holds_alternative<Write>(it->second.request);
   const bool sent = it->second.in_flight || it->second.may_have_happened;
-  complete(id, fail(write && sent ? Errc::unknown_outcome : Errc::cancelled, "cancelled by the program"));
+  complete(id, fail(write && sent ? Errc::unknown_outcome : Errc::cancelled, "the caller cancelled the request"));
 }
 
 void Operations::fail_all(const Error& error) {

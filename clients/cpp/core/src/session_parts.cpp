@@ -6,7 +6,7 @@
 
 namespace conclave::client {
 namespace {
-constexpr Duration members_asked_every = std::chrono::minutes(1);  // they come and go, and move
+constexpr Duration members_refresh_interval = std::chrono::minutes(1);  // members are added, removed and moved
 }  // namespace
 
 void SessionCore::Parts::settle() {
@@ -20,10 +20,10 @@ void SessionCore::Parts::work() {
   const auto serving = links.serving();
   const auto link = serving && log_in(*serving) ? serving : std::nullopt;
   renew_leases(link);
-  tell_lease_news();
+  report_lease_changes();
   if (!link) return;
-  const bool members_old = members_asked != *link || shared.now - members_asked_at >= members_asked_every;
-  if (shared.options.follow_leader && members_old) ask_members(*link);
+  const bool members_old = members_requested != *link || shared.now - members_requested_at >= members_refresh_interval;
+  if (shared.options.follow_leader && members_old) request_members(*link);
   if (session.is_zero() && operations.wants_session()) open_session(*link);
   shared.features = links.features();
   operations.flush(
@@ -36,7 +36,7 @@ void SessionCore::Parts::work() {
 void SessionCore::Parts::follow_link_news() {
   for (const auto& [kind, link, why] : links.take_news()) {
     const bool lost = kind == LinkNews::Kind::lost || (mutants::resend_on_living_link && kind == LinkNews::Kind::retired);
-    if (kind != LinkNews::Kind::retired) forget_errands(link);  // all of them may be asked twice
+    if (kind != LinkNews::Kind::retired) forget_internal_requests(link);  // all of them are safe to repeat
     if (lost) {
       watches.on_link_lost(link);
       operations.on_link_lost(link, why);
@@ -45,29 +45,31 @@ void SessionCore::Parts::follow_link_news() {
       operations.on_link_retired(link);
     }
   }
+  if (const auto failure = links.take_failure(); failure && shared.options.fail_fast) operations.fail_all(*failure);
 }
 
-void SessionCore::Parts::forget_errands(LinkId link) {
-  for (auto it = errands.begin(); it != errands.end();) {
-    const Errand& errand = it->second;
-    if (errand.link != link) {
+void SessionCore::Parts::forget_internal_requests(LinkId link) {
+  for (auto it = internal_requests.begin(); it != internal_requests.end();) {
+    const InternalRequest& request = it->second;
+    if (request.link != link) {
       ++it;
       continue;
     }
-    if (errand.kind == Errand::Kind::open_session) opening = false;
-    if (errand.kind == Errand::Kind::login) login.on_link_lost(link);
-    for (const LeaseId lease : errand.leases) leases.on_renewal_failed(lease, shared.now);
-    it = errands.erase(it);
+    if (request.kind == InternalRequest::Kind::open_session) opening = false;
+    if (request.kind == InternalRequest::Kind::login) login.on_link_lost(link);
+    for (const LeaseId lease : request.leases) leases.on_renewal_failed(lease, shared.now);
+    it = internal_requests.erase(it);
   }
 }
 
-/// Something that was asked on `link` is not answered yet.
+/// Whether a request on `link` still awaits its response.
 bool SessionCore::Parts::awaits(LinkId link) const {
   return operations.awaits(link) || watches.awaits(link) ||
-         std::any_of(errands.begin(), errands.end(), [&](const auto& item) { return item.second.link == link; });
+         std::any_of(internal_requests.begin(), internal_requests.end(),
+                     [&](const auto& item) { return item.second.link == link; });
 }
 
-/// The member cannot do what it is asked at the moment.
+/// Moves away from a member that cannot serve requests at the moment.
 void SessionCore::Parts::leave(LinkId link, const Error& why) {
   if (links.serving() != link) return;  // that is done already
   links.abandon(why);
@@ -79,7 +81,7 @@ bool SessionCore::Parts::log_in(LinkId link) {
     const std::uint64_t wire_id = shared.next_wire_id();
     auto frame = login.begin(link, wire_id);
     if (frame) {
-      errands[wire_id] = {Errand::Kind::login, link, {}, shared.now};
+      internal_requests[wire_id] = {InternalRequest::Kind::login, link, {}, shared.now};
       shared.act(Send{link, std::move(*frame)});
     } else {
       refuse_login(frame.error());
@@ -91,12 +93,13 @@ bool SessionCore::Parts::log_in(LinkId link) {
 void SessionCore::Parts::on_login_reply(LinkId link, const WireReply& reply) {
   if (const auto* answer = std::get_if<WireLoggedIn>(&reply.body)) return login.on_done(link, *answer);
   const auto* refused = std::get_if<WireRefused>(&reply.body);
-  const Error why = refused == nullptr ? Error{Errc::malformed, "the server answered something else than a login"} : refused->error;
+  const Error why =
+      refused == nullptr ? Error{Errc::malformed, "the server sent an unexpected response to the login request"} : refused->error;
   if (const auto final = login.on_refused(link, why)) return refuse_login(*final);
   if (why.code == Errc::no_leader || why.code == Errc::shutting_down) leave(link, why);
 }
 
-/// Who waits for it hears why; the next request tries again.
+/// Fails the requests and watches that wait for the login; the next request tries again.
 void SessionCore::Parts::refuse_login(const Error& why) {
   operations.on_login_refused(why);
   watches.on_login_refused(why);
@@ -107,7 +110,7 @@ void SessionCore::Parts::open_session(LinkId link) {
   if (nonce == 0) nonce = shared.prng.next() | 1;
   opening = true;
   const std::uint64_t wire_id = shared.next_wire_id();
-  errands[wire_id] = {Errand::Kind::open_session, link, {}, shared.now};
+  internal_requests[wire_id] = {InternalRequest::Kind::open_session, link, {}, shared.now};
   shared.act(Send{link, shared.encoder.session_open(wire_id, nonce, shared.options.session_ttl, shared.options.owner)});
 }
 
@@ -120,18 +123,18 @@ void SessionCore::Parts::renew_leases(std::optional<LinkId> link) {
   }
   const std::uint64_t wire_id = shared.next_wire_id();
   shared.act(Send{*link, shared.encoder.write(wire_id, Write{Write::LeaseRenew{due}, {}}, {})});
-  errands[wire_id] = {Errand::Kind::renew, *link, std::move(due), shared.now};
+  internal_requests[wire_id] = {InternalRequest::Kind::renew, *link, std::move(due), shared.now};
 }
 
-void SessionCore::Parts::ask_members(LinkId link) {
-  members_asked = link;
-  members_asked_at = shared.now;
+void SessionCore::Parts::request_members(LinkId link) {
+  members_requested = link;
+  members_requested_at = shared.now;
   const std::uint64_t wire_id = shared.next_wire_id();
-  errands[wire_id] = {Errand::Kind::members, link, {}, shared.now};
+  internal_requests[wire_id] = {InternalRequest::Kind::members, link, {}, shared.now};
   shared.act(Send{link, shared.encoder.ask(wire_id, Ask{Ask::MemberList{}})});
 }
 
-void SessionCore::Parts::tell_lease_news() {
+void SessionCore::Parts::report_lease_changes() {
   for (const LeaseTold& told : leases.take_news(shared.now)) {
     if (told.lease == session && told.health == LeaseHealth::lost) lose_session();
     shared.act(told);
@@ -154,10 +157,10 @@ void SessionCore::Parts::on_reply(LinkId link, const protocol::Frame& frame) {
   }
   if (auto* answer = std::get_if<Reply>(&reply->body)) shared.home.take_off(*answer);
   if (links.serving() == link) links.on_leader(reply->header.leader);
-  if (const auto errand = errands.find(frame.id); errand != errands.end()) {
-    Errand mine = std::move(errand->second);
-    errands.erase(errand);
-    return on_errand_reply(std::move(mine), frame.id, *reply);
+  if (const auto request = internal_requests.find(frame.id); request != internal_requests.end()) {
+    InternalRequest mine = std::move(request->second);
+    internal_requests.erase(request);
+    return on_internal_reply(std::move(mine), frame.id, *reply);
   }
   switch (watches.on_reply(frame.id, *reply)) {
     case WatchBook::After::elsewhere: return leave(link, {Errc::overloaded, "the member cannot serve a watch"});
@@ -178,39 +181,39 @@ void SessionCore::Parts::on_reply(LinkId link, const protocol::Frame& frame) {
   }
 }
 
-void SessionCore::Parts::on_errand_reply(Errand errand, std::uint64_t wire_id, const WireReply& reply) {
+void SessionCore::Parts::on_internal_reply(InternalRequest request, std::uint64_t wire_id, const WireReply& reply) {
   const auto* refusal = std::get_if<WireRefused>(&reply.body);
   const bool unknown_caller = refusal != nullptr && refusal->error.code == Errc::unauthenticated && !shared.options.user.empty();
-  if (unknown_caller && errand.kind != Errand::Kind::login) login.on_unknown_caller(errand.link, wire_id);
-  switch (errand.kind) {
-    case Errand::Kind::login: return on_login_reply(errand.link, reply);
-    case Errand::Kind::members:
-      if (unknown_caller) members_asked = LinkId();
+  if (unknown_caller && request.kind != InternalRequest::Kind::login) login.on_unknown_caller(request.link, wire_id);
+  switch (request.kind) {
+    case InternalRequest::Kind::login: return on_login_reply(request.link, reply);
+    case InternalRequest::Kind::members:
+      if (unknown_caller) members_requested = LinkId();
       if (const auto* answer = std::get_if<Reply>(&reply.body))
         if (const auto* list = std::get_if<MemberList>(&answer->body)) links.learn(list->members);
       return;
-    case Errand::Kind::open_session:
+    case InternalRequest::Kind::open_session:
       opening = false;
       if (const auto* opened = std::get_if<WireSessionOpened>(&reply.body)) {
         session = opened->id;
-        leases.add(session, opened->ttl, errand.sent);
+        leases.add(session, opened->ttl, request.sent);
         return;
       }
       open_not_before = shared.now + shared.prng.between(shared.options.backoff_min, shared.options.backoff_min * 4);
       if (const auto* refused = std::get_if<WireRefused>(&reply.body)) {
         if (!unknown_caller) operations.on_session_refused(refused->error);
         if (refused->error.code == Errc::no_leader || refused->error.code == Errc::shutting_down)
-          leave(errand.link, refused->error);
+          leave(request.link, refused->error);
       }
       return;
-    case Errand::Kind::renew:
+    case InternalRequest::Kind::renew:
       if (const auto* answer = std::get_if<Reply>(&reply.body)) {
         if (const auto* renewed = std::get_if<LeaseRenewed>(&answer->body)) {
-          for (const auto& row : renewed->rows) leases.on_renewed(row.id, row.ttl, errand.sent);
+          for (const auto& row : renewed->rows) leases.on_renewed(row.id, row.ttl, request.sent);
           return;
         }
       }
-      for (const LeaseId lease : errand.leases) leases.on_renewal_failed(lease, shared.now);
+      for (const LeaseId lease : request.leases) leases.on_renewal_failed(lease, shared.now);
       return;
   }
 }

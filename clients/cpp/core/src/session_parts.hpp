@@ -16,8 +16,8 @@
 
 namespace conclave::client {
 
-/// What the core itself asked over the wire.
-struct Errand {
+/// A request that the core sent on its own behalf.
+struct InternalRequest {
   enum class Kind : std::uint8_t { open_session, renew, members, login } kind = Kind::members;
   LinkId link;
   std::vector<LeaseId> leases;
@@ -37,22 +37,22 @@ struct SessionCore::Parts {
 
   void settle();
   void work();
-  /// Whether requests may go over `link`; tells the member whose they are if it does not know yet.
+  /// Whether requests may go over `link`; starts a login if the link needs one.
   [[nodiscard]] bool log_in(LinkId link);
   [[nodiscard]] bool wants_login() const { return operations.has_to_send() || watches.has_to_ask() || leases.next_deadline(); }
   void on_login_reply(LinkId link, const WireReply& reply);
   void refuse_login(const Error& why);
   void open_session(LinkId link);
   void renew_leases(std::optional<LinkId> link);
-  void ask_members(LinkId link);
-  void tell_lease_news();
+  void request_members(LinkId link);
+  void report_lease_changes();
   void follow_link_news();
-  void forget_errands(LinkId link);
+  void forget_internal_requests(LinkId link);
   [[nodiscard]] bool awaits(LinkId link) const;
   void leave(LinkId link, const Error& why);
   void lose_session();
   void on_reply(LinkId link, const protocol::Frame& frame);
-  void on_errand_reply(Errand errand, std::uint64_t wire_id, const WireReply& reply);
+  void on_internal_reply(InternalRequest request, std::uint64_t wire_id, const WireReply& reply);
   void on_push(LinkId link, const protocol::Frame& frame);
 
   Shared shared;
@@ -65,9 +65,9 @@ struct SessionCore::Parts {
   std::uint64_t nonce = 0;  ///< of the session being opened or open
   bool opening = false;
   Instant open_not_before{};
-  std::map<std::uint64_t, Errand> errands;
-  LinkId members_asked;  ///< over which link the members were asked for
-  Instant members_asked_at{};
+  std::map<std::uint64_t, InternalRequest> internal_requests;
+  LinkId members_requested;  ///< the link over which the member list was requested
+  Instant members_requested_at{};
   bool closed = false;
   bool unsettled = true;  ///< something was put in since the last work(): one pass follows from all of it
 };

@@ -92,7 +92,9 @@ void WatchBook::on_write_done(OperationId operation, const Result<std::string>& 
   if (made && watch.turn->own_key.empty()) watch.turn->own_key = *made;
   if (!made || watch.turn->own_key.empty()) {
     take_back(watch, id);
-    return end(id, {Errc::cancelled, made ? "no key is known that the write made" : "the write that it was to begin with failed"},
+    return end(id,
+               {Errc::cancelled, made ? "the watch did not start because the key that its write created is unknown"
+                                      : "the watch did not start because its write failed"},
                {});
   }
   if (!watch.link || watch.link == retired_) move(id, watch);
@@ -161,7 +163,7 @@ WatchBook::After WatchBook::on_reply(std::uint64_t wire_id, const WireReply& rep
   }
   const auto* refused = std::get_if<WireRefused>(&reply.body);
   if (refused == nullptr) {
-    end(id, {Errc::malformed, "the server answered something else than was asked"}, {});
+    end(id, {Errc::malformed, "the server sent a response of an unexpected type"}, {});
     return After::done;
   }
   const Errc code = refused->error.code;

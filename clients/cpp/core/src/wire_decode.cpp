@@ -41,7 +41,7 @@ PutResult put_result(const wire::PutResult& from) { return {text(from.key()), op
 DeleteResult delete_result(const wire::DeleteResult& from) { return {from.deleted(), key_values(from.prev())}; }
 
 Result<TxnResult> txn_result(const wire::TxnResult& from, int depth) {
-  if (depth > result_depth_max) return fail(Errc::malformed, "a transaction's answer is nested too deep");
+  if (depth > result_depth_max) return fail(Errc::malformed, "the transaction response is nested too deeply");
   TxnResult result;
   result.succeeded = from.succeeded();
   if (from.results() == nullptr) return result;
@@ -57,7 +57,7 @@ Result<TxnResult> txn_result(const wire::TxnResult& from, int depth) {
       if (!nested) return fail(nested.error());
       result.results.push_back({std::move(*nested)});
     } else {
-      return fail(Errc::malformed, "a transaction's answer has a result of an unknown kind");
+      return fail(Errc::malformed, "the transaction response has a result of an unknown type");
     }
   }
   return result;
@@ -172,12 +172,26 @@ MemberList member_list(const wire::MemberList& from) {
   return list;
 }
 
+SnapshotChunk snapshot_chunk(const wire::CopyPiece& from) {
+  return {Term(from.term()),  Index(from.index()),         from.total(),         from.offset(),
+          text(from.bytes()), TimelineId(from.timeline()), text(from.settings())};
+}
+
+RevisionTimePage revision_times(const wire::Times& from) {
+  RevisionTimePage page{{}, from.more()};
+  for (flatbuffers::uoffset_t i = 0; from.rows() != nullptr && i < from.rows()->size(); ++i) {
+    const wire::TimeRow row = protocol::struct_at(*from.rows(), i);
+    page.rows.push_back({std::chrono::sys_time<milliseconds>(milliseconds(row.millis())), Revision(row.revision())});
+  }
+  return page;
+}
+
 /// Fills what every reply has and takes the body over.
 WireReply with_body(Header header, decltype(Reply::body) body) { return {header, Reply{header, std::move(body)}}; }
 
 Result<WireReply> reply_of(const wire::Reply& from) {
   Header header{{}, MemberId(from.member()), MemberId(from.leader()), Term(from.term()), Revision(from.revision())};
-  if (from.body() == nullptr) return fail(Errc::malformed, "an answer without a body");
+  if (from.body() == nullptr) return fail(Errc::malformed, "the response has no body");
   if (from.outcome_revision() != 0) header.revision = Revision(from.outcome_revision());
   switch (from.body_type()) {
     case wire::ReplyBody::Refused: {
@@ -219,18 +233,18 @@ Result<WireReply> reply_of(const wire::Reply& from) {
     case wire::ReplyBody::AccessList: return with_body(header, access_list(*from.body_as_AccessList()));
     case wire::ReplyBody::LoggedIn:
       return WireReply{header, WireLoggedIn{text(from.body_as_LoggedIn()->token()), text(from.body_as_LoggedIn()->home())}};
-    case wire::ReplyBody::CopyPiece:
-    case wire::ReplyBody::Times:  // of MemberAsk, which reads them itself
+    case wire::ReplyBody::CopyPiece: return with_body(header, snapshot_chunk(*from.body_as_CopyPiece()));
+    case wire::ReplyBody::Times: return with_body(header, revision_times(*from.body_as_Times()));
     case wire::ReplyBody::NONE: break;
   }
-  return fail(Errc::unsupported, "an answer of a kind that this client does not know");
+  return fail(Errc::unsupported, "the response has a type that this client does not support; upgrade the client");
 }
 
 template <class Table>
 Result<const Table*> verified(ByteView payload) {
   const auto* data = reinterpret_cast<const std::uint8_t*>(payload.data());
   flatbuffers::Verifier verifier(data, payload.size(), protocol::reply_verify.depth_max, protocol::reply_verify.tables_max);
-  if (!verifier.VerifyBuffer<Table>(nullptr)) return fail(Errc::malformed, "a frame from the server does not verify");
+  if (!verifier.VerifyBuffer<Table>(nullptr)) return fail(Errc::malformed, "the server sent an invalid frame");
   return flatbuffers::GetRoot<Table>(data);
 }
 
@@ -252,7 +266,7 @@ Result<Push> events_push(const protocol::Frame& frame) {
   EventsPush push{watch_ids((*head)->watches()), Revision((*head)->revision()), {}, (*head)->more()};
   if ((*events)->events() == nullptr) return Push(std::move(push));
   for (const auto* event : *(*events)->events()) {
-    if (event->kv() == nullptr) return fail(Errc::malformed, "an event without a key");
+    if (event->kv() == nullptr) return fail(Errc::malformed, "a watch event has no key");
     push.events.push_back({event->kind() == wire::EventKind::put ? EventKind::put : EventKind::erase,
                            static_cast<EventCause>(event->cause()), key_value(*event->kv()), optional_key_value(event->prev()),
                            flatbuffers::GetString((*events)->user())});
@@ -294,7 +308,7 @@ Result<Push> decode_push(const protocol::Frame& frame) {
       if (!push) return fail(push.error());
       return Push(LeaderNewsPush{(*push)->has_leader(), MemberId((*push)->leader())});
     }
-    default: return fail(Errc::unsupported, "a frame of a kind that this client does not know");
+    default: return fail(Errc::unsupported, "the frame has a type that this client does not support");
   }
 }
 

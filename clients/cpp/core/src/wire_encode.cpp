@@ -145,6 +145,10 @@ Bytes Encoder::ask(std::uint64_t id, const Ask& ask) {
     const auto name = to.CreateString(remove->name);
     return ask_frame(to, id, wire::AskBody::MemberRemoveAsk, wire::CreateMemberRemoveAsk(to, name).Union());
   }
+  if (const auto* chunk = std::get_if<Ask::Snapshot>(&ask.body))
+    return ask_frame(to, id, wire::AskBody::CopyAsk, wire::CreateCopyAsk(to, chunk->id, chunk->offset, chunk->at_least.value()).Union());
+  if (const auto* times = std::get_if<Ask::RevisionTimes>(&ask.body))
+    return ask_frame(to, id, wire::AskBody::TimesAsk, wire::CreateTimesAsk(to, times->from.value()).Union());
   return ask_frame(to, id, wire::AskBody::HashAsk, wire::CreateHashAsk(to).Union());
 }
 

@@ -43,7 +43,7 @@ struct TlsOptions {
   std::string server_name{};  ///< checked against the certificate instead of the endpoint's host
 };
 
-/// What a client tells of itself while it goes on trying.
+/// A change in the state of a client's connection. ConnectionEvent is the usual name.
 struct ClientNews {
   enum class Kind : std::uint8_t {
     unreachable,     ///< no endpoint can be reached; calls wait until their time is over
@@ -53,6 +53,8 @@ struct ClientNews {
   Kind kind = Kind::unreachable;
   std::string why{};  ///< for people; empty for reachable
 };
+/// What ClientOptions::on_news receives.
+using ConnectionEvent = ClientNews;
 
 /// How to reach the cluster.
 struct ClientOptions {
@@ -69,18 +71,14 @@ struct ClientOptions {
   std::string user{};                                ///< whose requests these are; empty: nobody's, or the certificate's name
   std::string password{};                            ///< of the user
   std::string password_file{};  ///< holds it instead, in one line; read for each login, so that a new password needs no restart
+  /// True: when a connection fails, calls fail with its error instead of waiting for the next attempt. For probing one endpoint.
+  bool fail_fast = false;
 };
 
 /// How long a call may take, and what it is conditional on.
 struct CallOptions {
   std::optional<std::chrono::milliseconds> timeout{};
   std::vector<Guard> guards{};
-};
-
-/// The body of an answer, and who answered.
-template <class T>
-struct Answer : T {
-  Header header{};
 };
 
 /// What is read, and how recent it is to be.
@@ -183,31 +181,31 @@ class Client {
 
   // --- Keys -------------------------------------------------------------------------------------------------------------------
   /// Stores a value. `options.lease`: the key goes when that lease ends.
-  Result<Answer<PutResult>> put(std::string key, std::string value, PutOptions options = {}, CallOptions call = {});
+  Result<Response<PutResult>> put(std::string key, std::string value, PutOptions options = {}, CallOptions call = {});
   /// Reads one key; that there is none is no error.
-  Result<Answer<GetResult>> get(std::string key, GetOptions options = {}, CallOptions call = {});
+  Result<Response<GetResult>> get(std::string key, GetOptions options = {}, CallOptions call = {});
   /// Reads keys in order. When `more` is set, go on at `next_key`, at the revision of the header.
-  Result<Answer<RangeResult>> range(RangeOp op, GetOptions options = {}, CallOptions call = {});
+  Result<Response<RangeResult>> range(RangeOp op, GetOptions options = {}, CallOptions call = {});
   /// Deletes keys, at most 10,000; that there are none is no error.
-  Result<Answer<DeleteResult>> erase(Keys keys, bool want_previous = false, CallOptions call = {});
+  Result<Response<DeleteResult>> erase(Keys keys, bool want_previous = false, CallOptions call = {});
   /// Conditions and what to do if all hold or if not: at one revision, or nothing of it.
-  Result<Answer<TxnResult>> txn(Txn txn, CallOptions call = {});
+  Result<Response<TxnResult>> txn(Txn txn, CallOptions call = {});
 
   // --- Leases
   // -------------------------------------------------------------------------------------------------------------------------
   /// Grants a lease and keeps it alive. `handler` may be empty.
   Result<Lease> lease(std::chrono::milliseconds ttl, LeaseOptions options = {}, LeaseHandler handler = {}, CallOptions call = {});
   /// Grants a lease that nobody renews. `id` zero: the server chooses.
-  Result<Answer<LeaseGranted>> lease_grant(std::chrono::milliseconds ttl, LeaseOptions options = {}, LeaseId id = {},
+  Result<Response<LeaseGranted>> lease_grant(std::chrono::milliseconds ttl, LeaseOptions options = {}, LeaseId id = {},
                                            CallOptions call = {});
   /// Ends a lease and deletes the keys that hang on it.
-  Result<Answer<LeaseRevoked>> lease_revoke(LeaseId id, CallOptions call = {});
+  Result<Response<LeaseRevoked>> lease_revoke(LeaseId id, CallOptions call = {});
   /// Renews leases once.
-  Result<Answer<LeaseRenewed>> lease_renew(std::vector<LeaseId> ids, CallOptions call = {});
+  Result<Response<LeaseRenewed>> lease_renew(std::vector<LeaseId> ids, CallOptions call = {});
   /// How long a lease still has, and which keys hang on it.
-  Result<Answer<LeaseInfo>> lease_time_to_live(LeaseId id, bool with_keys = false, CallOptions call = {});
+  Result<Response<LeaseInfo>> lease_time_to_live(LeaseId id, bool with_keys = false, CallOptions call = {});
   /// One page from `from` on.
-  Result<Answer<LeasePage>> lease_list(LeaseId from = {}, CallOptions call = {});
+  Result<Response<LeasePage>> lease_list(LeaseId from = {}, CallOptions call = {});
 
   // --- Watches
   // ------------------------------------------------------------------------------------------------------------------------
@@ -225,12 +223,12 @@ class Client {
   // --- The cluster
   // --------------------------------------------------------------------------------------------------------------------
   /// Forgets the history up to and including `revision`; keys that exist stay.
-  Result<Answer<Compacted>> compact(Revision revision, CallOptions call = {});
-  Result<Answer<Status>> status(CallOptions call = {});  ///< of the member this client is connected to
+  Result<Response<Compacted>> compact(Revision revision, CallOptions call = {});
+  Result<Response<Status>> status(CallOptions call = {});  ///< of the member this client is connected to
   /// Who belongs to the cluster.
-  Result<Answer<MemberList>> members(CallOptions call = {});
+  Result<Response<MemberList>> members(CallOptions call = {});
   /// A checksum of the state of the member this client is connected to.
-  Result<Answer<StateHash>> hash(CallOptions call = {});
+  Result<Response<StateHash>> hash(CallOptions call = {});
   /// Hands the leadership to another member; `to` zero: the most caught-up other voter.
   Result<void> move_leader(MemberId to, CallOptions call = {});
   /// Adds a member that will be reached by the others at `peer_address` (HOST:PORT). It learns first and votes when it has caught
@@ -243,7 +241,7 @@ class Client {
   /// Changes who may do what (conclave/client/access.hpp). Access control begins with AccessChange::Enable.
   Result<void> access_change(AccessChange change, CallOptions call = {});
   /// Who may do what, as far as this client's user may know.
-  Result<Answer<AccessList>> access_list(CallOptions call = {});
+  Result<Response<AccessList>> access_list(CallOptions call = {});
   /// Changes what the cluster is to be. `settings` are made from those in members(), whose version they keep.
   Result<void> cluster_apply(ClusterSettings settings, CallOptions call = {});
 
@@ -256,7 +254,7 @@ class Client {
 
   /// The session of this client; zero while none is open.
   [[nodiscard]] LeaseId session() const;
-  /// For what is built on top of the client: conclave/client_loop.hpp.
+  /// The port for recipes: conclave/client_loop.hpp, and "Write your own recipe" in docs/recipes.md.
   [[nodiscard]] std::shared_ptr<ClientLoop> loop() const;
 
   struct Impl;
@@ -265,15 +263,5 @@ class Client {
   explicit Client(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;
 };
-
-/// The answer's body as T, or Errc::internal if it is of another kind. For users of execute() and submit().
-template <class T>
-[[nodiscard]] Result<Answer<T>> answer_as(Result<Reply> reply) {
-  if (!reply) return fail(std::move(reply.error()));
-  if (T* body = std::get_if<T>(&reply->body)) return Answer<T>{std::move(*body), reply->header};
-  if (std::holds_alternative<AppliedEarlier>(reply->body))
-    return fail(Errc::outcome_forgotten, "applied once at revision " + to_string(reply->header.revision) + "; read again");
-  return fail(Errc::internal, "an answer of another kind than was asked for");
-}
 
 }  // namespace conclave

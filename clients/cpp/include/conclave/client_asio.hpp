@@ -17,7 +17,7 @@
 ///     if (!put) co_return put.error();
 namespace conclave {
 
-/// Completes with Result<Answer<T>> on the token's associated executor. The client must outlive the operation.
+/// Completes with Result<Response<T>> on the token's associated executor. The client must outlive the operation.
 template <class T, class Token>
 auto async_execute(Client& client, Request request, std::optional<std::chrono::milliseconds> timeout, Token&& token) {
   auto start = [&client](auto handler, Request what, std::optional<std::chrono::milliseconds> within) {
@@ -25,10 +25,10 @@ auto async_execute(Client& client, Request request, std::optional<std::chrono::m
     auto work = asio::make_work_guard(executor);
     auto shared = std::make_shared<decltype(handler)>(std::move(handler));  // std::function needs what can be copied
     client.execute(std::move(what), within, [executor, work, shared](Result<Reply> reply) mutable {
-      asio::dispatch(executor, [shared, reply = std::move(reply)]() mutable { (*shared)(answer_as<T>(std::move(reply))); });
+      asio::dispatch(executor, [shared, reply = std::move(reply)]() mutable { (*shared)(response_as<T>(std::move(reply))); });
     });
   };
-  return asio::async_initiate<Token, void(Result<Answer<T>>)>(std::move(start), token, std::move(request), timeout);
+  return asio::async_initiate<Token, void(Result<Response<T>>)>(std::move(start), token, std::move(request), timeout);
 }
 
 }  // namespace conclave

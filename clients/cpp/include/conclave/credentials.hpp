@@ -5,21 +5,21 @@
 
 #include "conclave/base/result.hpp"
 
-/// How conclave's own tools show who asks. Programs use the fields of ClientOptions.
+/// Authentication for conclave's own tools; not installed. Other programs use the fields of ClientOptions.
 namespace conclave {
 
 /// The fields of ClientOptions.
 struct Credentials {
-  std::string user{};  ///< empty: nobody, or the certificate's name
+  std::string user{};  ///< empty: anonymous, or the certificate's name
   std::string password{};
-  std::string password_file{};  ///< holds it instead
+  std::string password_file{};  ///< holds the password instead
 };
 
-/// The password in a file: its only line. Errors: io_error, malformed, invalid_argument; they name the file and say nothing of what
-/// it holds.
+/// The password in a file: its only line. Errors: io_error, malformed, invalid_argument; they name the file and never quote its
+/// contents.
 [[nodiscard]] Result<std::string> read_password(const std::string& path);
 
-/// What a login shows, for each one: a file is read again.
+/// Returns the password for each login; a password file is read again every time.
 [[nodiscard]] std::function<Result<std::string>()> password_source(const Credentials& from);
 
 }  // namespace conclave

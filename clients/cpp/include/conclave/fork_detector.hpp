@@ -5,17 +5,17 @@
 
 namespace conclave {
 
-/// Why a call is refused in a forked child.
-inline constexpr const char* made_by_parent = "it belongs to the process that this one was forked from: open a client here";
+/// The error text for a call in a forked child.
+inline constexpr const char* made_by_parent = "the client belongs to the parent process; open a new client in the forked child";
 
-/// Remembers the process it was made in. A child made by fork() has copies of its parent's objects and none of the threads that
-/// serve them; locks may be held by threads that are not there.
-class HomeProcess {
+/// Detects that the process has forked since this object was made. A child has copies of its parent's objects but none of the
+/// threads that serve them, and locks may be held by threads that do not exist there.
+class ForkDetector {
  public:
-  HomeProcess();
-  /// True in a child made by fork() since, and in its children.
-  [[nodiscard]] bool is_left() const;
-  /// Keeps, to the end of this process, what may neither be used nor destroyed in it.
+  ForkDetector();
+  /// True in a child that was forked after construction, and in its children.
+  [[nodiscard]] bool in_child() const;
+  /// Leaks an object that this process may neither use nor destroy.
   static void keep(std::shared_ptr<void> what);
 
  private:

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "conclave/recipes/own/client_store.hpp"
+#include "conclave/recipes/own/run.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "host.hpp"
 #include "options.hpp"

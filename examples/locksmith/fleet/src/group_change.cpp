@@ -60,11 +60,9 @@ Task<Result<bool>> Group::give_back(Group self, ReleaseRequest request, Call cal
 
 Task<Result<Policy>> Group::change_policy(Group self, Edit edit, Entry entry, bool over_broken, Call call) {
   while (true) {
-    auto asked = execute(self.store(), newest(row_of(self.budget_)), call);
-    Result<Reply> reply = co_await std::move(asked);
-    if (!reply) co_return fail(std::move(reply.error()));
-    const auto* row = std::get_if<RangeResult>(&reply->body);
-    if (row == nullptr) co_return other_kind();
+    auto asked = execute<RangeResult>(self.store(), newest(row_of(self.budget_)), call);
+    auto row = co_await std::move(asked);
+    if (!row) co_return fail(std::move(row.error()));
     Policy policy;
     Compare unchanged = Compare::missing(self.budget_);
     if (!row->kvs.empty()) {
@@ -92,11 +90,9 @@ Task<Result<std::vector<Entry>>> Group::read_history(Group self, std::uint64_t c
   op.keys = Keys::prefix(self.directory("history"));
   op.limit = count;
   op.sort_order = SortOrder::descending;
-  auto asked = execute(self.store(), newest(std::move(op)), call);
-  Result<Reply> reply = co_await std::move(asked);
-  if (!reply) co_return fail(std::move(reply.error()));
-  const auto* range = std::get_if<RangeResult>(&reply->body);
-  if (range == nullptr) co_return other_kind();
+  auto asked = execute<RangeResult>(self.store(), newest(std::move(op)), call);
+  auto range = co_await std::move(asked);
+  if (!range) co_return fail(std::move(range.error()));
   std::vector<Entry> entries;
   for (const KeyValue& kv : range->kvs)
     if (auto entry = entry_from_json(kv.value)) entries.push_back(std::move(*entry));

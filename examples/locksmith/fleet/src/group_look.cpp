@@ -41,11 +41,9 @@ Task<Result<GroupView>> Group::look_at(Group self, Call call) {
   query.then(rows_of(self.directory("known"))).then(rows_of(self.directory("alive"))).then(row_of(self.rest_key()));
   query.then(rows_of(self.directory("lost"))).then(rows_of(self.directory("due"))).then(rows_of(self.directory("wish")));
   query.then(rows_of(self.directory("visitor")));
-  auto asked = execute(self.store(), read_of(std::move(query)), call);
-  Result<Reply> reply = co_await std::move(asked);
-  if (!reply) co_return fail(std::move(reply.error()));
-  auto* txn = std::get_if<TxnResult>(&reply->body);
-  if (txn == nullptr) co_return other_kind();
+  auto asked = execute<TxnResult>(self.store(), read_of(std::move(query)), call);
+  auto txn = co_await std::move(asked);
+  if (!txn) co_return fail(std::move(txn.error()));
   std::vector<RangeResult> parts;
   for (std::size_t i = 0; i < 10; ++i) {
     auto part = result_at<RangeResult>(txn->results, i);
@@ -54,7 +52,7 @@ Task<Result<GroupView>> Group::look_at(Group self, Call call) {
   }
   GroupView view;
   view.name = self.name_;
-  view.revision = reply->header.revision;
+  view.revision = txn->header.revision;
   read_policy(view, parts[0]);
   std::set<std::string> due;
   for (const KeyValue& kv : parts[7].kvs) due.insert(name_in(kv, self.directory("due")));
@@ -105,11 +103,9 @@ Task<Result<std::vector<std::string>>> group_names(HubPtr hub, Call call) {
     op.keys = Keys::range(from, end);
     op.limit = 1;
     op.keys_only = true;
-    auto asked = execute(hub->store(), newest(std::move(op)), call);
-    Result<Reply> reply = co_await std::move(asked);
-    if (!reply) co_return fail(std::move(reply.error()));
-    const auto* range = std::get_if<RangeResult>(&reply->body);
-    if (range == nullptr) co_return other_kind();
+    auto asked = execute<RangeResult>(hub->store(), newest(std::move(op)), call);
+    auto range = co_await std::move(asked);
+    if (!range) co_return fail(std::move(range.error()));
     if (range->kvs.empty()) co_return names;
     const std::string& key = range->kvs.front().key;
     const std::size_t inside = key.find("//", all.size());

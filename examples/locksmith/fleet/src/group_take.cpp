@@ -262,20 +262,13 @@ Detached Group::undo(Group self, PlacePtr place, std::uint64_t number, std::stri
   Store& store = self.store();
   const std::string name = self.key("machine", claim.machine);
   self.hub_->begin_undo(name);
-  while (!store.is_closed()) {
-    Txn txn;
-    txn.when(Compare::value_is(self.slot_key(number), value));
-    txn.then(erase(self.slot_key(number))).then(erase(name)).then(erase(self.key("due", claim.machine))).then(erase(place->key()));
-    txn.then(self.entry_op({0, Deed::returned, claim.machine, claim.host, "the answer was lost", claim.by}));
-    txn.otherwise(erase(place->key()));
-    Call call;
-    call.deadline = store.now() + undo_patience;
-    auto writing = execute(store, write_of(std::move(txn)), call);
-    Result<Reply> reply = co_await std::move(writing);
-    if (reply) break;  // on either way its place is gone
-    auto resting = pause(store, undo_pause, Call{});
-    (void)co_await std::move(resting);
-  }
+  Txn txn;
+  txn.when(Compare::value_is(self.slot_key(number), value));
+  txn.then(erase(self.slot_key(number))).then(erase(name)).then(erase(self.key("due", claim.machine))).then(erase(place->key()));
+  txn.then(self.entry_op({0, Deed::returned, claim.machine, claim.host, "the answer was lost", claim.by}));
+  txn.otherwise(erase(place->key()));
+  auto writing = recipes::core::write_until_known(store, write_of(std::move(txn)), undo_pause);  // either branch deletes its place
+  (void)co_await std::move(writing);
   self.hub_->end_undo(name);
 }
 

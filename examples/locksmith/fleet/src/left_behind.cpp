@@ -14,11 +14,9 @@ Task<Result<std::optional<LeftBehind>>> find_left_behind(Group own,
   if (!names) co_return fail(std::move(names.error()));
   for (const std::string& name : *names) {
     const Group group = own.sibling(name);
-    auto asked = execute(own.store(), newest(rows_of(group.directory("slot"))), call);
-    Result<Reply> reply = co_await std::move(asked);
-    if (!reply) co_return fail(std::move(reply.error()));
-    const auto* rows = std::get_if<RangeResult>(&reply->body);
-    if (rows == nullptr) co_return other_kind();
+    auto asked = execute<RangeResult>(own.store(), newest(rows_of(group.directory("slot"))), call);
+    auto rows = co_await std::move(asked);
+    if (!rows) co_return fail(std::move(rows.error()));
     for (const KeyValue& kv : rows->kvs) {
       SlotView slot{kv.key, 0, kv.create_revision, claim_from_json(kv.value), false};
       if (is_it(group, slot)) co_return LeftBehind{group, std::move(slot)};

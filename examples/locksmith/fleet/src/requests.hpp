@@ -34,7 +34,5 @@ namespace conclave::locksmith::fleet {
 [[nodiscard]] inline Compare none_since(std::string prefix, Compare::Target target, Revision revision) {
   return {Keys::prefix(std::move(prefix)), target, Compare::Relation::less, revision.value() + 1, {}};
 }
-inline constexpr Errc no_answer = Errc::internal;
-[[nodiscard]] inline Unexpected other_kind() { return fail(no_answer, "an answer of another kind than was asked for"); }
 
 }  // namespace conclave::locksmith::fleet

@@ -57,7 +57,7 @@ void Watcher::take(const recipes::core::MirrorChange& change) {
 std::optional<Duration> Watcher::age() const {
   const auto confirmed = view_->confirmed_at();
   if (!confirmed || !live_.is_filled()) return std::nullopt;
-  return std::max(Duration::zero(), base_.loop->time() - *confirmed);
+  return std::max(Duration::zero(), base_.loop->now() - *confirmed);
 }
 
 void Watcher::sync(Synced then) {

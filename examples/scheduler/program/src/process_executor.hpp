@@ -3,7 +3,7 @@
 #include <map>
 #include <memory>
 
-#include "conclave/recipes_core/store.hpp"
+#include "conclave/recipes_core/call.hpp"
 #include "control_groups.hpp"
 #include "fence.hpp"
 #include "kept_runs.hpp"

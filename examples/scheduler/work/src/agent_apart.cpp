@@ -41,11 +41,10 @@ Task<Result<bool>> Agent::step_aside_in_order(Self self, milliseconds away, Call
   if (!session) co_return false;
   Store& store = self->store();
   const Instant asked = store.now();
-  auto granting = execute(store, Write{Write::LeaseGrant{{}, away, "agent " + self->options_.name, "steps aside"}, {}}, call);
-  Result<Reply> granted = co_await std::move(granting);
-  if (!granted) co_return fail(std::move(granted.error()));
-  const auto* lease = std::get_if<LeaseGranted>(&granted->body);
-  if (lease == nullptr) co_return fail(Errc::internal, "an answer of another kind than was asked for");
+  auto granting =
+      execute<LeaseGranted>(store, Write{Write::LeaseGrant{{}, away, "agent " + self->options_.name, "steps aside"}, {}}, call);
+  auto lease = co_await std::move(granting);
+  if (!lease) co_return fail(std::move(lease.error()));
   const Instant until = asked + Duration(std::min(away, lease->ttl)) - Duration(self->options_.ttl) / 3;
   PutOp put;
   put.key = session->guard.key;

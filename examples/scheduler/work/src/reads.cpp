@@ -20,12 +20,10 @@ Task<Result<std::vector<KeyValue>>> rows_under(Store& store, std::string prefix,
   RangeOp page;  // as large as an answer may be: the pages after the first are of an old revision, which takes the store longer
   page.keys = conclave::Keys::prefix(prefix);
   while (true) {
-    auto asking = execute(store, newest(page), call);
-    Result<Reply> reply = co_await std::move(asking);
-    if (!reply) co_return fail(std::move(reply.error()));
-    auto* range = std::get_if<RangeResult>(&reply->body);
-    if (range == nullptr) co_return fail(Errc::internal, "an answer of another kind than was asked for");
-    if (page.at.is_zero()) page.at = reply->header.revision;
+    auto asking = execute<RangeResult>(store, newest(page), call);
+    auto range = co_await std::move(asking);
+    if (!range) co_return fail(std::move(range.error()));
+    if (page.at.is_zero()) page.at = range->header.revision;
     for (KeyValue& kv : range->kvs) rows.push_back(std::move(kv));
     if (!range->more) co_return rows;
     page.keys = rest_of_prefix(std::move(range->next_key), prefix);
@@ -33,11 +31,9 @@ Task<Result<std::vector<KeyValue>>> rows_under(Store& store, std::string prefix,
 }
 
 Task<Result<std::optional<KeyValue>>> row_at(Store& store, std::string key, Call call) {
-  auto asking = execute(store, newest(row_of(std::move(key))), call);
-  Result<Reply> reply = co_await std::move(asking);
-  if (!reply) co_return fail(std::move(reply.error()));
-  auto* range = std::get_if<RangeResult>(&reply->body);
-  if (range == nullptr) co_return fail(Errc::internal, "an answer of another kind than was asked for");
+  auto asking = execute<RangeResult>(store, newest(row_of(std::move(key))), call);
+  auto range = co_await std::move(asking);
+  if (!range) co_return fail(std::move(range.error()));
   std::optional<KeyValue> row;
   if (!range->kvs.empty()) row = std::move(range->kvs.front());
   co_return row;

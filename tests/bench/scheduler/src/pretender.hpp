@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "conclave/recipes_core/store.hpp"
+#include "conclave/recipes_core/call.hpp"
 #include "conclave/scheduler/executor.hpp"
 
 namespace conclave::bench {

@@ -49,7 +49,7 @@ TEST_CASE("a session that is refused for now is asked for until the deadline, wh
   bench.run(milliseconds(110));
   REQUIRE(bench.outcome(put) != nullptr);
   CHECK(bench.outcome(put)->error().code == Errc::not_sent);
-  CHECK(bench.outcome(put)->error().context == "the deadline passed (no session could be opened: overloaded)");
+  CHECK(bench.outcome(put)->error().context == "the request timed out (cannot open a session: overloaded)");
 }
 
 TEST_CASE("a deadline holds while no link, no member and no session can be had") {
@@ -68,6 +68,32 @@ TEST_CASE("a deadline holds while no link, no member and no session can be had")
   Bench refusing;
   refusing.hello();
   CHECK(times_out(refusing));  // the session is not answered
+}
+
+TEST_CASE("with fail_fast a request fails with the error of its connection") {
+  SessionOptions options = Bench::defaults();
+  options.endpoints = {"a:1"};
+  options.fail_fast = true;
+  Bench bench(options);
+  const OperationId status = bench.core.submit(AdminRequest{AdminRequest::Status{}}, bench.now + seconds(60), bench.now);
+  const auto code = [&] {
+    bench.pump();
+    REQUIRE(bench.outcome(status) != nullptr);
+    return bench.outcome(status)->error().code;
+  };
+  SECTION("a rejected connection keeps its code") {
+    bench.core.on_closed(bench.link, {Errc::unauthenticated, "TLS failed"}, bench.now);
+    CHECK(code() == Errc::unauthenticated);
+  }
+  SECTION("a connect timeout is not_sent") {
+    bench.run(options.connect_timeout + milliseconds(10));
+    CHECK(code() == Errc::not_sent);
+  }
+  SECTION("a request that was sent has an unknown outcome") {
+    bench.hello();
+    bench.lose_link();
+    CHECK(code() == Errc::unknown_outcome);
+  }
 }
 
 TEST_CASE("a member that does not answer holds up a client for a moment only") {

@@ -67,7 +67,7 @@ TEST_CASE("what is wrong with a policy is told with its place") {
   CHECK(why(R"({"percent": 0})") == "percent: must be a whole number from 1 to 100");
   CHECK(why(R"({"paused": "yes"})") == "paused: must be true or false");
   CHECK(why(R"({"spacing": "1s"})") == "spacing: must be 0s, or from 2s to 24h");
-  CHECK(why(R"({"spacing": "soon"})") == "spacing: 'soon' is no duration such as 1h30m: a whole number is missing");
+  CHECK(why(R"({"spacing": "soon"})") == "spacing: 'soon' is not a duration such as 1h30m: each unit needs a whole number before it");
   CHECK(why(R"({"zone": "../../etc/passwd"})") == "zone: '../../etc/passwd' is no name of a time zone such as Europe/Berlin");
   CHECK(why(R"({"order": "random"})") == "order: 'random' is neither arrival nor priority");
   CHECK(why(R"({"windows": {}})") == "windows: must be a list");

@@ -87,7 +87,7 @@ TEST_CASE("an endpoint that is written with https is never asked in the clear") 
 TEST_CASE("what is wrong with an option is told with its place") {
   CHECK(parse({"--strategy", "maybe"}).text == "locksmithd: --strategy: 'maybe' is no strategy; there are off, reboot and lock\n");
   CHECK(parse({}, {{"LOCKSMITHD_HEALTH_HOLD", "soon"}})
-            .text.starts_with("locksmithd: LOCKSMITHD_HEALTH_HOLD: 'soon' is no duration"));
+            .text.starts_with("locksmithd: LOCKSMITHD_HEALTH_HOLD: 'soon' is not a duration"));
   CHECK(parse({"--window-start", "02:00"}).text.find("a window needs both") != std::string::npos);
   CHECK(parse({"--nonsense"}).exit_code == 2);
   CHECK(parse({"--help"}).exit_code == 0);

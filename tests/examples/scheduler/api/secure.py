@@ -52,7 +52,7 @@ def serve_over_tls(park):
 
 
 def refuse_flags(park):
-    for flags, what in ((("--listen", "nowhere"), "--listen: 'nowhere' is not HOST:PORT"), (("--listen", ":1"), "has no host"),
+    for flags, what in ((("--listen", "nowhere"), "--listen: 'nowhere' is not HOST:PORT"), (("--listen", ":1"), "the host is missing"),
                         (("--tls-cert-file", "x"), "belong together"), (("--tls-client-ca-file", "x"), "needs --tls-cert-file"),
                         (("--listen", "127.0.0.1:70000"), "is not HOST:PORT")):
         ran = subprocess.run([park.program, "api", *flags], capture_output=True, text=True, timeout=20, check=False)

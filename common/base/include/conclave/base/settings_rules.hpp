@@ -17,20 +17,21 @@ template <class Settings>
   for (const std::string* text : {&wanted.backup_to, &wanted.backup_endpoint, &wanted.backup_key_file}) {
     const bool is_plain = std::ranges::none_of(*text, [](unsigned char byte) { return byte < 0x20 || byte == 0x7f; });
     if (text->size() > text_bytes_max || !is_plain)
-      return fail(Errc::invalid_argument, "a text of the backup that is longer than 1 KiB or has control characters");
+      return fail(Errc::invalid_argument,
+                  "backup-to, backup-endpoint and backup-key-file must be at most 1 KiB and have no control characters");
   }
   const std::string& to = wanted.backup_to;
   if (!to.empty() && to != "off" && !to.starts_with('/') && !to.starts_with("s3://"))
     return fail(Errc::invalid_argument,
-                "backup-to: '" + to + "' is neither off nor s3://BUCKET/PREFIX nor the whole path of a directory");
+                "backup-to: '" + to + "' must be off, s3://BUCKET/PREFIX or the absolute path of a directory");
   const std::string& endpoint = wanted.backup_endpoint;
   if (!endpoint.empty() && !endpoint.starts_with("http://") && !endpoint.starts_with("https://"))
     return fail(Errc::invalid_argument, "backup-endpoint: '" + endpoint + "' is not http(s)://HOST[:PORT]");
   if (!wanted.backup_key_file.empty() && !wanted.backup_key_file.starts_with('/'))
-    return fail(Errc::invalid_argument, "backup-key-file: '" + wanted.backup_key_file + "' is not the whole path of a file");
+    return fail(Errc::invalid_argument, "backup-key-file: '" + wanted.backup_key_file + "' is not an absolute path");
   const auto is_span = [](std::uint64_t millis) { return millis == 0 || (millis >= 1000 && millis <= 10 * year_millis); };
   if (!is_span(wanted.backup_copy_every_millis) || !is_span(wanted.backup_keep_millis))
-    return fail(Errc::invalid_argument, "a time of the backup of less than 1 s or more than 3650 d");
+    return fail(Errc::invalid_argument, "backup-copy-every and backup-keep must be between 1s and 3650d");
   return {};
 }
 
@@ -43,12 +44,12 @@ template <class Settings>
   const auto is_size = [](std::uint64_t bytes) { return bytes == 0 || (bytes >= bytes_min && bytes <= bytes_max); };
   const auto is_span = [](std::uint64_t millis) { return millis == 0 || (millis >= 1000 && millis <= year_millis); };
   if (wanted.voters > members_wanted_max || wanted.spares > members_wanted_max)
-    return fail(Errc::invalid_argument, "more than 9 voters or 9 spares");
+    return fail(Errc::invalid_argument, "a cluster can have at most 9 voters and 9 spares");
   if (!is_size(wanted.quota_bytes) || !is_size(wanted.history_bytes))
-    return fail(Errc::invalid_argument, "a quota or a history of less than 1 MiB or more than 1 TiB");
+    return fail(Errc::invalid_argument, "the quota and the history size must be between 1 MiB and 1 TiB");
   if (!is_span(wanted.replace_after_millis) || !is_span(wanted.replace_after_start_millis) ||
       !is_span(wanted.history_retention_millis))
-    return fail(Errc::invalid_argument, "a time of less than 1 s or more than 365 d");
+    return fail(Errc::invalid_argument, "replace-after, replace-after-start and history-retention must be between 1s and 365d");
   return check_backup(wanted);
 }
 

@@ -12,11 +12,11 @@
 
 namespace conclave::net {
 
-/// Finds the addresses of hosts. The system's lookup blocks and cannot be called off, so each name has a thread of its own while it
-/// is looked up: a name whose servers do not answer delays neither other names nor the end of the program. Who asks for a name that
-/// is being looked up shares that lookup. Literal addresses need none.
+/// Resolves host names. The system's resolver blocks and cannot be cancelled, so each name has a thread of its own while it
+/// is looked up: a name whose servers do not answer delays neither other names nor the end of the program. Concurrent requests for
+/// a name share one lookup. Literal addresses need none.
 ///
-/// Everything happens on the io_context's thread, which has work to do while somebody waits.
+/// Everything happens on the io_context's thread, which has work to do while a caller waits.
 class Lookups {
  public:
   using Endpoints = std::vector<asio::ip::tcp::endpoint>;
@@ -24,14 +24,14 @@ class Lookups {
   using Ticket = std::uint64_t;
 
   explicit Lookups(asio::io_context& io);
-  /// Nobody is told any more; threads that still wait for the system end by themselves and touch nothing of this.
+  /// No callback runs afterwards; threads that still wait for the system end by themselves and touch nothing of this.
   ~Lookups();
   Lookups(const Lookups&) = delete;
   Lookups& operator=(const Lookups&) = delete;
 
   /// `done` is called once, later. Errors: not_sent, with the system's reason.
   Ticket find(const std::string& host, std::uint16_t port, Done done);
-  /// `done` of this call will not be called. What the lookup finds is kept for a moment for who asks next. An old ticket is
+  /// `done` of this call will not be called. The result is cached briefly for the next caller. An old ticket is
   /// ignored.
   void forget(Ticket ticket);
 

@@ -19,21 +19,21 @@ using SslContextPtr = std::unique_ptr<SSL_CTX, SslFree>;
 
 /// One side of TLS, for as long as the program lives.
 struct TlsSettings {
-  std::string cert_file;  ///< PEM, the chain that is shown; may be empty for clients
+  std::string cert_file;  ///< PEM, the certificate chain to present; may be empty for clients
   std::string key_file;   ///< PEM
-  std::string ca_file;    ///< PEM; who is trusted
+  std::string ca_file;    ///< PEM; the trusted certificate authorities
   /// ALPN, the best first, as on the wire: the length of each name, then the name. Not copied.
   const char* protocols = nullptr;
   int verify_mode = SSL_VERIFY_NONE;
   bool system_trust = false;         ///< without a ca_file the system's authorities are trusted
   unsigned int host_name_rules = 0;  ///< X509_CHECK_FLAG_...: how a certificate has to name a host
-  /// Files that changed were read, or could not be used. May be empty.
+  /// Called after changed files were reloaded, or failed to load. May be empty.
   std::function<void(const Result<void>&)> reloaded;
 };
 
-/// TLS 1.2 or later, without resumption, so that every handshake is judged by the certificates in force. The files are looked at
+/// TLS 1.2 or later, without resumption, so that every handshake is judged by the certificates in force. The files are checked
 /// for each connection and read again when they have changed; a connection keeps what it was opened with. Files that are
-/// half-written, missing or do not fit together leave the old ones in force, and `reloaded` tells it once for each change. Not
+/// half-written, missing or do not fit together leave the old ones in force, and `reloaded` reports that once for each change. Not
 /// thread-safe.
 class TlsContext {
  public:
@@ -50,7 +50,7 @@ class TlsContext {
  private:
   explicit TlsContext(TlsSettings settings) : settings_(std::move(settings)) {}
   [[nodiscard]] std::string stamp() const;
-  [[nodiscard]] Result<SslContextPtr> load(bool may_ask) const;
+  [[nodiscard]] Result<SslContextPtr> load(bool may_prompt) const;
   [[nodiscard]] Result<void> read_files(SSL_CTX* context) const;
   void look_for_changes();
   void replace(std::string stamp);

@@ -10,7 +10,7 @@
 
 #include "check_runner.hpp"
 #include "conclave/recipes/asio.hpp"
-#include "conclave/recipes/own/client_store.hpp"
+#include "conclave/recipes/own/run.hpp"
 #include "conclave/recipes/registration.hpp"
 #include "connection.hpp"
 

@@ -3,11 +3,14 @@
 #include <memory>
 #include <optional>
 
+#include "conclave/client/store.hpp"
 #include "conclave/recipes_core/listeners.hpp"
-#include "conclave/recipes_core/store.hpp"
 #include "conclave/recipes_core/task.hpp"
 
 namespace conclave::recipes::core {
+
+using client::Store;
+using client::TimerId;
 
 /// What a wait ends with at its deadline. Definite: what was waited for is not held and will not be.
 inline constexpr Errc deadline_passed = Errc::deadline_exceeded;
@@ -33,6 +36,14 @@ struct Call {
 /// Sends a request and waits for its outcome; a stop calls it off, which is unknown for a write that may have been sent. A read
 /// without an answer at the deadline ends out_of_time().
 Task<Result<Reply>> execute(Store& store, Request request, Call call);
+/// The same, with the response's body as T (response_as()). For transactions that write, use txn_succeeded(), which also accepts
+/// AppliedEarlier.
+template <class T>
+Task<Result<Response<T>>> execute(Store& store, Request request, Call call) {
+  Task<Result<Reply>> sending = execute(store, std::move(request), std::move(call));
+  Result<Reply> reply = co_await std::move(sending);
+  co_return response_as<T>(std::move(reply));
+}
 /// The same for a write that takes a place in a queue; the wait for its turn begins with it.
 Task<Result<Reply>> execute(Store& store, Write place, Call call, std::shared_ptr<ComingTurn> turn);
 /// Whether a transaction's compares held; nothing if the reply is to no transaction. That is known also of a repeat whose results the

@@ -45,6 +45,10 @@ class Hub {
 };
 using HubPtr = std::shared_ptr<Hub>;
 
+/// Sends a write that may safely be repeated, again after every `retry_interval`, until it is known to be applied (true) or the
+/// client is closed. With a `lease` it also gives up when that is lost, because the servers then delete its keys.
+Task<bool> write_until_known(Store& store, Request write, Duration retry_interval, KeptLeasePtr lease = nullptr);
+
 /// Holds until `key` was removed for good.
 [[nodiscard]] Compare made_only_once(const std::string& key);
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -39,6 +40,10 @@ class KeptLease : public std::enable_shared_from_this<KeptLease> {
   [[nodiscard]] std::string unique_name();
 
  private:
+  struct LeaseView : client::LeaseObserver {
+    std::atomic<std::int64_t> until{0};  ///< in nanoseconds of Store::now(); any thread reads it
+  };
+
   Store& store_;
   LeaseId id_;
   milliseconds ttl_;

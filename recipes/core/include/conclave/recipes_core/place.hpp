@@ -94,7 +94,7 @@ template <class T>
 [[nodiscard]] Result<T> result_at(std::vector<OpResult>& results, std::size_t at) {
   if (at < results.size())
     if (T* const found = std::get_if<T>(&results[at].body)) return std::move(*found);
-  return fail(Errc::internal, "an answer of another kind than was asked for");
+  return unexpected_response();
 }
 
 }  // namespace conclave::recipes::core

@@ -19,7 +19,6 @@ class Sweeper : public std::enable_shared_from_this<Sweeper> {
   /// Begins with the first call.
   void start();
   void stop() { stop_->raise(); }
-  [[nodiscard]] bool is_sweeping() const { return view_ != nullptr; }
 
  private:
   static Detached run(std::shared_ptr<Sweeper> self);

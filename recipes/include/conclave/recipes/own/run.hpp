@@ -5,13 +5,26 @@
 #include <memory>
 #include <optional>
 #include <stop_token>
+#include <string>
 #include <utility>
 
-#include "conclave/recipes/own/client_store.hpp"
+#include "conclave/client.hpp"
+#include "conclave/client_loop.hpp"
 #include "conclave/recipes/wait.hpp"
+#include "conclave/recipes_core/hub.hpp"
 
-/// How a recipe's coroutine becomes a callback or a blocking call.
+/// How a recipe's coroutine becomes a callback or a blocking call. See "Write your own recipe" in docs/recipes.md.
 namespace conclave::recipes {
+
+/// What a recipe object needs of its client. It keeps the loop and the hub, which all recipes of the client share, in being.
+struct Base {
+  explicit Base(Client& client);
+  std::shared_ptr<ClientLoop> loop;
+  core::HubPtr hub;
+};
+
+/// HOST:PID of this process.
+[[nodiscard]] std::string default_owner();
 
 /// A stop token seen from the client's thread.
 struct StopBridge {
@@ -27,7 +40,7 @@ using Make = std::function<core::Task<Result<T>>(core::Call)>;
 template <class T, class Done>
 void run(const std::shared_ptr<ClientLoop>& loop, const Wait& wait, Make<T> make, Done done) {
   core::Call call;
-  if (wait.timeout) call.deadline = loop->time() + *wait.timeout;
+  if (wait.timeout) call.deadline = loop->now() + *wait.timeout;
   const auto shared = std::make_shared<Done>(std::move(done));
   const bool posted = loop->post([loop, token = wait.stop, call, make = std::move(make), shared] {
     const auto bridge = token.stop_possible() ? std::make_shared<StopBridge>(token, loop, call.stop) : nullptr;
@@ -54,7 +67,7 @@ inline void run_to_end(const std::shared_ptr<ClientLoop>& loop, const Wait& wait
 /// Waits for what `start` hands to its callback. Not on the client's own thread, which would wait for itself.
 template <class T, class Start>
 Result<T> blocking(const ClientLoop& loop, Start start) {
-  if (loop.is_this_thread()) return fail(Errc::invalid_argument, "a blocking call from a callback of the client");
+  if (loop.is_this_thread()) return fail(Errc::invalid_argument, ClientLoop::blocking_in_callback);
   const auto promise = std::make_shared<std::promise<Result<T>>>();
   auto future = promise->get_future();
   start([promise](Result<T> result) { promise->set_value(std::move(result)); });

@@ -8,121 +8,121 @@
 
 #include "conclave/client/keys.hpp"
 
-/// Who may do what (docs/access.md): users have roles, and roles grant keys. Keys stand here as the store has them, a user's home
-/// included.
+/// Access control (docs/access.md): users have roles, and roles have permissions on keys. Keys are written here as the store has
+/// them, including a user's namespace (`home`).
 namespace conclave {
 
 enum class Permission : std::uint8_t { read, write, read_write };
 
-/// What a role allows.
+/// A permission of a role on some keys.
 struct Grant {
   Keys keys{};
   Permission permission = Permission::read;
   bool operator==(const Grant&) const = default;
 };
 
-/// Somebody who can log in.
+/// A user who can authenticate.
 struct AccessUser {
   std::string name;
   std::vector<std::string> roles{};
-  std::string home{};         ///< the user's clients put it before every key and do not show it; empty: none
-  std::uint64_t rate = 0;     ///< requests that a member takes in a second; zero: no limit
-  bool has_password = false;  ///< without one only a certificate of that name proves who asks
+  std::string home{};         ///< the user's namespace: a prefix that clients add to every key; empty: none
+  std::uint64_t rate = 0;     ///< requests per second at each member; zero: no limit
+  bool has_password = false;  ///< without one, the user authenticates with a certificate of that name
   bool operator==(const AccessUser&) const = default;
 };
-/// A name for grants that users have together.
+/// A named set of permissions.
 struct AccessRole {
   std::string name;
   std::vector<Grant> grants{};
   bool operator==(const AccessRole&) const = default;
 };
-/// What may lie under a prefix, or lies there. As a limit zero means none.
+/// The quota of a key prefix, or its usage. In a quota, zero means no limit.
 struct AccessQuota {
   std::string prefix;
   std::uint64_t bytes = 0;    ///< of keys and values
-  std::uint64_t keys = 0;     ///< how many
-  std::uint64_t leases = 0;   ///< of users whose home lies under the prefix
+  std::uint64_t keys = 0;     ///< number of keys
+  std::uint64_t leases = 0;   ///< of users whose namespace is under the prefix
   std::uint64_t watches = 0;  ///< at each member
   bool operator==(const AccessQuota&) const = default;
 };
 
-/// The rules: all of them for root, else what concerns the user.
+/// The access rules: root sees all of them, and other users see their own.
 struct AccessList {
-  /// A limit, with its use.
+  /// A quota and its usage.
   struct Quota {
     AccessQuota limit;
-    AccessQuota used;  ///< watches: at the member that answers
+    AccessQuota used;  ///< watches: at the member that responds
   };
-  bool enabled = false;        ///< false: everybody may do everything
+  bool enabled = false;        ///< false: authentication is disabled
   std::uint64_t revision = 0;  ///< grows by one with each change
   std::vector<AccessUser> users{};
   std::vector<AccessRole> roles{};
   std::vector<Quota> quotas{};
 };
 
-/// One change of the rules. It counts from the next request on, also for watches and leases that exist.
+/// One change of the rules. It applies from the next request on, and to existing watches and leases.
 struct AccessChange {
-  /// From now on rules count. The user root must have the role root and a password.
+  /// Enables authentication. The user root must have the role root and a password.
   struct Enable {};
-  /// Everybody may do everything again.
+  /// Disables authentication.
   struct Disable {};
-  /// A new user, without roles.
+  /// Adds a user without roles.
   struct UserAdd {
     std::string user;
-    std::optional<std::string> password{};  ///< nothing: only a certificate of that name proves who asks
+    std::optional<std::string> password{};  ///< none: the user authenticates with a certificate of that name
   };
-  /// The user's requests are refused from now on.
+  /// Removes a user, whose requests are rejected from then on.
   struct UserRemove {
     std::string user;
   };
-  /// Logins with the old password end.
+  /// Changes a password, and ends the logins that used the old one.
   struct UserPassword {
     std::string user;
     std::string password;
   };
-  /// Gives a role to a user.
+  /// Grants a role to a user.
   struct UserGrant {
     std::string user;
     std::string role;
   };
-  /// Takes it away.
+  /// Revokes a role from a user.
   struct UserRevoke {
     std::string user;
     std::string role;
   };
-  /// A client keeps the home that its first login told it.
+  /// Sets a user's namespace. An open client keeps the namespace of its first login.
   struct UserHome {
     std::string user;
     std::string home;  ///< empty: none
   };
-  /// How many requests a second each member takes.
+  /// Limits a user's requests per second at each member.
   struct UserRate {
     std::string user;
     std::uint64_t rate = 0;  ///< zero: no limit
   };
-  /// A new role, without grants.
+  /// Adds a role without permissions.
   struct RoleAdd {
     std::string role;
   };
-  /// Users lose it, too.
+  /// Removes a role, and revokes it from all users.
   struct RoleRemove {
     std::string role;
   };
-  /// In place of what was granted on the same keys.
+  /// Grants a permission, replacing any on the same keys.
   struct RoleGrant {
     std::string role;
     Grant grant;
   };
-  /// Takes the grant on just these keys away.
+  /// Revokes the permission on exactly these keys.
   struct RoleRevoke {
     std::string role;
     Keys keys;
   };
-  /// In place of what the prefix had.
+  /// Sets or replaces the quota of a prefix.
   struct QuotaSet {
     AccessQuota limit;
   };
-  /// The prefix has no limit of its own any more.
+  /// Removes the quota of a prefix.
   struct QuotaRemove {
     std::string prefix;
   };

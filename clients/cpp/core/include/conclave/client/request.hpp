@@ -88,8 +88,23 @@ struct Ask {
   struct ClusterApply {
     ClusterSettings settings;
   };
-  std::variant<Status, MemberList, MoveLeader, Hash, MemberAdd, MemberRemove, MemberUpdate, ClusterApply, AccessChange> body;
+  /// Reads one SnapshotChunk of the member's whole state. Offset zero makes the member take the snapshot, and its total size releases
+  /// it. Errors: cancelled (the member no longer has it: start again), timeout (it is still being taken: repeat the request).
+  struct Snapshot {
+    std::uint64_t id = 0;  ///< random and not zero; the same in all requests for one snapshot
+    std::uint64_t offset = 0;
+    Revision at_least{};  ///< the snapshot has this revision or a later one
+  };
+  /// Reads one RevisionTimePage.
+  struct RevisionTimes {
+    Revision from{};  ///< the page begins with the last row at or before this revision
+  };
+  std::variant<Status, MemberList, MoveLeader, Hash, MemberAdd, MemberRemove, MemberUpdate, ClusterApply, AccessChange, Snapshot,
+               RevisionTimes>
+      body;
 };
+/// A request for status or administration: the usual name of Ask.
+using AdminRequest = Ask;
 
 using Request = std::variant<Write, Read, Ask>;
 

@@ -11,6 +11,7 @@
 #include "conclave/base/prng.hpp"
 #include "conclave/base/time.hpp"
 #include "conclave/client/request.hpp"
+#include "conclave/client/store.hpp"
 #include "conclave/client/types.hpp"
 #include "conclave/protocol/frame.hpp"
 
@@ -21,6 +22,7 @@ namespace conclave::client {
 struct SessionOptions {
   std::vector<std::string> endpoints;          ///< HOST:PORT, at least one
   bool follow_leader = true;                   ///< learn the members' addresses and prefer the leader
+  bool fail_fast = false;                      ///< a failed connection fails all requests that wait
   bool use_session = true;                     ///< exactly-once writes; without it a write whose answer is lost is unknown
   std::chrono::milliseconds session_ttl = std::chrono::seconds(15);
   std::string owner;                           ///< shown beside the session's lease
@@ -38,22 +40,7 @@ struct SessionOptions {
   std::function<Result<std::string>()> password;
 };
 
-/// How safe a lease is, judged by the local clock alone.
-enum class LeaseHealth : std::uint8_t {
-  alive,
-  jeopardy,  ///< no renewal was acknowledged for half a TTL
-  lost,      ///< the server may have given it up: stop what depends on it
-};
-
-using OperationId = StrongId<struct OperationIdTag>;
-using LocalWatchId = StrongId<struct LocalWatchIdTag>;
 using LinkId = StrongId<struct LinkIdTag>;  ///< one connection attempt; never reused
-
-/// A place in a queue that is being taken, and its turn.
-struct QueuedUp {
-  OperationId place;
-  LocalWatchId turn;
-};
 
 /// What the glue has to do. Links are at most three at a time: one that serves, one to a better member, one that only answers.
 struct Connect {

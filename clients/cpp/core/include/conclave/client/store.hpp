@@ -1,6 +1,5 @@
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -9,23 +8,37 @@
 #include "conclave/base/ids.hpp"
 #include "conclave/base/time.hpp"
 #include "conclave/client/request.hpp"
-#include "conclave/client/session_core.hpp"
 #include "conclave/client/types.hpp"
 
-namespace conclave::recipes::core {
+namespace conclave::client {
 
+using OperationId = StrongId<struct OperationIdTag>;
+using LocalWatchId = StrongId<struct LocalWatchIdTag>;
 using TimerId = StrongId<struct TimerIdTag>;
 
-/// A lease that is kept alive, as its keeper tells of it.
-struct LeaseView {
-  /// The local deadline, in nanoseconds of Store::now(): the lease is lost from then on. Grows with each renewal; any thread reads
-  /// it.
-  std::atomic<std::int64_t> until{0};
-  std::function<void(client::LeaseHealth)> told;
+/// The two halves of Store::queue_up(): the write, and the watch for its turn.
+struct QueuedUp {
+  OperationId place;
+  LocalWatchId turn;
 };
 
-/// What recipes stand on: a client, seen from its own thread. All functions, and all callbacks, on that thread alone; a callback
-/// comes never from within the call that asked for it, exactly once where a call promises one, also when the client is closed.
+/// How safe a lease is, judged by the local clock alone.
+enum class LeaseHealth : std::uint8_t {
+  alive,
+  jeopardy,  ///< no renewal was acknowledged for half a TTL
+  lost,      ///< the server may have given it up: stop what depends on it
+};
+
+/// The callbacks for a lease that is kept alive.
+struct LeaseObserver {
+  /// The local deadline, by Store::now(): the lease is lost from then on. Called whenever a renewal extends it.
+  std::function<void(Instant)> on_deadline;
+  std::function<void(LeaseHealth)> on_health;  ///< called at every change
+};
+
+/// The port that recipes are written against: a client, seen from its own thread. The client implements it (Client::loop()), and so
+/// does the simulation. All functions and all callbacks run on that thread, unless they say otherwise. A callback never runs inside
+/// the call that registered it, and runs exactly once where a call promises one, even when the client is closed.
 class Store {
  public:
   using Callback = std::function<void(Result<Reply>)>;
@@ -37,32 +50,39 @@ class Store {
   [[nodiscard]] virtual Instant now() const = 0;
   /// Milliseconds since 1970, for people, and for what is due at a time of day. No lease depends on it.
   [[nodiscard]] virtual std::int64_t wall_millis() const = 0;
+  /// 64 random bits.
   [[nodiscard]] virtual std::uint64_t random() = 0;
 
-  /// Sent, and sent again, until `deadline`, with the outcomes of SessionCore::submit().
-  virtual client::OperationId submit(Request request, Instant deadline, Callback done) = 0;
+  /// Sends the request and retries it until `deadline`. The error is then not_sent if no attempt can have taken effect, else
+  /// timeout.
+  virtual OperationId submit(Request request, Instant deadline, Callback done) = 0;
   /// `done` is called with cancelled, or with unknown_outcome if it is a write that may have been sent.
-  virtual void cancel(client::OperationId operation) = 0;
+  virtual void cancel(OperationId operation) = 0;
 
-  virtual client::LocalWatchId watch(WatchOptions options, Notice notice) = 0;
-  virtual client::LocalWatchId watch_turn(TurnOptions options, Notice notice) = 0;
-  /// A write that makes a key and the wait for its turn, SessionCore::queue_up(); both as if asked for by themselves.
-  virtual client::QueuedUp queue_up(Write place, Instant deadline, Callback done, TurnOptions turn, Notice notice) = 0;
-  virtual void unwatch(client::LocalWatchId watch) = 0;
+  /// As Client::watch().
+  virtual LocalWatchId watch(WatchOptions options, Notice notice) = 0;
+  /// As Client::watch_turn().
+  virtual LocalWatchId watch_turn(TurnOptions options, Notice notice) = 0;
+  /// As Client::queue_up(): a write that creates a key, and the watch for that key's turn, in one round trip.
+  virtual QueuedUp queue_up(Write place, Instant deadline, Callback done, TurnOptions turn, Notice notice) = 0;
+  /// Ends a watch; its callback is not called again.
+  virtual void unwatch(LocalWatchId watch) = 0;
 
-  /// Renews the lease from now on and keeps `view` true. `granted_at`: when its grant was sent. `ttl`: for how long a renewal
+  /// Renews the lease from now on and reports to `observer`. `granted_at`: when its grant was sent. `ttl`: for how long a renewal
   /// counts; not more than was granted.
-  virtual void keep_alive(LeaseId lease, milliseconds ttl, Instant granted_at, std::shared_ptr<LeaseView> view) = 0;
+  virtual void keep_alive(LeaseId lease, milliseconds ttl, Instant granted_at, std::shared_ptr<LeaseObserver> observer) = 0;
+  /// Stops renewing the lease, without revoking it.
   virtual void forget_lease(LeaseId lease) = 0;
 
-  /// Once, at `when`, or as soon as the client is closed.
+  /// Runs `work` once, at `when`, or as soon as the client is closed.
   virtual TimerId call_at(Instant when, std::function<void()> work) = 0;
+  /// Cancels a timer that has not fired.
   virtual void cancel_timer(TimerId timer) = 0;
 
-  /// From then on nothing is sent any more: submissions fail with shutting_down, watches have ended, timers ring at once.
+  /// From then on nothing is sent any more: submissions fail with shutting_down, watches have ended, timers fire at once.
   [[nodiscard]] virtual bool is_closed() const = 0;
-  /// Why no server can be asked at the moment; empty if one can, as far as is known.
+  /// Why no server is reachable at the moment; empty if one is, as far as is known.
   [[nodiscard]] virtual std::string trouble() const { return {}; }
 };
 
-}  // namespace conclave::recipes::core
+}  // namespace conclave::client

@@ -279,6 +279,26 @@ struct StateHash {
   Revision revision{};
   std::uint64_t hash = 0;
 };
+/// A part of a snapshot of a member's whole state, in the format that members send to each other.
+struct SnapshotChunk {
+  Term term{};  ///< with `index`, the last log entry in the snapshot
+  Index index{};
+  std::uint64_t total = 0;  ///< size of the snapshot, in bytes
+  std::uint64_t offset = 0;
+  std::string bytes;
+  TimelineId timeline{};
+  std::string settings{};  ///< the cluster's settings, encoded; empty from a member of an older version
+};
+/// When a member reached which revision; it records that about once a second.
+struct RevisionTimePage {
+  /// The store was at `revision` at this time, by the member's clock.
+  struct Row {
+    std::chrono::sys_time<std::chrono::milliseconds> time;
+    Revision revision{};
+  };
+  std::vector<Row> rows;  ///< revisions ascend
+  bool more = false;      ///< continue from the last row's revision
+};
 /// The request was applied, once, in an earlier try whose large answer the server did not keep: read again.
 struct AppliedEarlier {
   bool succeeded = false;  ///< of a transaction
@@ -290,9 +310,38 @@ struct Acknowledged {};
 struct Reply {
   Header header{};
   std::variant<RangeResult, PutResult, DeleteResult, TxnResult, LeaseGranted, LeaseRevoked, LeaseRenewed, LeaseInfo, LeasePage,
-               Compacted, Status, MemberList, StateHash, AppliedEarlier, Acknowledged, AccessList>
+               Compacted, Status, MemberList, StateHash, AppliedEarlier, Acknowledged, AccessList, SnapshotChunk, RevisionTimePage>
       body;
 };
+
+/// The body of a response, and the member that sent it. Response is the usual name.
+template <class T>
+struct Answer : T {
+  Header header{};
+};
+/// The body of a response as T, with its header.
+template <class T>
+using Response = Answer<T>;
+
+/// The error for a response whose type does not match its request.
+[[nodiscard]] inline Unexpected unexpected_response() {
+  return fail(Errc::internal, "the server sent a response of an unexpected type");
+}
+
+/// The reply's body as T, or Errc::internal if it has another type. For users of execute() and submit().
+template <class T>
+[[nodiscard]] Result<Response<T>> response_as(Result<Reply> reply) {
+  if (!reply) return fail(std::move(reply.error()));
+  if (T* body = std::get_if<T>(&reply->body)) return Response<T>{std::move(*body), reply->header};
+  if (!std::holds_alternative<AppliedEarlier>(reply->body)) return unexpected_response();
+  return fail(Errc::outcome_forgotten,
+              "the write was applied once at revision " + to_string(reply->header.revision) + "; read the keys to see the result");
+}
+/// The older name of response_as().
+template <class T>
+[[nodiscard]] Result<Response<T>> answer_as(Result<Reply> reply) {
+  return response_as<T>(std::move(reply));
+}
 
 // --- Watches
 // ---------------------------------------------------------------------------------------------------------------------------

@@ -1,3 +1,0 @@
-#pragma once
-
-#include "conclave/recipes/own/client_store.hpp"
