@@ -12,6 +12,7 @@ or that only the library makes. Anything else breaks programs that were linked b
 """
 import argparse
 import pathlib
+import platform
 import re
 import shutil
 import subprocess
@@ -119,6 +120,9 @@ def main():
     parser.add_argument("--record", action="store_true")
     parser.add_argument("--self-test", action="store_true")
     arguments = parser.parse_args()
+    if platform.machine() != "x86_64":
+        print(f"skipped: the recorded interface is that of x86_64, and this machine is {platform.machine()}")
+        return 77
     if shutil.which("abidiff") is None:
         sys.exit("abidiff is not on PATH: install the Debian package abigail-tools")
     with tempfile.TemporaryDirectory() as directory:

@@ -145,6 +145,8 @@ TEST_CASE("a tail whose lengths do not fit is malformed") {
 
 TEST_CASE("random bytes never break the parser") {
   Prng prng(99);
+  int accepted = 0;
+  int rejected = 0;
   for (int round = 0; round < 2000; ++round) {
     FrameParser parser(512);
     std::string noise(prng.below(200), '\0');
@@ -153,8 +155,12 @@ TEST_CASE("random bytes never break the parser") {
     give(parser, noise);
     for (int i = 0; i < 20; ++i) {
       const auto frame = parser.next();
+      if (!frame.has_value()) ++rejected;
       if (!frame.has_value() || !frame->has_value()) break;
-      (void)split(**frame);
+      CHECK((*frame)->payload.size() <= 512);
+      ++(split(**frame).has_value() ? accepted : rejected);
     }
   }
+  CHECK(accepted > 100);
+  CHECK(rejected > 100);
 }

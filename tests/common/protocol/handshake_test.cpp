@@ -140,6 +140,8 @@ TEST_CASE("damaged hellos are refused or read, never worse") {
                                      payload_of(encode_farewell({Errc::fenced, "text"}))};
   Prng prng(5);
   for (const Bytes& hello : hellos) {
+    int accepted = 0;
+    int rejected = 0;
     for (int round = 0; round < 3000; ++round) {
       std::string bytes(hello.view());
       for (std::uint64_t flips = prng.between(1, 4); flips > 0; --flips) {
@@ -147,11 +149,13 @@ TEST_CASE("damaged hellos are refused or read, never worse") {
       }
       if (prng.chance(1, 3)) bytes.resize(prng.below(bytes.size()));
       const Bytes damaged(std::move(bytes));
-      (void)decode_client_hello(damaged);
-      (void)decode_server_hello(damaged);
-      (void)decode_peer_hello(damaged);
-      (void)decode_peer_welcome(damaged);
-      (void)decode_farewell(damaged);
+      const bool is_read = decode_client_hello(damaged).has_value() + decode_server_hello(damaged).has_value() +
+                               decode_peer_hello(damaged).has_value() + decode_peer_welcome(damaged).has_value() +
+                               decode_farewell(damaged).has_value() >
+                           0;
+      ++(is_read ? accepted : rejected);
     }
+    CHECK(accepted > 100);
+    CHECK(rejected > 100);
   }
 }
