@@ -75,6 +75,8 @@ set_tests_properties(headers PROPERTIES RESOURCE_LOCK ninja)
 conclave_script_test(packaging_library packaging/library.sh COST 50
   ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${CMAKE_CXX_COMPILER}" "${CMAKE_C_COMPILER}")
 set_tests_properties(packaging_library PROPERTIES ${idle_properties})
+conclave_script_test(packaging_examples packaging/examples.py ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${CMAKE_CXX_COMPILER}")
+set_tests_properties(packaging_examples PROPERTIES RESOURCE_LOCK ninja)
 conclave_script_test(packaging_programs packaging/programs.sh TIMEOUT 600 ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${PROJECT_VERSION}")
 conclave_script_test(packaging_debian packaging/debian.sh TIMEOUT 600 COST 100 ARGS "${conclave_BINARY_DIR}")
 

@@ -4,7 +4,7 @@
 set -euo pipefail
 readonly cmake=$1 build=$2 cxx=$3 cc=$4
 sources=$(cd "$(dirname "${BASH_SOURCE[0]}")/programs" && pwd)
-readonly sources page=$sources/../../../docs/clients.md
+readonly sources page=$sources/../../../../docs/clients.md
 scratch=$(mktemp -d)
 readonly scratch
 trap 'rm -rf "$scratch"' EXIT
@@ -32,7 +32,7 @@ when_idle "$cmake" -G Ninja -S "$scratch/first" -B "$scratch/cmake" -DCMAKE_PREF
 when_idle "$cmake" --build "$scratch/cmake" >"$scratch/build.log" 2>&1 || { cat "$scratch/build.log"; fail "the program does not build"; }
 
 echo "with FetchContent from a git URL, nothing installed"
-tree=$(cd "$sources/../../.." && pwd)
+tree=$(cd "$sources/../../../.." && pwd)
 mkdir "$scratch/fetched"
 cp "$scratch/first/first.cpp" "$scratch/fetched/"
 block cmake 2 | sed "s|URL_OF_CONCLAVE|file://$tree|; s|GIT_TAG main|GIT_TAG $(git -C "$tree" rev-parse HEAD)|" >"$scratch/fetched/CMakeLists.txt"
@@ -53,7 +53,7 @@ echo "each finds the cluster of ./dev up"
   for program in cmake fetched/build first; do printf "%s | grep '^hello at revision '\n" "$scratch/$program/first"; done
   printf './dev down\n```\n'
 } >"$scratch/page.md"
-python3 "$tree/tests/docs/page.py" "$build/bin" "$scratch/page.md"
+python3 "$tree/tests/project/docs/page.py" "$build/bin" "$scratch/page.md"
 
 echo "as C++23"
 # shellcheck disable=SC2046  # the flags are words
