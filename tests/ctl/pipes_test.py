@@ -86,9 +86,9 @@ class Pipes(Bench):
             self.assertEqual(self.ctl("get", "ready", "--exists", *flags).returncode, 0)
 
     def test_mistakes_are_named(self):
-        for words, text in ((["--endpoints", "http://127.0.0.1:7400", "get", "a"], "write '127.0.0.1:7400' instead"), (["lease", "revoke", ""], "'' is no whole number"),
-                            (["lock", "x", "ls", "-l"], "-- goes before the command"), (["put", "a", "b", "--lease", "-1"], "'-1' is no whole number"),
-                            (["gte", "a"], "there is no verb 'gte'")):
+        for words, text in ((["--endpoints", "http://127.0.0.1:7400", "get", "a"], "write '127.0.0.1:7400' instead"), (["lease", "revoke", ""], "invalid value ''"),
+                            (["lock", "x", "ls", "-l"], "put -- before that command"), (["put", "a", "b", "--lease", "-1"], "invalid value '-1': expected a non-negative"),
+                            (["gte", "a"], "unknown command 'gte'")):
             ran = self.ctl(*words)
             self.assertEqual(ran.returncode, 2)
             self.assertIn(text, ran.stderr.decode())

@@ -10,11 +10,11 @@
 namespace conclave::command_line {
 namespace {
 
-/// Where the last word stands.
+/// The position of the argument that is being completed.
 struct Place {
   std::vector<CLI::App*> verbs;
   CLI::Option* value_of = nullptr;  ///< the flag before it, if that takes a value
-  std::size_t positionals = 0;      ///< how many are there
+  std::size_t positionals = 0;      ///< the number seen so far
   bool in_command = false;          ///< after "--"
 };
 
@@ -30,7 +30,7 @@ void set(CLI::Option& option, const std::string& value) {
     option.add_result(value);
     option.run_callback();
   } catch (const CLI::Error&) {
-    return;  // it will be told when the line is run
+    return;  // the error is reported when the command is run
   }
 }
 
@@ -42,7 +42,7 @@ void set_from_environment(CLI::App& app) {
   }
 }
 
-/// Takes one word that is complete.
+/// Advances over one complete argument.
 void step(Place& place, const std::string& word) {
   if (place.in_command) return;
   if (CLI::Option* flag = std::exchange(place.value_of, nullptr)) return set(*flag, word);
@@ -60,7 +60,7 @@ void step(Place& place, const std::string& word) {
   }
 }
 
-/// What may stand in place of the last word: a line for each, as the files in completions/ read them.
+/// The candidates, one per line, as the scripts in completions/ read them.
 struct Offers {
   std::string begun;
   std::string lines;

@@ -11,7 +11,7 @@
 namespace conclave::command_line {
 namespace {
 
-/// Why writing failed first, as errno; zero: it has not, or nobody looked at once.
+/// The errno of the first failed write; zero if none failed, or if the failure was not in this file's functions.
 int first_failure = 0;
 
 void note(int failure) {
@@ -44,7 +44,7 @@ int finish_output(const std::string& program, int code) {
     pthread_sigmask(SIG_UNBLOCK, &set, nullptr);
     raise(SIGPIPE);
   }
-  std::fprintf(stderr, "%s: standard output could not be written%s%s\n", program.c_str(), first_failure == 0 ? "" : ": ",
+  std::fprintf(stderr, "%s: cannot write to standard output%s%s\n", program.c_str(), first_failure == 0 ? "" : ": ",
                first_failure == 0 ? "" : std::strerror(first_failure));
   return code == 0 ? 1 : code;
 }

@@ -39,14 +39,14 @@ CLI::App* verb_in(CLI::App& app, const std::string& word) {
   return nullptr;
 }
 
-/// The option that is called that, "-n" or "--name", for the last of these verbs or one that it belongs to; null: there is none.
+/// Finds the option "-n" or "--name" in the innermost verb or its parents. Null if there is none.
 const CLI::Option* option_of(const std::vector<CLI::App*>& verbs, const std::string& name) {
   for (auto verb = verbs.rbegin(); verb != verbs.rend(); ++verb)
     if (const CLI::Option* option = (*verb)->get_option_no_throw(name)) return option;
   return nullptr;
 }
 
-/// How many words there must be that belong to no option.
+/// The number of required positional arguments.
 int words_needed(const CLI::App& verb) {
   int needed = 0;
   for (const CLI::Option* option : verb.get_options())
@@ -59,7 +59,7 @@ struct Flag {
   std::string separator;  ///< "=" or nothing
   std::string value;
 };
-/// Nothing if the word is none.
+/// Returns nothing if the argument is not a flag.
 std::optional<Flag> flag_of(const std::string& word) {
   if (word.size() < 2 || word[0] != '-') return std::nullopt;
   if (word[1] != '-') return Flag{word.substr(0, 2), "", word.substr(2)};
@@ -132,7 +132,7 @@ bool fits(const std::string& digits, int base) {
   return error == std::errc() && end == digits.data() + digits.size();
 }
 
-/// Makes a whole number one that CLI11 reads as people do; gives what is wrong with it.
+/// Normalizes an integer so that CLI11 reads it as decimal or 0x. Returns an error message, or an empty string.
 std::string read_number(std::string& text, bool is_signed) {
   std::string digits = CLI::detail::trim_copy(text);
   if (digits.starts_with('+')) digits.erase(0, 1);
@@ -140,7 +140,7 @@ std::string read_number(std::string& text, bool is_signed) {
   const bool fit = hexadecimal ? fits<std::uint64_t>(digits.substr(2), 16)
                    : is_signed ? fits<std::int64_t>(digits, 10)
                                : fits<std::uint64_t>(digits, 10);
-  if (!fit) return "'" + text + "' is no " + (is_signed ? "whole number" : "whole number from 0 on") + ", or too large";
+  if (!fit) return "invalid value '" + text + "': expected " + (is_signed ? "a" : "a non-negative") + " 64-bit integer";
   const std::size_t sign = digits.starts_with('-') ? 1 : 0;
   if (!hexadecimal) digits.erase(sign, std::min(digits.find_first_not_of('0', sign), digits.size() - 1) - sign);
   text = digits;
@@ -156,14 +156,15 @@ void prepare(CLI::Option& option) {
     option.transform(
         validator_of([is_signed = type.starts_with("INT")](std::string& text) { return read_number(text, is_signed); }));
   if (type.starts_with("FLOAT"))
-    option.transform(validator_of([](std::string& text) { return text.empty() ? "'' is no number" : std::string(); }));
+    option.transform(
+        validator_of([](std::string& text) { return text.empty() ? "invalid value '': expected a number" : std::string(); }));
   option.transform(validator_of([](std::string& text) { return text = without_mark(std::move(text)), std::string(); }));
   if (option.get_positional() && is_list(option)) {
-    // It is never full, so that "--" counts for it also when it has words already.
+    // The list never counts as full, so arguments after "--" go to it even if it already has some.
     option.expected(CLI::detail::expected_max_vector_size, CLI::detail::expected_max_vector_size);
     option.multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
   }
-  option.allow_extra_args(false);  // with_marks() has seen to them
+  option.allow_extra_args(false);  // with_marks() has repeated the option for each value
 }
 
 void prepare(CLI::App& app) {
@@ -188,7 +189,7 @@ void leave_to_list(CLI::App& verb, int words_before) {
   for (CLI::Option* option : single) verb.remove_option(option);
 }
 
-/// The verb that was asked for, with those it belongs to: the last one.
+/// The innermost verb on the command line.
 const CLI::App& verb_of(const CLI::App& app) {
   const CLI::App* verb = &app;
   while (!verb->get_subcommands().empty()) verb = verb->get_subcommands().front();
@@ -204,11 +205,12 @@ std::string explain_rest(const CLI::App& app) {
   const bool runs_command =
       std::any_of(options.begin(), options.end(), [](const CLI::Option* one) { return one->get_positional() && is_list(*one); });
   if (!word.starts_with('-'))
-    return verb.get_require_subcommand_min() > 0 ? "there is no verb '" + word + "'" : "'" + word + "' is one word too many";
-  return "there is no option '" + word + "'" + (runs_command ? "; if it belongs to a command, -- goes before the command" : "");
+    return verb.get_require_subcommand_min() > 0 ? "unknown command '" + word + "'" : "unexpected argument '" + word + "'";
+  return "unknown option '" + word + "'" +
+         (runs_command ? "; if it belongs to the command to run, put -- before that command" : "");
 }
 
-/// "--order: up not in {ascend,descend}" and "-w: Check up value in {json->1,simple->0} OR {1,0} FAILED", as people would say it.
+/// Rewrites CLI11's "--order: up not in {ascend,descend}" and "-w: Check up value in {json->1,simple->0} OR {1,0} FAILED".
 std::string without_jargon(const std::string& text) {
   const std::size_t colon = text.find(": ");
   const std::size_t open = text.find('{');
@@ -219,7 +221,8 @@ std::string without_jargon(const std::string& text) {
   for (const char* const joint : {" value in ", " not in "}) {
     if (!word.ends_with(joint)) continue;
     const std::string choices = CLI::detail::join(choices_in(text), ", ");
-    return text.substr(0, colon) + ": '" + word.substr(0, word.size() - std::string(joint).size()) + "' is none of " + choices;
+    return text.substr(0, colon) + ": invalid value '" + word.substr(0, word.size() - std::string(joint).size()) +
+           "': expected one of " + choices;
   }
   return text;
 }
@@ -406,10 +409,7 @@ void refuse_empty(CLI::App& app, const std::vector<std::string>& names) {
 std::string explain(const CLI::App& app, const CLI::ParseError& error) {
   const bool verb_missing = verb_of(app).get_require_subcommand_min() > 0 && !app.remaining(true).empty();
   if (verb_missing || dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr) return explain_rest(app);
-  const std::string text = error.what();
-  const std::string unknown_key = "INI was not able to parse ";
-  if (text.starts_with(unknown_key)) return "the file has a key '" + text.substr(unknown_key.size()) + "', which is no flag";
-  return without_jargon(without_mark(text));
+  return without_jargon(without_mark(error.what()));
 }
 
 int answer(const CLI::App& app, const CLI::ParseError& error) {
@@ -420,7 +420,7 @@ int answer(const CLI::App& app, const CLI::ParseError& error) {
     verb = verb->get_subcommands().front();
     called += " " + verb->get_name();
   }
-  std::cerr << app.get_name() << ": " << explain(app, error) << "; '" << called << " --help' lists what is allowed\n";
+  std::cerr << app.get_name() << ": " << explain(app, error) << "; see '" << called << " --help'\n";
   return exit_usage;
 }
 

@@ -1,20 +1,120 @@
 #include "conclave/command_line/settings.hpp"
 
+#include <toml++/toml.h>
+
 #include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
 #include <fstream>
 #include <optional>
+#include <sstream>
+#include <utility>
 
 #include "conclave/base/text.hpp"
-#include "settings_lines.hpp"
 
 namespace conclave::command_line {
 namespace {
 
 constexpr std::size_t file_bytes_max = 1024 * 1024;
-constexpr std::size_t names_told_max = 10;
+constexpr std::size_t names_listed_max = 10;
+
+struct SettingsLine {
+  std::string name;
+  std::vector<std::string> values;
+  std::size_t line = 1;
+  bool is_quoted = false;  ///< only for a variable
+};
+
+Unexpected wrong_line(const std::string& path, std::size_t line, const std::string& cause) {
+  return fail(Errc::invalid_argument, path + ":" + std::to_string(line) + ": " + cause);
+}
+
+std::optional<std::string> text_of_value(const toml::node& node) {
+  if (const auto* text = node.as_string()) return text->get();
+  if (const auto* number = node.as_integer()) return std::to_string(number->get());
+  if (const auto* truth = node.as_boolean()) return truth->get() ? "true" : "false";
+  if (!node.is_floating_point()) return std::nullopt;
+  std::ostringstream number;
+  number << node.value_or(0.0);
+  return number.str();
+}
+
+bool is_blank(char c) { return c == ' ' || c == '\t'; }
+
+std::string_view trimmed(std::string_view text) {
+  while (!text.empty() && is_blank(text.front())) text.remove_prefix(1);
+  while (!text.empty() && is_blank(text.back())) text.remove_suffix(1);
+  return text;
+}
+
+bool is_name(std::string_view text) {
+  return !text.empty() && std::all_of(text.begin(), text.end(), [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-' || c == '.';
+  });
+}
+
+/// Removes the quotes and a comment after them.
+Result<std::string> unquoted(std::string_view value) {
+  if (value.starts_with("[\"") || value.starts_with("['"))
+    return fail(Errc::invalid_argument, "lists are only supported in TOML files, whose names end in .toml");
+  if (value.starts_with("\u201C") || value.starts_with("\u201E"))
+    return fail(Errc::invalid_argument, "the value has typographic quotes; use plain quotes (\")");
+  if (value.empty() || (value.front() != '"' && value.front() != '\'')) return std::string(value);
+  if (value.size() > 1 && value.back() == value.front()) return std::string(value.substr(1, value.size() - 2));
+  const std::size_t end = value.find(value.front(), 1);
+  if (end == std::string_view::npos) return fail(Errc::invalid_argument, "the closing quote is missing");
+  const std::string_view rest = trimmed(value.substr(end + 1));
+  if (!rest.starts_with('#'))
+    return fail(Errc::invalid_argument, "unexpected text '" + std::string(rest) + "' after the closing quote");
+  return std::string(value.substr(1, end - 1));
+}
+
+Result<std::vector<SettingsLine>> lines_of_toml(std::string_view text, const std::string& path) {
+  toml::table table;
+  try {
+    table = toml::parse(text, path);
+  } catch (const toml::parse_error& error) {
+    return wrong_line(path, error.source().begin.line, std::string(error.description()));
+  }
+  std::vector<SettingsLine> lines;
+  for (const auto& [key, node] : std::as_const(table)) {
+    SettingsLine line{std::string(key.str()), {}, key.source().begin.line, false};
+    const auto add = [&](const toml::node& one) {
+      auto value = text_of_value(one);
+      if (value) line.values.push_back(std::move(*value));
+      return value.has_value();
+    };
+    const auto* list = node.as_array();
+    if (list == nullptr ? !add(node) : !std::all_of(list->begin(), list->end(), add))
+      return wrong_line(path, line.line,
+                        "'" + line.name + "' must be a quoted string, a number, true or false, or a list of these");
+    lines.push_back(std::move(line));
+  }
+  std::sort(lines.begin(), lines.end(), [](const SettingsLine& a, const SettingsLine& b) { return a.line < b.line; });
+  return lines;
+}
+
+Result<std::vector<SettingsLine>> lines_of_variables(std::string_view text, const std::string& path) {
+  std::vector<SettingsLine> lines;
+  for (std::size_t number = 1; !text.empty(); ++number) {
+    const std::size_t end = std::min(text.find('\n'), text.size());
+    std::string_view line = trimmed(text.substr(0, end));
+    text.remove_prefix(std::min(end + 1, text.size()));
+    if (line.empty() || line.front() == '#' || line.front() == ';') continue;
+    if (line.starts_with("export ") || line.starts_with("export\t")) line = trimmed(line.substr(7));
+    const std::size_t equals = line.find('=');
+    if (equals == std::string_view::npos || equals == 0) return wrong_line(path, number, "expected NAME=VALUE");
+    const std::string name(trimmed(line.substr(0, equals)));
+    if (!is_name(name)) return wrong_line(path, number, "invalid setting name '" + name + "'");
+    const std::string_view written = trimmed(line.substr(equals + 1));
+    auto value = unquoted(written);
+    if (!value) return wrong_line(path, number, name + ": " + value.error().context);
+    const bool is_quoted = written.starts_with('"') || written.starts_with('\'');
+    lines.push_back({name, {std::move(*value)}, number, is_quoted});
+  }
+  return lines;
+}
 
 /// As flags are written: "PRE_HOOK" is "pre-hook".
 std::string flag_form(std::string_view name) {
@@ -28,7 +128,7 @@ bool has_small_letter(std::string_view name) {
   return std::any_of(name.begin(), name.end(), [](char c) { return c >= 'a' && c <= 'z'; });
 }
 
-/// What a name stands for. Where several lines set one flag, the lowest rank counts, and of these the last line.
+/// The flag that a name sets. If several lines set one flag, the lowest rank wins, and among equal ranks the last line.
 struct Meaning {
   std::string flag;
   enum class Rank : std::uint8_t { variable, other_name, flag } rank = Rank::variable;
@@ -38,7 +138,7 @@ class Names {
  public:
   Names(const KnownSettings& known, FileKind kind) : known_(known), kind_(kind) {}
 
-  /// Nothing: it is another program's. An error says what is wrong with it.
+  /// Returns nothing for another program's variable, and an error for a misspelt name.
   [[nodiscard]] Result<std::optional<Meaning>> meaning_of(const std::string& name) const {
     using Rank = Meaning::Rank;
     const std::string words = flag_form(name);
@@ -49,17 +149,17 @@ class Names {
       if (flag_form(other) == words) return Meaning{flag, Rank::other_name};
     const bool is_ours = kind_ == FileKind::toml || has_small_letter(name);
     if (is_ours && is_flag(words)) return Meaning{words, Rank::flag};
-    if (is_ours || has_prefix) return fail(Errc::invalid_argument, "the key '" + name + "' is not known; " + names_of_keys());
+    if (is_ours || has_prefix) return fail(Errc::invalid_argument, "unknown setting '" + name + "'; " + names_of_keys());
     if (std::find(known_.foreign.begin(), known_.foreign.end(), name) != known_.foreign.end()) return std::nullopt;
     if (const auto flag = flag_of_wrong_prefix(words))
-      return fail(Errc::invalid_argument, "'" + name + "' is not read; write " + variable_name(known_.prefix, *flag));
+      return fail(Errc::invalid_argument, "unknown variable '" + name + "'; rename it to " + variable_name(known_.prefix, *flag));
     return std::nullopt;
   }
 
  private:
   [[nodiscard]] std::string names_of_keys() const {
-    if (known_.flags.size() > names_told_max) return "the keys are the flags without dashes";
-    std::string names = "there are ";
+    if (known_.flags.size() > names_listed_max) return "settings are named like the flags in --help, without the leading dashes";
+    std::string names = "valid settings are ";
     for (const std::string& flag : known_.flags) names += (&flag == &known_.flags.front() ? "" : ", ") + flag;
     return names;
   }
@@ -81,7 +181,7 @@ class Names {
   FileKind kind_;
 };
 
-/// What sh takes for a comment and systemd for a part of the value.
+/// sh reads " #" as the start of a comment, but systemd reads it as part of the value.
 bool has_doubtful_comment(const SettingsLine& line) {
   return !line.is_quoted &&
          (line.values.front().find(" #") != std::string::npos || line.values.front().find("\t#") != std::string::npos);
@@ -113,7 +213,8 @@ Result<Settings> parse_settings(std::string_view bytes, const std::string& path,
     const auto& [flag, rank] = **meaning;
     const bool is_command = std::find(known.commands.begin(), known.commands.end(), flag) != known.commands.end();
     if (kind == FileKind::variables && !is_command && has_doubtful_comment(line))
-      return wrong_line(path, line.line, line.name + ": a comment has a line of its own; if this is none, put the value in quotes");
+      return wrong_line(path, line.line,
+                        line.name + ": the value contains '#'; put the comment on its own line, or quote the value");
     if (const auto before = ranks.find(flag); before != ranks.end() && before->second < rank) continue;
     ranks[flag] = rank;
     settings[flag] = {std::move(line.values), path + ":" + std::to_string(line.line) + ": " + line.name};
@@ -125,9 +226,9 @@ Result<Settings> read_settings(const std::string& path, FileKind kind, const Kno
   std::ifstream file(path, std::ios::binary);
   std::string bytes(file_bytes_max + 1, '\0');
   if (file.is_open()) file.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
-  if (!file.is_open() || file.bad()) return fail(Errc::io_error, path + " cannot be read: " + std::strerror(errno));
+  if (!file.is_open() || file.bad()) return fail(Errc::io_error, "cannot read " + path + ": " + std::strerror(errno));
   bytes.resize(static_cast<std::size_t>(file.gcount()));
-  if (bytes.size() > file_bytes_max) return fail(Errc::too_large, path + " has more than 1 MiB");
+  if (bytes.size() > file_bytes_max) return fail(Errc::too_large, "cannot read " + path + ": the file is larger than 1 MiB");
   return parse_settings(bytes, path, kind, known);
 }
 
@@ -136,7 +237,7 @@ std::string with_place(const Settings& settings, std::string message) {
     const std::size_t at = message.find("--" + flag);
     if (at == std::string::npos) continue;
     const char after = at + 2 + flag.size() < message.size() ? message[at + 2 + flag.size()] : ' ';
-    if (after == '-' || (after >= 'a' && after <= 'z')) continue;  // the beginning of another one
+    if (after == '-' || (after >= 'a' && after <= 'z')) continue;  // a longer flag that starts with this one
     return setting.place.substr(0, setting.place.rfind(": ")) + ": " + message;
   }
   return message;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstdio>
 
 #include "conclave/base/text.hpp"
@@ -62,28 +63,15 @@ struct Civil {
   unsigned month, day, hour, minute, second;
 };
 
-/// Days to civil date in the proleptic Gregorian calendar, counted in eras of 400 years from a March 1st.
 std::optional<Civil> civil_of(std::int64_t millis) {
-  constexpr std::int64_t day_seconds = 86'400;
-  std::int64_t seconds = millis / 1000 - (millis % 1000 < 0 ? 1 : 0);
-  std::int64_t days = seconds / day_seconds - (seconds % day_seconds < 0 ? 1 : 0);
-  seconds -= days * day_seconds;
-  days += 719'468;
-  const std::int64_t era = (days >= 0 ? days : days - 146'096) / 146'097;
-  const std::int64_t of_era = days - era * 146'097;
-  const std::int64_t year_of_era = (of_era - of_era / 1460 + of_era / 36'524 - of_era / 146'096) / 365;
-  const std::int64_t of_year = of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-  const std::int64_t month_from_march = (5 * of_year + 2) / 153;
-  const std::int64_t month = month_from_march < 10 ? month_from_march + 3 : month_from_march - 9;
-  const std::int64_t year = year_of_era + era * 400 + (month <= 2 ? 1 : 0);
-  if (year < 0 || year > 9999) return std::nullopt;
-  const auto number = [](std::int64_t value) { return static_cast<unsigned>(value); };
-  return Civil{year,
-               number(month),
-               number(of_year - (153 * month_from_march + 2) / 5 + 1),
-               number(seconds / 3600),
-               number(seconds / 60 % 60),
-               number(seconds % 60)};
+  using namespace std::chrono;
+  const sys_time<milliseconds> time{milliseconds(millis)};
+  if (time < sys_days(year(0) / 1 / 1) || time >= sys_days(year(10000) / 1 / 1)) return std::nullopt;
+  const year_month_day date(floor<days>(time));
+  const hh_mm_ss clock(time - floor<days>(time));
+  const auto number = [](auto value) { return static_cast<unsigned>(value); };
+  return Civil{static_cast<int>(date.year()), number(date.month()), number(date.day()), number(clock.hours().count()),
+               number(clock.minutes().count()), number(clock.seconds().count())};
 }
 
 std::string formatted(const Civil& civil, char between) {

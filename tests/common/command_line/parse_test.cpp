@@ -166,13 +166,13 @@ TEST_CASE("whole numbers are read as people write them, and what is none is refu
 
 TEST_CASE("what is wrong is said of the word that is meant") {
   CHECK(Sample().refusal({"lock", "n", "ls", "-l"}) ==
-        "there is no option '-l'; if it belongs to a command, -- goes before the command");
-  CHECK(Sample().refusal({"put", "k", "v", "[w]"}) == "'[w]' is one word too many");
-  CHECK(Sample().refusal({"lokc", "n"}) == "there is no verb 'lokc'");
-  CHECK(Sample().refusal({"lease", "[x]"}) == "there is no verb '[x]'");
+        "unknown option '-l'; if it belongs to the command to run, put -- before that command");
+  CHECK(Sample().refusal({"put", "k", "v", "[w]"}) == "unexpected argument '[w]'");
+  CHECK(Sample().refusal({"lokc", "n"}) == "unknown command 'lokc'");
+  CHECK(Sample().refusal({"lease", "[x]"}) == "unknown command '[x]'");
   CHECK(Sample().refusal({"lock"}) == "NAME is required");
-  CHECK(Sample().refusal({"lock", "n", "--order", "left"}) == "--order: 'left' is none of up, down");
-  CHECK(Sample().refusal({"lock", "n", "--format", "table"}) == "--format: 'table' is none of json, simple");
+  CHECK(Sample().refusal({"lock", "n", "--order", "left"}) == "--order: invalid value 'left': expected one of up, down");
+  CHECK(Sample().refusal({"lock", "n", "--format", "table"}) == "--format: invalid value 'table': expected one of json, simple");
 }
 
 TEST_CASE("a duration has units, or is a number of the option's own unit") {

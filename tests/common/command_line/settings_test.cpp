@@ -47,22 +47,23 @@ TEST_CASE("a setting counts in each form in which people write it") {
 }
 
 TEST_CASE("what is not read is refused with its place and the right way") {
-  CHECK(refusal("\nSTRATEGY=off\n") == "a.conf:2: 'STRATEGY' is not read; write LOCKSMITHD_STRATEGY");
-  CHECK(refusal("LOCKSMITH_PRE_HOOK=x") == "a.conf:1: 'LOCKSMITH_PRE_HOOK' is not read; write LOCKSMITHD_PRE_HOOK");
-  CHECK(refusal("LOCKSMITHCTL_STRATEGY=off") == "a.conf:1: 'LOCKSMITHCTL_STRATEGY' is not read; write LOCKSMITHD_STRATEGY");
+  CHECK(refusal("\nSTRATEGY=off\n") == "a.conf:2: unknown variable 'STRATEGY'; rename it to LOCKSMITHD_STRATEGY");
+  CHECK(refusal("LOCKSMITH_PRE_HOOK=x") == "a.conf:1: unknown variable 'LOCKSMITH_PRE_HOOK'; rename it to LOCKSMITHD_PRE_HOOK");
+  CHECK(refusal("LOCKSMITHCTL_STRATEGY=off") ==
+        "a.conf:1: unknown variable 'LOCKSMITHCTL_STRATEGY'; rename it to LOCKSMITHD_STRATEGY");
   CHECK(refusal("LOCKSMITHD_STRATGY=off") ==
-        "a.conf:1: the key 'LOCKSMITHD_STRATGY' is not known; there are strategy, group, pre-hook, health-hold");
-  CHECK(refusal("a=1\n").starts_with("a.conf:1: the key 'a' is not known"));
-  CHECK(refusal("set LOCKSMITHD_STRATEGY=off") == "a.conf:1: 'set LOCKSMITHD_STRATEGY' is no name of a setting");
-  CHECK(refusal("LOCKSMITHD_GROUP=a\nwrong\n") == "a.conf:2: is no NAME=VALUE");
-  CHECK(refusal("group=\"a\nb=1") == "a.conf:1: group: the quote is not closed");
-  CHECK(refusal("group=a # b") == "a.conf:1: group: a comment has a line of its own; if this is none, put the value in quotes");
-  CHECK(refusal("group='a' b") == "a.conf:1: group: 'b' stands after the closing quote");
-  CHECK(refusal("group=\u201Ca\u201D") == "a.conf:1: group: these quotes are typographic; write \"");
-  CHECK(refusal("pre-hook=[\"a\"]").starts_with("a.conf:1: pre-hook: a list is TOML"));
+        "a.conf:1: unknown setting 'LOCKSMITHD_STRATGY'; valid settings are strategy, group, pre-hook, health-hold");
+  CHECK(refusal("a=1\n").starts_with("a.conf:1: unknown setting 'a'"));
+  CHECK(refusal("set LOCKSMITHD_STRATEGY=off") == "a.conf:1: invalid setting name 'set LOCKSMITHD_STRATEGY'");
+  CHECK(refusal("LOCKSMITHD_GROUP=a\nwrong\n") == "a.conf:2: expected NAME=VALUE");
+  CHECK(refusal("group=\"a\nb=1") == "a.conf:1: group: the closing quote is missing");
+  CHECK(refusal("group=a # b") == "a.conf:1: group: the value contains '#'; put the comment on its own line, or quote the value");
+  CHECK(refusal("group='a' b") == "a.conf:1: group: unexpected text 'b' after the closing quote");
+  CHECK(refusal("group=\u201Ca\u201D") == "a.conf:1: group: the value has typographic quotes; use plain quotes (\")");
+  CHECK(refusal("pre-hook=[\"a\"]").starts_with("a.conf:1: pre-hook: lists are only supported in TOML files"));
   CHECK(refusal("group = \"K\xF6ln\"", FileKind::toml) == "a.conf:1: the byte 0xf6 is not UTF-8; save the file as UTF-8");
   CHECK(refusal("\ngroup = a", FileKind::toml).starts_with("a.conf:2: "));
-  CHECK(refusal("\ncolour = 1", FileKind::toml).starts_with("a.conf:2: the key 'colour' is not known"));
+  CHECK(refusal("\ncolour = 1", FileKind::toml).starts_with("a.conf:2: unknown setting 'colour'"));
   CHECK(refusal("[locksmithd]\ngroup = \"a\"", FileKind::toml).starts_with("a.conf:1: "));
 }
 
@@ -85,6 +86,6 @@ TEST_CASE("a message about a flag gets the place where a file has set it") {
 
 TEST_CASE("a file that cannot be read is told with the cause") {
   CHECK(read_settings("/nowhere/a.toml", FileKind::by_name, known).error().context ==
-        "/nowhere/a.toml cannot be read: No such file or directory");
-  CHECK(read_settings("/", FileKind::by_name, known).error().context == "/ cannot be read: Is a directory");
+        "cannot read /nowhere/a.toml: No such file or directory");
+  CHECK(read_settings("/", FileKind::by_name, known).error().context == "cannot read /: Is a directory");
 }

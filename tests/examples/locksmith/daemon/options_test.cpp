@@ -91,14 +91,14 @@ TEST_CASE("what is wrong with an option is told with its place") {
   CHECK(parse({"--window-start", "02:00"}).text.find("a window needs both") != std::string::npos);
   CHECK(parse({"--nonsense"}).exit_code == 2);
   CHECK(parse({"--help"}).exit_code == 0);
-  CHECK(parse({"--config", "/nowhere.toml"}).text == "locksmithd: /nowhere.toml cannot be read: No such file or directory\n");
+  CHECK(parse({"--config", "/nowhere.toml"}).text == "locksmithd: cannot read /nowhere.toml: No such file or directory\n");
 }
 
 TEST_CASE("a key that is not known is refused") {
   test::ScratchDir scratch;
   const std::string file = scratch.path() / "x.toml";
   std::ofstream(file) << "colour = \"red\"\n";
-  CHECK(parse({"--config", file}).text.find("the key 'colour' is not known") != std::string::npos);
+  CHECK(parse({"--config", file}).text.find("unknown setting 'colour'") != std::string::npos);
 }
 
 TEST_CASE("one daemon at a time has the state, and reads what was saved") {

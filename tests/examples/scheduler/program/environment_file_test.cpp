@@ -42,8 +42,8 @@ TEST_CASE("settings of a service count however they were saved, and a line that 
   CHECK(others.err.find("many") == std::string::npos);
   const Ran wrong = ran("\nCONCLAVE_ENDPOINTS 127.0.0.1:1\n", {"list"});
   CHECK(wrong.code == 2);
-  CHECK(wrong.err.find("settings:2: is no NAME=VALUE") != std::string::npos);
-  CHECK(ran("ENDPOINTS=127.0.0.1:1\n", {"list"}).err.find("write CONCLAVE_ENDPOINTS") != std::string::npos);
+  CHECK(wrong.err.find("settings:2: expected NAME=VALUE") != std::string::npos);
+  CHECK(ran("ENDPOINTS=127.0.0.1:1\n", {"list"}).err.find("rename it to CONCLAVE_ENDPOINTS") != std::string::npos);
 }
 
 TEST_CASE("every variable that the help or the manual page names may stand in the settings of a service") {
