@@ -37,7 +37,7 @@ conclave_layer(monitoring OPTIMISE -O1)
 conclave_embed_page(monitoring conclave::dashboard)
 
 # Backup formats and files, and rollback of keys; continuous backup to a directory or bucket; data directories from either.
-conclave_layer(backup OPTIMISE -O2 PRIVATE_LIBS OpenSSL::Crypto)
+conclave_layer(backup OPTIMISE -O2 PRIVATE_LIBS OpenSSL::Crypto absl::strings absl::time)
 conclave_layer(archive OPTIMISE -O1 PUBLIC_LIBS Threads::Threads
   PRIVATE_LIBS CURL::libcurl OpenSSL::Crypto pugixml::pugixml nlohmann_json::nlohmann_json absl::time)
 conclave_program(conclave-restore restore OPTIMISE -O1)

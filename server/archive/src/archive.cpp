@@ -1,10 +1,94 @@
 #include "conclave/archive/archive.hpp"
 
+#include <dirent.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
 #include <utility>
 
-#include "bucket/bucket_archive.hpp"
+#include "conclave/backup/whole_file.hpp"
 
 namespace conclave::archive {
+namespace {
+
+struct CloseDirectory {
+  void operator()(DIR* directory) const { ::closedir(directory); }
+};
+
+Unexpected directory_error(const char* action, const std::filesystem::path& path, int code) {
+  return fail(Errc::io_error, std::string("cannot ") + action + " " + path.string() + ": " + std::generic_category().message(code));
+}
+
+class DirectoryArchive final : public Archive {
+ public:
+  explicit DirectoryArchive(std::string path) : path_(std::move(path)) {}
+
+  Result<std::vector<FileInfo>> list_files(std::string_view prefix, std::string_view after) override {
+    std::vector<FileInfo> files;
+    const std::unique_ptr<DIR, CloseDirectory> directory(::opendir(path_.c_str()));
+    if (!directory && errno == ENOENT) return files;
+    if (!directory) return directory_error("list", path_, errno);
+    for (;;) {
+      errno = 0;
+      const ::dirent* const entry = ::readdir(directory.get());
+      if (entry == nullptr && errno != 0) return directory_error("list", path_, errno);
+      if (entry == nullptr) break;
+      // Filter by name first: on a network share each stat is a round trip.
+      const std::string_view name = entry->d_name;
+      if (!name.starts_with(prefix) || name <= after || name.ends_with(".part")) continue;
+      struct ::stat status {};
+      if (::fstatat(::dirfd(directory.get()), entry->d_name, &status, 0) != 0) {
+        const int code = errno;
+        if (code == ENOENT) continue;  // retention removed it meanwhile
+        return directory_error("read", path_of(name), code);
+      }
+      if (!S_ISREG(status.st_mode)) continue;
+      const std::string changed = std::to_string(status.st_ctim.tv_sec) + "." + std::to_string(status.st_ctim.tv_nsec);
+      files.push_back({std::string(name), static_cast<std::uint64_t>(status.st_size), changed});
+    }
+    std::ranges::sort(files, {}, &FileInfo::name);
+    return files;
+  }
+  Result<void> put(const std::string& name, ByteView bytes) override {
+    std::error_code code;
+    std::filesystem::create_directories(path_, code);
+    if (code) return directory_error("create the directory", path_, code.value());
+    auto file = backup::WholeFile::begin(path_of(name));
+    if (!file) return fail(file.error());
+    if (auto written = file->append(bytes); !written) return written;
+    return file->finish();
+  }
+  Result<std::string> get(const std::string& name) override {
+    const std::filesystem::path path = path_of(name);
+    std::string bytes;
+    const auto read = backup::read_pieces(path, [&](ByteView piece) -> Result<void> {
+      bytes += piece;
+      return {};
+    });
+    if (read) return bytes;
+    struct ::stat status {};
+    if (::stat(path.c_str(), &status) != 0 && errno == ENOENT) return fail(Errc::key_not_found, path.string() + " does not exist");
+    return fail(read.error());
+  }
+  Result<void> remove(const std::string& name) override {
+    std::error_code code;
+    std::filesystem::remove(path_of(name), code);
+    if (code) return directory_error("remove", path_of(name), code.value());
+    return {};
+  }
+  const std::string& place() const override { return path_; }
+
+ private:
+  [[nodiscard]] std::filesystem::path path_of(std::string_view name) const { return std::filesystem::path(path_) / name; }
+
+  std::string path_;
+};
+
+}  // namespace
+
+std::unique_ptr<Archive> in_directory(const std::string& path) { return std::make_unique<DirectoryArchive>(path); }
 
 Result<std::vector<std::string>> Archive::list() {
   auto files = list_files();
@@ -19,7 +103,7 @@ Result<std::unique_ptr<Archive>> open_archive(const std::string& place, const st
                                               const std::atomic<bool>* over) {
   if (place.starts_with("s3://")) return in_bucket(place, endpoint, over);
   if (place.empty() || place.find("://") != std::string::npos)
-    return fail(Errc::invalid_argument, "'" + place + "' is no directory and no s3://BUCKET/PREFIX");
+    return fail(Errc::invalid_argument, "invalid backup location '" + place + "': expected a directory or s3://BUCKET/PREFIX");
   return in_directory(place);
 }
 

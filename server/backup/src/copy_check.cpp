@@ -44,7 +44,7 @@ Result<void> CopyCheck::feed(ByteView data) {
 }
 
 Result<CopyTotals> CopyCheck::finish() const {
-  if (!parts_->reader.complete() || !parts_->has_meta) return fail(Errc::corruption, "the copy's rows end in the middle");
+  if (!parts_->reader.complete() || !parts_->has_meta) return fail(Errc::corruption, "the snapshot data is truncated");
   return parts_->totals;
 }
 

@@ -1,14 +1,17 @@
 #include "conclave/backup/key_file.hpp"
 
+#include <absl/strings/ascii.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
 
+#include <algorithm>
 #include <array>
 #include <cctype>
 
 #include "conclave/backup/whole_file.hpp"
 #include "conclave/base/assert.hpp"
+#include "conclave/base/hex.hpp"
 #include "conclave/base/little_endian.hpp"
 #include "conclave/base/text.hpp"
 
@@ -25,12 +28,7 @@ const unsigned char* octets(ByteView bytes) { return reinterpret_cast<const unsi
 unsigned char* octets(std::string& bytes) { return reinterpret_cast<unsigned char*>(bytes.data()); }
 
 std::string digits_of(const unsigned char* bytes, std::size_t count) {
-  std::string text;
-  for (std::size_t i = 0; i < count; ++i) {
-    text += "0123456789abcdef"[bytes[i] >> 4];
-    text += "0123456789abcdef"[bytes[i] & 0xf];
-  }
-  return text;
+  return to_hex({reinterpret_cast<const char*>(bytes), count});
 }
 
 /// HMAC-SHA-256: what comes out for different purposes and texts tells nothing of the key, or of each other.
@@ -63,7 +61,7 @@ class AesGcm final : public FileCipher {
   }
 
   Result<std::string> open(std::uint64_t place, ByteView sealed, ByteView shown) const override {
-    if (sealed.size() < added_bytes) return fail(Errc::corruption, "encrypted data that is too short");
+    if (sealed.size() < added_bytes) return fail(Errc::corruption, "an encrypted block is truncated");
     const Context context = begin(place, false);
     std::string tag(sealed.substr(sealed.size() - added_bytes));
     sealed.remove_suffix(added_bytes);
@@ -74,7 +72,7 @@ class AesGcm final : public FileCipher {
         ::EVP_DecryptUpdate(context.get(), octets(plain), &size, octets(sealed), static_cast<int>(sealed.size())) == 1 &&
         ::EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_GCM_SET_TAG, added_bytes, octets(tag)) == 1 &&
         ::EVP_DecryptFinal_ex(context.get(), octets(plain) + size, &rest) == 1;
-    if (!done) return fail(Errc::corruption, "encrypted data that was changed");
+    if (!done) return fail(Errc::corruption, "an encrypted block failed authentication: the file was modified");
     return plain;
   }
 
@@ -122,12 +120,6 @@ class FileKey final : public Key {
   std::string name_;
 };
 
-int value_of_digit(char digit) {
-  if (digit >= '0' && digit <= '9') return digit - '0';
-  const char lower = static_cast<char>(digit | 0x20);
-  return lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
-}
-
 }  // namespace
 
 Result<std::unique_ptr<Key>> read_key_file(const std::filesystem::path& path) {
@@ -135,20 +127,14 @@ Result<std::unique_ptr<Key>> read_key_file(const std::filesystem::path& path) {
   if (!file) return fail(file.error());
   const auto no_key = [&] {
     return fail(Errc::invalid_argument,
-                path.string() + " is no key: 64 hexadecimal digits make one, as `openssl rand -hex 32` prints them");
+                "invalid key file " + path.string() + ": expected 64 hexadecimal digits; create a key with `openssl rand -hex 32`");
   };
   const auto decoded = decode_text(*file, path.string());
   if (!decoded || file->size() > key_file_bytes_max) return no_key();
-  ByteView text = *decoded;
-  while (!text.empty() && std::isspace(static_cast<unsigned char>(text.back())) != 0) text.remove_suffix(1);
-  while (!text.empty() && std::isspace(static_cast<unsigned char>(text.front())) != 0) text.remove_prefix(1);
-  if (text.size() != 2 * key_bytes) return no_key();
+  const auto bytes = from_hex(absl::AsciiStrToLower(absl::StripAsciiWhitespace(*decoded)));
+  if (!bytes || bytes->size() != key_bytes) return no_key();
   Secret secret{};
-  for (std::size_t i = 0; i < key_bytes; ++i) {
-    const int high = value_of_digit(text[2 * i]), low = value_of_digit(text[2 * i + 1]);
-    if (high < 0 || low < 0) return no_key();
-    secret[i] = static_cast<unsigned char>(high << 4 | low);
-  }
+  std::ranges::copy(*bytes, secret.begin());
   return std::make_unique<FileKey>(secret);
 }
 

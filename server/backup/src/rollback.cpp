@@ -69,8 +69,9 @@ Result<Header> commit(Client& client, std::span<const Change> batch, const Optio
   const auto* earlier = std::get_if<AppliedEarlier>(&reply->body);  // the answer to a retry after a broken connection
   if (result == nullptr && earlier == nullptr) return fail(Errc::internal, "unexpected response to a transaction");
   if (result != nullptr ? result->succeeded : earlier->succeeded) return reply->header;
-  if (batch.size() == 1) return fail(Errc::fenced, "'" + batch.front().key + "' was changed meanwhile");
-  return fail(Errc::fenced, "one of the keys from '" + batch.front().key + "' to '" + batch.back().key + "' was changed meanwhile");
+  if (batch.size() == 1) return fail(Errc::fenced, "'" + batch.front().key + "' was modified concurrently");
+  return fail(Errc::fenced,
+              "one of the keys from '" + batch.front().key + "' to '" + batch.back().key + "' was modified concurrently");
 }
 
 class BatchWriter {

@@ -5,6 +5,7 @@
 
 #include "conclave/base/assert.hpp"
 #include "conclave/base/crc32c.hpp"
+#include "conclave/base/hex.hpp"
 #include "conclave/base/little_endian.hpp"
 
 namespace conclave::backup {
@@ -23,26 +24,6 @@ Error placed(std::uint64_t offset, Error why) {
   return why;
 }
 Unexpected wrong_at(std::uint64_t offset, const std::string& what) { return fail(placed(offset, {Errc::corruption, what})); }
-
-std::string hex_text(ByteView bytes) {
-  std::string text;
-  for (const char byte : bytes) {
-    text += "0123456789abcdef"[static_cast<unsigned char>(byte) >> 4];
-    text += "0123456789abcdef"[byte & 0xf];
-  }
-  return text;
-}
-
-/// What is no number counts as zero.
-std::string hex_bytes(const std::string& text) {
-  std::string bytes;
-  for (std::size_t i = 0; i + 1 < text.size(); i += 2) {
-    unsigned byte = 0;
-    std::from_chars(text.data() + i, text.data() + i + 2, byte, 16);
-    bytes.push_back(static_cast<char>(byte));
-  }
-  return bytes;
-}
 
 std::string label_text(const Labels& labels) {
   std::string text = "format " + std::to_string(sealed_format) + "\n";
@@ -72,14 +53,14 @@ struct Block {
 /// The block at the front; nothing: more bytes are needed.
 Result<std::optional<Block>> block_at(ByteView bytes, std::uint64_t offset) {
   if (bytes.size() < sealed_header_bytes) return std::nullopt;
-  if (get_little_endian<std::uint32_t>(bytes, 0) != block_magic) return wrong("no block begins here");
+  if (get_little_endian<std::uint32_t>(bytes, 0) != block_magic) return wrong("invalid block header");
   const std::size_t size = get_little_endian<std::uint32_t>(bytes, 12);
-  if (size > sealed_block_bytes) return wrong("a block that is too long");
+  if (size > sealed_block_bytes) return wrong("block length exceeds the limit");
   if (bytes.size() - sealed_header_bytes < size) return std::nullopt;
   Block block;
   block.checksum = crc32c(bytes.substr(8, sealed_header_bytes - 8 + size));
-  if (block.checksum != get_little_endian<std::uint32_t>(bytes, 4)) return wrong("a block with a wrong checksum");
-  if (get_little_endian<std::uint64_t>(bytes, 16) != offset) return wrong("a block of another place");
+  if (block.checksum != get_little_endian<std::uint32_t>(bytes, 4)) return wrong("block checksum mismatch");
+  if (get_little_endian<std::uint64_t>(bytes, 16) != offset) return wrong("block is at the wrong offset");
   block.kind = get_little_endian<std::uint32_t>(bytes, 8);
   block.previous = get_little_endian<std::uint32_t>(bytes, 24);
   block.payload = bytes.substr(sealed_header_bytes, size);
@@ -87,7 +68,7 @@ Result<std::optional<Block>> block_at(ByteView bytes, std::uint64_t offset) {
 }
 
 Result<Labels> end_labels(ByteView payload) {
-  if (payload.size() < pointer_bytes) return wrong("an end without its place");
+  if (payload.size() < pointer_bytes) return wrong("the trailer is truncated");
   return parse_labels(payload.substr(0, payload.size() - pointer_bytes));
 }
 
@@ -143,7 +124,7 @@ void SealedWriter::add(ByteView data_in, std::string& out) {
 void SealedWriter::finish(const Labels& labels, std::string& out) {
   if (!waiting_.empty()) data(out);
   std::string payload = label_text(labels);
-  if (cipher_) payload += std::string(proof_label) + hex_text(cipher_->seal(offset_, {}, payload)) + "\n";
+  if (cipher_) payload += std::string(proof_label) + to_hex(cipher_->seal(offset_, {}, payload)) + "\n";
   put_little_endian(payload, offset_);
   block(end_block, payload, out);
 }
@@ -151,21 +132,22 @@ void SealedWriter::finish(const Labels& labels, std::string& out) {
 Result<void> SealedReader::take_head(ByteView payload) {
   head_ = parse_labels(payload);
   if (number_in(*head_, "format") > sealed_format)
-    return fail(Errc::version_mismatch,
-                "a file of format " + (*head_)["format"] + "; this program knows up to " + std::to_string(sealed_format));
+    return fail(Errc::version_mismatch, "unsupported file format " + (*head_)["format"] + " (newest supported: " +
+                                            std::to_string(sealed_format) + "); use a newer version of conclave");
   const auto cipher = head_->find("cipher");
   if (cipher == head_->end()) {
     // Anybody who can write to the backup can make a file that is not encrypted.
     if (key_ == nullptr || allow_unencrypted_) return {};
-    return fail(Errc::unauthenticated, "it is not encrypted, so the key " + key_->name() + " cannot prove who wrote it");
+    return fail(Errc::unauthenticated, "the file is not encrypted, so it cannot be authenticated with the key " + key_->name());
   }
   if (cipher->second != cipher_name)
-    return fail(Errc::version_mismatch, "it is encrypted with the unknown cipher " + cipher->second);
+    return fail(Errc::version_mismatch, "the file is encrypted with the unknown cipher " + cipher->second);
   const std::string& wanted = (*head_)["key"];
   if (key_ == nullptr)
-    return fail(Errc::permission_denied, "it is encrypted with the key " + wanted + ", and no key file is given");
+    return fail(Errc::permission_denied, "the file is encrypted with the key " + wanted + ", but no key file was given");
   if (key_->name() != wanted)
-    return fail(Errc::permission_denied, "it is encrypted with the key " + wanted + "; the key file has the key " + key_->name());
+    return fail(Errc::permission_denied,
+                "the file is encrypted with the key " + wanted + "; the key file has the key " + key_->name());
   cipher_ = key_->cipher(payload);
   return {};
 }
@@ -182,30 +164,30 @@ Result<void> SealedReader::take_end(ByteView payload) {
   if (!labels) return fail(labels.error());
   if (cipher_) {
     const std::size_t proof = std::min(payload.rfind(proof_label), payload.size());
-    const auto good = cipher_->open(offset_, hex_bytes((*labels)["proof"]), payload.substr(0, proof));
+    const auto good = cipher_->open(offset_, from_hex((*labels)["proof"]).value_or(""), payload.substr(0, proof));
     if (!good) return fail(good.error());
     // The proof covers only what stands before it.
     if (payload.size() - proof != proof_label.size() + 2 * FileCipher::added_bytes + 1 + pointer_bytes)
-      return wrong("labels behind the proof");
+      return wrong("unauthenticated labels at the end of the trailer");
   }
   end_ = std::move(*labels);
   return {};
 }
 
 Result<std::size_t> SealedReader::take(ByteView bytes, const OnData& on_data) {
-  if (end_) return wrong("bytes behind the end");
+  if (end_) return wrong("unexpected data after the trailer");
   const auto block = block_at(bytes, offset_);
   if (!block) return fail(block.error());
   if (!*block) return std::size_t{0};
   const auto& [kind, previous, checksum, payload] = **block;
-  if (previous != previous_) return wrong("a block that does not follow the one before");
-  if ((kind == head_block) != !head_) return wrong("a head that is missing or comes twice");
+  if (previous != previous_) return wrong("block does not continue the checksum chain");
+  if ((kind == head_block) != !head_) return wrong("the file header is missing or duplicated");
   Result<void> taken;
   switch (kind) {
     case head_block: taken = take_head(payload); break;
     case data_block: taken = take_data(payload, on_data); break;
     case end_block: taken = take_end(payload); break;
-    default: return wrong("a block of an unknown kind");
+    default: return wrong("unknown block type");
   }
   if (!taken) return fail(taken.error());
   previous_ = checksum;
@@ -224,7 +206,7 @@ Result<void> SealedReader::feed(ByteView piece, const OnData& on_data) {
 Result<void> SealedReader::next_file() {
   if (broken_) return fail(*broken_);
   if (pieces_.within_part()) {
-    broken_ = placed(offset_ - file_at_, {Errc::corruption, "a block that does not end with the file"});
+    broken_ = placed(offset_ - file_at_, {Errc::corruption, "the last block is truncated"});
     return fail(*broken_);
   }
   file_at_ = offset_;
@@ -233,26 +215,26 @@ Result<void> SealedReader::next_file() {
 
 Result<void> SealedReader::finish() const {
   if (broken_) return fail(*broken_);
-  if (!end_) return wrong_at(offset_ - file_at_, "the file ends in the middle");
+  if (!end_) return wrong_at(offset_ - file_at_, "the file is truncated");
   return {};
 }
 
 Result<Labels> read_head(ByteView start) {
   const auto block = block_at(start, 0);
   if (!block) return fail(placed(0, block.error()));
-  if (!*block || (*block)->kind != head_block) return wrong_at(0, "the file has no head");
+  if (!*block || (*block)->kind != head_block) return wrong_at(0, "the file header is missing");
   return parse_labels((*block)->payload);
 }
 
 Result<Labels> read_end(ByteView tail, std::uint64_t size) {
   const std::uint64_t tail_at = size - tail.size();
-  if (tail.size() < sealed_header_bytes + pointer_bytes) return wrong_at(size, "the file ends in the middle");
+  if (tail.size() < sealed_header_bytes + pointer_bytes) return wrong_at(size, "the file is truncated");
   const auto end_at = get_little_endian<std::uint64_t>(tail, tail.size() - pointer_bytes);
-  if (end_at < tail_at || end_at > size - sealed_header_bytes) return wrong_at(size, "the file ends in the middle");
+  if (end_at < tail_at || end_at > size - sealed_header_bytes) return wrong_at(size, "the file is truncated");
   const auto block = block_at(tail.substr(end_at - tail_at), end_at);
   if (!block) return fail(placed(end_at, block.error()));
   if (!*block || (*block)->kind != end_block || end_at + sealed_header_bytes + (*block)->payload.size() != size)
-    return wrong_at(end_at, "no end of a file");
+    return wrong_at(end_at, "the trailer is missing");
   return end_labels((*block)->payload);
 }
 

@@ -21,7 +21,7 @@ Unexpected bad_segment(const std::string& what) { return fail(Errc::corruption, 
 
 Result<void> take_rows(ByteView rows, Segment& segment) {
   while (!rows.empty()) {
-    if (rows.size() < length_bytes || rows.size() - length_bytes < length_at(rows)) return bad_segment("an entry that is cut off");
+    if (rows.size() < length_bytes || rows.size() - length_bytes < length_at(rows)) return bad_segment("a log entry is truncated");
     const std::size_t size = length_at(rows);
     const auto row = codec::decode_entry(Bytes(std::string(rows.substr(length_bytes, size))));
     if (!row) return fail(row.error());
@@ -29,13 +29,13 @@ Result<void> take_rows(ByteView rows, Segment& segment) {
       segment.previous = row->previous_checksum;
     } else if (row->previous_checksum != segment.checksums.back() ||
                row->entry->id.index != segment.entries.back()->id.index.next()) {
-      return bad_segment("entry " + to_string(row->entry->id.index) + " does not follow the one before");
+      return bad_segment("log entry " + to_string(row->entry->id.index) + " does not follow the previous entry");
     }
     segment.entries.push_back(row->entry);
     segment.checksums.push_back(row->checksum);
     rows.remove_prefix(length_bytes + size);
   }
-  return segment.entries.empty() ? Result<void>(bad_segment("no entry is in it")) : Result<void>();
+  return segment.entries.empty() ? Result<void>(bad_segment("the log segment is empty")) : Result<void>();
 }
 
 codec::LogRow row_without_secret(const raft::Entry& entry, std::uint32_t previous_checksum) {
@@ -128,7 +128,8 @@ Result<Segment> read_segment(ByteView file, const Key* key, bool allow_unencrypt
 Result<void> check_name(const Segment& segment, const SegmentName& name) {
   const Index first = segment.entries.front()->id.index, last = segment.entries.back()->id.index;
   if (first == name.first && (!name.has_range() || last == name.last)) return {};
-  return bad_segment("it holds the entries " + to_string(first) + " to " + to_string(last) + ", which does not match its name");
+  return bad_segment("the file contains log entries " + to_string(first) + " to " + to_string(last) +
+                     ", which does not match its name");
 }
 
 Result<std::string> merge_segments(std::span<const Segment> segments, const Key* key) {
@@ -136,13 +137,14 @@ Result<std::string> merge_segments(std::span<const Segment> segments, const Key*
   std::vector<raft::EntryPtr> entries;
   for (const Segment& segment : segments) {
     if (!entries.empty() && segment.entries.front()->id.index != entries.back()->id.index.next())
-      return bad_segment("the segments to merge do not follow each other");
+      return bad_segment("cannot merge log segments: they are not consecutive");
     entries.insert(entries.end(), segment.entries.begin(), segment.entries.end());
   }
   LogEnd end{{}, segments.front().previous};
   std::string file = make_segment(segments.back().history, entries, merged_time(segments), end, key);
   // Each checksum covers the one before, so the last one stands for all rows.
-  if (end.checksum != segments.back().checksums.back()) return bad_segment("the segments to merge are not one chain of checksums");
+  if (end.checksum != segments.back().checksums.back())
+    return bad_segment("cannot merge log segments: their checksums do not form one chain");
   return file;
 }
 

@@ -1,9 +1,11 @@
 #include "conclave/backup/times.hpp"
 
+#include <absl/strings/ascii.h>
+#include <absl/time/time.h>
+
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <cstdio>
 #include <ctime>
 #include <optional>
 #include <set>
@@ -24,10 +26,7 @@ struct CivilTime {
   std::string zone;  ///< empty: local
 };
 
-std::string_view without_spaces(std::string_view text) {
-  text.remove_prefix(std::min(text.size(), text.find_first_not_of(" \t\r\n")));
-  return text.substr(0, text.find_last_not_of(" \t\r\n") + 1);
-}
+std::string without_spaces(std::string_view text) { return std::string(absl::StripAsciiWhitespace({text.data(), text.size()})); }
 
 /// Takes ".5" or ",123456" off the front of `rest`, and gives it in milliseconds.
 int take_fraction(std::string_view& rest) {
@@ -97,10 +96,10 @@ std::set<std::time_t> local_moments(const CivilTime& time, std::time_t as_utc) {
 
 /// An error completes the sentence "'TEXT' ...".
 Result<TimeOfDay> resolve(const CivilTime& time) {
-  if (time.fields.tm_year < 70) return fail(Errc::invalid_argument, "lies before 1970; write the year with four digits");
+  if (time.fields.tm_year < 70) return fail(Errc::invalid_argument, "is before 1970; write the year with four digits");
   std::tm normalized = time.fields;
   std::time_t seconds = ::timegm(&normalized);
-  if (!same_clock_reading(normalized, time.fields)) return fail(Errc::invalid_argument, "does not exist in the calendar");
+  if (!same_clock_reading(normalized, time.fields)) return fail(Errc::invalid_argument, "is not a valid date or time");
   if (const auto offset = offset_of(time.zone)) {
     seconds -= *offset;
   } else {
@@ -109,7 +108,7 @@ Result<TimeOfDay> resolve(const CivilTime& time) {
     if (moments.empty() && !time.zone.empty())
       return fail(Errc::invalid_argument, "ends with '" + time.zone + "', which is neither UTC nor the local time zone" + advice);
     if (moments.empty())
-      return fail(Errc::invalid_argument, "does not exist in the local time zone, whose clocks skip it" + advice);
+      return fail(Errc::invalid_argument, "does not exist in the local time zone because of a clock change" + advice);
     if (moments.size() > 1) return fail(Errc::invalid_argument, "occurs twice in the local time zone" + advice);
     seconds = *moments.begin();
   }
@@ -140,16 +139,9 @@ std::optional<std::chrono::milliseconds> age_in(std::string_view text) {
 TimeOfDay time_now() { return std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now()); }
 
 std::string text_of_time(TimeOfDay time) {
-  const auto whole = std::chrono::floor<std::chrono::seconds>(time);
-  const std::time_t seconds = whole.time_since_epoch().count();
-  const auto millis = static_cast<int>((time - whole).count());
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  char text[32];
-  const std::size_t size = std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &parts);
-  char fraction[8] = "";
-  if (millis != 0) static_cast<void>(std::snprintf(fraction, sizeof fraction, ".%03d", millis));
-  return std::string(text, size) + fraction + "Z";
+  const std::int64_t millis = time.time_since_epoch().count();
+  const char* const format = millis % 1000 == 0 ? "%Y-%m-%dT%H:%M:%SZ" : "%Y-%m-%dT%H:%M:%E3SZ";
+  return absl::FormatTime(format, absl::FromUnixMillis(millis), absl::UTCTimeZone());
 }
 
 Result<TimeOfDay> parse_time(const std::string& text, TimeOfDay now) {
@@ -160,7 +152,7 @@ Result<TimeOfDay> parse_time(const std::string& text, TimeOfDay now) {
   if (!civil)
     return fail(
         Errc::invalid_argument,
-        "'" + text + "' is no time; write 2026-03-01T12:30:05Z, \"2026-03-01 12:30\" (local time), or 10m for ten minutes ago");
+        "invalid time '" + text + "'; use 2026-03-01T12:30:05Z, \"2026-03-01 12:30\" (local time), or 10m for ten minutes ago");
   auto time = resolve(*civil);
   if (!time) time.error().context.insert(0, "'" + text + "' ");
   return time;

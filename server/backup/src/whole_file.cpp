@@ -14,8 +14,8 @@ namespace {
 
 constexpr std::size_t piece_bytes = std::size_t{1} << 20;
 
-Unexpected file_error(const char* doing, const std::filesystem::path& path, int code) {
-  return fail(Errc::io_error, std::string(doing) + " " + path.string() + ": " + std::generic_category().message(code));
+Unexpected file_error(const char* action, const std::filesystem::path& path, int code) {
+  return fail(Errc::io_error, std::string("cannot ") + action + " " + path.string() + ": " + std::generic_category().message(code));
 }
 
 /// Closed when it goes.
@@ -35,7 +35,7 @@ Result<std::size_t> read_some(const OpenFile& file, const std::filesystem::path&
   while (got < to.size()) {
     const ::ssize_t count = ::pread(file.fd, to.data() + got, to.size() - got, static_cast<::off_t>(offset + got));
     if (count < 0 && errno == EINTR) continue;
-    if (count < 0) return file_error("reading", path, errno);
+    if (count < 0) return file_error("read", path, errno);
     if (count == 0) break;
     got += static_cast<std::size_t>(count);
   }
@@ -47,7 +47,7 @@ constexpr int read_regular = O_RDONLY | O_NONBLOCK;
 
 Result<std::uint64_t> size_of_regular(const OpenFile& file, const std::filesystem::path& path) {
   struct ::stat status {};
-  if (::fstat(file.fd, &status) != 0) return file_error("looking at", path, errno);
+  if (::fstat(file.fd, &status) != 0) return file_error("stat", path, errno);
   if (S_ISDIR(status.st_mode)) return fail(Errc::invalid_argument, path.string() + " is a directory, not a file");
   if (!S_ISREG(status.st_mode))
     return fail(Errc::invalid_argument,
@@ -66,7 +66,7 @@ std::filesystem::path WholeFile::part() const {
 Result<WholeFile> WholeFile::begin(const std::filesystem::path& path) {
   WholeFile file(path, -1);
   const int fd = ::open(file.part().c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (fd < 0) return file_error("making", file.part(), errno);
+  if (fd < 0) return file_error("create", file.part(), errno);
   file.fd_ = fd;
   return file;
 }
@@ -87,7 +87,7 @@ Result<void> WholeFile::append(ByteView bytes) {
   while (!bytes.empty()) {
     const ::ssize_t count = ::write(fd_, bytes.data(), bytes.size());
     if (count < 0 && errno == EINTR) continue;
-    if (count < 0) return file_error("writing", part(), errno);
+    if (count < 0) return file_error("write", part(), errno);
     bytes.remove_prefix(static_cast<std::size_t>(count));
   }
   // The disk begins at once: what gathered until finish() would keep others' flushes waiting. Nothing depends on it.
@@ -99,24 +99,24 @@ Result<void> WholeFile::append(ByteView bytes) {
 }
 
 Result<void> WholeFile::restart() {
-  if (::ftruncate(fd_, 0) != 0 || ::lseek(fd_, 0, SEEK_SET) != 0) return file_error("writing", part(), errno);
+  if (::ftruncate(fd_, 0) != 0 || ::lseek(fd_, 0, SEEK_SET) != 0) return file_error("write", part(), errno);
   return {};
 }
 
 /// Crash argument: the bytes are flushed before the name changes, so whoever finds the name finds all of them.
 Result<void> WholeFile::finish() {
-  if (::fsync(fd_) != 0) return file_error("flushing", part(), errno);
-  if (::rename(part().c_str(), path_.c_str()) != 0) return file_error("renaming", part(), errno);
+  if (::fsync(fd_) != 0) return file_error("flush", part(), errno);
+  if (::rename(part().c_str(), path_.c_str()) != 0) return file_error("rename", part(), errno);
   ::close(std::exchange(fd_, -1));
   const auto parent = path_.has_parent_path() ? path_.parent_path() : std::filesystem::path(".");
   const OpenFile directory(parent, O_RDONLY | O_DIRECTORY);
-  if (directory.fd < 0 || ::fsync(directory.fd) != 0) return file_error("flushing", parent, errno);
+  if (directory.fd < 0 || ::fsync(directory.fd) != 0) return file_error("flush", parent, errno);
   return {};
 }
 
 Result<void> read_pieces(const std::filesystem::path& path, const std::function<Result<void>(ByteView)>& on_piece) {
   const OpenFile file(path, read_regular);
-  if (file.fd < 0) return file_error("opening", path, errno);
+  if (file.fd < 0) return file_error("open", path, errno);
   if (const auto size = size_of_regular(file, path); !size) return fail(size.error());
   std::string piece(piece_bytes, '\0');
   for (std::uint64_t offset = 0;;) {
@@ -130,13 +130,13 @@ Result<void> read_pieces(const std::filesystem::path& path, const std::function<
 
 Result<std::string> read_start(const std::filesystem::path& path, std::size_t count) {
   const OpenFile file(path, O_RDONLY);
-  if (file.fd < 0) return file_error("opening", path, errno);
+  if (file.fd < 0) return file_error("open", path, errno);
   std::string bytes(count, '\0');
   std::size_t got = 0;
   while (got < count) {
     const ::ssize_t more = ::read(file.fd, bytes.data() + got, count - got);
     if (more < 0 && errno == EINTR) continue;
-    if (more < 0) return file_error("reading", path, errno);
+    if (more < 0) return file_error("read", path, errno);
     if (more == 0) break;
     got += static_cast<std::size_t>(more);
   }
@@ -146,7 +146,7 @@ Result<std::string> read_start(const std::filesystem::path& path, std::size_t co
 
 Result<FileTail> read_tail(const std::filesystem::path& path, std::size_t count) {
   const OpenFile file(path, read_regular);
-  if (file.fd < 0) return file_error("opening", path, errno);
+  if (file.fd < 0) return file_error("open", path, errno);
   const auto size = size_of_regular(file, path);
   if (!size) return fail(size.error());
   FileTail tail{{}, *size};

@@ -1,5 +1,10 @@
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <filesystem>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -7,10 +12,82 @@
 #include "conclave/base/member_list.hpp"
 #include "conclave/command_line/output.hpp"
 #include "conclave/restore/new_cluster.hpp"
-#include "ownership.hpp"
 
 namespace conclave::restore {
 namespace {
+
+/// Chooses the owner of a new data directory. A restore usually runs as root, but the member runs as a user of its own.
+class Ownership {
+ public:
+  /// Call it before anything is created. The owner is that of the nearest existing directory at or above `directory`. Where that is
+  /// root, it is the owner of `source`, the data directory of a surviving member, if there is one.
+  Ownership(const std::filesystem::path& directory, const std::optional<std::filesystem::path>& source);
+
+  /// Gives the directory, its content and the parents that were created to the owner. If that fails, or if root is left as the
+  /// owner, returns advice with the chown command.
+  [[nodiscard]] std::optional<std::string> hand_over() const;
+
+ private:
+  struct Account {
+    ::uid_t user = 0;
+    ::gid_t group = 0;
+  };
+  [[nodiscard]] static Account account_of(const std::filesystem::path& path);
+
+  std::filesystem::path directory_;  // absolute, without links
+  std::filesystem::path existing_;   // the nearest one that existed: `directory_` or above
+  Account owner_;
+};
+
+/// Everything in and including `directory`, each directory after its content. Never follows a link.
+std::vector<std::filesystem::path> deepest_first(const std::filesystem::path& directory, std::error_code& code) {
+  std::vector<std::filesystem::path> paths{directory};
+  for (std::filesystem::recursive_directory_iterator it(directory, code), end; !code && it != end; it.increment(code)) {
+    if (it.depth() == 0 && it->path().filename() == "lost+found")
+      it.disable_recursion_pending();
+    else
+      paths.push_back(it->path());
+  }
+  return {paths.rbegin(), paths.rend()};
+}
+
+Ownership::Account Ownership::account_of(const std::filesystem::path& path) {
+  struct ::stat status {};
+  return ::stat(path.c_str(), &status) == 0 ? Account{status.st_uid, status.st_gid} : Account{};
+}
+
+Ownership::Ownership(const std::filesystem::path& directory, const std::optional<std::filesystem::path>& source) {
+  std::error_code code;
+  directory_ = std::filesystem::weakly_canonical(std::filesystem::absolute(directory, code), code);
+  if (code) directory_ = directory;  // writing there will fail too, with the reason
+  if (!directory_.has_filename()) directory_ = directory_.parent_path();
+  existing_ = directory_;
+  while (existing_.has_relative_path() && !std::filesystem::exists(existing_, code)) existing_ = existing_.parent_path();
+  owner_ = account_of(existing_);
+  // An empty directory that root has just made or mounted says less about the member's user than the one it lies in.
+  if (owner_.user == 0 && existing_ == directory_) owner_ = account_of(existing_.parent_path());
+  if (owner_.user == 0 && source) owner_ = account_of(*source);
+}
+
+std::optional<std::string> Ownership::hand_over() const {
+  const std::string word = command_line::shell_word(directory_.string());
+  if (owner_.user == 0 && ::geteuid() == 0)
+    return "the files belong to root; if the member runs as another user, as the packaged service does, run: chown -R conclave: " +
+           word;
+  if (owner_.user == 0 || owner_.user == ::geteuid()) return std::nullopt;
+
+  // From the bottom up, so that the new owner can swap no directory for a link while paths below it are still to be changed.
+  std::error_code code;
+  auto paths = deepest_first(directory_, code);
+  if (directory_ != existing_)
+    for (auto parent = directory_.parent_path(); parent != existing_; parent = parent.parent_path()) paths.push_back(parent);
+  for (auto path = paths.begin(); !code && path != paths.end(); ++path)
+    if (::lchown(path->c_str(), owner_.user, owner_.group) != 0) code.assign(errno, std::generic_category());
+  if (!code) return std::nullopt;
+  const std::string owner = std::to_string(owner_.user) + ":" + std::to_string(owner_.group);
+  return "cannot change the owner of the files to " + owner + " (" + code.message() +
+         "); if the member runs as that user, run as root: chown -R " + owner + " " + word;
+}
 
 struct Destination {
   std::string name;
@@ -31,11 +108,12 @@ Result<std::vector<Destination>> destinations_of(const Flags& flags, const Sourc
       if (founders.size() == 1 || founder.name == own_name(flags, source)) destinations.push_back({founder.name, flags.data_dir});
     } else if (flags.only.empty() || std::ranges::count(flags.only, founder.name) > 0) {
       if (founder.name == "." || founder.name == "..")
-        return fail(Errc::invalid_argument, "the member '" + founder.name + "' cannot name a directory under --to; use --data-dir");
+        return fail(Errc::invalid_argument,
+                    "the member name '" + founder.name + "' is not a valid directory name under --to; use --data-dir");
       destinations.push_back({founder.name, std::filesystem::path(flags.to) / founder.name});
     }
   }
-  if (destinations.empty()) return fail(Errc::invalid_argument, "--data-dir needs --name, to say which of the members this is");
+  if (destinations.empty()) return fail(Errc::invalid_argument, "--data-dir needs --name to select one of the members");
   return destinations;
 }
 
@@ -51,10 +129,10 @@ bool lies_within(const std::filesystem::path& inner, const std::filesystem::path
 Result<void> check_destination(const Flags& flags, const Source& source, const std::filesystem::path& directory) {
   if (source.survivor && lies_within(directory, flags.from))
     return fail(Errc::invalid_argument, "cannot write to " + directory.string() + ": the source " + flags.from +
-                                            " is never changed; choose another directory, or move the source aside first");
+                                            " must not be modified; choose another directory, or move the source aside first");
   std::error_code ignored;
   if (!std::filesystem::exists(directory / "IDENTITY", ignored)) return {};
-  return fail(Errc::already_exists, directory.string() + " is a data directory already; move it aside or choose another place");
+  return fail(Errc::already_exists, directory.string() + " is already a data directory; move it aside or choose another directory");
 }
 
 std::string start_command(const Flags& flags, const NewCluster& cluster, const Destination& destination) {
@@ -88,7 +166,7 @@ int write_directories(const Flags& flags, const Source& source, LogSink& log) {
     if (const auto advice = owners[i].hand_over()) tell(*advice);
   }
   if (destinations->size() < founders->size())
-    tell("restore the other members from the same state: their runs must print the same new cluster, " + to_string(cluster->id));
+    tell("restore the other members from the same state: each run must print the same new cluster id, " + to_string(cluster->id));
   return 0;
 }
 

@@ -21,7 +21,7 @@ int apply_part(const Flags& flags, const RestoredState& state, PartPlan plan, Cl
   options.on_split = [count = plan.changes.size()] {
     tell(std::to_string(count) + " keys do not fit one transaction: they are written in batches, which is not atomic");
   };
-  options.on_skipped = [](const rollback::Change& change) { tell("skipped: '" + change.key + "' was changed meanwhile"); };
+  options.on_skipped = [](const rollback::Change& change) { tell("skipped: '" + change.key + "' was modified concurrently"); };
   const rollback::Outcome outcome = rollback::apply(client, std::move(plan.changes), options);
   if (outcome.error) {
     // A continuous backup grows, and --to-time 10m moves, so the same words may mean another state the next time.
@@ -43,11 +43,12 @@ int restore_part(const Flags& flags, const RestoredState& state) {
   if (!client) return complain(client.error());
   const auto home = home_of(flags.connection.user, *client);
   if (!home) return complain(home.error());
-  if (!home->empty()) tell("the prefix and the keys are relative to '" + *home + "', the home of " + flags.connection.user);
+  if (!home->empty())
+    tell("the prefix and the keys are relative to '" + *home + "', the namespace of user " + flags.connection.user);
   auto plan = plan_part(state, {*flags.prefix, *home, flags.with_leases, flags.apply}, *client);
   if (!plan) return complain(plan.error());
   if (plan->keys_in_backup == 0) tell("warning: the backup has no key under '" + *home + *flags.prefix + "'");
-  const char* const why = flags.with_leases ? ", whose lease has ended\n" : ", which hung on a lease\n";
+  const char* const why = flags.with_leases ? ", whose lease has ended\n" : ", which was attached to a lease\n";
   for (const std::string& key : plan->leased) command_line::write_output("leave out " + key + why);
   for (const auto& change : plan->changes) command_line::write_output((change.value ? "put " : "delete ") + change.key + "\n");
   if (plan->changes.empty()) command_line::write_output(plan->leased.empty() ? "Nothing differs.\n" : "Nothing else differs.\n");

@@ -33,4 +33,8 @@ struct Source {
 /// --prefix.
 [[nodiscard]] int restore_part(const Flags& flags, const RestoredState& state);
 
+/// The facts by which an operator judges whether `state` is the one that was wanted: its time, the span of its backup, its origin,
+/// its content and the settings that come back. One line for each. Errors: those of the source, whose rows it reads.
+[[nodiscard]] Result<std::string> summary_of(const RestoredState& state);
+
 }  // namespace conclave::restore

@@ -33,9 +33,9 @@ Result<std::optional<backup::Labels>> ArchiveReader::head_of(const std::string& 
 }
 
 Unexpected ArchiveReader::two_histories(const Witness& one, const Witness& other, const std::string& evidence) const {
-  return fail(Errc::wrong_cluster, archive_.place() + " holds files of two histories: " + one.file + " is of " +
-                                       describe(one.history) + ", and " + other.file + " is of " + describe(other.history) +
-                                       evidence + ". Move the files of one of them away, or leave them out with --skip");
+  return fail(Errc::wrong_cluster, archive_.place() + " contains files of two histories: " + one.file + " belongs to " +
+                                       describe(one.history) + ", and " + other.file + " belongs to " + describe(other.history) +
+                                       evidence + "; move the files of one history away, or exclude them with --skip");
 }
 
 Unexpected ArchiveReader::bad_file(const std::string& name, const Error& why) const {

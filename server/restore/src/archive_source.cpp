@@ -17,16 +17,16 @@ std::string moment_text(std::int64_t millis) { return backup::text_of_time(backu
 Result<backup::CopyPartName> choose_copy(const ArchiveReader& reader, const Until& until) {
   const std::string& place = reader.archive().place();
   if (!reader.files().has_data())
-    return fail(Errc::invalid_argument, place + ": no backup here; check the path or the bucket's prefix");
+    return fail(Errc::invalid_argument, place + ": no backup found; check the path or the bucket's prefix");
   const auto copies = reader.files().copies();
   if (copies.empty())
-    return fail(Errc::invalid_argument, place + ": there is no complete copy of the state, and the log alone cannot be restored");
+    return fail(Errc::invalid_argument, place + ": the backup has no complete snapshot, and the log alone cannot be restored");
   for (auto copy = copies.rbegin(); copy != copies.rend(); ++copy) {
     if ((!until.revision || copy->end->revision <= *until.revision) && (!until.millis || copy->end->made <= *until.millis))
       return *copy;
   }
-  return fail(Errc::invalid_argument, place + ": there is no copy of the state that is old enough; the oldest has revision " +
-                                          to_string(copies.front().end->revision) + ", of " +
+  return fail(Errc::invalid_argument, place + ": no snapshot is old enough; the oldest has revision " +
+                                          to_string(copies.front().end->revision) + ", from " +
                                           moment_text(copies.front().end->made));
 }
 
@@ -37,7 +37,7 @@ Unexpected without_copy(const ArchiveReader& reader, const Until& until, Index i
   const auto rest = state_of_archive(reader.archive(), until, reading);
   const std::string flag = "; with --skip " + reading.skip.back() + " ";
   if (rest) return fail(why.code, why.context + flag + "revision " + to_string(rest->meta.revision) + " can be restored");
-  return fail(why.code, why.context + flag + "it ends so: " + rest.error().context);
+  return fail(why.code, why.context + flag + "the restore also fails: " + rest.error().context);
 }
 
 /// The log ended before the wanted moment: either the backup ends there, or it goes on after a gap.
@@ -48,14 +48,14 @@ Result<void> explain_early_end(const ArchiveReader& reader, const Until& until, 
     if (!resumes && copy.index > state.meta.applied) resumes = copy.end;
   const bool gap = resumes || (!files.segments.empty() && files.segments.back().first > state.meta.applied);
   const std::string next =
-      resumes ? "; it goes on at revision " + to_string(resumes->revision) + ", of " + moment_text(resumes->made) : "";
+      resumes ? "; it resumes at revision " + to_string(resumes->revision) + ", from " + moment_text(resumes->made) : "";
   if (until.revision && state.meta.revision < *until.revision) {
     return fail(Errc::invalid_argument, reader.archive().place() + (gap ? " has a gap after revision " : " ends at revision ") +
                                             to_string(state.meta.revision) + next);
   }
   if (!until.millis) return {};
   if (gap) {
-    state.warnings.push_back(moment_text(*until.millis) + " lies in a gap of the backup, so writes after " +
+    state.warnings.push_back(moment_text(*until.millis) + " is in a gap of the backup, so writes after " +
                              moment_text(*state.millis) + " are missing" + next);
   } else if (*until.millis > state.span->last_millis) {
     state.warnings.push_back(moment_text(*until.millis) + " is after the end of the backup, " +

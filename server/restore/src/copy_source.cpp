@@ -1,9 +1,9 @@
 #include <optional>
 #include <variant>
 
-#include "conclave/backup/whole_file.hpp"
 #include "conclave/backup/origin.hpp"
 #include "conclave/backup/sealed.hpp"
+#include "conclave/backup/whole_file.hpp"
 #include "conclave/restore/sources.hpp"
 
 namespace conclave::restore {
@@ -24,7 +24,7 @@ Result<backup::Labels> read_copy(const std::filesystem::path& file, const backup
   if (auto read = backup::read_pieces(file, [&](ByteView piece) { return sealed.feed(piece, on_data); }); !read)
     return in_copy(file, read.error());
   if (auto whole = sealed.finish(); !whole) return in_copy(file, whole.error());
-  if (!rows.complete()) return fail(Errc::corruption, file.string() + ": its rows end in the middle");
+  if (!rows.complete()) return fail(Errc::corruption, file.string() + ": the snapshot data is truncated");
   return *sealed.end();
 }
 
@@ -46,7 +46,7 @@ Result<RestoredState> state_of_copy(const std::filesystem::path& file, const bac
         return {};
       });
   if (!labels) return fail(labels.error());
-  if (!meta) return fail(Errc::corruption, file.string() + ": a copy without the row that says what it is of");
+  if (!meta) return fail(Errc::corruption, file.string() + ": the snapshot has no metadata row");
   state.meta = *meta;
   state.cluster = ClusterId(backup::number_in(*labels, "cluster"));
   const backup::Origin origin = backup::origin_in(*labels);

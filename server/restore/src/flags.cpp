@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "conclave/base/member_list.hpp"
-#include "conclave/command_line/parse.hpp"
 
 namespace conclave::restore {
 namespace {
@@ -11,43 +10,60 @@ namespace {
 CLI::Option* repeatable(CLI::Option* option) { return option->expected(1)->multi_option_policy(CLI::MultiOptionPolicy::TakeAll); }
 
 void add_source_flags(CLI::App& app, Flags& flags) {
-  app.add_option(
-         "--from", flags.from,
-         "a file of 'conclavectl snapshot save'; a continuous backup, DIR or s3://BUCKET/PREFIX; or the data directory of a "
-         "stopped member, when the majority is gone for good")
+  app.option_defaults()->group("Source");
+  app.add_option("--from", flags.from,
+                 "Backup to read: a file from 'conclavectl snapshot save', a continuous backup (DIR or s3://BUCKET/PREFIX), or the "
+                 "data directory of a stopped member after the cluster has lost quorum permanently")
+      ->type_name("SOURCE")
       ->required();
-  auto* revision = app.add_option("--to-revision", flags.to_revision, "restore a continuous backup up to this revision");
-  app.add_option("--to-time", flags.to_time, "restore a continuous backup as of 2026-03-01T12:30:05Z, or 10m for ten minutes ago")
+  auto* revision = app.add_option("--to-revision", flags.to_revision, "Restore a continuous backup up to this revision");
+  app.add_option("--to-time", flags.to_time,
+                 "Restore a continuous backup as of this time, such as 2026-03-01T12:30:05Z, or 10m for ten minutes ago")
+      ->type_name("TIME")
       ->excludes(revision);
-  app.add_option("--backup-endpoint", flags.endpoint, "server of the bucket, http(s)://HOST[:PORT]; default: AWS");
-  app.add_option("--key-file", flags.key_file, "key of an encrypted backup");
-  app.add_flag("--allow-unencrypted", flags.allow_unencrypted, "with --key-file: also accept files that are not encrypted");
+  app.add_option("--backup-endpoint", flags.endpoint, "URL of the S3 server, http(s)://HOST[:PORT] (default: AWS)")
+      ->type_name("URL");
+  app.add_option("--key-file", flags.key_file, "File with the encryption key of the backup")->type_name("FILE");
+  app.add_flag("--allow-unencrypted", flags.allow_unencrypted, "With --key-file, also accept backup files that are not encrypted");
   repeatable(
-      app.add_option("--skip", flags.skip, "ignore the files of a continuous backup whose names start with this; repeatable"));
+      app.add_option("--skip", flags.skip, "Ignore the files of a continuous backup whose names start with NAME; repeatable"))
+      ->type_name("NAME");
 }
 
 void add_cluster_flags(CLI::App& app, Flags& flags) {
-  auto* to = app.add_option("--to", flags.to, "write each member's data directory to DIR/NAME");
-  auto* data_dir = app.add_option("--data-dir", flags.data_dir,
-                                  "write the data directory of the member --name here; it may exist if it is empty")
-                       ->excludes(to);
-  app.add_option("--members,--initial-cluster", flags.members, "NAME=HOST:PORT,... of the new cluster; default: a single member");
-  app.add_option("--name", flags.name, "the member of --data-dir, or the name of a single member");
-  repeatable(app.add_option("--only", flags.only, "with --to: write only this member's directory; repeatable"))->excludes(data_dir);
-  app.add_option("--cluster-token", flags.token, "token of the new cluster; default: that of the surviving member, else conclave");
-  app.add_option("--revision-margin", flags.margin, "how far revisions jump ahead: more than were written after the backup")
+  app.option_defaults()->group("Restore to a new cluster");
+  auto* to = app.add_option("--to", flags.to, "Write each member's data directory to DIR/NAME")->type_name("DIR");
+  auto* data_dir =
+      app.add_option("--data-dir", flags.data_dir, "Write one member's data directory to DIR, which must be missing or empty")
+          ->type_name("DIR")
+          ->excludes(to);
+  app.add_option("--members,--initial-cluster", flags.members,
+                 "Names and peer addresses of the new members (default: a single member)")
+      ->type_name("NAME=HOST:PORT,...");
+  app.add_option("--name", flags.name, "Name of the member that --data-dir is for, or of the single member")->type_name("NAME");
+  repeatable(app.add_option("--only", flags.only, "With --to, write only this member's directory; repeatable"))
+      ->type_name("NAME")
+      ->excludes(data_dir);
+  app.add_option("--cluster-token", flags.token, "Token of the new cluster (default: the surviving member's token, else conclave)")
+      ->type_name("TOKEN");
+  app.add_option("--revision-margin", flags.margin,
+                 "Number to add to the restored revision; it must exceed the number of revisions written after the backup")
       ->capture_default_str();
 }
 
 void add_part_flags(CLI::App& app, Flags& flags) {
+  app.option_defaults()->group("Restore keys in a running cluster");
   auto* prefix =
-      app.add_option("--prefix", flags.prefix, "list how the keys under this prefix in a running cluster differ from the backup")
+      app.add_option("--prefix", flags.prefix, "List the keys under PREFIX that differ between the cluster and the backup")
+          ->type_name("PREFIX")
           ->excludes(app.get_option("--to"), app.get_option("--data-dir"));
-  auto* apply =
-      app.add_flag("--apply", flags.apply, "restore those keys: up to 128 atomically, more in guarded batches")->needs(prefix);
-  app.add_flag("--skip-changed", flags.skip_changed, "leave keys alone that change during the restore, instead of stopping")
+  auto* apply = app.add_flag("--apply", flags.apply,
+                             "With --prefix, restore the keys that differ: atomically up to 128 keys, else in batches")
+                    ->needs(prefix);
+  app.add_flag("--skip-changed", flags.skip_changed,
+               "With --apply, skip keys that are modified during the restore instead of stopping")
       ->needs(apply);
-  app.add_flag("--with-leases", flags.with_leases, "also restore keys whose lease is still alive")->needs(prefix);
+  app.add_flag("--with-leases", flags.with_leases, "With --prefix, also restore keys whose lease is still alive")->needs(prefix);
 }
 
 Result<void> check_name(const char* flag, const std::string& name) {
@@ -75,7 +91,18 @@ Result<void> check_members(const Flags& flags) {
 
 std::optional<TlsOptions> Flags::tls() const { return program::client_options(connection, program_name)->tls; }
 
-void add_flags(CLI::App& app, Flags& flags) {
+CommandLine::CommandLine()
+    : app("Verify a backup and show its contents. With --to or --data-dir, write the data directories of a new cluster. With "
+          "--prefix, restore keys in a running cluster. The source is never modified.",
+          program_name) {
+  app.set_version_flag("--version", "conclave-restore " CONCLAVE_VERSION);
+  app.footer(
+      "Examples:\n"
+      "  conclave-restore --from backup.snapshot\n"
+      "  conclave-restore --from s3://backups/production --to-time 10m --data-dir /var/lib/conclave\n"
+      "  conclave-restore --from /mnt/backup --prefix config/ --apply\n"
+      "\n"
+      "Exit codes: 0 success, 1 failed or incomplete, 2 invalid usage.");
   add_source_flags(app, flags);
   add_cluster_flags(app, flags);
   add_part_flags(app, flags);

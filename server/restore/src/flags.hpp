@@ -1,11 +1,11 @@
 #pragma once
 
-#include <CLI/CLI.hpp>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "conclave/command_line/parse.hpp"
 #include "conclave/program/connection.hpp"
 #include "conclave/restore/new_cluster.hpp"
 
@@ -13,7 +13,7 @@ namespace conclave::restore {
 
 inline constexpr const char* program_name = "conclave-restore";
 
-/// The command line of conclave-restore. An empty text is an option that was not given, because empty values are refused.
+/// The options of conclave-restore. An empty string means that the option was not given, because empty values are rejected.
 struct Flags {
   std::string from, endpoint, key_file, to_time;
   std::optional<std::uint64_t> to_revision;
@@ -33,7 +33,14 @@ struct Flags {
   [[nodiscard]] std::optional<TlsOptions> tls() const;
 };
 
-void add_flags(CLI::App& app, Flags& flags);
+struct CommandLine {
+  CommandLine();
+  CommandLine(const CommandLine&) = delete;
+  CommandLine& operator=(const CommandLine&) = delete;
+
+  CLI::App app;
+  Flags flags;
+};
 
 /// Checks what can be checked before the backup is read, which may take long. Errors: invalid_argument.
 [[nodiscard]] Result<void> check_flags(const Flags& flags);

@@ -20,8 +20,7 @@ class LiveKeys {
     while (at_ == page_.size() && rest_) {
       auto page = client_.range({.keys = *rest_});
       if (!page) return fail(page.error());
-      if (page->more && page->next_key.empty())
-        return fail(Errc::internal, "a page of keys does not say where the next one begins");
+      if (page->more && page->next_key.empty()) return fail(Errc::internal, "a paged range response has no next key");
       rest_.reset();
       if (page->more) rest_ = end_.empty() ? Keys::from(page->next_key) : Keys::range(page->next_key, end_);
       page_ = std::move(page->kvs);

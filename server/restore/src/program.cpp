@@ -16,7 +16,6 @@
 #include "conclave/restore/sources.hpp"
 #include "conclave/restore/survivor.hpp"
 #include "flags.hpp"
-#include "summary.hpp"
 
 namespace conclave::restore {
 namespace {
@@ -51,11 +50,11 @@ Result<Source> read_survivor(const Flags& flags, LogSink& log) {
   show_member(survivor->name, to_string(survivor->last.index),
               "this directory, at revision " + to_string(survivor->state.meta.revision));
   for (const OtherMember& other : *others) show_member(other.name, other.index ? to_string(*other.index) : "unknown", other.detail);
-  std::printf("Lost is what the others acknowledged after entry %s.\n", to_string(survivor->last.index).c_str());
+  std::printf("Writes acknowledged after log index %s will be lost.\n", to_string(survivor->last.index).c_str());
   if (auto alone = check_last_resort(*survivor, *others); !alone) return fail(alone.error());
   for (const OtherMember& other : *others)
     if (other.presence == Presence::unknown)
-      survivor->state.warnings.push_back(other.name + " could not be asked, and may have more");
+      survivor->state.warnings.push_back(other.name + " could not be queried and may have a longer log");
   return Source{std::move(survivor->state), Source::Member{survivor->name, survivor->token}};
 }
 
@@ -81,7 +80,7 @@ Result<Source> read_source(const Flags& flags, const backup::Key* key, LogSink& 
   if (code) return fail(Errc::io_error, "cannot read " + flags.from + ": " + code.message());
   const bool is_archive = is_bucket || (is_directory && !is_member);
   if (!is_archive && (flags.to_revision || !flags.to_time.empty()))
-    return fail(Errc::invalid_argument, "only a continuous backup has earlier revisions; " + flags.from + " is none");
+    return fail(Errc::invalid_argument, "--to-revision and --to-time need a continuous backup, and " + flags.from + " is not one");
   if (is_member) return read_survivor(flags, log);
   auto state = is_archive ? read_archive(flags, key) : state_of_copy(flags.from, key, flags.allow_unencrypted);
   if (!state) return fail(state.error());
@@ -107,20 +106,13 @@ int run_restore(const Flags& flags) {
 }
 
 int run_words(const std::vector<std::string>& words) {
-  Flags flags;
-  CLI::App app(
-      "conclave-restore verifies a backup and shows what it holds. With --to or --data-dir it writes the data directories of a "
-      "new\n"
-      "cluster; with --prefix it restores keys in a running one. The source is never changed.",
-      "conclave-restore");
-  app.set_version_flag("--version", "conclave-restore " CONCLAVE_VERSION);
-  add_flags(app, flags);
+  CommandLine line;
   try {
-    command_line::parse(app, words);
+    command_line::parse(line.app, words);
   } catch (const CLI::ParseError& error) {
-    return command_line::answer(app, error);
+    return command_line::answer(line.app, error);
   }
-  return run_restore(flags);
+  return run_restore(line.flags);
 }
 
 }  // namespace

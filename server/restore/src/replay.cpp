@@ -13,12 +13,12 @@ namespace conclave::restore {
 Result<void> Replay::check_copy_name(const backup::CopyPartName& last, const backup::Labels& labels) const {
   const bool same_time = !labels.contains("made") || static_cast<std::int64_t>(backup::number_in(labels, "made")) == last.end->made;
   if (same_time && machine_->applied() == last.index && machine_->revision() == last.end->revision) return {};
-  return reader_.bad_file(text_of(last), {Errc::corruption, "its content does not match its name"});
+  return reader_.bad_file(text_of(last), {Errc::corruption, "the file's content does not match its name"});
 }
 
 Result<void> Replay::load_copy(const backup::CopyPartName& last) {
   if (const auto missing = reader_.files().missing_part(last))
-    return reader_.bad_file(text_of(*missing), {Errc::corruption, "it is missing"});
+    return reader_.bad_file(text_of(*missing), {Errc::corruption, "the file is missing"});
   machine_ = std::make_unique<mvcc::Machine>();
   backup::SealedReader sealed(reader_.reading().key, reader_.reading().allow_unencrypted);
   codec::SnapshotReader rows;
@@ -63,11 +63,12 @@ Result<void> Replay::apply_log() {
     const auto found = apply_segment(*step);
     if (!found) return fail(found.error());
     if (*found) continue;
-    if (std::exchange(gone, text_of(step->name)) == text_of(step->name)) return damaged(gone, {Errc::corruption, "it is missing"});
+    if (std::exchange(gone, text_of(step->name)) == text_of(step->name))
+      return damaged(gone, {Errc::corruption, "the file is missing"});
     // The leader has merged it meanwhile. The state must not end before it all the same.
     if (auto listed = reader_.list(); !listed) return listed;
     cursor = backup::SegmentCursor(reader_.files().segments, machine_->applied());
-    if (!backup::SegmentCursor(cursor).next(machine_->applied())) return damaged(gone, {Errc::corruption, "it is missing"});
+    if (!backup::SegmentCursor(cursor).next(machine_->applied())) return damaged(gone, {Errc::corruption, "the file is missing"});
   }
   return {};
 }
@@ -75,7 +76,7 @@ Result<void> Replay::apply_log() {
 Unexpected Replay::damaged(const std::string& name, const Error& why) const {
   const bool can_stop = (why.code == Errc::corruption || why.code == Errc::wrong_cluster) && !machine_->revision().is_zero();
   const std::string rest =
-      can_stop ? "; what is before it can be restored with --to-revision " + to_string(machine_->revision()) : "";
+      can_stop ? "; the state before this file can be restored with --to-revision " + to_string(machine_->revision()) : "";
   return reader_.bad_file(name, {why.code, why.context + rest});
 }
 
@@ -105,10 +106,10 @@ Result<bool> Replay::apply_segment(const backup::SegmentCursor::Step& step) {
       continue;
     }
     if (entry.id.index != machine_->applied().next())
-      return damaged(name,
-                     {Errc::corruption, "entries from " + to_string(machine_->applied().next()) + " on are missing before it"});
+      return damaged(name, {Errc::corruption,
+                            "log entries from " + to_string(machine_->applied().next()) + " on are missing before this file"});
     if (checksum_ != 0 && previous != 0 && previous != checksum_)
-      return damaged(name, {Errc::corruption, "entry " + to_string(entry.id.index) + " does not follow what stands before it"});
+      return damaged(name, {Errc::corruption, "log entry " + to_string(entry.id.index) + " does not follow the previous entry"});
     if (auto applied = apply(entry, *segment); !applied) return damaged(name, applied.error());
     checksum_ = segment->checksums[i];
   }
@@ -119,7 +120,7 @@ Result<bool> Replay::apply_segment(const backup::SegmentCursor::Step& step) {
 /// history terms never fall, and a member gets another data directory only through a membership entry.
 Result<void> Replay::check_origins(const raft::Entry& entry, const mvcc::Batch& batch) {
   const auto spliced = [&](const std::string& evidence) {
-    return fail(Errc::wrong_cluster, "the backup holds two histories of cluster " + to_string(witness_.history.cluster) +
+    return fail(Errc::wrong_cluster, "the backup contains two histories of cluster " + to_string(witness_.history.cluster) +
                                          ": at entry " + to_string(entry.id.index) + " " + evidence);
   };
   if (entry.id.term < machine_->meta().applied_term)
@@ -131,7 +132,7 @@ Result<void> Replay::check_origins(const raft::Entry& entry, const mvcc::Batch& 
     if (incarnation.is_zero()) continue;
     const Incarnation before = origins_.try_emplace(command.envelope.origin, incarnation).first->second;
     if (before != incarnation)
-      return spliced("a member's data directory " + to_string(before) + " turns into " + to_string(incarnation));
+      return spliced("a member's data directory id changes from " + to_string(before) + " to " + to_string(incarnation));
   }
   return {};
 }

@@ -1,4 +1,4 @@
-#include "summary.hpp"
+#include "actions.hpp"
 
 #include <variant>
 #include <vector>
@@ -6,6 +6,7 @@
 #include "conclave/backup/times.hpp"
 #include "conclave/base/duration_text.hpp"
 #include "conclave/command_line/quantity.hpp"
+#include "conclave/command_line/text.hpp"
 
 namespace conclave::restore {
 namespace {
@@ -32,10 +33,6 @@ Result<Census> take_census(const RestoredState& state) {
   });
   if (!read) return fail(read.error());
   return census;
-}
-
-std::string count_of(std::uint64_t count, const std::string& noun) {
-  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
 }
 
 backup::TimeOfDay time_at(std::int64_t millis) { return backup::TimeOfDay(std::chrono::milliseconds(millis)); }
@@ -85,10 +82,10 @@ Result<std::string> summary_of(const RestoredState& state) {
             to_string(state.span->first_revision) + ") to " + backup::text_of_time(time_at(state.span->last_millis)) + "\n";
   text += "  origin:    cluster " + to_string(state.cluster) + ", timeline " +
           (state.timeline.is_zero() ? "unknown" : to_string(state.timeline)) + "\n";
-  text += "  data:      " + count_of(census->keys, "key") + ", " + count_of(census->leases, "lease") + "\n";
+  text += "  data:      " + terminal::count_text(census->keys, "key") + ", " + terminal::count_text(census->leases, "lease") + "\n";
   text += std::string("  access:    access control is ") + (census->access_control ? "on" : "off") + "; " +
-          count_of(census->users, "user") + ", " + count_of(census->roles, "role") + ", " + count_of(census->quotas, "quota") +
-          "\n";
+          terminal::count_text(census->users, "user") + ", " + terminal::count_text(census->roles, "role") + ", " +
+          terminal::count_text(census->quotas, "quota") + "\n";
   return text + "  settings:  " + settings_line(state.settings) + "\n";
 }
 

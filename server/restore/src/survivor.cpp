@@ -57,9 +57,9 @@ Result<Response<Status>> state_at(Client& link, std::chrono::milliseconds timeou
 void judge_answer(const Status& state, ClusterId cluster, const std::string& address, OtherMember& other) {
   other.presence = state.cluster == cluster && !state.index.is_zero() ? Presence::running : Presence::gone;
   if (other.presence == Presence::running) other.index = state.index;
-  other.detail = state.cluster != cluster ? "is gone: another cluster answers at " + address
-                 : state.index.is_zero()  ? "has no data; it answers at " + address
-                                          : "answers at " + address;
+  other.detail = state.cluster != cluster ? "is gone: another cluster responds at " + address
+                 : state.index.is_zero()  ? "has no data; it responds at " + address
+                                          : "is running at " + address;
 }
 
 Result<void> ask_member(const raft::Member& member, ClusterId cluster, const std::optional<TlsOptions>& tls,
@@ -75,7 +75,7 @@ Result<void> ask_member(const raft::Member& member, ClusterId cluster, const std
       other.detail = "has no data; it is waiting to start at " + member.client_address;
       return {};
     }
-    other.detail = "could not be asked at " + member.client_address + ": " + state.error().context;
+    other.detail = "could not be queried at " + member.client_address + ": " + state.error().context;
     if (!shows_absence(state.error())) return {};
   }
   // The client address may be unknown, outdated or filtered. The peer port answers no client, but a running member turns one away,
@@ -86,11 +86,11 @@ Result<void> ask_member(const raft::Member& member, ClusterId cluster, const std
   const std::string client = member.client_address.empty() ? "" : member.client_address + " or ";
   if (!state && shows_absence(state.error())) {
     other.presence = Presence::gone;
-    other.detail = "does not answer at " + client + member.peer_address;
+    other.detail = "does not respond at " + client + member.peer_address;
   } else if (!state && state.error().code == Errc::not_sent) {
-    other.detail = "could not be asked: " + state.error().context;
+    other.detail = "could not be queried: " + state.error().context;
   } else {
-    other.detail = "could not be asked: something answers at its peer address " + member.peer_address + ", but " +
+    other.detail = "could not be queried: a process responds at its peer address " + member.peer_address + ", but " +
                    (client.empty() ? "its client address is not known" : "not at " + member.client_address);
   }
   return {};
@@ -110,7 +110,8 @@ Result<Survivor> open_survivor(const std::filesystem::path& directory, LogSink& 
   const codec::BatchCodec batches;
   auto member = storage::read_stopped_member(directory, batches, log);
   if (!member) return fail(member.error());
-  if (member->fresh) return fail(Errc::invalid_argument, directory.string() + " is of a member that never held anything");
+  if (member->fresh)
+    return fail(Errc::invalid_argument, directory.string() + " has no data to restore: its member never received any state");
   Survivor survivor;
   survivor.name = member->owner.name;
   survivor.token = member->owner.cluster_token;
@@ -149,19 +150,20 @@ Result<void> check_last_resort(const Survivor& survivor, const std::vector<Other
   const auto voters = own_vote + std::ranges::count(others, true, &OtherMember::votes);
   const auto running = own_vote + voters_that_are(Presence::running);
   if (running > voters / 2)
-    return fail(Errc::permission_denied, "with those that answer, " + survivor.name +
-                                             " is a majority: start it again, and replace the others (conclavectl member replace)");
+    return fail(Errc::permission_denied, "no restore is needed: " + survivor.name +
+                                             " and the running members form a quorum; start it again, and replace the lost members "
+                                             "with 'conclavectl member replace'");
   if (running + voters_that_are(Presence::unknown) > voters / 2) {
     std::string names;
     for (const OtherMember& other : others)
       if (other.votes && other.presence == Presence::unknown) names += (names.empty() ? "" : ", ") + other.name;
-    return fail(Errc::permission_denied, "the cluster may still have a majority, because " + names + " could not be asked: start " +
+    return fail(Errc::permission_denied, "the cluster may still have a quorum, because " + names + " could not be queried: start " +
                                              survivor.name + " again; or pass --cacert, --cert and --key if clients need TLS; or " +
-                                             "stop what answers there, if it has lost its data");
+                                             "stop the process at that address if it has lost its data");
   }
   for (const OtherMember& other : others)
     if (other.index && *other.index > survivor.last.index)
-      return fail(Errc::permission_denied, other.name + " has more: stop it and take its directory");
+      return fail(Errc::permission_denied, other.name + " has a longer log: stop it and restore from its data directory");
   return {};
 }
 

@@ -220,7 +220,7 @@ def second_try(r):
 
 def wrong_moment(r):
     for flags in (("--to-revision", r.model.newest.revision + r.rng.randint(1, 100)), ("--to-time", time_text(r.model.moments[1].time - 3600))):
-        r.expect_restore_refused(r.restore(r.backup, r.all, *flags), "ends at|old enough|begins|covers|no copy", unwritten=r.all)
+        r.expect_restore_refused(r.restore(r.backup, r.all, *flags), "ends at|old enough|begins|covers|no snapshot", unwritten=r.all)
     r.use_new_location()
     warnings = r.restore_all(r.backup, "--to-time", time_text(r.model.newest.time + 3600))
     assert "after the end of the backup" in warnings, f"no warning for a time after the end of the backup: {warnings}"

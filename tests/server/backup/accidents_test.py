@@ -154,7 +154,7 @@ class UndoTest(Accident):
         late = "some/long/prefix/009999"
         code, errors = self.disturbed(self.undo_command(wrong), "restored", lambda _: self.cluster.ctl("put", late, "newer"))
         self.assertEqual(code, 1, errors)
-        self.assertRegex(errors, "was changed meanwhile; only part of the work is done.*16 of .* left; run the same command again")
+        self.assertRegex(errors, "was modified concurrently; only part of the work is done.*16 of .* left; run the same command again")
         self.assertEqual(self.content(late), f"{late}\nnewer\n")
         self.cluster.ctl("del", late)
         self.assertEqual(self.cluster.json("undo", wrong)["keys"], 16)
@@ -186,7 +186,7 @@ class PartTest(Accident):
         self.assertRegex(errors, "only part of the work is done: 128 keys in 1 transaction.*9872 of 10000 keys left")
         code, errors = self.disturbed(self.part_command("some/", "--apply", "--skip-changed"), "put", lambda _: self.cluster.ctl("put", late, "newer"))
         self.assertEqual(code, 0, errors)
-        self.assertIn(f"skipped: '{late}' was changed meanwhile", errors)
+        self.assertIn(f"skipped: '{late}' was modified concurrently", errors)
         self.assertEqual(self.part("some/", "--apply").stdout.splitlines()[1:], [f"put {late}", "Done."])
         self.assert_content(before)
 
@@ -200,7 +200,7 @@ class PartTest(Accident):
             self.cluster.ctl("put", key, "x", "--lease", lease)
         self.cluster.ctl("lease", "revoke", ended)
         self.assertEqual(self.part("k/").stdout.splitlines()[1:],
-                         [f"leave out k/{name}, which hung on a lease" for name in ("alive", "detached", "ended")] + ["put k/attached"])
+                         [f"leave out k/{name}, which was attached to a lease" for name in ("alive", "detached", "ended")] + ["put k/attached"])
         self.assertEqual(self.part("k/", "--with-leases", "--apply").stdout.splitlines()[3:], ["put k/attached", "put k/alive", "Done."])
         self.cluster.ctl("lease", "revoke", alive)
         self.assertEqual(self.content(), "k/attached\nx\nk/detached\nx\n")

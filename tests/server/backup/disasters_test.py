@@ -21,7 +21,7 @@ class DisastersTest(BackupTest):
         survivor = old.folder / "n1"
         refused = self.look(survivor)
         self.assertEqual(refused.returncode, 1, refused.stdout)
-        self.assertIn("majority", refused.stderr)
+        self.assertIn("quorum", refused.stderr)
         # With n1 the one that is left would still be a majority.
         old.kill("n2")
         self.assertIn("start it again", self.look(survivor).stderr)

@@ -58,7 +58,7 @@ class HealthTest(BackupTest):
         cluster.ctl("put", "a", 2)
         await_status(cluster, lambda status: status["warning"], "a warning")
         self.assertLess(time.monotonic() - began, NOTICED_WITHIN)
-        self.assertIn("no copy", await_healthy(cluster)["last_error"])
+        self.assertIn("no snapshot", await_healthy(cluster)["last_error"])
         self.assertEqual(self.restored_revision(place), cluster.revision())
         wait_for("the status shows it", lambda: "backup warning" in cluster.ctl("status").stdout)
 

@@ -35,7 +35,7 @@ class InputTest(BackupTest):
         for words in ("snapshot save copy --key-file ''", "snapshot save ''", "snapshot verify copy --key-file=", "get k --at ''", "get k --rev ''",
                       "log --since ''", "log --until ''", "check ''", "cluster apply ''", "user add ann --password-file ''", "--cacert '' get k",
                       "--user ann --password-file '' get k", "upgrade check --program ''", "lock l --wait '' -- true"):
-            self.assertRegex(self.shell(f"conclavectl {words}", code=2).stderr, "the value is empty|'' is no whole number")
+            self.assertRegex(self.shell(f"conclavectl {words}", code=2).stderr, "the value is empty|invalid value ''")
         self.assertFalse((self.folder / "copy").exists())
 
     def test_a_snapshot_replaces_nothing_but_a_regular_file(self):
@@ -77,7 +77,7 @@ class InputTest(BackupTest):
         for time in ("$(TZ=EST+5 date -Is)", "$(date -Ins)", "$(LC_ALL=C date)", as_logged, "0s"):
             self.assertEqual(self.shell(f'conclavectl get k --at "{time}"').stdout, "k\nx\n")
             self.assertIn(f"revision {revision}.", self.shell(f'conclave-restore --from backup --to-time "{time}"').stdout)
-        self.assertIn("is no time", self.shell(f"conclave-restore --from backup --to-time {revision}", code=2).stderr)
+        self.assertIn("invalid time", self.shell(f"conclave-restore --from backup --to-time {revision}", code=2).stderr)
 
 
 if __name__ == "__main__":

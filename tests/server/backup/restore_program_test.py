@@ -103,18 +103,18 @@ class RestoreProgramTest(BackupTest):
         command = shlex.split(self.run_restore(*flags).stdout.splitlines()[-1])
         self.assertEqual(command, ["conclaved", "--name", "n1", "--data-dir", str(new.folder / "n1"), "--cluster-token", old.token,
                                    "--members", new.member_list()])
-        self.assertIn("is a data directory already", self.run_restore(*flags, code=1).stderr)
+        self.assertIn("is already a data directory", self.run_restore(*flags, code=1).stderr)
         self.assertEqual(new.serve().ctl("get", "k").stdout, "k\nkept\n")
 
     def test_a_member_that_cannot_be_asked_is_not_taken_for_lost(self):
         old, source = self.survivor()
-        self.assertIn(f"does not answer at 127.0.0.1:{old['n2'].client} or 127.0.0.1:{old['n2'].peer}",
+        self.assertIn(f"does not respond at 127.0.0.1:{old['n2'].client} or 127.0.0.1:{old['n2'].peer}",
                       self.run_restore("--from", source).stdout)
 
         def assert_refused():
             refused = self.run_restore("--from", source, "--to", self.folder / "new", code=1)
-            self.assertIn("n2 could not be asked", refused.stderr)
-            self.assertNotIn("does not answer", refused.stdout)
+            self.assertIn("n2 could not be queried", refused.stderr)
+            self.assertNotIn("does not respond", refused.stdout)
             self.assertFalse((self.folder / "new").exists())
 
         with socket.create_server(("127.0.0.1", old["n2"].client)) as listener:  # hangs up, as a port does that wants TLS

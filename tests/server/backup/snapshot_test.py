@@ -65,7 +65,7 @@ class SnapshotTest(BackupTest):
         old.ctl("snapshot", "save", copy)
         before = old.json("get", "k")["header"]["cluster_id"]
         old.kill()
-        self.assertIn("is a data directory already", self.restore(copy, old, code=1).stderr)
+        self.assertIn("is already a data directory", self.restore(copy, old, code=1).stderr)
         shutil.rmtree(old.folder / "n1")
         self.restore(copy, old)  # the same token, names and addresses
         self.assertNotEqual(old.serve().json("get", "k")["header"]["cluster_id"], before)

@@ -56,15 +56,15 @@ TEST_CASE("a time is read as people, date, systemd and the member's log write it
 
 TEST_CASE("a time that is ambiguous or does not exist is refused with the reason") {
   const CentralEurope zone;
-  const auto [text, reason] = GENERATE(table<std::string, std::string>({{"", "is no time"},
-                                                                        {"812", "is no time"},
-                                                                        {"12:30", "is no time"},
-                                                                        {"01/02/2026 12:30", "is no time"},
-                                                                        {"@99999999999999999", "is no time"},
-                                                                        {"2026-03-01T25:00:00Z", "is no time"},
+  const auto [text, reason] = GENERATE(table<std::string, std::string>({{"", "invalid time"},
+                                                                        {"812", "invalid time"},
+                                                                        {"12:30", "invalid time"},
+                                                                        {"01/02/2026 12:30", "invalid time"},
+                                                                        {"@99999999999999999", "invalid time"},
+                                                                        {"2026-03-01T25:00:00Z", "invalid time"},
                                                                         {"26-03-01 12:30", "four digits"},
-                                                                        {"2026-02-30T12:00:00Z", "does not exist"},
-                                                                        {"2026-03-29 02:30", "clocks skip it"},
+                                                                        {"2026-02-30T12:00:00Z", "not a valid date"},
+                                                                        {"2026-03-29 02:30", "because of a clock change"},
                                                                         {"2026-10-25 02:30", "occurs twice"},
                                                                         {"2026-03-01 12:30 PM", "neither UTC nor"},
                                                                         {"2026-03-01 12:30:05 EST", "neither UTC nor"}}));

@@ -172,7 +172,7 @@ TEST_CASE("a file that is gone is missed by its name") {
 TEST_CASE("an empty place is no backup") {
   MemoryArchive archive;
   archive.files["notes.txt"] = "something else";
-  check_mentions(restore::state_of_archive(archive, {}).error().context, {"memory: no backup here"});
+  check_mentions(restore::state_of_archive(archive, {}).error().context, {"memory: no backup found"});
 }
 
 TEST_CASE("a restore tells the time of its state and the span, and warns about a time after the end") {
@@ -202,7 +202,7 @@ TEST_CASE("a time within a gap that the leader recorded gives the state before i
   CHECK(state.millis == 10'000);
   CHECK(state.span.value().first_millis == 20'000);
   REQUIRE(state.warnings.size() == 1);
-  check_mentions(state.warnings[0], {"lies in a gap", "1970-01-01T00:00:20Z"});
+  check_mentions(state.warnings[0], {"is in a gap", "1970-01-01T00:00:20Z"});
 }
 
 TEST_CASE("a restore goes on when the leader merges segments that it has listed") {

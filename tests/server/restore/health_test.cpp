@@ -63,7 +63,7 @@ TEST_CASE("the backup fails, and the lag grows, until the new copy is there") {
   leader.holds_copies = true;
   leader.start().await_healthy();
   std::filesystem::remove(place.path() / text_of(files_in(place.path()).parts.front()));
-  check_mentions(leader.await_failing(), {"there is no copy"});
+  check_mentions(leader.await_failing(), {"the backup has no snapshot"});
   CHECK(leader.await([](const auto& report) { return report.behind > milliseconds(300); }).status.first_millis == 0);
   leader.allow_copies();
   leader.await_healthy();
@@ -97,7 +97,7 @@ TEST_CASE("a place that cannot be written is reported with the reason, until it 
 TEST_CASE("a leader warns if the place is empty or stale although earlier leaders kept the backup") {
   const test::ScratchDir place;
   WrittenLog log(6, 3);
-  std::string expected = "the place was empty";
+  std::string expected = "the backup location was empty";
   SECTION("empty") {}
   SECTION("stale") {
     FakeLeader(log, place.path()).start().await_healthy();

@@ -89,7 +89,7 @@ TEST_CASE("a key that is replaced while a leader ships makes no copies that the 
   leader.start().await_healthy();
   write_key(keys.path() / "key", '2');
   leader.write_segments(2);
-  check_mentions(leader.await_failing(), {"the log is encrypted with the key " + key->name()});
+  check_mentions(leader.await_failing(), {"the backup is encrypted with the key " + key->name()});
   check_newest(log, place.path(), key.get());
 }
 

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "conclave/archive/archive.hpp"
-#include "credentials.hpp"
 #include "http_client.hpp"
 
 /// Reads what S3, STS and credential providers return. Nothing here trusts a body to be what was requested.

@@ -1,8 +1,7 @@
-#include "bucket_archive.hpp"
-
 #include <optional>
 
 #include "bucket_location.hpp"
+#include "conclave/archive/archive.hpp"
 #include "s3_client.hpp"
 
 namespace conclave::archive {

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "aws_responses.hpp"
-#include "child_process.hpp"
+#include "conclave/program/process.hpp"
 #include "url.hpp"
 
 namespace conclave::archive {
@@ -67,6 +67,18 @@ bool is_local_agent(const std::string& host) {
   ::in_addr address{};
   if (::inet_pton(AF_INET, host.c_str(), &address) == 1 && host.starts_with("127.")) return true;
   return host == "localhost" || host == "[::1]" || host == "169.254.170.2" || host == "169.254.170.23" || host == "[fd00:ec2::23]";
+}
+
+/// Runs a credential_process without a shell or input. Errors: shutting_down; io_error with its standard error.
+Result<std::string> output_of(const std::vector<std::string>& command, const std::atomic<bool>* over) {
+  const auto ran = program::run({.command = command, .input = program::null_device},
+                                {.timeout = process_timeout,
+                                 .cancelled = [over] { return over != nullptr && over->load(); },
+                                 .capture_bytes_max = settings_bytes_max});
+  if (!ran && ran.error().code == Errc::cancelled) return fail(Errc::shutting_down);
+  if (!ran) return fail(Errc::io_error, ran.error().code == Errc::too_large ? "wrote too much output" : ran.error().context);
+  if (ran->status == 0) return ran->output;
+  return fail(Errc::io_error, program::describe_exit(ran->status) + (ran->errors.empty() ? "" : ": " + printable(ran->errors)));
 }
 
 }  // namespace
@@ -232,6 +244,30 @@ Result<Credentials> CredentialChain::call_sts(QueryParameters parameters, const 
   if (!response) return from_source(*url, fail(response.error()));
   if (!response->is_success()) return no_credentials(*url + ": " + describe_failure(*response, config_.region()));
   return from_source(*url, parse_sts_credentials(response->body, parameters["Action"]));
+}
+
+Result<Credentials> CredentialCache::get(const AwsConfig& config, HttpClient& http, CredentialChain::Options options) {
+  using Clock = std::chrono::system_clock;
+  const auto is_valid = [](const Credentials& credentials) { return !credentials.expires || Clock::now() < *credentials.expires; };
+  if (current_ && (config.profiles() != profiles_ || !is_valid(*current_))) forget();
+  if (current_ && Clock::now() < refresh_at_) return *current_;
+
+  // The backup waits meanwhile, so an early renewal is not retried.
+  if (current_) options.attempts = 1;
+  auto found = CredentialChain(config, http, options).resolve();
+  if (found && !is_valid(*found))
+    found = fail(Errc::unauthenticated, "the credentials have already expired; check their source and this machine's clock");
+  const auto now = Clock::now();
+  if (found) {
+    current_ = *found;
+    profiles_ = config.profiles();
+    refresh_at_ = Clock::time_point::max();
+    if (found->expires) refresh_at_ = *found->expires - std::min<Clock::duration>(refresh_margin, (*found->expires - now) / 2);
+    return found;
+  }
+  if (!current_ || !is_valid(*current_) || found.error().code == Errc::shutting_down) return found;
+  refresh_at_ = now + std::min<Clock::duration>(refresh_retry_pause, (current_->expires.value_or(now) - now) / 2);
+  return *current_;
 }
 
 }  // namespace conclave::archive

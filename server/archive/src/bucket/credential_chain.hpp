@@ -1,11 +1,12 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
+#include <optional>
 #include <set>
 #include <string>
 
 #include "aws_config.hpp"
-#include "credentials.hpp"
 #include "http_client.hpp"
 
 namespace conclave::archive {
@@ -49,5 +50,19 @@ class CredentialChain {
 [[nodiscard]] Result<std::string> sts_url(const AwsConfig& config, bool custom_s3_endpoint);
 /// The URL that the container's variables name; empty: they are not set.
 [[nodiscard]] Result<std::string> container_credentials_url(const AwsConfig& config);
+
+/// Keeps credentials until they are about to expire, the shared files change or the server rejects them.
+class CredentialCache {
+ public:
+  /// A renewal that fails is no error while the old credentials are valid.
+  [[nodiscard]] Result<Credentials> get(const AwsConfig& config, HttpClient& http, CredentialChain::Options options);
+  /// The next get() searches again.
+  void forget() { current_.reset(); }
+
+ private:
+  std::optional<Credentials> current_;
+  AwsProfiles profiles_;  ///< as they were when current_ was found
+  std::chrono::system_clock::time_point refresh_at_;
+};
 
 }  // namespace conclave::archive

@@ -10,10 +10,17 @@
 
 #include "conclave/base/bytes.hpp"
 #include "conclave/base/result.hpp"
-#include "credentials.hpp"
 #include "limits.hpp"
 
 namespace conclave::archive {
+
+struct Credentials {
+  std::string key_id;
+  std::string secret;
+  std::string session_token;  ///< empty: none
+  std::optional<std::chrono::system_clock::time_point> expires;
+  bool operator==(const Credentials&) const = default;
+};
 
 /// The inputs of AWS Signature Version 4.
 struct Signing {

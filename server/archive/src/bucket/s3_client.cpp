@@ -186,7 +186,7 @@ Result<std::string> S3Client::get(const std::string& key) {
   auto response = send(object_request("GET", key));
   if (!response) return fail(response.error());
   // A 404 alone proves nothing: a missing bucket and a proxy without a route give one too.
-  if (response->status == 404 && error_code_of(*response) == "NoSuchKey") return fail(Errc::key_not_found, "it does not exist");
+  if (response->status == 404 && error_code_of(*response) == "NoSuchKey") return fail(Errc::key_not_found, "no such object");
   if (!response->is_success()) return rejected(*response);
   if (response->status != 200 || response->content_type.starts_with("text/html")) return not_from_s3(*response);
   return std::move(response->body);

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "conclave/archive/archive.hpp"
-#include "credential_cache.hpp"
+#include "credential_chain.hpp"
 #include "http_client.hpp"
 #include "url.hpp"
 

@@ -52,7 +52,7 @@ Result<void> CopyShipment::read() {
   lost_ = true;
   auto piece = member_.copy(offset_);
   if (!piece) return fail(piece.error());
-  if (!*piece) return fail(Errc::no_space, "the member cannot copy its state now");
+  if (!*piece) return fail(Errc::no_space, "the member cannot create a snapshot now; check its free disk space");
   if (offset_ == 0) {
     last_ = (*piece)->last;
     if (auto room = make_room(); !room || done_) return room;

@@ -135,7 +135,8 @@ Result<void> CopyThread::work(const Task& task) {
   if (!target) return fail(target.error());
   if (target->key_name() != task.key)
     return fail(Errc::permission_denied, task.plan.key_file + " has the key " + target->key_name() +
-                                             ", the log is encrypted with the key " + task.key + ": a new key needs a new place");
+                                             ", but the backup is encrypted with the key " + task.key +
+                                             "; a new key needs a new backup location");
   const auto copied = copy(task, *target);
   member_.end_copy();
   return copied;

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "conclave/backup/times.hpp"
 #include "conclave/backup/archive_names.hpp"
+#include "conclave/backup/times.hpp"
 #include "conclave/base/duration_text.hpp"
 
 namespace conclave::shipper {
@@ -42,7 +42,7 @@ void Duty::mark_if_discontinued(const Member::Now& now) {
   if (!shipment_ || now.plan.to == first_.plan.to) return;
   const auto marked = target_.archive->put(std::string(backup::discontinued_name), now.plan.to + "\n");
   if (!marked)
-    warn("the old place could not be marked as discontinued, so do not restore from it by mistake: " + marked.error().context);
+    warn("cannot mark the old backup location as discontinued, so do not restore from it by mistake: " + marked.error().context);
 }
 
 Result<void> Duty::remove_discontinued_mark() {
@@ -61,7 +61,7 @@ void Duty::warn(const std::string& text) {
 Result<void> Duty::warn_if_unexpected(const Survey& survey) {
   if (first_.first_use) return {};
   const std::string advice = "check that " + status_.place + " is mounted and that all members see the same files there";
-  if (survey.empty) warn("the place was empty when this member became leader; unless the backup is new, " + advice);
+  if (survey.empty) warn("the backup location was empty when this member became leader; unless the backup is new, " + advice);
   if (!survey.end) return {};
   const auto stale = is_stale(context_.member, first_, *survey.end);
   if (!stale) return fail(stale.error());
@@ -121,7 +121,7 @@ void Duty::review(const Member::Now& now) {
     valid_round_ = auditor_->check_now();
   }
   if (awaits_copy_ || findings_.round < valid_round_) return;
-  if (findings_.loss != loss_) warn("older moments can no longer be restored: " + (loss_ = findings_.loss));
+  if (findings_.loss != loss_) warn("older revisions can no longer be restored: " + (loss_ = findings_.loss));
   if (findings_.overlong_after > hurried_after_) context_.copies.hurry();
   hurried_after_ = findings_.overlong_after;
   if (findings_.fault.empty()) {
@@ -134,7 +134,7 @@ void Duty::review(const Member::Now& now) {
   if (SteadyClock::now() < next_repair_) return;
   next_repair_ = SteadyClock::now() + repair_pause * (1 << std::min(repairs_++, repair_doublings_max));
   warn("the backup could not be restored (" + fault_ +
-       "), so it gets a new copy; check that the place is mounted and that nothing else changes or deletes files there");
+       "), so a new snapshot is uploaded; check that the location is mounted and that nothing else changes or deletes its files");
   shipment_->restart_chain(now);
   order_copy();
 }
@@ -172,7 +172,7 @@ void Duty::note_problems(const std::optional<Error>& failure) {
   std::optional<Error> problem = failure ? failure : findings_.error;
   const Duration unchecked = SteadyClock::now() - findings_.listed_at - context_.tuning.check_every;
   if (!problem && auditor_ && findings_.listed_at != SteadyTime() && unchecked > unchecked_max)
-    problem = Error{Errc::timeout, status_.place + " has not answered a check for more than " + duration_text(unchecked_max)};
+    problem = Error{Errc::timeout, "listing " + status_.place + " has not finished after " + duration_text(unchecked_max)};
   if (problem) {
     context_.trouble.note(status_.place, *problem);
   } else if (findings_.round != 0) {

@@ -87,7 +87,7 @@ std::uint64_t Inventory::bytes_of_copy(const backup::CopyPartName& last) const {
 Inventory::Chain Inventory::chain(Index shipped) const {
   Chain chain;
   const auto copies = names_.copies();
-  if (copies.empty()) return {"there is no copy of the state"};
+  if (copies.empty()) return {"the backup has no snapshot"};
   chain.copy = copies.back();
   const File& copy = *find(text_of(*chain.copy));
   chain.verified = copy.state == FileState::good;
@@ -116,7 +116,7 @@ void Inventory::follow_log(Index shipped, Chain& chain) const {
     if (step->name.first > reached.next()) chain.fault = entries_missing(reached, step->name.first.prev());
     if (good && step->chained && step->name.first == reached.next() && checksum != 0 && file.previous != 0 &&
         file.previous != checksum)
-      chain.fault = name + " does not continue the segment before it";
+      chain.fault = name + " does not continue the previous log segment";
     if (!chain.fault.empty()) return;
     chain.segments.push_back(step->name);
     chain.log_bytes += file.bytes;

@@ -74,7 +74,7 @@ Result<bool> ReadBack::read_segment() {
   const auto bytes = target_.archive->get(text);
   if (!bytes && bytes.error().code != Errc::key_not_found) return fail(bytes.error());
   segments_.pop_front();
-  if (!bytes) return record(text, text, fail(Errc::corruption, "it is missing"));
+  if (!bytes) return record(text, text, fail(Errc::corruption, "the file is missing"));
   check_history(text, *bytes);
   const auto segment = backup::read_segment(*bytes, target_.key.get());
   if (!segment) return record(text, text, fail(segment.error()));
@@ -93,7 +93,8 @@ Result<void> ReadBack::check_copy_part(ByteView bytes) {
   const auto totals = copy_->rows.finish();
   if (!totals) return fail(totals.error());
   if (totals->index == copy_->last.index && totals->revision == copy_->last.end->revision) return {};
-  return fail(Errc::corruption, "it holds revision " + to_string(totals->revision) + ", which does not match its name");
+  return fail(Errc::corruption,
+              "the snapshot contains revision " + to_string(totals->revision) + ", which does not match its name");
 }
 
 Result<bool> ReadBack::read_copy_part() {
@@ -105,7 +106,7 @@ Result<bool> ReadBack::read_copy_part() {
   const auto bytes = target_.archive->get(part);
   if (!bytes && bytes.error().code != Errc::key_not_found) return fail(bytes.error());
   if (bytes && copy_->part == 0) check_history(part, *bytes);
-  const Result<void> outcome = bytes ? check_copy_part(*bytes) : Result<void>(fail(Errc::corruption, "it is missing"));
+  const Result<void> outcome = bytes ? check_copy_part(*bytes) : Result<void>(fail(Errc::corruption, "the file is missing"));
   if (outcome && copy_->part++ != copy_->last.part) return false;
   const std::string name = text_of(copy_->last);
   copy_.reset();

@@ -4,8 +4,8 @@
 #include <optional>
 
 #include "conclave/backup/copy_check.hpp"
-#include "conflict.hpp"
 #include "inventory.hpp"
+#include "target.hpp"
 
 namespace conclave::shipper {
 

@@ -98,7 +98,7 @@ class Surveyor {
 
   void check_history(const std::string& file, const backup::History& theirs) {
     if (!may_follow(theirs, self_)) refuse(file, theirs);
-    if (theirs.timeline.is_zero() && !predates_timeline()) refuse(file, theirs, "which has had its timeline since it was founded");
+    if (theirs.timeline.is_zero() && !predates_timeline()) refuse(file, theirs, "which has had its timeline since it was created");
     if (newest_.cluster.is_zero() || theirs.timeline > newest_.timeline) newest_ = theirs;
   }
 
@@ -117,7 +117,7 @@ class Surveyor {
     if (!labelled && !proven_) {
       // Only circumstantial evidence is left. A new copy makes sure that the newest state never rests on it.
       if (!predates_timeline()) refuse(newest, newest_);
-      if (names_strangers_ && !names_members_) refuse(newest, newest_, "none of whose data directories appears in that log");
+      if (names_strangers_ && !names_members_) refuse(newest, newest_, "whose members did not write that log");
     }
     survey_.log_continues = log_is_usable_ && survey_.end && (labelled || proven_);
     survey_.needs_copy = !has_copy_ || !survey_.log_continues;
@@ -160,7 +160,7 @@ class Surveyor {
   }
 
   [[nodiscard]] Unexpected unreadable(const std::string& name, const Error& why) const {
-    const char* const advice = why.code == Errc::permission_denied ? "; use that key, or a new place for a new key" : "";
+    const char* const advice = why.code == Errc::permission_denied ? "; use that key, or a new backup location for a new key" : "";
     return fail(why.code, target_.archive->place() + "/" + name + ": " + why.context + advice);
   }
 
@@ -206,7 +206,7 @@ class Surveyor {
       if (!ours) return fail(ours.error());
       if (ours->empty() || ours->front()->id.index != index) break;
       if (!is_same_entry(*ours->front(), **theirs)) {
-        refuse(name, segment.history, "whose log has another entry " + to_string(index));
+        refuse(name, segment.history, "whose log differs at entry " + to_string(index));
         return {};
       }
       if (std::holds_alternative<Bytes>((*theirs)->body)) {

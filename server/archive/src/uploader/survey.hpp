@@ -5,7 +5,6 @@
 #include <string>
 
 #include "conclave/backup/segment.hpp"
-#include "conflict.hpp"
 #include "target.hpp"
 
 namespace conclave::shipper {

@@ -6,8 +6,10 @@
 #include <string>
 
 #include "conclave/archive/archive.hpp"
-#include "conclave/backup/key.hpp"
 #include "conclave/archive/shipper.hpp"
+#include "conclave/backup/history.hpp"
+#include "conclave/backup/key.hpp"
+#include "conclave/base/error.hpp"
 
 namespace conclave::shipper {
 
@@ -39,6 +41,22 @@ class Trouble {
   std::string_view goes_on_;
   bool failing_ = false;
   bool refused_ = false;  // the last line was about another history, which must be logged even if something else failed before
+};
+
+/// Proof that the place holds another history. While `file` exists, this cluster writes and deletes nothing there.
+struct Conflict {
+  std::string file;
+  backup::History theirs;
+  std::string evidence{};  ///< why it is another history, if the identities do not show it
+
+  /// Names both histories and says what to do.
+  [[nodiscard]] Error error(const std::string& place, const backup::History& ours) const {
+    const std::string whose = theirs.cluster.is_zero() ? "cannot be read" : "belongs to " + describe(theirs);
+    return {Errc::wrong_cluster, place + " has the backup of another cluster: " + file + " " + whose + ", and this is " +
+                                     describe(ours) + (evidence.empty() ? "" : " (" + evidence + ")") +
+                                     "; nothing is written there: restore that backup with conclave-restore if you need its "
+                                     "data, or set backup-to to an empty location"};
+  }
 };
 
 }  // namespace conclave::shipper

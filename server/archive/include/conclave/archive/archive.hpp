@@ -49,5 +49,8 @@ class Archive {
 
 /// A directory, which is made when the first file is.
 [[nodiscard]] std::unique_ptr<Archive> in_directory(const std::string& path);
+/// open_archive() for a `place` that starts with s3://. It sends no request.
+[[nodiscard]] Result<std::unique_ptr<Archive>> in_bucket(const std::string& place, const std::string& endpoint,
+                                                         const std::atomic<bool>* over);
 
 }  // namespace conclave::archive
