@@ -3,6 +3,7 @@
 # each call of the C++ client and the recipes.
 set -euo pipefail
 readonly doxygen=$1
+command -v "$doxygen" >/dev/null || { echo "$doxygen is not on PATH: install the Debian package doxygen" >&2; exit 1; }
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 scratch=$(mktemp -d)
 readonly scratch

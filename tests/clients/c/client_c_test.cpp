@@ -66,6 +66,7 @@ TEST_CASE("Python: keys, a lock, a semaphore and an election through ctypes") {
 
 #ifdef CONCLAVE_VALGRIND
 TEST_CASE("C: no memory is lost or misused") {
+  if (!std::filesystem::exists(CONCLAVE_VALGRIND)) FAIL("valgrind is missing: install the Debian package valgrind");
   must_be_clean("c_refusals");
   for (const char* name : {"c_keys", "c_callbacks", "c_watches", "c_leases", "c_locks", "c_elections", "c_queues", "c_barriers",
                            "c_services", "c_forms", "c_access"}) {

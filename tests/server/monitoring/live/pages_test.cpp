@@ -127,7 +127,8 @@ TEST_CASE("metrics tell what a member did") {
 }
 
 TEST_CASE("promtool finds nothing wrong with a page of metrics") {
-  if (run({"/usr/bin/env", "promtool", "--version"}).code != 0) return;  // comes with Debian's prometheus, which nothing else needs
+  if (run({"/usr/bin/env", "promtool", "--version"}).code != 0)
+    FAIL("promtool is not on PATH: install the Debian package prometheus");
   Cluster cluster(1, {"--listen-http", http_address});
   cluster.await_leader();
   const Ran checked = run({"/usr/bin/env", "promtool", "check", "metrics"}, get(cluster, 0, "/metrics").body);
