@@ -83,6 +83,7 @@ def check(conclaved: str, archive: str) -> None:
 
 def main(arguments: list[str]) -> None:
     verb, program, *archives = arguments
+    assert archives, "no archive was given"
     for archive in archives:
         (record if verb == "record" else check)(program, archive)
 

@@ -9,12 +9,11 @@ import pathlib
 import random
 import shutil
 import sys
-import unittest
 
 import reactions
 import rule
 from deployment import Deployment, succeeded
-from harness import TestCase, wait_for
+from harness import TestCase, main, wait_for
 from model import ALL_KEYS, DEFAULT_SETTINGS
 from round import INITIAL_CLUSTER, MEMBERS, Round
 
@@ -171,4 +170,5 @@ class ReleasedTest(TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]])
+    del sys.argv[1]  # OLD_BIN
+    main()

@@ -131,6 +131,7 @@ def main(arguments):
     update = "--update" in arguments
     arguments = [argument for argument in arguments if argument != "--update"]
     files = [pathlib.Path(name) for name in arguments[1:]] or sorted(HERE.glob("*.txt"))
+    assert files, f"no transcripts in {HERE}"
     failures = 0
     for path in files:
         with Cluster(arguments[0], flags=["--cors", "http://page.example"]) as cluster:

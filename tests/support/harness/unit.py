@@ -4,6 +4,7 @@ import sys
 import tempfile
 import unittest
 
+from .checks import skip
 from .processes import G
 
 
@@ -32,6 +33,10 @@ class TestCase(unittest.TestCase):
 
 
 def main() -> None:
-    """Runs the tests of a script whose command line is BIN_DIR [TEST...]."""
+    """Runs the tests of a script whose command line is BIN_DIR [TEST...]. If one is skipped and none fails, ctest shows a skip."""
     TestCase.programs = pathlib.Path(sys.argv[1]).resolve()
-    unittest.main(argv=[sys.argv[0], *sys.argv[2:]])
+    result = unittest.main(argv=[sys.argv[0], *sys.argv[2:]], exit=False).result
+    if not result.wasSuccessful() or result.testsRun == 0:
+        sys.exit(1)
+    if result.skipped:
+        skip("; ".join(reason for _, reason in result.skipped))
