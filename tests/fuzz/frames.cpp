@@ -7,8 +7,7 @@
 
 #include "conclave/codec/batch_codec.hpp"
 #include "conclave/codec/client_codec.hpp"
-#include "conclave/codec/event_encoder.hpp"
-#include "conclave/codec/event_reader.hpp"
+#include "conclave/codec/event_codec.hpp"
 #include "conclave/codec/peer_codec.hpp"
 #include "conclave/mvcc/machine.hpp"
 #include "conclave/protocol/handshake.hpp"

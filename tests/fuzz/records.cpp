@@ -5,7 +5,7 @@
 
 #include "conclave/base/crc32c.hpp"
 #include "conclave/codec/batch_codec.hpp"
-#include "conclave/codec/event_reader.hpp"
+#include "conclave/codec/event_codec.hpp"
 #include "conclave/codec/log_codec.hpp"
 #include "conclave/codec/row_codec.hpp"
 #include "conclave/codec/snapshot_codec.hpp"

@@ -7,7 +7,7 @@
 
 #include "conclave/codec/batch_codec.hpp"
 #include "conclave/codec/client_codec.hpp"
-#include "conclave/codec/event_encoder.hpp"
+#include "conclave/codec/event_codec.hpp"
 #include "conclave/codec/log_codec.hpp"
 #include "conclave/codec/peer_codec.hpp"
 #include "conclave/codec/row_codec.hpp"

@@ -4,10 +4,10 @@
 #include <filesystem>
 
 #include "conclave/archive/archive.hpp"
+#include "conclave/backup/archive_names.hpp"
 #include "conclave/backup/copy_file.hpp"
 #include "conclave/backup/key_file.hpp"
 #include "conclave/backup/times.hpp"
-#include "conclave/backup/archive_names.hpp"
 #include "conclave/restore/archive_source.hpp"
 #include "conclave/restore/new_cluster.hpp"
 #include "conclave/restore/sources.hpp"

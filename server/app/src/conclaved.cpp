@@ -9,9 +9,9 @@
 
 #include "check_data.hpp"
 #include "conclave/app/identity.hpp"
-#include "conclave/app/password_desk.hpp"
+#include "conclave/app/password_worker.hpp"
 #include "conclave/codec/batch_codec.hpp"
-#include "conclave/codec/event_encoder.hpp"
+#include "conclave/codec/event_codec.hpp"
 #include "conclave/monitoring/dashboard.hpp"
 #include "conclave/gateway/gateway.hpp"
 #include "conclave/storage/storage.hpp"
@@ -126,7 +126,7 @@ class Member {
   std::unique_ptr<storage::Storage> storage_;
   std::unique_ptr<transport::Transport> transport_;
   std::unique_ptr<gateway::Gateway> gateway_;  // null: without HTTP
-  std::unique_ptr<PasswordDesk> passwords_;
+  std::unique_ptr<PasswordWorker> passwords_;
   std::unique_ptr<AuditLog> audit_log_;  // null: without one
   std::unique_ptr<AuditTap> audit_;      // likewise
   std::unique_ptr<engine::Engine> engine_;
@@ -162,7 +162,7 @@ Result<void> Member::open(const FirstStart& first) {
     audit_ = std::make_unique<AuditTap>(*audit_log_, *measured);
     measured = audit_.get();
   }
-  passwords_ = std::make_unique<PasswordDesk>([this](engine::Event event) { transport_->post(std::move(event)); });
+  passwords_ = std::make_unique<PasswordWorker>([this](engine::Event event) { transport_->post(std::move(event)); });
   const engine::Ports ports{meter_.around(storage_->log()),
                             storage_->state(),
                             storage_->snapshots(),

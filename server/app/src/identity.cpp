@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "conclave/base/name_hash.hpp"
-#include "conclave/engine/founders.hpp"
+#include "conclave/engine/initial_members.hpp"
 #include "conclave/engine/member_id.hpp"
 
 namespace conclave::app {

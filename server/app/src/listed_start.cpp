@@ -36,8 +36,8 @@ class ListedStart {
   Outcome carry_out(const engine::start::Wait& step);
   Outcome carry_out(const engine::start::Found& step);
   Outcome carry_out(const engine::start::Join& step);
-  Outcome carry_out(const engine::start::RequestPlace& step);
-  [[nodiscard]] Result<void> request_place(const engine::start::RequestPlace& step);
+  Outcome carry_out(const engine::start::RequestAdmission& step);
+  [[nodiscard]] Result<void> request_admission(const engine::start::RequestAdmission& step);
   void announce(const std::string& reason);
   Outcome retry_later(const std::string& reason);
 
@@ -124,11 +124,11 @@ ListedStart::Outcome ListedStart::carry_out(const engine::start::Join& step) {
   return FirstStart{incarnation_, step.bootstrap};
 }
 
-ListedStart::Outcome ListedStart::carry_out(const engine::start::RequestPlace& step) {
+ListedStart::Outcome ListedStart::carry_out(const engine::start::RequestAdmission& step) {
   options_.standby = options_.standby || step.standby;  // kept in case the removal succeeds and the addition does not
   announce("asking cluster " + to_string(step.cluster) + (step.replace ? " to replace the lost data directory of " : " to add ") +
            options_.name);
-  const auto done = request_place(step);
+  const auto done = request_admission(step);
   if (done) {
     std::this_thread::sleep_for(round_pause_min);
     return std::nullopt;
@@ -146,7 +146,7 @@ ListedStart::Outcome ListedStart::carry_out(const engine::start::RequestPlace& s
                      by_hand + "`");
 }
 
-Result<void> ListedStart::request_place(const engine::start::RequestPlace& step) {
+Result<void> ListedStart::request_admission(const engine::start::RequestAdmission& step) {
   auto client = join_client(options_, step.endpoints);
   if (!client) return fail(client.error());
   const auto status = client->status();  // from here on the client stays with the cluster that answered

@@ -1,4 +1,4 @@
-#include "conclave/app/password_desk.hpp"
+#include "conclave/app/password_worker.hpp"
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
@@ -88,13 +88,13 @@ bool is_password_of(const std::string& verifier, const std::string& password) {
   return false;
 }
 
-PasswordDesk::PasswordDesk(std::function<void(engine::Event)> deliver)
+PasswordWorker::PasswordWorker(std::function<void(engine::Event)> deliver)
     : deliver_(std::move(deliver)),
       queue_(std::make_unique<PasswordQueue>()),
       secret_(random_bytes(hash_bytes)),
       thread_([this] { run(); }) {}
 
-PasswordDesk::~PasswordDesk() {
+PasswordWorker::~PasswordWorker() {
   {
     const std::lock_guard lock(mutex_);
     stopped_ = true;
@@ -103,7 +103,7 @@ PasswordDesk::~PasswordDesk() {
   thread_.join();
 }
 
-void PasswordDesk::check(std::uint64_t token, engine::PasswordCheck login) {
+void PasswordWorker::check(std::uint64_t token, engine::PasswordCheck login) {
   // Only the last part can have any length, so different logins cannot give the same text.
   std::string fingerprint = sign(secret_, sign(secret_, login.user) + sign(secret_, login.verifier) + login.password);
   const Instant now(std::chrono::steady_clock::now().time_since_epoch());
@@ -114,7 +114,7 @@ void PasswordDesk::check(std::uint64_t token, engine::PasswordCheck login) {
   deliver(std::move(answers));
 }
 
-void PasswordDesk::make(std::uint64_t token, std::string password) {
+void PasswordWorker::make(std::uint64_t token, std::string password) {
   std::unique_lock lock(mutex_);
   auto answers = queue_->add_make(token, std::move(password));
   lock.unlock();
@@ -122,11 +122,11 @@ void PasswordDesk::make(std::uint64_t token, std::string password) {
   deliver(std::move(answers));
 }
 
-void PasswordDesk::deliver(std::vector<engine::PasswordDone> answers) const {
+void PasswordWorker::deliver(std::vector<engine::PasswordDone> answers) const {
   for (engine::PasswordDone& answer : answers) deliver_(std::move(answer));
 }
 
-void PasswordDesk::run() {
+void PasswordWorker::run() {
   ::pthread_setname_np(::pthread_self(), "passwords");
   std::unique_lock lock(mutex_);
   while (true) {
@@ -144,7 +144,7 @@ void PasswordDesk::run() {
   }
 }
 
-std::string PasswordDesk::sign(ByteView key, ByteView text) const {
+std::string PasswordWorker::sign(ByteView key, ByteView text) const {
   Hash code{};
   unsigned length = 0;
   HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), reinterpret_cast<const unsigned char*>(text.data()), text.size(),

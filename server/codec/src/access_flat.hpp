@@ -11,7 +11,7 @@ namespace conclave::codec {
 
 class OpReader;
 
-/// The rules of access control in FlatBuffers: the same tables on disk and in answers, where verifiers are left out.
+/// The rules of access control in FlatBuffers: the same tables on disk and in responses, where verifiers are left out.
 [[nodiscard]] flatbuffers::Offset<wire::AccessUser> write_user(Builder& builder, const mvcc::UserRow& user, bool has_password);
 [[nodiscard]] flatbuffers::Offset<wire::AccessRole> write_role(Builder& builder, const mvcc::RoleRow& role);
 [[nodiscard]] flatbuffers::Offset<wire::AccessQuota> write_quota(Builder& builder, const mvcc::QuotaRow& quota);
@@ -21,7 +21,7 @@ class OpReader;
 
 [[nodiscard]] flatbuffers::Offset<wire::AccessChange> write_access_change(Builder& builder, const mvcc::AccessChange& change);
 [[nodiscard]] Result<mvcc::AccessChange> read_access_change(const wire::AccessChange& wire, OpReader& reader);
-/// As a client asks for it, with the password.
+/// The change as a client requests it, with the password.
 [[nodiscard]] Result<engine::AccessRequest> read_access_request(const wire::AccessChange& wire, OpReader& reader);
 
 }  // namespace conclave::codec

@@ -1,7 +1,8 @@
-#include "conclave/codec/command_encoder.hpp"
+#include "conclave/codec/command_codec.hpp"
 
 #include <variant>
 
+#include "command_reader.hpp"
 #include "conclave/base/assert.hpp"
 #include "conclave/protocol/op_writer.hpp"
 #include "flat.hpp"
@@ -36,6 +37,13 @@ Bytes encode_command(const mvcc::CommandBody& body) {
   const auto [kind, offset] = std::visit(writer, body);
   builder.Finish(wire::CreateWriteRequest(builder, 0, 0, 0, 0, kind, offset));
   return Bytes::copy_of(view_of(builder));  // readers need it at a multiple of 8, where a built buffer need not stand
+}
+
+Result<mvcc::CommandBody> decode_command(const Bytes& request, Arena& arena, const mvcc::Limits& limits) {
+  const auto read = read_command(request.view(), arena, limits);
+  if (!read) return fail(read.error());
+  if (read->internal) return fail(Errc::permission_denied, "a request that only members make");
+  return read->command.body;
 }
 
 }  // namespace conclave::codec

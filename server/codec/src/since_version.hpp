@@ -7,10 +7,10 @@
 #include "conclave/base/ids.hpp"
 #include "conclave/protocol/client_generated.h"
 
-/// Which machine version brought what, of all that a WriteRequest can hold. The bytes of a request go into the log as they are, and
+/// The machine version that introduced each part of a WriteRequest. The bytes of a request go into the log as they are, and
 /// a member of an older version refuses what it does not know. So a member keeps out of the log what is newer than the version in
-/// force, and whoever appends a field, a kind or an enumerator to what a WriteRequest holds adds a line here. What has no line has
-/// been there since version 1.
+/// force, and whoever appends a field, a kind or an enumerator to what a WriteRequest holds adds a line here. A part without a line
+/// exists since version 1.
 namespace conclave::codec {
 
 template <class What>

@@ -19,24 +19,25 @@ bool needs_password(const AccessRequest& change) {
 
 // --- Logins ---
 
-/// A member may not have heard yet of a user or a new password: before it refuses, it looks at the newest state.
+/// A member may not have applied a new user or password yet, so it makes a linearizable read before it rejects a login.
 void Accounts::login(ConnectionId connection, RequestId request, LoginRequest login) {
   if (!login.token.empty()) return login_by_token(connection, request, std::move(login.token));
-  if (login.user.empty()) return introduce(connection, request);
-  // Where there never was a rule, a password needs no leader to count for nothing.
-  if (context_.machine->access().revision == 0 && !context_.core.leader()) return let_in(connection, request, login.user);
+  if (login.user.empty()) return reply_current_user(connection, request);
+  // If access control was never configured, the password is ignored even without a leader.
+  if (context_.machine->access().revision == 0 && !context_.core.leader())
+    return accept_unverified(connection, request, login.user);
   reads_.ask_then(connection, request, {},
                   [this, connection, request, login = std::move(login)] { check_password(connection, request, login); });
 }
 
-/// While access control is off nobody is turned away, and nobody has to prove anything to get to the own home.
-void Accounts::let_in(ConnectionId connection, RequestId request, const std::string& name) {
+/// While access control is off every login succeeds, and gets the user's namespace without proof.
+void Accounts::accept_unverified(ConnectionId connection, RequestId request, const std::string& name) {
   const mvcc::UserRow* user = context_.machine->user(name);
   context_.reply(connection, request, LoggedIn{name, {}, user == nullptr ? std::string() : user->home, false});
 }
 
-/// As far as this member's state goes: what needs no leader goes on without one.
-void Accounts::introduce(ConnectionId connection, RequestId request) {
+/// Uses only this member's state, so that requests which need no leader work without one.
+void Accounts::reply_current_user(ConnectionId connection, RequestId request) {
   const Identity& client = context_.clients.at(connection);
   const mvcc::Machine& machine = *context_.machine;
   if (const auto known = machine.permits(client.caller()); !known)
@@ -49,7 +50,7 @@ void Accounts::introduce(ConnectionId connection, RequestId request) {
 void Accounts::login_by_token(ConnectionId connection, RequestId request, std::string token) {
   auto identity = tokens_.verify(token);
   const bool may_be_stale = tokens_.issues_legacy() && tokens_.legacy_may_be_over();
-  if (identity && !may_be_stale) return welcome(connection, request, std::move(*identity), std::move(token));
+  if (identity && !may_be_stale) return accept_login(connection, request, std::move(*identity), std::move(token));
   reads_.ask_then(connection, request, {}, [this, connection, request, token = std::move(token)] {
     with_timeline(connection, request, [this, connection, request, token] { decide_token(connection, request, token); });
   });
@@ -57,11 +58,11 @@ void Accounts::login_by_token(ConnectionId connection, RequestId request, std::s
 
 void Accounts::decide_token(ConnectionId connection, RequestId request, const std::string& token) {
   auto identity = tokens_.verify(token);
-  if (identity) return welcome(connection, request, std::move(*identity), token);
+  if (identity) return accept_login(connection, request, std::move(*identity), token);
   if (context_.machine->access().enabled)
     return context_.refuse(connection, request, identity.error().code, identity.error().context);
   const auto said = read_token(token);
-  let_in(connection, request, said ? said->user : std::string());
+  accept_unverified(connection, request, said ? said->user : std::string());
 }
 
 void Accounts::with_timeline(ConnectionId connection, RequestId request, std::function<void()> then) {
@@ -96,14 +97,14 @@ void Accounts::tick(const WatchFeed& watches) {
 
 void Accounts::check_password(ConnectionId connection, RequestId request, const LoginRequest& login) {
   const mvcc::UserRow* user = context_.machine->user(login.user);
-  if (user == nullptr && !context_.machine->access().enabled) return let_in(connection, request, login.user);
+  if (user == nullptr && !context_.machine->access().enabled) return accept_unverified(connection, request, login.user);
   const auto client = context_.clients.find(connection);
   const bool shown_by_certificate = login.password.empty() && client != context_.clients.end() &&
                                     client->second.user == login.user &&
                                     client->second.credential == mvcc::credential_of_certificate;
-  if (user != nullptr && shown_by_certificate)  // it asks for its home
+  if (user != nullptr && shown_by_certificate)  // the client only wants its namespace
     return context_.reply(connection, request, LoggedIn{user->name, {}, user->home, context_.machine->access().enabled});
-  // A user that is not there takes as long as a wrong password, so that nobody finds out who is.
+  // An unknown user takes as long as a wrong password, so that timing does not reveal which users exist.
   Waiting waiting{connection, request, login.user, user == nullptr ? 0 : user->credential, {}, true};
   context_.ports.passwords.check(
       await_password(std::move(waiting)),
@@ -115,7 +116,7 @@ std::uint64_t Accounts::await_password(Waiting waiting) {
   return next_ticket_++;
 }
 
-void Accounts::welcome(ConnectionId connection, RequestId request, Identity identity, std::string token) {
+void Accounts::accept_login(ConnectionId connection, RequestId request, Identity identity, std::string token) {
   const auto client = context_.clients.find(connection);
   if (client == context_.clients.end()) return;
   client->second = std::move(identity);
@@ -140,11 +141,11 @@ void Accounts::on_password_done(PasswordDone& done) {
 
 void Accounts::finish_password_login(const Waiting& waiting, bool is_right) {
   const mvcc::UserRow* user = context_.machine->user(waiting.user);
-  if (!is_right && !context_.machine->access().enabled) return let_in(waiting.connection, waiting.request, waiting.user);
+  if (!is_right && !context_.machine->access().enabled) return accept_unverified(waiting.connection, waiting.request, waiting.user);
   if (!is_right || user == nullptr || user->credential != waiting.credential)
     return context_.refuse(waiting.connection, waiting.request, Errc::unauthenticated,
                            std::string(mvcc::access_text::login_failed));
-  welcome(waiting.connection, waiting.request, {user->name, user->credential}, tokens_.issue(*user));
+  accept_login(waiting.connection, waiting.request, {user->name, user->credential}, tokens_.issue(*user));
 }
 
 Result<void> Accounts::admit(ConnectionId connection) {
@@ -164,7 +165,7 @@ void Accounts::change(ConnectionId connection, RequestId request, AccessRequest 
   if (const auto why = context_.too_new(access_since)) return context_.refuse(connection, request, Errc::unsupported, *why);
   if (!needs_password(change)) return submit(connection, request, change, {});
   if (change.password.empty()) return context_.refuse(connection, request, Errc::invalid_argument, "a password is missing");
-  // The state machine decides it. This keeps those from working who may not change anything.
+  // The state machine decides. This early check keeps unauthorized users from having passwords hashed.
   const auto may = context_.machine->permits_all(context_.clients.at(connection).caller(), "change who may do what");
   if (!may) return context_.refuse(connection, request, may.error().code, may.error().context);
   std::string password = std::exchange(change.password, {});

@@ -16,8 +16,7 @@
 
 namespace conclave::engine {
 
-/// Logins, and changes of the rules of access control: whatever has to do with passwords. Whether somebody may do what a request
-/// asks for is decided by the state machine alone.
+/// Handles logins and changes to access control, which may need a password hashed. Only the state machine authorizes requests.
 class Accounts {
  public:
   Accounts(Context& context, Proposals& proposals, Reads& reads, const LeaseKeeper& leases)
@@ -32,8 +31,8 @@ class Accounts {
   void change(ConnectionId connection, RequestId request, AccessRequest change);
   void on_password_done(PasswordDone& done);
 
-  /// While access control is on. Errors: unauthenticated where the login was by a token whose time is up, overloaded where the user
-  /// has asked more than the rules allow in this second.
+  /// Checks a request while access control is on. Errors: unauthenticated if the connection's token has expired, overloaded if the
+  /// user has exceeded the rate limit in this second.
   [[nodiscard]] Result<void> admit(ConnectionId connection);
 
  private:
@@ -45,7 +44,7 @@ class Accounts {
     AccessRequest change{};
     bool is_login = false;
   };
-  /// Requests of a user in the second that began then.
+  /// Counts a user's requests in one second.
   struct Second {
     Instant began{};
     std::uint64_t requests = 0;
@@ -60,17 +59,17 @@ class Accounts {
   };
 
   void login_by_token(ConnectionId connection, RequestId request, std::string token);
-  /// On a state that reflects everything before the request.
+  /// Requires a state that has every write from before the request.
   void decide_token(ConnectionId connection, RequestId request, const std::string& token);
   void finish_password_login(const Waiting& waiting, bool is_right);
   /// Calls `then` as soon as tokens can be issued and verified, which is usually at once.
   void with_timeline(ConnectionId connection, RequestId request, std::function<void()> then);
   void resume_held();
-  void let_in(ConnectionId connection, RequestId request, const std::string& name);
-  /// Tells whose the connection is already, by a certificate or an earlier login.
-  void introduce(ConnectionId connection, RequestId request);
+  void accept_unverified(ConnectionId connection, RequestId request, const std::string& name);
+  /// Replies with the user that the connection already has from a certificate or an earlier login.
+  void reply_current_user(ConnectionId connection, RequestId request);
   void check_password(ConnectionId connection, RequestId request, const LoginRequest& login);
-  void welcome(ConnectionId connection, RequestId request, Identity identity, std::string token);
+  void accept_login(ConnectionId connection, RequestId request, Identity identity, std::string token);
   void submit(ConnectionId connection, RequestId request, const AccessRequest& change, const std::string& verifier);
   /// Returns the ticket by which the password port answers.
   [[nodiscard]] std::uint64_t await_password(Waiting waiting);

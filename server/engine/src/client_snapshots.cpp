@@ -1,4 +1,4 @@
-#include "copies.hpp"
+#include "client_snapshots.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -6,124 +6,125 @@
 namespace conclave::engine {
 namespace {
 
-/// Each takes as much room on the disk as the state.
-constexpr std::size_t copies_max = 4;
-/// A piece holds up the loop for as long as it takes to copy it.
-constexpr std::size_t piece_bytes = std::size_t{256} << 10;
+/// Each download takes as much disk space as the state.
+constexpr std::size_t downloads_max = 4;
+/// Copying a chunk blocks the loop.
+constexpr std::size_t chunk_bytes = std::size_t{256} << 10;
 constexpr Duration unused_max = seconds(60);
-/// The store makes no image of a state that is not on the disk yet, and none where there is no room.
-constexpr Duration next_try = milliseconds(100);
-constexpr Duration patience = seconds(10);
+/// The store makes no image of a state that is not on the disk yet, and none without free space.
+constexpr Duration retry_pause = milliseconds(100);
+constexpr Duration image_timeout = seconds(10);
 
 }  // namespace
 
-void Copies::ask(ConnectionId connection, RequestId request, const CopyRequest& wanted) {
+void ClientSnapshots::ask(ConnectionId connection, RequestId request, const CopyRequest& wanted) {
   const MemberId name(wanted.copy);
   const auto& members = context_.core.membership().members;
   const bool is_member = name == context_.config.self || std::ranges::count(members, name, &raft::Member::id) != 0;
   if (is_member) return context_.refuse(connection, request, Errc::invalid_argument, "this number is a member's");
-  auto known = copies_.find(name);
-  if (known == copies_.end()) {
+  auto known = downloads_.find(name);
+  if (known == downloads_.end()) {
     if (wanted.offset != 0)
       return context_.refuse(connection, request, Errc::cancelled, "there is no such copy any more: begin again");
-    if (copies_.size() >= copies_max)
+    if (downloads_.size() >= downloads_max)
       return context_.refuse(connection, request, Errc::overloaded, "too many copies are being read");
-    known = copies_.emplace(name, Copy{}).first;
+    known = downloads_.emplace(name, Download{}).first;
     known->second.revision = wanted.revision;
     known->second.began = context_.now;
   }
-  Copy& copy = known->second;
-  if (copy.asker) refuse(copy, Errc::cancelled, "the copy was asked for again");
-  copy.asker = Asker{connection, request};
-  copy.offset = wanted.offset;
-  copy.used = context_.now;
-  if (copy.meta && copy.offset >= copy.meta->total_bytes) {
-    context_.reply(connection, request, CopyPiece{copy.meta->last, copy.meta->total_bytes, copy.offset, {}});
-    copy.asker.reset();
-    if (!copy.reading) end(known);  // else its piece would be taken for a peer's
+  Download& download = known->second;
+  if (download.requester) refuse(download, Errc::cancelled, "the copy was asked for again");
+  download.requester = Requester{connection, request};
+  download.offset = wanted.offset;
+  download.used = context_.now;
+  if (download.meta && download.offset >= download.meta->total_bytes) {
+    context_.reply(connection, request, CopyPiece{download.meta->last, download.meta->total_bytes, download.offset, {}});
+    download.requester.reset();
+    if (!download.reading) end(known);  // else its chunk would be taken for a peer's
     return;
   }
-  if (copy.reading) return;
-  if (copy.meta) return read(name, copy);
-  begin(name, copy);
+  if (download.reading) return;
+  if (download.meta) return read(name, download);
+  begin(name, download);
 }
 
-/// An image of what the machine holds now: everything that was acknowledged before is in it.
-void Copies::begin(MemberId name, Copy& copy) {
-  copy.try_at = context_.now + next_try;
-  if (copy.at_least.is_zero() && context_.machine->revision() >= copy.revision) copy.at_least = context_.machine->applied();
-  if (!copy.at_least.is_zero()) read(name, copy);
+/// Requests an image of the current state, so that it has every write acknowledged before.
+void ClientSnapshots::begin(MemberId name, Download& download) {
+  download.try_at = context_.now + retry_pause;
+  if (download.at_least.is_zero() && context_.machine->revision() >= download.revision)
+    download.at_least = context_.machine->applied();
+  if (!download.at_least.is_zero()) read(name, download);
 }
 
-void Copies::read(MemberId name, Copy& copy) {
-  copy.reading = true;
-  context_.ports.snapshots.read({name, copy.meta, copy.at_least, copy.offset, piece_bytes});
+void ClientSnapshots::read(MemberId name, Download& download) {
+  download.reading = true;
+  context_.ports.snapshots.read({name, download.meta, download.at_least, download.offset, chunk_bytes});
 }
 
-bool Copies::on_chunk_read(SnapshotChunkRead& read) {
-  const auto known = copies_.find(read.peer);
-  if (known == copies_.end()) return false;
-  Copy& copy = known->second;
-  copy.reading = false;
+bool ClientSnapshots::on_chunk_read(SnapshotChunkRead& read) {
+  const auto known = downloads_.find(read.peer);
+  if (known == downloads_.end()) return false;
+  Download& download = known->second;
+  download.reading = false;
   if (!read.chunk) {
-    if (!copy.meta) return true;  // tick() tries again
-    refuse(copy, Errc::cancelled, "there is no such copy any more: begin again");
+    if (!download.meta) return true;  // tick() tries again
+    refuse(download, Errc::cancelled, "there is no such copy any more: begin again");
     end(known);
     return true;
   }
-  copy.meta = std::move(read.chunk->meta);
-  if (!copy.asker) return true;
-  if (read.chunk->offset != copy.offset) {  // it was asked again meanwhile
-    this->read(known->first, copy);
+  download.meta = std::move(read.chunk->meta);
+  if (!download.requester) return true;
+  if (read.chunk->offset != download.offset) {  // the client has requested another offset meanwhile
+    this->read(known->first, download);
     return true;
   }
-  const Asker asker = *std::exchange(copy.asker, std::nullopt);
-  copy.used = context_.now;
-  context_.reply(asker.connection, asker.request,
-                 CopyPiece{copy.meta->last, copy.meta->total_bytes, copy.offset, std::move(read.chunk->bytes), context_.timeline.id,
-                           copy.meta->membership.settings});
+  const Requester requester = *std::exchange(download.requester, std::nullopt);
+  download.used = context_.now;
+  context_.reply(requester.connection, requester.request,
+                 CopyPiece{download.meta->last, download.meta->total_bytes, download.offset, std::move(read.chunk->bytes),
+                           context_.timeline.id, download.meta->membership.settings});
   return true;
 }
 
-void Copies::tick() {
-  for (auto next = copies_.begin(); next != copies_.end();) {
+void ClientSnapshots::tick() {
+  for (auto next = downloads_.begin(); next != downloads_.end();) {
     const auto known = next++;
-    Copy& copy = known->second;
-    if (copy.reading) continue;
-    if (context_.now - copy.used >= unused_max) {
+    Download& download = known->second;
+    if (download.reading) continue;
+    if (context_.now - download.used >= unused_max) {
       end(known);
-    } else if (!copy.meta && context_.now - copy.began >= patience) {
-      refuse(copy, copy.at_least.is_zero() ? Errc::future_revision : Errc::no_space,
-             copy.at_least.is_zero() ? "this member has not reached the revision"
-                                     : "the copy could not be made; the member's log says why");
+    } else if (!download.meta && context_.now - download.began >= image_timeout) {
+      refuse(download, download.at_least.is_zero() ? Errc::future_revision : Errc::no_space,
+             download.at_least.is_zero() ? "this member has not reached the revision"
+                                         : "the copy could not be made; the member's log says why");
       end(known);
-    } else if (!copy.meta && context_.now >= copy.try_at) {
-      begin(known->first, copy);
+    } else if (!download.meta && context_.now >= download.try_at) {
+      begin(known->first, download);
     }
   }
 }
 
-void Copies::on_connection_closed(ConnectionId connection) {
-  for (auto& [name, copy] : copies_)
-    if (copy.asker && copy.asker->connection == connection) copy.asker.reset();
+void ClientSnapshots::on_connection_closed(ConnectionId connection) {
+  for (auto& [name, download] : downloads_)
+    if (download.requester && download.requester->connection == connection) download.requester.reset();
   std::erase_if(times_, [&](const auto& asked) { return asked.second.connection == connection; });
 }
 
-void Copies::refuse(const Copy& copy, Errc code, const char* why) const {
-  if (copy.asker) context_.refuse(copy.asker->connection, copy.asker->request, code, why);
+void ClientSnapshots::refuse(const Download& download, Errc code, const char* why) const {
+  if (download.requester) context_.refuse(download.requester->connection, download.requester->request, code, why);
 }
 
-void Copies::end(std::map<MemberId, Copy>::iterator copy) {
-  context_.ports.snapshots.release(copy->first);
-  copies_.erase(copy);
+void ClientSnapshots::end(std::map<MemberId, Download>::iterator download) {
+  context_.ports.snapshots.release(download->first);
+  downloads_.erase(download);
 }
 
-void Copies::ask_times(ConnectionId connection, RequestId request, Revision from) {
+void ClientSnapshots::ask_times(ConnectionId connection, RequestId request, Revision from) {
   times_[next_token_] = {connection, request};
   context_.ports.state.read_times(next_token_++, from);
 }
 
-void Copies::on_times(TimesRead& read) {
+void ClientSnapshots::on_times(TimesRead& read) {
   const auto asked = times_.find(read.token);
   if (asked == times_.end()) return;
   context_.reply(asked->second.connection, asked->second.request, TimesReply{std::move(read.rows), read.more});

@@ -9,33 +9,32 @@
 
 namespace conclave::engine {
 
-/// What clients ask of the stores and not of the machine: copies of the whole state, piece by piece, and when revisions came.
+/// Serves the client requests that storage answers instead of the state machine: snapshots in chunks, and the times of revisions.
 ///
-/// A copy is an image of the snapshot store, as a peer that is far behind gets it; the client's number for the copy stands in for
-/// the peer's. It outlives the connection, so that a client whose link broke goes on where it was, and goes when it was read, or
-/// when nobody has asked for it for a minute.
-class Copies {
+/// A client downloads the same image as a peer that is far behind; the id that it chooses stands in for the peer's. A download
+/// outlives its connection, so that the client can resume it. It ends when it is complete or has been idle for a minute.
+class ClientSnapshots {
  public:
-  explicit Copies(Context& context) : context_(context) {}
+  explicit ClientSnapshots(Context& context) : context_(context) {}
 
   void ask(ConnectionId connection, RequestId request, const CopyRequest& wanted);
   void ask_times(ConnectionId connection, RequestId request, Revision from);
-  /// False: it is for a peer.
+  /// Returns false if the chunk is for a peer.
   [[nodiscard]] bool on_chunk_read(SnapshotChunkRead& read);
   void on_times(TimesRead& read);
   void on_connection_closed(ConnectionId connection);
   void tick();
 
  private:
-  struct Asker {
+  struct Requester {
     ConnectionId connection;
     RequestId request;
   };
-  struct Copy {
-    std::optional<raft::SnapshotMeta> meta;  ///< none until the first piece was read
-    std::optional<Asker> asker;
-    std::uint64_t offset = 0;  ///< of what the asker wants
-    Revision revision;         ///< the least one, and where it stands
+  struct Download {
+    std::optional<raft::SnapshotMeta> meta;  ///< none until the first chunk was read
+    std::optional<Requester> requester;
+    std::uint64_t offset = 0;  ///< of the requested chunk
+    Revision revision;         ///< the snapshot must include this revision
     Index at_least;            ///< zero until the machine has reached it
     bool reading = false;
     Instant began;
@@ -43,14 +42,14 @@ class Copies {
     Instant try_at;
   };
 
-  void begin(MemberId name, Copy& copy);
-  void read(MemberId name, Copy& copy);
-  void refuse(const Copy& copy, Errc code, const char* why) const;
-  void end(std::map<MemberId, Copy>::iterator copy);
+  void begin(MemberId name, Download& download);
+  void read(MemberId name, Download& download);
+  void refuse(const Download& download, Errc code, const char* why) const;
+  void end(std::map<MemberId, Download>::iterator download);
 
   Context& context_;
-  std::map<MemberId, Copy> copies_;
-  std::map<std::uint64_t, Asker> times_;
+  std::map<MemberId, Download> downloads_;
+  std::map<std::uint64_t, Requester> times_;
   std::uint64_t next_token_ = 1;
 };
 

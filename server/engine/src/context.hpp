@@ -12,9 +12,23 @@
 #include "conclave/engine/status.hpp"
 #include "conclave/mvcc/machine.hpp"
 #include "conclave/raft/core.hpp"
-#include "identity.hpp"
 
 namespace conclave::engine {
+
+/// The user that the requests of a connection run as.
+struct Identity {
+  enum class Proof : std::uint8_t { other, legacy_token, token };
+
+  std::string user;
+  std::uint64_t credential = mvcc::credential_of_certificate;  ///< as in mvcc::Caller
+  ClusterTime until = ClusterTime::max();                      ///< a login by token ends with the token; may lag behind renewals
+  ClusterTime signed_until{};                                  ///< as the token states it
+  Proof proof = Proof::other;
+
+  [[nodiscard]] mvcc::Caller caller() const { return {user, credential}; }
+  /// Commands that this member makes by itself.
+  [[nodiscard]] static Identity of_member() { return {{}, mvcc::credential_of_member}; }
+};
 
 /// How many watches a quota lets this member have under its prefix.
 struct WatchQuota {

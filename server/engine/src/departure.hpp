@@ -9,27 +9,27 @@
 
 namespace conclave::engine {
 
-/// The last thing that a member does before it ends in order. Members that still take it for the leader send it requests, and what
-/// it leaves unread has an unknown outcome. So it tells all of them the term in which it leads no longer, and stays until each has
-/// answered a question that was asked afterwards: what they sent before has been read and refused by then.
+/// The last step of a graceful shutdown. Peers that still take this member for the leader forward requests to it, and any that it
+/// leaves unread have an unknown outcome. So it sends all peers the term in which it no longer leads, and waits until each has
+/// responded to a later request. By then it has read and rejected everything that they sent before.
 class Departure {
  public:
   explicit Departure(Context& context) : context_(context) {}
 
-  /// Each tick, once this member is to end and does not lead.
+  /// Call on each tick while this member is shutting down and does not lead.
   void tick(std::span<const MemberId> connected);
-  void on_index_answer(MemberId from, std::uint64_t question);
-  void on_peer_closed(MemberId peer) { questions_.erase(peer); }
-  /// It leads again: all begins anew.
+  void on_index_answer(MemberId from, std::uint64_t request_id);
+  void on_peer_closed(MemberId peer) { pending_.erase(peer); }
+  /// Starts over, because this member leads again.
   void reset();
-  [[nodiscard]] bool done() const { return phase_ == Phase::asked && questions_.empty(); }
+  [[nodiscard]] bool done() const { return phase_ == Phase::waiting && pending_.empty(); }
 
  private:
-  enum class Phase : std::uint8_t { begins, told, asked };
+  enum class Phase : std::uint8_t { begins, term_sent, waiting };
 
   Context& context_;
   Phase phase_ = Phase::begins;
-  std::map<MemberId, std::uint64_t> questions_;  ///< not answered yet
+  std::map<MemberId, std::uint64_t> pending_;  ///< not answered yet
 };
 
 }  // namespace conclave::engine

@@ -38,8 +38,8 @@ Engine::Parts::Parts(const Config& config, Recovered recovered, const Ports& por
       hashes(context),
       stewardship(context, proposals, checkpoints),
       members(context),
-      caretaker(context, members),
-      copies(context),
+      reconciler(context, members),
+      client_snapshots(context),
       accounts(context, proposals, reads, leases),
       next_tick(now + config.tick),
       last_run(now),
@@ -93,8 +93,8 @@ void Engine::Parts::tick() {
   reads.expire_patience();
   stewardship.tick();
   members.tick();
-  caretaker.tick();
-  copies.tick();
+  reconciler.tick();
+  client_snapshots.tick();
   accounts.tick(watches);
   history.propose_if_due();
   hashes.announce_if_due();
@@ -243,9 +243,9 @@ StatusReply Engine::Parts::status() const {
   if (proposals.disk_stalled()) reply.alarms.emplace_back("disk-stalled");
   if (context.memory_low) reply.alarms.emplace_back("memory-low");
   if (context.machine->short_of_room() || reply.data_bytes > context.quota_bytes()) reply.alarms.emplace_back("quota");
-  if (caretaker.member_down()) reply.alarms.emplace_back("member-down");
-  if (caretaker.spare_missing()) reply.alarms.emplace_back("spare-missing");
-  reply.step = caretaker.step();
+  if (reconciler.member_down()) reply.alarms.emplace_back("member-down");
+  if (reconciler.spare_missing()) reply.alarms.emplace_back("spare-missing");
+  reply.step = reconciler.step();
   reply.timeline = context.timeline.id;
   if (context.backup_status) reply.backup = *context.backup_status;
   // The lag grows by itself, because a shipper that waits for a hanging request sends no news.

@@ -1,4 +1,4 @@
-#include "conclave/engine/founders.hpp"
+#include "conclave/engine/initial_members.hpp"
 
 #include <algorithm>
 
@@ -11,20 +11,20 @@ ClusterId drawn_cluster_id(std::string_view token, Incarnation first) {
   return ClusterId(NameHash().add("drawn").add(token).add(to_string(first)).value());
 }
 
-ClusterId cluster_id(std::string_view token, std::span<const Founder> founders, bool alone) {
+ClusterId cluster_id(std::string_view token, std::span<const InitialMember> members, bool alone) {
   NameHash hash;
   hash.add("cluster").add(token);
-  for (const Founder& founder : founders) hash.add(founder.name).add(alone ? "" : founder.peer_address);
+  for (const InitialMember& member : members) hash.add(member.name).add(alone ? "" : member.peer_address);
   return ClusterId(hash.value());
 }
 
-Result<raft::Membership> founding_membership(std::string_view token, std::span<const Founder> founders) {
+Result<raft::Membership> founding_membership(std::string_view token, std::span<const InitialMember> members) {
   raft::Membership membership;
   membership.timeline.founding = true;
-  for (const Founder& founder : founders) {
-    const MemberId id = member_id(token, founder.name);
+  for (const InitialMember& member : members) {
+    const MemberId id = member_id(token, member.name);
     membership.voters.push_back(id);
-    membership.members.push_back({id, Incarnation(), founder.name, founder.peer_address, {}});
+    membership.members.push_back({id, Incarnation(), member.name, member.peer_address, {}});
   }
   std::ranges::sort(membership.voters);
   std::ranges::sort(membership.members, {}, &raft::Member::id);

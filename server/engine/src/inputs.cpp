@@ -1,19 +1,9 @@
 #include <utility>
 
+#include "conclave/base/overload.hpp"
 #include "parts.hpp"
 
 namespace conclave::engine {
-namespace {
-
-template <class... F>
-struct Overload : F... {
-  using F::operator()...;
-};
-template <class... F>
-Overload(F...) -> Overload<F...>;
-
-}  // namespace
-
 void Engine::Parts::handle(Event& event) {
   std::visit(Overload{
                  [&](ClientConnected& connected) {
@@ -34,18 +24,18 @@ void Engine::Parts::handle(Event& event) {
                    stewardship.on_connection_closed(closed.connection);
                    stewardship.on_clients(context.clients.size());
                    members.on_connection_closed(closed.connection);
-                   copies.on_connection_closed(closed.connection);
+                   client_snapshots.on_connection_closed(closed.connection);
                  },
                  [&](ClientAsked& asked) { handle_request(asked); },
                  [&](ClientWritten& written) { watches.on_written(written.connection, written.bytes); },
                  [&](PeerConnected& connected) {
                    stewardship.on_peer_connected(connected.peer, connected.incarnation);
-                   caretaker.on_peer_connected(connected.peer);
+                   reconciler.on_peer_connected(connected.peer);
                    proposals.on_peer_connected(connected.peer);
                  },
                  [&](PeerClosed& closed) {
                    stewardship.on_peer_closed(closed.peer);
-                   caretaker.on_peer_closed(closed.peer, closed.by_other_side);
+                   reconciler.on_peer_closed(closed.peer, closed.by_other_side);
                    proposals.on_peer_closed(closed.peer);
                    if (closed.by_other_side) context.core.on_link_closed(closed.peer);
                  },
@@ -59,9 +49,9 @@ void Engine::Parts::handle(Event& event) {
                  [&](CheckpointDone& done) { checkpoints.on_done(done); },
                  [&](HistoryRead& read) { watches.on_history(std::move(read)); },
                  [&](OverlayRead& read) { reads.on_overlay(std::move(read)); },
-                 [&](TimesRead& read) { copies.on_times(read); },
+                 [&](TimesRead& read) { client_snapshots.on_times(read); },
                  [&](SnapshotChunkRead& read) {
-                   if (copies.on_chunk_read(read)) return;
+                   if (client_snapshots.on_chunk_read(read)) return;
                    checkpoints.on_chunk_read(read);
                    context.core.on_snapshot_read(read.peer, std::move(read.chunk));
                  },
@@ -139,8 +129,8 @@ void Engine::Parts::handle_request(ClientAsked& asked) {
                    context.reply(connection, request,
                                  HashReply{context.machine->applied(), context.machine->revision(), context.machine->state_hash()});
                  },
-                 [&](CopyRequest& copy) { copies.ask(connection, request, copy); },
-                 [&](TimesRequest& times) { copies.ask_times(connection, request, times.from); },
+                 [&](CopyRequest& copy) { client_snapshots.ask(connection, request, copy); },
+                 [&](TimesRequest& times) { client_snapshots.ask_times(connection, request, times.from); },
              },
              asked.body);
 }

@@ -164,7 +164,7 @@ Result<void> MembershipKeeper::propose_without(MemberId id) {
 }
 
 Result<void> MembershipKeeper::propose(Roles roles) {
-  // How many vote is the caretaker's matter where the settings say it.
+  // How many vote is the reconciler's matter where the settings say it.
   std::vector<MemberId> promote;
   for (const raft::Member& learner : roles.learners) {
     if (!learner.standby && context_.core.membership().settings.voters == 0) promote.push_back(learner.id);

@@ -1,4 +1,4 @@
-#include "caretaker.hpp"
+#include "membership_reconciler.hpp"
 
 #include <algorithm>
 #include <set>
@@ -9,8 +9,8 @@
 namespace conclave::engine {
 namespace {
 
-constexpr Duration look_interval = milliseconds(100);
-/// What passes between two looks counts for no more: a process that was stopped has not listened meanwhile.
+constexpr Duration check_interval = milliseconds(100);
+/// The time between two checks counts for at most this: a process that was paused could not hear its peers meanwhile.
 constexpr Duration passed_max = seconds(1);
 /// A member that restarts is not down.
 constexpr Duration down_after = seconds(10);
@@ -22,7 +22,7 @@ raft::Member take(std::vector<raft::Member>& from, MemberId id) {
   return member;
 }
 
-/// `roles` after the change, which is about members that have these roles.
+/// Applies a change to `roles`, which must contain the members that it names.
 struct Changed {
   Roles roles;
   void operator()(std::monostate) {}
@@ -43,17 +43,17 @@ struct Changed {
 }  // namespace
 
 /// The system closes the links of a process that ends. A link over a broken network is closed later, after a silence.
-void Caretaker::on_peer_closed(MemberId peer, bool by_other_side) {
-  Heard& heard = heard_[peer];
-  heard.restarted = by_other_side && heard.silent == Duration{};
-  heard.connected = false;
+void MembershipReconciler::on_peer_closed(MemberId peer, bool by_other_side) {
+  Liveness& peer_state = liveness_[peer];
+  peer_state.restarted = by_other_side && peer_state.silent == Duration{};
+  peer_state.connected = false;
 }
 
-void Caretaker::tick() {
-  const Duration passed = context_.now - looked_;
-  if (passed < look_interval) return;
-  looked_ = context_.now;
-  look(std::min(passed, passed_max));
+void MembershipReconciler::tick() {
+  const Duration passed = context_.now - checked_;
+  if (passed < check_interval) return;
+  checked_ = context_.now;
+  update_liveness(std::min(passed, passed_max));
   if (!context_.core.is_leader()) {
     step_.clear();
     member_down_ = spare_missing_ = false;
@@ -61,49 +61,49 @@ void Caretaker::tick() {
   }
   const ClusterSeen cluster = seen();
   note_alarms(cluster);
-  carry_out(next_step(cluster));
+  execute(next_step(cluster));
 }
 
-/// A leader takes for alive who also answers it: a link may be up in one direction only.
-void Caretaker::look(Duration passed) {
+/// A leader counts a member as alive only if it also responds: a connection may work in one direction only.
+void MembershipReconciler::update_liveness(Duration passed) {
   std::set<MemberId> inactive;
   if (context_.core.is_leader()) {
     for (const raft::PeerStatus& peer : context_.core.status().peers)
       if (!peer.active) inactive.insert(peer.id);
   }
   const raft::Membership& membership = context_.core.membership();
-  std::erase_if(heard_, [&](const auto& each) { return !each.second.connected && !is_member(membership, each.first); });
+  std::erase_if(liveness_, [&](const auto& each) { return !each.second.connected && !is_member(membership, each.first); });
   for (const raft::Member& member : membership.members) {
     if (member.id == context_.config.self) continue;
-    Heard& heard = heard_[member.id];
-    if (heard.connected && !inactive.contains(member.id)) {
-      heard.ever = true;
-      heard.silent = {};
-      heard.steady += passed;
+    Liveness& peer_state = liveness_[member.id];
+    if (peer_state.connected && !inactive.contains(member.id)) {
+      peer_state.ever = true;
+      peer_state.silent = {};
+      peer_state.steady += passed;
     } else {
-      heard.silent += passed;
-      heard.steady = {};
+      peer_state.silent += passed;
+      peer_state.steady = {};
     }
   }
 }
 
-ClusterSeen Caretaker::seen() const {
+ClusterSeen MembershipReconciler::seen() const {
   const raft::Membership& membership = context_.core.membership();
   const raft::Status raft = context_.core.status();
   ClusterSeen cluster{
       context_.config.self, !context_.core.membership_committed() || !context_.core.is_term_committed(), membership.settings, {}};
   for (const raft::Member& member : membership.members) {
     MemberSeen one{member.id, member.name, is_voter(membership, member.id), member.standby};
-    const auto heard = heard_.find(member.id);
-    if (heard == heard_.end()) {  // this member
+    const auto peer_state = liveness_.find(member.id);
+    if (peer_state == liveness_.end()) {  // this member
       one.answers = one.was_heard = true;
       one.steady = Duration::max();
     } else {
-      one.answers = heard->second.silent == Duration{};
-      one.was_heard = heard->second.ever;
-      one.restarted = heard->second.restarted;
-      one.silent = heard->second.silent;
-      one.steady = heard->second.steady;
+      one.answers = peer_state->second.silent == Duration{};
+      one.was_heard = peer_state->second.ever;
+      one.restarted = peer_state->second.restarted;
+      one.silent = peer_state->second.silent;
+      one.steady = peer_state->second.steady;
       const auto peer = std::ranges::find(raft.peers, member.id, &raft::PeerStatus::id);
       one.behind = raft.last.minus(peer == raft.peers.end() ? Index() : std::min(peer->match, raft.last));
     }
@@ -112,23 +112,23 @@ ClusterSeen Caretaker::seen() const {
   return cluster;
 }
 
-void Caretaker::note_alarms(const ClusterSeen& cluster) {
+void MembershipReconciler::note_alarms(const ClusterSeen& cluster) {
   std::uint32_t spares = 0;
   member_down_ = false;
   for (const MemberSeen& member : cluster.members) {
     if (!member.votes && member.answers) ++spares;
-    // One that was added and never started is awaited, not missed.
+    // A learner that was added and never started is not down.
     member_down_ = member_down_ || (member.silent >= down_after && (member.votes || member.was_heard));
   }
   spare_missing_ = spares < cluster.wanted.spares;
 }
 
-void Caretaker::carry_out(const NextStep& step) {
+void MembershipReconciler::execute(const NextStep& step) {
   step_ = step.text;
   if (std::holds_alternative<std::monostate>(step.change)) return;
   Changed changed{roles_of(context_.core.membership())};
   std::visit(changed, step.change);
-  // What is in the way is over by the next look.
+  // A proposal that fails is made again at the next check.
   if (members_.propose(std::move(changed.roles))) context_.log.warning("members changed", {{"why", step.text}});
 }
 

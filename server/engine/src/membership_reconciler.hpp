@@ -10,39 +10,39 @@
 
 namespace conclave::engine {
 
-/// Sees which members answer, whoever leads, and as leader makes the cluster as its settings want it, one step at a time.
-class Caretaker {
+/// Tracks which members respond. On the leader it also moves the membership towards the cluster settings, one step at a time.
+class MembershipReconciler {
  public:
-  Caretaker(Context& context, MembershipKeeper& members) : context_(context), members_(members), looked_(context.now) {}
+  MembershipReconciler(Context& context, MembershipKeeper& members) : context_(context), members_(members), checked_(context.now) {}
 
-  void on_peer_connected(MemberId peer) { heard_[peer].connected = true; }
+  void on_peer_connected(MemberId peer) { liveness_[peer].connected = true; }
   void on_peer_closed(MemberId peer, bool by_other_side);
   void tick();
 
-  // --- Of a leader; others have nothing to tell
-  /// What is done or waited for, for people.
+  // --- On the leader only
+  /// For the operator: what the leader does or waits for.
   [[nodiscard]] const std::string& step() const { return step_; }
   [[nodiscard]] bool member_down() const { return member_down_; }
   [[nodiscard]] bool spare_missing() const { return spare_missing_; }
 
  private:
-  struct Heard {
+  struct Liveness {
     bool connected = false;
     bool ever = false;       ///< since this process began
-    bool restarted = false;  ///< it was heard until its own side closed the link
+    bool restarted = false;  ///< it responded until it closed the connection itself
     Duration silent{};
     Duration steady{};
   };
 
-  void look(Duration passed);
+  void update_liveness(Duration passed);
   [[nodiscard]] ClusterSeen seen() const;
   void note_alarms(const ClusterSeen& cluster);
-  void carry_out(const NextStep& step);
+  void execute(const NextStep& step);
 
   Context& context_;
   MembershipKeeper& members_;
-  std::map<MemberId, Heard> heard_;
-  Instant looked_;
+  std::map<MemberId, Liveness> liveness_;
+  Instant checked_;
   std::string step_;
   bool member_down_ = false;
   bool spare_missing_ = false;

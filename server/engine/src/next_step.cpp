@@ -10,9 +10,9 @@ namespace {
 
 /// A learner that lacks no more than this can vote: under load some entries are always on their way.
 constexpr std::uint64_t behind_max = 1000;
-constexpr Duration calm_min = seconds(10);
+constexpr Duration window_min = seconds(10);
 
-std::string spoken(Duration time) {
+std::string rounded_text(Duration time) {
   const auto count = std::chrono::duration_cast<seconds>(time).count();
   if (count < 120) return std::to_string(count) + " s";
   return count < 7200 ? std::to_string(count / 60) + " min" : std::to_string(count / 3600) + " h";
@@ -24,8 +24,10 @@ std::string counted(std::size_t count, const std::string& what) {
 
 Duration millis_of(std::uint64_t count) { return milliseconds(static_cast<std::int64_t>(count)); }
 
-/// Voters that went silent, or came back, within this time of each other did so for one reason.
-Duration calm_of(const raft::ClusterSettings& wanted) { return std::max(calm_min, millis_of(wanted.replace_after_millis) / 2); }
+/// Voters that became unreachable, or came back, within this time of each other probably did so for the same reason.
+Duration correlation_window(const raft::ClusterSettings& wanted) {
+  return std::max(window_min, millis_of(wanted.replace_after_millis) / 2);
+}
 
 struct Voters {
   std::size_t all = 0;
@@ -41,14 +43,14 @@ Voters voters_of(const ClusterSeen& seen) {
   return voters;
 }
 
-/// Whether what happened to `other` speaks for a network that is broken rather than for a machine.
-bool casts_doubt(const MemberSeen& other, const MemberSeen& silent, Duration calm) {
+/// Whether the state of `other` suggests a network partition rather than a failed machine.
+bool suggests_partition(const MemberSeen& other, const MemberSeen& silent, Duration window) {
   if (!other.votes || other.id == silent.id) return false;
-  if (other.answers) return other.steady < calm && !other.restarted;
-  return std::max(other.silent, silent.silent) - std::min(other.silent, silent.silent) < calm;
+  if (other.answers) return other.steady < window && !other.restarted;
+  return std::max(other.silent, silent.silent) - std::min(other.silent, silent.silent) < window;
 }
 
-/// The learner that lacks least, of those that may vote now. Members that were added to vote come before spares.
+/// The most up-to-date learner that may be promoted now. Members that were added to vote come before spares.
 const MemberSeen* best_learner(const ClusterSeen& seen, bool standby_only) {
   const MemberSeen* best = nullptr;
   for (const MemberSeen& member : seen.members) {
@@ -61,19 +63,19 @@ const MemberSeen* best_learner(const ClusterSeen& seen, bool standby_only) {
   return best;
 }
 
-/// What is to happen about one silent voter.
+/// The step for one unreachable voter.
 NextStep about_silent(const ClusterSeen& seen, const MemberSeen& silent) {
-  const std::string since = silent.name + " has been silent for " + spoken(silent.silent);
+  const std::string since = silent.name + " has been silent for " + rounded_text(silent.silent);
   const std::string by_hand = "`conclavectl member replace " + silent.name + "`";
   if (seen.wanted.replace_after_millis == 0) return {{}, since + "; members are replaced by hand only: " + by_hand};
-  const Duration patience = millis_of(silent.was_heard ? seen.wanted.replace_after_millis : seen.wanted.replace_after_start_millis);
-  if (silent.silent < patience && !mutants::replace_the_slow) {
+  const Duration timeout = millis_of(silent.was_heard ? seen.wanted.replace_after_millis : seen.wanted.replace_after_start_millis);
+  if (silent.silent < timeout && !mutants::replace_the_slow) {
     if (std::ranges::all_of(seen.members, &MemberSeen::votes)) return {{}, since + "; there is no spare to take its place"};
-    return {{}, since + "; after " + spoken(patience) + " a spare takes its place"};
+    return {{}, since + "; after " + rounded_text(timeout) + " a spare takes its place"};
   }
-  const Duration calm = calm_of(seen.wanted);
+  const Duration window = correlation_window(seen.wanted);
   for (const MemberSeen& other : seen.members) {
-    if (casts_doubt(other, silent, calm) && !mutants::replace_across_partition)
+    if (suggests_partition(other, silent, window) && !mutants::replace_across_partition)
       return {{},
               since + ", and " + other.name + " was lost at about the same time: that looks like the network; " + by_hand +
                   " if it is not"};
@@ -85,7 +87,7 @@ NextStep about_silent(const ClusterSeen& seen, const MemberSeen& silent) {
   return {Replace{silent.id, spare->id}, since + "; " + spare->name + " takes its place"};
 }
 
-/// Nothing: every voter answers.
+/// Returns nothing if every voter responds.
 std::optional<NextStep> replacement(const ClusterSeen& seen) {
   std::vector<const MemberSeen*> silent;
   for (const MemberSeen& member : seen.members)
@@ -100,8 +102,8 @@ std::optional<NextStep> replacement(const ClusterSeen& seen) {
   return first;
 }
 
-/// One voter more, if there is one to have.
-NextStep growth(const ClusterSeen& seen, std::size_t voters) {
+/// Promotes one learner, if one is ready.
+NextStep promotion(const ClusterSeen& seen, std::size_t voters) {
   const std::string wanted = counted(voters, "voter") + " of " + std::to_string(seen.wanted.voters);
   if (const MemberSeen* learner = best_learner(seen, false))
     return {Promote{learner->id}, wanted + ": " + learner->name + " votes from now on"};
@@ -112,8 +114,8 @@ NextStep growth(const ClusterSeen& seen, std::size_t voters) {
   return {{}, wanted + ": start another member with --join"};
 }
 
-/// One voter less: a silent one first, never the leader.
-NextStep decline(const ClusterSeen& seen, const Voters& voters) {
+/// Demotes one voter: an unreachable one first, never the leader.
+NextStep demotion(const ClusterSeen& seen, const Voters& voters) {
   const std::string wanted = counted(voters.all, "voter") + " instead of " + std::to_string(seen.wanted.voters);
   const MemberSeen* last = nullptr;
   for (const MemberSeen& member : seen.members) {
@@ -134,8 +136,8 @@ NextStep next_step(const ClusterSeen& seen) {
   if (seen.changing) return {{}, "a change of the members is being committed"};
   if (auto step = replacement(seen)) return *step;
   const Voters voters = voters_of(seen);
-  if (seen.wanted.voters != 0 && voters.all < seen.wanted.voters) return growth(seen, voters.all);
-  if (seen.wanted.voters != 0 && voters.all > seen.wanted.voters) return decline(seen, voters);
+  if (seen.wanted.voters != 0 && voters.all < seen.wanted.voters) return promotion(seen, voters.all);
+  if (seen.wanted.voters != 0 && voters.all > seen.wanted.voters) return demotion(seen, voters);
   std::size_t spares = 0;
   for (const MemberSeen& member : seen.members) {
     if (member.votes) continue;

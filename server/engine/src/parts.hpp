@@ -4,13 +4,13 @@
 #include <vector>
 
 #include "accounts.hpp"
-#include "caretaker.hpp"
+#include "client_snapshots.hpp"
 #include "conclave/base/arena.hpp"
 #include "conclave/engine/engine.hpp"
 #include "context.hpp"
-#include "copies.hpp"
 #include "lease_keeper.hpp"
 #include "membership_keeper.hpp"
+#include "membership_reconciler.hpp"
 #include "proposals.hpp"
 #include "reads.hpp"
 #include "stewardship.hpp"
@@ -64,8 +64,8 @@ struct Engine::Parts {
   HashKeeper hashes;
   Stewardship stewardship;
   MembershipKeeper members;
-  Caretaker caretaker;
-  Copies copies;
+  MembershipReconciler reconciler;
+  ClientSnapshots client_snapshots;
   Accounts accounts;
 
   std::vector<Event> inbox;

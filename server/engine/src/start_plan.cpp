@@ -27,8 +27,8 @@ void set_incarnation(raft::Membership& membership, const std::string& name, Inca
     if (member.name == name) member.incarnation = incarnation;
 }
 
-std::vector<Founder> voters_without(const PeerReport& report, std::string_view left_out) {
-  std::vector<Founder> voters;
+std::vector<InitialMember> voters_without(const PeerReport& report, std::string_view left_out) {
+  std::vector<InitialMember> voters;
   for (const PeerReport::Voter& voter : report.voters)
     if (voter.name != left_out) voters.push_back({voter.name, voter.peer_address});
   return voters;
@@ -53,7 +53,7 @@ PeerReport report_to(MemberId asker, const raft::Membership& membership, bool le
 }
 
 Result<raft::Membership> joining_membership(std::string_view token, const PeerReport& report, std::string_view self) {
-  const std::vector<Founder> voters = voters_without(report, self);
+  const std::vector<InitialMember> voters = voters_without(report, self);
   if (voters.empty()) return fail(Errc::wrong_member, "the cluster has no other voter");
   auto membership = founding_membership(token, voters);
   if (membership) membership->timeline = {};
@@ -63,7 +63,7 @@ Result<raft::Membership> joining_membership(std::string_view token, const PeerRe
 StartPlan::StartPlan(Options options) : options_(std::move(options)) {
   NameHash plan;
   plan.add(options_.restores ? "restore" : "empty");
-  for (const Founder& member : options_.members) plan.add(member.name).add(member.peer_address);
+  for (const InitialMember& member : options_.members) plan.add(member.name).add(member.peer_address);
   plan_ = plan.value();
   learn_peers({});
 }
@@ -75,7 +75,7 @@ PeerReport StartPlan::report(std::string obstacle, Index backup_index) const {
 /// The leader may be a member that joined later and is not listed.
 void StartPlan::learn_peers(std::span<const PeerAnswer* const> running) {
   peers_.clear();
-  const auto add = [&](const Founder& peer) {
+  const auto add = [&](const InitialMember& peer) {
     if (peer.name != options_.name && peers_.size() < raft::members_max && std::ranges::count(peers_, peer) == 0)
       peers_.push_back(peer);
   };
@@ -107,7 +107,7 @@ start::Step StartPlan::among_running(std::span<const PeerAnswer* const> running)
     const bool is_newer = leader == nullptr || answer->membership_index > leader->membership_index;
     if (answer->report && answer->report->leads && is_newer) leader = answer;
   }
-  // Only a founder is known by an incarnation whose directory does not exist yet.
+  // Only an initial member is known by an incarnation whose directory does not exist yet.
   for (const PeerAnswer* answer : running)
     if (answer->report && answer->known_incarnation == options_.incarnation) return join(*answer);
   if (leader == nullptr) {
@@ -120,12 +120,12 @@ start::Step StartPlan::among_running(std::span<const PeerAnswer* const> running)
         "restore from a survivor or the backup (conclave-restore)"};
   }
   const PeerReport& report = *leader->report;
-  // A voter may have voted and acknowledged before its incarnation was recorded, so only a learner's place is free to take.
+  // A voter may have voted and acknowledged before its incarnation was recorded, so only a learner's entry may be reused.
   const bool votes = std::ranges::count(report.voters, options_.name, &PeerReport::Voter::name) != 0;
   if (report.asker_connected)
     return start::Wait{"another member named " + options_.name + " is running in this cluster: stop it, or choose another --name"};
   if (report.asker_listed && !votes && leader->known_incarnation.is_zero()) return join(*leader);
-  start::RequestPlace request{leader->cluster, {}, report.asker_listed, report.asker_standby};
+  start::RequestAdmission request{leader->cluster, {}, report.asker_listed, report.asker_standby};
   for (const PeerReport::Voter& voter : report.voters)
     if (voter.name != options_.name && !voter.client_address.empty()) request.endpoints.push_back(voter.client_address);
   if (request.endpoints.empty()) return start::Wait{leader->name + " has not recorded its client address yet"};
@@ -134,7 +134,7 @@ start::Step StartPlan::among_running(std::span<const PeerAnswer* const> running)
 
 start::Step StartPlan::join(const PeerAnswer& answer) const {
   const PeerReport& report = *answer.report;
-  // Founders of a restored cluster must not campaign: two empty ones would elect each other and discard the restored state.
+  // Initial members of a restored cluster must not campaign: two empty ones would elect each other and discard the restored state.
   auto bootstrap = report.founding ? founding_membership(options_.token, voters_without(report, {}))
                                    : joining_membership(options_.token, report, options_.name);
   if (!bootstrap) return start::Wait{bootstrap.error().context};

@@ -10,7 +10,7 @@ namespace {
 constexpr std::string_view legacy_prefix = "conclave1";
 constexpr std::string_view timeline_prefix = "conclave2";
 
-/// Up to the next dot, which goes too.
+/// Removes the text up to and including the next dot, and returns it without the dot.
 ByteView take_part(ByteView& text) {
   const std::size_t dot = text.find('.');
   const ByteView part = text.substr(0, dot);
@@ -26,7 +26,7 @@ std::optional<Number> number(ByteView text) {
   return value;
 }
 
-/// Takes as long whether the first byte differs or the last.
+/// Compares in constant time.
 bool equal(ByteView a, ByteView b) {
   if (a.size() != b.size()) return false;
   unsigned char difference = 0;

@@ -7,7 +7,7 @@
 
 namespace conclave::engine {
 
-/// What a login returns so that further connections need no password. This file has the text form; TokenKeeper chooses the key.
+/// A login returns a token so that further connections need no password. This file has the text form; TokenKeeper chooses the key.
 struct Token {
   std::string user;
   std::uint64_t credential = 0;  ///< identifies the password that the login used
@@ -17,7 +17,7 @@ struct Token {
 
 /// Printable ASCII without blanks.
 [[nodiscard]] std::string write_token(const Token& token, ByteView key, const Passwords& passwords);
-/// What it says, whether that is true or not; nothing: it is no token.
+/// Parses a token without verifying it. Returns nothing if the text is no token.
 [[nodiscard]] std::optional<Token> read_token(ByteView text);
 [[nodiscard]] bool is_signed(ByteView text, ByteView key, const Passwords& passwords);
 

@@ -2,7 +2,7 @@
 
 #include "watch_feed.hpp"
 
-/// Who may watch what, and how much.
+/// Permissions and quotas for watches.
 namespace conclave::engine {
 
 bool WatchFeed::may_watch(ConnectionId id, RequestId request, const mvcc::KeySelector& keys) const {

@@ -1,18 +1,11 @@
 #include <algorithm>
 
 #include "activities.hpp"
+#include "conclave/base/overload.hpp"
 
 /// Messages from others: what makes no sense is dropped here, then the rules about terms that all roles share (dissertation 3.3).
 namespace conclave::raft {
 namespace {
-
-template <class... Ts>
-struct Overloaded : Ts... {
-  using Ts::operator()...;
-};
-// For clang, which does not deduce this by itself yet.
-template <class... Ts>
-Overloaded(Ts...) -> Overloaded<Ts...>;
 
 [[nodiscard]] bool is_sane(EntryId id, Term term) {
   if (id.index.value() >= number_max || id.term > term) return false;
@@ -42,7 +35,7 @@ Overloaded(Ts...) -> Overloaded<Ts...>;
   const Term term = term_of(message);
   if (term.is_zero() || term.value() >= number_max) return false;
   return std::visit(
-      Overloaded{[](const VoteRequest& m) { return is_sane(m.last, m.term); }, [](const VoteReply&) { return true; },
+      Overload{[](const VoteRequest& m) { return is_sane(m.last, m.term); }, [](const VoteReply&) { return true; },
                  [](const AppendRequest& m) { return is_sane(m); },
                  [](const AppendReply& m) { return m.last.value() < number_max && m.hint.index.value() < number_max; },
                  [](const Heartbeat& m) { return m.commit.value() < number_max; }, [](const HeartbeatReply&) { return true; },

@@ -101,9 +101,9 @@ std::string own_name(const Flags& flags, const Source& source) {
 }
 
 Result<std::vector<Destination>> destinations_of(const Flags& flags, const Source& source,
-                                                 const std::vector<engine::Founder>& founders) {
+                                                 const std::vector<engine::InitialMember>& founders) {
   std::vector<Destination> destinations;
-  for (const engine::Founder& founder : founders) {
+  for (const engine::InitialMember& founder : founders) {
     if (!flags.data_dir.empty()) {
       if (founders.size() == 1 || founder.name == own_name(flags, source)) destinations.push_back({founder.name, flags.data_dir});
     } else if (flags.only.empty() || std::ranges::count(flags.only, founder.name) > 0) {

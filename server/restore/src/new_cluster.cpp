@@ -23,7 +23,7 @@ Result<std::uint64_t> digest_of_state(const RestoredState& state) {
 
 }  // namespace
 
-Result<NewCluster> plan_cluster(const std::string& token, const std::vector<engine::Founder>& founders, RestoredState source,
+Result<NewCluster> plan_cluster(const std::string& token, const std::vector<engine::InitialMember>& founders, RestoredState source,
                                 std::uint64_t margin) {
   constexpr std::uint64_t revision_max = std::uint64_t{1} << 62;  // etcd's revisions are signed, and writes must still fit
   if (margin > revision_max || source.meta.revision.value() > revision_max - margin)
@@ -36,7 +36,7 @@ Result<NewCluster> plan_cluster(const std::string& token, const std::vector<engi
   if (!digest) return fail(digest.error());
   NameHash id;
   id.add("restored").add(token).add(to_string(source.cluster)).add(std::to_string(*digest)).add(std::to_string(margin));
-  for (const engine::Founder& founder : founders) id.add(founder.name).add(founder.peer_address);
+  for (const engine::InitialMember& founder : founders) id.add(founder.name).add(founder.peer_address);
   return NewCluster{token, ClusterId(id.value()), std::move(*membership), renewed(std::move(source), margin)};
 }
 

@@ -10,15 +10,15 @@
 
 namespace conclave::storage {
 
-/// Applies the entries of the log behind `machine` up to `settled`, which are committed, some at a time: no more of them is in
-/// memory than while a member runs. `changed` gets what each of them changes, and `between` is called after each such part.
-/// Errors as of engine::batch_of() and of `between`, and corruption where an entry is missing.
+/// Applies the committed log entries after `machine`'s index up to `settled`. It reads them in batches, so that it needs no more
+/// memory than a running member. `changed` gets the delta of each entry, and `between` is called after each batch. Errors: those of
+/// engine::batch_of() and of `between`, and corruption if an entry is missing.
 [[nodiscard]] Result<void> replay(const LogIndex& log, Index settled, const engine::BatchCodec& batches, mvcc::Machine& machine,
                                   const std::function<void(mvcc::StateDelta)>& changed,
                                   const std::function<Result<void>()>& between);
 
-/// The same for a member that starts: `writer` is at the machine's index and gets what changes; what is too much to wait
-/// (`dirty_bytes_max`) is written.
+/// The same for a member that starts: `writer` is at the machine's index, gets the deltas, and writes them once they exceed
+/// `dirty_bytes_max`.
 [[nodiscard]] Result<void> catch_up(const LogIndex& log, Index settled, const engine::BatchCodec& batches, mvcc::Machine& machine,
                                     StateWriter& writer, std::size_t dirty_bytes_max);
 

@@ -18,7 +18,7 @@ namespace {
 
 using SayLine = std::function<void(const std::string&)>;
 
-/// Every row, also of history that no start reads.
+/// Verifies every row, including the history that a start does not read.
 Result<std::uint64_t> count_rows(StateTable& table) {
   std::uint64_t rows = 0;
   const auto verify = [&](codec::Table kind, ByteView key, ByteView value) -> Result<bool> {
@@ -30,7 +30,7 @@ Result<std::uint64_t> count_rows(StateTable& table) {
   return rows;
 }
 
-/// The entry at which the state stands is the one that the log has there, if it still has it.
+/// Checks that the state's last applied entry matches the log, if the log still has that index.
 Result<void> check_meeting(const LogIndex& index, const mvcc::MetaRow& meta) {
   if (meta.applied.is_zero() || !index.find(meta.applied)) return {};
   const auto rows = read_entries(index, meta.applied, 1);

@@ -7,7 +7,7 @@
 
 namespace conclave::storage {
 
-/// Has `fill` build a whole data directory at the path it is given, and moves that into `root`, which is missing or empty. Works
+/// Calls `fill` to build a complete data directory at a staging path, and moves that into `root`, which is missing or empty. Works
 /// inside `root`, so that it may be a mount point. Errors: already_exists, io_error, and those of `fill`.
 [[nodiscard]] Result<void> fill_directory(const std::filesystem::path& root,
                                           const std::function<Result<void>(const std::filesystem::path&)>& fill);

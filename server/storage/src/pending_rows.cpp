@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "conclave/base/assert.hpp"
+#include "conclave/base/overload.hpp"
 #include "state_table.hpp"
 
 namespace conclave::storage {
@@ -15,13 +16,6 @@ constexpr std::size_t other_cost = 128;
 constexpr std::size_t ahead = 16;  // rows whose memory is asked for before they are needed
 constexpr std::size_t cache_line_bytes = 64;
 constexpr std::size_t expected_bytes = 256;  // of each; the processor goes on by itself
-
-template <class... F>
-struct Overload : F... {
-  using F::operator()...;
-};
-template <class... F>
-Overload(F...) -> Overload<F...>;
 
 PendingRows::Row row_of(const mvcc::Change& change) {
   auto bytes = codec::encode_change(change);

@@ -21,7 +21,7 @@ std::string encode_note(const engine::RevisionTime& note) {
   return bytes;
 }
 
-/// Of several notes of one revision the first tells when it came.
+/// Only the first note of a revision counts.
 bool is_later(const engine::RevisionTime& note, const std::deque<engine::RevisionTime>& notes) {
   return notes.empty() || notes.back().revision < note.revision;
 }
@@ -57,7 +57,7 @@ Result<void> RevisionTimes::rewrite() {
   return {};
 }
 
-/// One note at or before the oldest revision stays: it tells since when that was the newest.
+/// One note at or before the oldest revision stays: it gives the time at which that revision was reached.
 void RevisionTimes::forget_before(Revision oldest) {
   while (notes_.size() > 1 && notes_[1].revision <= oldest) notes_.pop_front();
   if (notes_.size() < notes_max) return;

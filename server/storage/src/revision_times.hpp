@@ -10,16 +10,16 @@
 
 namespace conclave::storage {
 
-/// When revisions came, by this machine's clock: notes in a file of their own, each with a checksum. They are no part of the state:
-/// a note is not flushed, one that does not verify is left out, and a program that does not know the file goes on without it. Only
-/// the state thread uses it.
+/// Records when revisions were reached, by this machine's clock, as checksummed notes in a separate file. They are not part of the
+/// state: notes are not flushed, a damaged one is skipped, and a program that does not know the file ignores it. Only the state
+/// thread uses it.
 class RevisionTimes {
  public:
   [[nodiscard]] static Result<RevisionTimes> open(const std::filesystem::path& root);
 
-  /// The store is at `revision` now; what is older than `oldest` is of no use any more. Nothing happens if it is not new.
+  /// Notes that the store has reached `revision`, unless that is known already, and drops the notes before `oldest`.
   [[nodiscard]] Result<void> note(std::int64_t millis, Revision revision, Revision oldest);
-  /// From the last note at or before `from` on, at most as many as fit an answer.
+  /// Returns the notes from the last one at or before `from`, as many as fit into a response.
   [[nodiscard]] engine::TimesRead read(std::uint64_t token, Revision from) const;
 
  private:

@@ -6,7 +6,7 @@
 
 namespace conclave::storage {
 
-/// An index of the log that one thread raises and others ask for.
+/// An index of the log that one thread raises and others read.
 class SharedIndex {
  public:
   void raise(Index index) { index_.store(index.value()); }
@@ -21,7 +21,7 @@ struct Progress {
   /// The applied index of the newest checkpoint that is durable. A cut beyond it would leave a log that the state cannot be brought
   /// up to date with.
   SharedIndex checkpoint;
-  /// Applied and durable in the log: these entries are committed, and no other ones come in their place.
+  /// Applied and durable in the log: these entries are committed, and will never be overwritten.
   SharedIndex settled;
 };
 

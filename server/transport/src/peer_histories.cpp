@@ -1,4 +1,4 @@
-// What a member concludes when a peer knows it with another data directory.
+// Handles a peer that knows this member with another data directory.
 #include "conclave/raft/membership_change.hpp"
 #include "peer_table.hpp"
 
@@ -8,8 +8,8 @@ bool PeerTable::is_other_timeline(TimelineId timeline) const {
   return !timeline.is_zero() && !hub_.member.timeline.is_zero() && timeline != hub_.member.timeline;
 }
 
-/// Which of two histories is older shows without clocks. The older one has met this member's earlier directory; the newer one was
-/// founded without the caller, and so has never seen a directory of that voter.
+/// No clock is needed to tell which of two histories is older. The older one has met this member's earlier directory; the newer one
+/// was founded without the caller, and so has never seen a directory of that voter.
 void PeerTable::check_for_older_history(const protocol::PeerHello& hello) {
   const Config& config = hub_.config;
   const bool knows_other_directory = !hello.known_incarnation.is_zero() && hello.known_incarnation != config.incarnation;
@@ -17,7 +17,7 @@ void PeerTable::check_for_older_history(const protocol::PeerHello& hello) {
     return;
   const auto caller = record_of(hello.member);
   if (!caller || !caller->incarnation.is_zero() || !raft::is_voter(membership_, caller->id)) return;
-  // A restored cluster is meant to take the place of the older one, and a member that joins has founded nothing.
+  // A restored cluster is meant to replace the older one, and a member that joins has founded nothing.
   const raft::Timeline& own = membership_.timeline;
   const bool founded_here = own.restored_from.is_zero() && (own.founding || (!own.id.is_zero() && !own.adopted));
   if (founded_here && (own.id.is_zero() || hello.timeline != own.id)) meet_older_history(*caller, hello.cluster, hello.timeline);

@@ -36,8 +36,6 @@ class Stream {
   [[nodiscard]] IoResult read(std::span<char> into);
   /// Writes a front part of the chunks; with TLS a part of the first.
   [[nodiscard]] IoResult write(std::span<const ByteView> chunks);
-  /// Bytes already decrypted, for which the socket will not become readable.
-  [[nodiscard]] bool has_buffered_input() const { return ssl_ != nullptr && SSL_pending(ssl_.get()) > 0; }
   /// Tells the other side that nothing more comes, as far as that is possible without waiting, and closes.
   void close();
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include "conclave/app/password_desk.hpp"
+#include "conclave/app/password_worker.hpp"
 #include "conclave/test/catch.hpp"
 
 using namespace conclave;

@@ -2,9 +2,8 @@
 
 #include "conclave/base/arena.hpp"
 #include "conclave/codec/client_codec.hpp"
-#include "conclave/codec/command_encoder.hpp"
-#include "conclave/codec/event_encoder.hpp"
-#include "conclave/codec/event_reader.hpp"
+#include "conclave/codec/command_codec.hpp"
+#include "conclave/codec/event_codec.hpp"
 #include "conclave/test/catch.hpp"
 #include "samples.hpp"
 

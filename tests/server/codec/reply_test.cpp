@@ -1,5 +1,5 @@
 #include "conclave/codec/client_codec.hpp"
-#include "conclave/codec/event_encoder.hpp"
+#include "conclave/codec/event_codec.hpp"
 #include "conclave/test/catch.hpp"
 #include "samples.hpp"
 

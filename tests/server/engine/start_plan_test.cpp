@@ -18,8 +18,8 @@ constexpr std::uint64_t empty_base = 10;
 std::string listed_name(std::uint64_t number) { return "n" + std::to_string(number); }
 MemberId listed_id(std::uint64_t number) { return member_id("t", listed_name(number)); }
 
-std::vector<Founder> listed(std::uint64_t count = 3) {
-  std::vector<Founder> members;
+std::vector<InitialMember> listed(std::uint64_t count = 3) {
+  std::vector<InitialMember> members;
   for (std::uint64_t number = 1; number <= count; ++number) members.push_back({listed_name(number), listed_name(number) + ":7401"});
   return members;
 }
@@ -171,7 +171,7 @@ TEST_CASE("a member that lost its directory is removed and added again, even if 
   raft::Membership membership = running_membership();
   record_of(membership, 3).incarnation = Incarnation(GENERATE(0U, 3U));
   StartPlan plan = plan_of(3);
-  auto request = step_of_kind<start::RequestPlace>(plan, {peer_with_data(1, membership, true), silent_peer(2)});
+  auto request = step_of_kind<start::RequestAdmission>(plan, {peer_with_data(1, membership, true), silent_peer(2)});
   std::ranges::sort(request.endpoints);
   CHECK(request.cluster == running_cluster);
   CHECK(request.endpoints == std::vector<std::string>{"n1:7400", "n2:7400"});
@@ -181,7 +181,7 @@ TEST_CASE("a member that lost its directory is removed and added again, even if 
 TEST_CASE("a member that the cluster does not know is added, and then takes the free place of its learner") {
   StartPlan plan = plan_of(3);
   raft::Membership membership = running_membership(2);
-  CHECK_FALSE(step_of_kind<start::RequestPlace>(plan, {peer_with_data(1, membership, true), silent_peer(2)}).replace);
+  CHECK_FALSE(step_of_kind<start::RequestAdmission>(plan, {peer_with_data(1, membership, true), silent_peer(2)}).replace);
   membership = *raft::plan_change(membership, membership.members, {{listed_id(3), {}, "n3", "n3:7401", "", "", true}});
   step_of_kind<start::Wait>(plan, {peer_with_data(1, membership, false), silent_peer(2)});
   const auto join = step_of_kind<start::Join>(plan, {peer_with_data(1, membership, true), silent_peer(2)});
@@ -189,7 +189,7 @@ TEST_CASE("a member that the cluster does not know is added, and then takes the 
   CHECK(join.bootstrap.voters == membership.voters);
   CHECK(join.bootstrap.learners.empty());
   record_of(membership, 3).incarnation = Incarnation(3);
-  const auto again = step_of_kind<start::RequestPlace>(plan, {peer_with_data(1, membership, true), silent_peer(2)});
+  const auto again = step_of_kind<start::RequestAdmission>(plan, {peer_with_data(1, membership, true), silent_peer(2)});
   CHECK(again.replace);
   CHECK(again.standby);
 }
@@ -206,8 +206,8 @@ TEST_CASE("an empty member finds a leader that is not listed") {
   step_of_kind<start::Wait>(plan, {silent_peer(1), peer_with_data(2, membership, false)});
   REQUIRE(plan.peers().size() == 3);
   CHECK(plan.peers().back().peer_address == "n4:7401");
-  step_of_kind<start::RequestPlace>(plan,
-                                    {silent_peer(1), peer_with_data(2, membership, false), peer_with_data(4, membership, true)});
+  step_of_kind<start::RequestAdmission>(
+      plan, {silent_peer(1), peer_with_data(2, membership, false), peer_with_data(4, membership, true)});
 }
 
 }  // namespace conclave::engine

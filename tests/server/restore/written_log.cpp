@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "conclave/base/assert.hpp"
-#include "conclave/codec/command_encoder.hpp"
+#include "conclave/codec/command_codec.hpp"
 #include "conclave/engine/entry_batch.hpp"
 #include "conclave/restore/sources.hpp"
 #include "conclave/test/catch.hpp"

@@ -10,7 +10,7 @@
 
 #include "bare_member.hpp"
 #include "conclave/codec/batch_codec.hpp"
-#include "conclave/codec/command_encoder.hpp"
+#include "conclave/codec/command_codec.hpp"
 #include "conclave/storage/check.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"

@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "conclave/codec/batch_codec.hpp"
-#include "conclave/codec/event_encoder.hpp"
+#include "conclave/codec/event_codec.hpp"
 #include "core/swarm.hpp"
 #include "engine/client_world.hpp"
 #include "engine/store_oracle.hpp"

@@ -53,7 +53,7 @@ std::string EmptyStart::obstacle() const {
 void EmptyStart::ask_peers() {
   round_began_ = site_.world.now();
   answers_.clear();
-  for (const engine::Founder& peer : plan_->peers()) answers_.push_back({peer.name, "timed out"});
+  for (const engine::InitialMember& peer : plan_->peers()) answers_.push_back({peer.name, "timed out"});
   lives_.assign(answers_.size(), nullptr);
   open_answers_ = answers_.size();
   for (std::size_t slot = 0; slot < answers_.size(); ++slot) ask_peer(slot);
@@ -144,7 +144,7 @@ void EmptyStart::carry_out(const engine::start::Join& step) {
   });
 }
 
-void EmptyStart::carry_out(const engine::start::RequestPlace& step) {
+void EmptyStart::carry_out(const engine::start::RequestAdmission& step) {
   machine_.note(reason_ = step.replace ? "requests its lost place" : "requests a place");
   in_step_ = true;
   site_.on_step(machine_);

@@ -31,7 +31,7 @@ class EmptyStart {
   void carry_out(const engine::start::Wait& step);
   void carry_out(const engine::start::Found& step);
   void carry_out(const engine::start::Join& step);
-  void carry_out(const engine::start::RequestPlace& step);
+  void carry_out(const engine::start::RequestAdmission& step);
   void add_self(bool standby);
   void request_ended(Duration pause);
   /// Closes the ports, and runs `create` a little later.

@@ -25,7 +25,7 @@ engine::Config listed_config(const Site& site, Endpoint endpoint, Prng& prng) {
 }  // namespace
 
 ListedMachine& Site::machine_at(const std::string& peer_address) const {
-  const auto found = std::ranges::find(members, peer_address, &engine::Founder::peer_address);
+  const auto found = std::ranges::find(members, peer_address, &engine::InitialMember::peer_address);
   return *machines.at(static_cast<std::size_t>(found - members.begin()));
 }
 

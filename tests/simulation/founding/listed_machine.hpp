@@ -24,7 +24,7 @@ class ListedMachine final : public DoorOwner {
   ListedMachine(Site& site, Endpoint endpoint);
 
   [[nodiscard]] Endpoint endpoint() const { return endpoint_; }
-  [[nodiscard]] const engine::Founder& listed() const { return site_.members[endpoint_ - 1]; }
+  [[nodiscard]] const engine::InitialMember& listed() const { return site_.members[endpoint_ - 1]; }
   [[nodiscard]] bool is_up() const { return up_; }
   /// Null: it is empty.
   [[nodiscard]] DataDirectory* directory() const { return directory_; }

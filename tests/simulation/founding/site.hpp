@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "conclave/codec/batch_codec.hpp"
-#include "conclave/codec/event_encoder.hpp"
-#include "conclave/engine/founders.hpp"
+#include "conclave/codec/event_codec.hpp"
+#include "conclave/engine/initial_members.hpp"
 #include "core/swarm.hpp"
 #include "engine/sim_client.hpp"
 #include "founding/founding_oracle.hpp"
@@ -27,7 +27,7 @@ struct Site : ClientWorld {
   FoundingOracle oracle{};
   codec::BatchCodec batches{};
   codec::EventEncoder events{};
-  std::vector<engine::Founder> members{};
+  std::vector<engine::InitialMember> members{};
   std::vector<std::unique_ptr<ListedMachine>> machines;  ///< in the order of `members`, at the endpoints from 1 on
   std::deque<DataDirectory> directories{};               ///< also the lost ones, to which scheduled actions still point
   std::shared_ptr<const SavedState> restore_from{};      ///< in every machine's configuration; a process reads it at its start

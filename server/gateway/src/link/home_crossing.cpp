@@ -3,10 +3,8 @@
 #include <utility>
 
 #include "conclave/codec/client_codec.hpp"
-#include "conclave/codec/command_decoder.hpp"
-#include "conclave/codec/command_encoder.hpp"
-#include "conclave/codec/event_encoder.hpp"
-#include "conclave/codec/event_reader.hpp"
+#include "conclave/codec/command_codec.hpp"
+#include "conclave/codec/event_codec.hpp"
 
 namespace conclave::gateway {
 

@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "conclave/codec/event_reader.hpp"
+#include "conclave/codec/event_codec.hpp"
 #include "v2_api.hpp"
 
 namespace conclave::gateway {

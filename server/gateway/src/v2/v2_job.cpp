@@ -1,7 +1,7 @@
 #include "v2_job.hpp"
 
 #include "conclave/codec/client_codec.hpp"
-#include "conclave/codec/command_encoder.hpp"
+#include "conclave/codec/command_codec.hpp"
 
 namespace conclave::gateway {
 namespace {

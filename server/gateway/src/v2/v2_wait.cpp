@@ -1,6 +1,6 @@
 #include "v2_wait.hpp"
 
-#include "conclave/codec/event_reader.hpp"
+#include "conclave/codec/event_codec.hpp"
 #include "v2_api.hpp"
 
 namespace conclave::gateway {

@@ -1,6 +1,6 @@
 #include "election_observer.hpp"
 
-#include "conclave/codec/event_reader.hpp"
+#include "conclave/codec/event_codec.hpp"
 #include "conclave/gateway_core/queue_names.hpp"
 #include "etcd/election.pb.h"
 

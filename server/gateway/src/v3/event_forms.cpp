@@ -1,6 +1,6 @@
 #include "event_forms.hpp"
 
-#include "conclave/codec/event_reader.hpp"
+#include "conclave/codec/event_codec.hpp"
 #include "conclave/gateway_core/kv_answer.hpp"
 #include "conclave/gateway_core/message_json.hpp"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "conclave/codec/client_codec.hpp"
-#include "conclave/codec/command_encoder.hpp"
+#include "conclave/codec/command_codec.hpp"
 #include "etcd/lease.pb.h"
 
 namespace conclave::gateway {

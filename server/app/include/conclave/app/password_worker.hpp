@@ -18,10 +18,10 @@ class PasswordQueue;
 /// Hashes passwords on a thread of its own, one at a time. Each takes 16 MiB and a noticeable time, so that a stolen verifier is
 /// slow to crack. PasswordQueue decides the order, and which checks need no hash. `deliver` is called on that thread or the
 /// caller's.
-class PasswordDesk final : public engine::Passwords {
+class PasswordWorker final : public engine::Passwords {
  public:
-  explicit PasswordDesk(std::function<void(engine::Event)> deliver);
-  ~PasswordDesk() override;
+  explicit PasswordWorker(std::function<void(engine::Event)> deliver);
+  ~PasswordWorker() override;
 
   void check(std::uint64_t token, engine::PasswordCheck login) override;
   void make(std::uint64_t token, std::string password) override;

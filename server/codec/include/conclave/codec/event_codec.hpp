@@ -5,9 +5,16 @@
 #include <vector>
 
 #include "conclave/base/result.hpp"
+#include "conclave/engine/ports.hpp"
 #include "conclave/mvcc/key_value.hpp"
 
 namespace conclave::codec {
+
+/// Events as the tail of an events push (schema Events). `keys_only` leaves out values, also of the version before.
+class EventEncoder final : public engine::EventEncoder {
+ public:
+  [[nodiscard]] Bytes encode(std::span<const mvcc::Event> events, ByteView user, bool want_previous, bool keys_only) const override;
+};
 
 /// A version of a key within encoded bytes.
 struct KeyValueView {

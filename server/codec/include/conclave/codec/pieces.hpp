@@ -9,13 +9,13 @@
 
 namespace conclave::codec {
 
-/// A stream that comes in pieces of any size and is taken in parts that lie where they like. Holds back at most one part.
+/// Splits a stream that arrives in pieces of any size into parts, which may span pieces. Buffers at most one part.
 class Pieces {
  public:
-  /// `take` gets what is there and gives how many bytes of it the first part had; zero: it needs more. Its error ends the reading.
+  /// `take` gets the available bytes and returns the size of the first part, or zero if it needs more. Its error ends the reading.
   template <class Take>
   [[nodiscard]] Result<void> feed(ByteView piece, Take&& take) {
-    // Parts that lie within the piece are taken from there; only what is cut at its end is kept.
+    // Complete parts are read in place; only an incomplete last part is copied.
     const bool joined = !rest_.empty();
     if (joined) rest_.append(piece);
     ByteView bytes = joined ? ByteView(rest_) : piece;
@@ -31,7 +31,7 @@ class Pieces {
       rest_.assign(bytes);
     return {};
   }
-  /// The start of a part is there, and not its end.
+  /// Whether an incomplete part is buffered.
   [[nodiscard]] bool within_part() const { return !rest_.empty(); }
 
  private:

@@ -8,17 +8,17 @@
 
 namespace conclave::codec {
 
-/// What a client asks for, in words, for people who look at it later. Without values and passwords.
+/// A request as the audit log describes it, without values and passwords.
 struct RequestSummary {
   struct Keys {
     std::string begin;
     std::string end;        ///< not included; empty with `is_range`: there is none
     bool is_range = false;  ///< else it is just `begin`
   };
-  std::string operation;   ///< "put", "user add"; empty: nothing that anybody would look for, such as a renewal
+  std::string operation;   ///< "put", "user add"; empty: not audited, such as a renewal
   std::string subject;     ///< the user, role or member that is changed
   std::vector<Keys> keys;  ///< of all operations of a transaction
-  bool changes = false;    ///< something, when it is carried out
+  bool changes = false;    ///< the request changes something if it succeeds
 };
 [[nodiscard]] RequestSummary summary_of(const engine::ClientBody& body, const mvcc::Limits& limits = {});
 

@@ -8,9 +8,9 @@
 
 namespace conclave::engine {
 
-/// What an entry of the log asks of `machine`, which is at the index before; nothing where it holds a membership or is empty. Views
-/// into the entry and the arena. A member must stop where this fails: corruption is a batch that does not decode, version_mismatch
-/// one whose rules are newer than this program.
+/// The commands of a log entry, for `machine` at the index before it. A membership or empty entry has none. The result points into
+/// the entry and the arena. A member must stop if this fails: corruption means that the batch does not decode, version_mismatch
+/// that it needs a newer program.
 [[nodiscard]] Result<mvcc::Batch> batch_of(const raft::Entry& entry, const mvcc::Machine& machine, const BatchCodec& batches,
                                            Arena& arena);
 

@@ -9,7 +9,7 @@
 #include "conclave/base/time.hpp"
 #include "conclave/raft/types.hpp"
 
-/// What a leader does to make the cluster as its settings want it: a pure function of what it sees.
+/// The leader's next step towards the membership that the cluster settings call for, as a pure function of the members' state.
 namespace conclave::engine {
 
 /// A member as its leader sees it.
@@ -22,18 +22,18 @@ struct MemberSeen {
   bool was_heard = false;    ///< since the leader's process began
   bool restarted = false;    ///< its last silence began when its process ended; the network worked
   Duration silent{};         ///< since it answered last, or since the leader's process began; zero if it answers
-  Duration steady{};         ///< for so long it has answered without a break
+  Duration steady{};         ///< how long it has responded without interruption
   std::uint64_t behind = 0;  ///< log entries that it has not confirmed
 };
 
 struct ClusterSeen {
-  MemberId leader;        ///< it is among the members, and answers
+  MemberId leader;        ///< is among `members`, and responds
   bool changing = false;  ///< a change of the membership is not done yet
   raft::ClusterSettings wanted;
   std::vector<MemberSeen> members;
 };
 
-/// The spare votes in place of a member that leaves the cluster.
+/// The spare replaces a voter, which is removed from the cluster.
 struct Replace {
   MemberId gone;
   MemberId spare;
@@ -51,12 +51,12 @@ struct Demote {
 
 struct NextStep {
   std::variant<std::monostate, Replace, Promote, Demote> change;  ///< to be made now
-  std::string text;  ///< for people: what is done, or what it waits for; empty: all is as it should be
+  std::string text;  ///< for the operator: what the leader does or waits for; empty: nothing is to do
 };
 
-/// One change at a time, and none that would leave fewer than a majority of voters that answer. A voter loses its place when it was
-/// silent for the time set, a spare has what the leader has, and nothing speaks for a broken network: every other voter answers
-/// without a break for a while or since its process was restarted, or went silent at quite another time.
+/// Returns at most one change, and none that would lose quorum. A voter is replaced when it has been unreachable for the configured
+/// time, a spare has caught up, and nothing suggests a network partition: every other voter has responded steadily for a while or
+/// since its process restarted, or became unreachable at a very different time.
 [[nodiscard]] NextStep next_step(const ClusterSeen& seen);
 
 }  // namespace conclave::engine

@@ -37,7 +37,6 @@ class Log {
   [[nodiscard]] EntryId last_id() const;
   /// Entries from here to last() are in memory; those before are in the log store only.
   [[nodiscard]] Index memory_first() const { return memory_first_; }
-  [[nodiscard]] std::size_t memory_bytes() const { return memory_bytes_; }
   /// The term of an entry in [base, last].
   [[nodiscard]] std::optional<Term> term_at(Index index) const;
   [[nodiscard]] bool matches(EntryId id) const { return term_at(id.index) == id.term; }

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "conclave/base/log_sink.hpp"
-#include "conclave/engine/founders.hpp"
+#include "conclave/engine/initial_members.hpp"
 #include "conclave/restore/state_rows.hpp"
 
 namespace conclave::restore {
@@ -24,7 +24,7 @@ struct NewCluster {
 
 /// `founders` are sorted by name. The id is derived from the token, the founders' names and the exact state, so machines that
 /// restore the same state one by one get the same cluster, and machines that restore different states refuse each other.
-[[nodiscard]] Result<NewCluster> plan_cluster(const std::string& token, const std::vector<engine::Founder>& founders,
+[[nodiscard]] Result<NewCluster> plan_cluster(const std::string& token, const std::vector<engine::InitialMember>& founders,
                                               RestoredState source, std::uint64_t margin);
 
 /// Makes the data directory of one founder at `directory`, which is missing or empty and may be a mount point. It becomes a data

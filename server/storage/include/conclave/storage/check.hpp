@@ -15,12 +15,12 @@
 /// be write-protected or belong to another user. The database's small files are copied to a private directory under $TMPDIR
 /// meanwhile.
 ///
-/// Errors: already_exists (a member has the directory open), wrong_member (it is no data directory), version_mismatch, io_error,
-/// and corruption, whose text names file or table and place.
+/// Errors: already_exists (a member has the directory open), wrong_member (it is not a data directory), version_mismatch, io_error,
+/// and corruption, whose text names the file or table and the offset.
 namespace conclave::storage {
 
 /// Verifies every checksum of the log, the state and the history, the chain of the log's records, and that state and log fit
-/// together, by applying the committed entries that the log has beyond the state. `say` gets a line for each part that is whole.
+/// together, by applying the committed entries that the log has beyond the state. `say` gets a line for each part that is intact.
 [[nodiscard]] Result<void> check_directory(const std::filesystem::path& directory, const engine::BatchCodec& batches, LogSink& log,
                                            const std::function<void(const std::string&)>& say);
 

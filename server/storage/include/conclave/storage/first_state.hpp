@@ -10,12 +10,13 @@
 
 namespace conclave::storage {
 
-/// Gives rows of a state, without history and in the order of a snapshot, to the function that it gets.
+/// Passes the rows of a state to its argument, without history and in snapshot order.
 using GiveRows = std::function<Result<void>(const std::function<Result<void>(codec::Table table, ByteView key, ByteView value)>&)>;
 
 /// Makes a new data directory that begins with a state as of `meta.last`, as if a leader had sent it. The directory is
-/// missing or empty, and may be a mount point; it becomes a data directory only when it is whole, and what an interrupted call left
-/// is removed by the next. Errors: already_exists (something else lies there), corruption (rows that are not in order), io_error.
+/// missing or empty, and may be a mount point; it becomes a data directory only when it is complete, and what an interrupted call
+/// left is removed by the next. Errors: already_exists (the directory is not empty), corruption (rows that are not in order),
+/// io_error.
 [[nodiscard]] Result<void> write_first_state(const Options& options, const raft::SnapshotMeta& meta, const GiveRows& rows,
                                              LogSink& log);
 
