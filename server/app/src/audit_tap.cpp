@@ -64,7 +64,7 @@ void AuditTap::reply(engine::ConnectionId connection, engine::RequestId request,
 void AuditTap::push_watch_ended(engine::ConnectionId connection, engine::WatchId watch, const engine::WatchEnded& why) {
   if (why.reason == Errc::permission_denied || why.reason == Errc::unauthenticated) {
     AuditRecord record = record_of(connection, {"watch", {}, {}, false});
-    record.refused = Error{why.reason, "the rules have changed"}.message();
+    record.refused = Error{why.reason, "the user's permissions have changed"}.message();
     log_.add(std::move(record));
   }
   clients_.push_watch_ended(connection, watch, why);

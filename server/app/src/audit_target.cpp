@@ -101,7 +101,7 @@ class Journal final : public AuditLog::Target {
       const int length = static_cast<int>(line.size() - 1);  // without the newline
       const int sent = sd_journal_send("MESSAGE=%.*s", length, line.c_str(), "PRIORITY=%i", LOG_NOTICE,
                                        "SYSLOG_IDENTIFIER=conclave-audit", nullptr);
-      if (sent < 0) return cannot("the journal does not take the audit log", -sent);
+      if (sent < 0) return cannot("cannot send the audit log to the journal", -sent);
     }
     return {};
   }

@@ -89,7 +89,7 @@ void BackupFeed::look_for_hang() {
   if (!reported_.status || reported_.status->failing || std::chrono::steady_clock::now() - reported_at_ < report_timeout) return;
   BackupStatus status = *reported_.status;
   status.failing = true;
-  status.error = "no answer from " + status.place + " for more than " + duration_text(report_timeout);
+  status.error = "no response from " + status.place + " for more than " + duration_text(report_timeout);
   status.error_millis = backup::time_now().time_since_epoch().count();
   reported_.status = std::make_shared<const BackupStatus>(std::move(status));
   wake_(news());

@@ -46,14 +46,14 @@ Result<Meeting> find_meeting(Client& client, const MeetingPlace& place) {
   const auto found = client.get(place.size_key());
   if (!found.has_value()) return fail(found.error());
   if (!found->kv)
-    return fail(
-        Errc::key_not_found,
-        "there is no such meeting place, or it is over. If the cluster exists, start this member with --join ENDPOINT instead; "
-        "for a new cluster make a meeting place with `conclavectl discovery new`");
+    return fail(Errc::key_not_found,
+                "the discovery URL is unknown or has expired; use --join ENDPOINT for an existing cluster, or `conclavectl "
+                "discovery new` to get a URL for a new one");
   Meeting meeting{0, found->kv->lease};
   const std::string& text = found->kv->value;
   std::from_chars(text.data(), text.data() + text.size(), meeting.size);
-  if (meeting.size == 0) return fail(Errc::malformed, "the meeting place has no size");
+  if (meeting.size == 0)
+    return fail(Errc::malformed, "the discovery URL has no valid cluster size; create another with `conclavectl discovery new`");
   return meeting;
 }
 
@@ -103,8 +103,8 @@ Result<void> announce(Client& client, const std::string& key, LeaseId lease, con
   const auto entry = client.get(key);
   if (!entry.has_value()) return fail(entry.error());
   if (!entry->kv || entry->kv->value == options.advertise_peer) return {};
-  return fail(Errc::already_exists, "a member named " + options.name + " has come to the meeting place already, from " +
-                                        entry->kv->value + ": give each member its own --name");
+  return fail(Errc::already_exists, "a member named " + options.name + " has already registered from " + entry->kv->value +
+                                        "; give each member its own --name");
 }
 
 Result<std::vector<InitialMember>> meet(Client& client, const MeetingPlace& place, const Options& options, LogSink& log) {
@@ -123,7 +123,7 @@ Result<std::vector<InitialMember>> meet(Client& client, const MeetingPlace& plac
       members->resize(meeting->size);
       return members;
     }
-    if (!bell.wait(until)) return fail(Errc::timeout, "too few members came");
+    if (!bell.wait(until)) return fail(Errc::timeout, "too few members registered within 24 hours");
   }
 }
 
@@ -136,8 +136,8 @@ Result<void> discover_by_url(Options& options, LogSink& log) {
   std::string names;
   for (const InitialMember& member : *members) names += (names.empty() ? "" : ", ") + member.name;
   if (std::ranges::find(*members, options.name, &InitialMember::name) == members->end())
-    return fail(Errc::wrong_cluster, "the cluster is complete without this member: " + names +
-                                         " came first. To add it: --join with an endpoint of theirs");
+    return fail(Errc::wrong_cluster,
+                "the cluster is already complete: " + names + " registered first; use --join ENDPOINT to add this member");
   options.initial_cluster = std::move(*members);
   if (!options.token_given) options.cluster_token = place.token;
   return {};
@@ -155,8 +155,7 @@ Result<void> discover_by_srv(Options& options) {
   }
   const auto self = std::ranges::find(options.initial_cluster, options.advertise_peer, &InitialMember::peer_address);
   if (self == options.initial_cluster.end())
-    return fail(Errc::wrong_member,
-                "no SRV record names " + options.advertise_peer + ", which --advertise-peer says is this member");
+    return fail(Errc::wrong_member, "no SRV record matches --advertise-peer " + options.advertise_peer);
   options.name = self->name;
   return {};
 }

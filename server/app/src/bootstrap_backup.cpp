@@ -60,8 +60,8 @@ Result<restore::RestoredState> read_backup(const Options& options, const backup:
   const auto discontinued = restore::discontinuation_of(**archive);
   if (!discontinued) return fail(discontinued.error());
   if (!discontinued->empty())
-    return fail(Errc::invalid_argument, *discontinued + ". Restore from the newest backup, or delete the file '" +
-                                            std::string(backup::discontinued_name) + "' in this one to use it all the same");
+    return fail(Errc::invalid_argument, *discontinued + "; restore from the newest backup, or delete the file '" +
+                                            std::string(backup::discontinued_name) + "' in this backup to use it anyway");
   return restore::state_of_archive(**archive, {}, {key});
 }
 
@@ -74,7 +74,7 @@ void log_restored(const Options& options, const restore::RestoredState& state, L
                                                      {"timeline", to_string(state.timeline)}});
   for (const std::string& warning : state.warnings) log.warning("restore", {{"warning", warning}});
   if (is_same_location(options.backup_to, options.restore_from))
-    log.warning("restore", {{"warning", "the restored cluster cannot continue the old backup: give --backup-to a new location"}});
+    log.warning("restore", {{"warning", "the restored cluster cannot continue the old backup; set --backup-to to a new location"}});
 }
 
 /// The restored cluster cannot continue that backup, so its writes are elsewhere or nowhere. After the next disaster the same
@@ -85,8 +85,8 @@ std::string obstacle_to_restoring_again(const Options& options) {
   if (!marks) return "cannot read " + options.backup_to + ": " + marks.error().context;
   if (marks->empty()) return {};
   return options.backup_to + " was restored before (" + marks->front().name +
-         ") and lacks everything written since. Set --restore-from to that cluster's own backup, or to this one if it had none, "
-         "and give --backup-to a new location";
+         ") and lacks all later writes; set --backup-to to a new location, and --restore-from to the restored cluster's own "
+         "backup, or to this backup if that cluster had none";
 }
 
 Result<void> mark_as_restored(const Options& options, ClusterId cluster) {
@@ -111,13 +111,13 @@ BackupCheck check_backups(const Options& options) {
   if (is_same_location(options.backup_to, options.restore_from)) return {obstacle_to_restoring_again(options), check.restorable};
   const auto newest = newest_index_in(options.backup_to, options);
   if (!newest) {
-    check.obstacle = "cannot tell whether " + options.backup_to + " holds the backup of a cluster: " + newest.error().context;
+    check.obstacle = "cannot check whether " + options.backup_to + " holds the backup of a cluster: " + newest.error().context;
   } else if (!*newest && has_no_parent(options.backup_to)) {
-    check.obstacle = "cannot tell whether " + options.backup_to +
-                     " holds the backup of a cluster: its parent directory is missing. Mount or create it, or correct --backup-to";
+    check.obstacle = "cannot check whether " + options.backup_to +
+                     " holds the backup of a cluster: its parent directory is missing; mount or create it, or correct --backup-to";
   } else if (*newest) {
-    check.obstacle = options.backup_to + " holds the backup of a cluster. To restore it, start every member with --restore-from " +
-                     options.backup_to + " and a new --backup-to; to do without it, give --backup-to an empty location";
+    check.obstacle = options.backup_to + " holds the backup of a cluster; to restore it, start every member with --restore-from " +
+                     options.backup_to + " and a new --backup-to; to start an empty cluster, set --backup-to to an empty location";
   }
   return check;
 }
@@ -135,10 +135,10 @@ Result<void> found_from_backup(const Options& options, const engine::start::Foun
     return fail(state.error().code, state.error().context + (names_option ? " (options of conclave-restore)" : ""));
   }
   if (state->meta.applied < step.backup_index) {
-    return fail(Errc::invalid_argument, "it ends at log entry " + to_string(state->meta.applied) + " here, but reaches entry " +
-                                            to_string(step.backup_index) + " at " + step.backup_seen_by +
-                                            ". If each machine has its own, replace this machine's with that of " +
-                                            step.backup_seen_by);
+    return fail(Errc::invalid_argument,
+                "the backup ends at log entry " + to_string(state->meta.applied) + " on this machine, but reaches entry " +
+                    to_string(step.backup_index) + " on " + step.backup_seen_by +
+                    "; if each machine has its own backup, replace this one with that of " + step.backup_seen_by);
   }
   log_restored(options, *state, log);
   auto cluster =
@@ -150,8 +150,11 @@ Result<void> found_from_backup(const Options& options, const engine::start::Foun
   if (auto written = restore::write_member(*cluster, options.name, options.data_dir, log); !written) return written;
   if (!is_same_location(options.backup_to, options.restore_from)) return {};
   if (const auto marked = mark_as_restored(options, step.cluster); !marked)
-    log.warning("restore",
-                {{"warning", "remove --restore-from, or a later disaster restores this state again: " + marked.error().context}});
+    log.warning(
+        "restore",
+        {{"warning",
+          "cannot mark the backup as restored; remove --restore-from, or the old state is restored again if all data is lost: " +
+              marked.error().context}});
   return {};
 }
 

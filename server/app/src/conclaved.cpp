@@ -67,21 +67,21 @@ Result<storage::Opened> open_storage(const Options& options, const FirstStart& f
 /// What helps a member whose data directory is not the one its cluster knows.
 std::string way_back(const Options& options) {
   const std::string& name = options.name;
-  if (options.members_given) return "Bring the right directory back. If it is lost, start " + name + " with an empty directory";
-  return "Bring the old directory back. If it is lost, run `conclavectl member replace " + name +
+  if (options.members_given) return "Restore the original data directory. If it is lost, start " + name + " with an empty directory";
+  return "Restore the original data directory. If it is lost, run `conclavectl member replace " + name +
          "` against the other members and start " + name + " with an empty directory";
 }
 
 std::string way_to_one_history(const Options& options) {
-  return "What either history has acknowledged is not in the other. To continue the older one, move " + options.data_dir +
-         " away and restore from its survivor (conclave-restore --from DATA_DIR). To keep this one, stop the survivor and empty its "
-         "data directory. --members prevents this";
+  return "Each history lacks the writes that the other acknowledged. To continue the older one, move " + options.data_dir +
+         " away and restore from its surviving member (conclave-restore --from DATA_DIR). To keep this one, stop that member and "
+         "empty its data directory. Use --members to prevent this";
 }
 
 /// What helps a member whose cluster went on without it. Its directory may serve again: it has kept its votes.
 std::string way_in(const Options& options) {
-  return "To let it in again, run `conclavectl member add " + options.name + "=" + options.advertise_peer +
-         "`, with --standby as a spare, and start it";
+  return "To add it again, run `conclavectl member add " + options.name + "=" + options.advertise_peer +
+         "` (with --standby for a spare) and start it";
 }
 
 /// A member that the cluster knows and whose directory is empty has forgotten its votes: it must not come back as if nothing

@@ -34,9 +34,7 @@ Result<void> join(Options& options, LogSink& log) {
   const auto status = client->status();
   if (!status.has_value()) return fail(status.error());
   if (cluster->cluster_token.empty()) {
-    return fail(
-        Errc::unsupported,
-        "the members there do not tell what a new one needs: they have an older program, or --join-user has not the role root");
+    return fail(Errc::unsupported, "cannot join: the cluster runs an older version, or --join-user lacks the root role");
   }
   options.cluster = status->cluster;
   options.cluster_token = cluster->cluster_token;
@@ -45,7 +43,7 @@ Result<void> join(Options& options, LogSink& log) {
     if (member.voter && member.name != options.name) options.initial_cluster.push_back({member.name, member.peer_address});
   }
   if (options.initial_cluster.empty())
-    return fail(Errc::wrong_member, "the only member that votes there is called " + options.name + ", too: choose another --name");
+    return fail(Errc::wrong_member, "the cluster's only voter is also named " + options.name + "; choose another --name");
   log.info(
       "joining",
       {{"cluster", to_string(options.cluster)}, {"token", options.cluster_token}, {"standby", options.standby ? "yes" : "no"}});

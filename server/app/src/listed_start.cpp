@@ -46,7 +46,7 @@ class ListedStart {
   LogSink& log_;
   engine::StartPlan plan_;
   std::unique_ptr<WaitingPorts> ports_;
-  BackupCheck backups_{"it has not looked at its backup location yet"};
+  BackupCheck backups_{"its backup location has not been checked yet"};
   std::optional<Instant> backups_checked_;
   std::string reason_;
   Instant logged_{};
@@ -126,8 +126,8 @@ ListedStart::Outcome ListedStart::carry_out(const engine::start::Join& step) {
 
 ListedStart::Outcome ListedStart::carry_out(const engine::start::RequestAdmission& step) {
   options_.standby = options_.standby || step.standby;  // kept in case the removal succeeds and the addition does not
-  announce("asking cluster " + to_string(step.cluster) + (step.replace ? " to replace the lost data directory of " : " to add ") +
-           options_.name);
+  announce("requesting cluster " + to_string(step.cluster) +
+           (step.replace ? " to replace the lost data directory of " : " to add ") + options_.name);
   const auto done = request_admission(step);
   if (done) {
     std::this_thread::sleep_for(round_pause_min);
@@ -142,7 +142,7 @@ ListedStart::Outcome ListedStart::carry_out(const engine::start::RequestAdmissio
   }
   const std::string by_hand = step.replace ? "replace " + options_.name : "add " + options_.name + "=" + options_.advertise_peer;
   return retry_later(reason +
-                     ". Give --join-user and --join-password-file of a user with the role root, or run `conclavectl member " +
+                     "; set --join-user and --join-password-file to a user with the root role, or run `conclavectl member " +
                      by_hand + "`");
 }
 
@@ -152,7 +152,8 @@ Result<void> ListedStart::request_admission(const engine::start::RequestAdmissio
   const auto status = client->status();  // from here on the client stays with the cluster that answered
   if (!status) return fail(status.error());
   if (status->cluster != step.cluster)
-    return fail(Errc::wrong_cluster, "the client address of " + status->name + " leads to cluster " + to_string(status->cluster));
+    return fail(Errc::wrong_cluster,
+                "the client address of " + status->name + " belongs to another cluster, " + to_string(status->cluster));
   if (step.replace) {
     if (auto removed = client->member_remove(options_.name); !removed) return removed;
   }

@@ -43,7 +43,7 @@ Result<void> take_realtime_priority() {
   lowest.sched_priority = ::sched_get_priority_min(SCHED_RR);
   if (::sched_setscheduler(0, SCHED_RR | SCHED_RESET_ON_FORK, &lowest) == 0) return {};
   return fail(Errc::invalid_argument, "--realtime: " + std::generic_category().message(errno) +
-                                          "; it needs the capability CAP_SYS_NICE, or a limit of real-time priority of 1 or more "
+                                          "; the process needs CAP_SYS_NICE or a real-time priority limit of at least 1 "
                                           "(ulimit -r 1, or LimitRTPRIO=1 in the systemd unit)");
 }
 

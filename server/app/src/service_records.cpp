@@ -19,7 +19,7 @@ Result<ServiceRecord> read_record(const ns_msg& message, const ns_rr& record, co
   const unsigned char* const data = ns_rr_rdata(record);
   const bool whole = ns_rr_rdlen(record) > srv_head_bytes &&
                      ::dn_expand(ns_msg_base(message), ns_msg_end(message), data + srv_head_bytes, host.data(), host.size()) > 0;
-  if (!whole || host[0] == '\0') return fail(Errc::malformed, "an SRV record of " + name + " cannot be read");
+  if (!whole || host[0] == '\0') return fail(Errc::malformed, "cannot parse an SRV record of " + name);
   return ServiceRecord{host.data(), static_cast<std::uint16_t>(ns_get16(data + 4))};
 }
 
@@ -35,12 +35,11 @@ Result<std::vector<ServiceRecord>> find_service(const std::string& name) {
   }
   ns_msg message;
   if (::ns_initparse(answer.data(), std::min<int>(size, answer.size()), &message) != 0)
-    return fail(Errc::malformed, "the answer for " + name + " cannot be read");
+    return fail(Errc::malformed, "cannot parse the DNS response for " + name);
   std::vector<ServiceRecord> found;
   for (int i = 0; i < ns_msg_count(message, ns_s_an); ++i) {
     ns_rr record;
-    if (::ns_parserr(&message, ns_s_an, i, &record) != 0)
-      return fail(Errc::malformed, "the answer for " + name + " cannot be read");
+    if (::ns_parserr(&message, ns_s_an, i, &record) != 0) return fail(Errc::malformed, "cannot parse the DNS response for " + name);
     if (ns_rr_type(record) != ns_t_srv) continue;
     auto one = read_record(message, record, name);
     if (!one.has_value()) return fail(one.error());

@@ -21,7 +21,7 @@ Result<std::unique_ptr<WaitingPorts>> WaitingPorts::open(const Options& options,
     if (!server) return fail(server.error());
     self->http_ = std::move(*server);
   }
-  self->waiting_ = {std::move(report), "asking the other members", [self](const std::string& name, ClusterId cluster) {
+  self->waiting_ = {std::move(report), "contacting the other members", [self](const std::string& name, ClusterId cluster) {
                       const std::scoped_lock lock(self->mutex_);
                       self->caller_ = name + " of cluster " + to_string(cluster);
                       self->called_ = transport::Transport::clock();

@@ -47,7 +47,7 @@ Result<mvcc::RoleRow> read_role(const wire::AccessRole& wire) {
   role.name = text(wire.name());
   if (wire.grants() == nullptr) return role;
   for (const wire::Grant* grant : *wire.grants()) {
-    if (grant->permission() > wire::Permission::MAX) return fail(Errc::corruption, "a grant of an unknown permission");
+    if (grant->permission() > wire::Permission::MAX) return fail(Errc::corruption, "a role grant has an unknown permission");
     role.grants.push_back({std::string(view_of(grant->begin())), std::string(view_of(grant->end())),
                            static_cast<mvcc::Permission>(grant->permission())});
   }
@@ -67,10 +67,10 @@ struct ReadChange {
 Result<ReadChange> read_change(const wire::AccessChange& wire, OpReader& reader) {
   if (!reader.knows(&wire, wire::AccessChange::VT_NO_PASSWORD)) return unknown_field();
   if (wire.verb() == wire::AccessVerb::none || wire.verb() > wire::AccessVerb::MAX || wire.permission() > wire::Permission::MAX)
-    return fail(Errc::unsupported, "a change of access control of a kind that this version does not know");
-  if (view_of(wire.user()).size() > protocol::identity_bytes_max) return fail(Errc::too_large, "the name of a user");
-  if (view_of(wire.role()).size() > protocol::identity_bytes_max) return fail(Errc::too_large, "the name of a role");
-  if (view_of(wire.password()).size() > password_bytes_max) return fail(Errc::too_large, "a password");
+    return fail(Errc::unsupported, "this version does not support the access control change");
+  if (view_of(wire.user()).size() > protocol::identity_bytes_max) return fail(Errc::too_large, "the user name is too long");
+  if (view_of(wire.role()).size() > protocol::identity_bytes_max) return fail(Errc::too_large, "the role name is too long");
+  if (view_of(wire.password()).size() > password_bytes_max) return fail(Errc::too_large, "the password is too long");
   ReadChange read;
   if (wire.keys() != nullptr) {
     const auto keys = reader.keys(wire.keys());
@@ -177,7 +177,8 @@ Result<engine::AccessRequest> read_access_request(const wire::AccessChange& wire
   const auto read = read_change(wire, reader);
   if (!read) return fail(read.error());
   const mvcc::AccessChange& change = read->change;
-  if (change.verb == mvcc::AccessVerb::token_renew) return fail(Errc::unsupported, "clients renew a token by using it");
+  if (change.verb == mvcc::AccessVerb::token_renew)
+    return fail(Errc::unsupported, "clients cannot renew a token explicitly; using it renews it");
   engine::AccessRequest request;
   request.verb = change.verb;
   request.user = change.user;

@@ -96,8 +96,8 @@ Result<Header> read_header(ByteReader& reader) {
   header.head.version = MachineVersion(reader.u64());
   header.head.stamp = cluster_time_from_millis(static_cast<std::int64_t>(reader.u64()));
   if (format == batch_format) header.head.quota_bytes = reader.u64();
-  if (!reader.ok() || format == 0) return fail(Errc::corruption, "a batch without a header");
-  if (format > batch_format) return fail(Errc::version_mismatch, "a batch of format " + std::to_string(format));
+  if (!reader.ok() || format == 0) return fail(Errc::corruption, "the batch has no header");
+  if (format > batch_format) return fail(Errc::version_mismatch, "the batch has unknown format " + std::to_string(format));
   return header;
 }
 
@@ -135,7 +135,7 @@ Result<mvcc::Batch> BatchCodec::decode(const Bytes& payload, Arena& arena) const
   if (!header.has_value()) return fail(header.error());
   // Before anything is allocated: the commands' headers alone must fit.
   if (header->count > reader.left() / command_header_bytes)
-    return fail(Errc::corruption, "a batch that counts more commands than it holds");
+    return fail(Errc::corruption, "the batch has fewer commands than its header says");
 
   mvcc::Batch batch;
   batch.version = header->head.version;
@@ -144,10 +144,10 @@ Result<mvcc::Batch> BatchCodec::decode(const Bytes& payload, Arena& arena) const
   const auto commands = arena.make_span<mvcc::Command>(header->count);
   for (auto& command : commands) {
     CommandParts parts;
-    if (!read_parts(reader, parts)) return fail(Errc::corruption, "a batch that ends within a command");
+    if (!read_parts(reader, parts)) return fail(Errc::corruption, "the batch is truncated");
     command = command_of(parts, batch.version, arena, limits_);
   }
-  if (reader.left() != 0) return fail(Errc::corruption, "a batch with bytes behind its last command");
+  if (reader.left() != 0) return fail(Errc::corruption, "the batch has trailing bytes");
   batch.commands = commands;
   return batch;
 }

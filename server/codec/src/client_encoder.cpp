@@ -142,7 +142,7 @@ engine::ReplyBody shortened(const engine::ReplyBody& body) {
           mvcc::Response{(*response)->revision, mvcc::AppliedEarlier{txn == nullptr || txn->succeeded}});
     }
   }
-  return mvcc::Refused{Errc::too_large, "the answer is larger than a frame", Revision()};
+  return mvcc::Refused{Errc::too_large, "the response is too large; request fewer keys", Revision()};
 }
 
 }  // namespace

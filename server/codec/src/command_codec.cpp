@@ -42,7 +42,7 @@ Bytes encode_command(const mvcc::CommandBody& body) {
 Result<mvcc::CommandBody> decode_command(const Bytes& request, Arena& arena, const mvcc::Limits& limits) {
   const auto read = read_command(request.view(), arena, limits);
   if (!read) return fail(read.error());
-  if (read->internal) return fail(Errc::permission_denied, "a request that only members make");
+  if (read->internal) return fail(Errc::permission_denied, "only cluster members may send this request");
   return read->command.body;
 }
 

@@ -10,14 +10,14 @@ namespace {
 constexpr std::uint64_t ttl_millis_of_version_1 = 1'000'000'000'000;
 
 Result<milliseconds> ttl_of(std::uint64_t millis, OpReader& reader) {
-  if (millis > millis_max) return fail(Errc::invalid_argument, "a time to live of " + std::to_string(millis) + " ms");
+  if (millis > millis_max) return fail(Errc::invalid_argument, "the TTL of " + std::to_string(millis) + " ms is too long");
   if (millis > ttl_millis_of_version_1) reader.note_version(MachineVersion(2));
   return milliseconds(static_cast<std::int64_t>(millis));
 }
 
 Result<std::span<const LeaseId>> ids_of(const flatbuffers::Vector<std::uint64_t>* wire, std::size_t count_max, Arena& arena) {
   if (wire == nullptr) return std::span<const LeaseId>();
-  if (wire->size() > count_max) return fail(Errc::too_large, "a request with too many leases");
+  if (wire->size() > count_max) return fail(Errc::too_large, "the request has too many leases");
   const auto out = arena.make_span<LeaseId>(wire->size());
   for (flatbuffers::uoffset_t i = 0; i < wire->size(); ++i) out[i] = LeaseId(protocol::number_at(*wire, i));
   return std::span<const LeaseId>(out);
@@ -87,7 +87,7 @@ Result<mvcc::CommandBody> body_of(const wire::WriteRequest& request, OpReader& r
     }
     case wire::CommandBody::NONE: break;
   }
-  return fail(Errc::unsupported, "a request of a kind that this version does not know");
+  return fail(Errc::unsupported, "this version does not support the request type");
 }
 
 Result<mvcc::Envelope> envelope_of(const wire::WriteRequest& request) {
@@ -96,10 +96,10 @@ Result<mvcc::Envelope> envelope_of(const wire::WriteRequest& request) {
   envelope.sequence = RequestSeq(request.sequence());
   envelope.first_outstanding = RequestSeq(request.first_outstanding());
   if (envelope.session.is_zero() != envelope.sequence.is_zero()) {
-    return fail(Errc::invalid_argument, "a session goes with a sequence, and a sequence with a session");
+    return fail(Errc::invalid_argument, "session id and sequence number must be set together");
   }
   if (envelope.first_outstanding > envelope.sequence) {
-    return fail(Errc::invalid_argument, "the first outstanding sequence is beyond the request's own");
+    return fail(Errc::invalid_argument, "the first outstanding sequence number is greater than the request's");
   }
   return envelope;
 }
@@ -111,10 +111,10 @@ bool adds_data(wire::CommandBody kind, const OpReader& reader) { return reader.s
 
 Result<ReadCommand> read_command(ByteView bytes, Arena& arena, const mvcc::Limits& limits) {
   const auto* request = verified<wire::WriteRequest>(bytes, protocol::request_verify);
-  if (request == nullptr) return fail(Errc::malformed, "a write request that does not verify");
+  if (request == nullptr) return fail(Errc::malformed, "cannot decode the write request");
   OpReader reader(bytes.size(), arena, limits);
   if (!reader.knows(request, wire::WriteRequest::VT_BODY)) return unknown_field();
-  if (request->body() == nullptr) return fail(Errc::malformed, "a write request without a body");
+  if (request->body() == nullptr) return fail(Errc::malformed, "the write request has no body");
   const auto envelope = envelope_of(*request);
   if (!envelope) return fail(envelope.error());
 

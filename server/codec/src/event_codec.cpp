@@ -36,15 +36,15 @@ Bytes EventEncoder::encode(std::span<const mvcc::Event> events, ByteView user, b
 }
 
 Result<std::vector<EventView>> read_events(ByteView events) {
-  if (reinterpret_cast<std::uintptr_t>(events.data()) % 8 != 0) return fail(Errc::malformed, "events that are not aligned");
+  if (reinterpret_cast<std::uintptr_t>(events.data()) % 8 != 0) return fail(Errc::malformed, "the event buffer is not aligned");
   const auto* root = verified<wire::Events>(events, protocol::reply_verify);
-  if (root == nullptr) return fail(Errc::malformed, "events that do not verify");
+  if (root == nullptr) return fail(Errc::malformed, "cannot decode the events");
   std::vector<EventView> out;
   if (root->events() == nullptr) return out;
   out.reserve(root->events()->size());
   for (const wire::Event* event : *root->events()) {
     if (event->kv() == nullptr || event->kind() > wire::EventKind::MAX || event->cause() > wire::EventCause::MAX)
-      return fail(Errc::malformed, "an event without its key, or of an unknown kind");
+      return fail(Errc::malformed, "an event has no key or an unknown type");
     EventView& view = out.emplace_back();
     view.kind = static_cast<mvcc::EventKind>(event->kind());
     view.cause = static_cast<mvcc::EventCause>(event->cause());

@@ -25,29 +25,29 @@ Unexpected bad_log_row(const char* what) { return fail(Errc::corruption, what); 
 std::uint32_t checksum_of(ByteView row) { return crc32c(row.substr(checked_from), crc32c(row.substr(0, 4))); }
 
 Result<void> check_format(ByteView row, std::size_t header_bytes) {
-  if (row.size() < header_bytes || row[0] == 0) return bad_log_row("a row of the log without a format");
+  if (row.size() < header_bytes || row[0] == 0) return bad_log_row("a log entry has no format byte");
   // The checksum first: a flipped bit in the format must not look like a row from the future.
-  if (ByteReader(row.substr(4, 4)).u32() != checksum_of(row)) return bad_log_row("a row of the log with a wrong checksum");
+  if (ByteReader(row.substr(4, 4)).u32() != checksum_of(row)) return bad_log_row("a log entry has a wrong checksum");
   const auto format = static_cast<std::uint8_t>(row[0]);
-  if (format > log_format) return fail(Errc::version_mismatch, "a row of the log of format " + std::to_string(format));
+  if (format > log_format) return fail(Errc::version_mismatch, "a log entry has unknown format " + std::to_string(format));
   return {};
 }
 
 Result<void> read_body(Kind kind, const Bytes& payload, raft::EntryBody& out) {
   switch (kind) {
     case Kind::noop:
-      if (!payload.empty()) return bad_log_row("an empty entry with a payload");
+      if (!payload.empty()) return bad_log_row("a no-op log entry has a payload");
       return {};
     case Kind::batch: out = payload; return {};
     case Kind::membership: {
       const AlignedBytes aligned(payload.view());
       auto membership = read_membership_buffer(aligned.view());
-      if (!membership) return bad_log_row("a membership entry");
+      if (!membership) return bad_log_row("invalid membership entry");
       out = std::move(*membership);
       return {};
     }
   }
-  return bad_log_row("an entry of an unknown kind");
+  return bad_log_row("a log entry has an unknown type");
 }
 
 struct Written {
@@ -83,7 +83,7 @@ Result<const Table*> flat_table(const AlignedBytes& aligned) {
   const auto good = check_format(row, flat_prefix_bytes);
   if (!good) return fail(good.error());
   const auto* table = verified<Table>(row.substr(flat_prefix_bytes), membership_verify);
-  if (table == nullptr) return bad_log_row("a row beside the log that does not verify");
+  if (table == nullptr) return bad_log_row("cannot decode the log's metadata");
   return table;
 }
 
@@ -150,9 +150,9 @@ Result<raft::SnapshotMeta> decode_snapshot_meta(ByteView bytes) {
   const AlignedBytes aligned(bytes);
   const auto table = flat_table<wire::SnapshotMetaValue>(aligned);
   if (!table) return fail(table.error());
-  if ((*table)->membership() == nullptr) return bad_log_row("a snapshot without a membership");
+  if ((*table)->membership() == nullptr) return bad_log_row("the snapshot has no membership");
   auto membership = read_membership(*(*table)->membership());
-  if (!membership) return bad_log_row("a snapshot's membership");
+  if (!membership) return bad_log_row("the snapshot has an invalid membership");
   return raft::SnapshotMeta{
       {Term((*table)->last_term()), Index((*table)->last_index())}, std::move(*membership), (*table)->total_bytes()};
 }

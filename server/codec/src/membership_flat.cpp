@@ -119,7 +119,7 @@ Result<raft::Membership> read_membership(const wire::Membership& wire) {
   raft::Membership membership;
   const bool ids = read_ids(wire.voters(), membership.voters) && read_ids(wire.outgoing(), membership.outgoing) &&
                    read_ids(wire.learners(), membership.learners) && read_ids(wire.learners_next(), membership.learners_next);
-  if (!ids || !read_members(wire.members(), membership.members)) return fail(Errc::malformed, "a membership that breaks its rules");
+  if (!ids || !read_members(wire.members(), membership.members)) return fail(Errc::malformed, "invalid membership");
   if (wire.settings() != nullptr) membership.settings = read_settings(*wire.settings());
   if (wire.timeline() != nullptr) membership.timeline = read_timeline(*wire.timeline());
   return membership;
@@ -133,7 +133,7 @@ Bytes membership_buffer(const raft::Membership& membership) {
 
 Result<raft::Membership> read_membership_buffer(ByteView bytes) {
   const auto* table = verified<wire::Membership>(bytes, membership_verify);
-  if (table == nullptr) return fail(Errc::malformed, "a membership that does not verify");
+  if (table == nullptr) return fail(Errc::malformed, "cannot decode the membership");
   return read_membership(*table);
 }
 

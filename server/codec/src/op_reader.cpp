@@ -9,20 +9,20 @@ namespace {
 /// transaction.
 constexpr MachineVersion counts_each_way{2};
 
-Unexpected unknown_enumerator() { return fail(Errc::unsupported, "a request with a choice that this version does not know"); }
+Unexpected unknown_enumerator() { return fail(Errc::unsupported, "this version does not support an enum value of the request"); }
 
 }  // namespace
 
 Result<ByteView> OpReader::bytes(const flatbuffers::Vector<std::uint8_t>* bytes, std::size_t bytes_max) {
   const ByteView view = view_of(bytes);
-  if (view.size() > bytes_max) return too_large("a byte string", view.size(), "bytes", bytes_max);
-  if (view.size() > bytes_left_) return fail(Errc::malformed, "byte strings that overlap");
+  if (view.size() > bytes_max) return too_large("a key or value", view.size(), "bytes", bytes_max);
+  if (view.size() > bytes_left_) return fail(Errc::malformed, "keys or values of the request overlap in its buffer");
   bytes_left_ -= view.size();
   return view;
 }
 
 Result<mvcc::KeySelector> OpReader::keys(const wire::Keys* keys) {
-  if (keys == nullptr) return fail(Errc::malformed, "an operation without keys");
+  if (keys == nullptr) return fail(Errc::malformed, "an operation has no key range");
   if (!knows(keys, wire::Keys::VT_END)) return unknown_field();
   mvcc::KeySelector selector;
   if (!choose(keys->kind(), wire::KeysKind::MAX, selector.kind)) return unknown_enumerator();
@@ -114,7 +114,7 @@ Result<std::span<const mvcc::Compare>> OpReader::compares(const flatbuffers::Vec
 
 Result<mvcc::Op> OpReader::op(const wire::Op& op) {
   if (!knows(&op, wire::Op::VT_BODY)) return unknown_field();
-  if (op.body() == nullptr) return fail(Errc::malformed, "an empty operation");
+  if (op.body() == nullptr) return fail(Errc::malformed, "an operation has no body");
   const auto wrap = [](const auto& body) -> Result<mvcc::Op> {
     if (!body) return fail(body.error());
     return mvcc::Op{*body};
@@ -127,7 +127,7 @@ Result<mvcc::Op> OpReader::op(const wire::Op& op) {
     case wire::OpBody::TxnOp: return wrap(txn(*op.body_as_TxnOp()));
     case wire::OpBody::NONE: break;
   }
-  return fail(Errc::unsupported, "an operation of a kind that this version does not know");
+  return fail(Errc::unsupported, "this version does not support the operation type");
 }
 
 Result<std::span<const mvcc::Op>> OpReader::ops(const flatbuffers::Vector<flatbuffers::Offset<wire::Op>>* wire) {
@@ -145,7 +145,7 @@ Result<std::span<const mvcc::Op>> OpReader::ops(const flatbuffers::Vector<flatbu
 
 Result<mvcc::TxnOp> OpReader::txn(const wire::TxnOp& wire) {
   if (!knows(&wire, wire::TxnOp::VT_FAILURE)) return unknown_field();
-  if (depth_ == limits_.txn_depth_max) return fail(Errc::too_large, "a transaction that is nested too deep");
+  if (depth_ == limits_.txn_depth_max) return fail(Errc::too_large, "the transaction is nested too deeply");
   ++depth_;
   const auto conditions = compares(wire.compares());
   if (!conditions) return fail(conditions.error());
@@ -159,7 +159,7 @@ Result<mvcc::TxnOp> OpReader::txn(const wire::TxnOp& wire) {
 
 Result<std::span<const mvcc::Guard>> OpReader::guards(const flatbuffers::Vector<flatbuffers::Offset<wire::Guard>>* wire) {
   if (wire == nullptr) return std::span<const mvcc::Guard>();
-  if (wire->size() > limits_.guards_max) return fail(Errc::too_large, "a request with too many guards");
+  if (wire->size() > limits_.guards_max) return fail(Errc::too_large, "the request has too many guards");
   const auto out = arena_.make_span<mvcc::Guard>(wire->size());
   for (flatbuffers::uoffset_t i = 0; i < wire->size(); ++i) {
     const wire::Guard& guard = *wire->Get(i);

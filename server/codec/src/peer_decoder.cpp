@@ -26,7 +26,7 @@ class TailReader {
   Result<Bytes> take(std::size_t size) {
     const std::size_t left = tail_.size() - at_;
     if (size > left || padding_of(size).size() > left - size)
-      return fail(Errc::malformed, "an append that is shorter than its entries");
+      return fail(Errc::malformed, "the append message is truncated");
     Bytes payload = tail_.slice(at_, size);
     at_ += size + padding_of(size).size();
     return payload;
@@ -41,7 +41,7 @@ class TailReader {
 Result<void> read_body(wire::EntryKind kind, Bytes payload, raft::EntryBody& out) {
   switch (kind) {
     case wire::EntryKind::noop:
-      if (!payload.empty()) return fail(Errc::malformed, "an empty entry with a payload");
+      if (!payload.empty()) return fail(Errc::malformed, "a no-op log entry has a payload");
       return {};
     case wire::EntryKind::batch: out = std::move(payload); return {};
     case wire::EntryKind::membership: {
@@ -51,7 +51,7 @@ Result<void> read_body(wire::EntryKind kind, Bytes payload, raft::EntryBody& out
       return {};
     }
   }
-  return fail(Errc::unsupported, "an entry of a kind that this version does not know");
+  return fail(Errc::unsupported, "this version does not support the log entry type");
 }
 
 Result<std::vector<raft::EntryPtr>> read_entries(const wire::AppendRequest& wire, const Bytes& tail) {
@@ -64,7 +64,7 @@ Result<std::vector<raft::EntryPtr>> read_entries(const wire::AppendRequest& wire
     const raft::EntryId id = id_of(head);
     const bool follows = id.index.value() != 0 && id.index == before.index.next();
     if (!follows || id.term < before.term || id.term.value() > wire.term())
-      return fail(Errc::malformed, "entries that do not follow each other");
+      return fail(Errc::malformed, "the log entries are not consecutive");
     auto payload = reader.take(head.size());
     if (!payload) return fail(payload.error());
     const auto entry = std::make_shared<raft::Entry>();
@@ -74,7 +74,7 @@ Result<std::vector<raft::EntryPtr>> read_entries(const wire::AppendRequest& wire
     entries.push_back(entry);
     before = id;
   }
-  if (!reader.at_end()) return fail(Errc::malformed, "an append with bytes behind its entries");
+  if (!reader.at_end()) return fail(Errc::malformed, "the append message has trailing bytes");
   return entries;
 }
 
@@ -117,9 +117,9 @@ Result<PeerMessage> message(const wire::SnapshotChunk& wire, const Bytes& tail) 
   chunk.done = wire.done();
   const std::uint64_t total = chunk.meta.total_bytes;
   if (chunk.offset > total || tail.size() > total - chunk.offset)
-    return fail(Errc::malformed, "a snapshot chunk beyond the snapshot's end");
+    return fail(Errc::malformed, "a snapshot chunk is beyond the snapshot's end");
   if (chunk.done && chunk.offset + tail.size() != total)
-    return fail(Errc::malformed, "a last snapshot chunk before the snapshot's end");
+    return fail(Errc::malformed, "the last snapshot chunk ends too early");
   return PeerMessage(raft::Message(std::move(chunk)));
 }
 Result<PeerMessage> message(const wire::SnapshotReply& wire, const Bytes&) {
@@ -131,7 +131,7 @@ Result<PeerMessage> message(const wire::TimeoutNow& wire, const Bytes&) {
 }
 
 Result<PeerMessage> message(const wire::Forward& wire, const Bytes& tail) {
-  if (tail.empty()) return fail(Errc::malformed, "a forward without a command");
+  if (tail.empty()) return fail(Errc::malformed, "a forwarded request has no command");
   if (tail.size() > protocol::request_bytes_max)
     return too_large("a forwarded command", tail.size(), "bytes", protocol::request_bytes_max);
   const ByteView identity = view_of(wire.identity());
@@ -186,20 +186,20 @@ Result<PeerMessage> dispatch(const wire::PeerMessage& wire, const Bytes& tail) {
     case wire::PeerBody::MemberNews: return message(*wire.body_as_MemberNews(), tail);
     case wire::PeerBody::NONE: break;
   }
-  return fail(Errc::unsupported, "a message of a kind that this version does not know");
+  return fail(Errc::unsupported, "this version does not support the peer message type");
 }
 
 }  // namespace
 
 Result<PeerMessage> decode_peer(const protocol::Frame& frame) {
-  if (frame.kind != protocol::FrameKind::peer_message) return fail(Errc::malformed, "a frame of a kind that members do not send");
+  if (frame.kind != protocol::FrameKind::peer_message) return fail(Errc::malformed, "unexpected frame type from a peer");
   const auto sections = protocol::split(frame);
   if (!sections) return fail(sections.error());
   const auto* wire = verified<wire::PeerMessage>(sections->head.view(), protocol::peer_verify);
-  if (wire == nullptr) return fail(Errc::malformed, "a peer message that does not verify");
-  if (wire->body() == nullptr) return fail(Errc::malformed, "a peer message without a body");
+  if (wire == nullptr) return fail(Errc::malformed, "cannot decode the peer message");
+  if (wire->body() == nullptr) return fail(Errc::malformed, "the peer message has no body");
   if (frame.has_tail && !takes_tail(wire->body_type()))
-    return fail(Errc::malformed, "a peer message with a tail that does not belong there");
+    return fail(Errc::malformed, "the peer message has unexpected trailing data");
   return dispatch(*wire, sections->tail);
 }
 

@@ -37,7 +37,7 @@ mvcc::DeleteResult result(const wire::DeleteResult& wire) { return {wire.deleted
 Result<mvcc::TxnResult> txn_result(const wire::TxnResult& wire, std::size_t depth);
 
 Result<mvcc::OpResult> op_result(const wire::OpResult& wire, std::size_t depth) {
-  if (wire.body() == nullptr) return bad_outcome("a result without a body");
+  if (wire.body() == nullptr) return bad_outcome("a stored result has no body");
   switch (wire.body_type()) {
     case wire::OpResultBody::RangeResult: return mvcc::OpResult{result(*wire.body_as_RangeResult())};
     case wire::OpResultBody::PutResult: return mvcc::OpResult{result(*wire.body_as_PutResult())};
@@ -49,11 +49,11 @@ Result<mvcc::OpResult> op_result(const wire::OpResult& wire, std::size_t depth) 
     }
     case wire::OpResultBody::NONE: break;
   }
-  return bad_outcome("a result of an unknown kind");
+  return bad_outcome("a stored result has an unknown type");
 }
 
 Result<mvcc::TxnResult> txn_result(const wire::TxnResult& wire, std::size_t depth) {
-  if (depth == depth_max) return bad_outcome("results that are nested too deep");
+  if (depth == depth_max) return bad_outcome("stored results are nested too deeply");
   mvcc::TxnResult txn;
   txn.succeeded = wire.succeeded();
   if (wire.results() == nullptr) return txn;
@@ -85,7 +85,7 @@ const Table& as(const void* body) {
 }  // namespace
 
 Result<mvcc::ResponseBody> read_response(wire::ReplyBody kind, const void* body) {
-  if (body == nullptr) return bad_outcome("an outcome without a body");
+  if (body == nullptr) return bad_outcome("a stored response has no body");
   switch (kind) {
     case wire::ReplyBody::Refused: {
       const auto& refused = as<wire::Refused>(body);
@@ -126,7 +126,7 @@ Result<mvcc::ResponseBody> read_response(wire::ReplyBody kind, const void* body)
     case wire::ReplyBody::AccessList:
     case wire::ReplyBody::LoggedIn: break;
   }
-  return bad_outcome("an outcome of an unknown kind");
+  return bad_outcome("a stored response has an unknown type");
 }
 
 }  // namespace conclave::codec

@@ -17,7 +17,7 @@ Result<ClientBody> decode_write(const Bytes& payload, const mvcc::Limits& limits
   Arena arena;
   const auto read = read_command(payload.view(), arena, limits);
   if (!read) return fail(read.error());
-  if (read->internal) return fail(Errc::permission_denied, "a request that only members make");
+  if (read->internal) return fail(Errc::permission_denied, "only cluster members may send this request");
   engine::WriteRequest request;
   request.request = payload;
   request.has_session = !read->command.envelope.session.is_zero();
@@ -34,7 +34,7 @@ Result<ClientBody> decode_write(const Bytes& payload, const mvcc::Limits& limits
 }
 
 Result<void> read_query(const wire::ReadRequest& wire, OpReader& reader, engine::ReadRequest& out) {
-  if (wire.query() == nullptr) return fail(Errc::malformed, "a read without a query");
+  if (wire.query() == nullptr) return fail(Errc::malformed, "the read request has no query");
   switch (wire.query_type()) {
     case wire::Query::RangeOp: {
       const auto range = reader.range(*wire.query_as_RangeOp());
@@ -45,7 +45,7 @@ Result<void> read_query(const wire::ReadRequest& wire, OpReader& reader, engine:
     case wire::Query::TxnOp: {
       const auto txn = reader.txn(*wire.query_as_TxnOp());
       if (!txn) return fail(txn.error());
-      if (reader.saw_change()) return fail(Errc::invalid_argument, "a read transaction with an operation that is not a range");
+      if (reader.saw_change()) return fail(Errc::invalid_argument, "a read-only transaction may contain only range operations");
       out.query = *txn;
       return {};
     }
@@ -67,14 +67,14 @@ Result<void> read_query(const wire::ReadRequest& wire, OpReader& reader, engine:
       return {};
     case wire::Query::NONE: break;
   }
-  return fail(Errc::unsupported, "a read of a kind that this version does not know");
+  return fail(Errc::unsupported, "this version does not support the query type");
 }
 
 Result<ClientBody> decode_read(const Bytes& payload, const mvcc::Limits& limits) {
   const auto* wire = verified<wire::ReadRequest>(payload.view(), protocol::request_verify);
-  if (wire == nullptr) return fail(Errc::malformed, "a read request that does not verify");
+  if (wire == nullptr) return fail(Errc::malformed, "cannot decode the read request");
   if (has_unknown_fields(wire, wire::ReadRequest::VT_QUERY)) return unknown_field();
-  if (wire->consistency() > wire::Consistency::MAX) return fail(Errc::unsupported, "a consistency this version does not know");
+  if (wire->consistency() > wire::Consistency::MAX) return fail(Errc::unsupported, "this version does not support the consistency level");
 
   engine::ReadRequest request;
   request.backing = payload;
@@ -85,7 +85,7 @@ Result<ClientBody> decode_read(const Bytes& payload, const mvcc::Limits& limits)
   const auto guards = reader.guards(wire->guards());
   if (!guards) return fail(guards.error());
   if (!guards->empty() && request.consistency != engine::Consistency::linearizable) {
-    return fail(Errc::invalid_argument, "guards are for linearizable reads");
+    return fail(Errc::invalid_argument, "guards require a linearizable read");
   }
   request.guards = *guards;
   const auto query = read_query(*wire, reader, request);
@@ -93,7 +93,7 @@ Result<ClientBody> decode_read(const Bytes& payload, const mvcc::Limits& limits)
   return ClientBody(std::move(request));
 }
 
-Unexpected no_watch_id() { return fail(Errc::invalid_argument, "a watch needs an id that is not zero"); }
+Unexpected no_watch_id() { return fail(Errc::invalid_argument, "the watch id must not be zero"); }
 
 Result<ClientBody> watch_create(const wire::WatchCreate& wire, OpReader& reader) {
   if (has_unknown_fields(&wire, wire::WatchCreate::VT_BOOKMARK_WHEN_CAUGHT_UP)) return unknown_field();
@@ -118,7 +118,7 @@ Result<ClientBody> watch_create(const wire::WatchCreate& wire, OpReader& reader)
 Result<ClientBody> turn_watch(const wire::TurnWatch& wire, OpReader& reader, const mvcc::Limits& limits) {
   if (has_unknown_fields(&wire, wire::TurnWatch::VT_WITH)) return unknown_field();
   if (wire.watch() == 0) return no_watch_id();
-  if (wire.places() == 0) return fail(Errc::invalid_argument, "a turn among no places");
+  if (wire.places() == 0) return fail(Errc::invalid_argument, "a turn watch needs at least one permit");
   const auto prefix = reader.bytes(wire.prefix(), limits.key_bytes_max);
   if (!prefix) return fail(prefix.error());
   const auto own_key = reader.bytes(wire.own_key(), limits.key_bytes_max);
@@ -154,7 +154,7 @@ Result<ClientBody> member_update(const wire::MemberUpdateAsk& wire) {
 
 Result<ClientBody> cluster_apply(const wire::ClusterApplyAsk& wire) {
   if (has_unknown_fields(&wire, wire::ClusterApplyAsk::VT_SETTINGS)) return unknown_field();
-  if (wire.settings() == nullptr) return fail(Errc::malformed, "no settings are to be applied");
+  if (wire.settings() == nullptr) return fail(Errc::malformed, "the request has no cluster settings");
   if (has_unknown_fields(wire.settings(), wire::ClusterSettings::VT_BACKUP_KEEP_MILLIS)) return unknown_field();
   return ClientBody(engine::ClusterApplyRequest{read_settings(*wire.settings())});
 }
@@ -168,16 +168,16 @@ Result<ClientBody> member_remove(const wire::MemberRemoveAsk& wire) {
 
 Result<ClientBody> copy_piece(const wire::CopyAsk& wire) {
   if (has_unknown_fields(&wire, wire::CopyAsk::VT_REVISION)) return unknown_field();
-  if (wire.copy() == 0) return fail(Errc::invalid_argument, "a copy needs a number that is not zero");
+  if (wire.copy() == 0) return fail(Errc::invalid_argument, "the snapshot id must not be zero");
   return ClientBody(engine::CopyRequest{wire.copy(), wire.offset(), Revision(wire.revision())});
 }
 
 Result<ClientBody> login(const wire::LoginAsk& wire) {
   if (has_unknown_fields(&wire, wire::LoginAsk::VT_TOKEN)) return unknown_field();
   constexpr std::size_t secret_bytes_max = 1024;
-  if (view_of(wire.user()).size() > protocol::identity_bytes_max) return fail(Errc::too_large, "the name of a user");
+  if (view_of(wire.user()).size() > protocol::identity_bytes_max) return fail(Errc::too_large, "the user name is too long");
   if (view_of(wire.password()).size() > secret_bytes_max || view_of(wire.token()).size() > secret_bytes_max)
-    return fail(Errc::too_large, "a password or token");
+    return fail(Errc::too_large, "the password or token is too long");
   return ClientBody(engine::LoginRequest{std::string(view_of(wire.user())), std::string(view_of(wire.password())),
                                          std::string(view_of(wire.token()))});
 }
@@ -190,8 +190,8 @@ Result<ClientBody> access_change(const wire::AccessChange& wire, OpReader& reade
 
 Result<ClientBody> decode_ask(const Bytes& payload, const mvcc::Limits& limits) {
   const auto* ask = verified<wire::Ask>(payload.view(), protocol::request_verify);
-  if (ask == nullptr) return fail(Errc::malformed, "a request that does not verify");
-  if (ask->body() == nullptr) return fail(Errc::malformed, "a request without a body");
+  if (ask == nullptr) return fail(Errc::malformed, "cannot decode the request");
+  if (ask->body() == nullptr) return fail(Errc::malformed, "the request has no body");
   Arena arena;
   OpReader reader(payload.size(), arena, limits);
   switch (ask->body_type()) {
@@ -219,7 +219,7 @@ Result<ClientBody> decode_ask(const Bytes& payload, const mvcc::Limits& limits) 
     case wire::AskBody::AccessChange: return access_change(*ask->body_as_AccessChange(), reader);
     case wire::AskBody::NONE: break;
   }
-  return fail(Errc::unsupported, "a request of a kind that this version does not know");
+  return fail(Errc::unsupported, "this version does not support the request type");
 }
 
 }  // namespace
@@ -230,7 +230,7 @@ Result<ClientBody> decode_request(protocol::FrameKind kind, const Bytes& payload
   if (kind == protocol::FrameKind::write) return decode_write(payload, limits);
   if (kind == protocol::FrameKind::read) return decode_read(payload, limits);
   if (kind == protocol::FrameKind::ask) return decode_ask(payload, limits);
-  return fail(Errc::malformed, "a frame of a kind that clients do not send");
+  return fail(Errc::malformed, "unexpected frame type from a client");
 }
 
 }  // namespace conclave::codec

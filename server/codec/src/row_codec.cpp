@@ -72,16 +72,16 @@ RowBytes bytes_of(const mvcc::AccessRow& row) {
 
 /// What follows the prefix, or why it cannot be read.
 Result<ByteView> content_of(ByteView value) {
-  if (value.size() < prefix_bytes || value[0] == 0) return bad_row("a row without a format");
+  if (value.size() < prefix_bytes || value[0] == 0) return bad_row("a row has no format byte");
   const auto format = static_cast<std::uint8_t>(value[0]);
-  if (format > row_format) return fail(Errc::version_mismatch, "a row of format " + std::to_string(format));
+  if (format > row_format) return fail(Errc::version_mismatch, "a row has unknown format " + std::to_string(format));
   return value.substr(prefix_bytes);
 }
 
 Result<mvcc::Row> decode_key(ByteView key, ByteView content) {
   ByteReader reader(content);
   const auto versions = read_versions(reader);
-  if (!reader.ok()) return bad_row("a key's row that is too short");
+  if (!reader.ok()) return bad_row("truncated key row");
   return mvcc::KeyRow{mvcc::make_key_value(key, reader.take(reader.left()), versions)};
 }
 
@@ -89,7 +89,7 @@ Result<mvcc::Row> decode_lease(ByteView key, ByteView content) {
   const auto id = number_of(key);
   const AlignedBytes aligned(content);
   const auto* wire = verified<wire::LeaseValue>(aligned.view(), row_verify);
-  if (!id || wire == nullptr) return bad_row("a lease's row");
+  if (!id || wire == nullptr) return bad_row("invalid lease row");
   mvcc::LeaseRow row;
   row.id = LeaseId(*id);
   row.ttl = milliseconds(static_cast<std::int64_t>(wire->ttl_millis()));
@@ -104,12 +104,12 @@ Result<mvcc::Row> decode_lease(ByteView key, ByteView content) {
 }
 
 Result<mvcc::Row> decode_outcome(ByteView key, ByteView content) {
-  if (key.size() != 16) return bad_row("an outcome's key");
+  if (key.size() != 16) return bad_row("invalid key of a stored response");
   const auto session = number_of(key.substr(0, 8));
   const auto sequence = number_of(key.substr(8));
   const AlignedBytes aligned(content);
   const auto* wire = verified<wire::OutcomeValue>(aligned.view(), row_verify);
-  if (wire == nullptr) return bad_row("an outcome's row");
+  if (wire == nullptr) return bad_row("invalid row of a stored response");
   auto body = read_response(wire->body_type(), wire->body());
   if (!body) return fail(body.error());
   auto response = std::make_shared<const mvcc::Response>(mvcc::Response{Revision(wire->revision()), std::move(*body)});
@@ -120,16 +120,16 @@ Result<mvcc::Row> decode_history(ByteView key, ByteView content) {
   const auto last = number_of(key);
   mvcc::HistoryRow row;
   ByteReader reader(content);
-  if (!last || !read_batches(reader, row.batches)) return bad_row("a history row");
+  if (!last || !read_batches(reader, row.batches)) return bad_row("invalid history row");
   row.last = Revision(*last);
-  if (row.batches.empty() || row.batches.back()->revision != row.last) return bad_row("a history row under another revision's key");
+  if (row.batches.empty() || row.batches.back()->revision != row.last) return bad_row("a history row is stored under the wrong revision");
   return row;
 }
 
 Result<mvcc::Row> decode_meta(ByteView key, ByteView content) {
   const AlignedBytes aligned(content);
   const auto* wire = verified<wire::MetaValue>(aligned.view(), row_verify);
-  if (!key.empty() || wire == nullptr) return bad_row("the meta row");
+  if (!key.empty() || wire == nullptr) return bad_row("invalid meta row");
   mvcc::MetaRow row;
   row.applied = Index(wire->applied());
   row.applied_term = Term(wire->applied_term());
@@ -143,10 +143,10 @@ Result<mvcc::Row> decode_meta(ByteView key, ByteView content) {
 Result<mvcc::Row> decode_access(ByteView key, ByteView content) {
   const AlignedBytes aligned(content);
   const auto* wire = verified<wire::AccessValue>(aligned.view(), row_verify);
-  if (wire == nullptr) return bad_row("a row of access control");
+  if (wire == nullptr) return bad_row("invalid access control row");
   auto row = read_access_row(*wire);
   if (!row) return fail(row.error());
-  if (name_of(*row) != key) return bad_row("a row of access control under another one's name");
+  if (name_of(*row) != key) return bad_row("an access control row is stored under the wrong name");
   return mvcc::Row(std::move(*row));
 }
 
@@ -166,7 +166,7 @@ std::string sortable(std::uint64_t number) {
 }
 
 Result<std::uint64_t> number_of(ByteView sortable_bytes) {
-  if (sortable_bytes.size() != 8) return bad_row("a key that is not a number");
+  if (sortable_bytes.size() != 8) return bad_row("a row key is not an 8-byte number");
   std::uint64_t number = 0;
   for (const char byte : sortable_bytes) number = (number << 8) | static_cast<unsigned char>(byte);
   return number;
@@ -222,7 +222,7 @@ Result<mvcc::Row> decode_row(Table table, ByteView key, ByteView value) {
     case Table::meta: return decode_meta(key, *content);
     case Table::access: return decode_access(key, *content);
   }
-  return bad_row("a row of an unknown table");
+  return bad_row("a row belongs to an unknown table");
 }
 
 }  // namespace conclave::codec

@@ -48,8 +48,8 @@ void SnapshotWriter::finish(std::string& out) {
 
 Result<std::size_t> SnapshotReader::take_magic(ByteView bytes) {
   if (bytes.size() < magic.size()) return std::size_t{0};
-  if (bytes.substr(0, 7) != magic.substr(0, 7)) return bad_snapshot("a snapshot that does not start as one");
-  if (bytes[7] != magic[7]) return fail(Errc::version_mismatch, "a snapshot of an unknown format");
+  if (bytes.substr(0, 7) != magic.substr(0, 7)) return bad_snapshot("invalid snapshot header");
+  if (bytes[7] != magic[7]) return fail(Errc::version_mismatch, "the snapshot has an unknown format");
   state_ = State::rows;
   return magic.size();
 }
@@ -58,7 +58,7 @@ Result<std::size_t> SnapshotReader::take_trailer(ByteView bytes) {
   ByteReader reader(bytes.substr(4));
   const std::uint32_t checksum = reader.u32();
   const std::uint64_t rows = reader.u64();
-  if (rows != rows_ || checksum != checksum_) return bad_snapshot("a snapshot whose trailer does not fit its rows");
+  if (rows != rows_ || checksum != checksum_) return bad_snapshot("the snapshot's trailer does not match its rows");
   state_ = State::done;
   return trailer_bytes;
 }
@@ -69,10 +69,10 @@ Result<std::size_t> SnapshotReader::take_row(ByteView bytes, const OnRow& on_row
   ByteReader reader(bytes);
   const std::uint32_t table = reader.u32();
   if (table == 0) return take_trailer(bytes);
-  if (table > 0xff || !is_table(static_cast<std::uint8_t>(table))) return bad_snapshot("a snapshot's row of an unknown table");
+  if (table > 0xff || !is_table(static_cast<std::uint8_t>(table))) return bad_snapshot("a snapshot row belongs to an unknown table");
   const std::uint64_t key_bytes = reader.u32();
   const std::uint64_t value_bytes = reader.u64();
-  if (value_bytes > row_bytes_max_ || key_bytes > row_bytes_max_ - value_bytes) return bad_snapshot("a snapshot's row that is too long");
+  if (value_bytes > row_bytes_max_ || key_bytes > row_bytes_max_ - value_bytes) return bad_snapshot("a snapshot row is too long");
   const std::uint64_t content = key_bytes + value_bytes;
   if (bytes.size() - row_header_bytes < content || bytes.size() - row_header_bytes - content < checksum_bytes)
     return std::size_t{0};
@@ -80,7 +80,7 @@ Result<std::size_t> SnapshotReader::take_row(ByteView bytes, const OnRow& on_row
   const ByteView key = reader.take(key_bytes);
   const ByteView value = reader.take(value_bytes);
   const std::uint32_t checksum = reader.u32();
-  if (crc32c(bytes.substr(0, row_header_bytes + content)) != checksum) return bad_snapshot("a snapshot's row with a wrong checksum");
+  if (crc32c(bytes.substr(0, row_header_bytes + content)) != checksum) return bad_snapshot("a snapshot row has a wrong checksum");
   checksum_ = chained(checksum_, checksum);
   ++rows_;
   const auto taken = on_row(static_cast<Table>(table), key, value);
@@ -92,14 +92,14 @@ Result<std::size_t> SnapshotReader::take(ByteView bytes, const OnRow& on_row) {
   switch (state_) {
     case State::magic: return take_magic(bytes);
     case State::rows: return take_row(bytes, on_row);
-    case State::done: return bad_snapshot("a snapshot with bytes behind its trailer");
+    case State::done: return bad_snapshot("the snapshot has trailing bytes");
     case State::broken: break;
   }
-  return bad_snapshot("a snapshot that was broken before");
+  return bad_snapshot("an earlier part of the snapshot was invalid");
 }
 
 Result<void> SnapshotReader::feed(ByteView piece, const OnRow& on_row) {
-  if (state_ == State::broken) return bad_snapshot("a snapshot that was broken before");
+  if (state_ == State::broken) return bad_snapshot("an earlier part of the snapshot was invalid");
   const auto fed = pieces_.feed(piece, [&](ByteView bytes) { return take(bytes, on_row); });
   if (!fed) state_ = State::broken;
   return fed;

@@ -68,7 +68,8 @@ void Accounts::decide_token(ConnectionId connection, RequestId request, const st
 void Accounts::with_timeline(ConnectionId connection, RequestId request, std::function<void()> then) {
   if (!tokens_.awaits_timeline()) return then();
   if (held_.size() >= context_.config.reads_waiting_max)
-    return context_.refuse(connection, request, Errc::overloaded, "too many logins wait for the cluster's timeline");
+    return context_.refuse(connection, request, Errc::overloaded,
+                           "too many logins are waiting for the cluster to start; retry later");
   held_.push_back({connection, request, context_.now, std::move(then)});
 }
 
@@ -78,7 +79,8 @@ void Accounts::resume_held() {
     if (!tokens_.awaits_timeline()) {
       held.resume();
     } else if (context_.now - held.since >= context_.config.forward_patience) {
-      context_.refuse(held.connection, held.request, Errc::no_leader, "no leader has committed the cluster's timeline yet; retry");
+      context_.refuse(held.connection, held.request, Errc::no_leader,
+                      "cannot log in until a leader has committed the cluster's timeline id; retry later");
     } else {
       held_.push_back(std::move(held));
     }
@@ -133,7 +135,7 @@ void Accounts::on_password_done(PasswordDone& done) {
   waiting_.erase(found);
   if (!context_.clients.contains(waiting.connection)) return;
   if (!done.ok && done.error != Errc::unauthenticated)
-    return context_.refuse(waiting.connection, waiting.request, done.error, "too many passwords wait to be checked; retry later");
+    return context_.refuse(waiting.connection, waiting.request, done.error, "too many password checks are queued; retry later");
   if (!waiting.is_login) return submit(waiting.connection, waiting.request, waiting.change, done.verifier);
   with_timeline(waiting.connection, waiting.request,
                 [this, waiting, is_right = done.ok] { finish_password_login(waiting, is_right); });
@@ -156,7 +158,8 @@ Result<void> Accounts::admit(ConnectionId connection) {
   Second& second = seconds_[user->name];
   if (context_.now - second.began >= seconds(1)) second = {context_.now, 0};
   if (++second.requests <= user->rate) return {};
-  return fail(Errc::overloaded, "the rate of this user is " + std::to_string(user->rate) + " requests a second at each member");
+  return fail(Errc::overloaded,
+              "rate limit exceeded: this user may send " + std::to_string(user->rate) + " requests per second to each member");
 }
 
 // --- Changes ---
@@ -164,7 +167,7 @@ Result<void> Accounts::admit(ConnectionId connection) {
 void Accounts::change(ConnectionId connection, RequestId request, AccessRequest change) {
   if (const auto why = context_.too_new(access_since)) return context_.refuse(connection, request, Errc::unsupported, *why);
   if (!needs_password(change)) return submit(connection, request, change, {});
-  if (change.password.empty()) return context_.refuse(connection, request, Errc::invalid_argument, "a password is missing");
+  if (change.password.empty()) return context_.refuse(connection, request, Errc::invalid_argument, "a password is required");
   // The state machine decides. This early check keeps unauthorized users from having passwords hashed.
   const auto may = context_.machine->permits_all(context_.clients.at(connection).caller(), "change who may do what");
   if (!may) return context_.refuse(connection, request, may.error().code, may.error().context);

@@ -21,19 +21,20 @@ void ClientSnapshots::ask(ConnectionId connection, RequestId request, const Copy
   const MemberId name(wanted.copy);
   const auto& members = context_.core.membership().members;
   const bool is_member = name == context_.config.self || std::ranges::count(members, name, &raft::Member::id) != 0;
-  if (is_member) return context_.refuse(connection, request, Errc::invalid_argument, "this number is a member's");
+  if (is_member)
+    return context_.refuse(connection, request, Errc::invalid_argument, "the snapshot id equals a member id; choose another id");
   auto known = downloads_.find(name);
   if (known == downloads_.end()) {
     if (wanted.offset != 0)
-      return context_.refuse(connection, request, Errc::cancelled, "there is no such copy any more: begin again");
+      return context_.refuse(connection, request, Errc::cancelled, "the snapshot download has expired; start it again");
     if (downloads_.size() >= downloads_max)
-      return context_.refuse(connection, request, Errc::overloaded, "too many copies are being read");
+      return context_.refuse(connection, request, Errc::overloaded, "too many snapshot downloads are in progress; retry later");
     known = downloads_.emplace(name, Download{}).first;
     known->second.revision = wanted.revision;
     known->second.began = context_.now;
   }
   Download& download = known->second;
-  if (download.requester) refuse(download, Errc::cancelled, "the copy was asked for again");
+  if (download.requester) refuse(download, Errc::cancelled, "a newer request for the same snapshot replaced this request");
   download.requester = Requester{connection, request};
   download.offset = wanted.offset;
   download.used = context_.now;
@@ -68,7 +69,7 @@ bool ClientSnapshots::on_chunk_read(SnapshotChunkRead& read) {
   download.reading = false;
   if (!read.chunk) {
     if (!download.meta) return true;  // tick() tries again
-    refuse(download, Errc::cancelled, "there is no such copy any more: begin again");
+    refuse(download, Errc::cancelled, "the snapshot download has expired; start it again");
     end(known);
     return true;
   }
@@ -95,8 +96,8 @@ void ClientSnapshots::tick() {
       end(known);
     } else if (!download.meta && context_.now - download.began >= image_timeout) {
       refuse(download, download.at_least.is_zero() ? Errc::future_revision : Errc::no_space,
-             download.at_least.is_zero() ? "this member has not reached the revision"
-                                         : "the copy could not be made; the member's log says why");
+             download.at_least.is_zero() ? "this member has not reached the requested revision; retry later or use another member"
+                                         : "cannot create the snapshot; check the member's disk space and log");
       end(known);
     } else if (!download.meta && context_.now >= download.try_at) {
       begin(known->first, download);

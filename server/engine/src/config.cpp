@@ -17,7 +17,7 @@ Result<void> Config::validate() const {
   if (heartbeat_interval < tick) return fail(Errc::invalid_argument, "the heartbeat interval must be at least one tick");
   if (election_timeout < 3 * heartbeat_interval)
     return fail(Errc::invalid_argument, "the election timeout must be at least three heartbeat intervals");
-  if (batch_bytes_max == 0 || batch_commands_max == 0) return fail(Errc::invalid_argument, "a batch must hold something");
+  if (batch_bytes_max == 0 || batch_commands_max == 0) return fail(Errc::invalid_argument, "the batch limits must not be zero");
   if (batch_commands_max > 65'536) return fail(Errc::invalid_argument, "a batch holds at most 65536 commands");
   return raft_config().validate();
 }

@@ -97,8 +97,8 @@ struct Context {
     const MachineVersion in_force = machine->meta().machine_version;
     const bool is_first = machine->revision().is_zero() && needed <= mvcc::machine_version_max;
     if (needed <= in_force || is_first) return std::nullopt;
-    return "the request needs machine version " + to_string(needed) + "; in force is " + to_string(in_force) +
-           ", until every member has a newer program";
+    return "the request needs machine version " + to_string(needed) + ", but the cluster is at version " + to_string(in_force) +
+           "; upgrade all members first";
   }
   [[nodiscard]] ReplyHeader header() const {
     return {config.self, core.leader().value_or(MemberId{}), core.term(), machine->revision(), leaderless && !core.leader()};

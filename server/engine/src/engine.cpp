@@ -210,7 +210,7 @@ Instant Engine::next_deadline() const {
 
 std::optional<Error> Engine::finished() const {
   if (parts_->context.finished) return parts_->context.finished;
-  if (parts_->stewardship.done()) return Error{Errc::shutting_down, "handed over"};
+  if (parts_->stewardship.done()) return Error{Errc::shutting_down, "graceful shutdown complete"};
   return std::nullopt;
 }
 

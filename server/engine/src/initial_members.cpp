@@ -29,7 +29,7 @@ Result<raft::Membership> founding_membership(std::string_view token, std::span<c
   std::ranges::sort(membership.voters);
   std::ranges::sort(membership.members, {}, &raft::Member::id);
   if (std::ranges::adjacent_find(membership.voters) != membership.voters.end())
-    return fail(Errc::invalid_argument, "two listed members get the same id; rename one");
+    return fail(Errc::invalid_argument, "two member names hash to the same member id; rename one of them");
   return membership;
 }
 

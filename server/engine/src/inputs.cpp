@@ -159,7 +159,7 @@ void Engine::Parts::handle_write(ConnectionId connection, RequestId request, Wri
     return watches.on_write_done(connection, request, mvcc::Refused{Errc::unsupported, *why, {}});
   }
   if (write.is_renewal && !write.has_session) {
-    watches.on_write_done(connection, request, mvcc::Refused{Errc::invalid_argument, "no turn begins with a renewal", {}});
+    watches.on_write_done(connection, request, mvcc::Refused{Errc::invalid_argument, "a turn watch cannot be attached to a lease renewal", {}});
     return leases.renew(connection, request, identity, std::move(write.lease_ids));
   }
   Proposals::Command command{identity,

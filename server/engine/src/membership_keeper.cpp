@@ -52,13 +52,13 @@ void MembershipKeeper::add(ConnectionId connection, RequestId request, const Mem
 
 void MembershipKeeper::remove(ConnectionId connection, RequestId request, const MemberRemoveRequest& wanted) {
   const raft::Member* known = record_with(context_.core.membership(), &raft::Member::name, wanted.name);
-  if (known == nullptr) return context_.refuse(connection, request, Errc::invalid_argument, "no member is called " + wanted.name);
+  if (known == nullptr) return context_.refuse(connection, request, Errc::invalid_argument, "there is no member named " + wanted.name);
   begin({connection, request, known->id, false, context_.now}, propose_without(known->id));
 }
 
 void MembershipKeeper::update(ConnectionId connection, RequestId request, const MemberUpdateRequest& wanted) {
   const raft::Member* known = record_with(context_.core.membership(), &raft::Member::name, wanted.name);
-  if (known == nullptr) return context_.refuse(connection, request, Errc::invalid_argument, "no member is called " + wanted.name);
+  if (known == nullptr) return context_.refuse(connection, request, Errc::invalid_argument, "there is no member named " + wanted.name);
   begin({connection, request, known->id, true, context_.now}, propose_address(wanted));
 }
 
@@ -76,23 +76,23 @@ void MembershipKeeper::begin(Waiting waiting, const Result<void>& proposed) {
 
 /// A request that comes again finds its own learner and is answered like the first.
 Result<void> MembershipKeeper::propose_with(const MemberAddRequest& wanted, MemberId id) {
-  if (!context_.core.is_leader()) return fail(Errc::not_leader, "only the leader changes the membership");
-  if (wanted.name.empty()) return fail(Errc::invalid_argument, "a member without a name");
+  if (!context_.core.is_leader()) return fail(Errc::not_leader, "only the leader can change the membership");
+  if (wanted.name.empty()) return fail(Errc::invalid_argument, "the member name must not be empty");
   if (!parse_address(wanted.peer_address)) {
-    return fail(Errc::invalid_argument, "'" + wanted.peer_address + "' is not HOST:PORT, where the other members reach it");
+    return fail(Errc::invalid_argument, "invalid peer address '" + wanted.peer_address + "': expected HOST:PORT");
   }
   const raft::Membership& now = context_.core.membership();
   if (const raft::Member* known = record_with(now, &raft::Member::id, id)) {
     if (known->name != wanted.name)
-      return fail(Errc::invalid_argument, "the name has the number of " + known->name + "; take another");
+      return fail(Errc::invalid_argument, "the name hashes to the member id of " + known->name + "; choose another name");
     if (known->peer_address == wanted.peer_address && known->standby == wanted.standby && !votes(now, id)) return {};
-    return fail(Errc::already_exists, wanted.name + " is a member already, at " + known->peer_address);
+    return fail(Errc::already_exists, wanted.name + " is already a member, with peer address " + known->peer_address);
   }
   if (!is_name(wanted.name) && wanted.name != wanted.peer_address)
     return fail(Errc::invalid_argument, "invalid member name '" + wanted.name + "': use 1 to 64 letters, digits, '-', '_' or '.'");
   const raft::Member* occupant = record_with(now, &raft::Member::peer_address, wanted.peer_address);
   if (occupant != nullptr && (!is_nameless(*occupant) || votes(now, occupant->id)))
-    return fail(Errc::invalid_argument, wanted.peer_address + " is the address of " + occupant->name);
+    return fail(Errc::invalid_argument, "peer address " + wanted.peer_address + " is already used by member " + occupant->name);
   if (wanted.standby) {
     if (auto known = check_version(settings_since); !known) return known;
   }
@@ -105,28 +105,28 @@ Result<void> MembershipKeeper::propose_with(const MemberAddRequest& wanted, Memb
 
 /// A member that runs keeps its links until it stops, so the command may come before it moves.
 Result<void> MembershipKeeper::propose_address(const MemberUpdateRequest& wanted) {
-  if (!context_.core.is_leader()) return fail(Errc::not_leader, "only the leader changes the membership");
+  if (!context_.core.is_leader()) return fail(Errc::not_leader, "only the leader can change the membership");
   if (!parse_address(wanted.peer_address)) {
-    return fail(Errc::invalid_argument, "'" + wanted.peer_address + "' is not HOST:PORT, where the other members reach it");
+    return fail(Errc::invalid_argument, "invalid peer address '" + wanted.peer_address + "': expected HOST:PORT");
   }
   raft::Membership now = context_.core.membership();
   for (raft::Member& member : now.members) {
     if (member.name == wanted.name) {
       member.peer_address = wanted.peer_address;
     } else if (member.peer_address == wanted.peer_address && !mutants::share_address) {
-      return fail(Errc::invalid_argument, wanted.peer_address + " is the address of " + member.name);
+      return fail(Errc::invalid_argument, "peer address " + wanted.peer_address + " is already used by member " + member.name);
     }
   }
   return now == context_.core.membership() ? Result<void>() : propose(roles_of(now));
 }
 
 Result<void> MembershipKeeper::propose_settings(const raft::ClusterSettings& wanted) {
-  if (!context_.core.is_leader()) return fail(Errc::not_leader, "only the leader changes the settings");
+  if (!context_.core.is_leader()) return fail(Errc::not_leader, "only the leader can change the cluster settings");
   if (auto known = check_version(sets_backup(wanted) ? backup_since : settings_since); !known) return known;
   const raft::ClusterSettings& now = context_.core.membership().settings;
   if (wanted == now) return {};
   if (wanted.version != now.version) {
-    return fail(Errc::invalid_argument, "the settings were changed meanwhile; look at them again");
+    return fail(Errc::invalid_argument, "the cluster settings were changed concurrently; read them again and retry");
   }
   if (auto possible = settings_rules::check_settings(wanted); !possible) return possible;
   raft::ClusterSettings next = wanted;
@@ -140,15 +140,15 @@ Result<void> MembershipKeeper::propose_settings(const raft::ClusterSettings& wan
 Result<void> MembershipKeeper::check_version(MachineVersion needed) const {
   const MachineVersion in_force = context_.machine->meta().machine_version;
   if (in_force >= needed) return {};
-  return fail(Errc::unsupported, "these spares or settings of the cluster need machine version " + to_string(needed) +
-                                     "; in force is " + to_string(in_force) + ", until every member has a newer program");
+  return fail(Errc::unsupported, "this change of spares or cluster settings needs machine version " + to_string(needed) +
+                                     ", but the cluster is at version " + to_string(in_force) + "; upgrade all members first");
 }
 
 Result<void> MembershipKeeper::propose_without(MemberId id) {
-  if (!context_.core.is_leader()) return fail(Errc::not_leader, "only the leader changes the membership");
+  if (!context_.core.is_leader()) return fail(Errc::not_leader, "only the leader can change the membership");
   const raft::Membership& now = context_.core.membership();
   if (id == context_.config.self) {
-    return fail(Errc::invalid_argument, "it leads (or is the last voter); move the leadership away first");
+    return fail(Errc::invalid_argument, "cannot remove the leader or the last voter; run `conclavectl move-leader` first");
   }
   Roles roles = roles_of(now);
   std::erase_if(roles.voters, [&](const raft::Member& member) { return member.id == id; });
@@ -158,7 +158,7 @@ Result<void> MembershipKeeper::propose_without(MemberId id) {
     if (peer.active && peer.id != id && votes(now, peer.id)) ++alive;
   }
   if (votes(now, id) && alive <= roles.voters.size() / 2) {
-    return fail(Errc::invalid_argument, "without it those that answer would be no majority");
+    return fail(Errc::invalid_argument, "removing this member would lose quorum; start or remove the unreachable members first");
   }
   return propose(std::move(roles));
 }
@@ -178,7 +178,8 @@ Result<void> MembershipKeeper::propose(Roles roles) {
 void MembershipKeeper::on_leader_changed() {
   if (context_.core.is_leader()) return;
   for (const Waiting& waiting : std::exchange(waiting_, {})) {
-    context_.refuse(waiting.connection, waiting.request, Errc::unknown_outcome, "the leader changed; the list of members tells");
+    context_.refuse(waiting.connection, waiting.request, Errc::unknown_outcome,
+                    "the leader changed during the request; check the result with `conclavectl member list`");
   }
 }
 
@@ -203,7 +204,8 @@ void MembershipKeeper::answer() {
       return true;
     }
     if (context_.now - waiting.since < 2 * context_.config.election_timeout) return false;
-    context_.refuse(waiting.connection, waiting.request, Errc::timeout, "the change is not committed yet");
+    context_.refuse(waiting.connection, waiting.request, Errc::timeout,
+                    "the change is not committed yet and may still take effect; check with `conclavectl member list`");
     return true;
   });
 }

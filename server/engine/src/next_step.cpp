@@ -65,26 +65,26 @@ const MemberSeen* best_learner(const ClusterSeen& seen, bool standby_only) {
 
 /// The step for one unreachable voter.
 NextStep about_silent(const ClusterSeen& seen, const MemberSeen& silent) {
-  const std::string since = silent.name + " has been silent for " + rounded_text(silent.silent);
+  const std::string since = silent.name + " has been unreachable for " + rounded_text(silent.silent);
   const std::string by_hand = "`conclavectl member replace " + silent.name + "`";
-  if (seen.wanted.replace_after_millis == 0) return {{}, since + "; members are replaced by hand only: " + by_hand};
+  if (seen.wanted.replace_after_millis == 0) return {{}, since + "; automatic replacement is off, run " + by_hand};
   const Duration timeout = millis_of(silent.was_heard ? seen.wanted.replace_after_millis : seen.wanted.replace_after_start_millis);
   if (silent.silent < timeout && !mutants::replace_the_slow) {
-    if (std::ranges::all_of(seen.members, &MemberSeen::votes)) return {{}, since + "; there is no spare to take its place"};
-    return {{}, since + "; after " + rounded_text(timeout) + " a spare takes its place"};
+    if (std::ranges::all_of(seen.members, &MemberSeen::votes)) return {{}, since + "; there is no spare to replace it"};
+    return {{}, since + "; a spare replaces it after " + rounded_text(timeout)};
   }
   const Duration window = correlation_window(seen.wanted);
   for (const MemberSeen& other : seen.members) {
     if (suggests_partition(other, silent, window) && !mutants::replace_across_partition)
       return {{},
-              since + ", and " + other.name + " was lost at about the same time: that looks like the network; " + by_hand +
-                  " if it is not"};
+              since + ", and " + other.name + " failed at about the same time, which suggests a network partition; otherwise run " +
+                  by_hand};
   }
   const MemberSeen* spare = best_learner(seen, seen.wanted.voters == 0);
-  if (spare == nullptr) return {{}, since + ", and no spare is there: start one with --join and --standby, or run " + by_hand};
+  if (spare == nullptr) return {{}, since + ", and no spare is ready: start one with --join and --standby, or run " + by_hand};
   const Voters voters = voters_of(seen);
-  if (voters.answering <= voters.all / 2) return {{}, since + ", and too few voters answer to replace it"};
-  return {Replace{silent.id, spare->id}, since + "; " + spare->name + " takes its place"};
+  if (voters.answering <= voters.all / 2) return {{}, since + ", and cannot be replaced without a quorum"};
+  return {Replace{silent.id, spare->id}, since + "; " + spare->name + " replaces it"};
 }
 
 /// Returns nothing if every voter responds.
@@ -106,10 +106,10 @@ std::optional<NextStep> replacement(const ClusterSeen& seen) {
 NextStep promotion(const ClusterSeen& seen, std::size_t voters) {
   const std::string wanted = counted(voters, "voter") + " of " + std::to_string(seen.wanted.voters);
   if (const MemberSeen* learner = best_learner(seen, false))
-    return {Promote{learner->id}, wanted + ": " + learner->name + " votes from now on"};
+    return {Promote{learner->id}, wanted + ": " + learner->name + " is promoted to voter"};
   for (const MemberSeen& member : seen.members) {
     if (!member.votes && member.answers)
-      return {{}, wanted + ": " + member.name + " learns, " + std::to_string(member.behind) + " entries behind"};
+      return {{}, wanted + ": " + member.name + " is catching up, " + std::to_string(member.behind) + " entries behind"};
   }
   return {{}, wanted + ": start another member with --join"};
 }
@@ -126,14 +126,14 @@ NextStep demotion(const ClusterSeen& seen, const Voters& voters) {
   }
   if (last == nullptr) return {};
   const std::size_t left = voters.answering - (last->answers ? 1U : 0U);
-  if (left <= (voters.all - 1) / 2) return {{}, wanted + ": too few voters answer to do without one"};
+  if (left <= (voters.all - 1) / 2) return {{}, wanted + ": demoting one would lose quorum"};
   return {Demote{last->id}, wanted + ": " + last->name + " becomes a spare"};
 }
 
 }  // namespace
 
 NextStep next_step(const ClusterSeen& seen) {
-  if (seen.changing) return {{}, "a change of the members is being committed"};
+  if (seen.changing) return {{}, "a membership change is being committed"};
   if (auto step = replacement(seen)) return *step;
   const Voters voters = voters_of(seen);
   if (seen.wanted.voters != 0 && voters.all < seen.wanted.voters) return promotion(seen, voters.all);
@@ -142,7 +142,8 @@ NextStep next_step(const ClusterSeen& seen) {
   for (const MemberSeen& member : seen.members) {
     if (member.votes) continue;
     const bool ready = member.answers && member.behind <= behind_max;
-    if (!ready && member.answers) return {{}, member.name + " learns, " + std::to_string(member.behind) + " entries behind"};
+    if (!ready && member.answers)
+      return {{}, member.name + " is catching up, " + std::to_string(member.behind) + " entries behind"};
     spares += ready ? 1U : 0U;
   }
   if (spares < seen.wanted.spares)

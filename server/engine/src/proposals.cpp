@@ -28,12 +28,12 @@ void Proposals::submit(Command command, Done done) {
 /// Why the leader takes nothing that adds data; nothing: it does. From machine version 2 on the state machine keeps the quota: it
 /// knows what a command adds.
 std::optional<std::string> Proposals::no_room() const {
-  if (context_.disk_low) return "the leader's disk is nearly full";
-  if (context_.memory_low) return "the leader's memory is nearly full";
-  if (context_.others_memory_low) return "a member's memory is nearly full";
+  if (context_.disk_low) return "the leader's disk is nearly full; free disk space or run `conclavectl compact`";
+  if (context_.memory_low) return "the leader's memory is nearly full; delete keys or give the leader more memory";
+  if (context_.others_memory_low) return "a member's memory is nearly full; delete keys or give that member more memory";
   if (context_.machine->meta().machine_version >= mvcc::quota_in_apply) return std::nullopt;
   if (context_.machine->data_bytes() <= context_.quota_bytes()) return std::nullopt;
-  return "the current data is over the quota of " + std::to_string(context_.quota_bytes()) + " bytes; delete keys";
+  return "the current data is over the quota of " + std::to_string(context_.quota_bytes()) + " bytes; delete keys or raise the quota";
 }
 
 /// A command that is lost on its way has an unknown outcome, so none is sent where that is to be expected: without a link, or by a
@@ -57,7 +57,7 @@ void Proposals::route(std::uint64_t number, Waiting& waiting) {
   if (context_.core.is_leader()) {
     if (pending_full(waiting.command.bytes.size())) {
       ++context_.counters.refused_overload;
-      return finish(number, fail(Errc::overloaded, "too many commands wait for the log"));
+      return finish(number, fail(Errc::overloaded, "too many writes are queued; retry later"));
     }
     waiting.proposed_here = true;
     waiting.sent_to.reset();
@@ -105,7 +105,7 @@ void Proposals::on_forward_refused(MemberId from, const ForwardRefused& refused)
     return;
   }
   if (refused.code == Errc::no_space)
-    return finish(refused.request, fail(refused.code, "the leader takes nothing that adds; see the alarms of all members"));
+    return finish(refused.request, fail(refused.code, "write rejected: out of disk space, memory or quota; see `conclavectl status`"));
   retry_or_finish(refused.request, refused.code);
 }
 
@@ -207,7 +207,7 @@ void Proposals::on_unknown(const raft::EntryId& id) {
     const auto waiting = waiting_.find(origin.request);
     if (waiting == waiting_.end()) continue;
     if (!waiting->second.command.repeatable) {
-      finish(origin.request, fail(Errc::unknown_outcome, "a snapshot passed the entry"));
+      finish(origin.request, fail(Errc::unknown_outcome, "this member caught up from a snapshot and lost the result of the write"));
       continue;
     }
     waiting->second.uncertain = true;
@@ -336,7 +336,7 @@ void Proposals::finish(std::uint64_t number, const Outcome& outcome) {
   const bool uncertain = it->second.uncertain;
   waiting_.erase(it);
   if (!outcome && uncertain && outcome.error().certainty() == Certainty::definite)
-    return done(fail(Errc::unknown_outcome, "an earlier try may have happened; the last one: " + outcome.error().message()));
+    return done(fail(Errc::unknown_outcome, "an earlier attempt may have succeeded; the last one failed: " + outcome.error().message()));
   done(outcome);
 }
 

@@ -43,7 +43,7 @@ Reads::Reads(Context& context) : context_(context), next_ask_(context.prng.next(
 
 bool Reads::may_wait(ConnectionId connection, RequestId request) {
   if (waiting_ < context_.config.reads_waiting_max) return true;
-  context_.refuse(connection, request, Errc::overloaded, "too many reads wait");
+  context_.refuse(connection, request, Errc::overloaded, "too many reads are queued; retry later");
   return false;
 }
 
@@ -208,7 +208,7 @@ void Reads::execute(Waiting& waiting) {
   if (auto may = may_read(waiting); !may)
     return context_.refuse(waiting.connection, waiting.request, may.error().code, may.error().context);
   if (!machine.guards_hold(waiting.read.guards))
-    return context_.refuse(waiting.connection, waiting.request, Errc::fenced, "a guard of the read does not hold");
+    return context_.refuse(waiting.connection, waiting.request, Errc::fenced, "a guard of the read failed: the lock or leadership was lost");
   const auto reply = [&](const ReplyBody& body) { context_.reply(waiting.connection, waiting.request, body); };
   const auto respond = [&](mvcc::ResponseBody body) {
     reply(std::make_shared<const mvcc::Response>(mvcc::Response{machine.revision(), std::move(body)}));
@@ -305,9 +305,9 @@ void Reads::expire_patience() {
   };
   for_each_stage([&](Group& group) {
     if (&group == &at_revision_)
-      expire(group, Errc::future_revision, "this member has not reached the revision");
+      expire(group, Errc::future_revision, "this member has not reached the requested revision; retry later or use another member");
     else
-      expire(group, Errc::no_leader, "no read index in time");
+      expire(group, Errc::no_leader, "no leader confirmed the linearizable read in time; check that a quorum is running");
   });
   std::erase_if(asked_, [](const auto& item) { return item.second.reads.empty(); });
 }

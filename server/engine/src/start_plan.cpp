@@ -14,7 +14,7 @@ namespace {
 bool has_data(const PeerAnswer& answer) { return answer.failure.empty() && (!answer.report || !answer.report->empty); }
 
 std::string history_of(const PeerAnswer& answer) {
-  return answer.name + " has cluster " + to_string(answer.cluster) +
+  return answer.name + " belongs to cluster " + to_string(answer.cluster) +
          (answer.timeline.is_zero() ? "" : ", timeline " + to_string(answer.timeline));
 }
 
@@ -92,7 +92,7 @@ start::Step StartPlan::next(std::span<const PeerAnswer> answers, const std::stri
   learn_peers(running);
   if (running.empty() && asked == peers_.size()) return among_empty(answers, obstacle);
   empty_before_.clear();
-  if (running.empty()) return start::Wait{"the members that have data no longer answer"};
+  if (running.empty()) return start::Wait{"the members that have data no longer respond"};
   return among_running(running);
 }
 
@@ -101,8 +101,8 @@ start::Step StartPlan::among_running(std::span<const PeerAnswer* const> running)
   for (const PeerAnswer* answer : running) {
     for (const PeerAnswer* other : running) {
       if (are_of_one_history(*answer, *other)) continue;
-      return start::Wait{"two histories are running: " + history_of(*answer) + "; " + history_of(*other) +
-                         ". Stop the members of the one that does not count"};
+      return start::Wait{"the listed members belong to different clusters: " + history_of(*answer) + "; " + history_of(*other) +
+                         "; stop the members of the obsolete one"};
     }
     const bool is_newer = leader == nullptr || answer->membership_index > leader->membership_index;
     if (answer->report && answer->report->leads && is_newer) leader = answer;
@@ -113,10 +113,10 @@ start::Step StartPlan::among_running(std::span<const PeerAnswer* const> running)
   if (leader == nullptr) {
     const auto older = std::ranges::find_if(running, [](const PeerAnswer* answer) { return !answer->report; });
     if (older != running.end())
-      return start::Wait{(*older)->name + " runs an older program, which cannot admit this member: use --join ENDPOINT"};
+      return start::Wait{(*older)->name + " runs an older version, which cannot admit this member: use --join ENDPOINT"};
     return start::Wait{
         history_of(*running.front()) +
-        ", but no leader that could admit this member. Start the other members that have data; if a majority is lost, "
+        ", which has no leader to admit this member; start the other members that have data, or, if a majority is lost, "
         "restore from a survivor or the backup (conclave-restore)"};
   }
   const PeerReport& report = *leader->report;
@@ -153,23 +153,25 @@ start::Step StartPlan::among_empty(std::span<const PeerAnswer> answers, const st
   }
   const bool silence_counts = mutants::found_on_silence && answered > options_.members.size() / 2;
   if (!silent.empty() && !silence_counts)
-    return start::Wait{"no answer from " + silent + "; a cluster is founded only when every listed member is new"};
+    return start::Wait{"no response from " + silent +
+                       "; a new cluster is bootstrapped only when all of --members are running and empty"};
   if (!obstacle.empty()) return start::Wait{obstacle};
   std::vector<Incarnation> now;
   for (const PeerAnswer& answer : answers) {
     now.push_back(answer.incarnation);
     if (!answer.report) continue;
     if (answer.report->plan != plan_)
-      return start::Wait{answer.name + " was started with other --members or --restore-from: give every member the same"};
+      return start::Wait{answer.name +
+                         " was started with different --members or --restore-from; use the same values on every member"};
     if (!answer.report->obstacle.empty())
-      return start::Wait{answer.name + " does not agree to found a cluster: " + answer.report->obstacle};
+      return start::Wait{answer.name + " refuses to bootstrap a cluster: " + answer.report->obstacle};
   }
   const std::string& first = options_.members.front().name;
-  if (first != options_.name) return start::Wait{"every listed member is new; " + first + " founds the cluster"};
+  if (first != options_.name) return start::Wait{"all members are empty; waiting for " + first + " to bootstrap the cluster"};
   // An incarnation that has data never reports empty again. Two equal rounds therefore show one moment at which all were empty.
   if (now == before) return found(answers);
   empty_before_ = std::move(now);
-  return start::Wait{"every listed member is new; asking once more"};
+  return start::Wait{"all members are empty; checking once more before bootstrapping the cluster"};
 }
 
 start::Step StartPlan::found(std::span<const PeerAnswer> answers) const {

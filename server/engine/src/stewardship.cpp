@@ -115,10 +115,10 @@ std::optional<MemberId> Stewardship::best_successor() const {
 }
 
 void Stewardship::move_leader(ConnectionId connection, RequestId request, MemberId to) {
-  if (!context_.core.is_leader()) return context_.refuse(connection, request, Errc::not_leader, "only the leader hands over");
+  if (!context_.core.is_leader()) return context_.refuse(connection, request, Errc::not_leader, "only the leader can transfer leadership");
   if (to == context_.config.self) return context_.reply(connection, request, Acknowledged{});
   if (to.is_zero()) to = best_successor().value_or(MemberId{});
-  if (to.is_zero()) return context_.refuse(connection, request, Errc::invalid_argument, "no other member can lead at the moment");
+  if (to.is_zero()) return context_.refuse(connection, request, Errc::invalid_argument, "no other voter is available to become leader");
   const auto started = context_.core.transfer_leadership(to);
   if (!started) return context_.refuse(connection, request, started.error().code, started.error().context);
   movers_.push_back({connection, request, context_.config.self, context_.now});
@@ -164,7 +164,7 @@ void Stewardship::tick() {
   record_members();
   std::erase_if(movers_, [&](const Mover& mover) {
     if (context_.now - mover.since < 2 * context_.config.election_timeout) return false;
-    context_.refuse(mover.connection, mover.request, Errc::timeout, "the transfer was abandoned");
+    context_.refuse(mover.connection, mover.request, Errc::timeout, "the leadership transfer was aborted; check that the target is running");
     return true;
   });
 }

@@ -31,7 +31,7 @@ Result<Identity> TokenKeeper::verify(ByteView text) const {
   const auto token = read_token(text);
   if (!token || token->timeline.is_zero() != issues_legacy()) return invalid_token();
   if (!issues_legacy() && token->timeline != context_.timeline.id) {
-    return fail(Errc::unauthenticated, std::string(mvcc::access_text::invalid_token) + ": it is from timeline " +
+    return fail(Errc::unauthenticated, std::string(mvcc::access_text::invalid_token) + ": the token is from timeline " +
                                            to_string(token->timeline) + ", and this cluster has timeline " +
                                            to_string(context_.timeline.id) + "; log in again");
   }

@@ -23,11 +23,11 @@ WatchFeed::WatchFeed(Context& context) : context_(context) {}
 
 bool WatchFeed::may_add(Connection& connection, RequestId request, ConnectionId id, WatchId watch) {
   if (connection.watches.contains(watch) || connection.turns.contains(watch) || connection.planned.contains(watch)) {
-    context_.refuse(id, request, Errc::already_exists, "watch " + to_string(watch) + " exists on this connection");
+    context_.refuse(id, request, Errc::already_exists, "watch " + to_string(watch) + " already exists on this connection");
     return false;
   }
   if (watch_count_ >= context_.config.watches_max) {
-    context_.refuse(id, request, Errc::overloaded, "this member has " + std::to_string(watch_count_) + " watches");
+    context_.refuse(id, request, Errc::overloaded, "too many watches: this member already has " + std::to_string(watch_count_));
     return false;
   }
   return true;

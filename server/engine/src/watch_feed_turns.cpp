@@ -23,7 +23,7 @@ void WatchFeed::plan_turn(ConnectionId id, RequestId request, const TurnWatch& w
   Connection& connection = connections_[id];
   if (!may_add(connection, request, id, watch.id)) return;
   if (!plans_.try_emplace({id, watch.with}, watch.id).second)
-    return context_.refuse(id, request, Errc::invalid_argument, "another watch waits for request " + to_string(watch.with));
+    return context_.refuse(id, request, Errc::invalid_argument, "another watch is already attached to request " + to_string(watch.with));
   connection.planned[watch.id] = {request, watch};
   ++watch_count_;
 }
@@ -40,7 +40,7 @@ void WatchFeed::on_write_done(ConnectionId id, RequestId write, const mvcc::Resp
   std::string& own_key = planned.watch.spec.own_key;
   if (const auto* put = std::get_if<mvcc::PutResult>(&outcome); put != nullptr && own_key.empty()) own_key = put->key;
   if (own_key.empty())
-    return context_.refuse(id, planned.request, Errc::invalid_argument, "the write completed no key of a sequence");
+    return context_.refuse(id, planned.request, Errc::invalid_argument, "the write of a turn watch created no sequential key");
   create_turn(id, planned.request, planned.watch);
 }
 

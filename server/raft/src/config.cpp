@@ -3,7 +3,7 @@
 namespace conclave::raft {
 
 Result<void> Config::validate() const {
-  if (self.is_zero()) return fail(Errc::invalid_argument, "raft: a member id of zero");
+  if (self.is_zero()) return fail(Errc::invalid_argument, "raft: the member id is zero");
   if (heartbeat_ticks < 1) return fail(Errc::invalid_argument, "raft: heartbeat_ticks is zero");
   if (election_timeout_ticks > 1'000'000) return fail(Errc::invalid_argument, "raft: election_timeout_ticks is above 1,000,000");
   if (election_timeout_ticks / 2 < heartbeat_ticks || election_timeout_ticks == heartbeat_ticks * 2) {

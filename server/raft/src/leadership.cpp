@@ -171,9 +171,9 @@ Result<EntryId> propose(Parts& p, EntryBody body) {
   const auto entry = std::make_shared<const Entry>(Entry{id, std::move(body)});
   const std::size_t uncommitted = p.lead->uncommitted_bytes;
   if (uncommitted > 0 && uncommitted + size_of(*entry) > p.config.uncommitted_bytes_max) {
-    return fail(Errc::overloaded, "too many bytes wait to be committed");
+    return fail(Errc::overloaded, "too much data is waiting to be committed; retry later");
   }
-  if (!p.proposals.add(id, p.out.unknown)) return fail(Errc::overloaded, "too many proposals wait to be committed");
+  if (!p.proposals.add(id, p.out.unknown)) return fail(Errc::overloaded, "too many proposals are waiting to be committed; retry later");
   append_entry(p, entry);
   return id;
 }
@@ -204,7 +204,7 @@ Result<EntryId> propose_records(Parts& p, std::vector<Member> records, Timeline 
   Membership next = p.membership();
   next.members = std::move(records);
   next.timeline = std::move(timeline);
-  if (!is_well_formed(next)) return fail(Errc::invalid_argument, "the records are not those of the members");
+  if (!is_well_formed(next)) return fail(Errc::invalid_argument, "the member records do not match the voters and learners");
   return propose(p, std::move(next));
 }
 

@@ -47,10 +47,10 @@ std::size_t difference_of(const std::vector<MemberId>& a, const std::vector<Memb
 }
 
 Result<void> check_lists(const std::vector<MemberId>& voters, const std::vector<MemberId>& learners) {
-  if (voters.empty()) return fail(Errc::invalid_argument, "a membership without voters");
-  if (voters.size() + learners.size() > members_max) return fail(Errc::invalid_argument, "a membership of too many members");
+  if (voters.empty()) return fail(Errc::invalid_argument, "the cluster must have at least one voter");
+  if (voters.size() + learners.size() > members_max) return fail(Errc::invalid_argument, "the cluster cannot have more than " + std::to_string(members_max) + " members");
   if (!is_id_list(voters) || !is_id_list(learners) || !are_disjoint(voters, learners)) {
-    return fail(Errc::invalid_argument, "a membership with a member id of zero or one that is named twice");
+    return fail(Errc::invalid_argument, "a member id is zero or appears twice");
   }
   return {};
 }

@@ -20,8 +20,7 @@ Result<void> replay(const LogIndex& log, Index settled, const engine::BatchCodec
     const auto rows = read_entries(log, machine.applied().next(), read_together_bytes);
     if (!rows.has_value()) return fail(rows.error());
     if (rows->empty()) {
-      return fail(Errc::corruption,
-                  "the log: index " + to_string(machine.applied().next()) + ", which the state needs next, is missing");
+      return fail(Errc::corruption, "committed log entry " + to_string(machine.applied().next()) + " is missing");
     }
     for (const auto& row : *rows) {
       if (machine.applied() == settled) break;

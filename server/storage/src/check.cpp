@@ -37,7 +37,7 @@ Result<void> check_meeting(const LogIndex& index, const mvcc::MetaRow& meta) {
   if (!rows.has_value()) return fail(rows.error());
   if (rows->empty() || rows->front().entry->id.term == meta.applied_term) return {};
   return fail(Errc::corruption, "the state is at index " + to_string(meta.applied) + " of term " + to_string(meta.applied_term) +
-                                    ", where the log has an entry of term " + to_string(rows->front().entry->id.term));
+                                    ", but the log entry at that index has term " + to_string(rows->front().entry->id.term));
 }
 
 /// With `say` every row is verified; without it only those that the machine needs are read.
@@ -102,7 +102,7 @@ Result<Owner> owner_in(const std::filesystem::path& directory) {
   const auto path = directory / "IDENTITY";
   const auto there = is_there(path);
   if (!there.has_value()) return fail(there.error());
-  if (!*there) return fail(Errc::wrong_member, directory.string() + " is no data directory: it has no file IDENTITY");
+  if (!*there) return fail(Errc::wrong_member, directory.string() + " is not a data directory: it has no IDENTITY file");
   auto identity = read_file(path).and_then([&](const std::string& text) { return decode_identity(text, path); });
   if (!identity.has_value()) return fail(identity.error());
   return std::move(identity->owner);

@@ -44,7 +44,7 @@ Result<std::uint64_t> DiskWatch::free_bytes() const {
   if (marks_.free_bytes) return marks_.free_bytes();
   struct ::statvfs room {};
   if (::statvfs(root_.c_str(), &room) != 0) {
-    return fail(Errc::io_error, "asking for the room on " + root_.string() + ": " + std::generic_category().message(errno));
+    return fail(Errc::io_error, "cannot get the free space of " + root_.string() + ": " + std::generic_category().message(errno));
   }
   return static_cast<std::uint64_t>(room.f_bavail) * room.f_frsize;
 }

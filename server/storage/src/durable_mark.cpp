@@ -56,7 +56,7 @@ Result<DurableMark> DurableMark::open(const std::filesystem::path& root) {
   if (!bytes.has_value()) return fail(bytes.error());
   const auto first = decode_slot(ByteView(*bytes).substr(0, slot_bytes));
   const auto second = decode_slot(ByteView(*bytes).substr(std::min<std::size_t>(bytes->size(), slot_bytes)));
-  if (!first && !second) return fail(Errc::corruption, path.string() + " does not verify");
+  if (!first && !second) return fail(Errc::corruption, path.string() + " is damaged");
   DurableMark mark;
   mark.file_ = std::move(*file);
   const MarkSlot one = first.value_or(MarkSlot());
@@ -85,8 +85,8 @@ Result<void> DurableMark::sync() const {
 
 Result<void> check_mark(const DurableMark& mark, const Head& head) {
   if (head.sequence >= mark.sequence()) return {};
-  return fail(Errc::corruption, "the log: " + std::to_string(mark.sequence()) + " writes were acknowledged, " +
-                                    std::to_string(head.sequence) + " are left: the end of the log is lost");
+  return fail(Errc::corruption, "the end of the log is lost: " + std::to_string(mark.sequence()) + " writes were acknowledged, " +
+                                    std::to_string(head.sequence) + " are left");
 }
 
 }  // namespace conclave::storage

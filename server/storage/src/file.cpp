@@ -50,7 +50,7 @@ File& File::operator=(File&& other) noexcept {
 Result<File> File::open(const std::filesystem::path& path, Mode mode) {
   int fd = ::open(path.c_str(), flags_of(mode), 0600);
   if (fd < 0 && errno == EINVAL) fd = ::open(path.c_str(), flags_of(mode) & ~O_DIRECT, 0600);
-  if (fd < 0) return failed("opening", path, errno);
+  if (fd < 0) return failed("cannot open", path, errno);
   File file;
   file.fd_ = fd;
   file.path_ = path;
@@ -61,7 +61,7 @@ Result<void> File::write_at(std::uint64_t offset, ByteView bytes) const {
   while (!bytes.empty()) {
     const ::ssize_t count = ::pwrite(fd_, bytes.data(), bytes.size(), static_cast<::off_t>(offset));
     if (count < 0 && errno == EINTR) continue;
-    if (count <= 0) return failed("writing", path_, count == 0 ? EIO : errno);
+    if (count <= 0) return failed("cannot write", path_, count == 0 ? EIO : errno);
     bytes.remove_prefix(static_cast<std::size_t>(count));
     offset += static_cast<std::uint64_t>(count);
   }
@@ -81,7 +81,7 @@ Result<std::size_t> File::read_into(char* to, std::uint64_t offset, std::size_t 
   while (have < count) {
     const ::ssize_t got = ::pread(fd_, to + have, count - have, static_cast<::off_t>(offset + have));
     if (got < 0 && errno == EINTR) continue;
-    if (got < 0) return failed("reading", path_, errno);
+    if (got < 0) return failed("cannot read", path_, errno);
     if (got == 0) break;
     have += static_cast<std::size_t>(got);
   }
@@ -90,12 +90,12 @@ Result<std::size_t> File::read_into(char* to, std::uint64_t offset, std::size_t 
 
 Result<std::uint64_t> File::size() const {
   struct ::stat status {};
-  if (::fstat(fd_, &status) != 0) return failed("looking at", path_, errno);
+  if (::fstat(fd_, &status) != 0) return failed("cannot stat", path_, errno);
   return static_cast<std::uint64_t>(status.st_size);
 }
 
 Result<void> File::sync_data() const {
-  if (::fdatasync(fd_) != 0) return failed("flushing", path_, errno);
+  if (::fdatasync(fd_) != 0) return failed("cannot flush", path_, errno);
   return {};
 }
 
@@ -109,18 +109,18 @@ void File::uncache_behind(std::uint64_t offset) const {
 Result<bool> File::try_lock() const {
   if (::flock(fd_, LOCK_EX | LOCK_NB) == 0) return true;
   if (errno == EWOULDBLOCK) return false;
-  return failed("locking", path_, errno);
+  return failed("cannot lock", path_, errno);
 }
 
 Result<bool> File::try_lock_shared() const {
   if (::flock(fd_, LOCK_SH | LOCK_NB) == 0) return true;
   if (errno == EWOULDBLOCK) return false;
-  return failed("locking", path_, errno);
+  return failed("cannot lock", path_, errno);
 }
 
 Result<void> File::reserve(std::uint64_t bytes) const {
   const int code = ::posix_fallocate(fd_, 0, static_cast<::off_t>(bytes));
-  if (code != 0) return failed("reserving room for", path_, code);
+  if (code != 0) return failed("cannot allocate space for", path_, code);
   return {};
 }
 
@@ -128,7 +128,7 @@ Result<std::uint64_t> File::written_until(std::uint64_t offset) const {
   const ::off_t end = ::lseek(fd_, static_cast<::off_t>(offset), SEEK_HOLE);
   if (end >= 0) return static_cast<std::uint64_t>(end);
   if (errno == ENXIO || errno == EINVAL) return size();  // behind the end; unknown to the file system
-  return failed("looking for unused blocks of", path_, errno);
+  return failed("cannot find the unwritten blocks of", path_, errno);
 }
 
 Result<void> File::write_zeros(std::uint64_t offset, std::uint64_t bytes) const {
@@ -143,7 +143,7 @@ Result<void> File::write_zeros(std::uint64_t offset, std::uint64_t bytes) const 
     }
     const ::ssize_t done = ::pwritev(fd_, pieces.data(), count, static_cast<::off_t>(offset));
     if (done < 0 && errno == EINTR) continue;
-    if (done <= 0) return failed("writing", path_, done == 0 ? EIO : errno);
+    if (done <= 0) return failed("cannot write", path_, done == 0 ? EIO : errno);
     offset += static_cast<std::uint64_t>(done);
     bytes -= static_cast<std::uint64_t>(done);
   }
@@ -180,33 +180,33 @@ Result<void> sync_directory(const std::filesystem::path& path) {
 Result<bool> is_there(const std::filesystem::path& path) {
   std::error_code code;
   const bool there = std::filesystem::exists(path, code);
-  if (code) return failed("looking for", path, code.value());
+  if (code) return failed("cannot stat", path, code.value());
   return there;
 }
 
 Result<void> make_directory(const std::filesystem::path& path) {
   std::error_code code;
   std::filesystem::create_directories(path, code);
-  if (code) return failed("making the directory", path, code.value());
+  if (code) return failed("cannot create directory", path, code.value());
   return {};
 }
 
 Result<void> empty_directory(const std::filesystem::path& path) {
   std::error_code code;
   std::filesystem::remove_all(path, code);
-  if (code) return failed("emptying", path, code.value());
+  if (code) return failed("cannot empty", path, code.value());
   return make_directory(path);
 }
 
 Result<void> rename_file(const std::filesystem::path& from, const std::filesystem::path& to) {
-  if (::rename(from.c_str(), to.c_str()) != 0) return failed("renaming", from, errno);
+  if (::rename(from.c_str(), to.c_str()) != 0) return failed("cannot rename", from, errno);
   return {};
 }
 
 Result<void> remove_file(const std::filesystem::path& path) {
   std::error_code code;
   std::filesystem::remove(path, code);
-  if (code) return failed("removing", path, code.value());
+  if (code) return failed("cannot remove", path, code.value());
   return {};
 }
 

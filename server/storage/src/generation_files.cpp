@@ -37,7 +37,7 @@ Result<std::vector<Name>> names_in(const std::filesystem::path& directory) {
     if (const auto name = name_in(it->path().filename().string())) names.push_back(*name);
   }
   if (code && code != std::errc::no_such_file_or_directory) {
-    return fail(Errc::io_error, "listing " + directory.string() + ": " + code.message());
+    return fail(Errc::io_error, "cannot list " + directory.string() + ": " + code.message());
   }
   return names;
 }

@@ -120,11 +120,11 @@ Result<std::string> HistoryFiles::read(const HistoryPlace& place) {
   if (!size.has_value()) return fail(size.error());
   const auto damaged = [&](std::string_view what) {
     return fail(Errc::corruption,
-                path.string() + ": the row of history at " + std::to_string(place.offset) + " " + std::string(what));
+                path.string() + ": the history row at offset " + std::to_string(place.offset) + " " + std::string(what));
   };
-  if (place.offset > *size || place.bytes > *size - place.offset) return damaged("lies behind the end");
+  if (place.offset > *size || place.bytes > *size - place.offset) return damaged("is beyond the end of the file");
   auto row = in_.read_at(place.offset, place.bytes);
-  if (row.has_value() && (row->size() != place.bytes || crc32c(*row) != place.checksum)) return damaged("does not verify");
+  if (row.has_value() && (row->size() != place.bytes || crc32c(*row) != place.checksum)) return damaged("has a wrong checksum");
   return row;
 }
 

@@ -13,7 +13,7 @@ Result<mvcc::HistoryRow> history_row(ByteView key, ByteView value) {
   auto row = codec::decode_row(codec::Table::history, key, value);
   if (!row.has_value()) return fail(row.error());
   auto* history = std::get_if<mvcc::HistoryRow>(&*row);
-  if (history == nullptr) return fail(Errc::corruption, "a history row of another kind");
+  if (history == nullptr) return fail(Errc::corruption, "a history row has the wrong type");
   return std::move(*history);
 }
 

@@ -79,12 +79,13 @@ std::string cluster_of(const Owner& owner) {
 Result<void> check_owner(const std::filesystem::path& root, const Owner& has, const Owner& wants) {
   // The cluster first: member numbers of another cluster mean nothing here.
   if (has.cluster != wants.cluster || has.cluster_token != wants.cluster_token) {
-    return fail(Errc::wrong_cluster, "the data directory " + root.string() + " belongs to another cluster: it is of " +
-                                         cluster_of(has) + ", this is " + cluster_of(wants));
+    return fail(Errc::wrong_cluster, "the data directory " + root.string() + " belongs to another cluster: it was created for " +
+                                         cluster_of(has) + ", but the options specify " + cluster_of(wants) +
+                                         "; check --data-dir and --cluster-token");
   }
   if (has.member != wants.member || has.name != wants.name) {
-    return fail(Errc::wrong_member, "the data directory " + root.string() + " belongs to another member: it is of " + text_of(has) +
-                                        ", this is " + text_of(wants));
+    return fail(Errc::wrong_member, "the data directory " + root.string() + " belongs to another member: it was created for " +
+                                        text_of(has) + ", but the options specify " + text_of(wants) + "; check --data-dir and --name");
   }
   return {};
 }
@@ -94,7 +95,7 @@ Result<void> check_owner(const std::filesystem::path& root, const Owner& has, co
 Result<Identity> create_identity(const std::filesystem::path& root, const Owner& owner, Incarnation incarnation) {
   const auto empty = counts_as_empty(root);
   if (!empty.has_value()) return fail(empty.error());
-  if (!*empty) return fail(Errc::corruption, root.string() + " is not empty and has no file IDENTITY: it is not a data directory");
+  if (!*empty) return fail(Errc::corruption, root.string() + " is not a data directory: it is not empty and has no IDENTITY file");
   const Identity identity{directory_format, owner, incarnation.is_zero() ? draw_incarnation() : incarnation};
   if (auto done = write_file_atomically(root / "IDENTITY", encode(identity)); !done.has_value()) return fail(done.error());
   return identity;
@@ -116,7 +117,7 @@ Result<bool> counts_as_empty(const std::filesystem::path& root) {
     if (name != "LOCK" && name != "IDENTITY.new" && name != "lost+found" && !name.string().starts_with("INCARNATION"))
       return false;
   }
-  if (code) return fail(Errc::io_error, "listing " + root.string() + ": " + code.message());
+  if (code) return fail(Errc::io_error, "cannot list " + root.string() + ": " + code.message());
   return true;
 }
 
@@ -133,15 +134,15 @@ std::string encode(const Identity& identity) {
 }
 
 Result<Identity> decode_identity(ByteView text, const std::filesystem::path& path) {
-  const auto bad = [&] { return fail(Errc::corruption, path.string() + " does not verify"); };
+  const auto bad = [&] { return fail(Errc::corruption, path.string() + " is damaged"); };
   if (!text.starts_with(title)) return bad();
   Lines lines(text.substr(title.size()));
   const auto format = lines.count("format");
   if (!format) return bad();
   // The format decides first: what follows may look different in a newer one.
   if (*format != directory_format) {
-    const std::string age = *format > directory_format ? " is of a newer format" : " is of a format from before the first release";
-    return fail(Errc::version_mismatch, path.string() + age + ": it is of format " + std::to_string(*format) +
+    const std::string age = *format > directory_format ? " was written by a newer version" : " is from before the first release";
+    return fail(Errc::version_mismatch, path.string() + age + ": it has format " + std::to_string(*format) +
                                             ", this program reads format " + std::to_string(directory_format));
   }
   const auto cluster = lines.count("cluster");
@@ -165,7 +166,7 @@ Result<File> lock_directory(const std::filesystem::path& root) {
   if (!lock.has_value()) return fail(lock.error());
   const auto locked = lock->try_lock();
   if (!locked.has_value()) return fail(locked.error());
-  if (!*locked) return fail(Errc::already_exists, "another process has the data directory " + root.string() + " open");
+  if (!*locked) return fail(Errc::already_exists, "the data directory " + root.string() + " is in use by another process");
   return lock;
 }
 

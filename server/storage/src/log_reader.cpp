@@ -37,7 +37,7 @@ Result<void> read_place(const LogIndex::Place& place, Reading& reading) {
     const auto record = scanner.next();
     if (!record.has_value()) return fail(record.error());
     if (!*record) {
-      return fail(Errc::corruption, place.segment->file.path().string() + ": index " + to_string(reading.next) + " is missing");
+      return fail(Errc::corruption, place.segment->file.path().string() + ": log entry " + to_string(reading.next) + " is missing");
     }
     if (auto done = take(**record, place.last, reading); !done.has_value()) return done;
   }

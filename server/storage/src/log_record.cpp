@@ -16,13 +16,13 @@ constexpr std::size_t up_to_eight(std::size_t bytes) { return (bytes + 7) / 8 * 
 Result<std::vector<Record::Item>> read_items(ByteView bytes) {
   std::vector<Record::Item> items;
   while (!bytes.empty()) {
-    if (bytes.size() < item_prefix_bytes) return fail(Errc::corruption, "an item that is cut off");
+    if (bytes.size() < item_prefix_bytes) return fail(Errc::corruption, "a log record item is truncated");
     const auto kind = get_little_endian<std::uint32_t>(bytes, 0);
     const std::size_t size = get_little_endian<std::uint32_t>(bytes, 4);
-    if (kind == 0) return fail(Errc::corruption, "an item without a kind");
-    if (kind > static_cast<std::uint32_t>(ItemKind::entry)) return fail(Errc::version_mismatch, "an item of a newer format");
+    if (kind == 0) return fail(Errc::corruption, "a log record item has no type");
+    if (kind > static_cast<std::uint32_t>(ItemKind::entry)) return fail(Errc::version_mismatch, "a log record item has a newer format");
     bytes.remove_prefix(item_prefix_bytes);
-    if (up_to_eight(size) > bytes.size()) return fail(Errc::corruption, "an item that is too long");
+    if (up_to_eight(size) > bytes.size()) return fail(Errc::corruption, "a log record item is too long");
     items.push_back({static_cast<ItemKind>(kind), bytes.substr(0, size)});
     bytes.remove_prefix(up_to_eight(size));
   }

@@ -38,7 +38,7 @@ class Walk {
     const bool begun = *first && (*first)->begins();
     if (!begun && newest && replay_.begun()) return directory_.retire(number, true);  // its beginning was never acknowledged
     if (!begun || !replay_.follows(**first))
-      return fail(Errc::corruption, (*opened)->file.path().string() + ": does not go on where the records before it end");
+      return fail(Errc::corruption, (*opened)->file.path().string() + ": the segment does not continue the previous one");
     // Opened again with what it follows, for those who read it later.
     auto segment = directory_.open(number, (*first)->head.last, (*first)->head.checksum);
     if (!segment.has_value()) return fail(segment.error());
@@ -67,7 +67,7 @@ class Walk {
     const auto& segment = tail_.segments.back();
     if (auto done = replay_.add(record, segment, scanner.offset()); !done.has_value()) {
       return fail(done.error().code,
-                  segment->file.path().string() + " at " + std::to_string(scanner.offset()) + ": " + done.error().context);
+                  segment->file.path().string() + " at offset " + std::to_string(scanner.offset()) + ": " + done.error().context);
     }
     return {};
   }
@@ -118,7 +118,7 @@ Result<Head> read_head(const SegmentDirectory& directory) {
     if (head) return *head;
     if (number != numbers->rbegin()) break;  // only the newest may be an unfinished beginning
   }
-  return fail(Errc::corruption, "the log has no segment that verifies");
+  return fail(Errc::corruption, "the log has no valid segment");
 }
 
 Result<RecoveredLog> recover_log(SegmentDirectory& directory, LogIndex& index, Index settled, std::size_t keep_bytes) {

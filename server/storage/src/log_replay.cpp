@@ -18,7 +18,7 @@ Result<void> LogReplay::add(const Record& record, const SegmentPtr& segment, std
   if (record.begins()) {
     auto meta = codec::decode_snapshot_meta(record.items.front().bytes);
     if (!meta.has_value()) return fail(meta.error());
-    if (record.items.size() > 1 || meta->last != record.head.last) return fail(Errc::corruption, "the beginning of a segment");
+    if (record.items.size() > 1 || meta->last != record.head.last) return fail(Errc::corruption, "invalid segment header");
     if (!oldest) return {};
     restart(std::move(*meta));
     row_checksum_ = record.head.checksum;
@@ -30,8 +30,8 @@ Result<void> LogReplay::add(const Record& record, const SegmentPtr& segment, std
     if (auto done = add_item(item, first); !done.has_value()) return done;
   }
   if (last_ != record.head.last || (row_checksum_ && *row_checksum_ != record.head.checksum)) {
-    return fail(Errc::corruption, "ends at index " + to_string(last_.index) + " of term " + to_string(last_.term) +
-                                      ", its head says index " + to_string(record.head.last.index) + " of term " +
+    return fail(Errc::corruption, "the record ends at index " + to_string(last_.index) + " of term " + to_string(last_.term) +
+                                      ", but its header says index " + to_string(record.head.last.index) + " of term " +
                                       to_string(record.head.last.term));
   }
   row_checksum_ = record.head.checksum;
@@ -48,7 +48,7 @@ Result<void> LogReplay::add_item(const Record::Item& item, std::optional<Index>&
   }
   auto meta = codec::decode_snapshot_meta(item.bytes);
   if (!meta.has_value()) return fail(meta.error());
-  if (item.kind == ItemKind::begins || first) return fail(Errc::corruption, "an item that is out of its place");
+  if (item.kind == ItemKind::begins || first) return fail(Errc::corruption, "a log record item is out of order");
   if (item.kind == ItemKind::installed)
     restart(std::move(*meta));
   else
@@ -62,9 +62,9 @@ Result<void> LogReplay::add_entry(ByteView row) {
   const auto bad = [&](const std::string& what) { return fail(Errc::corruption, "index " + to_string(index) + ": " + what); };
   if (!decoded.has_value()) return fail(decoded.error().code, "index " + to_string(index) + ": " + decoded.error().context);
   const auto& id = decoded->entry->id;
-  if (id.index != index) return bad("the row is of index " + to_string(id.index));
-  if (id.term < last_.term) return bad("the term goes back");
-  if (row_checksum_ && decoded->previous_checksum != *row_checksum_) return bad("does not follow the row before");
+  if (id.index != index) return bad("the entry has index " + to_string(id.index));
+  if (id.term < last_.term) return bad("the term is lower than that of the previous entry");
+  if (row_checksum_ && decoded->previous_checksum != *row_checksum_) return bad("the entry's checksum chain does not match the previous entry");
   last_ = id;
   row_checksum_ = decoded->checksum;
   if (const auto* membership = std::get_if<raft::Membership>(&decoded->entry->body)) log_.memberships.set(index, *membership);

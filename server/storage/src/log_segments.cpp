@@ -45,7 +45,7 @@ Result<std::vector<std::uint64_t>> SegmentDirectory::numbers() const {
   for (std::filesystem::directory_iterator it(path_, code), end; !code && it != end; it.increment(code)) {
     if (const auto number = number_of(it->path().filename().string())) found.push_back(*number);
   }
-  if (code) return fail(Errc::io_error, "listing " + path_.string() + ": " + code.message());
+  if (code) return fail(Errc::io_error, "cannot list " + path_.string() + ": " + code.message());
   std::sort(found.begin(), found.end());
   return found;
 }
@@ -76,7 +76,7 @@ Result<std::optional<std::size_t>> SegmentDirectory::find_spare(bool there) cons
     std::error_code code;
     const auto bytes = std::filesystem::file_size(spare(place), code);
     if (code && code != std::errc::no_such_file_or_directory) {
-      return fail(Errc::io_error, "looking at " + spare(place).string() + ": " + code.message());
+      return fail(Errc::io_error, "cannot stat " + spare(place).string() + ": " + code.message());
     }
     if ((!code && bytes == segment_bytes_) == there) return std::optional(place);
   }
@@ -181,7 +181,7 @@ Result<std::optional<Record>> RecordScanner::next() {
   auto record = read_record(*all);
   if (!record.has_value()) {
     return fail(record.error().code,
-                segment_.file.path().string() + " at " + std::to_string(next_) + ": " + record.error().context);
+                segment_.file.path().string() + " at offset " + std::to_string(next_) + ": " + record.error().context);
   }
   if (*record) {
     offset_ = next_;

@@ -113,7 +113,7 @@ Result<std::uint32_t> LogWriter::find_end(raft::EntryId& end) const {
     end = base_;
     return std::uint32_t{0};
   }
-  return fail(Errc::corruption, "the log: index " + to_string(end.index) + " is missing");
+  return fail(Errc::corruption, "log entry " + to_string(end.index) + " is missing");
 }
 
 void LogWriter::append(Draft& draft, const raft::Entry& entry) {

@@ -18,7 +18,7 @@ Result<std::vector<std::filesystem::path>> names_in_directory(const std::filesys
   std::error_code code;
   for (std::filesystem::directory_iterator it(directory, code), end; !code && it != end; it.increment(code))
     names.push_back(it->path().filename());
-  if (code) return fail(Errc::io_error, "listing " + directory.string() + ": " + code.message());
+  if (code) return fail(Errc::io_error, "cannot list " + directory.string() + ": " + code.message());
   return names;
 }
 
@@ -32,7 +32,7 @@ Result<void> clear_directory(const std::filesystem::path& root, const std::files
   for (const auto& name : *names) {
     std::error_code code;
     std::filesystem::remove_all(root / name, code);
-    if (code) return fail(Errc::io_error, "removing " + (root / name).string() + ": " + code.message());
+    if (code) return fail(Errc::io_error, "cannot remove " + (root / name).string() + ": " + code.message());
     if (auto synced = sync_directory(root); !synced) return synced;
   }
   return {};
@@ -56,7 +56,7 @@ Result<Incarnation> interrupted_creation(const std::filesystem::path& root) {
   const auto mark = DurableMark::open(root);
   const auto has_log = is_there(root / "log");
   if (!mark || !has_log) return fail(mark ? has_log.error() : mark.error());
-  if (*has_log) return fail(Errc::already_exists, root.string() + " holds data already");
+  if (*has_log) return fail(Errc::already_exists, root.string() + " already contains data");
   if (mark->sequence() == 0) return identity->incarnation;
   return fail(Errc::corruption,
               std::to_string(mark->sequence()) + " log writes were acknowledged, but there is no " + (root / "log").string());
@@ -92,7 +92,9 @@ Result<void> move_into_place(const std::filesystem::path& staging, const std::fi
 
 Result<void> fill_directory(const std::filesystem::path& root,
                             const std::function<Result<void>(const std::filesystem::path&)>& fill) {
-  const auto occupied = [&] { return fail(Errc::already_exists, root.string() + " is not empty: move it away or choose another"); };
+  const auto occupied = [&] {
+    return fail(Errc::already_exists, root.string() + " is not empty; move it away or choose another directory");
+  };
   const auto existed = is_there(root);
   const auto staged = is_there(root / staging_name);
   if (!existed || !staged) return fail(existed ? staged.error() : existed.error());
@@ -122,7 +124,7 @@ Result<Incarnation> reserve_incarnation(const std::filesystem::path& directory) 
     const auto empty = counts_as_empty(directory);
     if (!empty) return fail(empty.error());
     if (!*empty)
-      return fail(Errc::corruption, directory.string() + " is not empty and has no file IDENTITY: it is not a data directory");
+      return fail(Errc::corruption, directory.string() + " is not a data directory: it is not empty and has no IDENTITY file");
     const auto reserved = reserved_incarnation(directory / "INCARNATION");
     if (!reserved || !reserved->is_zero()) return reserved;
   }

@@ -20,7 +20,7 @@ Result<bool> Removal::step() {
   const auto bytes = std::filesystem::file_size(path, code);
   if (!code && bytes > piece_bytes) {
     std::filesystem::resize_file(path, (bytes - 1) / piece_bytes * piece_bytes, code);
-    if (code) return fail(Errc::io_error, "shortening " + path.string() + ": " + code.message());
+    if (code) return fail(Errc::io_error, "cannot truncate " + path.string() + ": " + code.message());
     return true;
   }
   if (auto done = remove_file(path); !done.has_value()) return fail(done.error());  // also if its size is not to be had

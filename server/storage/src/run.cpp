@@ -86,7 +86,7 @@ Result<void> RunWriter::write() {
 Result<RunInfo> RunWriter::end() {
   end_block();
   const auto index = encode_index(blocks_);
-  if (index.size() > gone) return fail(Errc::internal, file_.path().string() + ": keys that no index can hold");
+  if (index.size() > gone) return fail(Errc::internal, file_.path().string() + ": the block index is too large");
   info_.index_offset = end_ + out_.size();
   info_.index_bytes = static_cast<std::uint32_t>(index.size());
   info_.index_checksum = crc32c(index);
@@ -108,25 +108,25 @@ Result<std::shared_ptr<const Run>> Run::open(const std::filesystem::path& path, 
 }
 
 Unexpected Run::damaged(std::uint64_t offset, std::string_view what) const {
-  return fail(Errc::corruption, file_.path().string() + ": " + std::string(what) + " at " + std::to_string(offset));
+  return fail(Errc::corruption, file_.path().string() + ": " + std::string(what) + " at offset " + std::to_string(offset));
 }
 
 Result<void> Run::read(const RunBlock& first, const RunBlock& last, DirectBuffer& bytes) const {
   char* const to = bytes.hold(static_cast<std::size_t>(last.offset + last.bytes - first.offset));
   const auto have = file_.read_into(to, first.offset, bytes.size_in_blocks());
   if (!have.has_value()) return fail(have.error());
-  return *have < bytes.size() ? Result<void>(damaged(first.offset, "blocks that are cut off")) : Result<void>();
+  return *have < bytes.size() ? Result<void>(damaged(first.offset, "truncated blocks")) : Result<void>();
 }
 
 Result<void> Run::verify(const RunBlock& block, ByteView bytes) const {
-  return crc32c(bytes) == block.checksum ? Result<void>() : damaged(block.offset, "a block that does not verify");
+  return crc32c(bytes) == block.checksum ? Result<void>() : damaged(block.offset, "wrong block checksum");
 }
 
 Result<void> Run::read_index() {
   const auto size = file_.size();
   if (!size.has_value()) return fail(size.error());
   if (info_.index_offset % block_bytes != 0 || info_.index_offset > *size || info_.index_bytes > *size - info_.index_offset) {
-    return damaged(info_.index_offset, "an index behind the end");
+    return damaged(info_.index_offset, "block index beyond the end of the file");
   }
   DirectBuffer bytes;
   const RunBlock index{info_.index_offset, info_.index_bytes, info_.index_checksum, {}};
@@ -136,19 +136,19 @@ Result<void> Run::read_index() {
   auto rest = bytes.view();
   while (!rest.empty()) {
     const auto at = info_.index_offset + (info_.index_bytes - rest.size());
-    if (rest.size() < index_head_bytes) return damaged(at, "an index that ends in the middle");
+    if (rest.size() < index_head_bytes) return damaged(at, "truncated block index");
     RunBlock block{get_little_endian<std::uint64_t>(rest, 0),
                    get_little_endian<std::uint32_t>(rest, 8),
                    get_little_endian<std::uint32_t>(rest, 12),
                    {}};
     const auto key_bytes = get_little_endian<std::uint32_t>(rest, 16);
     if (key_bytes > rest.size() - index_head_bytes || block.offset != end || block.bytes > info_.index_offset - block.offset) {
-      return damaged(at, "an index that names no block");
+      return damaged(at, "invalid block index entry");
     }
     end = (block.offset + block.bytes + block_bytes - 1) / block_bytes * block_bytes;
-    if (end > info_.index_offset) return damaged(at, "an index that names no block");
+    if (end > info_.index_offset) return damaged(at, "invalid block index entry");
     block.first_key = rest.substr(index_head_bytes, key_bytes);
-    if (!blocks_.empty() && block.first_key <= blocks_.back().first_key) return damaged(at, "an index that is not in order");
+    if (!blocks_.empty() && block.first_key <= blocks_.back().first_key) return damaged(at, "block index out of order");
     rest.remove_prefix(index_head_bytes + key_bytes);
     blocks_.push_back(std::move(block));
   }
@@ -202,12 +202,12 @@ Result<void> RunCursor::enter_block() {
 /// Whoever goes on behind a row would come back to it, or a merge would write rows that nobody finds.
 Unexpected RunCursor::fail_order() const {
   const auto block = next_block_ == 0 ? 0 : next_block_ - 1;
-  return run_->damaged(run_->blocks()[block].offset + place_, "rows that are not in order");
+  return run_->damaged(run_->blocks()[block].offset + place_, "rows out of order");
 }
 
 Result<void> RunCursor::take_row() {
   const auto rest = block_.substr(place_);
-  const auto damaged = [&] { return run_->damaged(run_->blocks()[next_block_ - 1].offset + place_, "a row that is none"); };
+  const auto damaged = [&] { return run_->damaged(run_->blocks()[next_block_ - 1].offset + place_, "invalid row"); };
   if (rest.size() < row_head_bytes) return damaged();
   const auto key_bytes = get_little_endian<std::uint32_t>(rest, 0);
   const auto value_bytes = get_little_endian<std::uint32_t>(rest, 4);

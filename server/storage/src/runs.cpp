@@ -41,10 +41,10 @@ std::string encode(const std::vector<std::shared_ptr<const Run>>& runs) {
 
 Result<std::vector<RunInfo>> decode(ByteView list) {
   if (list.size() < list_head_bytes || (list.size() - list_head_bytes) % item_bytes != 0) {
-    return fail(Errc::corruption, "a list of runs that is none, in the state's table");
+    return fail(Errc::corruption, "the list of sorted runs in the state table is invalid");
   }
   if (const auto format = get_little_endian<std::uint32_t>(list, 0); format != list_format) {
-    return fail(Errc::version_mismatch, "a list of runs of format " + std::to_string(format) + ", in the state's table");
+    return fail(Errc::version_mismatch, "the list of sorted runs in the state table has unknown format " + std::to_string(format));
   }
   std::vector<RunInfo> infos;
   for (list.remove_prefix(list_head_bytes); !list.empty(); list.remove_prefix(item_bytes)) {

@@ -78,7 +78,8 @@ Result<void> ScratchCopy::lock_original() {
   const auto locked = file->try_lock_shared();
   if (!locked.has_value()) return fail(locked.error());
   if (!*locked)
-    return fail(Errc::already_exists, "a process has the data directory " + original_.string() + " open: stop it first");
+    return fail(Errc::already_exists,
+                "the data directory " + original_.string() + " is in use by another process; stop the member first");
   lock_ = std::move(*file);
   return {};
 }

@@ -15,7 +15,7 @@ Result<raft::SnapshotChunk> SnapshotImage::chunk(std::uint64_t offset, std::size
     const auto count = std::min<std::uint64_t>(bytes_max, meta_.total_bytes - offset);
     auto bytes = file_.read_at(offset, static_cast<std::size_t>(count));
     if (!bytes.has_value()) return fail(bytes.error());
-    if (bytes->size() != count) return fail(Errc::corruption, file_.path().string() + " is shorter than it was written");
+    if (bytes->size() != count) return fail(Errc::corruption, file_.path().string() + " is truncated");
     chunk.bytes = Bytes(std::move(*bytes));
     file_.uncache_behind(offset);
   }

@@ -39,7 +39,7 @@ Result<bool> ReceiptLoader::step(std::size_t bytes) {
   std::vector<std::pair<std::string, std::string>> rows;
   const auto fed = reader_.feed(*piece, [&](codec::Table kind, ByteView key, ByteView value) -> Result<void> {
     rows.emplace_back(state_key(kind, key), value);
-    if (rows.back().first <= last_key_) return fail(Errc::corruption, "the snapshot's rows are not in order");
+    if (rows.back().first <= last_key_) return fail(Errc::corruption, "the snapshot's rows are out of order");
     last_key_ = rows.back().first;
     return loader_.add(kind, key, value);
   });
@@ -58,7 +58,7 @@ Result<bool> ReceiptLoader::step(std::size_t bytes) {
 
 void ReceiptLoader::finish() {
   if (!reader_.complete()) {
-    bad_ = Error{Errc::corruption, "the snapshot ends in the middle"};
+    bad_ = Error{Errc::corruption, "the snapshot is truncated"};
     return;
   }
   auto machine = loader_.finish();
@@ -68,7 +68,7 @@ void ReceiptLoader::finish() {
   }
   const auto& meta = (*machine)->meta();
   if (meta.applied != receipt_.meta().last.index || meta.applied_term != receipt_.meta().last.term) {
-    bad_ = Error{Errc::corruption, "the snapshot holds the state at index " + to_string(meta.applied) + ", announced was index " +
+    bad_ = Error{Errc::corruption, "the snapshot holds the state at index " + to_string(meta.applied) + ", but the sender announced index " +
                                        to_string(receipt_.meta().last.index)};
     return;
   }

@@ -101,11 +101,11 @@ Result<std::optional<std::uint64_t>> StateTable::newest_history() {
 Result<bool> StateTable::show(const Visit& visit) {
   const auto key = cursor_.text_key();
   if (key.empty() || !codec::is_table(static_cast<std::uint8_t>(key[0]))) {
-    return fail(Errc::corruption, uri_of(generation_) + ": a row of an unknown kind");
+    return fail(Errc::corruption, uri_of(generation_) + ": a row has an unknown type");
   }
   if (!is_history(key)) return visit(static_cast<codec::Table>(key[0]), key.substr(1), cursor_.value());
   const auto place = place_in(cursor_.value());
-  if (!place) return fail(Errc::corruption, uri_of(generation_) + ": a row of history without a place");
+  if (!place) return fail(Errc::corruption, uri_of(generation_) + ": a history row has no file location");
   const auto row = history_.read(*place);
   if (!row.has_value()) return fail(row.error());
   return visit(codec::Table::history, key.substr(1), *row);
@@ -146,7 +146,7 @@ Result<void> StateTable::write(std::vector<Put> puts) {
   if (auto beside = put_history(puts, places); !beside.has_value()) return beside;
   if (auto beside = put_keys(puts, list); !beside.has_value()) return beside;
   if (puts.empty()) return {};
-  auto done = in_transaction(session_, "writing the state", [&](WtTransaction& transaction) {
+  auto done = in_transaction(session_, "cannot write the state", [&](WtTransaction& transaction) {
     for (const auto& put : puts) {
       transaction.run([&] {
         cursor_.set_key(put.key);
@@ -183,7 +183,7 @@ Result<void> StateTable::erase_history(ByteView below) {
   const auto last = *there ? std::string(cursor_.text_key()) : std::string();
   cursor_.reset();
   if (last < first) return {};
-  auto done = in_transaction(session_, "removing old history", [&](WtTransaction& transaction) {
+  auto done = in_transaction(session_, "cannot remove old history", [&](WtTransaction& transaction) {
     transaction.run([&] {
       cursor_.set_key(first);
       range_end_.set_key(last);
@@ -264,7 +264,7 @@ Result<std::optional<mvcc::MetaRow>> StateTable::meta() {
   cursor_.reset();
   if (!row.has_value()) return fail(row.error());
   const auto* meta = std::get_if<mvcc::MetaRow>(&*row);
-  if (meta == nullptr) return fail(Errc::corruption, uri_of(generation_) + ": the meta row is of another kind");
+  if (meta == nullptr) return fail(Errc::corruption, uri_of(generation_) + ": the meta row has the wrong type");
   return std::optional(*meta);
 }
 
@@ -281,7 +281,7 @@ Result<void> keep_state_files(WtConnection& connection, std::uint64_t generation
 
 Result<std::vector<std::uint64_t>> state_generations(WtSession& session) {
   WT_CURSOR* raw = nullptr;
-  if (auto done = wt_check(session.raw()->open_cursor(session.raw(), "metadata:", nullptr, nullptr, &raw), "listing the tables",
+  if (auto done = wt_check(session.raw()->open_cursor(session.raw(), "metadata:", nullptr, nullptr, &raw), "cannot list the tables",
                            session.raw());
       !done.has_value()) {
     return fail(done.error());
@@ -298,7 +298,7 @@ Result<std::vector<std::uint64_t>> state_generations(WtSession& session) {
     const auto [end, bad] = std::from_chars(name.data() + uri_prefix.size(), name.data() + name.size(), generation);
     if (bad == std::errc() && end == name.data() + name.size()) generations.push_back(generation);
   }
-  if (code != WT_NOTFOUND) return fail(wt_error(code, "listing the tables", session.raw()));
+  if (code != WT_NOTFOUND) return fail(wt_error(code, "cannot list the tables", session.raw()));
   return generations;
 }
 

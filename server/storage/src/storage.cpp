@@ -152,7 +152,7 @@ Result<Found> read_all(const Options& options, Ground& ground) {
   if (!log.has_value()) return fail(log.error());
   if (log->head.last.index < meta.applied) {
     return fail(Errc::corruption,
-                "the log: ends at index " + to_string(log->head.last.index) + ", but the state is at " + to_string(meta.applied));
+                "the log ends at index " + to_string(log->head.last.index) + ", but the state is at " + to_string(meta.applied));
   }
   found.log = std::move(*log);
   if (auto done = session->checkpoint(); !done.has_value()) return fail(done.error());
@@ -196,7 +196,7 @@ class RowsInto {
 
   Result<void> add(codec::Table kind, ByteView key, ByteView value) {
     std::string row = state_key(kind, key);
-    if (row <= last_) return fail(Errc::corruption, "rows of a state that are not in order");
+    if (row <= last_) return fail(Errc::corruption, "the rows of the state are out of order");
     last_ = row;
     bytes_ += row.size() + value.size();
     rows_.emplace_back(std::move(row), value);
@@ -233,7 +233,7 @@ class RowsInto {
 Result<void> begin_with(const Options& options, Ground& ground, const raft::SnapshotMeta& meta, const GiveRows& rows) {
   const auto found = read_all(options, ground);
   if (!found.has_value()) return fail(found.error());
-  if (found->log.head.sequence != 0) return fail(Errc::already_exists, options.directory.string() + " holds data already");
+  if (found->log.head.sequence != 0) return fail(Errc::already_exists, options.directory.string() + " already contains data");
   auto table = StateTable::open(*ground.connection, found->next_generation);
   if (!table.has_value()) return fail(table.error());
   RowsInto into(*table, options.chunk_bytes);

@@ -125,7 +125,7 @@ namespace {
 Result<bool> found(int code, const WT_CURSOR* cursor) {
   if (code == 0) return true;
   if (code == WT_NOTFOUND) return false;
-  return fail(wt_error(code, "reading a table", cursor->session));
+  return fail(wt_error(code, "cannot read a table", cursor->session));
 }
 
 }  // namespace
@@ -166,7 +166,7 @@ WtSession& WtSession::operator=(WtSession&& other) noexcept {
 Result<WtCursor> WtSession::open(const std::string& uri) {
   WT_CURSOR* cursor = nullptr;
   if (auto done =
-          wt_check(session_->open_cursor(session_, uri.c_str(), nullptr, "overwrite=true", &cursor), "opening " + uri, session_);
+          wt_check(session_->open_cursor(session_, uri.c_str(), nullptr, "overwrite=true", &cursor), "cannot open " + uri, session_);
       !done.has_value()) {
     return fail(done.error());
   }
@@ -174,15 +174,15 @@ Result<WtCursor> WtSession::open(const std::string& uri) {
 }
 
 Result<void> WtSession::create(const std::string& uri, const std::string& config) {
-  return wt_check(session_->create(session_, uri.c_str(), config.c_str()), "creating " + uri, session_);
+  return wt_check(session_->create(session_, uri.c_str(), config.c_str()), "cannot create " + uri, session_);
 }
 
 Result<void> WtSession::alter(const std::string& uri, const std::string& config) {
-  return wt_check(session_->alter(session_, uri.c_str(), config.c_str()), "changing the settings of " + uri, session_);
+  return wt_check(session_->alter(session_, uri.c_str(), config.c_str()), "cannot change the settings of " + uri, session_);
 }
 
 Result<void> WtSession::drop(const std::string& uri) {
-  return wt_check(session_->drop(session_, uri.c_str(), "force=true"), "dropping " + uri, session_);
+  return wt_check(session_->drop(session_, uri.c_str(), "force=true"), "cannot drop " + uri, session_);
 }
 
 int WtSession::begin() { return session_->begin_transaction(session_, "isolation=snapshot"); }
@@ -194,7 +194,7 @@ int WtSession::truncate(WT_CURSOR* first, WT_CURSOR* last) {
   return code == WT_NOTFOUND ? 0 : code;
 }
 
-Result<void> WtSession::checkpoint() { return wt_check(session_->checkpoint(session_, nullptr), "writing a checkpoint", session_); }
+Result<void> WtSession::checkpoint() { return wt_check(session_->checkpoint(session_, nullptr), "cannot write a checkpoint", session_); }
 
 int WtTransaction::commit() {
   if (code_ != 0 || !open_) return code_;
@@ -210,7 +210,7 @@ Result<std::unique_ptr<WtConnection>> WtConnection::open(const std::filesystem::
   auto handler = std::make_unique<Handler>(log);
   WT_CONNECTION* connection = nullptr;
   const int code = wiredtiger_open(directory.c_str(), handler.get(), config.c_str(), &connection);
-  if (code != 0) return fail(handler->explain(code, "opening the database in " + directory.string()));
+  if (code != 0) return fail(handler->explain(code, "cannot open the database in " + directory.string()));
   auto self = std::unique_ptr<WtConnection>(new WtConnection(directory));
   self->connection_ = connection;
   self->handler_ = handler.release();
@@ -227,7 +227,7 @@ WtConnection::~WtConnection() {
 Result<WtSession> WtConnection::session() {
   WT_SESSION* session = nullptr;
   const int code = connection_->open_session(connection_, nullptr, nullptr, &session);
-  if (code != 0) return fail(handler_->explain(code, "opening a session"));
+  if (code != 0) return fail(handler_->explain(code, "cannot open a database session"));
   session->app_private = handler_;
   return WtSession(session);
 }
@@ -236,7 +236,7 @@ Result<void> WtConnection::close() {
   const int code = connection_->close(connection_, nullptr);
   connection_ = nullptr;
   const std::unique_ptr<Handler> handler(std::exchange(handler_, nullptr));
-  return code == 0 ? Result<void>() : fail(handler->explain(code, "closing the database"));
+  return code == 0 ? Result<void>() : fail(handler->explain(code, "cannot close the database"));
 }
 
 }  // namespace conclave::storage

@@ -246,7 +246,7 @@ Result<void> WtSnapshotStore::take_chunk(const raft::SnapshotReceived& chunk) {
   const auto size = chunk.bytes.size();
   if (chunk.meta.total_bytes == 0 || chunk.offset > chunk.meta.total_bytes || size > chunk.meta.total_bytes - chunk.offset ||
       chunk.done != (chunk.offset + size == chunk.meta.total_bytes)) {
-    refuse(chunk.meta, Error{Errc::malformed, "a chunk that does not fit the announced size"});
+    refuse(chunk.meta, Error{Errc::malformed, "a snapshot chunk does not fit the announced size"});
     return {};
   }
   const bool same = receipt_ && receipt_->meta() == chunk.meta;

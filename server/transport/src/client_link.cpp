@@ -19,7 +19,7 @@ ClientLink::ClientLink(Hub& hub, ClientTable& table, engine::ConnectionId id, St
 void ClientLink::on_frame(protocol::Frame frame) {
   if (!is_established()) {
     if (frame.kind == FrameKind::client_hello) return greet(frame);
-    return refuse(Refusal::malformed, "the first frame is no client's hello");
+    return refuse(Refusal::malformed, "the first frame is not a client handshake");
   }
   switch (frame.kind) {
     case FrameKind::write:
@@ -27,8 +27,8 @@ void ClientLink::on_frame(protocol::Frame frame) {
     case FrameKind::ask: return request(frame);
     case FrameKind::farewell: return close(std::nullopt);
     default:
-      return refuse(Refusal::malformed, "a frame that clients do not send",
-                    Error{Errc::malformed, "a frame that clients do not send"});
+      return refuse(Refusal::malformed, "unexpected frame type from a client",
+                    Error{Errc::malformed, "unexpected frame type from a client"});
   }
 }
 
@@ -79,7 +79,7 @@ void ClientLink::request(const protocol::Frame& frame) {
     return refuse(Refusal::malformed, body.error().context, body.error());
   if (!body.has_value()) return answer_refused(id, body.error());
   if (always_answered && !in_flight_.insert(id).second) {
-    const Error twice{Errc::malformed, "a request number that is already in flight"};
+    const Error twice{Errc::malformed, "duplicate request id on this connection"};
     return refuse(Refusal::malformed, twice.context, twice);
   }
   hub_.emit(engine::ClientAsked{id_, id, std::move(*body)});
@@ -99,7 +99,7 @@ std::size_t ClientLink::push(protocol::OutFrame frame, bool with_credit, Outbox:
   const std::size_t bytes = frame.size();
   if (!is_open()) return 0;
   if (!send(std::move(frame), {.order = order, .credit_bytes = with_credit ? bytes : 0})) {
-    refuse(Refusal::slow, "does not read what it asked for");
+    refuse(Refusal::slow, "the client is not reading its responses");
     return 0;
   }
   return with_credit ? bytes : 0;

@@ -10,7 +10,7 @@ void ClientTable::accept(asio::ip::tcp::socket socket) {
   ++hub_.counters.accepted;
   Stream stream(std::move(socket), tls_ == nullptr ? nullptr : tls_->accepting());
   if (links_.size() >= hub_.config.limits.connections_max) {
-    hub_.refused(Refusal::too_many, "client", stream.remote(), std::to_string(links_.size()) + " connections");
+    hub_.refused(Refusal::too_many, "client", stream.remote(), "limit of " + std::to_string(links_.size()) + " connections reached");
     if (tls_ == nullptr) {
       const Bytes farewell = protocol::encode_farewell({Errc::overloaded, "this member has too many connections"});
       const ByteView chunk = farewell.view();

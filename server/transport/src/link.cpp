@@ -42,7 +42,7 @@ void Link::secure() {
   const IoResult result = stream_.handshake();
   if (result.state == IoState::wait_read || result.state == IoState::wait_write) return wait_for(result.state);
   if (result.state != IoState::done) {
-    const std::string what = result.state == IoState::ended ? "the other side gave up the TLS handshake: " : "";
+    const std::string what = result.state == IoState::ended ? "the remote side aborted the TLS handshake: " : "";
     return refuse(Refusal::tls_failed, what + result.why);
   }
   secured_ = true;
@@ -54,9 +54,9 @@ bool Link::speaks_other_language(ByteView first) {
   first_bytes_seen_ = true;
   if (!options_.accepted) return false;
   if (stream_.ssl() == nullptr && looks_like_tls(first)) {
-    refuse(Refusal::tls_on_plain, "TLS on a port without TLS");
+    refuse(Refusal::tls_on_plain, "TLS connection to a plaintext port");
   } else if (stream_.ssl() != nullptr && first[0] != 0x16) {
-    refuse(Refusal::plain_on_tls, "plain text on a TLS port");
+    refuse(Refusal::plain_on_tls, "plaintext connection to a TLS port");
   }
   return !open_;
 }
@@ -135,7 +135,7 @@ void Link::continue_reading() {
 void Link::input_ended(const IoResult& result) {
   if (result.state == IoState::ended && parser_.buffered() == 0) return finish(true, result.why);
   if (result.state == IoState::ended) {
-    const std::string detail = "ended after " + std::to_string(parser_.buffered()) + " bytes of a frame";
+    const std::string detail = "connection closed after " + std::to_string(parser_.buffered()) + " bytes of a frame";
     hub_.refused(Refusal::cut_frame, options_.port, remote(), detail);
     return finish(true, detail);
   }
@@ -227,12 +227,12 @@ void Link::check_deadlines(Instant now) {
   if (!open_) return;
   const Limits& limits = hub_.config.limits;
   if (!established_) {
-    if (now - opened_ > limits.handshake_deadline) refuse(Refusal::handshake_timeout, "no complete handshake");
+    if (now - opened_ > limits.handshake_deadline) refuse(Refusal::handshake_timeout, "the handshake timed out");
     return;
   }
-  if (!outbox_.empty() && now - progressed_ > limits.write_stall_max) return refuse(Refusal::slow, "does not read");
+  if (!outbox_.empty() && now - progressed_ > limits.write_stall_max) return refuse(Refusal::slow, "the remote side has stopped reading");
   if (input_held_) return;  // its silence is our doing
-  if (now - heard_ > options_.silence_max) return refuse(Refusal::silent, "no answer to a ping");
+  if (now - heard_ > options_.silence_max) return refuse(Refusal::silent, "no response to a ping");
   if (now - heard_ > options_.ping_interval && now - pinged_ > options_.ping_interval) {
     pinged_ = now;
     send(protocol::encode_ping(++ping_id_), {.urgent = true});

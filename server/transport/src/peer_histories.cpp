@@ -44,7 +44,7 @@ void PeerTable::meet_older_history(const raft::Member& peer, ClusterId cluster, 
   disowned(Disowned::older_history,
            {Errc::wrong_member, "member " + peer.name + " has an older history (" + text(cluster, timeline) +
                                     ") and knows this member with another data directory; this member's history (" +
-                                    text(hub_.config.cluster, hub_.member.timeline) + ") began without it"});
+                                    text(hub_.config.cluster, hub_.member.timeline) + ") was started without that member"});
 }
 
 }  // namespace conclave::transport

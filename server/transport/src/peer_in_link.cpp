@@ -19,11 +19,11 @@ PeerInLink::PeerInLink(Hub& hub, PeerTable& table, Stream stream)
 void PeerInLink::on_frame(protocol::Frame frame) {
   if (!is_established()) {
     if (frame.kind == FrameKind::peer_hello) return greet(frame);
-    return refuse(Refusal::malformed, "the first frame is no member's hello");
+    return refuse(Refusal::malformed, "the first frame is not a peer handshake");
   }
   if (frame.kind == FrameKind::farewell) return close(std::nullopt);
   if (frame.kind != FrameKind::peer_message || member_.is_zero())
-    return refuse(Refusal::malformed, "a frame that members do not send");
+    return refuse(Refusal::malformed, "unexpected frame type from a peer");
   auto message = codec::decode_peer(frame);
   if (message.has_value()) {
     hub_.emit(engine::PeerSaid{member_, std::move(*message)});
@@ -78,7 +78,7 @@ Result<void> PeerInLink::check_certificate(const std::string& name, const std::s
   if (ssl() == nullptr) return {};
   const auto address = parse_address(peer_address, true);
   if (address.has_value() && certificate_names(ssl(), address->host)) return {};
-  return fail(Errc::wrong_member, "the certificate does not name " + peer_address + ", the address of " + name);
+  return fail(Errc::wrong_member, "the certificate is not valid for " + peer_address + ", the peer address of " + name);
 }
 
 Result<void> PeerInLink::judge(const protocol::PeerHello& hello) const {

@@ -35,7 +35,7 @@ void PeerLane::renew(const raft::Member& peer) {
   }
   if (state_ != State::up || peer.incarnation.is_zero() || peer.incarnation == incarnation_) return;
   const auto link = link_;
-  link->close(Error{Errc::wrong_member, "the membership records another data directory"});
+  link->close(Error{Errc::wrong_member, "the member is registered with another data directory"});
 }
 
 void PeerLane::stop() {
@@ -46,7 +46,7 @@ void PeerLane::stop() {
   if (link_ == nullptr) return;
   const auto link = std::exchange(link_, nullptr);
   link->detach();
-  link->close(Error{Errc::cancelled, "the sender closes this connection"});
+  link->close(Error{Errc::cancelled, "the sender closed this connection"});
 }
 
 // --- Sending ---
@@ -87,16 +87,16 @@ void PeerLane::dial() {
     if (cancelled || self == nullptr || self->attempt_ != attempt || self->state_ != State::dialling) return;
     ++self->attempt_;
     self->hub_.lookups.forget(self->lookup_);
-    self->failed("no connection in time");
+    self->failed("connection timed out");
   });
   const auto address = parse_address(peer_.peer_address);
-  if (!address.has_value()) return failed("the address " + peer_.peer_address + " cannot be used: " + address.error().context);
+  if (!address.has_value()) return failed("invalid peer address " + peer_.peer_address + ": " + address.error().context);
   host_ = address->host;
   lookup_ = hub_.lookups.find(
       address->host, address->port, [weak = weak_from_this(), attempt = attempt_](const Result<net::Lookups::Endpoints>& found) {
         const auto self = weak.lock();
         if (self == nullptr || self->attempt_ != attempt) return;
-        if (!found) return self->failed("the host of " + self->peer_.peer_address + " is not found: " + found.error().context);
+        if (!found) return self->failed("cannot resolve " + self->peer_.peer_address + ": " + found.error().context);
         self->connect(*found);
       });
 }

@@ -54,7 +54,7 @@ void PeerOutLink::on_frame(protocol::Frame frame) {
     return close(std::nullopt);
   }
   if (!is_established() && frame.kind == FrameKind::peer_welcome) return welcomed(frame);
-  refuse(Refusal::malformed, "a frame that members do not answer with");
+  refuse(Refusal::malformed, "unexpected frame type in the peer's response");
 }
 
 void PeerOutLink::welcomed(const protocol::Frame& frame) {
@@ -64,7 +64,7 @@ void PeerOutLink::welcomed(const protocol::Frame& frame) {
   const bool of_us =
       welcome->cluster == sent_.cluster && welcome->token_hash == sent_.token_hash && welcome->member == sent_.expected_member;
   if (of_us && welcome->removed && !table_.is_other_timeline(welcome->timeline)) {
-    const Error why{Errc::wrong_member, "the cluster went on without this member: it was removed, or another took its place"};
+    const Error why{Errc::wrong_member, "this member was removed from the cluster or replaced"};
     table_.disowned(Disowned::removed, why);
     return rejected(why);
   }

@@ -42,7 +42,7 @@ class ProbeLink final : public Link {
   void on_frame(protocol::Frame frame) override {
     const auto probe = probe_.lock();
     if (probe != nullptr && frame.kind == protocol::FrameKind::farewell) {
-      if (const auto why = protocol::decode_farewell(frame.payload)) probe->failed("it refuses: " + why->context);
+      if (const auto why = protocol::decode_farewell(frame.payload)) probe->failed("rejected by the peer: " + why->context);
     }
     if (probe == nullptr || frame.kind != protocol::FrameKind::peer_welcome) return close(std::nullopt);
     const auto welcome = protocol::decode_peer_welcome(frame.payload);

@@ -38,7 +38,7 @@ void PeerTable::accept(asio::ip::tcp::socket socket) {
   ++hub_.counters.accepted;
   Stream stream(std::move(socket), tls_ == nullptr ? nullptr : tls_->accepting());
   if (accepted_.size() >= hub_.config.limits.peer_connections_max) {
-    hub_.refused(Refusal::too_many, "peer", stream.remote(), std::to_string(accepted_.size()) + " connections");
+    hub_.refused(Refusal::too_many, "peer", stream.remote(), "limit of " + std::to_string(accepted_.size()) + " connections reached");
     return stream.close();
   }
   auto link = std::make_shared<PeerInLink>(hub_, *this, std::move(stream));
@@ -139,7 +139,7 @@ void PeerTable::remove_strangers() {
     const auto record = record_of(link->member());
     const bool other = record && !record->incarnation.is_zero() && record->incarnation != link->incarnation();
     if (record && !other) continue;
-    const Error why{Errc::wrong_member, record ? "the membership records another data directory" : "no longer in the membership"};
+    const Error why{Errc::wrong_member, record ? "the member is registered with another data directory" : "the member was removed"};
     link->refuse(Refusal::wrong_member, why.context, why);
   }
 }

@@ -28,7 +28,7 @@ std::string address_text(const asio::ip::tcp::socket& socket) {
 IoResult system_result(IoState when_full) {
   const int code = errno;
   if (code == EAGAIN || code == EWOULDBLOCK || code == EINTR) return {when_full, 0, {}};
-  if (code == ECONNRESET || code == EPIPE) return {IoState::ended, 0, "reset by the other side"};
+  if (code == ECONNRESET || code == EPIPE) return {IoState::ended, 0, "connection reset by peer"};
   return {IoState::failed, 0, std::strerror(code)};
 }
 
@@ -46,15 +46,15 @@ IoResult Stream::tls_result(int result) {
   const int error = SSL_get_error(ssl_.get(), result);
   if (error == SSL_ERROR_WANT_READ) return {IoState::wait_read, 0, {}};
   if (error == SSL_ERROR_WANT_WRITE) return {IoState::wait_write, 0, {}};
-  if (error == SSL_ERROR_ZERO_RETURN) return {IoState::ended, 0, "closed by the other side"};
+  if (error == SSL_ERROR_ZERO_RETURN) return {IoState::ended, 0, "connection closed by peer"};
   tls_broken_ = true;  // SSL_shutdown must not be called after these
   if (error == SSL_ERROR_SYSCALL) {
     const bool reset = errno == ECONNRESET || errno == EPIPE || errno == 0;
-    return {reset ? IoState::ended : IoState::failed, 0, reset ? "reset by the other side" : std::strerror(errno)};
+    return {reset ? IoState::ended : IoState::failed, 0, reset ? "connection reset by peer" : std::strerror(errno)};
   }
   if (ERR_GET_REASON(ERR_peek_error()) == SSL_R_UNEXPECTED_EOF_WHILE_READING) {
     ERR_clear_error();
-    return {IoState::ended, 0, "ended by the other side without a farewell"};
+    return {IoState::ended, 0, "connection closed by peer without a TLS shutdown"};
   }
   const unsigned long code = ERR_get_error();
   ERR_clear_error();
@@ -78,7 +78,7 @@ IoResult Stream::read(std::span<char> into) {
   }
   const ssize_t count = ::recv(socket_.native_handle(), into.data(), into.size(), 0);
   if (count > 0) return {IoState::done, static_cast<std::size_t>(count), {}};
-  if (count == 0) return {IoState::ended, 0, "closed by the other side"};
+  if (count == 0) return {IoState::ended, 0, "connection closed by peer"};
   return system_result(IoState::wait_read);
 }
 

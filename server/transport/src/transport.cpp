@@ -100,7 +100,7 @@ void Transport::Parts::stop() {
   peer_listener->stop();
   sweeper.cancel();
   if (signals != nullptr) signals->cancel();
-  const Error why{Errc::shutting_down, "this member shuts down"};
+  const Error why{Errc::shutting_down, "this member is shutting down"};
   clients->close_all(why);
   peers->close_all(why);
   hub.io.poll();

@@ -132,7 +132,7 @@ def restore_only_the_lost_member(r):
 
 
 def restore_a_running_member(r):
-    r.expect_restore_refused(r.restore(r.rng.choice(r.survivors).directory, r.lost, key=None), "process has the data directory", unwritten=r.lost)
+    r.expect_restore_refused(r.restore(r.rng.choice(r.survivors).directory, r.lost, key=None), "is in use by another process", unwritten=r.lost)
     replace_member(r)
 
 
@@ -157,11 +157,11 @@ def old_configuration(r):
         return use_initial_cluster(r)
     if r.survivors and not survivors_first:
         r.start(r.lost)
-        r.expect([r.survivor_moment], refusing=r.lost, cause="no answer from")
+        r.expect([r.survivor_moment], refusing=r.lost, cause="no response from")
     r.start(r.survivors)
     r.site.await_listening(r.survivors)
     r.start([member for member in r.lost if not member.runs()])
-    cause = "no leader that could admit|another data directory" if r.survivors else "holds the backup of a cluster"
+    cause = "no leader to admit|another data directory" if r.survivors else "holds the backup of a cluster"
     r.expect([r.survivor_moment], refusing=r.lost, cause=cause)
     recover(r)
 
@@ -174,7 +174,7 @@ def use_initial_cluster(r):
 def restore_from_beside_a_survivor(r):
     r.start(r.survivors)
     r.start(r.lost, "--restore-from", r.backup, option=MEMBERS)
-    r.expect([r.survivor_moment], refusing=r.lost, cause="no leader that could admit")
+    r.expect([r.survivor_moment], refusing=r.lost, cause="no leader to admit")
     recover(r)
 
 
@@ -254,7 +254,7 @@ def restore_from_on_some(r):
     r.use_new_location()
     r.start(some, "--restore-from", r.backup, option=MEMBERS)
     r.start([member for member in r.all if member not in some], option=MEMBERS)
-    r.expect(r.backed_up(), refusing=r.all, cause="other --members or --restore-from", restored=True)
+    r.expect(r.backed_up(), refusing=r.all, cause="different --members or --restore-from", restored=True)
     recover(r)
 
 

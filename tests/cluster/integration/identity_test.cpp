@@ -104,7 +104,7 @@ TEST_CASE("a member is added to a running cluster and removed again") {
   const std::string endpoint = "127.0.0.1:" + std::to_string(client_port);
   CHECK(run({program("conclavectl"), "--endpoints", endpoint, "put", "through", "n4"}).code == 0);
 
-  CHECK(names(cluster.ctl({"member", "remove", "n" + std::to_string(leader + 1)}).err, "move the leadership"));
+  CHECK(names(cluster.ctl({"member", "remove", "n" + std::to_string(leader + 1)}).err, "move-leader"));
   CHECK(cluster.ctl({"member", "remove", "n4"}).code == 0);
   CHECK_FALSE(names(cluster.ctl({"member", "list"}).out, "n4"));
   CHECK(cluster.ctl({"put", "after", "1"}).code == 0);
@@ -123,6 +123,6 @@ TEST_CASE("a leader that is asked to stop hands over first and exits 0") {
 TEST_CASE("conclaved says what is wrong with its arguments and exits 2") {
   const Ran wrong = run({program("conclaved"), "--heartbeat-interval", "soon"});
   CHECK(wrong.code == 2);
-  CHECK(names(wrong.err, "--heartbeat-interval: 'soon' is not allowed"));
+  CHECK(names(wrong.err, "--heartbeat-interval: 'soon' is invalid"));
   CHECK(run({program("conclaved"), "--version"}).out.rfind("conclaved ", 0) == 0);
 }

@@ -69,8 +69,8 @@ class ListedTest(TestCase):
     def test_a_cluster_is_founded_only_when_every_member_has_answered(self):
         n1, n2, n3 = self.cluster()
         self.fleet.start(n1, n2)
-        self.await_waiting(n1, "no answer from n3")
-        n1.await_output("no answer from n3")
+        self.await_waiting(n1, "no response from n3")
+        n1.await_output("no response from n3")
         wait_for("n2 listens", lambda: n2.get("/livez")[0] == 200)
         refused = self.at(n2, "put", "k", "v", timeout="1s")
         self.assertNotEqual(refused.returncode, 0)
@@ -126,10 +126,10 @@ class ListedTest(TestCase):
         n3.stop()
         self.lose(n1, n2)
         self.fleet.start(n1, n2)
-        self.await_waiting(n1, "no answer from n3")
+        self.await_waiting(n1, "no response from n3")
         n3.start()
         for node in (n1, n2):
-            self.await_waiting(node, "no leader that could admit")
+            self.await_waiting(node, "no leader to admit")
         n3.stop()
         alone = f"n3=127.0.0.1:{n3.peer}"
         os.rename(n3.directory, f"{n3.directory}.old")
@@ -201,7 +201,7 @@ class ListedTest(TestCase):
         n1, n2, n3 = self.cluster()
         n3.flags = ["--restore-from", str(self.folder / "nothing")]
         self.fleet.start(n1, n2, n3)
-        self.await_waiting(n1, "n3 was started with other --members or --restore-from")
+        self.await_waiting(n1, "n3 was started with different --members or --restore-from")
         n3.stop()
         n3.flags = ["--cluster-token", "other"]
         n3.start()
@@ -354,7 +354,7 @@ class ListedTest(TestCase):
     def test_a_member_is_added_only_with_a_valid_name_and_a_free_address(self):
         node, = self.cluster(count=1)
         self.serve(node)
-        for member, words in (("a b=127.0.0.1:1", "invalid member name"), (f"n9=127.0.0.1:{node.peer}", "is the address of n1")):
+        for member, words in (("a b=127.0.0.1:1", "invalid member name"), (f"n9=127.0.0.1:{node.peer}", "is already used by member n1")):
             ran = self.fleet.run("member", "add", member)
             self.assertNotEqual(ran.returncode, 0)
             self.assertIn(words, ran.stderr)

@@ -90,7 +90,7 @@ def come_back(fleet: Fleet, node: Member) -> None:
     node.start()
     wait_for(f"{node.name} finds out that it was replaced", lambda: not node.runs())
     last = node.log().splitlines()[-1]
-    assert "the cluster went on without this member" in last and f"conclavectl member add {node.name}=127.0.0.1:{node.peer}" in last, last
+    assert "this member was removed from the cluster or replaced" in last and f"conclavectl member add {node.name}=127.0.0.1:{node.peer}" in last, last
     fleet.ctl("member", "add", f"{node.name}=127.0.0.1:{node.peer}", "--standby")
     node.start()
     wait_for(f"{node.name} follows", lambda: any(status["name"] == node.name and status["leader"] for status in fleet.statuses()))
@@ -196,7 +196,7 @@ def settings(fleet: Fleet) -> None:
     downgrade = fleet.run("upgrade", "check", "--program", old)
     assert downgrade.returncode == 3 and downgrade.stdout.startswith("no: the cluster follows machine version"), downgrade
     node = fleet.nodes["n1"]
-    assert "open: stop it first" in fleet.run("check", node.directory).stderr
+    assert "in use by another process; stop the member first" in fleet.run("check", node.directory).stderr
     node.stop(signal.SIGKILL)
     ran = fleet.run("check", node.directory)
     assert ran.returncode == 0 and ran.stdout.endswith("whole\n"), ran
@@ -231,7 +231,7 @@ def meet(fleet: Fleet) -> None:
         late = met.add("d", "--discovery", url)
         late.start()
         wait_for("the fourth is told that it is too late", lambda: not late.runs())
-        assert "the cluster is complete without this member" in late.log()
+        assert "the cluster is already complete" in late.log()
         del met.nodes["d"]
         met.nodes["a"].stop()
         fleet.nodes["n1"].stop()  # nobody needs the meeting place any more

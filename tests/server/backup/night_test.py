@@ -115,7 +115,7 @@ class NightTest(BackupTest):
     def test_the_majority(self):
         looks, makes = commands_under("A majority is lost")
         self.lose("n2", "n3")
-        self.await_log("n2", "no leader that could admit")
+        self.await_log("n2", "no leader to admit")
         self.assertIn("n3", self.run_shell(looks))
         self.run_shell(makes)
         self.await_whole("v", "2")

@@ -167,7 +167,7 @@ TEST_CASE("a voter too many becomes a spare, and takes the place of one that is 
   CHECK(membership(bench, leader).voters.size() == 3);
   CHECK(raft::is_voter(membership(bench, leader), MemberId(lost + 1)));
   CHECK(bench[leader].engine->status().alarms == std::vector<std::string>{"member-down"});
-  CHECK(bench[leader].engine->status().step.starts_with(name_of(lost) + " has been silent for"));
+  CHECK(bench[leader].engine->status().step.starts_with(name_of(lost) + " has been unreachable for"));
   bench.run(seconds(3));
   CHECK_FALSE(raft::is_member(membership(bench, leader), MemberId(lost + 1)));
   CHECK(raft::is_voter(membership(bench, leader), spare));

@@ -97,7 +97,7 @@ TEST_CASE("the first listed member founds the cluster after two rounds in which 
   CHECK(found.membership.timeline == raft::Timeline{.founding = true});
   for (std::uint64_t number = 1; number <= 3; ++number)
     CHECK(record_of(found.membership, number).incarnation == Incarnation(empty_base + number));
-  CHECK(mentions(lasting_wait(plan_of(2), {empty_peer(1), empty_peer(3)}), "n1 founds"));
+  CHECK(mentions(lasting_wait(plan_of(2), {empty_peer(1), empty_peer(3)}), "waiting for n1 to bootstrap"));
 }
 
 TEST_CASE("a member that is listed alone founds its cluster without anybody's answer") {
@@ -106,7 +106,7 @@ TEST_CASE("a member that is listed alone founds its cluster without anybody's an
 }
 
 TEST_CASE("a majority of empty members founds nothing while a listed member is silent") {
-  CHECK(mentions(lasting_wait(plan_of(1), {empty_peer(2), silent_peer(3)}), "no answer from n3 (timed out)"));
+  CHECK(mentions(lasting_wait(plan_of(1), {empty_peer(2), silent_peer(3)}), "no response from n3 (timed out)"));
 }
 
 TEST_CASE("only two consecutive rounds with the same directories allow founding") {
@@ -123,11 +123,11 @@ TEST_CASE("only two consecutive rounds with the same directories allow founding"
 TEST_CASE("founding needs the same options everywhere and no obstacle anywhere") {
   std::vector<PeerAnswer> answers{empty_peer(2), empty_peer(3)};
   CHECK(lasting_wait(plan_of(1), answers, "a backup is there") == "a backup is there");
-  CHECK(mentions(lasting_wait(plan_of(1, true), answers), "n2 was started with other"));
+  CHECK(mentions(lasting_wait(plan_of(1, true), answers), "n2 was started with different"));
   answers[1].report = StartPlan({"t", "n3", Incarnation(13), listed(4)}).report({}, {});
-  CHECK(mentions(lasting_wait(plan_of(1), answers), "n3 was started with other"));
+  CHECK(mentions(lasting_wait(plan_of(1), answers), "n3 was started with different"));
   answers[1].report = plan_of(3).report("a backup is there", {});
-  CHECK(mentions(lasting_wait(plan_of(1), answers), "n3 does not agree to found a cluster: a backup is there"));
+  CHECK(mentions(lasting_wait(plan_of(1), answers), "n3 refuses to bootstrap a cluster: a backup is there"));
 }
 
 TEST_CASE("the founder learns which member sees the longest backup") {
@@ -154,17 +154,18 @@ TEST_CASE(
 
 TEST_CASE("an empty member waits beside a survivor without a leader, an older program, or two histories") {
   const PeerAnswer survivor = peer_with_data(2, running_membership(), false);
-  CHECK(mentions(lasting_wait(plan_of(1), {survivor, empty_peer(3)}), "but no leader"));
+  CHECK(mentions(lasting_wait(plan_of(1), {survivor, empty_peer(3)}), "which has no leader"));
   PeerAnswer other = survivor;
   other.report.reset();
-  CHECK(mentions(lasting_wait(plan_of(1), {other, empty_peer(3)}), "n2 runs an older program"));
+  CHECK(mentions(lasting_wait(plan_of(1), {other, empty_peer(3)}), "n2 runs an older version"));
   other = peer_with_data(1, running_membership(), true);
   SECTION("another cluster id") { other.cluster = ClusterId(501); }
   SECTION("another timeline") { other.timeline = TimelineId(601); }
   const std::string reason = lasting_wait(plan_of(3), {other, survivor});
-  CHECK(mentions(reason, "two histories"));
+  CHECK(mentions(reason, "different clusters"));
   for (const PeerAnswer& answer : {other, survivor})
-    CHECK(mentions(reason, answer.name + " has cluster " + to_string(answer.cluster) + ", timeline " + to_string(answer.timeline)));
+    CHECK(mentions(reason,
+                   answer.name + " belongs to cluster " + to_string(answer.cluster) + ", timeline " + to_string(answer.timeline)));
 }
 
 TEST_CASE("a member that lost its directory is removed and added again, even if the directory was never recorded") {

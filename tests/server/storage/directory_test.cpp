@@ -81,14 +81,14 @@ TEST_CASE("a directory of another member or cluster is refused in a text that na
     other.owner.name = "n2";
     const auto error = error_of(other);
     CHECK(error.code == Errc::wrong_member);
-    CHECK(contains(error.context, "belongs to another member: it is of member 1 (n1), this is member 2 (n2)"));
+    CHECK(contains(error.context, "belongs to another member: it was created for member 1 (n1), but the options specify member 2 (n2)"));
   }
   SECTION("another cluster") {
     other.owner.cluster = ClusterId(8);
     other.owner.cluster_token = "other";
     const auto error = error_of(other);
     CHECK(error.code == Errc::wrong_cluster);
-    CHECK(contains(error.context, "it is of cluster 7 (token \"token\"), this is cluster 8 (token \"other\")"));
+    CHECK(contains(error.context, "it was created for cluster 7 (token \"token\"), but the options specify cluster 8 (token \"other\")"));
   }
   SECTION("another token alone") {
     other.owner.cluster_token = "tokem";
@@ -106,16 +106,16 @@ TEST_CASE("a directory of another format is refused in a text that names both") 
   std::string age;
   SECTION("newer") {
     format = today + 1;
-    age = "is of a newer format";
+    age = "was written by a newer version";
   }
   SECTION("older than the first release") {
     format = today - 1;
-    age = "is of a format from before the first release";
+    age = "is from before the first release";
   }
   say_format(options, format);
   const auto error = error_of(options);
   CHECK(error.code == Errc::version_mismatch);
-  CHECK(contains(error.context, (scratch.path() / "IDENTITY").string() + " " + age + ": it is of format " + std::to_string(format) +
+  CHECK(contains(error.context, (scratch.path() / "IDENTITY").string() + " " + age + ": it has format " + std::to_string(format) +
                                     ", this program reads format " + std::to_string(today)));
 }
 

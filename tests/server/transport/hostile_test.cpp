@@ -99,12 +99,12 @@ TEST_CASE("a frame that is cut is counted and logged") {
   still_serves(node);
 }
 
-TEST_CASE("TLS on a port without TLS is refused with those words") {
+TEST_CASE("TLS connection to a plaintext port is refused with those words") {
   Node node(config_of(1));
   RawClient client(node.client_port());
   CHECK_FALSE(client.start_tls({}));
   CHECK(node.refuses(Refusal::tls_on_plain));
-  CHECK(node.log().has({"reason=tls_on_plain", "TLS on a port without TLS"}));
+  CHECK(node.log().has({"reason=tls_on_plain", "TLS connection to a plaintext port"}));
   still_serves(node);
 }
 

@@ -130,12 +130,12 @@ TEST_CASE("TLS 1.1 and other protocol names are refused") {
   CHECK(is_served(node, tls_as("")));
 }
 
-TEST_CASE("plain text on a TLS port is refused with those words") {
+TEST_CASE("plaintext connection to a TLS port is refused with those words") {
   Node node(client_config(false));
   RawClient client(node.client_port());
   CHECK_FALSE(client.greet().has_value());
   CHECK(node.refuses(Refusal::plain_on_tls));
-  CHECK(node.log().has({"reason=plain_on_tls", "plain text on a TLS port"}));
+  CHECK(node.log().has({"reason=plain_on_tls", "plaintext connection to a TLS port"}));
   CHECK(is_served(node, tls_as("")));
 }
 
