@@ -16,7 +16,7 @@
 
 namespace conclave::app {
 
-/// One thing that somebody did or was refused. It has no place for values and passwords.
+/// One change or rejected request. It deliberately has no field for values or passwords.
 struct AuditRecord {
   struct Keys {
     std::string begin;
@@ -24,19 +24,19 @@ struct AuditRecord {
     bool is_range = false;  ///< else it is just `begin`
   };
   std::chrono::system_clock::time_point time = std::chrono::system_clock::now();
-  std::string user;       ///< empty: nobody said who asks
+  std::string user;       ///< empty: the client is anonymous
   std::string address;    ///< of the client
   std::string operation;  ///< "put", "user add"
   std::string subject{};  ///< the user, role or member that is changed
   std::vector<Keys> keys;
   std::uint64_t revision = 0;  ///< of the store after a change; zero: nothing was changed
-  std::string refused;         ///< why; empty: it was done
+  std::string refused;         ///< the error; empty: the request succeeded
 };
-/// As a line of JSON, with its newline. A key that is no text is an object with its bytes in `hex`.
+/// The record as a line of JSON, with its newline. A key that is not UTF-8 is an object with its bytes in `hex`.
 [[nodiscard]] std::string audit_line(const AuditRecord& record);
 
-/// Who did what, one line of JSON for each change and refusal, in a file or in systemd's journal. A thread of its own writes;
-/// nobody waits for it. What it is too slow for is dropped, and a line says how much that was.
+/// Writes one line of JSON for each change and rejected request, to a file or to systemd's journal. It has its own thread, so
+/// callers never block. If that falls behind, records are dropped and a line says how many.
 class AuditLog {
  public:
   struct Options {
@@ -46,21 +46,21 @@ class AuditLog {
     std::size_t waiting_max = 10'000;  ///< records
     std::set<std::string> left_out{};  ///< operations that are written only if they were refused
   };
-  /// Fails if the file cannot be written. `log` is thread-safe, outlives this, and is told when writing fails later.
+  /// Fails if the file cannot be written. `log` is thread-safe, outlives this, and gets later write errors.
   [[nodiscard]] static Result<std::unique_ptr<AuditLog>> open(Options options, LogSink& log);
-  /// Writes what it has first.
+  /// Writes the queued records first.
   ~AuditLog();
   AuditLog(const AuditLog&) = delete;
   AuditLog& operator=(const AuditLog&) = delete;
 
   /// From any thread.
   void add(AuditRecord record);
-  /// Somebody has moved the file away: the next lines go to a new one. From any thread.
+  /// Reopens the file after an external rotation. From any thread.
   void reopen();
   /// Records that were not written, since the start.
   [[nodiscard]] std::uint64_t dropped() const;
 
-  /// Where lines go; the thread's.
+  /// The destination of the lines. Only the writer thread uses it.
   class Target {
    public:
     virtual ~Target() = default;
@@ -77,14 +77,14 @@ class AuditLog {
   Options options_;
   std::unique_ptr<Target> target_;  // the thread's
   LogSink& log_;
-  bool failing_ = false;  // the thread's: the log was told
+  bool failing_ = false;  // the thread's: the error was logged
   mutable std::mutex mutex_;
-  std::condition_variable news_;
+  std::condition_variable changed_;
   // Guarded by mutex_:
   std::vector<AuditRecord> waiting_;
   std::uint64_t dropped_ = 0;
-  std::uint64_t dropped_told_ = 0;
-  bool reopen_asked_ = false;
+  std::uint64_t dropped_reported_ = 0;
+  bool reopen_requested_ = false;
   bool ending_ = false;
   std::thread thread_;
 };

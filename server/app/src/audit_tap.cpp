@@ -3,13 +3,13 @@
 namespace conclave::app {
 namespace {
 
-/// Null: it was not refused.
+/// Returns null if the request succeeded.
 const mvcc::Refused* refusal_in(const engine::ReplyBody& body) {
   if (const auto* response = std::get_if<mvcc::ResponsePtr>(&body)) return std::get_if<mvcc::Refused>(&(*response)->body);
   return std::get_if<mvcc::Refused>(&body);
 }
 
-/// Of a change: the store after it.
+/// The revision of the store after a change.
 std::uint64_t revision_of(const engine::ReplyBody& body) {
   const auto* response = std::get_if<mvcc::ResponsePtr>(&body);
   return response == nullptr ? 0 : (*response)->revision.value();
@@ -22,11 +22,11 @@ void AuditTap::saw(const engine::Event& event) {
     connected_[connected->connection] = {connected->identity, connected->address};
   } else if (const auto* closed = std::get_if<engine::ClientClosed>(&event)) {
     connected_.erase(closed->connection);
-    asked_.erase(asked_.lower_bound({closed->connection, engine::RequestId()}),
-                 asked_.lower_bound({closed->connection.next(), engine::RequestId()}));
+    pending_.erase(pending_.lower_bound({closed->connection, engine::RequestId()}),
+                   pending_.lower_bound({closed->connection.next(), engine::RequestId()}));
   } else if (const auto* asked = std::get_if<engine::ClientAsked>(&event)) {
     auto summary = codec::summary_of(asked->body);
-    if (!summary.operation.empty()) asked_.insert_or_assign({asked->connection, asked->request}, std::move(summary));
+    if (!summary.operation.empty()) pending_.insert_or_assign({asked->connection, asked->request}, std::move(summary));
   }
 }
 
@@ -47,9 +47,9 @@ void AuditTap::reply(engine::ConnectionId connection, engine::RequestId request,
   // Without a token nothing was proved: access control is off, or the name is the certificate's.
   if (const auto* login = std::get_if<engine::LoggedIn>(&body); login != nullptr && !login->token.empty())
     connected_[connection].user = login->user;
-  if (const auto asked = asked_.find({connection, request}); asked != asked_.end()) {
+  if (const auto asked = pending_.find({connection, request}); asked != pending_.end()) {
     codec::RequestSummary summary = std::move(asked->second);
-    asked_.erase(asked);
+    pending_.erase(asked);
     const mvcc::Refused* refused = refusal_in(body);
     if (refused != nullptr || summary.changes) {
       AuditRecord record = record_of(connection, std::move(summary));

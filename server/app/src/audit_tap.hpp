@@ -12,7 +12,7 @@
 
 namespace conclave::app {
 
-/// Sees what clients ask of the engine and what they are answered, and records changes and refusals. Loop thread only.
+/// Observes requests and responses, and records changes and rejections in the audit log. Loop thread only.
 class AuditTap final : public engine::ClientLinks {
  public:
   /// `log` and `clients` outlive it.
@@ -50,7 +50,7 @@ class AuditTap final : public engine::ClientLinks {
   AuditLog& log_;
   engine::ClientLinks& clients_;
   std::map<engine::ConnectionId, Client> connected_;
-  std::map<std::pair<engine::ConnectionId, engine::RequestId>, codec::RequestSummary> asked_;
+  std::map<std::pair<engine::ConnectionId, engine::RequestId>, codec::RequestSummary> pending_;
 };
 
 }  // namespace conclave::app

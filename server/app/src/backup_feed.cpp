@@ -12,13 +12,13 @@ namespace {
 
 constexpr std::size_t copied_piece_bytes = std::size_t{1} << 20;
 constexpr int tries_max = 20;
-constexpr auto next_try = milliseconds(50);
+constexpr auto retry_pause = milliseconds(50);
 /// How long a member that is asked to stop waits for its last writes to reach the backup.
 constexpr Duration drain_timeout = seconds(5);
-/// The shipper reports at least every two seconds, unless it waits for the place.
+/// The shipper reports at least every two seconds, unless it waits for the backup location.
 constexpr Duration report_timeout = seconds(5);
 
-/// In the place of a peer's.
+/// Stands in for a peer's id in requests to the stores.
 const MemberId backup_reader(NameHash().add("backup").value());
 
 }  // namespace
@@ -58,7 +58,7 @@ bool BackupFeed::take(engine::Event& event) {
   return true;
 }
 
-void BackupFeed::look_at_settings() {
+void BackupFeed::check_settings() {
   const raft::ClusterSettings& settings = engine_.core().membership().settings;
   if (founding_) first_use_term_ = engine_.core().term();
   founding_ = founding_ && engine_.timeline().founding;
@@ -72,7 +72,7 @@ void BackupFeed::look_at_settings() {
   changed_.notify_all();
 }
 
-void BackupFeed::look_at_shutdown(Instant now) {
+void BackupFeed::check_shutdown(Instant now) {
   const auto finished = engine_.finished();
   draining_ = false;
   if (!finished || finished->code != Errc::shutting_down) return;
@@ -85,32 +85,32 @@ void BackupFeed::look_at_shutdown(Instant now) {
 }
 
 /// Needs the lock. A shipper whose request hangs cannot say so itself.
-void BackupFeed::look_for_hang() {
+void BackupFeed::check_for_hang() {
   if (!reported_.status || reported_.status->failing || std::chrono::steady_clock::now() - reported_at_ < report_timeout) return;
   BackupStatus status = *reported_.status;
   status.failing = true;
   status.error = "no response from " + status.place + " for more than " + duration_text(report_timeout);
   status.error_millis = backup::time_now().time_since_epoch().count();
   reported_.status = std::make_shared<const BackupStatus>(std::move(status));
-  wake_(news());
+  wake_(status_event());
 }
 
 void BackupFeed::drained() {
   const std::scoped_lock lock(mutex_);
   drained_ = true;
-  wake_(news());
+  wake_(status_event());
 }
 
-void BackupFeed::answer(Instant now) {
-  look_at_settings();
-  look_at_shutdown(now);
-  std::vector<std::function<void()>> questions;
+void BackupFeed::run_requests(Instant now) {
+  check_settings();
+  check_shutdown(now);
+  std::vector<std::function<void()>> requests;
   {
     const std::scoped_lock lock(mutex_);
-    questions.swap(questions_);
-    look_for_hang();
+    requests.swap(requests_);
+    check_for_hang();
   }
-  for (const auto& question : questions) question();
+  for (const auto& request : requests) request();
 }
 
 void BackupFeed::close() {
@@ -121,23 +121,23 @@ void BackupFeed::close() {
   changed_.notify_all();
 }
 
-engine::BackupNews BackupFeed::news() const {
-  engine::BackupNews news = reported_;
-  if (news.behind) *news.behind += std::chrono::steady_clock::now() - reported_at_;
-  return news;
+engine::BackupNews BackupFeed::status_event() const {
+  engine::BackupNews event = reported_;
+  if (event.behind) *event.behind += std::chrono::steady_clock::now() - reported_at_;
+  return event;
 }
 
-Result<void> BackupFeed::ask(std::function<void()> question, const std::function<bool()>& is_answered) {
+Result<void> BackupFeed::run_on_loop(std::function<void()> request, const std::function<bool()>& is_done) {
   std::unique_lock lock(mutex_);
   if (closed_) return fail(Errc::shutting_down);
-  questions_.push_back(std::move(question));
-  wake_(news());  // under the lock, so that news of the two threads keep their order
-  changed_.wait(lock, [&] { return closed_ || is_answered(); });
+  requests_.push_back(std::move(request));
+  wake_(status_event());  // under the lock, so that the reports of the two threads keep their order
+  changed_.wait(lock, [&] { return closed_ || is_done(); });
   return closed_ ? Result<void>(fail(Errc::shutting_down)) : Result<void>();
 }
 
 /// Without the plan, which needs the lock.
-shipper::Member::Now BackupFeed::look() const {
+shipper::Member::Now BackupFeed::current_state() const {
   const engine::StatusReply status = engine_.status();
   const mvcc::MetaRow& state = engine_.machine().meta();
   Now now;
@@ -157,8 +157,8 @@ shipper::Member::Now BackupFeed::look() const {
 
 Result<shipper::Member::Now> BackupFeed::now() {
   now_.reset();
-  const auto question = [this] {
-    Now now = look();
+  const auto request = [this] {
+    Now now = current_state();
     {
       const std::scoped_lock lock(mutex_);
       now.plan = plan_;
@@ -166,7 +166,7 @@ Result<shipper::Member::Now> BackupFeed::now() {
     }
     changed_.notify_all();
   };
-  if (auto answered = ask(question, [this] { return now_.has_value(); }); !answered) return fail(answered.error());
+  if (auto done = run_on_loop(request, [this] { return now_.has_value(); }); !done) return fail(done.error());
   return *now_;
 }
 
@@ -177,25 +177,25 @@ void BackupFeed::await_plan() {
 
 Result<std::vector<raft::EntryPtr>> BackupFeed::log(Index from, std::size_t bytes) {
   entries_.reset();
-  const auto answered =
-      ask([this, from, bytes] { log_.read(backup_reader, from, bytes); }, [this] { return entries_.has_value(); });
-  if (!answered) return fail(answered.error());
+  const auto done =
+      run_on_loop([this, from, bytes] { log_.read(backup_reader, from, bytes); }, [this] { return entries_.has_value(); });
+  if (!done) return fail(done.error());
   return std::move(*entries_);
 }
 
 Result<void> BackupFeed::read_piece(std::uint64_t offset) {
   chunk_.reset();
-  const auto question = [this, offset] {
+  const auto request = [this, offset] {
     snapshots_.read({backup_reader, copying_, copying_ ? Index() : engine_.machine().applied(), offset, copied_piece_bytes});
   };
-  return ask(question, [this] { return chunk_.has_value(); });
+  return run_on_loop(request, [this] { return chunk_.has_value(); });
 }
 
 Result<std::optional<shipper::Member::Piece>> BackupFeed::copy(std::uint64_t offset) {
   if (offset == 0) copying_.reset();
   // The store makes no image of a state that is not on its disk yet.
   for (int tries = 0; tries == 0 || (!*chunk_ && offset == 0 && tries < tries_max); ++tries) {
-    if (tries != 0) std::this_thread::sleep_for(next_try);
+    if (tries != 0) std::this_thread::sleep_for(retry_pause);
     if (auto read = read_piece(offset); !read) return fail(read.error());
   }
   if (!*chunk_) return std::optional<Piece>();
@@ -205,16 +205,16 @@ Result<std::optional<shipper::Member::Piece>> BackupFeed::copy(std::uint64_t off
 
 void BackupFeed::end_copy() {
   copying_.reset();
-  static_cast<void>(ask([this] { snapshots_.release(backup_reader); }, [] { return true; }));
+  static_cast<void>(run_on_loop([this] { snapshots_.release(backup_reader); }, [] { return true; }));
 }
 
 void BackupFeed::report(std::optional<Report> report) {
-  engine::BackupNews told;
-  if (report) told = {report->behind, report->shipped, std::make_shared<const BackupStatus>(std::move(report->status))};
+  engine::BackupNews event;
+  if (report) event = {report->behind, report->shipped, std::make_shared<const BackupStatus>(std::move(report->status))};
   const std::scoped_lock lock(mutex_);
-  reported_ = told;
+  reported_ = event;
   reported_at_ = std::chrono::steady_clock::now();
-  wake_(std::move(told));
+  wake_(std::move(event));
 }
 
 }  // namespace conclave::app

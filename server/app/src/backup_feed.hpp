@@ -9,28 +9,28 @@
 #include <optional>
 #include <vector>
 
+#include "conclave/archive/shipper.hpp"
 #include "conclave/engine/engine.hpp"
 #include "conclave/engine/ports.hpp"
-#include "conclave/archive/shipper.hpp"
 
 namespace conclave::app {
 
-/// What the thread of a continuous backup asks of its member: each question runs on the loop, between two passes of the engine. Log
-/// and state are read by the stores' threads, under a number that is no member's.
+/// Serves the requests of the continuous backup's threads. Each runs on the loop, between two passes of the engine. The storage
+/// threads read log and state for it, under an id that no member has.
 class BackupFeed final : public shipper::Member {
  public:
-  /// `own` counts where the settings of the cluster say nothing. `wake` makes the loop run a pass soon; any thread may call it.
+  /// `own` applies where the cluster settings are unset. `wake` makes the loop run a pass soon; any thread may call it.
   BackupFeed(const engine::Engine& engine, engine::LogStore& log, engine::SnapshotStore& snapshots, shipper::Plan own,
              LogSink& sink, std::function<void(engine::Event)> wake);
 
   // --- On the loop ---
-  /// True: the event was for this, not for the engine.
+  /// Returns true if the event was for the backup and not for the engine.
   [[nodiscard]] bool take(engine::Event& event);
-  /// Once in each pass.
-  void answer(Instant now);
+  /// Runs the queued requests. Call once in each pass.
+  void run_requests(Instant now);
   /// The engine has shut down, and the backup still lacks its last writes. It ends by itself after a few seconds.
   [[nodiscard]] bool is_draining() const { return draining_; }
-  /// The loop has ended: nobody is answered any more.
+  /// Call when the loop has ended. All requests fail from then on.
   void close();
 
   // --- On the shipper's threads ---
@@ -43,14 +43,14 @@ class BackupFeed final : public shipper::Member {
   void end_copy() override;
 
  private:
-  /// Runs `question` on the loop and waits until `is_answered`, which is looked at after each change. Error: shutting_down.
-  [[nodiscard]] Result<void> ask(std::function<void()> question, const std::function<bool()>& is_answered);
+  /// Runs `request` on the loop and waits until `is_done`, which is checked after each change. Error: shutting_down.
+  [[nodiscard]] Result<void> run_on_loop(std::function<void()> request, const std::function<bool()>& is_done);
   [[nodiscard]] Result<void> read_piece(std::uint64_t offset);
-  void look_at_settings();
-  void look_at_shutdown(Instant now);
-  void look_for_hang();
-  [[nodiscard]] Now look() const;
-  [[nodiscard]] engine::BackupNews news() const;
+  void check_settings();
+  void check_shutdown(Instant now);
+  void check_for_hang();
+  [[nodiscard]] Now current_state() const;
+  [[nodiscard]] engine::BackupNews status_event() const;
 
   const engine::Engine& engine_;
   engine::LogStore& log_;
@@ -62,7 +62,7 @@ class BackupFeed final : public shipper::Member {
   // Of the loop.
   raft::ClusterSettings settings_;  // what plan_ was made of
   bool founding_;                   // the cluster had no timeline at the last pass, and is new
-  Term first_use_term_;             // in which the cluster was founded or got its present place, if this process saw that
+  Term first_use_term_;             // in which the cluster was founded or got its current backup location, if this process saw that
   std::optional<Instant> drain_until_;
   bool draining_ = false;
 
@@ -70,17 +70,17 @@ class BackupFeed final : public shipper::Member {
   std::condition_variable changed_;
   bool closed_ = false;
   shipper::Plan plan_;
-  std::vector<std::function<void()>> questions_;
+  std::vector<std::function<void()>> requests_;
   std::optional<Now> now_;
   std::optional<std::vector<raft::EntryPtr>> entries_;
   std::optional<std::optional<raft::SnapshotChunk>> chunk_;
   bool drained_ = false;
   engine::BackupNews reported_;
   std::chrono::steady_clock::time_point reported_at_;
-  std::optional<raft::SnapshotMeta> copying_;  // of the thread that copies: what is being read
+  std::optional<raft::SnapshotMeta> copying_;  // of the snapshot thread: the image that is being read
 };
 
-/// What the settings of the cluster make of a member's own plan.
+/// A member's own plan, overridden by the cluster settings.
 [[nodiscard]] shipper::Plan plan_with(const raft::ClusterSettings& settings, shipper::Plan own);
 
 }  // namespace conclave::app

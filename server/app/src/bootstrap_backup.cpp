@@ -1,8 +1,7 @@
-#include "founding_backup.hpp"
-
 #include <algorithm>
 #include <filesystem>
 
+#include "bootstrap.hpp"
 #include "conclave/archive/archive.hpp"
 #include "conclave/backup/archive_names.hpp"
 #include "conclave/backup/copy_file.hpp"
@@ -30,8 +29,8 @@ bool is_same_location(const std::string& one, const std::string& other) {
 }
 
 /// The highest index in the names of a continuous backup's files; nothing: it has no files.
-Result<std::optional<Index>> newest_index_in(const std::string& place, const Options& options) {
-  const auto archive = archive::open_archive(place, options.backup_endpoint);
+Result<std::optional<Index>> newest_index_in(const std::string& location, const Options& options) {
+  const auto archive = archive::open_archive(location, options.backup_endpoint);
   if (!archive) return fail(archive.error());
   const auto names = (*archive)->list();
   if (!names) return fail(names.error());
@@ -43,7 +42,7 @@ Result<std::optional<Index>> newest_index_in(const std::string& place, const Opt
   return newest;
 }
 
-/// Only the founder needs to read the backup, so a member that cannot is no obstacle.
+/// Only the member that bootstraps needs to read the backup, so a member that cannot is no obstacle.
 Index restorable_index(const Options& options) {
   if (options.restore_from.empty()) return {};
   if (!is_snapshot_file(options.restore_from))
@@ -96,10 +95,10 @@ Result<void> mark_as_restored(const Options& options, ClusterId cluster) {
 }
 
 /// A directory that is missing together with its parent is more likely mistyped or not mounted than new.
-bool has_no_parent(const std::string& place) {
-  if (place.find("://") != std::string::npos) return false;
+bool has_no_parent(const std::string& location) {
+  if (location.find("://") != std::string::npos) return false;
   std::error_code ignored;
-  const auto directory = std::filesystem::absolute(place.substr(0, place.find_last_not_of('/') + 1), ignored);
+  const auto directory = std::filesystem::absolute(location.substr(0, location.find_last_not_of('/') + 1), ignored);
   return !std::filesystem::exists(directory.parent_path(), ignored);
 }
 
@@ -122,7 +121,7 @@ BackupCheck check_backups(const Options& options) {
   return check;
 }
 
-Result<void> found_from_backup(const Options& options, const engine::start::Found& step, LogSink& log) {
+Result<void> bootstrap_from_backup(const Options& options, const engine::start::Found& step, LogSink& log) {
   std::unique_ptr<backup::Key> key;
   if (!options.backup_key_file.empty()) {
     auto read = backup::read_key_file(options.backup_key_file);

@@ -7,18 +7,19 @@
 #include <memory>
 #include <random>
 
-#include "check_data.hpp"
+#include "bootstrap.hpp"
 #include "conclave/app/identity.hpp"
 #include "conclave/app/password_worker.hpp"
 #include "conclave/codec/batch_codec.hpp"
 #include "conclave/codec/event_codec.hpp"
 #include "conclave/monitoring/dashboard.hpp"
 #include "conclave/gateway/gateway.hpp"
+#include "conclave/protocol/version.hpp"
+#include "conclave/storage/check.hpp"
 #include "conclave/storage/storage.hpp"
 #include "conclave/monitoring/pages.hpp"
 #include "engine_driver.hpp"
 #include "event_relay.hpp"
-#include "find_cluster.hpp"
 #include "scheduling.hpp"
 #include "settings.hpp"
 
@@ -89,10 +90,32 @@ std::string way_in(const Options& options) {
 Result<void> ask_whether_known(const Options& options, Incarnation incarnation, LogSink& log) {
   const auto others = other_members(options, options.initial_cluster);
   if (others.empty() || options.members_given || !options.let_in_at.is_zero()) return {};
-  auto verdict = transport::ask_peers(transport_settings(options, incarnation, random_seed()), others, probe_patience, log);
+  auto verdict = transport::ask_peers(transport_settings(options, incarnation, random_seed()), others, probe_timeout, log);
   if (verdict.has_value()) return {};
   return fail(verdict.error().code, verdict.error().context + ", and the data directory " + options.data_dir +
                                         " is empty: its votes and acknowledgements are lost. " + way_back(options));
+}
+
+/// Verifies the data directory of a stopped member, and returns the exit code.
+int check_data(const Options& options, LogSink& log) {
+  const codec::BatchCodec batches;
+  const auto say = [](const std::string& line) {
+    std::puts(line.c_str());
+    std::fflush(stdout);
+  };
+  const auto checked = storage::check_directory(options.data_dir, batches, log, say);
+  if (checked.has_value()) {
+    say("whole");
+    return exit_ok;
+  }
+  std::fprintf(stderr, "conclaved: %s\n", checked.error().message().c_str());
+  return exit_failed;
+}
+
+int print_formats() {
+  std::printf("directory-format %u\nwire-protocol %u\nmachine-version %s\n", storage::directory_format,
+              unsigned{protocol::version_max}, to_string(mvcc::machine_version_max).c_str());
+  return exit_ok;
 }
 
 /// The parts of a running member, in the order in which they need each other.

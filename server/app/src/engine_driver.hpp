@@ -46,11 +46,11 @@ class EngineDriver final : public transport::Driven {
     if (started_) std::exchange(started_, nullptr)();
     clock_now_ = now;
     if (std::exchange(read_asked_, false)) reads_until_ = now + reads_linger;
-    if (const auto news = memory_.look(now)) deliver(*news);
+    if (const auto news = memory_.poll(now)) deliver(*news);
     meter_.pass_begins();
     engine_.run_once(now);
     meter_.pass_ended(engine_.machine().applied());
-    if (backup_ != nullptr) backup_->answer(now);
+    if (backup_ != nullptr) backup_->run_requests(now);
   }
   [[nodiscard]] bool pass_ended() override {
     return !storage_.claim_log(clock_now_ >= reads_until_) || threads_.away([this] { storage_.write_log(); });

@@ -1,11 +1,8 @@
-#include "listed_start.hpp"
-
 #include <algorithm>
 #include <thread>
 
+#include "bootstrap.hpp"
 #include "conclave/storage/storage.hpp"
-#include "founding_backup.hpp"
-#include "join_client.hpp"
 #include "settings.hpp"
 #include "waiting_ports.hpp"
 
@@ -14,7 +11,7 @@ namespace {
 
 constexpr Duration round_pause_min = milliseconds(20);
 constexpr Duration round_pause_max = milliseconds(500);
-/// Between attempts that cost others something: listing or reading a backup, logging in.
+/// The pause between expensive attempts: listing or reading a backup, logging in.
 constexpr Duration costly_retry = seconds(5);
 constexpr Duration reminder_interval = seconds(60);
 
@@ -29,14 +26,14 @@ class ListedStart {
   Result<FirstStart> run();
 
  private:
-  using Outcome = std::optional<FirstStart>;  // nothing: ask again
+  using Outcome = std::optional<FirstStart>;  // nothing: probe again
 
   [[nodiscard]] std::string obstacle() const;
   void check_backups_if_due();
-  Outcome carry_out(const engine::start::Wait& step);
-  Outcome carry_out(const engine::start::Found& step);
-  Outcome carry_out(const engine::start::Join& step);
-  Outcome carry_out(const engine::start::RequestAdmission& step);
+  Outcome execute(const engine::start::Wait& step);
+  Outcome execute(const engine::start::Found& step);
+  Outcome execute(const engine::start::Join& step);
+  Outcome execute(const engine::start::RequestAdmission& step);
   [[nodiscard]] Result<void> request_admission(const engine::start::RequestAdmission& step);
   void announce(const std::string& reason);
   Outcome retry_later(const std::string& reason);
@@ -59,13 +56,13 @@ Result<FirstStart> ListedStart::run() {
   ports_ = std::move(*ports);
   for (;;) {
     const auto answers =
-        transport::probe_peers(inquiry_settings(options_, incarnation_), other_members(options_, plan_.peers()), probe_patience);
+        transport::probe_peers(inquiry_settings(options_, incarnation_), other_members(options_, plan_.peers()), probe_timeout);
     if (!answers) return fail(answers.error());
     // Joining must not depend on the backup, which may be unreachable on the same bad day.
     if (std::ranges::all_of(*answers, [](const engine::PeerAnswer& answer) { return answer.cluster.is_zero(); }))
       check_backups_if_due();
     const engine::start::Step step = plan_.next(*answers, obstacle());
-    if (auto first = std::visit([this](const auto& one) { return carry_out(one); }, step)) return std::move(*first);
+    if (auto first = std::visit([this](const auto& one) { return execute(one); }, step)) return std::move(*first);
   }
 }
 
@@ -96,26 +93,26 @@ ListedStart::Outcome ListedStart::retry_later(const std::string& reason) {
   return std::nullopt;
 }
 
-ListedStart::Outcome ListedStart::carry_out(const engine::start::Wait& step) {
+ListedStart::Outcome ListedStart::execute(const engine::start::Wait& step) {
   pause_ = step.reason == reason_ ? std::min(2 * pause_, round_pause_max) : round_pause_min;
   announce(step.reason);
   std::this_thread::sleep_for(pause_);
   return std::nullopt;
 }
 
-ListedStart::Outcome ListedStart::carry_out(const engine::start::Found& step) {
+ListedStart::Outcome ListedStart::execute(const engine::start::Found& step) {
   if (options_.restore_from.empty()) {
     log_.info("founding a new cluster", {{"cluster", to_string(step.cluster)}});
   } else {
     ports_->update(plan_.report({}, backups_.restorable), "restoring from " + options_.restore_from);
-    if (auto restored = found_from_backup(options_, step, log_); !restored)
+    if (auto restored = bootstrap_from_backup(options_, step, log_); !restored)
       return retry_later("cannot restore from " + options_.restore_from + ": " + restored.error().context);
   }
   options_.cluster = step.cluster;
   return FirstStart{incarnation_, step.membership};
 }
 
-ListedStart::Outcome ListedStart::carry_out(const engine::start::Join& step) {
+ListedStart::Outcome ListedStart::execute(const engine::start::Join& step) {
   log_.info(
       "joining",
       {{"cluster", to_string(step.cluster)}, {"token", options_.cluster_token}, {"standby", options_.standby ? "yes" : "no"}});
@@ -124,7 +121,7 @@ ListedStart::Outcome ListedStart::carry_out(const engine::start::Join& step) {
   return FirstStart{incarnation_, step.bootstrap};
 }
 
-ListedStart::Outcome ListedStart::carry_out(const engine::start::RequestAdmission& step) {
+ListedStart::Outcome ListedStart::execute(const engine::start::RequestAdmission& step) {
   options_.standby = options_.standby || step.standby;  // kept in case the removal succeeds and the addition does not
   announce("requesting cluster " + to_string(step.cluster) +
            (step.replace ? " to replace the lost data directory of " : " to add ") + options_.name);

@@ -1,44 +1,23 @@
 #include "conclave/app/log.hpp"
 
-#include <array>
+#include <absl/time/time.h>
+
 #include <chrono>
-#include <ctime>
+#include <nlohmann/json.hpp>
 
 namespace conclave::app {
 
 std::string time_text(std::chrono::system_clock::time_point time) {
-  const std::time_t whole = std::chrono::system_clock::to_time_t(time);
-  const auto micros = std::chrono::duration_cast<std::chrono::microseconds>(time.time_since_epoch()).count() % 1'000'000;
-  std::tm parts{};
-  gmtime_r(&whole, &parts);
-  std::array<char, 40> text{};
-  const std::size_t length = std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%S", &parts);
-  std::array<char, 12> fraction{};
-  std::snprintf(fraction.data(), fraction.size(), ".%06dZ", static_cast<int>(micros));
-  return std::string(text.data(), length) + fraction.data();
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%E6SZ", absl::FromChrono(time), absl::UTCTimeZone());
 }
 
 namespace {
 
 bool is_plain(unsigned char c) { return c >= 0x20 && c < 0x7f && c != '"' && c != '\\'; }
 
-/// Quoted so that a line stays one line and stays valid JSON whatever bytes came from outside.
-void append_quoted(std::string& out, std::string_view text) {
-  out += '"';
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (is_plain(byte)) {
-      out += c;
-    } else if (c == '"' || c == '\\') {
-      out += '\\';
-      out += c;
-    } else {
-      std::array<char, 8> escaped{};
-      std::snprintf(escaped.data(), escaped.size(), "\\u%04x", byte);
-      out += escaped.data();
-    }
-  }
-  out += '"';
+/// One line of ASCII, whatever bytes came from outside. A byte that is not UTF-8 becomes U+FFFD.
+std::string ascii_json(const nlohmann::ordered_json& value) {
+  return value.dump(-1, ' ', true, nlohmann::ordered_json::error_handler_t::replace);
 }
 
 bool needs_quotes(std::string_view text) {
@@ -49,18 +28,8 @@ bool needs_quotes(std::string_view text) {
   return false;
 }
 
-void append_value(std::string& out, const LogField& field, bool always_quote) {
-  if (const auto* text = std::get_if<std::string>(&field.value)) {
-    if (always_quote || needs_quotes(*text)) {
-      append_quoted(out, *text);
-    } else {
-      out += *text;
-    }
-  } else if (const auto* number = std::get_if<std::int64_t>(&field.value)) {
-    out += std::to_string(*number);
-  } else {
-    out += std::to_string(std::get<std::uint64_t>(field.value));
-  }
+nlohmann::ordered_json value_of(const LogField& field) {
+  return std::visit([](const auto& value) { return nlohmann::ordered_json(value); }, field.value);
 }
 
 }  // namespace
@@ -91,7 +60,8 @@ std::string text_line(std::string_view time, LogLevel level, std::string_view me
     line += ' ';
     line += field.key;
     line += '=';
-    append_value(line, field, false);
+    const auto* text = std::get_if<std::string>(&field.value);
+    line += text != nullptr && !needs_quotes(*text) ? *text : ascii_json(value_of(field));
   }
   line += '\n';
   return line;
@@ -99,22 +69,11 @@ std::string text_line(std::string_view time, LogLevel level, std::string_view me
 
 std::string json_line(std::string_view time, LogLevel level, std::string_view member, std::string_view event,
                       std::initializer_list<LogField> fields) {
-  std::string line = "{\"time\":\"";
-  line += time;
-  line += "\",\"level\":\"";
-  line += name_of(level);
-  line += "\",\"member\":";
-  append_quoted(line, member);
-  line += ",\"event\":";
-  append_quoted(line, event);
-  for (const LogField& field : fields) {
-    line += ',';
-    append_quoted(line, field.key);
-    line += ':';
-    append_value(line, field, true);
-  }
-  line += "}\n";
-  return line;
+  nlohmann::ordered_json line = {{"time", time}, {"level", name_of(level)}, {"member", member}, {"event", event}};
+  // Appended, not assigned: a field that is called "time" must not replace the line's own.
+  auto& members = line.get_ref<nlohmann::ordered_json::object_t&>();
+  for (const LogField& field : fields) members.emplace_back(std::string(field.key), value_of(field));
+  return ascii_json(line) + '\n';
 }
 
 }  // namespace conclave::app

@@ -82,9 +82,9 @@ void give_memory_back() {
   if (mallctl != nullptr) static_cast<void>(mallctl("arena.4096.decay", nullptr, nullptr, nullptr, 0));
 }
 
-std::optional<engine::MemorySpace> MemoryGuard::look(Instant now) {
-  if (bytes_max_ == 0 || now < next_look_) return std::nullopt;
-  next_look_ = now + milliseconds(100);
+std::optional<engine::MemorySpace> MemoryGuard::poll(Instant now) {
+  if (bytes_max_ == 0 || now < next_poll_) return std::nullopt;
+  next_poll_ = now + milliseconds(100);
   if (low_) give_back_();
   const std::uint64_t mark = bytes_max_ / 16 * (low_ ? 13 : 14);
   const bool low = used_() >= mark;

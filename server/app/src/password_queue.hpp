@@ -18,8 +18,7 @@ namespace conclave::app {
 ///
 /// - A password that was checked before is answered at once, and equal checks share one hash.
 /// - Each check counts against its user and its host until it succeeds or the minute ends. All unknown users count as one. The
-/// check
-///   with the lowest count runs next, and among equals the newest, so that a burst does not delay logins that come after it.
+/// check with the lowest count runs next, and among equals the newest, so that a burst does not delay logins that come after it.
 /// - Every fourth turn goes to the oldest job, so that none waits forever.
 /// - A full queue refuses the check with the highest count as overloaded.
 class PasswordQueue {
@@ -51,7 +50,7 @@ class PasswordQueue {
     std::string host{};
   };
   using Entries = std::list<Entry>;
-  /// A bounded set that forgets what was not looked up for longest.
+  /// A bounded set that evicts the least recently used items.
   class RecentSet {
    public:
     [[nodiscard]] bool contains(const std::string& item);

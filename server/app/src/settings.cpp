@@ -1,10 +1,10 @@
 #include "settings.hpp"
 
+#include <absl/strings/str_split.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
-#include <sstream>
 
 #include "conclave/app/identity.hpp"
 #include "conclave/base/address.hpp"
@@ -116,8 +116,7 @@ gateway::Config http_settings(const Options& options, const std::string& version
 AuditLog::Options audit_settings(const Options& options) {
   AuditLog::Options audit;
   audit.file = options.audit_log;
-  std::istringstream names(options.audit_leave_out);
-  for (std::string name; std::getline(names, name, ',');) audit.left_out.insert(name);
+  audit.left_out = absl::StrSplit(options.audit_leave_out, ',', absl::SkipEmpty());
   return audit;
 }
 

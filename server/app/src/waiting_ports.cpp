@@ -1,5 +1,6 @@
 #include "waiting_ports.hpp"
 
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "conclave/http_core/response.hpp"
@@ -74,7 +75,10 @@ void WaitingPorts::serve_http(const http::ExchangePtr& exchange) const {
   lock.unlock();
   const std::string& path = exchange->request().head.path;
   if (path == "/livez" || path.starts_with("/livez/")) return exchange->reply({200, "ok\n", text});
-  if (path == "/health") return exchange->reply({unavailable, R"({"health":"false","reason":)" + http::json_quote(reason) + "}"});
+  if (path == "/health") {
+    const nlohmann::ordered_json health = {{"health", "false"}, {"reason", reason}};
+    return exchange->reply({unavailable, health.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace)});
+  }
   exchange->reply({unavailable, reason + "\n", text});
 }
 

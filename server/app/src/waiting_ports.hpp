@@ -21,7 +21,7 @@ class WaitingPorts final : private transport::Driven {
   ~WaitingPorts() override;
 
   void update(PeerReport report, std::string reason);
-  /// Which member with data has connected in the last seconds, for people; empty: none.
+  /// Describes a member with data that has connected in the last seconds; empty: none.
   [[nodiscard]] std::string recent_caller() const;
 
  private:

@@ -68,30 +68,30 @@ TEST_CASE("the guard tells once that memory is low, and once that it is not any 
   MemoryGuard guard(
       1'600, [&] { return used; }, [&] { ++given_back; });
   Instant now{};
-  const auto look = [&]() -> std::string {
+  const auto poll = [&]() -> std::string {
     now += milliseconds(100);
-    const auto news = guard.look(now);
+    const auto news = guard.poll(now);
     return !news ? "" : news->low ? "low" : "room";
   };
-  CHECK(look().empty());
+  CHECK(poll().empty());
   used = 1'399;
-  CHECK(look().empty());
+  CHECK(poll().empty());
   used = 1'400;
-  CHECK_FALSE(guard.look(now).has_value());  // too soon
-  CHECK(look() == "low");
+  CHECK_FALSE(guard.poll(now).has_value());  // too soon
+  CHECK(poll() == "low");
   CHECK(given_back == 0);
-  CHECK(look().empty());
+  CHECK(poll().empty());
   CHECK(given_back == 1);
   used = 1'300;
-  CHECK(look().empty());
+  CHECK(poll().empty());
   used = 1'299;
-  CHECK(look() == "room");
-  CHECK(look().empty());
+  CHECK(poll() == "room");
+  CHECK(poll().empty());
 }
 
 TEST_CASE("without a bound nobody looks") {
   MemoryGuard guard(0, [] { return std::uint64_t{1} << 60; });
-  CHECK_FALSE(guard.look(Instant(seconds(1))).has_value());
+  CHECK_FALSE(guard.poll(Instant(seconds(1))).has_value());
 }
 
 TEST_CASE("a process knows what memory it has taken") {
