@@ -5,7 +5,7 @@ import shutil
 import subprocess
 import sys
 
-from harness import Group, Process, free_ports, http_get, require, wait_for
+from harness import Group, Process, free_ports, http_get, require, skip, wait_for
 
 CREDENTIALS = {"AWS_ACCESS_KEY_ID": "conclave", "AWS_SECRET_ACCESS_KEY": "a/secret+with:signs", "AWS_REGION": "eu-north-1"}
 INSTALL_SECONDS = 300
@@ -21,6 +21,8 @@ def find_minio(build):
         shutil.rmtree(folder, ignore_errors=True)  # an installation that was interrupted
         subprocess.run(["micromamba", "create", "--quiet", "--yes", "--prefix", folder, "--override-channels", "--channel", "conda-forge",
                         "minio-server"], timeout=INSTALL_SECONDS, check=True)
+    if not program.exists() and os.environ.get("CONCLAVE_WITHOUT_MINIO"):  # set by ./dev, which cannot install it
+        skip("Debian has no package of minio; install it, or micromamba")
     if not program.exists():
         sys.exit("minio is not on PATH, and Debian has no package of it: install minio, or micromamba so that this test installs conda-forge's minio-server")
     return program
