@@ -1,5 +1,7 @@
 #include "child.hpp"
 
+#include <absl/strings/str_split.h>
+#include <dirent.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/mman.h>
@@ -10,11 +12,15 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstdio>
 #include <cstdlib>
-#include <cstring>
+#include <fstream>
+#include <iterator>
+#include <memory>
 
+#include "conclave/program/connection.hpp"
+#include "conclave/program/process.hpp"
 #include "events.hpp"
-#include "processes.hpp"
 
 namespace conclave::ctl {
 namespace {
@@ -28,24 +34,6 @@ struct Inheritance {
 Inheritance& inherited() {
   static Inheritance all;
   return all;
-}
-
-std::vector<std::string> environment_with(const std::vector<std::pair<std::string, std::string>>& more) {
-  std::vector<std::string> all;
-  for (char** one = environ; *one != nullptr; ++one) {
-    const std::string_view text(*one);
-    const auto replaced = [&](const auto& pair) { return text.starts_with(pair.first + "="); };
-    if (std::none_of(more.begin(), more.end(), replaced)) all.emplace_back(text);
-  }
-  for (const auto& [name, value] : more) all.push_back(name + "=" + value);
-  return all;
-}
-
-std::vector<char*> pointers(const std::vector<std::string>& texts) {
-  std::vector<char*> list;
-  for (const std::string& text : texts) list.push_back(const_cast<char*>(text.c_str()));
-  list.push_back(nullptr);
-  return list;
 }
 
 /// A file without a name that holds `text`: it is read whole however slowly, and nobody has to write it meanwhile.
@@ -68,45 +56,67 @@ int file_of(const std::string& text) {
 bool is_found(const std::string& command) {
   const char* const path = std::getenv("PATH");
   if (path == nullptr || command.find('/') != std::string::npos) return true;
-  std::string_view rest = path;
-  while (true) {
-    const std::string directory(rest.substr(0, rest.find(':')));
-    if (access(((directory.empty() ? "." : directory) + "/" + command).c_str(), F_OK) == 0) return true;
-    if (rest.size() == directory.size()) return false;
-    rest.remove_prefix(directory.size() + 1);
-  }
+  const std::vector<std::string> directories = absl::StrSplit(path, ':');
+  return std::ranges::any_of(directories, [&](const std::string& directory) {
+    return access(((directory.empty() ? "." : directory) + "/" + command).c_str(), F_OK) == 0;
+  });
 }
 
-struct Launch {
-  std::vector<char*> words;
-  std::vector<char*> environment;
-  int input = -1;
-  int failed = -1;  ///< to be written to if it cannot be run
+struct ProcessEntry {
+  pid_t pid = 0;
   pid_t parent = 0;
-  bool found = true;
+  pid_t session = 0;
+  char state = 0;
 };
 
-void say(const char* text) { [[maybe_unused]] const auto written = write(STDERR_FILENO, text, std::strlen(text)); }
+/// proc(5): "PID (NAME) STATE PARENT GROUP SESSION ..."; the name may contain any character.
+std::optional<ProcessEntry> entry_of(pid_t pid) {
+  std::ifstream file("/proc/" + std::to_string(pid) + "/stat");
+  const std::string text{std::istreambuf_iterator<char>(file), {}};
+  const std::size_t name_end = text.rfind(')');
+  ProcessEntry entry{pid, 0, 0, 0};
+  int group = 0;
+  if (name_end == std::string::npos ||
+      std::sscanf(text.c_str() + name_end + 1, " %c %d %d %d", &entry.state, &entry.parent, &group, &entry.session) != 4)
+    return std::nullopt;
+  return entry;
+}
+
+std::vector<ProcessEntry> all_processes() {
+  std::vector<ProcessEntry> all;
+  const std::unique_ptr<DIR, int (*)(DIR*)> directory(opendir("/proc"), closedir);
+  while (const dirent* const one = directory ? readdir(directory.get()) : nullptr) {
+    const auto pid = static_cast<pid_t>(std::atoi(one->d_name));
+    if (pid <= 0) continue;
+    if (const auto entry = entry_of(pid)) all.push_back(*entry);
+  }
+  return all;
+}
+
+/// The running descendants of this process in its own session or that of `leader`; daemons start other sessions. Orphans are
+/// included because this process is a subreaper (prctl(2)).
+std::vector<ProcessEntry> descendants(pid_t leader) {
+  const std::vector<ProcessEntry> all = all_processes();
+  const pid_t session = getsid(0);
+  std::vector<pid_t> family = {getpid()};
+  std::vector<ProcessEntry> running;
+  for (std::size_t i = 0; i < family.size(); ++i) {
+    for (const ProcessEntry& entry : all) {
+      if (entry.parent != family[i]) continue;
+      family.push_back(entry.pid);
+      const bool ended = entry.state == 'Z' || entry.state == 'X';  // exited but not yet reaped
+      if (!ended && (entry.session == session || entry.session == leader)) running.push_back(entry);
+    }
+  }
+  return running;
+}
 
 /// In the child. Other threads may have held any lock when it was made: system calls only, no allocation.
-[[noreturn]] void become(const Launch& launch) {
-  prctl(PR_SET_PDEATHSIG, SIGKILL);
-  if (getppid() != launch.parent) _exit(exit_of_signal + SIGKILL);
-  if (launch.input >= 0) dup2(launch.input, STDIN_FILENO);
+int restore_inheritance() {
   for (int file = STDERR_FILENO + 1; file < inherited_files_max; ++file)
-    if (!inherited().files[static_cast<std::size_t>(file)] && file != launch.failed) close(file);
+    if (!inherited().files[static_cast<std::size_t>(file)]) fcntl(file, F_SETFD, FD_CLOEXEC);
   signal(SIGPIPE, SIG_DFL);
-  pthread_sigmask(SIG_SETMASK, &inherited().blocked, nullptr);
-  execvpe(launch.words.front(), launch.words.data(), launch.environment.data());
-  const int reason = errno;
-  [[maybe_unused]] const auto told = write(launch.failed, "", 1);
-  const bool missing = reason == ENOENT || !launch.found;
-  say("conclavectl: cannot run '");
-  say(launch.words.front());
-  say("': ");
-  say(missing ? "there is no such command" : strerrordesc_np(reason));
-  say("\n");
-  _exit(missing ? 127 : 126);
+  return pthread_sigmask(SIG_SETMASK, &inherited().blocked, nullptr);
 }
 
 }  // namespace
@@ -118,25 +128,30 @@ void Child::note_inheritance() {
 }
 
 Result<Child> Child::start(const ChildOptions& options) {
-  const std::vector<std::string> environment = environment_with(options.environment);
-  Launch launch{pointers(options.command), pointers(environment), -1, -1, getpid(), is_found(options.command.front())};
-  if (options.input) {
-    launch.input = file_of(*options.input);
-    if (launch.input < 0) return fail(Errc::io_error, "no room for the command's input");
-  }
-  int failure[2] = {-1, -1};
-  if (pipe2(failure, O_CLOEXEC) != 0) return fail(Errc::io_error, "no room for another pipe");
-  launch.failed = failure[1];
+  const int input = options.input ? file_of(*options.input) : program::inherited;
+  if (options.input && input < 0)
+    return fail(Errc::io_error, "cannot start the command: no memory or file descriptor is left for its standard input");
   prctl(PR_SET_CHILD_SUBREAPER, 1);  // so that what the command leaves behind stays ours
-  const pid_t pid = fork();
-  if (pid == 0) become(launch);
-  if (launch.input >= 0) close(launch.input);
-  close(failure[1]);
-  char byte = 0;
-  const bool could_run = pid < 0 || read(failure[0], &byte, 1) != 1;  // ends when the command has begun
-  close(failure[0]);
-  if (pid < 0) return fail(Errc::io_error, "cannot start the command");
-  return Child(pid, could_run);
+  int reason = 0;
+  const auto pid = program::spawn({.command = options.command,
+                                   .variables = {options.environment.begin(), options.environment.end()},
+                                   .input = input,
+                                   .group = program::ProcessGroup::same,
+                                   .die_with_parent = true,
+                                   .close_other_files = false,
+                                   .reset_ignored_signals = false,
+                                   .before_exec = restore_inheritance},
+                                  &reason);
+  if (input >= 0) close(input);
+  if (pid) return Child(*pid, true);
+  // A lack of resources is this program's failure. Any other gets the exit code that a shell gives.
+  if (reason == EAGAIN || reason == ENOMEM || reason == EMFILE || reason == ENFILE) return fail(pid.error());
+  const std::string& name = options.command.front();
+  const bool missing = reason == ENOENT || !is_found(name);
+  program::print_error("conclavectl", missing ? "cannot run '" + name + "': command not found" : pid.error().context);
+  Child failed(-1, false);
+  failed.code_ = missing ? 127 : 126;
+  return failed;
 }
 
 Child::Child(Child&& other) noexcept
@@ -150,10 +165,10 @@ Child::~Child() {
 }
 
 void Child::signal(int number) const {
-  const std::vector<pid_t> started = descendants(pid_);  // before it hears: what it then starts to clean up is not meant
+  const auto started = descendants(pid_);  // before it hears: what it then starts to clean up is not meant
   if (!code_) kill(pid_, number);
-  for (const pid_t pid : started)
-    if (pid != pid_) kill(pid, number);
+  for (const ProcessEntry& process : started)
+    if (process.pid != pid_) kill(process.pid, number);
 }
 
 std::optional<int> Child::ended() {
@@ -168,7 +183,10 @@ std::optional<int> Child::ended() {
 
 bool Child::is_alone() { return nothing_left_ || descendants(pid_).empty(); }
 
-bool Child::is_partly_stopped() const { return is_any_stopped(pid_); }
+bool Child::is_partly_stopped() const {
+  // Descendants count because a parent that waits in vfork(2) cannot be stopped.
+  return std::ranges::any_of(descendants(pid_), [](const ProcessEntry& process) { return process.state == 'T'; });
+}
 
 bool Child::was_stopped() {
   siginfo_t info{};

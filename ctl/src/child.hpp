@@ -31,7 +31,7 @@ class Child {
   /// Kills it, with what it started, if it still runs.
   ~Child();
 
-  /// To it and to what it started (processes.hpp).
+  /// To it and to what it started.
   void signal(int number) const;
   /// Its exit code once it has ended: 128 and the signal's number if one ended it.
   [[nodiscard]] std::optional<int> ended();

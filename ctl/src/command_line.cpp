@@ -1,41 +1,183 @@
 #include "command_line.hpp"
 
+#include <absl/strings/str_join.h>
+
 #include <algorithm>
 #include <csignal>
 #include <map>
+#include <set>
 
 #include "conclave/command_line/complete.hpp"
 #include "conclave/command_line/output.hpp"
 #include "events.hpp"
-#include "known_values.hpp"
 #include "program.hpp"
 
 namespace conclave::ctl {
 namespace {
 
 void add_global_flags(CLI::App& app, GlobalFlags& flags) {
-  app.add_option("--endpoints", flags.endpoints, "HOST:PORT of members, comma-separated")
-      ->envname("CONCLAVECTL_ENDPOINTS")
-      ->capture_default_str();
-  app.add_option("--cacert", flags.ca_file, "PEM file of who signed the servers' certificates; turns TLS on")
-      ->envname("CONCLAVECTL_CACERT");
-  app.add_option("--cert", flags.cert_file, "PEM file of the client's certificate")->envname("CONCLAVECTL_CERT");
-  app.add_option("--key", flags.key_file, "PEM file of the client's key")->envname("CONCLAVECTL_KEY");
-  app.add_option("--server-name", flags.server_name,
-                 "the name to expect in the servers' certificates instead of the endpoint's host");
-  app.add_option("--user", flags.user, "who asks, where access control is on")->envname("CONCLAVECTL_USER");
-  app.add_option("--password-file", flags.password_file,
-                 "holds the user's password; without it, and without --cert, the terminal is asked")
-      ->envname("CONCLAVECTL_PASSWORD_FILE");
-  app.add_option("--timeout", flags.timeout, "how long a request may take: 500ms, 5s, 2m")
-      ->envname("CONCLAVECTL_TIMEOUT")
-      ->capture_default_str();
-  app.add_option("-w,--write-out", flags.format, "simple or json")
+  program::add_connection_flags(app, flags, {.variable_prefix = "CONCLAVECTL_"});
+  app.get_option("--password-file")
+      ->description("File that contains the user's password; without it or --cert, conclavectl prompts");
+  app.add_option("-w,--write-out", flags.format, "Output format; json has keys and values in base64")
       ->transform(CLI::CheckedTransformer(std::map<std::string, Format>{{"simple", Format::simple}, {"json", Format::json}}))
       ->default_str("simple");
 }
 
-/// The client has ended when this gives the exit code.
+/// The examples in the help, by verb. The test ctl_help runs all of them in the order of the help.
+const std::map<std::string, std::vector<const char*>> examples = {
+    {"", {"conclavectl --endpoints node1.example:7400 put greeting hello", "conclavectl get greeting -w json"}},
+    {"put",
+     {"conclavectl put config/limit 20", "conclavectl put config/limit 30 --if-value 20",
+      "echo 'Welcome' | conclavectl put config/motd"}},
+    {"get",
+     {"conclavectl get config/limit --print-value-only", "conclavectl get config/ --prefix --keys-only",
+      "conclavectl get config/ --prefix --sort-by modify --order descend --limit 1"}},
+    {"del", {"conclavectl del greeting", "conclavectl del tmp/ --prefix"}},
+    {"txn", {R"(printf '%s\n' 'exists("mode") = "0"' '' 'put mode fast' '' 'get mode' | conclavectl txn)"}},
+    {"watch",
+     {"conclavectl watch config/ --prefix", R"(conclavectl watch config/ --prefix -- sh -c 'echo "$CONCLAVE_WATCH_KEY changed"')"}},
+    {"log", {"conclavectl log config/ --since 10m --values"}},
+    {"undo", {"conclavectl undo 3..5 --prefix config/ --dry-run", "conclavectl undo 3..5 --prefix config/ --skip-changed"}},
+    {"lease grant", {"lease=$(conclavectl lease grant 60 | cut -d' ' -f2)", R"(conclavectl put workers/a alive --lease "$lease")"}},
+    {"lock",
+     {"conclavectl lock reports/nightly --wait 10m -- echo 'one at a time'",
+      R"(conclavectl lock reports/nightly -- sh -c 'conclavectl put last ok --guard "$CONCLAVE_GUARD"')",
+      "conclavectl lock reports/nightly --show"}},
+    {"rwlock", {"conclavectl rwlock schema --shared -- echo reading", "conclavectl rwlock schema -- echo writing"}},
+    {"semaphore",
+     {"conclavectl semaphore downloads --slots 3 -- echo 'three at a time'", "conclavectl semaphore downloads --resize 5"}},
+    {"elect", {"conclavectl elect scheduler node1 -- echo 'only the leader runs this'", "conclavectl elect scheduler --show"}},
+    {"reboot take", {"conclavectl reboot take racks/a --reason 'new kernel' --deadline 30m"}},
+    {"reboot budget", {"conclavectl reboot budget racks/a 2"}},
+    {"queue push",
+     {"conclavectl queue push mails 'to: ann' --id mail-17", "echo 'to: bo' | conclavectl queue push mails --priority 90"}},
+    {"queue pop", {"conclavectl queue pop mails --wait 1m -- cat"}},
+    {"queue ack", {"handle=$(conclavectl queue pop mails | sed -n 1p)", R"(conclavectl queue ack mails "$handle")"}},
+    {"barrier wait", {"conclavectl barrier wait migration --wait 10m && echo 'the barrier is open'"}},
+    {"double-barrier", {R"(for n in 1 2 3; do conclavectl double-barrier benchmark 3 -- echo "part $n" & done; wait)"}},
+    {"counter add", {"conclavectl counter add builds 1"}},
+    {"latch count-down", {"conclavectl latch count-down workers-ready --count 3"}},
+    {"register", {"conclavectl register web web-1 --address node1.example:8080 --tag eu --drain 5s"}},
+    {"discover", {"conclavectl discover web --tag eu"}},
+    {"member add", {"conclavectl member add n4=node4.example:7401 --standby"}},
+    {"member update", {"conclavectl member update n4 --peer node5.example:7401"}},
+    {"cluster apply",
+     {"conclavectl cluster show > cluster.toml", R"(echo 'history-retention = "2h"' >> cluster.toml)",
+      "conclavectl cluster apply cluster.toml --dry-run"}},
+    {"discovery new", {"conclavectl discovery new --size 3"}},
+    {"snapshot save",
+     {"conclavectl snapshot save cluster.snapshot", "openssl rand -hex 32 > backup.key",
+      "conclavectl snapshot save encrypted.snapshot --key-file backup.key"}},
+    {"snapshot verify", {"conclavectl snapshot verify encrypted.snapshot --key-file backup.key"}},
+    {"role grant", {"conclavectl role add reports", "conclavectl role grant reports readwrite --prefix reports/"}},
+    {"role revoke", {"conclavectl role revoke reports --prefix reports/"}},
+    {"user add", {"openssl rand -base64 18 > ann.password", "conclavectl user add ann --password-file ann.password"}},
+    {"user grant", {"conclavectl user grant ann reports"}},
+    {"user home", {"conclavectl user home ann reports/"}},
+    {"user limit", {"conclavectl user limit ann --rate 5000"}},
+    {"quota set", {"conclavectl quota set reports/ --bytes 64MiB --keys 100000"}},
+    {"auth enable",
+     {"openssl rand -base64 18 > root.password", "conclavectl user add root --password-file root.password",
+      "conclavectl user grant root root", "conclavectl auth enable"}},
+};
+
+using OptionNames = std::vector<std::string>;
+
+/// Options with the same name mean the same in all verbs, so their headings and placeholders are set by name.
+const std::map<std::string, OptionNames> option_groups = {
+    {"Conditions", {"--if-absent", "--if-value", "--if-revision", "--guard"}},
+    {"Filtering and sorting",
+     {"--limit", "--sort-by", "--order", "--min-mod-rev", "--max-mod-rev", "--min-create-rev", "--max-create-rev"}},
+    {"Output", {"--keys-only", "--count-only", "--print-value-only", "--raw", "--prev-kv", "--progress"}}};
+const std::map<std::string, OptionNames> placeholders = {{"TIME", {"--at", "--since", "--until"}},
+                                                         {"FILE", {"--password-file", "--key-file", "--program"}},
+                                                         {"HOST:PORT", {"--address", "--peer"}},
+                                                         {"GUARD", {"--guard", "--proclaim"}},
+                                                         {"SIZE", {"--bytes"}}};
+
+std::vector<CLI::App*> verbs_of(CLI::App& app) {
+  return app.get_subcommands([](CLI::App*) { return true; });
+}
+
+/// Adds option groups, placeholders and examples to `verb` and the verbs below it. `path` is its key in `examples`.
+void complete_help(CLI::App& verb, const std::string& path) {
+  for (const auto& [title, names] : option_groups)
+    for (const std::string& name : names)
+      if (CLI::Option* option = verb.get_option_no_throw(name)) option->group(title);
+  for (const auto& [placeholder, names] : placeholders)
+    for (const std::string& name : names)
+      if (CLI::Option* option = verb.get_option_no_throw(name)) option->type_name(placeholder);
+  if (const auto found = examples.find(path); found != examples.end()) {
+    const std::string footer = verb.get_footer();
+    verb.footer(footer + (footer.empty() ? "" : "\n\n") + "Examples:\n  " + absl::StrJoin(found->second, "\n  "));
+  }
+  for (CLI::App* inner : verbs_of(verb)) complete_help(*inner, path + (path.empty() ? "" : " ") + inner->get_name());
+}
+
+constexpr std::size_t keys_offered_max = 200;
+
+std::vector<std::string> member_names(Session& session) {
+  std::vector<std::string> names;
+  if (const auto answer = session.client().members(session.call()))
+    for (const Member& member : answer->members) names.push_back(member.name);
+  return names;
+}
+
+std::vector<std::string> user_or_role_names(Session& session, bool users) {
+  std::vector<std::string> names;
+  const auto rules = session.client().access_list(session.call());
+  if (!rules) return names;
+  if (users)
+    for (const AccessUser& user : rules->users) names.push_back(user.name);
+  else
+    for (const AccessRole& role : rules->roles) names.push_back(role.name);
+  return names;
+}
+
+std::vector<std::string> keys_from(Session& session, const std::string& begun) {
+  RangeOp op;
+  op.keys = begun.empty() ? Keys::from(std::string(1, '\0')) : Keys::prefix(begun);
+  op.keys_only = true;
+  op.limit = keys_offered_max;
+  std::vector<std::string> keys;
+  if (const auto answer = session.client().range(op, {}, session.call()))
+    for (const KeyValue& kv : answer->kvs) keys.push_back(kv.key);
+  return keys;
+}
+
+/// Recipes keep their keys under "DIRECTORY/NAME//".
+std::vector<std::string> names_in(Session& session, const std::string& directory, const std::string& begun) {
+  std::set<std::string> names;
+  for (const std::string& key : keys_from(session, directory + begun))
+    names.insert(key.substr(directory.size(), key.find("//") - directory.size()));
+  return {names.begin(), names.end()};
+}
+
+/// Shell completions from the cluster for the argument `what` (command_line::KnownValues). Empty if the cluster does not respond
+/// within a second or a password prompt would be needed.
+std::vector<std::string> known_values(const GlobalFlags& flags, const std::string& verbs, const std::string& what,
+                                      const std::string& begun) {
+  static const std::map<std::string, std::string> directories = {{"lock", "/conclave/lock/"},
+                                                                 {"rwlock", "/conclave/rwlock/"},
+                                                                 {"semaphore", "/conclave/semaphore/"},
+                                                                 {"elect", "/conclave/election/"}};
+  GlobalFlags quick = flags;
+  quick.timeout = std::chrono::seconds(1);
+  const bool would_prompt = !quick.user.empty() && quick.password_file.empty() && quick.cert_file.empty();
+  const auto options = program::client_options(quick, "conclavectl");
+  if (would_prompt || !options) return {};
+  Session session(quick, *options);
+  if (what == "KEY") return keys_from(session, begun);
+  if (what == "MEMBER" || (what == "NAME" && verbs.starts_with("member "))) return member_names(session);
+  if (what == "USER" || what == "ROLE") return user_or_role_names(session, what == "USER");
+  if (what == "GROUP") return names_in(session, "/conclave/reboot/", begun);
+  const auto directory = directories.find(verbs);
+  return what == "NAME" && directory != directories.end() ? names_in(session, directory->second, begun)
+                                                          : std::vector<std::string>{};
+}
+
+/// Returns the exit code after the client has shut down.
 int run_line(int argc, char** argv) {
   CommandLine line;
   const std::vector<std::string> words(argv + std::min(argc, 1), argv + argc);
@@ -48,48 +190,40 @@ int run_line(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return command_line::answer(line.app, error);
   }
-  if (const auto good = check(line.flags); !good) return usage_error(good.error().context);
-  Session session(line.flags);
+  const auto options = program::client_options(line.flags, "conclavectl");
+  if (!options) return usage_error(options.error().context);
+  Session session(line.flags, *options);
   return line.run(session);
 }
 
 }  // namespace
 
-CommandLine::CommandLine()
-    : app("conclavectl talks to a conclave cluster.\n"
-          "Exit codes: 0 done, 1 failed (standard error says if definite or unknown), 2 wrong usage, 3 a condition did not hold.",
-          "conclavectl") {
+CommandLine::CommandLine() : app("Command-line client for a conclave cluster. Each subcommand has its own --help.", "conclavectl") {
   app.require_subcommand(1);
   app.fallthrough();
   app.set_version_flag("--version", "conclavectl " CONCLAVE_VERSION);
   add_global_flags(app, flags);
-  add_put(app, run);
-  add_get(app, run);
-  add_del(app, run);
-  add_txn(app, run);
-  add_watch(app, run);
-  add_lease(app, run);
-  add_cluster(app, run);
-  add_member(app, run);
-  add_settings(app, run);
-  add_auth(app, run);
-  add_user(app, run);
-  add_role(app, run);
-  add_quota(app, run);
-  add_check(app, run);
-  add_discovery(app, run);
-  add_upgrade(app, run);
-  add_lock(app, run);
-  add_elect(app, run);
-  add_queue(app, run);
-  add_barrier(app, run);
-  add_number(app, run);
-  add_reboot(app, run);
-  add_service(app, run);
-  add_backup(app, run);
-  add_snapshot(app, run);
-  add_history(app, run);
-  add_undo(app, run);
+  const auto add_group = [this](const char* title, std::initializer_list<void (*)(CLI::App&, Run&)> adders) {
+    const std::size_t before = verbs_of(app).size();
+    for (const auto add : adders) add(app, run);
+    const auto verbs = verbs_of(app);
+    for (std::size_t i = before; i < verbs.size(); ++i) verbs[i]->group(title);
+  };
+  add_group("Keys", {add_put, add_get, add_del, add_txn, add_watch, add_history, add_undo});
+  add_group("Leases", {add_lease});
+  add_group("Locks and elections", {add_lock, add_elect, add_reboot});
+  add_group("Queues, barriers and counters", {add_queue, add_barrier, add_number});
+  add_group("Services", {add_service});
+  add_group("Cluster", {add_cluster, add_member, add_settings, add_discovery, add_upgrade, add_check});
+  add_group("Backup", {add_snapshot, add_backup});
+  add_group("Access control", {add_role, add_user, add_quota, add_auth});
+  app.footer(
+      "Exit codes:\n"
+      "  0  Success\n"
+      "  1  Failure. The error ends in (definite) if the request had no effect, (unknown) if it may have\n"
+      "  2  Invalid command line or input\n"
+      "  3  A condition was false or --wait timed out; nothing was changed");
+  complete_help(app, "");
   command_line::refuse_empty(app,
                              {"FILE",       "DIR",     "--cacert", "--cert",  "--key",      "--password-file", "--key-file",
                               "--program",  "--at",    "--since",  "--until", "--wait",     "--ttl",           "--grace",

@@ -5,7 +5,7 @@
 
 namespace conclave::ctl {
 
-/// What conclavectl understands on its command line, and what it was asked for there.
+/// The verbs and options of conclavectl, and the result of parsing them.
 struct CommandLine {
   CommandLine();
   CommandLine(const CommandLine&) = delete;

@@ -39,6 +39,9 @@ void add_snapshot(CLI::App& app, Run& run);
 void add_history(CLI::App& app, Run& run);
 void add_undo(CLI::App& app, Run& run);
 
+/// The conclaved beside this program if there is one, else the bare name, for a lookup in PATH.
+[[nodiscard]] std::string path_of_conclaved();
+
 /// "LEASE:CREATE_REVISION:KEY"
 [[nodiscard]] Result<Guard> parse_guard(const std::string& text);
 

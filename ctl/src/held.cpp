@@ -1,8 +1,9 @@
 #include "held.hpp"
 
+#include <absl/time/time.h>
+
 #include <atomic>
 #include <cstdio>
-#include <ctime>
 
 #include "conclave/command_line/output.hpp"
 
@@ -42,7 +43,9 @@ int wait_while_held(const Events& events, const std::function<milliseconds()>& c
 }
 
 int lost(const Held& held) {
-  std::fprintf(stderr, "conclavectl: '%s' was lost: its lease ended or its key was deleted (definite)\n", held.name.c_str());
+  std::fprintf(stderr,
+               "conclavectl: '%s' was lost: its lease expired or was revoked, or its key was deleted (definite)\n",
+               held.name.c_str());
   return exit_error;
 }
 
@@ -56,32 +59,22 @@ Held held_of(std::string name, recipes::Hold hold) {
 }
 
 void add_take_flags(CLI::App& app, TakeFlags& flags, bool with_try) {
-  app.add_option("NAME", flags.name, "what it is called: parts between slashes")->required();
-  app.add_option("--ttl", flags.ttl, "how long others wait when this machine dies; 2s at least")->capture_default_str();
-  app.add_option("--owner", flags.owner, "shown to others; HOST:PID if it is left out");
-  app.add_option("--note", flags.note, "why, shown to others");
-  app.add_option("--grace", flags.grace, "between SIGTERM and SIGKILL when it is lost; a quarter of the TTL if it is left out");
+  app.add_option("NAME", flags.name, "Name shared by all participants; may contain slashes, as in reports/nightly")->required();
+  add_duration(app, "--ttl", flags.ttl,
+               "TTL of the lease: how long other clients wait if this process dies; at least 2s");
+  app.add_option("--owner", flags.owner, "Owner name shown to other clients (default: HOST:PID)");
+  app.add_option("--note", flags.note, "Free-form note shown to other clients");
+  add_duration(app, "--grace", flags.grace,
+               "Time between SIGTERM and SIGKILL for COMMAND if the lease is lost (default: a quarter of --ttl)");
   if (!with_try) return;
-  auto* wait = app.add_option("--wait", flags.wait, "wait so long at most, then exit 3; without it as long as it takes");
-  app.add_flag("--try", flags.try_only, "do not wait: exit 3 if it cannot be had at once")->excludes(wait);
+  auto* wait = add_duration(app, "--wait", flags.wait, "Exit with code 3 after waiting this long (default: wait forever)");
+  app.add_flag("--try", flags.try_only, "Exit with code 3 instead of waiting")->excludes(wait);
 }
 
 Result<TakeTimes> times_of(const TakeFlags& flags) {
-  TakeTimes times;
-  const auto ttl = parse_duration(flags.ttl);
-  if (!ttl) return fail(Errc::invalid_argument, "--ttl: " + ttl.error().context);
-  times.ttl = *ttl;
-  times.grace = *ttl / 4;
-  if (flags.grace) {
-    const auto grace = parse_duration(*flags.grace);
-    if (!grace) return fail(Errc::invalid_argument, "--grace: " + grace.error().context);
-    if (*grace * 2 > *ttl) return fail(Errc::invalid_argument, "--grace is more than half of the TTL");
-    times.grace = *grace;
-  }
-  const auto wait = parse_wait(flags.wait);
-  if (!wait) return fail(wait.error());
-  times.wait = *wait;
-  return times;
+  const milliseconds grace = flags.grace.value_or(flags.ttl / 4);
+  if (grace * 2 > flags.ttl) return fail(Errc::invalid_argument, "--grace must be at most half of --ttl");
+  return TakeTimes{flags.ttl, grace, flags.wait};
 }
 
 EventsPtr begin_waiting(Session& session) {
@@ -93,20 +86,13 @@ EventsPtr begin_waiting(Session& session) {
 int not_taken(const Error& error, int signal, const std::string& what) {
   if (signal != 0) return exit_of_signal + signal;
   if (error.code != recipes::timed_out) return report(error);
-  std::fprintf(stderr, "conclavectl: %s could not be had in time; nothing is held (definite)\n", what.c_str());
+  std::fprintf(stderr, "conclavectl: timed out waiting for %s; nothing was acquired (definite)\n", what.c_str());
   return exit_condition;
 }
 
 int nothing_to_take(const std::string& what) {
   std::fprintf(stderr, "conclavectl: %s; nothing was done (definite)\n", what.c_str());
   return exit_condition;
-}
-
-Result<std::optional<milliseconds>> parse_wait(const std::optional<std::string>& text) {
-  if (!text) return std::nullopt;
-  const auto wait = parse_duration(*text);
-  if (!wait) return fail(Errc::invalid_argument, "--wait: " + wait.error().context);
-  return *wait;
 }
 
 int wait_for_gate(Session& session, const EventsPtr& events, const std::string& key, const std::string& what,
@@ -118,7 +104,8 @@ int wait_for_gate(Session& session, const EventsPtr& events, const std::string& 
   const auto got = await_result<void>(events, wait, timeout);
   if (got.result) return told(session, got.result, "open");
   if (got.signal != 0) return exit_of_signal + got.signal;
-  return got.result.error().code == recipes::timed_out ? nothing_to_take(what + " is closed") : report(got.result.error());
+  return got.result.error().code == recipes::timed_out ? nothing_to_take(what +
+      " is still closed after the --wait timeout") : report(got.result.error());
 }
 
 int told(const Session& session, const Result<void>& result, const char* done) {
@@ -138,7 +125,7 @@ Ended run_command_under(Session& session, const EventsPtr& events, const Held& h
   auto child = Child::start(with);
   if (!child) return {report(child.error()), false, 0, false};
   const auto certain_for = [&] { return removal.seen() ? milliseconds::zero() : held.certain_for(); };
-  return supervise(*events, *child, Leash{held.name, certain_for, grace});
+  return supervise(*events, *child, HeldLock{held.name, certain_for, grace});
 }
 
 int run_held(Session& session, const EventsPtr& events, const Held& held, const std::vector<std::string>& command,
@@ -195,11 +182,7 @@ long long millis_of(std::chrono::system_clock::time_point time) {
 }
 
 std::string time_text(std::chrono::system_clock::time_point time) {
-  const std::time_t seconds = std::chrono::system_clock::to_time_t(time);
-  std::tm parts{};
-  char text[32] = "";
-  if (gmtime_r(&seconds, &parts) == nullptr || std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &parts) == 0) return "-";
-  return text;
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromChrono(time), absl::UTCTimeZone());
 }
 
 }  // namespace conclave::ctl

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "conclave/command_line/parse.hpp"
 #include "conclave/recipes/hold.hpp"
 #include "events.hpp"
 #include "print.hpp"
@@ -16,6 +17,8 @@
 
 /// What the verbs that hold something have in common: they take it, run a command or wait for a signal, and give it back.
 namespace conclave::ctl {
+
+using command_line::add_duration;
 
 /// Something that is held, whatever recipe it comes from.
 struct Held {
@@ -30,15 +33,15 @@ struct Held {
 /// What all verbs that queue up for something take.
 struct TakeFlags {
   std::string name;
-  std::string ttl = "10s";
+  std::chrono::milliseconds ttl = std::chrono::seconds(10);
   std::string owner, note;
-  std::optional<std::string> wait, grace;
+  std::optional<std::chrono::milliseconds> wait, grace;
   bool try_only = false;
   bool show = false;
   std::vector<std::string> command;
 };
 void add_take_flags(CLI::App& app, TakeFlags& flags, bool with_try);
-/// Their times, read.
+/// Their times, checked and with defaults.
 struct TakeTimes {
   std::chrono::milliseconds ttl{0};
   std::chrono::milliseconds grace{0};
@@ -53,8 +56,6 @@ struct TakeTimes {
 [[nodiscard]] int not_taken(const Error& error, int signal, const std::string& what);
 [[nodiscard]] int nothing_to_take(const std::string& what);
 
-/// What a --wait flag says.
-[[nodiscard]] Result<std::optional<std::chrono::milliseconds>> parse_wait(const std::optional<std::string>& text);
 /// Waits for a gate, `what`, whose record is at `key`: ends with 0 when it is open, with 3 when it was closed all the time.
 [[nodiscard]] int wait_for_gate(Session& session, const EventsPtr& events, const std::string& key, const std::string& what,
                                 std::optional<std::chrono::milliseconds> timeout,

@@ -19,7 +19,7 @@ std::string common_prefix(const std::string& a, const std::string& b) { return {
 /// Up to the last '/'. The last page of "k/00000" to "k/10000" shares only that with the pages before it.
 std::string folder_of(const std::string& prefix) { return prefix.substr(0, prefix.rfind('/') + 1); }
 
-/// Follows the deleting revisions in order and strings full pages together.
+/// Follows the deleting revisions in order and joins consecutive full pages.
 class PageChain {
  public:
   explicit PageChain(Revision wanted) : wanted_(wanted) {}
@@ -72,7 +72,7 @@ Result<void> delete_pages(Session& session, const Keys& keys, bool previous, con
     auto erased = session.client().erase(Keys::range(first, last + '\0'), previous, session.call(guards));
     if (!erased) return fail(erased.error());
     all.header = erased->header;
-    if (erased->deleted == 0) continue;  // somebody else was faster, and the revision is not ours
+    if (erased->deleted == 0) continue;  // another client deleted the page first, so the revision is not ours
     if (done.keys == 0) done = {{erased->header.revision, {}}, 0, first};
     done.revisions.last = erased->header.revision;
     done.prefix = common_prefix(common_prefix(done.prefix, first), last);
@@ -84,13 +84,13 @@ Result<void> delete_pages(Session& session, const Keys& keys, bool previous, con
 }  // namespace
 
 Result<Answer<DeleteResult>> delete_in_pages(Session& session, const Keys& keys, bool previous, const std::vector<Guard>& guards) {
-  std::fprintf(stderr, "conclavectl: more keys than one request may delete: they go in pages, which is not atomic\n");
+  std::fprintf(stderr, "conclavectl: too many keys for one request; deleting them in batches, which is not atomic\n");
   Answer<DeleteResult> all;
   PagedDelete done;
   const auto deleted = delete_pages(session, keys, previous, guards, all, done);
   if (keys.kind == Keys::Kind::prefix) done.prefix = keys.begin;
   if (done.keys > 0)
-    std::fprintf(stderr, "conclavectl: deleted %s keys in %s; to take that back: %s\n", std::to_string(done.keys).c_str(),
+    std::fprintf(stderr, "conclavectl: deleted %s keys in %s; to undo this, run: %s\n", std::to_string(done.keys).c_str(),
                  text_of(done.revisions).c_str(), undo_command(done).c_str());
   if (!deleted) return fail(deleted.error());
   return all;

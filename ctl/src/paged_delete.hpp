@@ -8,11 +8,11 @@
 #include "session.hpp"
 #include "undo_plan.hpp"
 
-/// Deletions of more keys than one request may change. They take many revisions, which `undo` must take back together.
+/// Deletions of more keys than one request may change. They span many revisions, which `undo` must revert together.
 namespace conclave::ctl {
 
-/// Deletes page after page, in key order. Tells on standard error that this is not atomic and, also after a failure, how to undo
-/// it.
+/// Deletes page after page, in key order. Prints on standard error that this is not atomic and, also after a failure, the undo
+/// command.
 [[nodiscard]] Result<Answer<DeleteResult>> delete_in_pages(Session& session, const Keys& keys, bool previous,
                                                            const std::vector<Guard>& guards);
 
@@ -21,7 +21,7 @@ struct PagedDelete {
   std::uint64_t keys = 0;
   std::string prefix;  ///< common to all its keys
 };
-/// The command that takes it back.
+/// The command line that reverts `deletion`.
 [[nodiscard]] std::string undo_command(const PagedDelete& deletion);
 
 /// The deletion under `prefix` of which `revision` seems to be one page. History does not link pages, so this is a guess from their

@@ -1,5 +1,6 @@
 #include "past_events.hpp"
 
+#include <algorithm>
 #include <condition_variable>
 #include <deque>
 #include <mutex>
@@ -11,7 +12,7 @@ namespace {
 /// Hands the notices of a watch from the client's thread to the one that prints them.
 class PastNotices {
  public:
-  /// The client's thread waits while much is not taken yet; the server keeps the rest.
+  /// Blocks the client's thread while the queue is full; the server holds back the remaining events.
   void push(const WatchNotice& notice) {
     std::unique_lock lock(mutex_);
     changed_.wait(lock, [&] { return waiting_.size() < waiting_max || closed_; });
@@ -19,10 +20,10 @@ class PastNotices {
     changed_.notify_all();
   }
 
-  /// Nothing if none comes in that time.
-  std::optional<WatchNotice> pop(std::chrono::milliseconds patience) {
+  /// Returns nullopt on timeout.
+  std::optional<WatchNotice> pop(std::chrono::milliseconds timeout) {
     std::unique_lock lock(mutex_);
-    if (!changed_.wait_for(lock, patience, [&] { return !waiting_.empty(); })) return std::nullopt;
+    if (!changed_.wait_for(lock, timeout, [&] { return !waiting_.empty(); })) return std::nullopt;
     WatchNotice notice = std::move(waiting_.front());
     waiting_.pop_front();
     changed_.notify_all();
@@ -45,9 +46,9 @@ class PastNotices {
 };
 
 Result<PastRead> take_until(PastNotices& notices, Revision to, const OnEvents& on_events) {
-  // A member says nothing while it reads history in which no key is wanted.
-  constexpr std::chrono::minutes patience(5);
-  while (const auto notice = notices.pop(patience)) {
+  // A member sends nothing while it scans history that has no matching key.
+  constexpr std::chrono::minutes idle_max(5);
+  while (const auto notice = notices.pop(idle_max)) {
     if (const auto* events = std::get_if<WatchEvents>(&*notice)) {
       if (events->revision > to || !on_events(*events) || events->revision == to) return PastRead{};
     } else if (const auto* progress = std::get_if<WatchProgress>(&*notice)) {
@@ -57,7 +58,18 @@ Result<PastRead> take_until(PastNotices& notices, Revision to, const OnEvents& o
       return fail(ended->reason);
     }
   }
-  return fail(Errc::timeout, "no member has sent history for five minutes");
+  return fail(Errc::timeout, "no response from the cluster for five minutes while reading the history");
+}
+
+Result<std::vector<RevisionTime>> all_revision_times(Client& member) {
+  std::vector<RevisionTime> times;
+  for (Revision from;; from = times.back().revision) {
+    const auto page = response_as<RevisionTimePage>(member.submit(AdminRequest{AdminRequest::RevisionTimes{from}}).get());
+    if (!page) return fail(page.error());
+    for (const RevisionTime& row : page->rows)
+      if (times.empty() || row.revision > times.back().revision) times.push_back(row);
+    if (!page->more || times.empty() || times.back().revision <= from) return times;
+  }
 }
 
 }  // namespace
@@ -69,13 +81,13 @@ Result<PastRead> read_past(Session& session, const std::string& prefix, Revision
 Result<PastRead> read_past(Session& session, WatchOptions wanted, Revision to, const OnEvents& on_events) {
   if (wanted.from > to) return PastRead{};
   PastNotices notices;
-  // Its thread waits for `on_events`, which must therefore not wait for an answer from the same client.
+  // The watch's thread blocks until `on_events` returns, so the watch needs a client that `on_events` does not use.
   auto client = session.another_client();
   if (!client) return fail(client.error());
   wanted.progress_when_caught_up = true;
   const Watch watch = client->watch(wanted, [&](const WatchNotice& notice) { notices.push(notice); });
   auto read = take_until(notices, to, on_events);
-  notices.close();  // before the watch goes, whose thread may wait
+  notices.close();  // unblocks the watch's thread before the watch is destroyed
   return read;
 }
 
@@ -83,6 +95,52 @@ Result<Header> header_now(Session& session, const std::string& prefix) {
   const auto now = session.client().range({.keys = Keys::prefix(prefix), .limit = 1, .keys_only = true}, {}, session.call());
   if (!now) return fail(now.error());
   return now->header;
+}
+
+Result<RevisionTimeIndex> RevisionTimeIndex::read(const Session& session) {
+  std::vector<RevisionTime> longest;
+  Error last{Errc::unsupported, "cannot look up revisions by time: no member has recorded revision times yet"};
+  for (const std::string& endpoint : session.endpoints()) {
+    auto link = session.client_of(endpoint, true);
+    if (!link) return fail(link.error());
+    auto notes = all_revision_times(*link);
+    if (!notes)
+      last = {notes.error().code, endpoint + ": " + notes.error().context};
+    else if (!notes->empty() && (longest.empty() || notes->front().time < longest.front().time))
+      longest = std::move(*notes);
+  }
+  if (longest.empty()) return fail(last);
+  return RevisionTimeIndex(std::move(longest));
+}
+
+/// A clock that was set back leaves samples whose times do not ascend, so this searches from the newest one.
+Result<Revision> RevisionTimeIndex::revision_at(TimeOfDay time) const {
+  const auto newest = std::find_if(notes_.rbegin(), notes_.rend(), [&](const RevisionTime& note) { return note.time <= time; });
+  if (newest != notes_.rend()) return newest->revision;
+  return fail(Errc::invalid_argument, "no revision is recorded for " + backup::text_of_time(time) +
+                                          "; the earliest recorded time is " + backup::text_of_time(notes_.front().time));
+}
+
+TimeOfDay RevisionTimeIndex::time_of(Revision revision) const {
+  const auto after = std::ranges::lower_bound(notes_, revision, {}, &RevisionTime::revision);
+  return after == notes_.end() ? notes_.back().time : after->time;
+}
+
+Result<TimeOfDay> parse_moment(const std::string& text) {
+  // A bare number is seconds, as in every other option of conclavectl. "12:30" is a time of day to most people, not an age.
+  if (const auto ago = parse_duration(text); ago && text.find(':') == std::string::npos) return backup::time_now() - *ago;
+  return backup::parse_time(text);
+}
+
+Result<Revision> revision_at(const Session& session, const std::string& text) {
+  const auto time = parse_moment(text);
+  if (!time) return fail(time.error());
+  const auto notes = RevisionTimeIndex::read(session);
+  if (!notes) return fail(notes.error());
+  const auto revision = notes->revision_at(*time);
+  if (revision && revision->is_zero())
+    return fail(Errc::invalid_argument, "the store had no revision yet at " + backup::text_of_time(*time));
+  return revision;
 }
 
 }  // namespace conclave::ctl

@@ -2,7 +2,7 @@
 
 namespace conclave::ctl {
 
-/// conclavectl: carries out what its words ask for and gives the exit code.
+/// Runs conclavectl and returns its exit code.
 [[nodiscard]] int run_program(int argc, char** argv);
 
 }  // namespace conclave::ctl

@@ -11,7 +11,7 @@ int change_rules(Session& session, AccessChange change, const std::string& done)
   return exit_ok;
 }
 
-std::string spoken(const Keys& keys) {
+std::string keys_text(const Keys& keys) {
   switch (keys.kind) {
     case Keys::Kind::single: return keys.begin;
     case Keys::Kind::prefix: return keys.begin.empty() ? "all keys" : keys.begin + "...";
@@ -39,15 +39,9 @@ Json to_json(const AccessRole& role) {
 
 std::vector<std::vector<std::string>> grant_rows(const AccessRole& role) {
   std::vector<std::vector<std::string>> rows;
-  for (const auto& [keys, permission] : role.grants) rows.push_back({role.name, std::string(name_of(permission)), spoken(keys)});
-  if (role.name == "root") rows.push_back({role.name, "everything", spoken(Keys::all())});
+  for (const auto& [keys, permission] : role.grants) rows.push_back({role.name, std::string(name_of(permission)), keys_text(keys)});
+  if (role.name == "root") rows.push_back({role.name, "everything", keys_text(Keys::all())});
   return rows;
-}
-
-std::string joined(const std::vector<std::string>& names) {
-  std::string text;
-  for (const std::string& name : names) text += (text.empty() ? "" : ",") + name;
-  return text;
 }
 
 }  // namespace conclave::ctl

@@ -6,27 +6,26 @@
 #include "commands.hpp"
 #include "print.hpp"
 
-/// What the verbs about access control share.
+/// Code shared by the verbs auth, user, role and quota.
 namespace conclave::ctl {
 
-/// Carries it out and says what was done.
+/// Applies `change`, prints `done` on success, and returns the exit code.
 [[nodiscard]] int change_rules(Session& session, AccessChange change, const std::string& done);
-/// The rules, as far as the user may see them; on an error ends with its exit code in `use`'s place.
+/// Calls `use` with the access rules that the user may see. Returns its exit code, or that of the failed request.
 template <class Use>
 int with_rules(Session& session, Use use) {
   const auto rules = session.client().access_list(session.call());
   return rules ? use(*rules) : report(rules.error());
 }
 
-/// "team/ and all below it", for people.
-[[nodiscard]] std::string spoken(const Keys& keys);
+/// The KEYS column of a grant, such as "team/...".
+[[nodiscard]] std::string keys_text(const Keys& keys);
 [[nodiscard]] std::string_view name_of(Permission permission);
 [[nodiscard]] Json to_json(const AccessRole& role);
-/// A line for each grant of the role.
+/// One table row for each grant of the role.
 [[nodiscard]] std::vector<std::vector<std::string>> grant_rows(const AccessRole& role);
-[[nodiscard]] std::string joined(const std::vector<std::string>& names);
 
-/// A verb with these words and flags: `run` gets them when the command line was read.
+/// Adds a verb that, when selected, sets `run` to call `work` with `flags`.
 template <class Flags>
 CLI::App* add_rules_verb(CLI::App& app, Run& run, const char* name, const char* text, const std::shared_ptr<Flags>& flags,
                          int (*work)(Session&, const Flags&)) {

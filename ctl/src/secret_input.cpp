@@ -41,15 +41,17 @@ class HiddenTyping {
 
 Result<std::string> ask_secret(const std::string& what, bool twice) {
   const HiddenTyping hidden;  // without a terminal OpenSSL would read standard input, which belongs to the verb
-  if (!hidden.works()) return fail(Errc::invalid_argument, what + ": there is no terminal to ask at; --password-file names a file");
+  if (!hidden.works()) return fail(Errc::invalid_argument, what + ": cannot prompt without a terminal; use --password-file");
   std::array<char, secret_bytes_max> typed{};
   const int outcome =
       UI_UTIL_read_pw_string(typed.data(), static_cast<int>(typed.size()) - 1, (what + ": ").c_str(), twice ? 1 : 0);
   std::string secret(typed.data());
   OPENSSL_cleanse(typed.data(), typed.size());
   if (outcome == interrupted) return fail(Errc::cancelled, what + ": interrupted");
-  if (outcome != 0) return fail(Errc::invalid_argument, what + (twice ? ": not typed twice alike" : ": not typed"));
-  if (secret.empty()) return fail(Errc::invalid_argument, what + ": nothing was typed");
+  if (outcome != 0)
+    return fail(Errc::invalid_argument,
+                what + (twice ? ": the two passwords do not match" : ": cannot read the password from the terminal"));
+  if (secret.empty()) return fail(Errc::invalid_argument, what + ": the password must not be empty");
   return secret;
 }
 

@@ -7,7 +7,7 @@
 
 #include "conclave/base/duration_text.hpp"
 #include "conclave/client.hpp"
-#include "conclave/credentials.hpp"
+#include "conclave/program/connection.hpp"
 
 /// What all commands of conclavectl share: the global flags, the client, and the exit codes.
 namespace conclave::ctl {
@@ -19,35 +19,23 @@ inline constexpr int exit_condition = 3;  ///< a condition (--if-..., a guard) d
 
 enum class Format { simple, json };
 
-struct GlobalFlags {
-  std::string endpoints = "127.0.0.1:7400";  ///< comma-separated
-  std::string ca_file, cert_file, key_file, server_name;
-  std::string user, password_file;
-  std::string timeout = "5s";
+struct GlobalFlags : program::ConnectionFlags {
   Format format = Format::simple;
 };
-
-/// What is wrong with them, if anything is; invalid_argument.
-[[nodiscard]] Result<void> check(const GlobalFlags& flags);
-
-/// Comma-separated, empty parts left out.
-[[nodiscard]] std::vector<std::string> split_commas(const std::string& text);
 
 /// One run of the program: flags, and a client that is made when it is first needed.
 class Session {
  public:
-  explicit Session(GlobalFlags flags) : flags_(std::move(flags)) {}
+  /// `options` are those that program::client_options() makes of `flags`.
+  Session(GlobalFlags flags, ClientOptions options) : flags_(std::move(flags)), options_(std::move(options)) {}
 
   [[nodiscard]] const GlobalFlags& flags() const { return flags_; }
   [[nodiscard]] bool json() const { return flags_.format == Format::json; }
-  [[nodiscard]] std::chrono::milliseconds timeout() const;
+  [[nodiscard]] std::chrono::milliseconds timeout() const { return flags_.timeout; }
   /// For the first question of a command that waits for something: whether any member answers is to be known soon, and not after
   /// all of `wait` has passed. At least a second, which a connection may take.
   [[nodiscard]] std::chrono::milliseconds timeout_of_first(std::optional<std::chrono::milliseconds> wait) const;
-  [[nodiscard]] std::optional<TlsOptions> tls() const;
-  /// Who asks. Without a file or a certificate the password is asked for at the terminal, once. Ends the program if that comes to nothing.
-  [[nodiscard]] Credentials credentials() const;
-  [[nodiscard]] std::vector<std::string> endpoints() const { return split_commas(flags_.endpoints); }
+  [[nodiscard]] const std::vector<std::string>& endpoints() const { return options_.endpoints; }
 
   /// The client for all endpoints. On wrong options prints the error and ends the program.
   [[nodiscard]] Client& client();
@@ -61,9 +49,11 @@ class Session {
   [[nodiscard]] CallOptions call(std::vector<Guard> guards = {}) const { return {timeout(), std::move(guards)}; }
 
  private:
+  /// Prompts for the user's password, once, unless a file or certificate is given. Ends the program if the prompt fails.
   [[nodiscard]] ClientOptions options() const;
 
   GlobalFlags flags_;
+  ClientOptions options_;
   mutable std::optional<std::string> password_;  ///< as it was typed, so that nobody is asked twice
   bool goes_on_ = false;
   std::optional<Client> client_;

@@ -10,23 +10,23 @@
 
 namespace conclave::ctl {
 
-/// What a command runs under, and until when it may.
-struct Leash {
+/// The lock, slot or claim that a command runs under, which limits how long the command may run.
+struct HeldLock {
   std::string name;
-  /// For how long that is certainly held; zero once it is lost. Events are woken when it falls to zero.
+  /// The time for which the lock is certainly held; zero once it is lost. Events must be woken when it drops to zero.
   std::function<std::chrono::milliseconds()> certain_for;
   std::chrono::milliseconds grace{0};  ///< between SIGTERM and SIGKILL
 };
 struct Ended {
   int code = 0;
-  bool lost = false;      ///< it was ended because what it ran under was lost or about to be
-  int asked = 0;          ///< the signal that asked to end meanwhile, if one did
+  bool lost = false;      ///< the command was terminated because the lock was lost or about to be
+  int asked = 0;          ///< the termination signal that this process received meanwhile, or zero
   bool could_run = true;  ///< Child::could_run
 };
-/// Waits until the command has ended and passes signals on. With a leash it waits for all that the command started, too; when
-/// nothing is heard from the servers these get SIGTERM a grace before the deadline and SIGKILL at the deadline, before another can
-/// hold what they ran under. When that is lost all at once, SIGTERM at once and SIGKILL after the grace. Who stops one of the two,
-/// this program or the command, stops both; if what it ran under is lost when they go on, the command is killed.
-[[nodiscard]] Ended supervise(const Events& events, Child& child, const std::optional<Leash>& leash);
+/// Waits for the command to exit and forwards signals to it. With a `lock` it also waits for the command's descendants. If the
+/// lease cannot be renewed, they all get SIGTERM a grace period before its deadline and SIGKILL at the deadline, before another
+/// client can acquire the lock. If the lock is lost without warning, they get SIGTERM at once and SIGKILL after the grace period.
+/// Stopping either this process or the command stops both; if the lock is lost by the time they continue, the command is killed.
+[[nodiscard]] Ended supervise(const Events& events, Child& child, const std::optional<HeldLock>& lock);
 
 }  // namespace conclave::ctl

@@ -1,19 +1,16 @@
 #include "txn_input.hpp"
 
+#include <absl/strings/ascii.h>
+
 #include <charconv>
 #include <map>
+
+#include "conclave/base/hex.hpp"
 
 namespace conclave::ctl {
 namespace {
 
 Unexpected bad(const std::string& text) { return fail(Errc::invalid_argument, text); }
-
-int hex_digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
 
 /// A quoted part that starts at `at`, which is left behind its end.
 Result<std::string> read_quoted(const std::string& line, std::size_t& at) {
@@ -31,14 +28,14 @@ Result<std::string> read_quoted(const std::string& line, std::size_t& at) {
         c = '\n';
       else if (c == 't')
         c = '\t';
-      else if (c == 'x' && at + 2 < line.size() && hex_digit(line[at + 1]) >= 0 && hex_digit(line[at + 2]) >= 0) {
-        c = static_cast<char>(hex_digit(line[at + 1]) * 16 + hex_digit(line[at + 2]));
+      else if (c == 'x' && at + 2 < line.size() && from_hex(absl::AsciiStrToLower(line.substr(at + 1, 2)))) {
+        c = from_hex(absl::AsciiStrToLower(line.substr(at + 1, 2)))->front();
         at += 2;
       }
     }
     text.push_back(c);
   }
-  return bad("a quote is not closed in: " + line);
+  return bad("missing closing quote in: " + line);
 }
 
 bool is_blank(char c) { return c == ' ' || c == '\t' || c == '\r'; }
@@ -64,7 +61,7 @@ Result<Op> finish(Op op, const std::map<std::string, std::string>& left) {
 }
 
 Result<Op> parse_put(std::vector<std::string> words, std::map<std::string, std::string> flags) {
-  if (words.size() != 3) return bad("put takes a key and a value");
+  if (words.size() != 3) return bad("expected: put KEY VALUE");
   PutOp op;
   op.key = words[1];
   op.value = words[2];
@@ -82,7 +79,7 @@ Result<Op> parse_put(std::vector<std::string> words, std::map<std::string, std::
 }
 
 Result<Keys> parse_keys(const std::vector<std::string>& words, std::map<std::string, std::string>& flags) {
-  if (words.size() < 2 || words.size() > 3) return bad(words[0] + " takes a key and perhaps the end of a range");
+  if (words.size() < 2 || words.size() > 3) return bad(words[0] + " expects KEY or KEY END");
   const bool prefix = take(flags, "prefix");
   const bool from_key = take(flags, "from-key");
   return select_keys(words[1], words.size() == 3 ? words[2] : std::string(), prefix, from_key);
@@ -136,21 +133,22 @@ Result<Compare> parse_compare(const std::string& line) {
                                                                      {"<", Compare::Relation::less},
                                                                      {">", Compare::Relation::greater}};
   const std::size_t open = line.find('(');
-  if (open == std::string::npos) return bad("a compare looks like mod(\"k\") = \"3\", not: " + line);
+  if (open == std::string::npos) return bad("expected a comparison such as mod(\"k\") = \"3\", got: " + line);
   const std::size_t first = line.find_first_not_of(" \t");
   const auto target = targets.find(line.substr(first, open - first));
   if (target == targets.end())
-    return bad("'" + line.substr(first, open - first) + "' is none of version, create, mod, value, lease, exists");
+    return bad("'" + line.substr(first, open - first) +
+               "' is not a comparison target; use version, create, mod, value, lease or exists");
   std::size_t at = open + 1;
-  if (at >= line.size() || (line[at] != '"' && line[at] != '\'')) return bad("the key of a compare stands in quotes: " + line);
+  if (at >= line.size() || (line[at] != '"' && line[at] != '\'')) return bad("the key of a comparison must be quoted: " + line);
   auto key = read_quoted(line, at);
   if (!key) return fail(key.error());
   if (at >= line.size() || line[at] != ')') return bad("')' is missing in: " + line);
   const auto rest = split_words(line.substr(at + 1));
   if (!rest) return fail(rest.error());
-  if (rest->size() != 2) return bad("a compare looks like mod(\"k\") = \"3\", not: " + line);
+  if (rest->size() != 2) return bad("expected a comparison such as mod(\"k\") = \"3\", got: " + line);
   const auto relation = relations.find(rest->front());
-  if (relation == relations.end()) return bad("'" + rest->front() + "' is none of =, !=, <, >");
+  if (relation == relations.end()) return bad("'" + rest->front() + "' is not a comparison operator; use =, !=, < or >");
   Compare compare{Keys::one(std::move(*key)), target->second, relation->second, 0, {}};
   if (target->second == Compare::Target::value) {
     compare.value = rest->back();
@@ -166,10 +164,10 @@ Result<Op> parse_op(const std::string& line) {
   auto words = split_words(line);
   if (!words) return fail(words.error());
   auto flags = take_flags(*words);
-  if (words->empty()) return bad("an operation is missing in: " + line);
+  if (words->empty()) return bad("expected put, get or del in: " + line);
   const std::string verb = words->front();
   if (verb == "put") return parse_put(std::move(*words), std::move(flags));
-  if (verb != "get" && verb != "del") return bad("'" + verb + "' is none of put, get, del");
+  if (verb != "get" && verb != "del") return bad("'" + verb + "' is not an operation; use put, get or del");
   auto keys = parse_keys(*words, flags);
   if (!keys) return fail(keys.error());
   if (verb == "del") {

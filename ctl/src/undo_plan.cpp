@@ -9,7 +9,7 @@
 namespace conclave::ctl {
 namespace {
 
-/// For each key: its version before the first of the revisions, guarded by what the last of them left.
+/// For each key: its version before the first of the revisions, guarded by the version that the last of them left.
 using UndoTargets = std::map<std::string, rollback::Change>;
 
 Result<UndoTargets> read_undo_targets(Session& session, const RevisionRange& range, const std::string& prefix, UndoPlan& plan) {
@@ -17,8 +17,8 @@ Result<UndoTargets> read_undo_targets(Session& session, const RevisionRange& ran
   bool lacks_previous = false;
   const auto read = read_past(session, prefix, range.first, range.last, [&](const WatchEvents& found) {
     for (const Event& event : found.events) {
-      const auto [place, is_first] = targets.try_emplace(event.kv.key);
-      rollback::Change& change = place->second;
+      const auto [entry, is_first] = targets.try_emplace(event.kv.key);
+      rollback::Change& change = entry->second;
       if (is_first && event.previous) {
         change.value = event.previous->value;
         change.lease = event.previous->lease;
@@ -31,8 +31,11 @@ Result<UndoTargets> read_undo_targets(Session& session, const RevisionRange& ran
   });
   if (!read) return fail(read.error());
   const std::string advice = "; conclave-restore --prefix restores keys from a backup";
-  if (read->oldest) return fail(Errc::compacted, "history begins at revision " + to_string(*read->oldest) + advice);
-  if (lacks_previous) return fail(Errc::compacted, "history lacks the values before revision " + to_string(range.first) + advice);
+  if (read->oldest)
+    return fail(Errc::compacted, "cannot undo: the history begins at revision " + to_string(*read->oldest) + advice);
+  if (lacks_previous)
+    return fail(Errc::compacted,
+                "cannot undo: the history no longer has the values before revision " + to_string(range.first) + advice);
   return targets;
 }
 
@@ -71,10 +74,11 @@ Result<void> set_aside_ended_leases(Session& session, UndoPlan& plan) {
       possible.push_back(std::move(change));
       continue;
     }
-    // A member does not tell an ended lease from one that the user may not see.
-    const char* const or_foreign = session.flags().user.empty() ? "" : " or belongs to another user";
+    // A member reports an ended lease and one that the user may not see with the same error.
+    const char* const or_foreign = session.flags().user.empty() ? "" : ", or belongs to another user";
     (change.expected.is_zero() ? plan.expired : plan.conflicts)
-        .push_back("'" + change.key + "' was attached to lease " + to_string(change.lease) + ", which has ended" + or_foreign);
+        .push_back("'" + change.key + "' was attached to lease " + to_string(change.lease) + ", which has expired or was revoked" +
+                   or_foreign);
   }
   plan.changes = std::move(possible);
   return {};
@@ -87,7 +91,7 @@ Result<RevisionRange> parse_revision_range(const std::string& text) {
   const auto first = command_line::parse_number(text.substr(0, dots));
   const auto last = dots == std::string::npos ? first : command_line::parse_number(text.substr(dots + 2));
   if (!first || !last) return fail(Errc::invalid_argument, "'" + text + "' is neither a revision nor a range such as 812..911");
-  if (*first == 0) return fail(Errc::invalid_argument, "there is no revision 0");
+  if (*first == 0) return fail(Errc::invalid_argument, "there is no revision 0; revisions start at 1");
   if (*first > *last) return fail(Errc::invalid_argument, "the range " + text + " ends before it begins");
   return RevisionRange{Revision(*first), Revision(*last)};
 }

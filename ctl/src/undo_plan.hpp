@@ -6,7 +6,7 @@
 #include "conclave/backup/rollback.hpp"
 #include "session.hpp"
 
-/// Works out from history what `undo` has to write.
+/// Computes the writes of `undo` from the key history.
 namespace conclave::ctl {
 
 /// Both ends are included.
@@ -21,15 +21,15 @@ struct RevisionRange {
 /// Each key that the revisions changed is in exactly one of the lists, or counted in `undone`.
 struct UndoPlan {
   std::vector<rollback::Change> changes;  ///< in key order
-  std::size_t undone = 0;                 ///< keys that already are as they were before
-  std::vector<std::string> conflicts;     ///< why a key cannot be put back, one line for each
+  std::size_t undone = 0;                 ///< keys that already have their earlier values
+  std::vector<std::string> conflicts;     ///< why a key cannot be reverted, one line for each
   std::vector<std::string> expired;       ///< likewise, for deleted keys whose lease has ended: they would be gone anyway
   bool deletes_only = true;               ///< the revisions did nothing but delete keys on request
 
   [[nodiscard]] std::size_t keys() const { return changes.size() + undone + conflicts.size() + expired.size(); }
 };
 
-/// Compares the keys under `prefix` that `range` changed with what they are now. The revisions exist. Errors: compacted, and the
+/// Compares the keys under `prefix` that `range` changed with their current values. The revisions exist. Errors: compacted, and the
 /// client's.
 [[nodiscard]] Result<UndoPlan> plan_undo(Session& session, const RevisionRange& range, const std::string& prefix);
 

@@ -123,7 +123,7 @@ class Commands(Bench):
             self.ctl("queue", "push", "typo", body)
         ran = self.ctl("queue", "pop", "typo", "--repeat", "--", "no-such-command")
         self.assertEqual(ran.returncode, 127)
-        self.assertIn(b"there is no such command", ran.stderr)
+        self.assertIn(b"command not found", ran.stderr)
         self.assertEqual(len(self.ctl("queue", "list", "typo").stdout.splitlines()), 4)
 
     def test_an_interrupted_worker_ends_though_its_command_ended_well(self):

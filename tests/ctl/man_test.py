@@ -35,7 +35,7 @@ def main(ctl, page):
     flags = set().union(flags_of(help_of(ctl, ())), *map(flags_of, verbs.values()))
     offences = [f"not in the page: {verb}" for verb in sorted(verbs) if verb not in told]
     offences += [f"not in the page: {flag}" for flag in sorted(flags) if not re.search(re.escape(flag) + r"(?![a-z-])", text)]
-    offences += [f"not in conclavectl: {flag}" for flag in sorted(set(re.findall(r"(?<![\w-])--[a-z-]+", text)) - flags - {"--join"})]
+    offences += [f"not in conclavectl: {flag}" for flag in sorted(set(re.findall(r"(?<![\w-])--[a-z-]+", text)) - flags - {"--join", "--discovery"})]
     print("\n".join(offences) or f"{len(verbs)} verbs, {len(flags)} flags")
     return 1 if offences else 0
 

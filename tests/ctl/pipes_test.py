@@ -86,12 +86,23 @@ class Pipes(Bench):
             self.assertEqual(self.ctl("get", "ready", "--exists", *flags).returncode, 0)
 
     def test_mistakes_are_named(self):
-        for words, text in ((["--endpoints", "http://127.0.0.1:7400", "get", "a"], "write '127.0.0.1:7400' instead"), (["lease", "revoke", ""], "invalid value ''"),
+        for words, text in ((["--endpoints", f"ftp://{self.member.endpoint}", "get", "a"], "expected HOST:PORT"), (["lease", "revoke", ""], "invalid value ''"),
                             (["lock", "x", "ls", "-l"], "put -- before that command"), (["put", "a", "b", "--lease", "-1"], "invalid value '-1': expected a non-negative"),
                             (["gte", "a"], "unknown command 'gte'")):
             ran = self.ctl(*words)
             self.assertEqual(ran.returncode, 2)
             self.assertIn(text, ran.stderr.decode())
+
+    def test_shared_variables_apply_unless_its_own_or_a_flag_override_them(self):
+        def code(*flags, **variables):
+            return self.ctl(*flags, "get", "ready", "--exists", env={**self.environment, "CONCLAVECTL_ENDPOINTS": "", **variables}).returncode
+
+        good, bad = self.member.endpoint, "no port"
+        self.assertEqual(code(CONCLAVE_ENDPOINTS=bad), 2)
+        self.assertEqual(code(CONCLAVE_ENDPOINTS=good), 0)
+        self.assertEqual(code(CONCLAVE_ENDPOINTS=bad, CONCLAVECTL_ENDPOINTS=good), 0)
+        self.assertEqual(code(CONCLAVE_ENDPOINTS=good, CONCLAVECTL_ENDPOINTS=bad), 2)
+        self.assertEqual(code("--endpoints", f"http://{good}", CONCLAVECTL_ENDPOINTS=bad), 0)
 
     def test_days_are_durations(self):
         self.assertEqual(self.ctl("lease", "grant", "1d").stdout.split()[-1], b"TTL(86400s)")

@@ -26,7 +26,7 @@ class Reach(Bench):
         def lines(number):
             return self.text(f"heard.{number}").splitlines()
 
-        refused = f"conclavectl: no member can be reached, trying on: cannot connect to 127.0.0.1:{port}: Connection refused"
+        refused = f"conclavectl: no member is reachable, retrying: cannot connect to 127.0.0.1:{port}: Connection refused"
         for number, words in enumerate(ENDLESS):
             with self.subTest(words):
                 wait_for("a word about it", lambda number=number: lines(number))
@@ -35,7 +35,7 @@ class Reach(Bench):
         for number, words in enumerate(ENDLESS):
             with self.subTest(words):
                 wait_for("a word about its end", lambda number=number: len(lines(number)) > 1)
-                self.assertEqual(lines(number)[:2], [refused, "conclavectl: a member can be reached again"])
+                self.assertEqual(lines(number)[:2], [refused, "conclavectl: reconnected to the cluster"])
 
     def test_who_would_wait_a_second_does_not_wait_longer_for_a_member(self):
         port, = free_ports(1)

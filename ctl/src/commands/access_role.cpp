@@ -16,18 +16,19 @@ struct RoleFlags {
 using RoleFlagsPtr = std::shared_ptr<RoleFlags>;
 
 int run_role_add(Session& session, const RoleFlags& flags) {
-  return change_rules(session, {AccessChange::RoleAdd{flags.role}}, "role " + flags.role + " added; it grants nothing yet");
+  return change_rules(session, {AccessChange::RoleAdd{flags.role}},
+                      "role " + flags.role + " added; give it permissions with 'conclavectl role grant'");
 }
 int run_role_remove(Session& session, const RoleFlags& flags) {
   return change_rules(session, {AccessChange::RoleRemove{flags.role}}, "role " + flags.role + " removed");
 }
 int run_role_grant(Session& session, const RoleFlags& flags) {
   return change_rules(session, {AccessChange::RoleGrant{flags.role, {flags.keys(), flags.permission}}},
-                      "role " + flags.role + " may " + std::string(name_of(flags.permission)) + ": " + spoken(flags.keys()));
+                      "role " + flags.role + " may " + std::string(name_of(flags.permission)) + ": " + keys_text(flags.keys()));
 }
 int run_role_revoke(Session& session, const RoleFlags& flags) {
   return change_rules(session, {AccessChange::RoleRevoke{flags.role, flags.keys()}},
-                      "role " + flags.role + " has no grant any more on: " + spoken(flags.keys()));
+                      "role " + flags.role + " no longer has a permission on: " + keys_text(flags.keys()));
 }
 
 int run_role_show(Session& session, const RoleFlags& flags) {
@@ -59,35 +60,35 @@ int run_role_list(Session& session, const RoleFlags&) {
 }
 
 void add_granted_keys(CLI::App& verb, RoleFlags& flags) {
-  verb.add_option("KEY", flags.key, "as the store has it, a user's home included")->required();
-  verb.add_option("END", flags.range_end, "the keys from KEY on to before this one");
-  verb.add_flag("--prefix", flags.prefix, "all keys that begin with KEY");
-  verb.add_flag("--from-key", flags.from_key, "KEY and all after it");
+  verb.add_option("KEY", flags.key, "Key or start of the range, including the user's namespace prefix if there is one")->required();
+  verb.add_option("END", flags.range_end, "End of the key range (exclusive)");
+  verb.add_flag("--prefix", flags.prefix, "Select all keys that start with KEY");
+  verb.add_flag("--from-key", flags.from_key, "Select all keys greater than or equal to KEY");
 }
 
 }  // namespace
 
 void add_role(CLI::App& app, Run& run) {
-  CLI::App* role = app.add_subcommand("role", "What users may do together");
+  CLI::App* role = app.add_subcommand("role", "Manage roles and their permissions");
   role->require_subcommand(1);
   const auto flags = std::make_shared<RoleFlags>();
   const auto named = [&](const char* verb, const char* text, int (*work)(Session&, const RoleFlags&)) {
     CLI::App* added = add_rules_verb(*role, run, verb, text, flags, work);
-    added->add_option("ROLE", flags->role, "its name")->required();
+    added->add_option("ROLE", flags->role, "Role name")->required();
     return added;
   };
-  named("add", "Make a role, which grants nothing yet", run_role_add);
-  named("remove", "Remove it; users lose what it granted", run_role_remove);
-  CLI::App* grant = named("grant", "Let it read or write keys", run_role_grant);
+  named("add", "Add a role without permissions", run_role_add);
+  named("remove", "Remove a role; its users lose its permissions", run_role_remove);
+  CLI::App* grant = named("grant", "Grant a role permission to read or write keys", run_role_grant);
   const std::map<std::string, Permission> permissions = {
       {"read", Permission::read}, {"write", Permission::write}, {"readwrite", Permission::read_write}};
-  grant->add_option("PERMISSION", flags->permission, "read, write or readwrite")
+  grant->add_option("PERMISSION", flags->permission, "Permission to grant: read, write or readwrite")
       ->required()
       ->transform(CLI::CheckedTransformer(permissions));
   add_granted_keys(*grant, *flags);
-  add_granted_keys(*named("revoke", "Take a grant away; the keys as they were granted", run_role_revoke), *flags);
-  named("show", "Show what it grants", run_role_show);
-  add_rules_verb(*role, run, "list", "List the roles and what they grant", flags, run_role_list);
+  add_granted_keys(*named("revoke", "Revoke a permission; name the keys exactly as they were granted", run_role_revoke), *flags);
+  named("show", "Show the permissions of a role", run_role_show);
+  add_rules_verb(*role, run, "list", "List all roles and their permissions", flags, run_role_list);
 }
 
 }  // namespace conclave::ctl

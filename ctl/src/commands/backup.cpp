@@ -19,7 +19,7 @@ Result<Status> status_at(Session& session, const std::string& endpoint) {
   return Status(*status);
 }
 
-/// Only the leader knows the backup, and it need not be among the endpoints.
+/// Only the leader reports the backup status, and the leader need not be among the endpoints.
 Result<Status> status_of_leader(Session& session) {
   const auto any = session.client().status(session.call());
   if (!any) return fail(any.error());
@@ -33,7 +33,7 @@ Result<Status> status_of_leader(Session& session) {
   if (leader != members->members.end() && !leader->client_address.empty()) {
     if (auto status = status_at(session, leader->client_address); !status || status->role == "leader") return status;
   }
-  return fail(Errc::no_leader, "no member leads at the moment, so none keeps the backup; see `conclavectl status`");
+  return fail(Errc::no_leader, "cannot get the backup status: the cluster has no leader; see `conclavectl status`");
 }
 
 std::string backup_time(std::int64_t millis) { return backup::text_of_time(backup::TimeOfDay(milliseconds(millis))); }
@@ -44,12 +44,13 @@ std::string backup_problem(const Status& leader) {
   const bool alarm = std::ranges::count(leader.alarms, "backup-behind") != 0;
   if (!leader.backup) {
     return "the leader " + leader.name +
-           " reports no backup: backup-to is not set, its program is older, or access control is on and the user is not root";
+           " reports no backup: backup-to is not set, the leader runs an older version, or the user lacks the root role";
   }
   if (leader.backup->failing) return leader.backup->error;
   if (alarm)
     return "writes of the last " + duration_text(std::chrono::floor<seconds>(leader.backup_behind)) + " are not in the backup";
-  if (leader.backup->first_millis == 0) return "the leader is still writing a copy of the state, or checking the place";
+  if (leader.backup->first_millis == 0)
+    return "the leader is still writing a snapshot or checking the backup location; retry later";
   return {};
 }
 
@@ -107,7 +108,10 @@ int run_backup_status(Session& session) {
 void add_backup(CLI::App& app, Run& run) {
   CLI::App* backup = app.add_subcommand("backup", "Inspect the continuous backup");
   backup->require_subcommand(1);
-  backup->add_subcommand("status", "Show place, restorable span, lag, size and last error; exits with 3 if the backup is unhealthy")
+  backup
+      ->add_subcommand("status",
+                       "Show the backup's location, restorable period, lag, size and last error; exit with code 3 if it is "
+                       "unhealthy")
       ->callback([&run] { run = run_backup_status; });
 }
 

@@ -16,15 +16,13 @@ using recipes::Wait;
 
 struct BarrierFlags {
   std::string name;
-  std::optional<std::string> wait;
+  std::optional<std::chrono::milliseconds> wait;
 };
 
 int run_wait(Session& session, const BarrierFlags& flags) {
-  const auto timeout = parse_wait(flags.wait);
-  if (!timeout) return report(timeout.error());
   const auto events = begin_waiting(session);
   Barrier barrier(session.client(), flags.name);
-  return wait_for_gate(session, events, "/conclave/barrier/" + flags.name, "the barrier '" + flags.name + "'", *timeout,
+  return wait_for_gate(session, events, "/conclave/barrier/" + flags.name, "the barrier '" + flags.name + "'", flags.wait,
                        [&](auto done, Wait wait) { barrier.wait(std::move(done), wait); });
 }
 
@@ -50,7 +48,7 @@ Held barrier_held(const DoubleFlags& flags, const EventsPtr& events, DoubleBarri
 int run_double(Session& session, const DoubleFlags& flags) {
   const auto times = times_of(flags.take);
   if (!times) return report(times.error());
-  if (flags.parties == 0) return usage_error("nobody takes part: PARTIES is 0");
+  if (flags.parties == 0) return usage_error("PARTIES must be at least 1");
   const auto events = begin_waiting(session);
   // Waiting has no end of its own: that no member answers is to be told at once.
   const std::string key = "/conclave/double-barrier/" + flags.take.name;
@@ -59,7 +57,7 @@ int run_double(Session& session, const DoubleFlags& flags) {
   DoubleBarrier barrier(session.client(), flags.take.name, flags.parties, {times->ttl, flags.take.owner});
   auto got = await_result<Hold>(
       events, [&](auto done, Wait wait) { barrier.enter(std::move(done), wait); }, times->wait);
-  if (!got.result) return not_taken(got.result.error(), got.signal, "the others at '" + flags.take.name + "'");
+  if (!got.result) return not_taken(got.result.error(), got.signal, "the other participants of '" + flags.take.name + "'");
   const Held held = barrier_held(flags, events, barrier, std::move(*got.result));
   if (got.signal != 0) return exit_of_signal + got.signal;
   return run_held(session, events, held, flags.take.command, times->grace, [&] {
@@ -71,42 +69,45 @@ int run_double(Session& session, const DoubleFlags& flags) {
 
 void add_double(CLI::App& app, Run& run) {
   auto flags = std::make_shared<DoubleFlags>();
-  CLI::App* both =
-      app.add_subcommand("double-barrier", "Begin together with others and end together; who dies inside counts as having left");
+  CLI::App* both = app.add_subcommand("double-barrier", "Start and finish a command together with other processes");
   add_take_flags(*both, flags->take, false);
   both->remove_option(both->get_option("--note"));  // nobody sees it
-  both->add_option("PARTIES", flags->parties, "how many take part; the same for all")->required();
-  both->add_option("--wait", flags->take.wait, "wait for the others so long at most, then exit 3; without it as long as it takes");
+  both->add_option("PARTIES", flags->parties,
+                   "Number of participants, the same for all; a participant that dies counts as finished")
+      ->required();
+  add_duration(*both, "--wait", flags->take.wait,
+               "Exit with code 3 if the others have not arrived after this long (default: wait forever)");
   both->add_option(
       "COMMAND", flags->take.command,
-      "after --: run when all are there, with CONCLAVE_NAME, CONCLAVE_TOKEN and CONCLAVE_GUARD in its environment, and "
-      "end with its exit code when all have ended; without it, stay until interrupted");
+      "Command to run, after --, once all participants have arrived. Its environment has CONCLAVE_NAME, CONCLAVE_TOKEN and "
+      "CONCLAVE_GUARD. conclavectl exits with the command's exit code once all have finished. Without a command it stays in the "
+      "barrier until interrupted");
   both->callback([flags, &run] { run = [flags](Session& session) { return run_double(session, *flags); }; });
 }
 
 }  // namespace
 
 void add_barrier(CLI::App& app, Run& run) {
-  CLI::App* barrier = app.add_subcommand("barrier", "Close a gate, wait for it, open it");
+  CLI::App* barrier = app.add_subcommand("barrier", "Block processes until a barrier is released");
   barrier->require_subcommand(1);
   auto flags = std::make_shared<BarrierFlags>();
   const auto verb = [&](const char* name, const char* text) {
     CLI::App* one = barrier->add_subcommand(name, text);
-    one->add_option("NAME", flags->name, "the barrier; one that nobody closed is open")->required();
+    one->add_option("NAME", flags->name, "Barrier name; a barrier is open until it is closed")->required();
     return one;
   };
-  verb("close", "From now on everybody waits")->callback([flags, &run] {
+  verb("close", "Close a barrier, so that 'barrier wait' blocks")->callback([flags, &run] {
     run = [flags](Session& session) {
       return told(session, Barrier(session.client(), flags->name).close({session.timeout(), {}}), "closed");
     };
   });
-  verb("release", "Open it: everybody goes on")->callback([flags, &run] {
+  verb("release", "Open a barrier and unblock all waiters")->callback([flags, &run] {
     run = [flags](Session& session) {
       return told(session, Barrier(session.client(), flags->name).open({session.timeout(), {}}), "open");
     };
   });
-  CLI::App* wait = verb("wait", "End when it is open");
-  wait->add_option("--wait", flags->wait, "so long at most, then exit 3; without it as long as it takes");
+  CLI::App* wait = verb("wait", "Wait until a barrier is open");
+  add_duration(*wait, "--wait", flags->wait, "Exit with code 3 after waiting this long (default: wait forever)");
   wait->callback([flags, &run] { run = [flags](Session& session) { return run_wait(session, *flags); }; });
   add_double(app, run);
 }

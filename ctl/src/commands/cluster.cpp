@@ -1,5 +1,8 @@
+#include <absl/strings/str_join.h>
+
 #include <algorithm>
 #include <cstdio>
+#include <map>
 #include <memory>
 
 #include "commands.hpp"
@@ -36,16 +39,32 @@ int for_each_endpoint(Session& session, Ask ask, Use use) {
   return code;
 }
 
+/// Member names by decimal ID.
+using MemberNames = std::map<std::string, std::string>;
+
+/// A member lists the others without a quorum, but not without a user if access control is on. Then the leader has a name only if
+/// it is among the endpoints.
+void learn_names(const Session& session, Client& client, const Status& status, MemberNames& names) {
+  if (!status.member.is_zero()) names[to_string(status.member)] = status.name;
+  if (status.leader.is_zero() || names.contains(to_string(status.leader))) return;
+  if (const auto list = client.members(session.call()))
+    for (const Member& member : list->members) names[to_string(member.id)] = member.name;
+}
+
 int run_status(Session& session) {
+  MemberNames names;
   Json list = Json::array();
   std::vector<std::string> steps;
   std::vector<std::vector<std::string>> rows = {
       {"ENDPOINT", "NAME", "MEMBER", "ROLE", "TERM", "INDEX", "APPLIED", "REVISION", "DB SIZE", "LEADER", "ALARMS"}};
   const int code = for_each_endpoint<Status>(
-      session, [&](Client& client) { return client.status(session.call()); },
+      session,
+      [&](Client& client) {
+        auto status = client.status(session.call());
+        if (status && !session.json()) learn_names(session, client, *status, names);
+        return status;
+      },
       [&](const std::string& endpoint, const Answer<Status>& status) {
-        std::string alarms;
-        for (const std::string& alarm : status.alarms) alarms += (alarms.empty() ? "" : ",") + alarm;
         list.push_back({{"endpoint", endpoint},
                         {"name", status.name},
                         {"member_id", status.member.value()},
@@ -81,8 +100,12 @@ int run_status(Session& session) {
         }
         rows.push_back({endpoint, status.name, to_string(status.member), status.role, to_string(status.term),
                         to_string(status.index), to_string(status.applied), to_string(status.revision),
-                        std::to_string(status.db_size), to_string(status.leader), alarms});
+                        std::to_string(status.db_size), to_string(status.leader), absl::StrJoin(status.alarms, ",")});
       });
+  // Only now are all names known: the leader may be the last endpoint.
+  constexpr std::size_t leader_column = 9;
+  for (auto& row : rows)
+    if (const auto name = names.find(row[leader_column]); name != names.end()) row[leader_column] = name->second;
   if (session.json())
     print_json(list);
   else if (rows.size() > 1)
@@ -133,19 +156,19 @@ int run_move_leader(Session& session, const std::string& target) {
 
 void add_cluster(CLI::App& app, Run& run) {
   auto revision = std::make_shared<std::uint64_t>(0);
-  CLI::App* compact = app.add_subcommand("compact", "Forget the history before a revision");
-  compact->add_option("REVISION", *revision, "this and newer revisions stay readable")->required();
+  CLI::App* compact = app.add_subcommand("compact", "Discard the key history before a revision");
+  compact->add_option("REVISION", *revision, "Oldest revision to keep")->required();
   compact->alias("compaction");  // as etcdctl has it
   compact->callback([revision, &run] { run = [revision](Session& session) { return run_compact(session, *revision); }; });
 
-  app.add_subcommand("status", "Show each endpoint's member: role, term, index, revision, size")->callback([&run] {
+  app.add_subcommand("status", "Show the role, Raft term, revision, size and alarms of each endpoint")->callback([&run] {
     run = run_status;
   });
-  app.add_subcommand("hash", "Show each endpoint's hash of its state")->callback([&run] { run = run_hash; });
+  app.add_subcommand("hash", "Print a hash of each endpoint's state, to compare members")->callback([&run] { run = run_hash; });
 
   auto target = std::make_shared<std::string>();
-  CLI::App* move = app.add_subcommand("move-leader", "Hand leadership over");
-  move->add_option("MEMBER", *target, "its id or name; the most caught-up voter if it is left out");
+  CLI::App* move = app.add_subcommand("move-leader", "Transfer leadership to another member");
+  move->add_option("MEMBER", *target, "Name or ID of the new leader (default: the most up-to-date voter)");
   move->callback([target, &run] { run = [target](Session& session) { return run_move_leader(session, *target); }; });
 }
 

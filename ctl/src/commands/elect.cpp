@@ -109,7 +109,7 @@ int run_campaign(Session& session, const ElectFlags& flags) {
   if (const auto answer = election.leader({session.timeout_of_first(times->wait), {}}); !answer) return report(answer.error());
   auto got = await_result<Leadership>(
       events, [&](auto done, Wait wait) { election.campaign(flags.value, std::move(done), wait); }, times->wait);
-  if (!got.result) return not_taken(got.result.error(), got.signal, "the lead of '" + flags.take.name + "'");
+  if (!got.result) return not_taken(got.result.error(), got.signal, "leadership of '" + flags.take.name + "'");
   if (got.signal != 0) return exit_of_signal + got.signal;
   const Held held = leadership_held(flags, std::move(*got.result));
   return run_held(session, events, held, flags.take.command, times->grace, [&] {
@@ -124,22 +124,21 @@ int run_campaign(Session& session, const ElectFlags& flags) {
 
 void add_elect(CLI::App& app, Run& run) {
   auto flags = std::make_shared<ElectFlags>();
-  CLI::App* elect = app.add_subcommand("elect", "Campaign, and lead until interrupted; or listen for leaders");
+  CLI::App* elect = app.add_subcommand("elect", "Campaign in a leader election, or observe its leaders");
   add_take_flags(*elect, flags->take, false);
-  elect->add_option("VALUE", flags->value, "what the leader proclaims");
-  elect->add_option("--wait", flags->take.wait, "campaign so long at most, then exit 3; without it as long as it takes");
-  auto* listen =
-      elect->add_flag("-l,--listen", flags->listen, "print the leader, and every leader after it in order, until interrupted");
-  elect->add_flag("--show", flags->show, "print the leader, if there is one")->excludes(listen);
+  elect->add_option("VALUE", flags->value, "Value to publish while this candidate is the leader, such as its address");
+  add_duration(*elect, "--wait", flags->take.wait, "Exit with code 3 if not elected after this long (default: wait forever)");
+  auto* listen = elect->add_flag("-l,--listen", flags->listen, "Print the current leader and each new leader until interrupted");
+  elect->add_flag("--show", flags->show, "Print the current leader, if there is one, and exit")->excludes(listen);
   elect
       ->add_option("--proclaim", flags->leader,
-                   "do nothing but change to VALUE what the leader proclaims who has this guard (CONCLAVE_GUARD of its COMMAND); "
-                   "exit 3 if it leads no more")
+                   "Publish a new VALUE for the leader with this guard (CONCLAVE_GUARD of its COMMAND); exit with code 3 if it is "
+                   "no longer the leader")
       ->excludes(listen);
   elect->add_option(
       "COMMAND", flags->take.command,
-      "after --: run while leading, with CONCLAVE_NAME, CONCLAVE_TOKEN and CONCLAVE_GUARD in its environment, and end "
-      "with its exit code");
+      "Command to run, after --, while this candidate is the leader. Its environment has CONCLAVE_NAME, CONCLAVE_TOKEN and "
+      "CONCLAVE_GUARD. conclavectl exits with the command's exit code. Without a command it stays the leader until interrupted");
   elect->callback([flags, &run] {
     run = [flags](Session& session) {
       if (flags->show) return run_show(session, *flags);

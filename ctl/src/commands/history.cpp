@@ -7,7 +7,6 @@
 #include "conclave/command_line/output.hpp"
 #include "past_events.hpp"
 #include "print.hpp"
-#include "revision_notes.hpp"
 
 namespace conclave::ctl {
 namespace {
@@ -17,7 +16,7 @@ struct LogFlags {
   bool values = false;
 };
 
-/// Owners of leases, each asked for once. A lease that has ended has none.
+/// Caches the owners of leases. An expired or revoked lease has an empty owner.
 class Owners {
  public:
   explicit Owners(Session& session) : session_(session) {}
@@ -34,26 +33,26 @@ class Owners {
   std::map<LeaseId, std::string> known_;
 };
 
-const char* what_happened(const Event& event) {
+const char* event_name(const Event& event) {
   if (event.kind == EventKind::put) return event.is_create() ? "CREATE" : "PUT";
   if (event.cause == EventCause::lease_expired) return "EXPIRED";
   return event.cause == EventCause::lease_revoked ? "REVOKED" : "DELETE";
 }
 
-/// In quotes if it could pass for another column or line, so that no key can put the blame on somebody.
+/// Quotes text that could pass for another column or line, so that a crafted key cannot forge a log line.
 std::string log_column(const std::string& text) {
   const bool plain = std::ranges::none_of(text, [](unsigned char c) { return c <= ' ' || c == '"' || c == 0x7f; });
   return plain ? text : to_text(text);
 }
 
-void print_past(const Session& session, const LogFlags& flags, const Event& event, const std::string& time,
-                const std::string& owner) {
+void print_event(const Session& session, const LogFlags& flags, const Event& event, const std::string& time,
+                 const std::string& owner) {
   if (session.json()) {
-    Json json = {{"time", time}, {"revision", event.kv.mod_revision.value()}, {"what", what_happened(event)}, {"owner", owner}};
+    Json json = {{"time", time}, {"revision", event.kv.mod_revision.value()}, {"what", event_name(event)}, {"owner", owner}};
     json.update(to_json(event));
     return print_json(json);
   }
-  std::string line = time + "  " + to_string(event.kv.mod_revision) + "  " + what_happened(event) + "  " + log_column(event.kv.key);
+  std::string line = time + "  " + to_string(event.kv.mod_revision) + "  " + event_name(event) + "  " + log_column(event.kv.key);
   if (!event.user.empty()) line += "  by " + log_column(event.user);
   if (!owner.empty()) line += "  lease of " + log_column(owner);
   if (flags.values && event.kind == EventKind::put) line += "\n" + log_column(event.kv.value);
@@ -63,7 +62,7 @@ void print_past(const Session& session, const LogFlags& flags, const Event& even
 int run_log(Session& session, const LogFlags& flags) {
   const auto since = parse_moment(flags.since);
   if (!since) return report(since.error());
-  const auto notes = RevisionNotes::read(session);
+  const auto notes = RevisionTimeIndex::read(session);
   if (!notes) return report(notes.error());
   const auto before = notes->revision_at(std::max(*since, notes->oldest()));
   if (!before) return report(before.error());
@@ -72,11 +71,11 @@ int run_log(Session& session, const LogFlags& flags) {
   const auto until = flags.until.empty() ? Result<Revision>(now->revision) : revision_at(session, flags.until);
   if (!until) return report(until.error());
   if (*since < notes->oldest() && *before > Revision(1))
-    std::fprintf(stderr, "conclavectl: the log reaches back only to %s\n", backup::text_of_time(notes->oldest()).c_str());
+    std::fprintf(stderr, "conclavectl: the history reaches back only to %s\n", backup::text_of_time(notes->oldest()).c_str());
   Owners owners(session);
   const OnEvents print = [&](const WatchEvents& events) {
     const std::string time = backup::text_of_time(std::chrono::floor<std::chrono::seconds>(notes->time_of(events.revision)));
-    for (const Event& event : events.events) print_past(session, flags, event, time, owners.of(event));
+    for (const Event& event : events.events) print_event(session, flags, event, time, owners.of(event));
     return command_line::flush_output();
   };
   for (Revision from = before->next();;) {
@@ -92,11 +91,12 @@ int run_log(Session& session, const LogFlags& flags) {
 
 void add_history(CLI::App& app, Run& run) {
   auto flags = std::make_shared<LogFlags>();
-  CLI::App* log = app.add_subcommand("log", "Print who changed what, and when, as far back as history goes");
-  log->add_option("PREFIX", flags->prefix, "only keys that start with it");
-  log->add_option("--since", flags->since, "10m: ten minutes ago, or a time: 2026-03-01T12:30:05Z")->capture_default_str();
-  log->add_option("--until", flags->until, "the same; now if it is left out");
-  log->add_flag("--values", flags->values, "print the new values as well");
+  CLI::App* log = app.add_subcommand("log", "Print the history of key changes with their time, revision and user");
+  log->add_option("PREFIX", flags->prefix, "Print only keys that start with this prefix (default: all keys)");
+  log->add_option("--since", flags->since, "Start of the period: an age such as 10m, or a time such as 2026-03-01T12:30:05Z")
+      ->capture_default_str();
+  log->add_option("--until", flags->until, "End of the period, in the same formats as --since (default: now)");
+  log->add_flag("--values", flags->values, "Also print the new values");
   log->callback([flags, &run] { run = [flags](Session& session) { return run_log(session, *flags); }; });
 }
 

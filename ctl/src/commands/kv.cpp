@@ -4,10 +4,11 @@
 #include <memory>
 
 #include "commands.hpp"
+#include "conclave/base/prefix.hpp"
 #include "conclave/command_line/output.hpp"
 #include "paged_delete.hpp"
+#include "past_events.hpp"
 #include "print.hpp"
-#include "revision_notes.hpp"
 #include "txn_input.hpp"
 
 namespace conclave::ctl {
@@ -29,12 +30,13 @@ struct Conditions {
 };
 
 void add_conditions(CLI::App& app, Conditions& conditions, bool absent) {
-  if (absent) app.add_flag("--if-absent", conditions.if_absent, "only if the key does not exist");
-  app.add_option("--if-value", conditions.if_value, "only if the key has this value");
-  app.add_option("--if-revision", conditions.if_revision, "only if the key was last changed at this revision");
+  if (absent) app.add_flag("--if-absent", conditions.if_absent, "Write only if the key does not exist; otherwise exit with code 3");
+  app.add_option("--if-value", conditions.if_value, "Write only if the key has this value; otherwise exit with code 3");
+  app.add_option("--if-revision", conditions.if_revision,
+                 "Write only if the key was last modified at this revision; otherwise exit with code 3");
   app.add_option("--guard", conditions.guards,
-                 "LEASE:CREATE_REVISION:KEY, refused (exit 3) unless that key still has that create "
-                 "revision and hangs on that live lease; may be repeated")
+                 "Write only while the lock with this guard is held; otherwise exit with code 3. A guard is "
+                 "LEASE:CREATE_REVISION:KEY, as in CONCLAVE_GUARD. May be repeated")
       ->type_name("GUARD")
       ->expected(1)
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
@@ -51,7 +53,7 @@ Result<std::vector<Guard>> parse_guards(const std::vector<std::string>& texts) {
 }
 
 int condition_failed(const std::string& key) {
-  std::fprintf(stderr, "conclavectl: the condition on '%s' does not hold; nothing was done (definite)\n", key.c_str());
+  std::fprintf(stderr, "conclavectl: the condition on key '%s' is false; nothing was changed (definite)\n", key.c_str());
   return exit_condition;
 }
 
@@ -121,11 +123,8 @@ SortTarget sort_target(const std::string& name) {
 Keys rest_of(const Keys& keys, const std::string& next) {
   if (keys.kind == Keys::Kind::range) return Keys::range(next, keys.end);
   if (keys.kind == Keys::Kind::from) return Keys::from(next);
-  std::string end = keys.begin;
-  while (!end.empty() && end.back() == '\xff') end.pop_back();
-  if (end.empty()) return Keys::from(next);
-  end.back() = static_cast<char>(end.back() + 1);
-  return Keys::range(next, end);
+  const std::string end = end_of_prefix(keys.begin);
+  return end.empty() ? Keys::from(next) : Keys::range(next, end);
 }
 
 void print_range(const Session& session, const GetFlags& flags, const Answer<RangeResult>& answer) {
@@ -174,7 +173,7 @@ int run_get(Session& session, const GetFlags& flags) {
   print_range(session, flags, *answer);
   const bool found = flags.count_only ? answer->count > 0 : !answer->kvs.empty();
   if (found || !flags.exists) return exit_ok;
-  std::fputs("conclavectl: there is no such key\n", stderr);
+  std::fputs("conclavectl: key not found\n", stderr);
   return exit_condition;
 }
 
@@ -242,14 +241,14 @@ Result<Guard> parse_guard(const std::string& text) {
 
 void add_put(CLI::App& app, Run& run) {
   auto flags = std::make_shared<PutFlags>();
-  CLI::App* put = app.add_subcommand("put", "Set a key; without VALUE the value is read from standard input");
-  put->add_option("KEY", flags->key, "the key")->required();
-  put->add_option("VALUE", flags->value, "the value");
-  put->add_option("--lease", flags->lease, "hang the key on this lease");
-  put->add_flag("--prev-kv", flags->previous, "print the key as it was before");
-  put->add_flag("--ignore-value", flags->ignore_value, "keep the value the key has");
-  put->add_flag("--ignore-lease", flags->ignore_lease, "keep the lease the key has");
-  put->add_flag("--sequence", flags->sequence, "let the server complete the key with a growing suffix, and print it");
+  CLI::App* put = app.add_subcommand("put", "Set the value of a key");
+  put->add_option("KEY", flags->key, "Key to set")->required();
+  put->add_option("VALUE", flags->value, "New value (default: read from standard input)");
+  put->add_option("--lease", flags->lease, "Attach the key to the lease with this ID");
+  put->add_flag("--prev-kv", flags->previous, "Also print the previous key and value");
+  put->add_flag("--ignore-value", flags->ignore_value, "Keep the key's current value");
+  put->add_flag("--ignore-lease", flags->ignore_lease, "Keep the key's current lease");
+  put->add_flag("--sequence", flags->sequence, "Append a unique, increasing suffix to KEY and print the resulting key");
   add_conditions(*put, flags->conditions, true);
   put->callback([flags, &run] { run = [flags](Session& session) { return run_put(session, *flags); }; });
 }
@@ -257,53 +256,57 @@ void add_put(CLI::App& app, Run& run) {
 void add_get(CLI::App& app, Run& run) {
   auto flags = std::make_shared<GetFlags>();
   CLI::App* get = app.add_subcommand("get", "Print a key or a range of keys");
-  get->add_option("KEY", flags->key, "the key, or where the range begins")->required();
-  get->add_option("END,--range-end", flags->range_end, "where the range ends (not included)");
-  get->add_flag("--prefix", flags->prefix, "all keys that start with KEY");
-  get->add_flag("--from-key", flags->from_key, "KEY and everything after it");
-  get->add_option("--limit", flags->limit, "at most so many keys");
-  get->add_option("--rev", flags->revision, "as it was at this revision");
-  get->add_option("--at", flags->at, "as it was then: 10m for ten minutes ago, or 2026-03-01T12:30:05Z")
+  get->add_option("KEY", flags->key, "Key, or start of the key range")->required();
+  get->add_option("END,--range-end", flags->range_end, "End of the key range (exclusive)");
+  get->add_flag("--prefix", flags->prefix, "Select all keys that start with KEY");
+  get->add_flag("--from-key", flags->from_key, "Select all keys greater than or equal to KEY");
+  get->add_option("--limit", flags->limit, "Maximum number of keys to print (default: no limit)");
+  get->add_option("--rev", flags->revision, "Read at this revision (default: the latest)");
+  get->add_option("--at", flags->at, "Read as of this time: an age such as 10m, or a time such as 2026-03-01T12:30:05Z")
       ->excludes(get->get_option("--rev"));
-  get->add_flag("--keys-only", flags->keys_only, "do not print values");
-  get->add_flag("--count-only", flags->count_only, "print how many keys there are");
-  get->add_flag("--print-value-only", flags->value_only, "print values without keys");
-  get->add_flag("--raw", flags->raw, "print values byte for byte: no keys, and no line end after them")
+  get->add_flag("--keys-only", flags->keys_only, "Print only the keys");
+  get->add_flag("--count-only", flags->count_only, "Print only the number of keys");
+  get->add_flag("--print-value-only", flags->value_only, "Print only the values");
+  get->add_flag("--raw", flags->raw, "Print only the values, byte for byte, without a trailing newline")
       ->excludes(get->get_option("--keys-only"), get->get_option("--count-only"));
-  get->add_flag("--exists", flags->exists, "exit 3 if there is no such key; without it that is an empty answer and exit 0");
-  get->add_option("--consistency", flags->consistency, "linearizable or serializable (l, s)")
+  get->add_flag("--exists", flags->exists, "Exit with code 3, not 0, if no key is found");
+  get->add_option("--consistency", flags->consistency,
+                  "Read consistency: linearizable (l, default), or serializable (s), which needs no quorum but may be stale")
       ->transform(CLI::CheckedTransformer(std::map<std::string, std::string>{
           {"l", "linearizable"}, {"s", "serializable"}, {"linearizable", "linearizable"}, {"serializable", "serializable"}}));
-  get->add_option("--sort-by", flags->sort_by, "key, version, create, modify or value")
+  get->add_option("--sort-by", flags->sort_by, "Sort by key (default), version, create, modify or value")
       ->check(CLI::IsMember({"key", "version", "create", "modify", "value"}));
-  get->add_option("--order", flags->order, "ascend or descend")->check(CLI::IsMember({"ascend", "descend"}));
-  get->add_option("--min-mod-rev", flags->min_mod, "changed at this revision or later");
-  get->add_option("--max-mod-rev", flags->max_mod, "changed at this revision or earlier");
-  get->add_option("--min-create-rev", flags->min_create, "created at this revision or later");
-  get->add_option("--max-create-rev", flags->max_create, "created at this revision or earlier");
+  get->add_option("--order", flags->order, "Sort order: ascend (default) or descend")->check(CLI::IsMember({"ascend", "descend"}));
+  get->add_option("--min-mod-rev", flags->min_mod, "Print only keys last modified at this revision or later");
+  get->add_option("--max-mod-rev", flags->max_mod, "Print only keys last modified at this revision or earlier");
+  get->add_option("--min-create-rev", flags->min_create, "Print only keys created at this revision or later");
+  get->add_option("--max-create-rev", flags->max_create, "Print only keys created at this revision or earlier");
   get->callback([flags, &run] { run = [flags](Session& session) { return run_get(session, *flags); }; });
 }
 
 void add_del(CLI::App& app, Run& run) {
   auto flags = std::make_shared<DelFlags>();
-  CLI::App* del = app.add_subcommand("del", "Delete a key or a range of keys and print how many there were");
-  del->add_option("KEY", flags->key, "the key, or where the range begins")->required();
-  del->add_option("END,--range-end", flags->range_end, "where the range ends (not included)");
-  del->add_flag("--prefix", flags->prefix, "all keys that start with KEY (many keys go in pages, which is not atomic)");
-  del->add_flag("--from-key", flags->from_key, "KEY and everything after it");
-  del->add_flag("--prev-kv", flags->previous, "print what was deleted");
+  CLI::App* del = app.add_subcommand("del", "Delete a key or a range of keys and print the number deleted");
+  del->add_option("KEY", flags->key, "Key, or start of the key range")->required();
+  del->add_option("END,--range-end", flags->range_end, "End of the key range (exclusive)");
+  del->add_flag("--prefix", flags->prefix,
+                "Select all keys that start with KEY; more than 10,000 keys are deleted in batches, not atomically");
+  del->add_flag("--from-key", flags->from_key, "Select all keys greater than or equal to KEY");
+  del->add_flag("--prev-kv", flags->previous, "Also print the deleted keys and values");
   add_conditions(*del, flags->conditions, false);
   del->callback([flags, &run] { run = [flags](Session& session) { return run_del(session, *flags); }; });
 }
 
 void add_txn(CLI::App& app, Run& run) {
   auto guards = std::make_shared<std::vector<std::string>>();
-  CLI::App* txn = app.add_subcommand("txn", "Read a transaction from standard input and carry it out");
+  CLI::App* txn = app.add_subcommand("txn", "Run a transaction read from standard input");
   txn->footer(
-      "Standard input: compares, a blank line, operations if all hold, a blank line, operations if not.\n"
-      "  compares:    mod(\"k\") = \"3\"   also create, version, value, lease, exists; =, !=, <, >\n"
+      "Input: comparisons, a blank line, operations to run if all are true, a blank line, operations to run otherwise.\n"
+      "  comparisons: mod(\"k\") = \"3\"   also create, version, value, lease, exists; =, !=, <, >\n"
       "  operations:  put k v [--lease=N]   get k [END] [--prefix] [--limit=N]   del k [END] [--prefix]");
-  txn->add_option("--guard", *guards, "LEASE:CREATE_REVISION:KEY; refused (exit 3) unless it holds")
+  txn->add_option("--guard", *guards,
+                  "Run only while the lock with this guard is held; otherwise exit with code 3. A guard is "
+                  "LEASE:CREATE_REVISION:KEY, as in CONCLAVE_GUARD. May be repeated")
       ->expected(1)
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
   txn->callback([guards, &run] { run = [guards](Session& session) { return run_txn(session, *guards); }; });

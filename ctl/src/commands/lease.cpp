@@ -74,7 +74,8 @@ int run_renew(Session& session, const std::vector<std::uint64_t>& numbers) {
       std::printf("lease %s does not exist, or this user may not renew it\n", to_string(row.id).c_str());
   }
   if (session.json()) print_json({{"header", to_json(answer->header)}, {"leases", std::move(rows)}});
-  return all ? exit_ok : report({Errc::lease_not_found, "not every lease could be renewed"});
+  return all ? exit_ok : report({Errc::lease_not_found,
+                                 "some leases were not renewed: they have expired, were revoked or belong to another user"});
 }
 
 int run_time_to_live(Session& session, std::uint64_t id, bool keys) {
@@ -122,27 +123,27 @@ void add_lease(CLI::App& app, Run& run) {
   lease->require_subcommand(1);
 
   auto grant = std::make_shared<GrantFlags>();
-  CLI::App* grant_verb = lease->add_subcommand("grant", "Grant a lease");
-  grant_verb->add_option("TTL", grant->ttl, "in seconds, or as 500ms, 5s, 2m, 1h; from 2s to 24h")->required();
-  grant_verb->add_option("--id", grant->id, "choose the id; the server does if it is left out");
-  grant_verb->add_option("--owner", grant->options.owner, "whose it is, for others to see");
-  grant_verb->add_option("--note", grant->options.note, "what it is for, for others to see");
+  CLI::App* grant_verb = lease->add_subcommand("grant", "Create a lease and print its ID");
+  grant_verb->add_option("TTL", grant->ttl, "Time to live: 2 to 9000000000 seconds, or a duration such as 1h30m")->required();
+  grant_verb->add_option("--id", grant->id, "Lease ID (default: chosen by the server)");
+  grant_verb->add_option("--owner", grant->options.owner, "Owner name shown in 'lease list'");
+  grant_verb->add_option("--note", grant->options.note, "Free-form note shown in 'lease list'");
   grant_verb->callback([grant, &run] { run = [grant](Session& session) { return run_grant(session, *grant); }; });
 
   auto revoked = std::make_shared<std::uint64_t>(0);
-  CLI::App* revoke = lease->add_subcommand("revoke", "End a lease; its keys are deleted");
-  revoke->add_option("ID", *revoked, "the lease")->required();
+  CLI::App* revoke = lease->add_subcommand("revoke", "Revoke a lease and delete the keys attached to it");
+  revoke->add_option("ID", *revoked, "Lease ID, in decimal")->required();
   revoke->callback([revoked, &run] { run = [revoked](Session& session) { return run_revoke(session, *revoked); }; });
 
   auto renewed = std::make_shared<std::vector<std::uint64_t>>();
-  CLI::App* renew = lease->add_subcommand("renew", "Renew leases once");
-  renew->add_option("ID", *renewed, "the leases")->required();
+  CLI::App* renew = lease->add_subcommand("renew", "Renew leases once, which resets their remaining time to the TTL");
+  renew->add_option("ID", *renewed, "Lease IDs, in decimal")->required();
   renew->callback([renewed, &run] { run = [renewed](Session& session) { return run_renew(session, *renewed); }; });
 
   auto shown = std::make_shared<std::pair<std::uint64_t, bool>>();
-  CLI::App* ttl = lease->add_subcommand("timetolive", "Show a lease");
-  ttl->add_option("ID", shown->first, "the lease")->required();
-  ttl->add_flag("--keys", shown->second, "also the keys that hang on it");
+  CLI::App* ttl = lease->add_subcommand("timetolive", "Show the TTL, remaining time and owner of a lease");
+  ttl->add_option("ID", shown->first, "Lease ID, in decimal")->required();
+  ttl->add_flag("--keys", shown->second, "Also list the keys attached to the lease");
   ttl->callback(
       [shown, &run] { run = [shown](Session& session) { return run_time_to_live(session, shown->first, shown->second); }; });
 

@@ -36,7 +36,7 @@ int run_taking(Session& session, const EventsPtr& events, const TakeFlags& flags
                                   },
                                   times.wait);
   if (!got.result) return not_taken(got.result.error(), got.signal, taking.what);
-  if (!*got.result) return nothing_to_take(taking.what + " is not free");
+  if (!*got.result) return nothing_to_take(taking.what + " is busy, and --try does not wait");
   if (got.signal != 0) return exit_of_signal + got.signal;
   const Held held = held_of(flags.name, std::move(**got.result));
   return run_held(session, events, held, flags.command, times.grace, [&] {
@@ -80,17 +80,15 @@ int show(const Session& session, const std::string& name, const std::vector<Hold
 
 struct LockFlags {
   TakeFlags take;
-  std::string delay = "0s";
+  std::chrono::milliseconds delay{0};
 };
 
 int run_lock(Session& session, const LockFlags& lock) {
   const TakeFlags& flags = lock.take;
   const auto times = times_of(flags);
   if (!times) return report(times.error());
-  const auto delay = parse_duration(lock.delay);
-  if (!delay) return report({Errc::invalid_argument, "--lock-delay: " + delay.error().context});
   const auto events = begin_waiting(session);
-  recipes::Mutex mutex(session.client(), flags.name, {times->ttl, flags.owner, flags.note, *delay});
+  recipes::Mutex mutex(session.client(), flags.name, {times->ttl, flags.owner, flags.note, lock.delay});
   if (flags.show) {
     const auto line = mutex.holders({session.timeout(), {}});
     if (!line) return report(line.error());
@@ -184,38 +182,38 @@ int run_semaphore(Session& session, const SemaphoreFlags& flags) {
 }
 
 constexpr const char* command_help =
-    "after --: run while it is held, with CONCLAVE_NAME, CONCLAVE_TOKEN (the fencing token) and CONCLAVE_GUARD (for --guard) in "
-    "its "
-    "environment, and end with its exit code; without it, hold until interrupted";
+    "Command to run, after --, once the lock or slot is acquired. Its environment has CONCLAVE_NAME, CONCLAVE_TOKEN (the fencing "
+    "token) and CONCLAVE_GUARD (for --guard). conclavectl exits with the command's exit code. Without a command it holds the lock "
+    "or slot until interrupted";
 
 }  // namespace
 
 void add_lock(CLI::App& app, Run& run) {
   auto flags = std::make_shared<LockFlags>();
-  CLI::App* lock = app.add_subcommand("lock", "Run a command while holding a lock, which one program at a time has");
+  CLI::App* lock = app.add_subcommand("lock", "Run a command while holding an exclusive lock");
   add_take_flags(*lock, flags->take, true);
-  lock->add_option("--lock-delay", flags->delay,
-                   "nobody gets it for so long after this holder lost it without giving it back: what it sent may still land")
-      ->capture_default_str();
-  lock->add_flag("--show", flags->take.show, "do nothing but show who holds it and who waits");
+  add_duration(*lock, "--lock-delay", flags->delay,
+               "How long the lock stays unavailable after it is lost without a release, so that the holder's pending writes "
+               "can finish (default: 0s)");
+  lock->add_flag("--show", flags->take.show, "Print the holders and waiters, and exit");
   lock->add_option("COMMAND", flags->take.command, command_help);
   lock->callback([flags, &run] { run = [flags](Session& session) { return run_lock(session, *flags); }; });
 
   auto rw = std::make_shared<RwFlags>();
-  CLI::App* rw_lock = app.add_subcommand("rwlock", "The same with a lock that one writer or many readers have");
+  CLI::App* rw_lock = app.add_subcommand("rwlock", "Run a command while holding a read-write lock");
   add_take_flags(*rw_lock, rw->take, true);
-  rw_lock->add_flag("--shared", rw->shared, "as a reader");
-  rw_lock->add_flag("--show", rw->take.show, "do nothing but show who holds it and who waits");
+  rw_lock->add_flag("--shared", rw->shared, "Acquire a shared (read) lock instead of an exclusive (write) lock");
+  rw_lock->add_flag("--show", rw->take.show, "Print the holders and waiters, and exit");
   rw_lock->add_option("COMMAND", rw->take.command, command_help);
   rw_lock->callback([rw, &run] { run = [rw](Session& session) { return run_rw_lock(session, *rw); }; });
 
   auto slots = std::make_shared<SemaphoreFlags>();
-  CLI::App* semaphore = app.add_subcommand("semaphore", "The same with a number of slots that programs share");
+  CLI::App* semaphore = app.add_subcommand("semaphore", "Run a command while holding slots of a counting semaphore");
   add_take_flags(*semaphore, slots->take, true);
-  semaphore->add_option("--slots", slots->slots, "how many there are, if nobody used it before")->capture_default_str();
-  semaphore->add_option("--weight", slots->weight, "how many to take, 1 to 100")->capture_default_str();
-  semaphore->add_option("--resize", slots->resize, "do nothing but change the number of slots for all");
-  semaphore->add_flag("--show", slots->take.show, "do nothing but show who holds it and who waits");
+  semaphore->add_option("--slots", slots->slots, "Number of slots, if this call creates the semaphore")->capture_default_str();
+  semaphore->add_option("--weight", slots->weight, "Number of slots to acquire, 1 to 100")->capture_default_str();
+  semaphore->add_option("--resize", slots->resize, "Change the semaphore's number of slots, and exit");
+  semaphore->add_flag("--show", slots->take.show, "Print the holders and waiters, and exit");
   semaphore->add_option("COMMAND", slots->take.command, command_help);
   semaphore->callback([slots, &run] { run = [slots](Session& session) { return run_semaphore(session, *slots); }; });
 }

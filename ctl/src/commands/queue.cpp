@@ -20,25 +20,15 @@ using recipes::WorkQueue;
 using std::chrono::milliseconds;
 using MaybeItem = std::optional<WorkItem>;
 
-Result<milliseconds> time_of(const std::optional<std::string>& text, const char* flag) {
-  if (!text) return milliseconds::zero();
-  auto time = parse_duration(*text);
-  if (!time) return fail(Errc::invalid_argument, std::string(flag) + ": " + time.error().context);
-  return time;
-}
-
 // --- push ---
 
 struct PushFlags {
   std::string name;
-  std::optional<std::string> body, delay;
+  std::optional<std::string> body;
   recipes::PushOptions options;
 };
 
 int run_push(Session& session, PushFlags flags) {
-  const auto delay = time_of(flags.delay, "--delay");
-  if (!delay) return report(delay.error());
-  flags.options.delay = *delay;
   if (!flags.body) flags.body.emplace(std::istreambuf_iterator<char>(std::cin), std::istreambuf_iterator<char>());
   WorkQueue queue(session.client(), flags.name);
   const auto pushed = queue.push(std::move(*flags.body), std::move(flags.options), {session.timeout(), {}});
@@ -47,7 +37,8 @@ int run_push(Session& session, PushFlags flags) {
     print_json({{"id", pushed->id}, {"new", pushed->is_new}});
   else
     std::puts(pushed->id.c_str());
-  if (!pushed->is_new) std::fprintf(stderr, "conclavectl: '%s' is in the queue already; nothing was done\n", pushed->id.c_str());
+  if (!pushed->is_new)
+    std::fprintf(stderr, "conclavectl: item '%s' is already in the queue; nothing was added\n", pushed->id.c_str());
   return exit_ok;
 }
 
@@ -55,25 +46,9 @@ int run_push(Session& session, PushFlags flags) {
 
 struct PopFlags {
   TakeFlags take;
-  std::string hold_for = "30s";
-  std::optional<std::string> retry_after;
+  milliseconds hold_for{30'000}, retry_after{0};
   bool repeat = false;
 };
-struct PopTimes {
-  TakeTimes take;
-  milliseconds hold_for{0};
-  milliseconds retry_after{0};
-};
-
-Result<PopTimes> times_of(const PopFlags& flags) {
-  const auto take = times_of(flags.take);
-  if (!take) return fail(take.error());
-  const auto hold_for = time_of(flags.hold_for, "--hold-for");
-  if (!hold_for) return fail(hold_for.error());
-  const auto retry_after = time_of(flags.retry_after, "--retry-after");
-  if (!retry_after) return fail(retry_after.error());
-  return PopTimes{*take, *hold_for, *retry_after};
-}
 
 /// The item goes out of our hands: whoever has the printed handle acknowledges it.
 int print_detached(Session& session, WorkItem item, milliseconds hold_for) {
@@ -105,7 +80,7 @@ Held item_held(const std::string& name, const std::shared_ptr<WorkItem>& item) {
 }
 
 /// Acknowledged if the command ends with 0, else rejected. `code` of what this gives is the exit code.
-Ended work_on(Session& session, const EventsPtr& events, const PopFlags& flags, const PopTimes& times, WorkItem taken) {
+Ended work_on(Session& session, const EventsPtr& events, const PopFlags& flags, const TakeTimes& times, WorkItem taken) {
   const auto item = std::make_shared<WorkItem>(std::move(taken));
   const Held held = item_held(flags.take.name, item);
   const ChildOptions options{flags.take.command,
@@ -113,15 +88,15 @@ Ended work_on(Session& session, const EventsPtr& events, const PopFlags& flags, 
                               {"CONCLAVE_ATTEMPT", std::to_string(item->attempt())},
                               {"CONCLAVE_ATTEMPTS_MAX", std::to_string(item->attempts_max())}},
                              item->body()};
-  Ended ended = run_command_under(session, events, held, options, times.take.grace);
+  Ended ended = run_command_under(session, events, held, options, times.grace);
   if (ended.lost) {
-    std::fprintf(stderr, "conclavectl: item '%s' was lost; it is for another\n", item->id().c_str());
+    std::fprintf(stderr, "conclavectl: lost the claim on item '%s'; another consumer will get it\n", item->id().c_str());
     ended.code = exit_error;
     return ended;
   }
   const Wait patience{session.timeout(), {}};
   const auto settled = ended.code == 0 ? item->acknowledge({}, patience)
-                                       : item->reject("exit code " + std::to_string(ended.code), times.retry_after, patience);
+                                       : item->reject("exit code " + std::to_string(ended.code), flags.retry_after, patience);
   if (settled) return ended;
   const int failed = report(settled.error());
   if (ended.code == 0) ended.code = failed;
@@ -129,14 +104,14 @@ Ended work_on(Session& session, const EventsPtr& events, const PopFlags& flags, 
 }
 
 int run_pop(Session& session, const PopFlags& flags) {
-  const auto times = times_of(flags);
+  const auto times = times_of(flags.take);
   if (!times) return report(times.error());
-  if (flags.repeat && flags.take.command.empty()) return usage_error("--repeat needs a COMMAND");
+  if (flags.repeat && flags.take.command.empty()) return usage_error("--repeat needs a COMMAND after --");
   const auto events = begin_waiting(session);
-  WorkQueue queue(session.client(), flags.take.name, {times->take.ttl, flags.take.owner});
+  WorkQueue queue(session.client(), flags.take.name, {times->ttl, flags.take.owner});
   // Waiting has no end of its own: that no member answers is to be told at once.
   if (!flags.take.try_only)
-    if (const auto answer = queue.counts({session.timeout_of_first(times->take.wait), {}}); !answer) return report(answer.error());
+    if (const auto answer = queue.counts({session.timeout_of_first(times->wait), {}}); !answer) return report(answer.error());
   while (true) {
     auto got = await_result<MaybeItem>(
         events,
@@ -145,11 +120,11 @@ int run_pop(Session& session, const PopFlags& flags) {
           queue.take(
               {}, [done = std::move(done)](Result<WorkItem> item) { done(std::move(item)); }, wait);
         },
-        flags.take.try_only ? session.timeout() : times->take.wait);
-    if (!got.result) return not_taken(got.result.error(), got.signal, "an item of '" + flags.take.name + "'");
-    if (!*got.result) return nothing_to_take("no item waits in '" + flags.take.name + "'");
+        flags.take.try_only ? session.timeout() : times->wait);
+    if (!got.result) return not_taken(got.result.error(), got.signal, "an item in queue '" + flags.take.name + "'");
+    if (!*got.result) return nothing_to_take("no item is ready in queue '" + flags.take.name + "'");
     if (got.signal != 0) return exit_of_signal + got.signal;
-    if (flags.take.command.empty()) return print_detached(session, std::move(**got.result), times->hold_for);
+    if (flags.take.command.empty()) return print_detached(session, std::move(**got.result), flags.hold_for);
     const Ended ended = work_on(session, events, flags, *times, std::move(**got.result));
     // A command that cannot be run would only use up the attempts of all items.
     if (!flags.repeat || ended.asked != 0 || !ended.could_run) return ended.code;
@@ -160,17 +135,15 @@ int run_pop(Session& session, const PopFlags& flags) {
 
 struct SettleFlags {
   std::string name, handle, why;
-  std::optional<std::string> delay;
+  milliseconds delay{0};
 };
 
 int run_settle(Session& session, const SettleFlags& flags, bool good) {
   const auto claim = parse_guard(flags.handle);
-  if (!claim) return usage_error("'" + flags.handle + "' is not what pop printed");
-  const auto delay = time_of(flags.delay, "--delay");
-  if (!delay) return report(delay.error());
+  if (!claim) return usage_error("'" + flags.handle + "' is not a valid handle; pass the first line that 'queue pop' printed");
   WorkQueue queue(session.client(), flags.name);
   const Wait patience{session.timeout(), {}};
-  const auto settled = good ? queue.acknowledge(*claim, patience) : queue.reject(*claim, flags.why, *delay, patience);
+  const auto settled = good ? queue.acknowledge(*claim, patience) : queue.reject(*claim, flags.why, flags.delay, patience);
   return told(session, settled, good ? "acknowledged" : "rejected");
 }
 
@@ -268,7 +241,7 @@ int run_dead(Session& session, const DeadFlags& flags) {
   const std::string& id = flags.revive.empty() ? flags.discard : flags.revive;
   const auto done = flags.revive.empty() ? queue.discard(id, patience) : queue.revive(id, patience);
   if (!done) return report(done.error());
-  if (!*done) return nothing_to_take("no item '" + id + "' is dead");
+  if (!*done) return nothing_to_take("the queue has no dead item '" + id + "'");
   if (session.json())
     print_json({{"id", id}, {flags.revive.empty() ? "discarded" : "revived", true}});
   else
@@ -280,72 +253,81 @@ int run_dead(Session& session, const DeadFlags& flags) {
 
 void add_push(CLI::App& queue, Run& run) {
   auto flags = std::make_shared<PushFlags>();
-  CLI::App* push = queue.add_subcommand("push", "Put an item in; its id is printed. Without BODY it is read from standard input");
-  push->add_option("NAME", flags->name, "the queue")->required();
-  push->add_option("BODY", flags->body, "what is to be done");
-  push->add_option("--id", flags->options.id, "nothing is done while an item with this id is in the queue");
-  push->add_option("--priority", flags->options.priority, "0 to 99, the greater first")->capture_default_str();
-  push->add_option("--attempts", flags->options.attempts_max, "it is dead when it came back so often")->capture_default_str();
-  push->add_option("--delay", flags->delay, "not handed out before; 2s to 24h");
+  CLI::App* push = queue.add_subcommand("push", "Add an item to a queue and print its ID");
+  push->add_option("NAME", flags->name, "Queue name")->required();
+  push->add_option("BODY", flags->body, "Content of the item (default: read from standard input)");
+  push->add_option("--id", flags->options.id,
+                   "Item ID, for deduplication: nothing is added while an item with this ID is in the queue");
+  push->add_option("--priority", flags->options.priority,
+                   "Priority from 0 to 99; higher priorities are delivered first")
+      ->capture_default_str();
+  push->add_option("--attempts", flags->options.attempts_max,
+                   "Number of failed deliveries after which the item moves to the dead-letter list")
+      ->capture_default_str();
+  add_duration(*push, "--delay", flags->options.delay, "Deliver the item only after this delay, from 2s to 24h");
   push->callback([flags, &run] { run = [flags](Session& session) { return run_push(session, *flags); }; });
 }
 
 void add_pop(CLI::App& queue, Run& run) {
   auto flags = std::make_shared<PopFlags>();
-  CLI::App* pop =
-      queue.add_subcommand("pop", "Take an item: work on it with COMMAND, or print a handle for ack and reject, and the body");
+  CLI::App* pop = queue.add_subcommand("pop", "Claim an item and run a command on it, or print its handle and body");
   add_take_flags(*pop, flags->take, true);
   pop->remove_option(pop->get_option("--note"));  // nobody sees it
-  pop->add_option("--hold-for", flags->hold_for,
-                  "without COMMAND: the item comes back after this time if it was not acknowledged; 'lease renew' with the number "
-                  "that the handle begins with prolongs it; 2s at least")
-      ->capture_default_str();
-  pop->add_option("--retry-after", flags->retry_after, "with COMMAND: when an item comes back that the command failed on");
-  pop->add_flag("--repeat", flags->repeat, "with COMMAND: one item after the other, until interrupted");
+  add_duration(*pop, "--hold-for", flags->hold_for,
+               "Without COMMAND: redeliver the item if it is not acknowledged within this time (at least 2s). To extend it, run "
+               "'lease renew' with the lease ID at the start of the handle");
+  add_duration(*pop, "--retry-after", flags->retry_after,
+               "With COMMAND: delay before an item is redelivered after the command fails (default: none)");
+  pop->add_flag("--repeat", flags->repeat, "With COMMAND: keep processing items until interrupted");
   pop->add_option("COMMAND", flags->take.command,
-                  "after --: run with the body on its standard input and CONCLAVE_ITEM, CONCLAVE_ATTEMPT, CONCLAVE_ATTEMPTS_MAX, "
-                  "CONCLAVE_TOKEN and CONCLAVE_GUARD in its environment; exit code 0 acknowledges the item, any other rejects it");
+                  "Command to run, after --, with the item's body on its standard input. Its environment has CONCLAVE_ITEM, "
+                  "CONCLAVE_ATTEMPT, CONCLAVE_ATTEMPTS_MAX, CONCLAVE_TOKEN and CONCLAVE_GUARD. Exit code 0 acknowledges the item; "
+                  "any other rejects it");
   pop->callback([flags, &run] { run = [flags](Session& session) { return run_pop(session, *flags); }; });
 }
 
 void add_settle(CLI::App& queue, Run& run, bool good) {
   auto flags = std::make_shared<SettleFlags>();
-  CLI::App* settle = good ? queue.add_subcommand("ack", "The item is done; exit 3 if it is another's meanwhile")
-                          : queue.add_subcommand("reject", "The item comes back, or is dead; exit 3 if it is another's meanwhile");
-  settle->add_option("NAME", flags->name, "the queue")->required();
-  settle->add_option("HANDLE", flags->handle, "what pop printed first")->required();
+  CLI::App* settle = good ? queue.add_subcommand("ack",
+                                                 "Acknowledge and remove a claimed item; exit with code 3 if the claim was lost")
+                          : queue.add_subcommand("reject",
+                                                 "Return a claimed item for redelivery; exit with code 3 if the claim was lost");
+  settle->add_option("NAME", flags->name, "Queue name")->required();
+  settle->add_option("HANDLE", flags->handle, "Handle of the item: the first line that 'queue pop' printed")->required();
   if (!good) {
-    settle->add_option("--delay", flags->delay, "not handed out again before; 2s to 24h");
-    settle->add_option("--why", flags->why, "kept with the item");
+    add_duration(*settle, "--delay", flags->delay, "Redeliver the item only after this delay, from 2s to 24h");
+    settle->add_option("--why", flags->why, "Reason for the rejection, stored with the item");
   }
   settle->callback([flags, good, &run] { run = [flags, good](Session& session) { return run_settle(session, *flags, good); }; });
 }
 
 void add_lists(CLI::App& queue, Run& run) {
   auto listed = std::make_shared<std::string>();
-  CLI::App* list = queue.add_subcommand("list", "List what waits, is taken or is delayed");
-  list->add_option("NAME", *listed, "the queue")->required();
+  CLI::App* list = queue.add_subcommand("list", "List the ready, claimed and delayed items");
+  list->add_option("NAME", *listed, "Queue name")->required();
   list->callback([listed, &run] {
     run = [listed](Session& session) { return run_list(session, *listed, {ItemState::taken, ItemState::ready}); };
   });
 
   auto counted = std::make_shared<std::string>();
-  CLI::App* counts = queue.add_subcommand("count", "Count the items by state");
-  counts->add_option("NAME", *counted, "the queue")->required();
+  CLI::App* counts = queue.add_subcommand("count", "Count the items in each state");
+  counts->add_option("NAME", *counted, "Queue name")->required();
   counts->callback([counted, &run] { run = [counted](Session& session) { return run_counts(session, *counted); }; });
 
   auto flags = std::make_shared<DeadFlags>();
-  CLI::App* dead = queue.add_subcommand("dead", "List items that came back too often, or dispose of one");
-  dead->add_option("NAME", flags->name, "the queue")->required();
-  auto* revive = dead->add_option("--revive", flags->revive, "the item with this id waits again, with no attempt counted");
-  dead->add_option("--discard", flags->discard, "the item with this id is forgotten")->excludes(revive);
+  CLI::App* dead = queue.add_subcommand("dead",
+                                        "List the items that used up their attempts (dead letters), or revive or discard one");
+  dead->add_option("NAME", flags->name, "Queue name")->required();
+  auto* revive = dead->add_option("--revive", flags->revive,
+                                  "Put the dead item with this ID back into the queue and reset its attempts");
+  dead->add_option("--discard", flags->discard, "Delete the dead item with this ID")->excludes(revive);
   dead->callback([flags, &run] { run = [flags](Session& session) { return run_dead(session, *flags); }; });
 }
 
 }  // namespace
 
 void add_queue(CLI::App& app, Run& run) {
-  CLI::App* queue = app.add_subcommand("queue", "Push, take and watch over the items of a work queue");
+  CLI::App* queue = app.add_subcommand("queue", "Add, process and inspect the items of a work queue");
   queue->require_subcommand(1);
   add_push(*queue, run);
   add_pop(*queue, run);

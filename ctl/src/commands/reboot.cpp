@@ -20,7 +20,7 @@ struct RebootFlags {
   std::string group;
   RebootLockOptions options;
   std::string reason;
-  std::optional<std::string> deadline, wait;
+  std::optional<std::chrono::milliseconds> deadline, wait;
   std::string evicted;
   std::uint64_t budget = 1;
 };
@@ -48,33 +48,16 @@ int with_lock(Session& session, const RebootFlags& flags, Work work) {
 
 // --- take, release ---
 
-struct RebootTimes {
-  std::optional<std::chrono::system_clock::time_point> deadline;
-  std::optional<std::chrono::milliseconds> wait;
-};
-Result<RebootTimes> times_of(const RebootFlags& flags) {
-  RebootTimes times;
-  if (flags.deadline) {
-    const auto span = parse_duration(*flags.deadline);
-    if (!span) return fail(Errc::invalid_argument, "--deadline: " + span.error().context);
-    times.deadline = std::chrono::system_clock::now() + *span;
-  }
-  const auto wait = parse_wait(flags.wait);
-  if (!wait) return fail(wait.error());
-  times.wait = *wait;
-  return times;
-}
-
 int run_take(Session& session, const RebootFlags& flags) {
-  const auto times = times_of(flags);
-  if (!times) return report(times.error());
+  std::optional<std::chrono::system_clock::time_point> deadline;
+  if (flags.deadline) deadline = std::chrono::system_clock::now() + *flags.deadline;
   const auto events = begin_waiting(session);
   RebootLock lock(session.client(), flags.group, flags.options);
   // Waiting has no end of its own: that no member answers is to be told at once.
-  if (const auto answer = lock.mine({session.timeout_of_first(times->wait), {}}); !answer) return report(answer.error());
+  if (const auto answer = lock.mine({session.timeout_of_first(flags.wait), {}}); !answer) return report(answer.error());
   const auto got = await_result<RebootSlot>(
-      events, [&](auto done, Wait wait) { lock.acquire(std::move(done), flags.reason, times->deadline, wait); }, times->wait);
-  if (!got.result) return not_taken(got.result.error(), got.signal, "a slot of '" + flags.group + "'");
+      events, [&](auto done, Wait wait) { lock.acquire(std::move(done), flags.reason, deadline, wait); }, flags.wait);
+  if (!got.result) return not_taken(got.result.error(), got.signal, "a reboot slot in group '" + flags.group + "'");
   session.json() ? print_json(json_of(*got.result)) : static_cast<void>(std::puts(guard_text(got.result->guard).c_str()));
   return exit_ok;
 }
@@ -84,7 +67,8 @@ int run_release(Session& session, const RebootFlags& flags) {
     const auto mine = lock.mine(wait);
     if (!mine) return report(mine.error());
     if (*mine && !(*mine)->has_rebooted)
-      return nothing_to_take("machine '" + (*mine)->machine + "' has not rebooted since it took its slot; evict takes it away");
+      return nothing_to_take("machine '" + (*mine)->machine +
+                             "' has not rebooted since it acquired its slot; use 'reboot evict' to force the release");
     return told(session, lock.release(wait), "released");
   });
 }
@@ -159,26 +143,27 @@ using Flags = std::shared_ptr<RebootFlags>;
 CLI::App* add_verb(CLI::App& reboot, Run& run, const char* name, const char* text, const Flags& flags,
                    int (*work)(Session&, const RebootFlags&)) {
   CLI::App* verb = reboot.add_subcommand(name, text);
-  verb->add_option("GROUP", flags->group, "machines that share a budget: parts between slashes")->required();
+  verb->add_option("GROUP", flags->group, "Name of the group of machines that share the reboot slots, such as racks/a")->required();
   verb->callback([flags, work, &run] { run = [flags, work](Session& session) { return work(session, *flags); }; });
   return verb;
 }
 
 void add_machine_flags(CLI::App& verb, RebootFlags& flags) {
-  verb.add_option("--machine", flags.options.machine, "which machine this is; that of /etc/machine-id if it is left out");
-  verb.add_option("--boot", flags.options.boot, "which boot this is; the kernel's boot id if it is left out");
+  verb.add_option("--machine", flags.options.machine, "ID of this machine (default: the content of /etc/machine-id)");
+  verb.add_option("--boot", flags.options.boot, "ID of the current boot (default: the kernel's boot ID)");
 }
 
 void add_take(CLI::App& reboot, Run& run, const Flags& flags) {
   CLI::App* take =
-      add_verb(reboot, run, "take", "Wait for a slot for this machine; it outlives this program and the reboot. Prints its guard",
+      add_verb(reboot, run, "take",
+               "Acquire a reboot slot for this machine and print its guard; the slot is held across the reboot",
                flags, run_take);
-  take->add_option("--reason", flags->reason, "shown to others");
-  take->add_option("--deadline", flags->deadline,
-                   "how long it may take: past it the holder is shown as overdue, nothing else follows");
-  take->add_option("--wait", flags->wait, "wait so long at most, then exit 3; without it as long as it takes");
-  take->add_option("--slots", flags->options.slots, "how many the group has, if nobody used it before")->capture_default_str();
-  take->add_option("--host", flags->options.host, "shown to others; the host's name if it is left out");
+  take->add_option("--reason", flags->reason, "Reason for the reboot, shown in 'reboot status'");
+  add_duration(*take, "--deadline", flags->deadline,
+               "Expected duration of the reboot; after it 'reboot status' shows the machine as overdue, but the slot stays held");
+  add_duration(*take, "--wait", flags->wait, "Exit with code 3 after waiting this long (default: wait forever)");
+  take->add_option("--slots", flags->options.slots, "Number of slots, if this call creates the group")->capture_default_str();
+  take->add_option("--host", flags->options.host, "Host name shown in 'reboot status' (default: this machine's host name)");
   add_machine_flags(*take, *flags);
 }
 
@@ -188,7 +173,7 @@ int run_evict(Session& session, const RebootFlags& flags) {
     if (!status) return report(status.error());
     const auto is_meant = [&](const RebootSlot& slot) { return slot.machine == flags.evicted; };
     if (std::none_of(status->holders.begin(), status->holders.end(), is_meant))
-      return nothing_to_take("machine '" + flags.evicted + "' has no slot");
+      return nothing_to_take("machine '" + flags.evicted + "' holds no slot in this group");
     return told(session, lock.evict(flags.evicted, wait), "evicted");
   });
 }
@@ -206,24 +191,24 @@ int run_budget(Session& session, const RebootFlags& flags) {
 }  // namespace
 
 void add_reboot(CLI::App& app, Run& run) {
-  CLI::App* reboot = app.add_subcommand("reboot", "Let machines reboot, at most so many of a group at a time");
+  CLI::App* reboot = app.add_subcommand("reboot", "Limit how many machines of a group reboot at the same time");
   reboot->require_subcommand(1);
   const auto flags = std::make_shared<RebootFlags>();
   add_take(*reboot, run, flags);
   add_machine_flags(*add_verb(*reboot, run, "release",
-                              "Give this machine's slot back after the reboot; exit 3 if it has not rebooted, 0 if it has none",
+                              "Release this machine's slot, if it holds one; exit with code 3 if it has not rebooted yet",
                               flags, run_release),
                     *flags);
-  add_verb(*reboot, run, "status", "Show who has a slot and who waits", flags, run_status);
-  add_verb(*reboot, run, "evict", "Take a machine's slot away: the operator's word; exit 3 if it has none", flags, run_evict)
-      ->add_option("MACHINE", flags->evicted, "its id, as status shows it")
+  add_verb(*reboot, run, "status", "Show the machines that hold a slot or wait for one", flags, run_status);
+  add_verb(*reboot, run, "evict", "Force the release of a machine's slot; exit with code 3 if it holds none", flags, run_evict)
+      ->add_option("MACHINE", flags->evicted, "Machine ID, as shown by 'reboot status'")
       ->required();
-  add_verb(*reboot, run, "pause", "Give no slot any more; who has one keeps it", flags, run_pause);
-  add_verb(*reboot, run, "resume", "Give slots again", flags, run_resume);
+  add_verb(*reboot, run, "pause", "Stop granting slots; current holders keep theirs", flags, run_pause);
+  add_verb(*reboot, run, "resume", "Resume granting slots after a pause", flags, run_resume);
   add_verb(*reboot, run, "budget", "Change how many machines may reboot at a time", flags, run_budget)
-      ->add_option("SLOTS", flags->budget, "0 to 1000")
+      ->add_option("SLOTS", flags->budget, "New number of slots, 0 to 1000")
       ->required();
-  reboot->add_subcommand("groups", "List the groups that somebody used")->callback([&run] { run = run_groups; });
+  reboot->add_subcommand("groups", "List all reboot groups")->callback([&run] { run = run_groups; });
 }
 
 }  // namespace conclave::ctl

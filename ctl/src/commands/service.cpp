@@ -1,3 +1,5 @@
+#include <absl/strings/str_join.h>
+
 #include <cstdio>
 #include <deque>
 #include <memory>
@@ -46,29 +48,13 @@ class Inbox {
 // --- register ---
 
 struct RegisterFlags {
-  std::string service, address, ttl = "10s", every = "5s";
-  std::optional<std::string> drain;
+  std::string service, address;
+  milliseconds ttl{10'000}, every{5'000}, drain{0};
   std::vector<std::string> meta;
   ServiceInstance instance;
   std::string owner;
   std::vector<std::string> health;
 };
-struct RegisterTimes {
-  milliseconds ttl{0};
-  milliseconds every{0};
-  milliseconds drain{0};
-};
-
-Result<RegisterTimes> times_of(const RegisterFlags& flags) {
-  const auto ttl = parse_duration(flags.ttl);
-  if (!ttl) return fail(ttl.error());
-  const auto every = parse_duration(flags.every);
-  if (!every) return fail(every.error());
-  const auto drain = parse_duration(flags.drain.value_or("0s"));
-  if (!drain) return fail(drain.error());
-  if (*every <= milliseconds::zero()) return fail(Errc::invalid_argument, "--every is nothing");
-  return RegisterTimes{*ttl, *every, *drain};
-}
 
 Result<ServiceInstance> instance_of(const RegisterFlags& flags) {
   ServiceInstance instance = flags.instance;
@@ -128,13 +114,13 @@ class HealthCheck {
 };
 
 int replaced(const Registration& registration) {
-  std::fprintf(stderr, "conclavectl: another registered as '%s'\n", registration.id().c_str());
+  std::fprintf(stderr,
+               "conclavectl: another process registered instance '%s' and replaced this registration\n", registration.id().c_str());
   return exit_condition;
 }
 
 int run_register(Session& session, const RegisterFlags& flags) {
-  const auto times = times_of(flags);
-  if (!times) return report(times.error());
+  if (flags.every <= milliseconds::zero()) return usage_error("--every must be greater than zero");
   auto instance = instance_of(flags);
   if (!instance) return report(instance.error());
   const auto events = begin_waiting(session);
@@ -142,17 +128,17 @@ int run_register(Session& session, const RegisterFlags& flags) {
   if (const auto answer = session.client().get("/conclave/service", {}, session.call()); !answer) return report(answer.error());
   const auto inbox = std::make_shared<Inbox<RegistrationState>>(events);
   recipes::RegistrationOptions options;
-  options.ttl = times->ttl;
+  options.ttl = flags.ttl;
   options.owner = flags.owner;
   options.healthy = flags.health.empty();
-  if (!flags.health.empty()) options.health_within = 3 * times->every;  // a command that hangs is not healthy
+  if (!flags.health.empty()) options.health_within = 3 * flags.every;  // a command that hangs is not healthy
   options.on_state = [inbox](RegistrationState state) { inbox->put(state); };
   const auto refusals = std::make_shared<Inbox<Error>>(events);
   Registration registration(session.client(), flags.service, std::move(*instance), std::move(options));
   registration.ready([refusals](const Result<void>& ready) {
     if (!ready && ready.error().code != Errc::already_exists) refusals->put(ready.error());  // that is a state
   });
-  HealthCheck check(flags.health, times->every);
+  HealthCheck check(flags.health, flags.every);
   std::optional<Clock::time_point> end;
   while (!end || Clock::now() < *end) {
     for (const RegistrationState state : inbox->take()) {
@@ -168,8 +154,8 @@ int run_register(Session& session, const RegisterFlags& flags) {
     milliseconds pause = check.step(registration);
     if (end) pause = std::min(pause, std::chrono::ceil<milliseconds>(*end - Clock::now()));
     if (!asks_to_end(events->wait(pause))) continue;
-    if (end || times->drain == milliseconds::zero()) break;
-    end = Clock::now() + times->drain;
+    if (end || flags.drain == milliseconds::zero()) break;
+    end = Clock::now() + flags.drain;
     if (const auto draining = registration.drain({session.timeout(), {}}); !draining) (void)report(draining.error());
   }
   const auto gone = registration.deregister({session.timeout(), {}});
@@ -204,12 +190,6 @@ Json instance_json(const ServiceInstance& instance) {
   return json;
 }
 
-std::string joined(const std::vector<std::string>& parts) {
-  std::string text;
-  for (const std::string& part : parts) text += (text.empty() ? "" : ",") + part;
-  return text;
-}
-
 void print_instances(const Session& session, const std::string& service, const std::vector<ServiceInstance>& instances) {
   if (session.json()) {
     Json list = Json::array();
@@ -219,7 +199,7 @@ void print_instances(const Session& session, const std::string& service, const s
   std::vector<std::vector<std::string>> rows = {{"ID", "ADDRESS", "STATE", "WEIGHT", "VERSION", "TAGS"}};
   for (const ServiceInstance& instance : instances)
     rows.push_back({instance.id, instance.address + ":" + std::to_string(instance.port), name_of(instance.state),
-                    std::to_string(instance.weight), instance.version, joined(instance.tags)});
+                    std::to_string(instance.weight), instance.version, absl::StrJoin(instance.tags, ",")});
   print_table(rows);
   (void)command_line::flush_output();
 }
@@ -247,30 +227,31 @@ int run_discover(Session& session, const DiscoverFlags& flags) {
 
 void add_service(CLI::App& app, Run& run) {
   auto flags = std::make_shared<RegisterFlags>();
-  CLI::App* verb = app.add_subcommand("register", "Tell others where an instance of a service is, until interrupted");
-  verb->add_option("NAME", flags->service, "the service")->required();
-  verb->add_option("INSTANCE", flags->instance.id, "its name, unique in the service")->required();
-  verb->add_option("--address", flags->address, "HOST:PORT")->required();
-  verb->add_option("--weight", flags->instance.weight, "its share among those that are chosen by weight")->capture_default_str();
-  verb->add_option("--instance-version", flags->instance.version, "shown to others");
-  verb->add_option("--tag", flags->instance.tags, "may be repeated")
+  CLI::App* verb = app.add_subcommand("register", "Register a service instance until interrupted");
+  verb->add_option("NAME", flags->service, "Service name")->required();
+  verb->add_option("INSTANCE", flags->instance.id, "Instance ID, unique within the service")->required();
+  verb->add_option("--address", flags->address, "Address at which clients reach the instance")->required();
+  verb->add_option("--weight", flags->instance.weight, "Relative weight of the instance for load balancing")->capture_default_str();
+  verb->add_option("--instance-version", flags->instance.version, "Version of the instance, shown by 'discover'");
+  verb->add_option("--tag", flags->instance.tags, "Tag to attach to the instance; may be repeated")
       ->expected(1)
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
-  verb->add_option("--meta", flags->meta, "NAME=VALUE, may be repeated")
+  verb->add_option("--meta", flags->meta, "Metadata to attach to the instance, as NAME=VALUE; may be repeated")
       ->expected(1)
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
-  verb->add_option("--ttl", flags->ttl, "how long it is still found when this machine dies; 2s at least")->capture_default_str();
-  verb->add_option("--owner", flags->owner, "shown to others; HOST:PID if it is left out");
-  verb->add_option("--drain", flags->drain, "when interrupted, say for so long that nothing new is to come, before it goes");
-  verb->add_option("--every", flags->every, "how often COMMAND is run")->capture_default_str();
-  verb->add_option("COMMAND", flags->health, "after --: says by exit code 0 that the instance is healthy; else it always is");
+  add_duration(*verb, "--ttl", flags->ttl, "How long the instance stays registered if this process dies; at least 2s");
+  verb->add_option("--owner", flags->owner, "Owner name shown to other clients (default: HOST:PID)");
+  add_duration(*verb, "--drain", flags->drain,
+               "When interrupted, mark the instance as draining for this long before deregistering it");
+  add_duration(*verb, "--every", flags->every, "Interval between runs of the health check COMMAND");
+  verb->add_option("COMMAND", flags->health, "Health check to run, after --; exit code 0 means healthy (default: always healthy)");
   verb->callback([flags, &run] { run = [flags](Session& session) { return run_register(session, *flags); }; });
 
   auto found = std::make_shared<DiscoverFlags>();
-  CLI::App* discover = app.add_subcommand("discover", "Show the instances of a service");
-  discover->add_option("NAME", found->service, "the service")->required();
-  discover->add_option("--tag", found->tag, "only those that have it");
-  discover->add_flag("--watch", found->watch, "and again after each change, until interrupted");
+  CLI::App* discover = app.add_subcommand("discover", "List the instances of a service");
+  discover->add_option("NAME", found->service, "Service name")->required();
+  discover->add_option("--tag", found->tag, "List only instances with this tag");
+  discover->add_flag("--watch", found->watch, "Print the list again after each change, until interrupted");
   discover->callback([found, &run] { run = [found](Session& session) { return run_discover(session, *found); }; });
 }
 

@@ -1,13 +1,151 @@
 #include <algorithm>
+#include <array>
 #include <cstdio>
+#include <limits>
 #include <memory>
+#include <string_view>
 
 #include "commands.hpp"
+#include "conclave/base/duration_text.hpp"
+#include "conclave/base/settings_rules.hpp"
+#include "conclave/command_line/quantity.hpp"
+#include "conclave/command_line/settings.hpp"
 #include "print.hpp"
-#include "settings_file.hpp"
 
 namespace conclave::ctl {
 namespace {
+
+using std::chrono::milliseconds;
+
+/// On the wire, zero and the empty string mean "not set". A file must say that by omitting the key, so both values are rejected.
+constexpr const char* leave_key_out = "; leave the key out to use each member's own option";
+
+/// The printer and parser of one setting. A zero value is printed as "never" or omitted.
+struct SettingKey {
+  std::string_view name;
+  std::string (*text)(const ClusterSettings&);
+  Result<void> (*set)(ClusterSettings&, const std::string&);
+};
+
+template <auto Field>
+std::string number_text(const ClusterSettings& settings) {
+  return std::to_string(settings.*Field);
+}
+template <auto Field>
+Result<void> set_number(ClusterSettings& settings, const std::string& text) {
+  const auto number = command_line::parse_number(text);
+  if (!number || *number > std::numeric_limits<std::uint32_t>::max()) return fail(Errc::invalid_argument, "a whole number");
+  settings.*Field = static_cast<std::uint32_t>(*number);
+  return {};
+}
+
+std::string toml_text(const std::string& text) { return '"' + text + '"'; }
+
+template <auto Field>
+std::string bytes_value(const ClusterSettings& settings) {
+  return settings.*Field == 0 ? "" : toml_text(command_line::bytes_text(settings.*Field));
+}
+template <auto Field>
+Result<void> set_bytes(ClusterSettings& settings, const std::string& text) {
+  const auto bytes = command_line::parse_bytes(text);
+  if (!bytes) return fail(Errc::invalid_argument, "a size in bytes, or a whole number with KiB, MiB, GiB or TiB");
+  if (*bytes == 0) return fail(Errc::invalid_argument, std::string("a size of at least 1 MiB") + leave_key_out);
+  settings.*Field = *bytes;
+  return {};
+}
+
+template <auto Field>
+std::string duration_value(const ClusterSettings& settings) {
+  return settings.*Field == milliseconds(0) ? "" : toml_text(duration_text(settings.*Field));
+}
+template <auto Field>
+std::string duration_or_never_value(const ClusterSettings& settings) {
+  return settings.*Field == milliseconds(0) ? toml_text("never") : duration_value<Field>(settings);
+}
+template <auto Field>
+Result<void> set_duration(ClusterSettings& settings, const std::string& text) {
+  const auto span = parse_duration(text);
+  if (!span || *span == milliseconds(0))
+    return fail(Errc::invalid_argument, std::string("a duration of at least 1 s, such as 90s, 1h30m or 365d") + leave_key_out);
+  settings.*Field = *span;
+  return {};
+}
+template <auto Field>
+Result<void> set_duration_or_never(ClusterSettings& settings, const std::string& text) {
+  const auto span = parse_duration(text == "never" ? "0s" : text);
+  if (!span) return fail(Errc::invalid_argument, "a duration such as 90s or 1h30m, or never");
+  settings.*Field = *span;
+  return {};
+}
+
+/// Quotes the value so that it is valid in both TOML and JSON.
+template <auto Field>
+std::string text_value(const ClusterSettings& settings) {
+  return (settings.*Field).empty() ? "" : Json(settings.*Field).dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+template <auto Field>
+Result<void> set_text(ClusterSettings& settings, const std::string& text) {
+  if (text.empty()) return fail(Errc::invalid_argument, std::string("a valid path or URL") + leave_key_out);
+  settings.*Field = text;
+  return {};
+}
+
+constexpr std::array<SettingKey, 12> setting_keys = {{
+    {"voters", number_text<&ClusterSettings::voters>, set_number<&ClusterSettings::voters>},
+    {"spares", number_text<&ClusterSettings::spares>, set_number<&ClusterSettings::spares>},
+    {"replace-after", duration_or_never_value<&ClusterSettings::replace_after>,
+     set_duration_or_never<&ClusterSettings::replace_after>},
+    {"replace-after-start", duration_or_never_value<&ClusterSettings::replace_after_start>,
+     set_duration_or_never<&ClusterSettings::replace_after_start>},
+    {"quota-bytes", bytes_value<&ClusterSettings::quota_bytes>, set_bytes<&ClusterSettings::quota_bytes>},
+    {"history-retention", duration_value<&ClusterSettings::history_retention>, set_duration<&ClusterSettings::history_retention>},
+    {"history-bytes", bytes_value<&ClusterSettings::history_bytes>, set_bytes<&ClusterSettings::history_bytes>},
+    {"backup-to", text_value<&ClusterSettings::backup_to>, set_text<&ClusterSettings::backup_to>},
+    {"backup-endpoint", text_value<&ClusterSettings::backup_endpoint>, set_text<&ClusterSettings::backup_endpoint>},
+    {"backup-key-file", text_value<&ClusterSettings::backup_key_file>, set_text<&ClusterSettings::backup_key_file>},
+    {"backup-copy-every", duration_value<&ClusterSettings::backup_copy_every>, set_duration<&ClusterSettings::backup_copy_every>},
+    {"backup-keep", duration_value<&ClusterSettings::backup_keep>, set_duration<&ClusterSettings::backup_keep>},
+}};
+
+Result<void> validate_settings(const ClusterSettings& from) {
+  const auto millis = [](milliseconds span) { return static_cast<std::uint64_t>(span.count()); };
+  struct InLeadersUnits : ClusterSettings {
+    std::uint64_t replace_after_millis, replace_after_start_millis, history_retention_millis;
+    std::uint64_t backup_copy_every_millis, backup_keep_millis;
+  };
+  return settings_rules::check_settings(InLeadersUnits{from, millis(from.replace_after), millis(from.replace_after_start),
+                                                       millis(from.history_retention), millis(from.backup_copy_every),
+                                                       millis(from.backup_keep)});
+}
+
+/// Omitted settings get their defaults. Errors: invalid_argument, naming the file and the wrong key or line.
+Result<ClusterSettings> read_settings_file(const std::string& path) {
+  command_line::KnownSettings known;
+  for (const SettingKey& key : setting_keys) known.flags.emplace_back(key.name);
+  const auto file = command_line::read_settings(path, command_line::FileKind::toml, known);
+  if (!file) return fail(Errc::invalid_argument, file.error().context);
+  ClusterSettings settings;
+  for (const SettingKey& key : setting_keys) {
+    const auto found = file->find(std::string(key.name));
+    if (found == file->end()) continue;
+    if (found->second.values.size() != 1)
+      return fail(Errc::invalid_argument, found->second.place + ": expected one value, not a list");
+    const std::string& text = found->second.values.front();
+    if (const auto done = key.set(settings, text); !done)
+      return fail(Errc::invalid_argument, found->second.place + ": '" + text + "' is not " + done.error().context);
+    // Checked after each key, so that the message can name its line.
+    if (const auto valid = validate_settings(settings); !valid)
+      return fail(Errc::invalid_argument, found->second.place + ": " + valid.error().context);
+  }
+  return settings;
+}
+
+/// Every setting with its value in TOML; the value of an unset setting is empty.
+std::vector<std::pair<std::string, std::string>> settings_lines(const ClusterSettings& settings) {
+  std::vector<std::pair<std::string, std::string>> lines;
+  for (const SettingKey& key : setting_keys) lines.emplace_back(key.name, key.text(settings));
+  return lines;
+}
 
 Json settings_json(const ClusterSettings& settings) {
   Json json{{"version", settings.version}};
@@ -15,7 +153,7 @@ Json settings_json(const ClusterSettings& settings) {
   return json;
 }
 
-/// What it prints is a file for `apply`.
+/// The output is valid input for `cluster apply`.
 int run_cluster_show(Session& session) {
   const auto answer = session.client().members(session.call());
   if (!answer) return report(answer.error());
@@ -25,7 +163,7 @@ int run_cluster_show(Session& session) {
   }
   for (const auto& [key, value] : settings_lines(answer->settings)) {
     if (value.empty())
-      std::printf("# %s = as each member has it\n", key.c_str());
+      std::printf("# %s is not set: each member uses its own option\n", key.c_str());
     else
       std::printf("%s = %s\n", key.c_str(), value.c_str());
   }
@@ -34,18 +172,18 @@ int run_cluster_show(Session& session) {
 
 /// A line for each key that changes, as "key: old -> new".
 std::vector<std::string> differences(const ClusterSettings& from, const ClusterSettings& to) {
-  const auto spoken = [](const std::string& value) { return value.empty() ? "as each member has it" : value; };
+  const auto shown = [](const std::string& value) { return value.empty() ? "(not set)" : value; };
   std::vector<std::string> changes;
   const auto before = settings_lines(from);
   const auto after = settings_lines(to);
   for (std::size_t i = 0; i < before.size(); ++i) {
     if (before[i].second != after[i].second)
-      changes.push_back(before[i].first + ": " + spoken(before[i].second) + " -> " + spoken(after[i].second));
+      changes.push_back(before[i].first + ": " + shown(before[i].second) + " -> " + shown(after[i].second));
   }
   return changes;
 }
 
-/// The leader takes settings only from root. A user who is not root sees only the own entry in the list of users.
+/// The leader accepts settings only from root. Any other user sees only its own entry in the list of users.
 Result<void> check_may_apply(Session& session) {
   const auto rules = session.client().access_list(session.call());
   if (!rules) return rules.error().code == Errc::unsupported ? Result<void>() : fail(rules.error());
@@ -80,15 +218,17 @@ int run_cluster_apply(Session& session, const std::string& path, bool dry_run) {
 }  // namespace
 
 void add_settings(CLI::App& app, Run& run) {
-  CLI::App* cluster = app.add_subcommand("cluster", "What the cluster is to be; the leader works towards it");
+  CLI::App* cluster = app.add_subcommand("cluster", "Show or change cluster settings");
   cluster->require_subcommand(1);
-  cluster->add_subcommand("show", "Print it as a file for apply")->callback([&run] { run = run_cluster_show; });
+  cluster->add_subcommand("show", "Print the cluster settings as a TOML file for 'cluster apply'")->callback([&run] {
+    run = run_cluster_show;
+  });
 
   auto path = std::make_shared<std::string>();
   auto dry_run = std::make_shared<bool>(false);
-  CLI::App* apply = cluster->add_subcommand("apply", "Show what a file changes, and change it");
-  apply->add_option("FILE", *path, "TOML; a key that is left out has its default")->required();
-  apply->add_flag("--dry-run", *dry_run, "check the file and show the changes, but do not make them");
+  CLI::App* apply = cluster->add_subcommand("apply", "Apply the cluster settings in a file and print the changes");
+  apply->add_option("FILE", *path, "Settings file in TOML; omitted settings are reset to their defaults")->required();
+  apply->add_flag("--dry-run", *dry_run, "Validate the file and print the changes without applying them");
   apply->callback(
       [path, dry_run, &run] { run = [path, dry_run](Session& session) { return run_cluster_apply(session, *path, *dry_run); }; });
 }

@@ -2,16 +2,132 @@
 #include <cstdio>
 #include <filesystem>
 #include <memory>
+#include <random>
+#include <thread>
 
 #include "commands.hpp"
+#include "conclave/backup/copy_check.hpp"
 #include "conclave/backup/copy_file.hpp"
 #include "conclave/backup/key_file.hpp"
+#include "conclave/backup/origin.hpp"
 #include "conclave/backup/times.hpp"
-#include "copy_download.hpp"
+#include "conclave/program/atomic_file.hpp"
 #include "print.hpp"
 
 namespace conclave::ctl {
 namespace {
+
+using std::chrono::steady_clock;
+
+constexpr auto unreachable_max = std::chrono::seconds(30);  // before the download moves on to the next member
+constexpr auto prepare_max = std::chrono::minutes(10);      // a member writes the snapshot to its disk before it sends it
+constexpr auto retry_pause = std::chrono::milliseconds(200);
+constexpr int attempts_max = 3;  // per member; a restarted member has lost its snapshots
+
+std::uint64_t random_number() {
+  std::random_device device;
+  return (static_cast<std::uint64_t>(device()) << 32) | device() | 1U;
+}
+
+/// Downloads one snapshot from one member.
+class SnapshotDownload {
+ public:
+  SnapshotDownload(Client& member, std::chrono::milliseconds timeout, Revision revision, const backup::Key* key,
+                   program::AtomicFile& file)
+      : member_(member), timeout_(timeout), revision_(revision), key_(key), file_(file) {}
+
+  Result<backup::CopyTotals> run() {
+    while (!chunk_.total || offset_ < chunk_.total) {
+      auto chunk = next_chunk();
+      if (!chunk) return fail(chunk.error());
+      if (auto stored = store(std::move(*chunk)); !stored) return fail(stored.error());
+    }
+    static_cast<void>(request_chunk());  // a request at the end lets the member delete its snapshot
+    return finish();
+  }
+
+ private:
+  Result<Response<SnapshotChunk>> request_chunk() {
+    return response_as<SnapshotChunk>(
+        member_.submit(AdminRequest{AdminRequest::Snapshot{number_, offset_, revision_}}, timeout_).get());
+  }
+
+  Result<Response<SnapshotChunk>> next_chunk() {
+    const auto began = steady_clock::now();
+    for (;;) {
+      auto chunk = request_chunk();
+      if (chunk) return chunk;
+      const Errc code = chunk.error().code;
+      const bool preparing = code == Errc::timeout;
+      const bool retryable = preparing || code == Errc::connection_lost || code == Errc::unknown_outcome || code == Errc::not_sent;
+      if (!retryable || steady_clock::now() - began > (preparing ? steady_clock::duration(prepare_max) : unreachable_max))
+        return chunk;
+      if (!preparing) std::this_thread::sleep_for(retry_pause);
+    }
+  }
+
+  Result<void> store(Response<SnapshotChunk> chunk) {
+    std::string out;
+    if (offset_ == 0) {
+      labels_ = {{"kind", "copy"},
+                 {"cluster", to_string(chunk.header.cluster)},
+                 {"member", to_string(chunk.header.member)},
+                 {"made", std::to_string(backup::time_now().time_since_epoch().count())}};
+      labels_.merge(backup::origin_labels(chunk.timeline, chunk.settings));
+      writer_.begin(labels_, out, key_);
+    }
+    if (chunk.offset != offset_ || chunk.bytes.empty())
+      return fail(Errc::malformed, "the member sent a snapshot chunk that is empty or has the wrong offset");
+    if (auto good = check_.feed(chunk.bytes); !good) return fail(good.error());
+    writer_.add(chunk.bytes, out);
+    offset_ += chunk.bytes.size();
+    chunk_ = std::move(chunk);
+    return file_.append(out);
+  }
+
+  Result<backup::CopyTotals> finish() {
+    const auto totals = check_.finish();
+    if (!totals) return totals;
+    labels_.merge(backup::labels_of(*totals));
+    std::string out;
+    writer_.finish(labels_, out);
+    if (auto written = file_.append(out); !written) return fail(written.error());
+    if (auto done = file_.commit(); !done) return fail(done.error());
+    return totals;
+  }
+
+  Client& member_;
+  std::chrono::milliseconds timeout_;
+  Revision revision_;
+  const backup::Key* key_;
+  program::AtomicFile& file_;
+  std::uint64_t number_ = random_number();
+  std::uint64_t offset_ = 0;
+  SnapshotChunk chunk_;  // the latest chunk
+  backup::SealedWriter writer_;
+  backup::CopyCheck check_;
+  backup::Labels labels_;
+};
+
+/// Downloads a snapshot that includes `revision` into `path`, which appears only once it is complete. Resumes after a lost
+/// connection, and restarts at the next endpoint when a member is gone.
+Result<backup::CopyTotals> download_snapshot(const Session& session, const std::vector<std::string>& endpoints, Revision revision,
+                                             const backup::Key* key, const std::filesystem::path& path) {
+  auto file = program::AtomicFile::create(path, {.suffix = ".part", .mode = 0600});
+  if (!file) return fail(file.error());
+  Error last{Errc::invalid_argument, "no endpoints to download the snapshot from; set --endpoints"};
+  for (const std::string& endpoint : endpoints) {
+    auto member = session.client_of(endpoint, true);
+    if (!member) return fail(member.error());
+    for (int attempt = 0; attempt < attempts_max && (attempt == 0 || last.code == Errc::cancelled); ++attempt) {
+      auto totals = SnapshotDownload(*member, session.timeout(), revision, key, *file).run();
+      if (totals || totals.error().code == Errc::io_error) return totals;
+      last = {totals.error().code, endpoint + ": " + totals.error().context};
+      if (auto emptied = file->truncate(); !emptied) return fail(emptied.error());
+    }
+  }
+  return fail(last);
+}
 
 struct SaveFlags {
   std::string file;
@@ -19,22 +135,22 @@ struct SaveFlags {
   std::string consistency = "linearizable";
 };
 
-/// Null, if there is none.
+/// Returns null if no key file was given.
 Result<std::unique_ptr<backup::Key>> key_in(const std::string& file) {
   return file.empty() ? std::unique_ptr<backup::Key>() : backup::read_key_file(file);
 }
 
-/// Who answers comes first, and the leader, who has the most to do, last of them.
-std::vector<std::string> by_leisure(Session& session) {
-  std::vector<std::string> idle, leading, silent;
+/// Orders the endpoints for the download: followers, then the leader (the busiest member), then unreachable members.
+std::vector<std::string> download_order(Session& session) {
+  std::vector<std::string> followers, leaders, unreachable;
   for (const std::string& endpoint : session.endpoints()) {
     auto client = session.client_of(endpoint);
     const auto status = client ? client->status(session.call()) : Result<Answer<Status>>(fail(client.error()));
-    (!status ? silent : status->role == "leader" ? leading : idle).push_back(endpoint);
+    (!status ? unreachable : status->role == "leader" ? leaders : followers).push_back(endpoint);
   }
-  idle.insert(idle.end(), leading.begin(), leading.end());
-  idle.insert(idle.end(), silent.begin(), silent.end());
-  return idle;
+  followers.insert(followers.end(), leaders.begin(), leaders.end());
+  followers.insert(followers.end(), unreachable.begin(), unreachable.end());
+  return followers;
 }
 
 void print_totals(const Session& session, const std::string& file, const backup::CopyTotals& totals, const backup::Labels& labels) {
@@ -58,8 +174,8 @@ void print_totals(const Session& session, const std::string& file, const backup:
                 std::to_string(totals.leases), std::to_string(totals.sessions), file}});
 }
 
-/// What the end of the file says.
-int show_copy(const Session& session, const std::string& file) {
+/// Prints the summary stored in the file's trailer.
+int print_summary(const Session& session, const std::string& file) {
   if (std::error_code ignored; std::filesystem::is_directory(file, ignored) || file.starts_with("s3://"))
     return usage_error(file + " is not a snapshot file; conclave-restore --from shows what a continuous backup holds");
   const auto labels = backup::read_labels(file);
@@ -68,7 +184,7 @@ int show_copy(const Session& session, const std::string& file) {
   return exit_ok;
 }
 
-/// A snapshot is written beside its place and renamed when it is complete, and a download may begin again. A stream allows neither,
+/// A snapshot is written to a temporary file and renamed when it is complete, and a download may restart. A stream allows neither,
 /// and the rename would replace a pipe, a device or a symbolic link by a regular file.
 Result<std::filesystem::path> snapshot_destination(const std::string& file) {
   namespace fs = std::filesystem;
@@ -99,8 +215,8 @@ int run_save(Session& session, const SaveFlags& flags) {
     if (!now) return report(now.error());
     revision = now->header.revision;
   }
-  const auto totals = download_copy(session, by_leisure(session), revision, key->get(), *destination);
-  return totals ? show_copy(session, destination->string()) : report(totals.error());
+  const auto totals = download_snapshot(session, download_order(session), revision, key->get(), *destination);
+  return totals ? print_summary(session, destination->string()) : report(totals.error());
 }
 
 int run_verify(const Session& session, const std::string& file, const std::string& key_file) {
@@ -108,32 +224,33 @@ int run_verify(const Session& session, const std::string& file, const std::strin
   if (!key) return report(key.error());
   const auto totals = backup::verify_copy(file, key->get());
   if (!totals) return report(totals.error());
-  return show_copy(session, file);
+  return print_summary(session, file);
 }
 
 }  // namespace
 
 void add_snapshot(CLI::App& app, Run& run) {
-  CLI::App* snapshot =
-      app.add_subcommand("snapshot", "Copies of the whole state in a file; conclave-restore makes a cluster of one");
+  CLI::App* snapshot = app.add_subcommand("snapshot", "Save and inspect snapshot files; restore one with conclave-restore");
   snapshot->require_subcommand(1);
 
   auto flags = std::make_shared<SaveFlags>();
-  CLI::App* save = snapshot->add_subcommand("save", "Write one: all keys, leases and sessions as they are now, and the history");
-  save->add_option("FILE", flags->file, "where to; it appears when it is whole")->required();
-  save->add_option("--consistency", flags->consistency, "serializable: as a member has it, also without a majority")
+  CLI::App* save = snapshot->add_subcommand("save", "Save a snapshot of all keys, leases, sessions and history to a file");
+  save->add_option("FILE", flags->file, "Output file; it is created only once the snapshot is complete")->required();
+  save->add_option("--consistency", flags->consistency,
+                   "Read consistency: linearizable (default), or serializable, which needs no quorum but may be stale")
       ->check(CLI::IsMember({"linearizable", "serializable"}));
-  save->add_option("--key-file", flags->key_file, "encrypt it with this key, 64 hexadecimal digits of `openssl rand -hex 32`");
+  save->add_option("--key-file", flags->key_file,
+                   "Encrypt the snapshot with the key in this file (64 hex digits, from `openssl rand -hex 32`)");
   save->callback([flags, &run] { run = [flags](Session& session) { return run_save(session, *flags); }; });
 
   auto file = std::make_shared<std::string>();
-  CLI::App* status = snapshot->add_subcommand("status", "Show what a copy holds, by its end");
-  status->add_option("FILE", *file, "the copy")->required();
-  status->callback([file, &run] { run = [file](Session& session) { return show_copy(session, *file); }; });
-  CLI::App* verify = snapshot->add_subcommand("verify", "Read all of a copy and check each byte");
-  verify->add_option("FILE", *file, "the copy")->required();
+  CLI::App* status = snapshot->add_subcommand("status", "Print the revision and key count of a snapshot file without verifying it");
+  status->add_option("FILE", *file, "Snapshot file")->required();
+  status->callback([file, &run] { run = [file](Session& session) { return print_summary(session, *file); }; });
+  CLI::App* verify = snapshot->add_subcommand("verify", "Read a whole snapshot file and verify its checksums");
+  verify->add_option("FILE", *file, "Snapshot file")->required();
   auto key_file = std::make_shared<std::string>();
-  verify->add_option("--key-file", *key_file, "the key it is encrypted with");
+  verify->add_option("--key-file", *key_file, "File that contains the key of an encrypted snapshot");
   verify->callback(
       [file, key_file, &run] { run = [file, key_file](Session& session) { return run_verify(session, *file, *key_file); }; });
 }

@@ -1,4 +1,3 @@
-#include <cstdio>
 #include <memory>
 
 #include "commands.hpp"
@@ -16,23 +15,23 @@ struct UndoFlags {
   bool dry_run = false, skip_changed = false;
 };
 
-void tell_of_undo(const std::string& line) { std::fprintf(stderr, "conclavectl: %s\n", line.c_str()); }
+void print_notice(const std::string& line) { program::print_error("conclavectl", line); }
 
-/// A refusal names only the first few keys; a dry run names all.
+/// Prints the first few conflicting keys, or all of them in a dry run.
 int refuse_conflicts(const UndoFlags& flags, const RevisionRange& range, const UndoPlan& plan) {
   constexpr std::size_t conflicts_shown_max = 10;
   for (std::size_t i = 0; i < plan.conflicts.size() && (flags.dry_run || i < conflicts_shown_max); ++i)
-    tell_of_undo(plan.conflicts[i]);
-  tell_of_undo(std::to_string(plan.conflicts.size()) + " of " + std::to_string(plan.keys()) + " keys of " + text_of(range) +
-               " were changed since or have lost their lease; nothing was done. --skip-changed undoes the others");
+    print_notice(plan.conflicts[i]);
+  print_notice(std::to_string(plan.conflicts.size()) + " of " + std::to_string(plan.keys()) + " keys of " + text_of(range) +
+               " were changed since or have lost their lease; nothing was done. Use --skip-changed to undo the other keys");
   return exit_condition;
 }
 
 void warn_of_other_pages(Session& session, const UndoFlags& flags, Revision revision, Revision now) {
   const auto whole = guess_paged_delete(session, flags.prefix, revision, now);
   if (!whole) return;
-  tell_of_undo("warning: revision " + to_string(revision) + " seems to be only one page of a deletion of " +
-               std::to_string(whole->keys) + " keys; to take back all of it: " + undo_command(*whole));
+  print_notice("warning: revision " + to_string(revision) + " seems to be only one batch of a deletion of " +
+               std::to_string(whole->keys) + " keys; to undo all of it, run: " + undo_command(*whole));
 }
 
 int list_undo(const Session& session, const UndoPlan& plan) {
@@ -50,9 +49,9 @@ int list_undo(const Session& session, const UndoPlan& plan) {
 int write_undo(Session& session, const UndoFlags& flags, UndoPlan plan, const Header& now) {
   rollback::Options options{.timeout = session.timeout(), .skip_changed = flags.skip_changed};
   options.on_split = [count = plan.changes.size()] {
-    tell_of_undo(std::to_string(count) + " keys do not fit one transaction: they are written in batches, which is not atomic");
+    print_notice(std::to_string(count) + " keys do not fit one transaction: they are written in batches, which is not atomic");
   };
-  options.on_skipped = [](const rollback::Change& change) { tell_of_undo("skipped: '" + change.key + "' was changed meanwhile"); };
+  options.on_skipped = [](const rollback::Change& change) { print_notice("skipped: '" + change.key + "' was changed meanwhile"); };
   options.on_committed = [&](std::span<const rollback::Change> batch) {
     if (session.json()) return;
     for (const auto& change : batch) command_line::write_output((change.value ? "restored " : "deleted ") + change.key + "\n");
@@ -60,10 +59,10 @@ int write_undo(Session& session, const UndoFlags& flags, UndoPlan plan, const He
   };
   const rollback::Outcome outcome = rollback::apply(session.client(), std::move(plan.changes), options);
   if (outcome.error) {
-    tell_of_undo(rollback::explain_failure(outcome));
+    print_notice(rollback::explain_failure(outcome));
     return outcome.error->code == Errc::fenced && outcome.committed == 0 ? exit_condition : exit_error;
   }
-  if (outcome.transactions > 1) tell_of_undo("wrote " + rollback::describe_writes(outcome));
+  if (outcome.transactions > 1) print_notice("wrote " + rollback::describe_writes(outcome));
   if (session.json())
     print_json({{"header", to_json(outcome.transactions == 0 ? now : outcome.last)},
                 {"keys", outcome.committed},
@@ -90,17 +89,18 @@ int run_undo(Session& session, const UndoFlags& flags) {
     if (flags.dry_run) list_undo(session, *plan);
     return refuse_conflicts(flags, *range, *plan);
   }
-  for (const std::string& why : plan->conflicts) tell_of_undo("skipped: " + why);
-  for (const std::string& why : plan->expired) tell_of_undo("skipped: " + why);
+  for (const std::string& why : plan->conflicts) print_notice("skipped: " + why);
+  for (const std::string& why : plan->expired) print_notice("skipped: " + why);
   if (plan->expired.size() == plan->keys())
-    return report({Errc::lease_not_found, "the keys of " + text_of(*range) + " would be gone by now; nothing was done"});
+    return report({Errc::lease_not_found,
+                   "the keys of " + text_of(*range) + " were attached to leases that no longer exist; nothing was done"});
   // One small revision is undone atomically, so a second run has nothing to resume: like any guarded write it fails its condition.
   if (is_single && plan->undone == plan->keys() && plan->keys() <= rollback::transaction_keys_max && !flags.skip_changed) {
-    tell_of_undo("the keys of " + text_of(*range) + " were changed since and already are as before it; nothing was done");
+    print_notice("the keys of " + text_of(*range) + " were changed since and already have their earlier values; nothing was done");
     return exit_condition;
   }
   if (plan->undone > 0)
-    tell_of_undo(std::to_string(plan->undone) + " of " + std::to_string(plan->keys()) + " keys already are as before");
+    print_notice(std::to_string(plan->undone) + " of " + std::to_string(plan->keys()) + " keys already have their earlier values");
   return flags.dry_run ? list_undo(session, *plan) : write_undo(session, flags, std::move(*plan), *now);
 }
 
@@ -108,12 +108,12 @@ int run_undo(Session& session, const UndoFlags& flags) {
 
 void add_undo(CLI::App& app, Run& run) {
   auto flags = std::make_shared<UndoFlags>();
-  CLI::App* undo = app.add_subcommand("undo", "Put back the keys that a revision, or a range of revisions, changed");
-  undo->footer("Up to 128 keys are written atomically, more in guarded batches. After an interruption, run it again to finish.");
-  undo->add_option("REVISION", flags->revisions, "as log shows it, or a range FIRST..LAST")->required();
-  undo->add_option("--prefix", flags->prefix, "only keys that start with this");
-  undo->add_flag("--dry-run", flags->dry_run, "list the keys and write nothing");
-  undo->add_flag("--skip-changed", flags->skip_changed, "leave keys alone that were changed since, instead of refusing");
+  CLI::App* undo = app.add_subcommand("undo", "Revert the key changes of a revision or a range of revisions");
+  undo->footer("Up to 128 keys are reverted atomically, more in batches. If undo is interrupted, run it again.");
+  undo->add_option("REVISION", flags->revisions, "Revision as printed by 'conclavectl log', or a range FIRST..LAST")->required();
+  undo->add_option("--prefix", flags->prefix, "Revert only keys that start with this prefix");
+  undo->add_flag("--dry-run", flags->dry_run, "List the keys that would be reverted, without changing them");
+  undo->add_flag("--skip-changed", flags->skip_changed, "Skip keys that were modified later, instead of exiting with code 3");
   undo->callback([flags, &run] { run = [flags](Session& session) { return run_undo(session, *flags); }; });
 }
 

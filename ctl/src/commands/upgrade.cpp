@@ -6,32 +6,38 @@
 #include <sstream>
 
 #include "commands.hpp"
+#include "conclave/program/process.hpp"
 #include "print.hpp"
-#include "server_program.hpp"
 
 namespace conclave::ctl {
 namespace {
 
-/// What the first release knows, which cannot say so.
+/// The machine version of the first release, which has no --formats.
 constexpr std::uint64_t first_machine_version = 1;
 
-/// The newest machine version that a conclaved knows.
+/// Returns the standard output of `command`, or nullopt if it cannot be run or fails.
+std::optional<std::string> output_of(std::vector<std::string> command) {
+  auto ran = program::run({.command = std::move(command), .group = program::ProcessGroup::same}, {.capture_bytes_max = 1 << 20});
+  return ran && ran->status == 0 ? std::optional(std::move(ran->output)) : std::nullopt;
+}
+
+/// The newest machine version that a conclaved binary supports.
 Result<std::uint64_t> machine_version_of(const std::string& program) {
   if (const auto version = output_of({program, "--version"}); !version || !version->starts_with("conclaved "))
-    return fail(Errc::invalid_argument, program + " is no conclaved");
+    return fail(Errc::invalid_argument, program + " cannot be run or is not a conclaved binary; check --program");
   const auto formats = output_of({program, "--formats"});
   if (!formats) return first_machine_version;
   std::istringstream lines(*formats);
   std::uint64_t version = 0;
   for (std::string name; lines >> name >> version;)
     if (name == "machine-version") return version;
-  return fail(Errc::malformed, program + " --formats does not tell the machine version");
+  return fail(Errc::malformed, program + " --formats did not print a machine version; check --program");
 }
 
-/// Every member as it is, or empty where it does not answer.
+/// The status of each member by name; empty for an unreachable member.
 using Statuses = std::map<std::string, std::optional<Status>>;
 
-Result<Statuses> ask_all(Session& session) {
+Result<Statuses> status_of_members(Session& session) {
   const auto members = session.client().members(session.call());
   if (!members) return fail(members.error());
   Statuses all;
@@ -44,37 +50,38 @@ Result<Statuses> ask_all(Session& session) {
   return all;
 }
 
-/// Why the program may not be started yet, or never; empty: it may.
-std::string hindrance(const Statuses& all, std::uint64_t in_force, std::uint64_t known) {
-  if (known < in_force) {
-    return "the cluster follows machine version " + std::to_string(in_force) + ", and this program knows " + std::to_string(known) +
-           ": it would stop when it reads the log";
+/// Returns why members must not be restarted with the new binary, or an empty string.
+std::string upgrade_obstacle(const Statuses& all, std::uint64_t current, std::uint64_t supported) {
+  if (supported < current) {
+    return "the cluster is at machine version " + std::to_string(current) + ", but this binary supports only version " +
+           std::to_string(supported) + " and cannot read the cluster's Raft log; use a newer binary";
   }
   for (const auto& [name, status] : all) {
-    if (!status) return name + " does not answer; start it before you stop another member";
+    if (!status) return name + " is unreachable; start it before you stop another member";
     for (const std::string& alarm : status->alarms)
-      if (alarm.starts_with("disk") || alarm == "memory-low" || alarm == "member-down") return name + " has the alarm " + alarm;
+      if (alarm.starts_with("disk") || alarm == "memory-low" || alarm == "member-down")
+        return name + " has the alarm " + alarm + "; resolve it first";
   }
   return {};
 }
 
 int run_upgrade_check(Session& session, const std::string& program) {
-  const auto known = machine_version_of(program.empty() ? path_of_conclaved() : program);
-  if (!known) return usage_error(known.error().context);
-  const auto all = ask_all(session);
+  const auto supported = machine_version_of(program.empty() ? path_of_conclaved() : program);
+  if (!supported) return usage_error(supported.error().context);
+  const auto all = status_of_members(session);
   if (!all) return report(all.error());
-  std::uint64_t in_force = 0;
+  std::uint64_t current = 0;
   for (const auto& [name, status] : *all)
-    if (status) in_force = std::max(in_force, status->machine_version);
-  const std::string why = hindrance(*all, in_force, *known);
-  const std::string then = *known > in_force ? "when every member has it, machine version " + std::to_string(*known) +
-                                                   " comes into force instead of " + std::to_string(in_force) +
-                                                   ", and there is no way back to an older program"
-                                             : "the rules stay as they are, and so does the way back";
+    if (status) current = std::max(current, status->machine_version);
+  const std::string why = upgrade_obstacle(*all, current, *supported);
+  const std::string then = *supported > current ? "once every member runs this binary, the cluster moves to machine version " +
+                                                      std::to_string(*supported) + " from " + std::to_string(current) +
+                                                      " and can no longer be downgraded"
+                                                : "the machine version does not change, so a downgrade remains possible";
   if (session.json()) {
-    print_json({{"may_start", why.empty()}, {"why_not", why}, {"machine_version", in_force}, {"knows", *known}});
+    print_json({{"may_start", why.empty()}, {"why_not", why}, {"machine_version", current}, {"knows", *supported}});
   } else {
-    std::puts(why.empty() ? "yes: one member at a time, followers first" : ("no: " + why).c_str());
+    std::puts(why.empty() ? "yes: upgrade one member at a time, followers first" : ("no: " + why).c_str());
     if (why.empty()) std::puts(then.c_str());
   }
   return why.empty() ? exit_ok : exit_condition;
@@ -83,12 +90,12 @@ int run_upgrade_check(Session& session, const std::string& program) {
 }  // namespace
 
 void add_upgrade(CLI::App& app, Run& run) {
-  CLI::App* upgrade = app.add_subcommand("upgrade", "Other versions of conclaved");
+  CLI::App* upgrade = app.add_subcommand("upgrade", "Prepare an upgrade or downgrade of conclaved");
   upgrade->require_subcommand(1);
   auto program = std::make_shared<std::string>();
-  CLI::App* check =
-      upgrade->add_subcommand("check", "Say whether members may be started with another conclaved; ends with 3 if not");
-  check->add_option("--program", *program, "its path; the one that is installed with conclavectl if it is left out");
+  CLI::App* check = upgrade->add_subcommand(
+      "check", "Check whether members can be restarted with another conclaved binary; exit with code 3 if not");
+  check->add_option("--program", *program, "Path of the new conclaved binary (default: the one installed with conclavectl)");
   check->callback([program, &run] { run = [program](Session& session) { return run_upgrade_check(session, *program); }; });
 }
 

@@ -95,7 +95,7 @@ int run_command(const Session& session, const Events& events, const std::vector<
   if (!child) return report(child.error()), 0;
   const Ended ended = supervise(events, *child, std::nullopt);
   if (ended.code == 0) return ended.asked;
-  std::fprintf(stderr, "conclavectl: the command ended with %d at revision %s\n", ended.code,
+  std::fprintf(stderr, "conclavectl: the command exited with code %d for the event at revision %s\n", ended.code,
                to_string(event.kv.mod_revision).c_str());
   const int ended_by = ended.code - exit_of_signal;
   return ended.asked == 0 && asks_to_end(ended_by) ? ended_by : ended.asked;
@@ -150,20 +150,21 @@ int run_watch(Session& session, const WatchFlags& flags) {
 void add_watch(CLI::App& app, Run& run) {
   auto flags = std::make_shared<WatchFlags>();
   CLI::App* watch = app.add_subcommand(
-      "watch", "Print the changes of a key or a range as they happen, or run a command for each, until interrupted");
-  watch->add_option("KEY", flags->key, "the key, or where the range begins")->required();
-  watch->add_option("--range-end", flags->range_end, "where the range ends (not included)");
-  watch->add_flag("--prefix", flags->prefix, "all keys that start with KEY");
-  watch->add_flag("--from-key", flags->from_key, "KEY and everything after it");
-  watch->add_option("--rev", flags->revision, "from this revision on");
-  watch->add_flag("--prev-kv", flags->previous, "also the key as it was before");
-  watch->add_flag("--keys-only", flags->keys_only, "without values");
-  watch->add_flag("--progress", flags->progress, "with -w json: also bookmarks, as values without events");
+      "watch", "Watch a key or range, and print each change or run a command for it");
+  watch->add_option("KEY", flags->key, "Key, or start of the key range")->required();
+  watch->add_option("--range-end", flags->range_end, "End of the key range (exclusive)");
+  watch->add_flag("--prefix", flags->prefix, "Select all keys that start with KEY");
+  watch->add_flag("--from-key", flags->from_key, "Select all keys greater than or equal to KEY");
+  watch->add_option("--rev", flags->revision, "Start at this revision (default: the next change)");
+  watch->add_flag("--prev-kv", flags->previous, "Also print the previous key and value");
+  watch->add_flag("--keys-only", flags->keys_only, "Print only the keys");
+  watch->add_flag("--progress", flags->progress,
+                  "With -w json: also print progress notifications, which have a revision and no events");
   watch->add_option(
       "COMMAND", flags->command,
-      "after --: run once per event, with the value (with -w json the whole event) on its standard input and "
-      "CONCLAVE_WATCH_REVISION, _EVENT_TYPE, _KEY, _VALUE and (with --prev-kv) _PREV_VALUE in its environment, as far as "
-      "they are below 128 KiB and have no zero byte");
+      "Command to run, after --, once for each event, with the value (with -w json, the whole event) on its standard input. Its "
+      "environment has CONCLAVE_WATCH_REVISION, _EVENT_TYPE, _KEY, _VALUE and, with --prev-kv, _PREV_VALUE; a variable of 128 KiB "
+      "or more, or with a zero byte, is omitted");
   watch->callback([flags, &run] { run = [flags](Session& session) { return run_watch(session, *flags); }; });
 }
 

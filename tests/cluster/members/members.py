@@ -177,7 +177,7 @@ def settings(fleet: Fleet) -> None:
     """A new quota counts at once; a stopped member's directory is whole, and a flipped byte is found."""
     first(fleet)
     shown = fleet.apply(quota_bytes="1MiB")
-    assert "quota-bytes: as each member has it -> \"1MiB\"" in shown and "applied" in shown, shown
+    assert "quota-bytes: (not set) -> \"1MiB\"" in shown and "applied" in shown, shown
     assert fleet.apply(quota_bytes="1MiB") == "nothing changes\n"
     assert 'quota-bytes = "1MiB"' in fleet.ctl("cluster", "show").stdout
     big = "x" * 100_000

@@ -72,13 +72,13 @@ class SizesTest(Accident):
         told = self.cluster.ctl("del", "cfg/", "--prefix")
         self.assertEqual(told.stdout, "100000\n")
         last = self.cluster.revision()
-        advice = re.search(r"to take that back: conclavectl (.*)", told.stderr)[1]
+        advice = re.search(r"to undo this, run: conclavectl (.*)", told.stderr)[1]
         self.assertEqual(advice, f"undo {last - 99}..{last} --prefix cfg/")
         self.assertEqual(len(self.cluster.ctl(*shlex.split(advice), "--dry-run").stdout.splitlines()), 100_000)
         self.assertEqual(self.cluster.revision(), last)
 
         one_page = self.cluster.ctl("undo", last)
-        self.assertIn(f"only one page of a deletion of 100000 keys; to take back all of it: conclavectl undo {last - 99}..{last}", one_page.stderr)
+        self.assertIn(f"only one batch of a deletion of 100000 keys; to undo all of it, run: conclavectl undo {last - 99}..{last}", one_page.stderr)
         whole = self.cluster.ctl(*shlex.split(advice))
         self.assertIn("not atomic", whole.stderr)
         self.assertEqual(len(whole.stdout.splitlines()), 99_000)
@@ -97,9 +97,9 @@ class SizesTest(Accident):
         before = self.content()
         self.cluster.ctl("snapshot", "save", self.copy)
         wrong = self.delete("big/")
-        self.assertNotIn("only one page", self.cluster.ctl("undo", wrong).stderr)
+        self.assertNotIn("only one batch", self.cluster.ctl("undo", wrong).stderr)
         self.assert_content(before)
-        self.assertIn("already are as before", self.cluster.ctl("undo", wrong, code=3).stderr)
+        self.assertIn("already have their earlier values", self.cluster.ctl("undo", wrong, code=3).stderr)
         self.delete("big/")
         self.part("big/", "--apply")
         self.assert_content(before)
@@ -167,11 +167,11 @@ class UndoTest(Accident):
         self.cluster.ctl("put", "k/ended", "x", "--lease", ended)
         wrong = self.delete("k/")
         self.cluster.ctl("lease", "revoke", ended)
-        self.assertIn(f"skipped: 'k/ended' was attached to lease {ended}, which has ended", self.cluster.ctl("undo", wrong).stderr)
+        self.assertIn(f"skipped: 'k/ended' was attached to lease {ended}, which has expired or was revoked", self.cluster.ctl("undo", wrong).stderr)
         self.assertEqual(len(self.cluster.keys()), 201)
         self.cluster.ctl("lease", "revoke", alive)
         self.assertEqual(len(self.cluster.keys()), 200)
-        self.assertIn("would be gone by now", self.cluster.ctl("undo", self.cluster.revision(), code=1).stderr)
+        self.assertIn("leases that no longer exist", self.cluster.ctl("undo", self.cluster.revision(), code=1).stderr)
 
 
 class PartTest(Accident):

@@ -34,7 +34,7 @@ class HistoryTest(BackupTest):
         self.cluster.kill()
         self.cluster.serve()
         self.assertEqual(self.value("k", "--at", first), "one\n")
-        self.assertIn("nobody knows", self.cluster.ctl("get", "k", "--at", "2001-01-01 00:00", code=2).stderr)
+        self.assertIn("no revision is recorded for", self.cluster.ctl("get", "k", "--at", "2001-01-01 00:00", code=2).stderr)
         self.assertIn("invalid time", self.cluster.ctl("get", "k", "--at", "yesterday", code=2).stderr)
 
     def test_the_log_tells_all_changes_of_a_prefix_in_order(self):
