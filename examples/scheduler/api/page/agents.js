@@ -10,10 +10,10 @@ function makeRow(agent) {
   const undrain = el("button", { class: "small undrain", "aria-label": `Undrain ${agent.agent}` }, "Undrain");
   onPress(drain, () => act(`drain ${agent.agent}`, "POST", `agents/${agent.agent}/drain`, { within_ms: 600000, reason: "asked for on the page" }));
   onPress(undrain, () => act(`undrain ${agent.agent}`, "POST", `agents/${agent.agent}/undrain`));
-  const name = el("button", { class: "name", title: `Show what is on ${agent.agent}` }, agent.agent);
+  const name = el("button", { class: "name", title: `Show the jobs on ${agent.agent}` }, agent.agent);
   name.addEventListener("click", () => filterBy(`agent:${agent.agent}`));
   return el("li", {}, el("div", { class: "head" }, name, el("span", { class: "phase" }),
-    el("span", { class: "push" }, drain, undrain)), el("progress", { "aria-label": `slots of ${agent.agent} that are taken` }), el("div", { class: "why" }));
+    el("span", { class: "push" }, drain, undrain)), el("progress", { "aria-label": `used slots of ${agent.agent}` }), el("div", { class: "why" }));
 }
 
 function updateRow(row, agent) {
@@ -32,11 +32,11 @@ function updateRow(row, agent) {
   const labels = Object.entries(agent.labels ?? {}).map(([name, value]) => `${name}=${value}`);
   const facts = [
     is_there ? `${agent.used.slots} of ${slots} slots` : `${agent.jobs} ${agent.jobs === 1 ? "job" : "jobs"}`,
-    is_there && agent.used.cpu_milli ? `${agent.used.cpu_milli / 1000} of ${agent.capacity.cpu_milli / 1000} processors` : "",
+    is_there && agent.used.cpu_milli ? `${agent.used.cpu_milli / 1000} of ${agent.capacity.cpu_milli / 1000} CPUs` : "",
     is_there && agent.used.memory_mib ? `${agent.used.memory_mib} of ${agent.capacity.memory_mib} MiB` : "",
-    agent.gone ? `went ${ago(agent.gone.since_ms)}` : "",
+    agent.gone ? `disconnected ${ago(agent.gone.since_ms)}` : "",
     agent.drain?.reason ?? "",
-    agent.refused ? `${agent.refused} late ${agent.refused === 1 ? "report" : "reports"} refused` : "",
+    agent.refused ? `${agent.refused} late ${agent.refused === 1 ? "report" : "reports"} rejected` : "",
     ...labels,
   ];
   say(at(".why"), facts.filter(Boolean).join(" · "));
@@ -49,7 +49,7 @@ function showFreeze(ready) {
   byId("freeze").hidden = !freeze;
   if (!freeze) return;
   const since = freeze.since_ms ? ` ${ago(freeze.since_ms)}` : "";
-  say(byId("freeze-text"), `${freeze.gone} of ${freeze.agents} agents vanished together${since}, as if the network were cut. Nothing is taken from them; ${ready ? "new work goes on elsewhere" : "no agent is left for new work"}. It ends when they return.`);
+  say(byId("freeze-text"), `${freeze.gone} of ${freeze.agents} agents became unreachable${since}, which suggests a network failure. Their jobs are not reassigned; ${ready ? "new jobs run on the other agents" : "no agent is left for new jobs"}. The freeze ends when the agents return.`);
 }
 
 export function showAgents() {
@@ -61,5 +61,5 @@ export function showAgents() {
 }
 
 export function startAgents() {
-  onPress(byId("unfreeze"), () => act("give up the missing agents", "POST", "unfreeze"));
+  onPress(byId("unfreeze"), () => act("declare the unreachable agents lost", "POST", "unfreeze"));
 }

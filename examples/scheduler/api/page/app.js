@@ -16,8 +16,8 @@ function showLink() {
   const link = byId("link");
   const stale = state.ageMs !== null && state.ageMs > OLD_MS;
   link.className = state.connected && !stale ? "" : "down";
-  if (!state.connected) say(link, state.filled ? "The connection is lost; trying again. What is shown is as it was." : "connecting…");
-  else say(link, stale ? `The cluster does not answer. What is shown is ${span(state.ageMs)} old.` : "live");
+  if (!state.connected) say(link, state.filled ? "Connection lost; reconnecting. The data may be out of date." : "connecting…");
+  else say(link, stale ? `The cluster is not responding. The data is ${span(state.ageMs)} old.` : "live");
 }
 
 function draw() {

@@ -28,7 +28,7 @@ export function tell(text) {
 export async function act(what, method, path, body) {
   try {
     const { changed } = await call(method, path, body);
-    tell(changed === 0 ? `${what}: there was nothing to do` : `${what}: done`);
+    tell(changed === 0 ? `${what}: nothing to do` : `${what}: done`);
   } catch (problem) {
     tell(`${what}: ${problem.message}`);
   }

@@ -14,15 +14,15 @@ const time = (ms) => (ms ? new Date(ms).toLocaleString() : "");
 
 function facts(job, spec) {
   const pairs = (map) => Object.entries(map ?? {}).map(([name, value]) => `${name}=${value}`).join(", ");
-  const limits = [spec?.timeout_ms ? `${span(spec.timeout_ms)} for a run` : "", spec?.grace_ms ? `${span(spec.grace_ms)} to end` : ""];
-  const why = isCutOff(job) ? `${job.agent} is gone, and what ran there has ended` : job.phase === "pending" ? whyWaiting(job) || job.reason : job.reason;
+  const limits = [spec?.timeout_ms ? `${span(spec.timeout_ms)} per attempt` : "", spec?.grace_ms ? `${span(spec.grace_ms)} grace period` : ""];
+  const why = isCutOff(job) ? `${job.agent} is unreachable, so its run has ended` : job.phase === "pending" ? whyWaiting(job) || job.reason : job.reason;
   const ran = job.started_ms ? (isFinal(job) ? span(job.changed_ms - job.started_ms) : since(job.started_ms)) : "";
-  const list = [["Phase", isCutOff(job) ? "cut off" : job.phase], ["Why", why], ["Ran", job.phase === "pending" ? "" : ran], ["Agent", job.agent], ["Attempt", job.epoch || ""],
+  const list = [["Phase", isCutOff(job) ? "cut off" : job.phase], ["Reason", why], ["Run time", job.phase === "pending" ? "" : ran], ["Agent", job.agent], ["Attempt", job.epoch || ""],
     ["Failed", job.failures ? `${job.failures} of ${spec?.attempts_max ?? "?"} times` : ""], ["Lost", job.losses ? `${job.losses} times` : ""],
-    ["Command", shellText(spec?.command ?? [])], ["Directory", spec?.directory ?? ""], ["Environment", pairs(spec?.env)], ["Priority", job.priority], ["After", (spec?.after ?? []).join(", ")],
-    ["Needs", spec ? Object.entries(spec.resources).filter(([, n]) => n).map(([what, n]) => `${what} ${n}`).join(", ") : ""],
+    ["Command", shellText(spec?.command ?? [])], ["Directory", spec?.directory ?? ""], ["Environment", pairs(spec?.env)], ["Priority", job.priority], ["Depends on", (spec?.after ?? []).join(", ")],
+    ["Resources", spec ? Object.entries(spec.resources).filter(([, n]) => n).map(([what, n]) => `${what} ${n}`).join(", ") : ""],
     ["Labels", pairs(spec?.labels)], ["Time limits", limits.filter(Boolean).join(", ")],
-    ["Pause after a failure", spec ? `${span(spec.backoff_ms)}, doubled up to ${span(spec.backoff_max_ms)}` : ""],
+    ["Retry backoff", spec ? `${span(spec.backoff_ms)}, doubled up to ${span(spec.backoff_max_ms)}` : ""],
     ["On failure", shellText(spec?.on_failure ?? [])],
     ["Submitted", time(job.submitted_ms)], ["Changed", time(job.changed_ms)]];
   return list.filter(([, value]) => value !== undefined && value !== "").map(([name, value]) => [name, String(value)]);
@@ -61,8 +61,8 @@ function showActions(job) {
   if (isFinal(job)) actions.push({ key: "discard", label: isElement ? "Discard the whole array" : "Discard" });
   showRows(byId("detail-actions"), actions, ({ key }) => key, ({ key, label }) => {
     const button = el("button", { class: "small" }, label);
-    if (key === "discard") button.dataset.sure = "Yes, forget it";
-    if (key === "cancel-all") button.dataset.sure = "Yes, all of it";
+    if (key === "discard") button.dataset.sure = "Yes, delete it";
+    if (key === "cancel-all") button.dataset.sure = "Yes, cancel all";
     const [verb] = key.split("-");
     const name = key === "discard" || key === "cancel-all" ? specOf(job.job) : job.job;
     onPress(button, () => act(`${verb} ${name}`, "POST", `jobs/${name}/${verb}`));
@@ -79,7 +79,7 @@ async function follow(name, epoch, signal) {
     const what = epoch ? `epoch=${epoch}` : "follow=true";
     const answer = await fetch(`v1/jobs/${name}/logs?last=${OUTPUT_MAX}&${what}`, { signal, cache: "no-store" });
     if (!answer.ok) throw new Error((await answer.json()).error);
-    say(told, epoch ? `of attempt ${epoch}` : "as it comes");
+    say(told, epoch ? `of attempt ${epoch}` : "live");
     const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
     for (;;) {
       const { done, value } = await reader.read();
@@ -117,7 +117,7 @@ export function showDetail() {
   const job = state.jobs.get(open.name);
   if (!job) {
     showActions({ job: open.name, phase: "" });
-    byId("detail-facts").replaceChildren(el("dt", {}, "Phase"), el("dd", {}, "forgotten"));
+    byId("detail-facts").replaceChildren(el("dt", {}, "Phase"), el("dd", {}, "deleted"));
     byId("detail-actions").replaceChildren();
     return;
   }

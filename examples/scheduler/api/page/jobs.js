@@ -50,7 +50,7 @@ export function timesOf(job) {
 }
 
 function whyOf(job) {
-  if (isCutOff(job)) return `${job.agent} is gone, and what ran there has ended`;
+  if (isCutOff(job)) return `${job.agent} is unreachable, so its run has ended`;
   const times = [job.failures ? `failed ${job.failures}×` : "", job.losses ? `lost ${job.losses}×` : ""].filter(Boolean).join(", ");
   const waits = job.phase === "pending" ? whyWaiting(job) : "";
   return [waits, job.phase === "succeeded" || job.reason === job.phase ? "" : job.reason, times].filter(Boolean).join(" · ");
@@ -82,7 +82,7 @@ function makeArrayRow({ spec }) {
     if (!opened.delete(spec)) opened.add(spec);
     showJobs();
   });
-  const cancel = el("button", { class: "small cancel", "aria-label": `Cancel all of ${spec}`, "data-sure": "Yes, all of it" }, "Cancel");
+  const cancel = el("button", { class: "small cancel", "aria-label": `Cancel all of ${spec}`, "data-sure": "Yes, cancel all" }, "Cancel");
   onPress(cancel, () => act(`cancel ${spec}`, "POST", `jobs/${spec}/cancel`));
   return el("li", { "data-array": spec }, el("div", { class: "head" }, name, el("span", { class: "counts" }), el("span", { class: "command" }),
     el("span", { class: "push" }, el("span", { class: "when quiet" }), cancel)), el("div", { class: "why" }));
@@ -165,7 +165,7 @@ export function showJobs() {
   const rows = rowsOf(found);
   showRows(byId("jobs"), rows.slice(0, JOBS_MAX), ({ key }) => key, makeRow, updateRow);
   const more = rows.length - JOBS_MAX;
-  say(byId("jobs-more"), more > 0 ? `and ${more} more: the filter narrows it down` : found.length || !state.filled ? "" : "No such job.");
+  say(byId("jobs-more"), more > 0 ? `and ${more} more; use the filter to narrow the list` : found.length || !state.filled ? "" : "No matching jobs.");
   const running = counts.get("running") ?? 0;
   document.title = `${running ? `${running} running · ` : ""}conclave scheduler`;
 }

@@ -1,5 +1,5 @@
-// The queue as the scheduler will serve it, a row for each job or array, and why each waits. That depends on everything else there is, so it
-// is asked for while something waits, not told with the changes.
+// The queue in scheduling order: a row for each job or array, with the reason why it waits. The reasons depend on all other jobs, so the page
+// polls for them while jobs are pending; the event stream does not carry them.
 
 import { byId, el, onPress, say, showRows, since } from "./dom.js";
 import { call } from "./calls.js";
@@ -9,23 +9,23 @@ const ROWS_MAX = 12;
 const EVERY_MS = 2000;
 
 let known = { queue: [], jobs: 0, total: 0 };
-let askedAt = 0;
-let asking = false;
+let polledAt = 0;
+let polling = false;
 
-/** Why a pending job waits, as far as it is known. */
+/** The last known reason why a pending job waits. */
 export const whyWaiting = (job) => known.queue.find((row) => row.spec === job.job.split(".")[0])?.why ?? "";
 
-async function ask(again) {
-  if (asking || Date.now() - askedAt < EVERY_MS) return;
-  asking = true;
+async function poll(again) {
+  if (polling || Date.now() - polledAt < EVERY_MS) return;
+  polling = true;
   try {
     known = await call("GET", "queue?limit=1000");
     again();
   } catch {
-    // What is shown stays as it was; the line at the top says that nobody answers.
+    // Keep the old rows; the status line reports the lost connection.
   } finally {
-    asking = false;
-    askedAt = Date.now();
+    polling = false;
+    polledAt = Date.now();
   }
 }
 
@@ -35,17 +35,17 @@ function makeRow(row, open) {
   return el("li", {}, el("div", { class: "head" }, name, el("span", { class: "quiet prio" }), el("span", { class: "push quiet when" })), el("div", { class: "why" }));
 }
 
-/** `pending`: how many jobs wait, by what the stream told. */
+/** `pending`: the number of pending jobs, according to the event stream. */
 export function showQueue(pending, open, again) {
-  if (pending || known.jobs) ask(again);
+  if (pending || known.jobs) poll(again);
   const rows = pending ? known.queue : [];
   say(byId("queue-count"), pending ? `${pending} waiting` : "");
   showRows(byId("queue"), rows.slice(0, ROWS_MAX), (row) => row.spec, (row) => makeRow(row, open), (child, row) => {
     say(child.querySelector(".name"), row.first === row.spec ? row.spec : `${row.spec} [${row.jobs}]`);
     say(child.querySelector(".prio"), `priority ${row.priority}`);
-    say(child.querySelector(".when"), `since ${since(row.since_ms)}`);
-    say(child.querySelector(".why"), row.why ?? "its turn has come");
+    say(child.querySelector(".when"), `waiting for ${since(row.since_ms)}`);
+    say(child.querySelector(".why"), row.why ?? "about to start");
   });
   const more = (known.total ?? 0) - ROWS_MAX;
-  say(byId("queue-more"), pending ? (more > 0 ? `and ${more} more` : "") : state.filled ? "Nothing waits." : "");
+  say(byId("queue-more"), pending ? (more > 0 ? `and ${more} more` : "") : state.filled ? "No jobs are waiting." : "");
 }

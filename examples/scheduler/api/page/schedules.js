@@ -5,7 +5,7 @@ import { call } from "./calls.js";
 import { filterBy } from "./jobs.js";
 
 const EVERY_MS = 15000;
-let askedAt = 0;
+let polledAt = 0;
 
 const time = (ms, zone) => new Date(ms).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "short", timeZone: zone });
 
@@ -22,12 +22,12 @@ function makeRow({ schedule }) {
   const name = el("button", { class: "name", title: `Show the runs of ${schedule}` }, schedule);
   name.addEventListener("click", () => filterBy(`${schedule}-`));
   return el("li", {}, el("div", { class: "head" }, name, el("span", { class: "quiet cron" }), el("span", { class: "command" })), el("div", { class: "why" }),
-    el("details", { class: "quiet" }, el("summary", {}, "Times and rules"), el("div", { class: "times" })));
+    el("details", { class: "quiet" }, el("summary", {}, "Next runs and policies"), el("div", { class: "times" })));
 }
 
 export async function showSchedules() {
-  if (Date.now() - askedAt < EVERY_MS) return;
-  askedAt = Date.now();
+  if (Date.now() - polledAt < EVERY_MS) return;
+  polledAt = Date.now();
   let all = [];
   try {
     ({ schedules: all } = await call("GET", "schedules"));

@@ -1,11 +1,11 @@
-// Output as a terminal would show it: colours become colours, and nothing else is obeyed.
+// Output as a terminal would show it: colour codes are applied, and all other escape sequences are dropped.
 
 import { el, visible } from "./dom.js";
 
 const SEQUENCE = /\x1b(?:\[([0-9;:]*)([@-~])|\][^\x07\x1b]*(?:\x07|\x1b\\)|[@-Z\\^_()][0-9A-Za-z]?)/;
 const NAMES = ["black", "red", "green", "yellow", "blue", "magenta", "cyan", "white"];
 
-/** Takes pieces as they come, and adds them to `into`. */
+/** Appends chunks of output to the element `into`. */
 export class Terminal {
   constructor(into) {
     this.into = into;
@@ -23,7 +23,7 @@ export class Terminal {
       if (found[2] === "m") this.set(found[1]);
       left = left.slice(found.index + found[0].length);
     }
-    // A sequence may come in two pieces.
+    // An escape sequence may be split across two chunks.
     const begun = left.lastIndexOf("\x1b");
     if (begun >= 0 && left.length - begun < 40) {
       this.rest = left.slice(begun);

@@ -119,7 +119,7 @@ void Service::Parts::drain_body(const AskPtr& ask, const std::string& body) {
   synced(ask, [ask, record = std::get<DrainRecord>(std::move(parsed))](Parts& self) {
     const std::string agent = ask->part("agent");
     if (!self.watcher->live().knows_agent(agent))
-      return self.refuse(ask, {404, "not_found", "agent", "there is no agent '" + agent + "'", false});
+      return self.refuse(ask, {404, "not_found", "agent", "agent '" + agent + "' not found", false});
     self.say_whether(ask, [board = self.board(), agent, record](Call call) { return board.drain(agent, record, std::move(call)); });
   });
 }

@@ -36,7 +36,7 @@ std::optional<Trouble> refuse_host(const http::RequestHead& head, const Doors& d
   if (name.empty() || is_address(name) || http::same_text(name, "localhost") || has(doors.hosts, name) || has(doors.hosts, "*"))
     return std::nullopt;
   return Trouble{403, "unknown_host", "Host",
-                 "'" + std::string(name) + "' is no name of this interface; --allow-host makes it one"};
+                 "'" + std::string(name) + "' is not an allowed host name; add it with --allow-host"};
 }
 
 std::optional<Trouble> refuse_stranger(const http::RequestHead& head, const Doors& doors) {
@@ -45,9 +45,10 @@ std::optional<Trouble> refuse_stranger(const http::RequestHead& head, const Door
   const std::string_view origin = head.fields.get("Origin");
   if (!origin.empty() && has(doors.origins, origin)) return std::nullopt;
   if (!site.empty() && site != "same-origin" && site != "none")
-    return Trouble{403, "cross_site", "Sec-Fetch-Site", "a page of another site may not ask this"};
+    return Trouble{403, "cross_site", "Sec-Fetch-Site", "cross-site requests are not allowed; see --allow-origin"};
   const bool is_own = origin.empty() || site == "same-origin" || http::same_text(authority_of(origin), head.fields.get("Host"));
-  if (!is_own) return Trouble{403, "cross_site", "Origin", "a page of '" + std::string(origin) + "' may not ask this"};
+  if (!is_own)
+    return Trouble{403, "cross_site", "Origin", "'" + std::string(origin) + "' is not an allowed origin; add it with --allow-origin"};
   return std::nullopt;
 }
 

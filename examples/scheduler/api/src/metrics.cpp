@@ -36,13 +36,13 @@ void show_jobs(http::MetricsPage& page, const Picture& picture) {
     losses += job.record.losses;
   }
   for (const Phase phase : all_phases)
-    page.gauge("conclave_scheduler_jobs", "Jobs that are kept, by phase", number(phases[phase]),
+    page.gauge("conclave_scheduler_jobs", "Stored jobs, by phase", number(phases[phase]),
                {{"phase", std::string(name_of(phase))}});
-  page.gauge("conclave_scheduler_queue_length", "Jobs that wait to be assigned", number(phases[Phase::pending]));
-  page.gauge("conclave_scheduler_queue_oldest_seconds", "Since when the job that waits longest was submitted",
+  page.gauge("conclave_scheduler_queue_length", "Jobs waiting to be assigned", number(phases[Phase::pending]));
+  page.gauge("conclave_scheduler_queue_oldest_seconds", "Age of the oldest pending job",
              oldest_wait(picture));
-  page.gauge("conclave_scheduler_failed_attempts", "Failures of the jobs that are kept", number(failures));
-  page.gauge("conclave_scheduler_lost_attempts", "Runs of the jobs that are kept that were taken from their agents",
+  page.gauge("conclave_scheduler_failed_attempts", "Failed attempts of all stored jobs", number(failures));
+  page.gauge("conclave_scheduler_lost_attempts", "Attempts of all stored jobs that were lost with their agent",
              number(losses));
 }
 
@@ -57,17 +57,17 @@ void show_agents(http::MetricsPage& page, const Picture& picture) {
   for (const auto& [name, row] : picture.agents) slots += row.record.capacity.slots;
   for (const AgentState state : all_states)
     page.gauge("conclave_scheduler_agents", "Agents by state", number(states[state]), {{"state", std::string(name_of(state))}});
-  page.gauge("conclave_scheduler_slots", "Slots of the agents that are there", number(slots));
-  page.gauge("conclave_scheduler_slots_used", "Slots that jobs have", number(used));
+  page.gauge("conclave_scheduler_slots", "Slots of all registered agents", number(slots));
+  page.gauge("conclave_scheduler_slots_used", "Slots used by jobs", number(used));
   std::uint64_t refused = 0;
   for (const auto& [agent, record] : picture.refused) {
     refused += record.reports;
-    page.counter("conclave_scheduler_agent_refused_reports_total", "Reports that came too late and were refused",
+    page.counter("conclave_scheduler_agent_refused_reports_total", "Late job reports that were rejected, by agent",
                  number(record.reports), {{"agent", agent}});
   }
-  page.counter("conclave_scheduler_refused_reports_total", "Reports of all agents that came too late and were refused",
+  page.counter("conclave_scheduler_refused_reports_total", "Late job reports that were rejected",
                number(refused));
-  page.gauge("conclave_scheduler_frozen", "1 while nothing is taken from agents that are gone", picture.freeze ? 1 : 0);
+  page.gauge("conclave_scheduler_frozen", "1 while reassignment is frozen because too many agents are unreachable", picture.freeze ? 1 : 0);
 }
 
 }  // namespace
@@ -75,21 +75,21 @@ void show_agents(http::MetricsPage& page, const Picture& picture) {
 void Service::Parts::metrics(const AskPtr& ask) {
   http::MetricsPage page;
   const auto age = watcher->age();
-  page.gauge("conclave_scheduler_api_up", "1 if the cluster answers", age && *age < seconds(15) ? 1 : 0);
+  page.gauge("conclave_scheduler_api_up", "1 if the cluster responds", age && *age < seconds(15) ? 1 : 0);
   if (age) {
-    page.gauge("conclave_scheduler_api_view_age_seconds", "How old what is told here can be", in_seconds(*age));
+    page.gauge("conclave_scheduler_api_view_age_seconds", "Maximum age of the cached state", in_seconds(*age));
     show_jobs(page, watcher->live().picture());
     show_agents(page, watcher->live().picture());
   }
-  page.gauge("conclave_scheduler_api_streams", "Browsers that are told of changes", number(streams->size()));
-  page.gauge("conclave_scheduler_api_feed_bytes", "Changes that are kept for browsers that come back",
+  page.gauge("conclave_scheduler_api_streams", "Open event streams", number(streams->size()));
+  page.gauge("conclave_scheduler_api_feed_bytes", "Size of the event history for clients that reconnect",
              number(watcher->live().feed().bytes()));
-  page.counter("conclave_scheduler_api_pictures_total", "How often a browser was told everything", number(streams->pictures()));
+  page.counter("conclave_scheduler_api_pictures_total", "Full snapshots sent to event streams", number(streams->pictures()));
   for (const auto& [route_and_status, count] : replies)
     page.counter("conclave_scheduler_api_requests_total", "Requests by route and status", number(count),
                  {{"route", route_and_status.first}, {"status", std::to_string(route_and_status.second)}});
   for (const auto& [route, histogram] : latencies)
-    page.histogram("conclave_scheduler_api_request_seconds", "Time to answer; of streams, to begin", histogram, {{"route", route}});
+    page.histogram("conclave_scheduler_api_request_seconds", "Request latency; for streams, the time to the first byte", histogram, {{"route", route}});
   if (server != nullptr) page.server("conclave_scheduler_api", server->counters());
   page.process();
   reply(ask, page.reply());

@@ -28,7 +28,7 @@ std::optional<Trouble> read_phases(std::string_view text, std::vector<Phase>& ph
     const auto comma = text.find(',');
     const std::string_view name = text.substr(0, comma);
     const auto phase = phase_from(name);
-    if (!phase) return wrong("phase", "there is no phase '" + std::string(name) + "'");
+    if (!phase) return wrong("phase", "unknown phase '" + std::string(name) + "'");
     phases.push_back(*phase);
     if (comma == std::string_view::npos) return std::nullopt;
     text.remove_prefix(comma + 1);
@@ -50,9 +50,9 @@ Parsed<Json> object_in(std::string_view body) {
   bool deep = false;
   const auto seen = [&](int depth, Json::parse_event_t, Json&) { return deep = deep || depth > 2, !deep; };
   Json json = Json::parse(body, seen, false);
-  if (deep) return Trouble{400, "malformed", "the body", "it is nested too deeply", false};
-  if (json.is_discarded()) return Trouble{400, "malformed", "the body", "it is no JSON", false};
-  if (!json.is_object()) return wrong("the body", "it is no object");
+  if (deep) return Trouble{400, "malformed", "the body", "the JSON is nested too deeply", false};
+  if (json.is_discarded()) return Trouble{400, "malformed", "the body", "invalid JSON", false};
+  if (!json.is_object()) return wrong("the body", "must be a JSON object");
   return json;
 }
 
@@ -72,8 +72,8 @@ std::optional<Trouble> check_content_type(const http::RequestHead& head, std::st
   while (type.ends_with(' ')) type.remove_suffix(1);
   if (http::same_text(type, "application/json")) return std::nullopt;
   return Trouble{415, "wrong_content_type", "Content-Type",
-                 type.empty() ? "it is missing; this takes application/json"
-                              : "it is '" + std::string(type) + "'; this takes application/json",
+                 type.empty() ? "the header is missing; send application/json"
+                              : "'" + std::string(type) + "' is not supported; send application/json",
                  false};
 }
 
@@ -81,9 +81,9 @@ std::optional<Trouble> check_parameters(const http::RequestHead& head, const std
   const auto& all = head.parameters.all();
   for (auto each = all.begin(); each != all.end(); ++each) {
     if (std::find(known.begin(), known.end(), each->name) == known.end())
-      return wrong(each->name, "there is no such parameter of the query");
+      return wrong(each->name, "unknown query parameter");
     if (std::any_of(all.begin(), each, [&](const auto& other) { return other.name == each->name; }))
-      return wrong(each->name, "it is there twice");
+      return wrong(each->name, "given more than once");
   }
   return std::nullopt;
 }
@@ -99,7 +99,7 @@ std::optional<Trouble> check_empty(std::string_view body) {
   if (auto* const trouble = std::get_if<Trouble>(&json)) return std::move(*trouble);
   const Json& object = std::get<Json>(json);
   if (object.empty()) return std::nullopt;
-  return wrong(object.begin().key(), "there is no such field");
+  return wrong(object.begin().key(), "unknown field");
 }
 
 Parsed<Submission> submission_of(const http::RequestHead& head, std::string_view body) {
@@ -109,7 +109,7 @@ Parsed<Submission> submission_of(const http::RequestHead& head, std::string_view
   const std::string key(key_in(head));
   if (const auto good = check_word("Idempotency-Key", key); !good) return trouble_of(good.error());
   if (!submission->idempotency_key.empty() && submission->idempotency_key != key)
-    return wrong("Idempotency-Key", "the body has another one");
+    return wrong("Idempotency-Key", "differs from idempotency_key in the request body");
   submission->idempotency_key = key;
   for (Spec& spec : submission->specs) spec.idempotency_key = key;
   return std::move(*submission);
@@ -152,7 +152,7 @@ Parsed<ListQuery> list_query_of(const http::RequestHead& head) {
   if (auto trouble = read_limit(given, query.limit)) return std::move(*trouble);
   if (given.has("after")) {
     query.after = place_of(given.get("after"));
-    if (!query.after) return wrong("after", "it is no page that a list ended with");
+    if (!query.after) return wrong("after", "invalid page token; pass the field 'next' of the previous response");
   }
   return query;
 }
@@ -172,13 +172,13 @@ Parsed<LogQuery> log_query_of(const http::RequestHead& head) {
   query.follow = follow == "true";
   if (head.parameters.has("last")) {
     const auto last = number_in(head.parameters.get("last"));
-    if (!last || *last == 0) return wrong("last", "it is no number of bytes from 1 on");
+    if (!last || *last == 0) return wrong("last", "must be a positive number of bytes");
     query.last = *last;
   }
   if (!head.parameters.has("epoch")) return query;
   const auto epoch = number_in(head.parameters.get("epoch"));
-  if (!epoch || *epoch == 0) return wrong("epoch", "it is no number from 1 on");
-  if (query.follow) return wrong("epoch", "only the last one can be followed");
+  if (!epoch || *epoch == 0) return wrong("epoch", "must be a positive integer");
+  if (query.follow) return wrong("epoch", "only the latest attempt can be followed");
   query.epoch = *epoch;
   return query;
 }
@@ -189,17 +189,17 @@ Parsed<DrainRecord> drain_of(std::string_view body) {
   DrainRecord record{600'000, {}};
   for (const auto& [name, value] : std::get<Json>(json).items()) {
     if (name == "within_ms") {
-      if (value.is_number_integer() && !value.is_number_unsigned()) return wrong(name, "it is negative");
-      if (!value.is_number_unsigned()) return wrong(name, "it is no whole number");
+      if (value.is_number_integer() && !value.is_number_unsigned()) return wrong(name, "must not be negative");
+      if (!value.is_number_unsigned()) return wrong(name, "must be an integer");
       record.within_ms = value.get<std::uint64_t>();
-      if (record.within_ms > within_ms_max) return wrong(name, "it is more than " + std::to_string(within_ms_max));
+      if (record.within_ms > within_ms_max) return wrong(name, "must not be more than " + std::to_string(within_ms_max));
     } else if (name == "reason") {
-      if (!value.is_string()) return wrong(name, "it is no string");
+      if (!value.is_string()) return wrong(name, "must be a string");
       record.reason = value.get<std::string>();
       if (record.reason.size() > reason_bytes_max)
-        return wrong(name, "it is longer than " + std::to_string(reason_bytes_max) + " bytes");
+        return wrong(name, "must not be longer than " + std::to_string(reason_bytes_max) + " bytes");
     } else {
-      return wrong(name, "there is no such field");
+      return wrong(name, "unknown field");
     }
   }
   return record;

@@ -42,7 +42,7 @@ void Service::Parts::events(const AskPtr& ask) {
   if (const auto trouble = check_parameters(ask->head(), {"last_event_id"})) return refuse(ask, *trouble);
   if (ask->head().method == "HEAD") return reply(ask, {.status = 200, .content_type = "text/event-stream"});
   if (streams->is_full())
-    return refuse(ask, {503, "overloaded", {}, "there are " + std::to_string(Streams::streams_max) + " streams already", false});
+    return refuse(ask, {503, "overloaded", {}, "too many event streams; the limit is " + std::to_string(Streams::streams_max), false});
   count(*ask, 200);
   ask->exchange->add_fields({{"X-Content-Type-Options", "nosniff"}, {"Cross-Origin-Resource-Policy", "same-origin"}});
   streams->add(ask->exchange, revision_in(http::last_event_id(ask->exchange->request())));
@@ -68,7 +68,7 @@ void Service::Parts::logs(const AskPtr& ask) {
 void Service::Parts::follow_logs(const AskPtr& ask, const Board::LogAsk& wanted, bool follows, const Board::LogStep& begun) {
   std::erase_if(followers, [](const auto& follower) { return follower->is_over(); });
   if (followers.size() >= followers_max)
-    return refuse(ask, {503, "overloaded", {}, "there are " + std::to_string(followers_max) + " followers already", false});
+    return refuse(ask, {503, "overloaded", {}, "too many log streams; the limit is " + std::to_string(followers_max), false});
   count(*ask, 200);
   http::Fields fields = log_fields(begun);
   for (const auto& [name, value] : {std::pair("Content-Type", "text/plain; charset=utf-8"), std::pair("Cache-Control", "no-store"),
@@ -108,7 +108,7 @@ void Service::Parts::ready(const AskPtr& ask) {
          {503,
           "not_ready",
           {},
-          age ? "the cluster has not answered for " + std::to_string(*age / seconds(1)) + " s" : "the cluster has not answered yet",
+          age ? "no response from the cluster for " + std::to_string(*age / seconds(1)) + " s" : "no response from the cluster yet",
           false});
 }
 
@@ -118,7 +118,7 @@ void Service::Parts::file(const AskPtr& ask) { give_file(ask, ask->exchange->req
 void Service::Parts::give_file(const AskPtr& ask, std::string_view name) {
   const auto all = files();
   const auto file = std::ranges::find(all, name, &File::name);
-  if (file == all.end()) return refuse(ask, {404, "not_found", {}, "the page has no file " + std::string(name), false});
+  if (file == all.end()) return refuse(ask, {404, "not_found", {}, "file '" + std::string(name) + "' not found", false});
   reply(ask, {200,
               std::string(file->text),
               std::string(file->content_type),

@@ -34,7 +34,7 @@ std::string answer_text(const Result<OutputPiece>& answer) {
 Result<OutputPiece> answer_from(std::string_view text) {
   const auto line = text.find('\n');
   const auto json = lenient::object_from(text.substr(0, line));
-  if (!json || line == std::string_view::npos) return fail(Errc::malformed, "an answer that is none");
+  if (!json || line == std::string_view::npos) return fail(Errc::malformed, "malformed response from the agent");
   std::string error;
   lenient::read(*json, "error", error);
   if (!error.empty()) return fail(Errc::key_not_found, error);

@@ -31,23 +31,23 @@ Result<void> check_range(const std::string& where, std::uint64_t value, std::uin
 bool has_nul(const std::string& text) { return text.find('\0') != std::string::npos; }
 
 Result<void> check_command(const std::string& where, const std::vector<std::string>& command) {
-  if (command.empty()) return refuse(where, "it is missing or empty");
-  if (command.size() > arguments_max) return refuse(where, "it has more than " + std::to_string(arguments_max) + " words");
-  if (command.front().empty()) return refuse(where + "[0]", "it is empty");
+  if (command.empty()) return refuse(where, "is required and must not be empty");
+  if (command.size() > arguments_max) return refuse(where, "must not have more than " + std::to_string(arguments_max) + " arguments");
+  if (command.front().empty()) return refuse(where + "[0]", "must not be empty");
   for (std::size_t i = 0; i < command.size(); ++i)
-    if (has_nul(command[i])) return refuse(where + "[" + std::to_string(i) + "]", "it has a NUL byte");
+    if (has_nul(command[i])) return refuse(where + "[" + std::to_string(i) + "]", "must not contain a NUL byte");
   return {};
 }
 
 Result<void> check_env(const std::string& where, const Spec& spec) {
-  if (spec.env.size() > pairs_max) return refuse(where + "env", "more than " + std::to_string(pairs_max) + " variables");
+  if (spec.env.size() > pairs_max) return refuse(where + "env", "must not have more than " + std::to_string(pairs_max) + " variables");
   const auto is_name_char = [](char c) {
     return (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_';
   };
   for (const auto& [name, value] : spec.env) {
     if (name.empty() || (name.front() >= '0' && name.front() <= '9') || !std::all_of(name.begin(), name.end(), is_name_char))
-      return refuse(where + "env", "'" + name + "' is no name of a variable: letters, digits and '_', no digit in front");
-    if (has_nul(value)) return refuse(where + "env." + name, "it has a NUL byte");
+      return refuse(where + "env", "'" + name + "' is not a valid variable name; use letters, digits and '_', and no digit first");
+    if (has_nul(value)) return refuse(where + "env." + name, "must not contain a NUL byte");
   }
   return {};
 }
@@ -55,19 +55,19 @@ Result<void> check_env(const std::string& where, const Spec& spec) {
 Result<void> check_directory(const std::string& where, const std::string& path) {
   if (path.empty()) return {};
   if (path.size() > path_bytes_max)
-    return refuse(where + "directory", "it is longer than " + std::to_string(path_bytes_max) + " bytes");
-  if (path.front() != '/') return refuse(where + "directory", "it is not absolute");
-  if (has_nul(path)) return refuse(where + "directory", "it has a NUL byte");
-  if ((path + "/").find("/../") != std::string::npos) return refuse(where + "directory", "it has a part '..'");
+    return refuse(where + "directory", "must not be longer than " + std::to_string(path_bytes_max) + " bytes");
+  if (path.front() != '/') return refuse(where + "directory", "must be an absolute path");
+  if (has_nul(path)) return refuse(where + "directory", "must not contain a NUL byte");
+  if ((path + "/").find("/../") != std::string::npos) return refuse(where + "directory", "must not contain '..'");
   return {};
 }
 
 Result<void> check_labels(const std::string& where, const Labels& labels) {
-  if (labels.size() > pairs_max) return refuse(where + "labels", "more than " + std::to_string(pairs_max));
+  if (labels.size() > pairs_max) return refuse(where + "labels", "must not have more than " + std::to_string(pairs_max) + " labels");
   for (const auto& [name, value] : labels) {
     if (const auto good = check_word(where + "labels." + name, name); !good) return good;
     if (value.size() > label_bytes_max)
-      return refuse(where + "labels." + name, "its value is longer than " + std::to_string(label_bytes_max) + " bytes");
+      return refuse(where + "labels." + name, "the value must not be longer than " + std::to_string(label_bytes_max) + " bytes");
   }
   return {};
 }
@@ -80,11 +80,12 @@ Result<void> check_names(const std::string& where, const Spec& spec) {
   for (const auto& [name, word] : words)
     if (!word->empty())
       if (const auto good = check_word(where + name, *word); !good) return good;
-  if (spec.after.size() > after_max) return refuse(where + "after", "more than " + std::to_string(after_max) + " dependencies");
+  if (spec.after.size() > after_max)
+    return refuse(where + "after", "must not have more than " + std::to_string(after_max) + " dependencies");
   for (std::size_t i = 0; i < spec.after.size(); ++i) {
     const std::string at = where + "after[" + std::to_string(i) + "]";
     if (const auto good = check_word(at, spec.after[i]); !good) return good;
-    if (spec.after[i].find('.') != std::string::npos) return refuse(at, "it names an element; a dependency is a whole array");
+    if (spec.after[i].find('.') != std::string::npos) return refuse(at, "a job cannot depend on one array element; name the whole array");
   }
   return {};
 }
@@ -152,13 +153,13 @@ Result<void> check_order(const Submission& submission) {
     const auto& on = waits[at];
     at = *std::find_if(on.begin(), on.end(), [&](const auto& name) { return waits.contains(name); });
   } while (at != start);
-  return refuse("after", "the jobs wait for each other in a circle: " + circle + start);
+  return refuse("after", "dependency cycle: " + circle + start);
 }
 
 }  // namespace
 
 Result<void> check(const Submission& submission) {
-  if (submission.specs.empty()) return refuse("jobs", "there is none");
+  if (submission.specs.empty()) return refuse("jobs", "must contain at least one job");
   if (!submission.idempotency_key.empty())
     if (const auto good = check_word("idempotency_key", submission.idempotency_key); !good) return good;
   std::set<std::string> ids;
@@ -167,18 +168,18 @@ Result<void> check(const Submission& submission) {
     const Spec& spec = submission.specs[i];
     const std::string where = submission.specs.size() == 1 ? "" : "jobs[" + std::to_string(i) + "].";
     if (const auto good = check_spec(where, spec); !good) return good;
-    if (!spec.id.empty() && !ids.insert(spec.id).second) return refuse(where + "id", "'" + spec.id + "' is there twice");
+    if (!spec.id.empty() && !ids.insert(spec.id).second) return refuse(where + "id", "'" + spec.id + "' is used by more than one job");
     keys += 1 + submitted_with(spec);
   }
   if (keys > submission_keys_max + 1)
-    return fail(Errc::too_large, "jobs: specs and jobs are " + std::to_string(keys) + "; the limit of one submission is " +
-                                     std::to_string(submission_keys_max + 1));
+    return fail(Errc::too_large, "jobs: the submission would create " + std::to_string(keys) + " keys and the limit is " +
+                                     std::to_string(submission_keys_max + 1) + "; split it into several submissions");
   std::set<std::string> outside;
   for (const Spec& spec : submission.specs)
     for (const std::string& name : spec.after)
       if (!ids.contains(name)) outside.insert(name);
   if (outside.size() > after_outside_max)
-    return refuse("after", "dependencies on more than " + std::to_string(after_outside_max) + " jobs that were submitted before");
+    return refuse("after", "must not depend on more than " + std::to_string(after_outside_max) + " jobs of earlier submissions");
   return check_order(submission);
 }
 

@@ -68,17 +68,17 @@ Result<std::vector<int>> read_field(std::string_view text, const FieldRule& rule
     if (range != "*") {
       const auto first = value_of(range.substr(0, dash), rule);
       const auto last = dash == std::string_view::npos ? first : value_of(range.substr(dash + 1), rule);
-      std::string allowed = "it is from " + std::to_string(rule.least) + " to " + std::to_string(rule.most);
+      std::string allowed = "must be from " + std::to_string(rule.least) + " to " + std::to_string(rule.most);
       if (!rule.names.empty()) allowed += ", or " + std::string(rule.names.front()) + " to " + std::string(rule.names.back());
       if (!first || !last) return refuse(part, allowed);
       from = *first;
       to = dash == std::string_view::npos && slash != std::string_view::npos ? rule.most : *last;
-      if (from > to) return refuse(part, "it ends before it begins; write it as two ranges with a comma");
+      if (from > to) return refuse(part, "the range ends before it begins; use two ranges separated by a comma");
     }
     int step = 1;
     if (slash != std::string_view::npos) {
       const auto every = value_of(part.substr(slash + 1), {rule.name, 1, rule.most, {}});
-      if (!every) return refuse(part, "after the slash stands a step from 1 on");
+      if (!every) return refuse(part, "the step after '/' must be from 1 to the field's maximum");
       step = *every;
     }
     for (int value = from; value <= to; value += step) values.push_back(value);
@@ -132,13 +132,13 @@ Result<Cron> Cron::parse(std::string_view text) {
   if (fields.size() == 1 && fields.front().starts_with('@')) {
     const std::string_view meaning = meaning_of(fields.front());
     if (meaning.empty())
-      return fail(Errc::invalid_argument, "cron: there is no " + std::string(fields.front()) +
-                                              "; there are @hourly, @daily, @weekly, @monthly and @yearly");
+      return fail(Errc::invalid_argument, "cron: unknown shorthand " + std::string(fields.front()) +
+                                              "; use @hourly, @daily, @weekly, @monthly or @yearly");
     fields = parts_of(meaning, " ", false);
   }
   if (fields.size() != std::size(field_rules))
     return fail(Errc::invalid_argument, "cron: '" + std::string(text) + "' has " + std::to_string(fields.size()) +
-                                            " fields; it takes five: minute, hour, day of the month, month, day of the week");
+                                            " fields; expected five: minute, hour, day of the month, month, day of the week");
   Cron cron;
   const auto read = [&](std::size_t field, auto& into) -> Result<void> {
     const auto values = read_field(fields[field], field_rules[field]);

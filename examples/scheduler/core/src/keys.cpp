@@ -11,15 +11,15 @@ bool is_word_char(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-' || c == '.';
 }
 
-constexpr const char* words_rule = "it may have letters, digits, '_', '-' and '.' only, no slashes or blanks";
-constexpr const char* ids_rule = "it may have letters, digits, '_' and '-' only, no blanks, dots or slashes";
+constexpr const char* words_rule = "may contain only letters, digits, '_', '-' and '.'";
+constexpr const char* ids_rule = "may contain only letters, digits, '_' and '-'";
 
 Result<void> check_named(std::string_view what, std::string_view word, const char* rule) {
   const auto refuse = [&](const std::string& why) { return fail(Errc::invalid_argument, std::string(what) + ": " + why); };
-  if (word.empty()) return refuse("it is empty");
+  if (word.empty()) return refuse("must not be empty");
   if (word.size() > word_bytes_max)
-    return refuse("it has " + std::to_string(word.size()) + " bytes; the limit is " + std::to_string(word_bytes_max));
-  if (word.front() == '.') return refuse("it begins with a dot");
+    return refuse("is " + std::to_string(word.size()) + " bytes long; the limit is " + std::to_string(word_bytes_max));
+  if (word.front() == '.') return refuse("must not begin with a dot");
   if (!std::all_of(word.begin(), word.end(), is_word_char)) return refuse(rule);
   return {};
 }
@@ -37,7 +37,7 @@ Result<void> check_word(std::string_view what, std::string_view word) { return c
 Result<void> check_id(std::string_view what, std::string_view word) {
   if (const auto good = check_named(what, word, ids_rule); !good) return good;
   if (word.find('.') == std::string_view::npos) return {};
-  return fail(Errc::invalid_argument, std::string(what) + ": it has a dot: elements of arrays are named so");
+  return fail(Errc::invalid_argument, std::string(what) + ": must not contain a dot, which is reserved for array elements");
 }
 
 Keys::Keys(std::string_view name)

@@ -14,12 +14,12 @@ using lenient::Json;
 class Fields {
  public:
   Fields(const Json& json, std::string where) : json_(json), where_(std::move(where)) {
-    if (!json.is_object()) wrong("", "it is no object");
+    if (!json.is_object()) wrong("", "must be a JSON object");
   }
 
   void read(const char* name, std::string& into) {
     if (const Json* const value = find(name))
-      value->is_string() ? into = value->get<std::string>() : (wrong(name, "it is no string"), into);
+      value->is_string() ? into = value->get<std::string>() : (wrong(name, "must be a string"), into);
   }
   void read(const char* name, std::uint64_t& into) {
     const Json* const value = find(name);
@@ -27,16 +27,16 @@ class Fields {
     if (value->is_number_unsigned())
       into = value->get<std::uint64_t>();
     else if (value->is_number_integer())
-      wrong(name, "it is negative");
+      wrong(name, "must not be negative");
     else
-      wrong(name, "it is no whole number");
+      wrong(name, "must be an integer");
   }
   void read(const char* name, std::vector<std::string>& into) {
     const Json* const value = find(name);
     if (value == nullptr) return;
-    if (!value->is_array()) return wrong(name, "it is no list");
+    if (!value->is_array()) return wrong(name, "must be a JSON array");
     for (std::size_t i = 0; i < value->size(); ++i) {
-      if (!(*value)[i].is_string()) return wrong(name + ("[" + std::to_string(i) + "]"), "it is no string");
+      if (!(*value)[i].is_string()) return wrong(name + ("[" + std::to_string(i) + "]"), "must be a string");
       into.push_back((*value)[i].get<std::string>());
     }
   }
@@ -45,9 +45,9 @@ class Fields {
   void read(const char* name, Map& into) {
     const Json* const value = find(name);
     if (value == nullptr) return;
-    if (!value->is_object()) return wrong(name, "it is no object");
+    if (!value->is_object()) return wrong(name, "must be a JSON object");
     for (const auto& [key, text] : value->items()) {
-      if (!text.is_string()) return wrong(std::string(name) + "." + key, "it is no string");
+      if (!text.is_string()) return wrong(std::string(name) + "." + key, "must be a string");
       into[key] = text.template get<std::string>();
     }
   }
@@ -75,7 +75,7 @@ class Fields {
   [[nodiscard]] Result<void> done() {
     if (json_.is_object())
       for (const auto& [name, value] : json_.items())
-        if (!known_.contains(name)) wrong(name, "there is no such field");
+        if (!known_.contains(name)) wrong(name, "unknown field");
     if (error_) return fail(*error_);
     return {};
   }
@@ -112,9 +112,9 @@ Result<Spec> parse_spec(const Json& json, const std::string& where, bool alone, 
   return spec;
 }
 
-/// "line 3: a comma stands before '}'", of a text that is no JSON.
+/// "line 3: trailing comma before '}'", of a text that is no JSON.
 std::string explain(std::string_view text, const Json::parse_error& error) {
-  if (text.find_first_not_of(" \t\r\n") == std::string_view::npos) return "it is empty";
+  if (text.find_first_not_of(" \t\r\n") == std::string_view::npos) return "the input is empty";
   const std::size_t at = std::min<std::size_t>(error.byte == 0 ? 0 : error.byte - 1, text.size());
   const auto line = 1 + std::count(text.begin(), text.begin() + static_cast<std::ptrdiff_t>(at), '\n');
   const std::string where = "line " + std::to_string(line) + ": ";
@@ -122,11 +122,11 @@ std::string explain(std::string_view text, const Json::parse_error& error) {
   const std::size_t last = before.find_last_not_of(" \t\r\n");
   const char here = at < text.size() ? text[at] : '\0';
   if ((here == '}' || here == ']') && last != std::string_view::npos && text[last] == ',')
-    return where + "a comma stands before '" + here + "'";
-  if (here == '/' || here == '#') return where + "JSON has no comments";
+    return where + "trailing comma before '" + here + "'";
+  if (here == '/' || here == '#') return where + "comments are not allowed in JSON";
   const std::string why = error.what();
   const auto unexpected = why.find("unexpected ");
-  return where + (unexpected == std::string::npos ? "something is wrong with a text or a number" : why.substr(unexpected));
+  return where + (unexpected == std::string::npos ? "invalid string or number" : why.substr(unexpected));
 }
 
 /// A field that is there twice would be read as the last, and shown to nobody.
@@ -147,10 +147,10 @@ Result<Json> parse_json(std::string_view text) {
   try {
     json = Json::parse(text, seen);
   } catch (const Json::parse_error& error) {
-    return fail(Errc::malformed, "the submission: it is no JSON: " + explain(text, error));
+    return fail(Errc::malformed, "the submission: invalid JSON: " + explain(text, error));
   }
-  if (deep) return fail(Errc::malformed, "the submission: it is nested too deeply");
-  if (twice) return fail(Errc::invalid_argument, *twice + ": it is there twice");
+  if (deep) return fail(Errc::malformed, "the submission: the JSON is nested too deeply");
+  if (twice) return fail(Errc::invalid_argument, *twice + ": given more than once");
   return json;
 }
 
@@ -168,7 +168,8 @@ Result<void> put_over(Json& submission, Json job) {
   }
   Json& jobs = submission["jobs"];
   if (job.contains("id") && jobs.size() > 1)
-    return fail(Errc::invalid_argument, "id: there are " + std::to_string(jobs.size()) + " jobs, and each has a name of its own");
+    return fail(Errc::invalid_argument,
+                "id: there are " + std::to_string(jobs.size()) + " jobs in the submission, so one id cannot apply to all of them");
   for (Json& each : jobs)
     if (each.is_object()) each.merge_patch(job);
   return {};
@@ -178,7 +179,7 @@ Result<void> put_over(Json& submission, Json job) {
 
 Result<Submission> parse_submission(std::string_view text, std::string_view over) {
   if (text.size() > submission_bytes_max)
-    return fail(Errc::too_large, "the submission: it has " + std::to_string(text.size()) + " bytes; the limit is " +
+    return fail(Errc::too_large, "the submission: is " + std::to_string(text.size()) + " bytes long; the limit is " +
                                      std::to_string(submission_bytes_max));
   auto json = parse_json(text);
   if (!json) return fail(json.error());
@@ -193,7 +194,7 @@ Result<Submission> parse_submission(std::string_view text, std::string_view over
       Fields fields(*json, "");
       fields.read("idempotency_key", submission.idempotency_key);
       jobs = fields.find("jobs");
-      if (!jobs->is_array()) fields.wrong("jobs", "it is no list");
+      if (!jobs->is_array()) fields.wrong("jobs", "must be a JSON array");
       if (const auto good = fields.done(); !good) return fail(good.error());
     }
     for (std::size_t i = 0; i < jobs->size(); ++i) {

@@ -19,10 +19,10 @@ Readiness readiness(const Picture& picture, const Spec& spec) {
       const Phase phase = job->second.record.phase;
       if (phase == Phase::dead || phase == Phase::cancelled)
         return {Ready::never, "what it waits for is " + std::string(name_of(phase)) + ": " + job->first};
-      if (phase != Phase::succeeded && all.ready == Ready::yes) all = {Ready::waits, "it waits for " + job->first};
+      if (phase != Phase::succeeded && all.ready == Ready::yes) all = {Ready::waits, "waiting for " + job->first};
     }
     if (jobs == 0) return {Ready::never, "what it waits for is gone: " + name};
-    if (jobs < other->second.count && all.ready == Ready::yes) all = {Ready::waits, "it waits for " + name};
+    if (jobs < other->second.count && all.ready == Ready::yes) all = {Ready::waits, "waiting for " + name};
   }
   return all;
 }
@@ -85,11 +85,11 @@ std::string Waiting::why(const std::string& name) const {
   if (job == picture_.jobs.end()) return {};
   const JobRecord& record = job->second.record;
   if (is_active(record.phase) && !picture_.agents.contains(record.agent))
-    return picture_.freeze ? record.agent + " is gone, and what ran there has ended; it begins anew when the freeze is over"
-                           : record.agent + " is gone, and what ran there has ended; it begins anew soon";
+    return picture_.freeze ? record.agent + " is unreachable, so its run has ended; the job is requeued when the freeze ends"
+                           : record.agent + " is unreachable, so its run has ended; the job will be requeued";
   if (record.phase != Phase::pending) return {};
   const std::string before = record.reason.empty() ? "" : " (" + record.reason + ")";
-  if (record.delay_ms != 0) return "it is tried again after a pause of " + std::to_string(record.delay_ms) + " ms" + before;
+  if (record.delay_ms != 0) return "will be retried after a backoff of " + std::to_string(record.delay_ms) + " ms" + before;
   const auto row = row_of_.find(picture_.spec_of(name));
   return row == row_of_.end() ? std::string() : rows_[row->second].why;
 }

@@ -87,7 +87,7 @@ std::string to_json(const ScheduleRecord& record) {
 
 Result<ScheduleRecord> schedule_from_json(std::string_view text) {
   const auto json = lenient::object_from(text);
-  if (!json || !json->contains("job")) return fail(Errc::malformed, "a schedule that is none");
+  if (!json || !json->contains("job")) return fail(Errc::malformed, "the stored schedule is not a JSON object with a job");
   ScheduleRecord record;
   auto job = spec_from_json(lenient::text_of((*json)["job"]));
   if (!job) return fail(job.error());

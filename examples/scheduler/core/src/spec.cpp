@@ -76,7 +76,7 @@ std::string to_json(const Spec& spec) { return lenient::text_of(json_of(spec)); 
 
 Result<Spec> spec_from_json(std::string_view text) {
   const auto json = lenient::object_from(text);
-  if (!json) return fail(Errc::malformed, "a spec that is no JSON object");
+  if (!json) return fail(Errc::malformed, "the stored job spec is not a JSON object");
   Spec spec;
   lenient::read(*json, "id", spec.id);
   lenient::read(*json, "command", spec.command);

@@ -36,7 +36,7 @@ struct Need {
 };
 constexpr Need needs[] = {{&Resources::slots, "slot", "slots"},
                           {&Resources::memory_mib, "MiB of memory", "MiB of memory"},
-                          {&Resources::cpu_milli, "thousandth of a processor", "thousandths of a processor"}};
+                          {&Resources::cpu_milli, "millicore of CPU", "millicores of CPU"}};
 
 std::string amount(std::uint64_t count, const Need& need) {
   return std::to_string(count) + " " + (count == 1 ? need.one : need.many);
@@ -50,14 +50,14 @@ std::string leave_large(Agents& agents, const Resources& wanted) {
     });
     const std::uint64_t has = most->second->capacity.*need.of;
     if (has < wanted.*need.of)
-      return "no agent that it may run on has " + amount(wanted.*need.of, need) + "; " + most->first + " has " +
+      return "no matching agent has " + amount(wanted.*need.of, need) + "; " + most->first + " has " +
              std::to_string(has);
   }
   std::erase_if(agents, [&](const auto& agent) {
     return std::any_of(std::begin(needs), std::end(needs),
                        [&](const Need& need) { return agent.second->capacity.*need.of < wanted.*need.of; });
   });
-  return agents.empty() ? "no agent is large enough in everything that it needs" : "";
+  return agents.empty() ? "no single agent has enough slots, memory and CPU" : "";
 }
 
 }  // namespace
@@ -65,16 +65,16 @@ std::string leave_large(Agents& agents, const Resources& wanted) {
 std::string Placement::why_not(const Spec& spec) const {
   Agents agents = closed_;
   for (const auto& [name, host] : hosts_) agents[name] = host.record;
-  if (agents.empty()) return "no agent is there";
+  if (agents.empty()) return "no agent is running";
   if (std::string why = leave_labelled(agents, spec.labels); !why.empty()) return why;
   if (std::string why = leave_large(agents, spec.resources); !why.empty()) return why;
   std::erase_if(agents, [&](const auto& agent) { return closed_.contains(agent.first); });
-  if (agents.empty()) return "the agents that it may run on are drained or leaving";
+  if (agents.empty()) return "all matching agents are drained or shutting down";
   const auto has_group = [&](const std::string& name) {
     return !spec.anti_affinity.empty() && hosts_.find(name)->second.groups.contains(spec.anti_affinity);
   };
   std::erase_if(agents, [&](const auto& agent) { return has_group(agent.first); });
-  if (agents.empty()) return "on each agent that it may run on there is one of the group " + spec.anti_affinity;
+  if (agents.empty()) return "every matching agent already runs a job of anti-affinity group " + spec.anti_affinity;
   // The agent that lacks least, of what it lacks most.
   std::string why;
   std::uint64_t least = 0;
@@ -94,7 +94,7 @@ std::string Placement::why_not(const Spec& spec) const {
     const std::string& kept_for = hosts_.find(name)->second.kept_for;
     why = amount(spec.resources.*(lacks->of), *lacks) + " needed, ";
     why += kept_for.empty() ? std::to_string(free.*(lacks->of)) + " free on " + name
-                            : "and what becomes free on " + name + " is kept for " + kept_for;
+                            : "but free capacity on " + name + " is reserved for " + kept_for;
   }
   return why;
 }

@@ -54,7 +54,7 @@ Result<http::Options> options_of(const ApiFlags& flags) {
   options.port = address->port;
   options.tls = flags.tls;
   if (options.tls.cert_file.empty() != options.tls.key_file.empty())
-    return wrong("--tls-cert-file and --tls-key-file belong together");
+    return wrong("--tls-cert-file and --tls-key-file must be given together");
   if (!options.tls.trusted_ca_file.empty() && !options.tls.enabled()) return wrong("--tls-client-ca-file needs --tls-cert-file");
   if (options.tls.require_client_cert && options.tls.trusted_ca_file.empty())
     return wrong("--tls-require-client-cert needs --tls-client-ca-file");
@@ -85,7 +85,7 @@ int run_api(const GlobalFlags& global, const ApiFlags& flags) {
     (*server)->stop(stop_patience, [&io] { io.stop(); });
   });
   if (!is_loopback(options->host) && !options->tls.require_client_cert)
-    log.warning("whoever reaches this port can run commands on the agents: --tls-require-client-cert asks for certificates");
+    log.warning("anyone who can reach this port can run commands on the agents; use --tls-require-client-cert to authenticate clients");
   log.info("listening", {{"host", options->host}, {"port", static_cast<std::uint64_t>((*server)->port())}});
   io.run();
   return exit_ok;
@@ -94,17 +94,27 @@ int run_api(const GlobalFlags& global, const ApiFlags& flags) {
 }  // namespace
 
 void add_api(CLI::App& app, Verb& verb) {
-  auto* const command = app.add_subcommand("api", "serves the HTTP interface, at /v1/, and the page, at /");
+  auto* const command = app.add_subcommand("api", "Serve the HTTP API and the web page")->group("Services");
+  command->footer("Examples:\n  conclave-scheduler api --listen 127.0.0.1:7480");
   const auto flags = std::make_shared<ApiFlags>();
-  command->add_option("--listen", flags->listen, "HOST:PORT; port 0: a free one")->capture_default_str();
-  command->add_option("--tls-cert-file", flags->tls.cert_file, "certificate to show to browsers; turns HTTPS on");
-  command->add_option("--tls-key-file", flags->tls.key_file, "its key");
-  command->add_option("--tls-client-ca-file", flags->tls.trusted_ca_file, "who signs the certificates of users");
-  command->add_flag("--tls-require-client-cert", flags->tls.require_client_cert, "refuse users without such a certificate");
+  command->add_option("--listen", flags->listen, "Address to listen on; port 0 picks a free port")
+      ->type_name("HOST:PORT")
+      ->capture_default_str();
+  const auto tls_file = [&](const char* flag, std::string& path, const char* help) {
+    command->add_option(flag, path, help)->type_name("FILE")->group("HTTPS");
+  };
+  tls_file("--tls-cert-file", flags->tls.cert_file, "Server certificate (PEM); enables HTTPS");
+  tls_file("--tls-key-file", flags->tls.key_file, "Private key of the server certificate (PEM)");
+  tls_file("--tls-client-ca-file", flags->tls.trusted_ca_file, "CA bundle for verifying client certificates (PEM)");
+  command->add_flag("--tls-require-client-cert", flags->tls.require_client_cert, "Reject clients without a valid certificate")
+      ->group("HTTPS");
   command
-      ->add_option("--allow-host", flags->doors.hosts, "NAME,... by which this is called, beside addresses and localhost; *: any")
+      ->add_option("--allow-host", flags->doors.hosts,
+                   "Host names to accept in the Host header, besides IP addresses and localhost; * accepts any")
+      ->type_name("NAME,...")
       ->delimiter(',');
-  command->add_option("--allow-origin", flags->doors.origins, "ORIGIN,... whose pages may ask, as in https://wiki.example.org")
+  command->add_option("--allow-origin", flags->doors.origins, "Web origins that may call the API, such as https://wiki.example.org")
+      ->type_name("ORIGIN,...")
       ->delimiter(',');
   command->callback([flags, &verb] { verb = [flags](const GlobalFlags& global) { return run_api(global, *flags); }; });
 }

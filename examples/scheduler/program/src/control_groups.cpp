@@ -41,7 +41,7 @@ bool is_marked(const std::filesystem::path& group, const char* mark) {
 
 Result<ControlGroups> ControlGroups::open(std::filesystem::path root, std::uint64_t pids_max) {
   const auto offered = read_whole(root / "cgroup.controllers");
-  if (!offered) return fail(Errc::io_error, root.string() + " is no control group of version 2");
+  if (!offered) return fail(Errc::io_error, root.string() + " is not a cgroup v2 directory");
   ControlGroups groups(std::move(root), pids_max);
   std::istringstream words(*offered);
   std::string controller;

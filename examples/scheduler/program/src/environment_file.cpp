@@ -90,7 +90,7 @@ Result<std::vector<std::string>> with_environment_file(std::vector<std::string> 
   if (path.empty() || !std::filesystem::exists(path, failed)) return words;
   const auto settings = command_line::read_settings(path, command_line::FileKind::variables, known_settings());
   if (!settings && is_forbidden(path)) {
-    std::fprintf(stderr, "conclave-scheduler: %s is not for this user to read: of its lines those count that systemd has read\n",
+    std::fprintf(stderr, "conclave-scheduler: cannot read %s (permission denied); using the environment only\n",
                  path.c_str());
     return words;
   }

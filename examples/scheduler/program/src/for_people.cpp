@@ -115,7 +115,7 @@ std::string facts_of(const Spec& spec) {
   add_fact(text, "environment", pairs_text(spec.env));
   std::vector<std::string> needs{count_text(spec.resources.slots, "slot")};
   if (spec.resources.memory_mib != 0) needs.push_back(std::to_string(spec.resources.memory_mib) + " MiB");
-  if (spec.resources.cpu_milli != 0) needs.push_back(std::to_string(spec.resources.cpu_milli) + "/1000 processors");
+  if (spec.resources.cpu_milli != 0) needs.push_back(std::to_string(spec.resources.cpu_milli) + " millicores");
   if (!spec.labels.empty()) needs.push_back(pairs_text(spec.labels));
   add_fact(text, "needs", joined(needs, ", "));
   add_fact(text, "priority", std::to_string(spec.priority));
@@ -188,7 +188,7 @@ std::string details_of(const Board::Shown& shown, const Waiting& waiting, std::i
     if (shown.jobs.size() > 1) continue;
     add_fact(text, "submitted", time_text(record.submitted_ms) + ", " + ago(record.submitted_ms, now_ms));
     if (const std::string time = ran(record, now_ms); time != "-")
-      add_fact(text, is_active(record.phase) ? "runs for" : "ran for", time);
+      add_fact(text, is_active(record.phase) ? "running for" : "ran for", time);
   }
   if (listed > elements_listed_max) text += "and " + std::to_string(listed - elements_listed_max) + " more\n";
   text += facts_of(shown.spec);

@@ -23,7 +23,7 @@ Result<std::string> bytes_of(const std::string& path) {
   }
   std::ifstream file(path, std::ios::binary);
   if (file) text << file.rdbuf();
-  if (!file) return fail(Errc::invalid_argument, path + ": it cannot be read: " + std::strerror(errno));
+  if (!file) return fail(Errc::invalid_argument, "cannot read " + path + ": " + std::strerror(errno));
   return text.str();
 }
 

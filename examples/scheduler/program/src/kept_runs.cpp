@@ -28,7 +28,7 @@ Result<std::filesystem::path> inside(const std::filesystem::path& root, const st
   const std::filesystem::path path = failed ? base : std::filesystem::canonical(base / file, failed);
   if (failed) return fail(Errc::key_not_found, file + ": " + failed.message());
   const auto [at, rest] = std::mismatch(base.begin(), base.end(), path.begin(), path.end());
-  if (at != base.end()) return fail(Errc::invalid_argument, file + ": it is not below the directory of the job");
+  if (at != base.end()) return fail(Errc::invalid_argument, file + ": the path is outside the job's working directory");
   if (std::filesystem::is_regular_file(path, failed)) return path;
   std::string names;
   if (std::filesystem::is_directory(path, failed))
@@ -36,7 +36,7 @@ Result<std::filesystem::path> inside(const std::filesystem::path& root, const st
       names += (names.empty() ? "" : ", ") + entry.path().filename().string();
       if (names.size() > 1000) break;
     }
-  return fail(Errc::invalid_argument, file + ": it is no file; " + (names.empty() ? "there is nothing in it" : "it has " + names));
+  return fail(Errc::invalid_argument, file + ": not a regular file; " + (names.empty() ? "no entries" : "the directory contains " + names));
 }
 
 }  // namespace
@@ -85,13 +85,13 @@ Result<OutputPiece> KeptRuns::read(const RunId& run, const std::string& file, st
   const RunFiles files{runs_ / directory_name(run)};
   std::error_code failed;
   if (!std::filesystem::exists(files.directory, failed))
-    return fail(Errc::key_not_found, "the files of " + run.job + " are not kept any more");
+    return fail(Errc::key_not_found, "the files of " + run.job + " have been deleted from the agent; see agent --keep-hours");
   if (file.empty()) return read_output(files.output(), from, most);
   const auto order = order_from_json(read_whole(files.order()).value_or(""));
   const auto path = inside(order && !order->spec.directory.empty() ? order->spec.directory : files.work().string(), file);
   if (!path) return fail(path.error());
   std::ifstream source(*path, std::ios::binary | std::ios::ate);
-  if (!source) return fail(Errc::io_error, file + ": it cannot be read");
+  if (!source) return fail(Errc::io_error, "cannot read " + file + " on the agent");
   OutputPiece piece{from, {}, static_cast<std::uint64_t>(std::max<std::streamoff>(0, source.tellg()))};
   piece.bytes.resize(std::min<std::uint64_t>(most, piece.total - std::min(from, piece.total)));
   source.seekg(static_cast<std::streamoff>(from));

@@ -1,5 +1,7 @@
 #include <algorithm>
+#include <cerrno>
 #include <cstdio>
+#include <cstring>
 #include <filesystem>
 #include <fstream>
 
@@ -23,7 +25,7 @@ struct LogFlags {
 };
 
 int logs(const GlobalFlags& global, const LogFlags& flags) {
-  if (flags.follow && flags.attempt != 0) return report({Errc::invalid_argument, "--attempt: only the last one can be followed"});
+  if (flags.follow && flags.attempt != 0) return report({Errc::invalid_argument, "--attempt: only the latest attempt can be followed"});
   auto session = Session::open(global, "logs");
   if (!session) return report(session.error());
   const auto bell = std::make_shared<Bell>();
@@ -63,9 +65,9 @@ Result<std::pair<std::uint64_t, std::string>> run_with_files(const Session& sess
   if (!shown) return fail(shown.error());
   const auto runs = shown->runs.find(flags.job);
   if (runs == shown->runs.end() || runs->second.empty())
-    return fail(Errc::key_not_found, flags.job + " has not run, or is an array");
+    return fail(Errc::key_not_found, flags.job + " has no files: the job has not run yet, or is an array");
   const auto run = flags.attempt == 0 ? std::prev(runs->second.end()) : runs->second.find(flags.attempt);
-  if (run == runs->second.end()) return fail(Errc::key_not_found, "there is no attempt " + std::to_string(flags.attempt));
+  if (run == runs->second.end()) return fail(Errc::key_not_found, "attempt " + std::to_string(flags.attempt) + " not found");
   return std::pair(run->first, run->second.agent);
 }
 
@@ -83,10 +85,8 @@ int fetch(const GlobalFlags& global, const FetchFlags& flags) {
         [&](Call call) { return session->board().read_file(run->second, ask, std::move(call)); }, piece_patience);
     if (!piece) return report(piece.error());
     if (piece->total > fetched_bytes_max)
-      return report({Errc::too_large, flags.file + ": it has " + std::to_string(piece->total) +
-                                          " bytes, which all go through the store; "
-                                          "the limit is " +
-                                          std::to_string(fetched_bytes_max)});
+      return report({Errc::too_large, flags.file + " is " + std::to_string(piece->total) + " bytes long and the limit is " +
+                                          std::to_string(fetched_bytes_max) + "; use shared storage for large files"});
     if (name == "-") {
       command_line::write_output(piece->bytes);
       if (!command_line::flush_output()) return exit_error;
@@ -94,7 +94,7 @@ int fetch(const GlobalFlags& global, const FetchFlags& flags) {
       // Not before something came: an error leaves a file of that name alone.
       if (from == 0) file.open(name, std::ios::binary | std::ios::trunc);
       file << piece->bytes << std::flush;
-      if (!file) return report({Errc::io_error, name + ": it cannot be written"});
+      if (!file) return report({Errc::io_error, "cannot write " + name + ": " + std::strerror(errno)});
     }
     from += piece->bytes.size();
     if (piece->bytes.empty() || from >= piece->total) break;
@@ -107,18 +107,22 @@ int fetch(const GlobalFlags& global, const FetchFlags& flags) {
 
 void add_logs(CLI::App& app, Verb& verb) {
   const auto flags = std::make_shared<LogFlags>();
-  auto* const command = app.add_subcommand("logs", "what a job printed");
-  command->add_option("job", flags->job)->required();
-  command->add_flag("-f,--follow", flags->follow, "go on until the job is final, and end with its exit code");
-  command->add_option("--attempt", flags->attempt, "of this attempt; else of the last");
+  constexpr const char* attempt_help = "Attempt number (default: the latest)";
+  auto* const command = app.add_subcommand("logs", "Print the output of a job")->group("Jobs");
+  command->footer("Examples:\n  conclave-scheduler logs -f report\n  conclave-scheduler logs --attempt 1 sweep.5");
+  command->add_option("job", flags->job, "Job name")->required();
+  command->add_flag("-f,--follow", flags->follow, "Stream the output until the job finishes, then exit with the job's exit code");
+  command->add_option("--attempt", flags->attempt, attempt_help)->type_name("N");
   command->callback([flags, &verb] { verb = [flags](const GlobalFlags& global) { return logs(global, *flags); }; });
 
   const auto fetched = std::make_shared<FetchFlags>();
-  auto* const bring = app.add_subcommand("fetch", "brings a file that a job wrote where it ran");
-  bring->add_option("job", fetched->job)->required();
-  bring->add_option("file", fetched->file, "its name there; . says what there is")->required();
-  bring->add_option("-o,--output", fetched->output, "its name here; - for standard output; else the same name in this directory");
-  bring->add_option("--attempt", fetched->attempt, "of this attempt; else of the last");
+  auto* const bring = app.add_subcommand("fetch", "Download a file from a job's working directory")->group("Jobs");
+  bring->footer("Examples:\n  conclave-scheduler fetch report result.txt -o -");
+  bring->add_option("job", fetched->job, "Job name")->required();
+  bring->add_option("file", fetched->file, "Path relative to the job's working directory; . lists that directory")->required();
+  bring->add_option("-o,--output", fetched->output, "Local file to write, or - for standard output (default: the same file name)")
+      ->type_name("FILE");
+  bring->add_option("--attempt", fetched->attempt, attempt_help)->type_name("N");
   bring->callback([fetched, &verb] { verb = [fetched](const GlobalFlags& global) { return fetch(global, *fetched); }; });
 }
 

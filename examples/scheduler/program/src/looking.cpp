@@ -29,7 +29,7 @@ Result<Picture> look(const Session& session) {
 void print_freeze(const Picture& picture) {
   if (picture.freeze)
     std::printf(
-        "FROZEN since %s: %llu of %llu agents vanished together; nothing is taken from them until they return or `unfreeze`\n",
+        "FROZEN since %s: %llu of %llu agents are unreachable; their jobs are not reassigned until they return or you run `unfreeze`\n",
         terminal::time_text(picture.freeze->since_ms).c_str(), static_cast<unsigned long long>(picture.freeze->gone),
         static_cast<unsigned long long>(picture.freeze->agents));
 }
@@ -49,7 +49,7 @@ int list(const Session& session, bool as_json, const ListFlags& flags) {
   const auto picture = look(session);
   if (!picture) return report(picture.error());
   if (!flags.phase.empty() && !phase_from(flags.phase))
-    return report(Error{Errc::invalid_argument, "--phase: there is no phase '" + flags.phase + "'"});
+    return report(Error{Errc::invalid_argument, "--phase: unknown phase '" + flags.phase + "'"});
   std::vector<std::pair<std::string, const Job*>> jobs;
   for (const auto& [name, job] : picture->jobs)
     if (is_wanted(flags, name, job)) jobs.emplace_back(name, &job);
@@ -184,7 +184,7 @@ void add_looking(CLI::App& app, Verb& verb) {
   };
   const auto flags = std::make_shared<Flags>();
   const auto add = [&](const char* word, const char* help, auto act) {
-    auto* const command = app.add_subcommand(word, help);
+    auto* const command = app.add_subcommand(word, help)->group("Jobs");
     command->callback([act, &verb] {
       verb = [act](const GlobalFlags& global) {
         auto session = Session::open(global, "conclave-scheduler");
@@ -194,22 +194,24 @@ void add_looking(CLI::App& app, Verb& verb) {
     });
     return command;
   };
-  constexpr const char* text_help = "the form for people also into a pipe or a file";
-  auto* const list_command = add("list", "all jobs, the oldest first; on a terminal an array is one line",
+  constexpr const char* text_help = "Use the terminal format even if the output is a pipe or a file";
+  auto* const list_command = add("list", "List jobs, oldest first; on a terminal, an array is one line",
                                  [flags](const Session& s, bool as_json) { return list(s, as_json, flags->list); });
-  list_command->add_option("job", flags->list.job, "only this one, or all elements of this array");
-  list_command->add_option("--phase", flags->list.phase, "only those that are pending, running, succeeded, dead, ...");
+  list_command->add_option("job", flags->list.job, "List only this job, or the elements of this array");
+  list_command->footer("Examples:\n  conclave-scheduler list --phase pending\n  conclave-scheduler list sweep");
+  list_command->add_option("--phase", flags->list.phase, "List only jobs in this phase: pending, running, succeeded, dead, ...")
+      ->type_name("PHASE");
   list_command->add_flag("--text", flags->list.text, text_help);
   auto* const show_command =
-      add("show", "all about a job, or an array: where it stands and why, its attempts; JSON if it is not on a terminal",
+      add("show", "Show the state, settings and attempts of a job or array (as JSON unless on a terminal)",
           [flags](const Session& s, bool as_json) { return show(s, as_json, flags->name, flags->list.text); });
-  show_command->add_option("job", flags->name)->required();
+  show_command->add_option("job", flags->name, "Job or array name")->required();
   show_command->add_flag("--text", flags->list.text, text_help);
-  add("agents", "all agents, and whether work is frozen", [](const Session& s, bool as_json) { return agents(s, as_json); });
-  auto* const top_command = add("top", "how many jobs and agents are in which state, again and again",
+  add("agents", "List agents, and show whether reassignment is frozen", agents)->group("Agents");
+  auto* const top_command = add("top", "Show job and agent counts by state, refreshed periodically",
                                 [flags](const Session& s, bool) { return top(s, flags->every, flags->rounds); });
-  top_command->add_option("--every", flags->every, "seconds")->capture_default_str();
-  top_command->add_option("--rounds", flags->rounds, "end after so many; 0: never");
+  top_command->add_option("--every", flags->every, "Refresh interval")->capture_default_str();
+  top_command->add_option("--rounds", flags->rounds, "Exit after this many refreshes (default: never)")->type_name("N");
 }
 
 }  // namespace conclave::scheduler

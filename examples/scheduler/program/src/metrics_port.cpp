@@ -16,7 +16,7 @@ namespace {
 
 Result<http::Options> options_of(const std::string& address) {
   const auto place = parse_address(address, true);
-  if (!place) return fail(Errc::invalid_argument, "--metrics " + address + ": it is no HOST:PORT: " + place.error().context);
+  if (!place) return fail(Errc::invalid_argument, "--metrics " + address + ": expected HOST:PORT: " + place.error().context);
   http::Options options;
   options.host = place->host;
   options.port = place->port;

@@ -34,7 +34,7 @@ Result<std::unique_ptr<ProcessExecutor>> ProcessExecutor::open(recipes::core::St
   if (lock < 0) return fail(Errc::io_error, (state / "lock").string() + ": " + std::strerror(errno));
   if (flock(lock, LOCK_EX | LOCK_NB) != 0) {
     close(lock);
-    return fail(Errc::already_exists, "another agent uses " + state.string());
+    return fail(Errc::already_exists, "another agent is using the state directory " + state.string() + "; choose another --state");
   }
   auto fence = Fence::open(state / "fence");
   if (!fence) {

@@ -31,7 +31,7 @@ Result<ScheduleRow> row_named(const Session& session, const std::string& name) {
   auto picture = session.wait_for<Picture>([&](Call call) { return session.board().look(std::move(call)); });
   if (!picture) return fail(picture.error());
   const auto found = picture->schedules.find(name);
-  if (found == picture->schedules.end()) return fail(Errc::key_not_found, "there is no schedule '" + name + "'");
+  if (found == picture->schedules.end()) return fail(Errc::key_not_found, "schedule '" + name + "' not found");
   return found->second;
 }
 
@@ -67,16 +67,16 @@ Result<ScheduleRecord> record_of(const ScheduleFlags& flags) {
   if (const auto cron = Cron::parse(flags.cron); !cron) return fail(cron.error());
   if (!zone_of(record.time_zone))
     return fail(Errc::invalid_argument,
-                "--time-zone: '" + record.time_zone + "' is no zone that this machine knows, such as Europe/Berlin");
+                "--time-zone: '" + record.time_zone + "' is not a known time zone; use a name such as Europe/Berlin");
   if (const auto good = check_id("name", flags.name); !good) return fail(good.error());
   if (flags.name.size() > schedule_name_bytes_max)
-    return fail(Errc::invalid_argument, "name: it is longer than " + std::to_string(schedule_name_bytes_max) +
-                                            " bytes: the names of its runs begin with it");
+    return fail(Errc::invalid_argument, "name: must not be longer than " + std::to_string(schedule_name_bytes_max) +
+                                            " bytes, because job names are derived from it");
   const auto job = flags.job.to_json();
   if (!job) return fail(job.error());
   for (const char* const field : {"id", "idempotency_key"})
     if (job->contains(field))
-      return fail(Errc::invalid_argument, std::string(field) + ": each run gets its own, from the schedule's name and the time");
+      return fail(Errc::invalid_argument, std::string(field) + ": cannot be set for a schedule; each run is named after the schedule and its time");
   auto submission = parse_submission(job->dump(-1, ' ', false, json::error_handler_t::replace));
   if (!submission) return fail(submission.error());
   record.job = std::move(submission->specs.front());
@@ -161,7 +161,7 @@ int history(const Session& session, const std::string& name) {
     }
   }
   if (lines.empty() && found == picture->schedules.end())
-    return report({Errc::key_not_found, "there is no schedule '" + name + "', and no run of one"});
+    return report({Errc::key_not_found, "schedule '" + name + "' not found"});
   std::sort(lines.begin(), lines.end());
   for (const auto& [at_ms, line] : lines)
     std::printf("%s  %s\n", terminal::time_text(at_ms).c_str(), terminal::clean(line).c_str());
@@ -197,7 +197,7 @@ int run_now(const Session& session, const std::string& name) {
 int remove_it(const Session& session, const std::string& name) {
   const auto removed = session.wait_for<bool>([&](Call call) { return session.board().remove_schedule(name, std::move(call)); });
   if (!removed) return report(removed.error());
-  if (!*removed) return report({Errc::key_not_found, "there is no schedule '" + name + "'"});
+  if (!*removed) return report({Errc::key_not_found, "schedule '" + name + "' not found"});
   return exit_ok;
 }
 
@@ -211,7 +211,7 @@ int show_next(const Session& session, const std::string& name) {
 }  // namespace
 
 void add_schedule(CLI::App& app, Verb& verb) {
-  auto* const schedule = app.add_subcommand("schedule", "starts jobs at their times, as cron does, whichever scheduler leads");
+  auto* const schedule = app.add_subcommand("schedule", "Manage schedules, which start jobs at set times as cron does")->group("Jobs");
   schedule->require_subcommand(1);
   schedule->fallthrough();
   const auto flags = std::make_shared<ScheduleFlags>();
@@ -223,37 +223,40 @@ void add_schedule(CLI::App& app, Verb& verb) {
       };
     };
   };
-  auto* const adds = schedule->add_subcommand("add", "adds one: NAME --cron '0 2 * * 1-5' -- COMMAND; all flags of `submit` count");
-  adds->add_option("NAME", flags->name, "its name; the names of its runs begin with it")->required();
-  adds->add_option("--cron", flags->cron, "minute, hour, day of the month, month, day of the week; or @daily, @hourly, ...")
+  auto* const adds = schedule->add_subcommand("add", "Create a schedule; the job is described as for `submit`");
+  adds->footer("Examples:\n  conclave-scheduler schedule add nightly --cron '0 2 * * 1-5' --time-zone UTC -- ./report");
+  adds->add_option("NAME", flags->name, "Schedule name, also the prefix of its jobs' names")->required();
+  adds->add_option("--cron", flags->cron, "Five cron fields (minute, hour, day of month, month, day of week), or @daily, @hourly, ...")
+      ->type_name("EXPRESSION")
       ->required();
-  adds->add_option("--time-zone", flags->time_zone, "whose clock counts, as in Europe/Berlin; else this machine's");
-  adds->add_option("--overlap", flags->overlap, "what happens to a run while the one before it goes on")
+  adds->add_option("--time-zone", flags->time_zone, "Time zone of --cron, such as Europe/Berlin (default: this machine's)")
+      ->type_name("ZONE");
+  adds->add_option("--overlap", flags->overlap, "If the previous run is still active: skip the new run, queue it, or kill the old one")
       ->check(CLI::IsMember({"skip", "queue", "kill"}))
       ->capture_default_str();
-  adds->add_option("--catch-up", flags->catch_up, "what happens to runs for which no scheduler was there")
+  adds->add_option("--catch-up", flags->catch_up, "Runs missed while no scheduler was running: start none, the last, or all")
       ->check(CLI::IsMember({"none", "last", "all"}))
       ->capture_default_str();
-  adds->add_flag("--replace", flags->replace, "it may take the place of one of this name");
+  adds->add_flag("--replace", flags->replace, "Overwrite an existing schedule of this name");
   flags->job.add_to(*adds);
   adds->callback(with_session([flags](const Session& session, const GlobalFlags&) { return add(session, *flags); }));
 
-  schedule->add_subcommand("list", "all schedules, and when they are due")
+  schedule->add_subcommand("list", "List schedules with their next and last runs")
       ->callback(
           with_session([](const Session& session, const GlobalFlags& global) { return list_schedules(session, global.json); }));
   const auto one = [&](const char* word, const char* help, auto act) {
     auto* const command = schedule->add_subcommand(word, help);
-    command->add_option("NAME", flags->name)->required();
+    command->add_option("NAME", flags->name, "Schedule name")->required();
     command->callback(with_session([flags, act](const Session& session, const GlobalFlags&) { return act(session, flags->name); }));
   };
-  one("next", "its next five times", show_next);
-  one("history", "its runs, and those that did not take place", history);
-  one("run", "starts a run now", run_now);
-  one("pause", "starts nothing until `resume`",
+  one("next", "Print the next five run times of a schedule", show_next);
+  one("history", "List the past and skipped runs of a schedule", history);
+  one("run", "Start a schedule's job now", run_now);
+  one("pause", "Pause a schedule until `resume`",
       [](const Session& session, const std::string& name) { return set_paused(session, name, true); });
-  one("resume", "goes on with the next time",
+  one("resume", "Resume a paused schedule; missed runs are not made up",
       [](const Session& session, const std::string& name) { return set_paused(session, name, false); });
-  one("remove", "forgets it; its runs stay", remove_it);
+  one("remove", "Delete a schedule and keep its jobs", remove_it);
 }
 
 }  // namespace conclave::scheduler

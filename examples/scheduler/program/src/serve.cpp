@@ -85,13 +85,13 @@ Result<AgentOptions> options_of(const AgentFlags& flags) {
   AgentOptions options;
   options.name = flags.name;
   options.ttl = milliseconds_of(flags.ttl);
-  if (options.ttl < seconds(2)) return fail(Errc::invalid_argument, "--ttl: at least 2 seconds");
+  if (options.ttl < seconds(2)) return fail(Errc::invalid_argument, "--ttl: must be at least 2s");
   options.record.capacity = flags.capacity;
   options.record.host = host_name();
   options.record.answers = true;
   for (const std::string& label : flags.labels) {
     const auto equals = label.find('=');
-    if (equals == std::string::npos) return fail(Errc::invalid_argument, "--label " + label + ": it is no NAME=VALUE");
+    if (equals == std::string::npos) return fail(Errc::invalid_argument, "--label " + label + ": expected NAME=VALUE");
     if (const auto good = check_word("--label", label.substr(0, equals)); !good) return fail(good.error());
     options.record.labels[label.substr(0, equals)] = label.substr(equals + 1);
   }
@@ -104,43 +104,43 @@ void show(const Agent& agent, http::MetricsPage& page) {
     page.counter(std::string("conclave_scheduler_agent_") + name, help, static_cast<double>(value), std::move(labels));
   };
   counter("accepted_total", "Assignments accepted", counts.accepted);
-  constexpr const char* ended = "Runs that ended here, by how";
+  constexpr const char* ended = "Finished runs, by result";
   counter("runs_ended_total", ended, counts.succeeded, {{"as", "succeeded"}});
   counter("runs_ended_total", ended, counts.failed, {{"as", "failed"}});
   counter("runs_ended_total", ended, counts.cut_off, {{"as", "cut_off"}});
-  counter("reported_total", "Ends that the store took", counts.reported);
-  counter("refused_total", "Reports that came too late and were refused", counts.refused);
-  counter("sessions_total", "Leases under which it was registered", counts.sessions);
-  counter("fenced_total", "Leases that were lost, whereupon it ended what ran", counts.fenced);
-  page.gauge("conclave_scheduler_agent_jobs", "Assignments in its care", static_cast<double>(agent.held()));
-  page.gauge("conclave_scheduler_agent_registered", "1 while it has its place", agent.is_registered() ? 1 : 0);
-  page.gauge("conclave_scheduler_agent_lease_left_seconds", "Until its lease can end if nobody renews it",
+  counter("reported_total", "Job results written to the cluster", counts.reported);
+  counter("refused_total", "Late job reports that were rejected", counts.refused);
+  counter("sessions_total", "Leases under which the agent has registered", counts.sessions);
+  counter("fenced_total", "Times the agent lost its lease and stopped its jobs", counts.fenced);
+  page.gauge("conclave_scheduler_agent_jobs", "Jobs assigned to the agent", static_cast<double>(agent.held()));
+  page.gauge("conclave_scheduler_agent_registered", "1 while the agent is registered", agent.is_registered() ? 1 : 0);
+  page.gauge("conclave_scheduler_agent_lease_left_seconds", "Time until the agent's lease expires unless it is renewed",
              in_seconds(agent.lease_left().value_or(Duration())));
 }
 
 std::string joined(const std::vector<std::string>& words) {
   std::string all;
   for (const std::string& word : words) all += (all.empty() ? "" : ", ") + word;
-  return all.empty() ? "nothing" : all;
+  return all.empty() ? "no controllers" : all;
 }
 
 /// How runs are limited; a line on standard error says it.
 Result<std::optional<ControlGroups>> groups_of(const AgentFlags& flags) {
   const auto without = [](const std::string& why) -> Result<std::optional<ControlGroups>> {
-    std::fprintf(stderr, "conclave-scheduler: runs have no control groups, and a limit of memory alone: %s\n", why.c_str());
+    std::fprintf(stderr, "conclave-scheduler: jobs get no control groups, so only their memory is limited: %s\n", why.c_str());
     return std::optional<ControlGroups>();
   };
   if (flags.cgroup == "none") return without("--cgroup none");
   std::filesystem::path root = flags.cgroup;
   if (flags.cgroup == "auto") {
     const auto given = ControlGroups::delegated(read_whole("/proc/self/cgroup").value_or(""), "/sys/fs/cgroup");
-    if (!given) return without("no control group is delegated to this process, and --cgroup names none");
+    if (!given) return without("no cgroup is delegated to this process; name one with --cgroup");
     root = *given;
   }
   auto groups = ControlGroups::open(root, flags.pids_max);
   if (!groups && flags.cgroup == "auto") return without(groups.error().message());
   if (!groups) return fail(Errc::invalid_argument, "--cgroup: " + groups.error().message());
-  std::fprintf(stderr, "conclave-scheduler: runs are limited by control groups under %s: %s\n", root.c_str(),
+  std::fprintf(stderr, "conclave-scheduler: jobs are limited by control groups under %s: %s\n", root.c_str(),
                joined(groups->controllers()).c_str());
   return std::optional(std::move(*groups));
 }
@@ -160,7 +160,7 @@ bool end_agent(const Session& session, const std::shared_ptr<Agent>& agent, cons
   }
   const auto aside = session.wait_for<bool>([&](Call call) { return Agent::step_aside(agent, away, std::move(call)); }, patience);
   if (aside && *aside)
-    std::fprintf(stderr, "conclave-scheduler: what runs here goes on for %.0f s; the next agent of this name takes it over\n",
+    std::fprintf(stderr, "conclave-scheduler: jobs keep running for %.0f s; restart the agent within that time to take them over\n",
                  flags.restart_within);
   // Without the usual good-byes: they would end the lease that the work may still hang on.
   std::fflush(nullptr);
@@ -195,7 +195,7 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
   });
   const bool replaced = there<bool>(
       *session, [&] { return agent->was_replaced(); }, false);
-  if (replaced) std::fprintf(stderr, "conclave-scheduler: another agent took the name %s\n", flags.name.c_str());
+  if (replaced) std::fprintf(stderr, "conclave-scheduler: exiting: another agent has registered as %s; give each a unique --agent\n", flags.name.c_str());
   const bool is_told = end_agent(*session, agent, flags, flags.leaves || replaced) && !replaced;
   // The client first: what still waits for it ends then, and may look at the executor.
   const auto close = [](Session) {};
@@ -221,24 +221,24 @@ void show(const Scheduler& scheduler, const http::LatencyHistogram& latency, htt
   const auto gauge = [&](const char* name, const char* help, double value) {
     page.gauge(std::string("conclave_scheduler_leader_") + name, help, value);
   };
-  counter("leaderships_total", "How often it came to lead", counts.leaderships);
-  counter("rounds_total", "Passes over the whole picture", counts.rounds);
-  counter("assigned_total", "Assignments it decided", counts.assigned);
-  counter("lost_total", "Assignments it took from agents that were gone", counts.lost);
-  counter("requeued_total", "Jobs it sent back to the queue after a failure or loss", counts.requeued);
-  counter("dead_total", "Jobs it gave up", counts.dead);
-  counter("conflicts_total", "Writes that came to nothing because something had changed", counts.conflicts);
-  gauge("leads", "1 while it leads", scheduler.leads() ? 1 : 0);
-  gauge("lease_left_seconds", "Until its leadership can end if nobody renews it",
+  counter("leaderships_total", "Times this scheduler became the leader", counts.leaderships);
+  counter("rounds_total", "Scheduling rounds", counts.rounds);
+  counter("assigned_total", "Jobs assigned to agents", counts.assigned);
+  counter("lost_total", "Assignments revoked from lost agents", counts.lost);
+  counter("requeued_total", "Jobs requeued after a failure or a lost agent", counts.requeued);
+  counter("dead_total", "Jobs marked dead", counts.dead);
+  counter("conflicts_total", "Transactions that failed because of a concurrent change", counts.conflicts);
+  gauge("leads", "1 while this scheduler is the leader", scheduler.leads() ? 1 : 0);
+  gauge("lease_left_seconds", "Time until the leader's lease expires unless it is renewed",
         in_seconds(scheduler.lease_left().value_or(Duration())));
   const auto queue = std::count_if(picture.jobs.begin(), picture.jobs.end(),
                                    [](const auto& job) { return job.second.record.phase == Phase::pending; });
-  gauge("queue_length", "Jobs that wait to be assigned", static_cast<double>(queue));
-  gauge("agents", "Agents that are there", static_cast<double>(picture.agents.size()));
-  gauge("agents_gone", "Agents that went without a word and are not forgotten", static_cast<double>(picture.gone.size()));
-  gauge("frozen", "1 while nothing is taken from agents that are gone, because too many are", picture.freeze ? 1 : 0);
+  gauge("queue_length", "Jobs waiting to be assigned", static_cast<double>(queue));
+  gauge("agents", "Registered agents", static_cast<double>(picture.agents.size()));
+  gauge("agents_gone", "Agents that became unreachable recently", static_cast<double>(picture.gone.size()));
+  gauge("frozen", "1 while reassignment is frozen because too many agents are unreachable", picture.freeze ? 1 : 0);
   page.histogram("conclave_scheduler_leader_assign_seconds",
-                 "From the change that made an assignment possible to the store's answer", latency);
+                 "Time from the change that allowed an assignment to its commit", latency);
 }
 
 int run_scheduler(const GlobalFlags& global, const LeaderFlags& flags) {

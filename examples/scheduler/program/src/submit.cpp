@@ -42,7 +42,7 @@ void warn_if_nobody_leads(const Session& session, const std::string& name) {
   });
   const auto* range = places ? std::get_if<RangeResult>(&places->body) : nullptr;
   if (range != nullptr && range->count == 0)
-    std::fprintf(stderr, "conclave-scheduler: no scheduler '%s' runs at the moment: the jobs wait for one\n", name.c_str());
+    std::fprintf(stderr, "conclave-scheduler: scheduler '%s' is not running; the jobs stay pending until it starts\n", name.c_str());
 }
 
 int submit(const GlobalFlags& global, const SubmitFlags& flags) {
@@ -58,7 +58,7 @@ int submit(const GlobalFlags& global, const SubmitFlags& flags) {
   else
     for (const std::string& id : submitted->specs) std::printf("%s\n", id.c_str());
   std::fflush(stdout);
-  if (!submitted->is_new && !global.json) std::fprintf(stderr, "they were submitted before under the same idempotency key\n");
+  if (!submitted->is_new && !global.json) std::fprintf(stderr, "conclave-scheduler: these jobs were already submitted with this idempotency key\n");
   warn_if_nobody_leads(*session, global.scheduler);
   return flags.wait ? await_outcome(*session, submitted->specs) : exit_ok;
 }
@@ -66,13 +66,19 @@ int submit(const GlobalFlags& global, const SubmitFlags& flags) {
 }  // namespace
 
 void add_submit(CLI::App& app, Verb& verb) {
-  auto* const command =
-      app.add_subcommand("submit", "gives work: from flags, or from a JSON or TOML file; prints the names of the jobs");
+  auto* const command = app.add_subcommand("submit", "Submit jobs from flags or from a file, and print their names")->group("Jobs");
+  command->footer(
+      "Examples:\n"
+      "  conclave-scheduler submit --wait --id report -- sh -c 'echo 1204 rows'\n"
+      "  conclave-scheduler submit --id sweep --array 10 --label disk=ssd -- ./simulate\n"
+      "  conclave-scheduler submit -f jobs.toml --priority 80");
   const auto flags = std::make_shared<SubmitFlags>();
-  command->add_option("-f,--file", flags->file,
-                      "FILE.json, FILE.toml, or - for JSON on standard input; other flags count for each job in it");
+  command
+      ->add_option("-f,--file", flags->file,
+                   "Read jobs from a .json or .toml file, or - for JSON on standard input; other flags apply to every job")
+      ->type_name("FILE");
+  command->add_flag("--wait", flags->wait, "Wait until the jobs finish, then exit with the exit code of the first that failed");
   flags->job.add_to(*command);
-  command->add_flag("--wait", flags->wait, "until the jobs are final, and end with their exit code");
   command->callback([flags, &verb] { verb = [flags](const GlobalFlags& global) { return submit(global, *flags); }; });
 }
 

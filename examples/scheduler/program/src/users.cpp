@@ -28,8 +28,10 @@ void add_changing(CLI::App& app, Verb& verb) {
   };
   const auto add = [&](const char* word, const char* help, const char* what, auto act) {
     auto* const command = app.add_subcommand(word, help);
+    const bool is_of_job = std::string_view(what) == "job";
+    command->group(is_of_job ? "Jobs" : "Agents");
     const auto named = std::make_shared<Named>();
-    if (*what != '\0') command->add_option(what, named->name)->required();
+    if (*what != '\0') command->add_option(what, named->name, is_of_job ? "Job or array name" : "Agent name")->required();
     command->callback([named, act, &verb] {
       verb = [named, act](const GlobalFlags& global) {
         auto session = Session::open(global, "conclave-scheduler");
@@ -39,31 +41,32 @@ void add_changing(CLI::App& app, Verb& verb) {
     });
     return std::pair(command, named);
   };
-  add("cancel", "calls a job off, or a whole array", "job", [](const Session& session, const Named& named) {
+  add("cancel", "Cancel a job or a whole array", "job", [](const Session& session, const Named& named) {
     return changed(session.wait_for<std::uint64_t>([&](Call call) { return session.board().cancel(named.name, std::move(call)); }),
                    "cancelled or asked to stop");
   });
-  add("retry", "lets dead or cancelled jobs begin anew", "job", [](const Session& session, const Named& named) {
+  add("retry", "Requeue a dead or cancelled job or array", "job", [](const Session& session, const Named& named) {
     return changed(session.wait_for<std::uint64_t>([&](Call call) { return session.board().retry(named.name, std::move(call)); }),
-                   "begin anew");
+                   "requeued");
   });
-  add("discard", "forgets a job, or an array, that is final", "job", [](const Session& session, const Named& named) {
+  add("discard", "Delete a finished job or array", "job", [](const Session& session, const Named& named) {
     return done(session.wait_for<bool>([&](Call call) { return session.board().discard(named.name, std::move(call)); }));
   });
-  const auto [drain, flags] = add("drain", "gives an agent no new work", "agent", [](const Session& session, const Named& named) {
+  const auto [drain, flags] = add("drain", "Stop assigning jobs to an agent", "agent", [](const Session& session, const Named& named) {
     if (const auto good = check_word("agent", named.name); !good) return report(good.error());
     const DrainRecord record{static_cast<std::uint64_t>(milliseconds_of(named.within).count()), named.reason};
     return done(session.wait_for<bool>([&](Call call) { return session.board().drain(named.name, record, std::move(call)); }));
   });
-  drain->add_option("--within", flags->within, "seconds; then what still runs goes elsewhere")->capture_default_str();
-  drain->add_option("--reason", flags->reason, "shown to others");
-  add("undrain", "gives an agent work again", "agent", [](const Session& session, const Named& named) {
+  drain->add_option("--within", flags->within, "Time after which jobs still running are moved to other agents")->capture_default_str();
+  drain->add_option("--reason", flags->reason, "Reason to show on the web page and in the API");
+  drain->footer("Examples:\n  conclave-scheduler drain rack1 --within 5m --reason 'new disk'");
+  add("undrain", "Resume assigning jobs to a drained agent", "agent", [](const Session& session, const Named& named) {
     return done(session.wait_for<bool>([&](Call call) { return session.board().undrain(named.name, std::move(call)); }));
   });
-  add("unfreeze", "gives up the agents that are gone: their work goes elsewhere", "", [](const Session& session, const Named&) {
+  add("unfreeze", "Declare unreachable agents lost and reassign their jobs", "", [](const Session& session, const Named&) {
     const auto count = session.wait_for<std::uint64_t>([&](Call call) { return session.board().unfreeze(std::move(call)); });
     if (!count) return report(count.error());
-    std::printf("%llu agents given up\n", static_cast<unsigned long long>(*count));
+    std::printf("%llu agents declared lost\n", static_cast<unsigned long long>(*count));
     return exit_ok;
   });
 }

@@ -111,13 +111,13 @@ Task<Result<Agent::SessionPtr>> Agent::enroll(Self self) {
   Result<Reply> read = co_await std::move(reading);
   if (!read) co_return fail(std::move(read.error()));
   const auto* range = std::get_if<RangeResult>(&read->body);
-  if (range == nullptr || range->kvs.empty()) co_return fail(Errc::unknown_outcome, "the registration did not come to be");
+  if (range == nullptr || range->kvs.empty()) co_return fail(Errc::unknown_outcome, "the agent's key is missing after registration");
   const KeyValue& kv = range->kvs.front();
   if (kv.lease != (*lease)->id()) {
     const auto other = agent_from_json(kv.value);
     // Its own key of a lease that ends soon, or another process's.
     self->replaced_ = !other || other->incarnation != self->options_.record.incarnation;
-    co_return fail(Errc::already_exists, "the name is taken");
+    co_return fail(Errc::already_exists, "another agent is registered under this name");
   }
   auto remembering = remember(self, call);
   Result<bool> remembered = co_await std::move(remembering);

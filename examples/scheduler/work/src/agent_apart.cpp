@@ -20,7 +20,7 @@ constexpr Duration telling_patience = seconds(5);
 Detached Agent::answer(Self self, KeyValue asked) {
   const auto ask = ask_from_json(asked.value);
   const std::string prefix = self->keys_.asks(self->options_.name);
-  Result<OutputPiece> piece = fail(Errc::malformed, "the question cannot be read");
+  Result<OutputPiece> piece = fail(Errc::malformed, "the agent received a malformed file request");
   if (ask) piece = self->executor_.read({ask->job, ask->epoch}, ask->file, ask->from, ask->most);
   PutOp put;
   put.key = self->keys_.answer(asked.key.substr(prefix.size()));

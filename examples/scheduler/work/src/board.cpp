@@ -20,14 +20,14 @@ Task<Result<bool>> explain_refusal(Store& store, Keys keys, Submission submissio
     auto reading = row_at(store, keys.spec(spec.id), call);
     Result<std::optional<KeyValue>> row = co_await std::move(reading);
     if (!row) co_return fail(std::move(row.error()));
-    if (*row) co_return fail(Errc::already_exists, "id: there is a job '" + spec.id + "'");
+    if (*row) co_return fail(Errc::already_exists, "id: job '" + spec.id + "' already exists");
     for (const std::string& name : spec.after) {
       auto looking = row_at(store, keys.spec(name), call);
       Result<std::optional<KeyValue>> other = co_await std::move(looking);
       if (!other) co_return fail(std::move(other.error()));
       bool own = false;
       for (const Spec& sibling : submission.specs) own = own || sibling.id == name;
-      if (!*other && !own) co_return fail(Errc::key_not_found, "after: there is no job '" + name + "'");
+      if (!*other && !own) co_return fail(Errc::key_not_found, "after: job '" + name + "' not found");
     }
   }
   co_return true;
@@ -55,7 +55,7 @@ Task<Result<Board::Submitted>> Board::submit(HubPtr hub, Keys keys, Submission s
       if (!row) co_return fail(std::move(row.error()));
       const auto before = *row ? submitted_from_json((*row)->value) : std::nullopt;
       if (before && before->digest != digest)
-        co_return fail(Errc::already_exists, "idempotency_key: it was used for another submission");
+        co_return fail(Errc::already_exists, "idempotency_key: already used for a different submission");
       if (before) {
         submitted.specs = before->specs;
         submitted.is_new = false;
@@ -66,7 +66,7 @@ Task<Result<Board::Submitted>> Board::submit(HubPtr hub, Keys keys, Submission s
     Result<bool> explained = co_await std::move(explaining);
     if (!explained) co_return fail(std::move(explained.error()));
   }
-  co_return fail(Errc::overloaded, "the jobs around it change too often");
+  co_return fail(Errc::overloaded, "the submission keeps conflicting with concurrent changes; try again");
 }
 
 Task<Result<Picture>> Board::look(HubPtr hub, Keys keys, Call call) {
@@ -87,7 +87,7 @@ Task<Result<Board::Shown>> Board::show(HubPtr hub, Keys keys, std::string name, 
   Shown shown;
   if (*row)
     if (auto spec = spec_from_json((*row)->value)) shown.spec = std::move(*spec);
-  if (!*row) co_return fail(Errc::key_not_found, "there is no job '" + name + "'");
+  if (!*row) co_return fail(Errc::key_not_found, "job '" + name + "' not found");
   const bool is_whole_array = shown.spec.count != 0 && name == spec_name;
   std::vector<KeyValue> jobs;
   if (is_whole_array) {
@@ -119,7 +119,7 @@ Task<Result<Board::Shown>> Board::show(HubPtr hub, Keys keys, std::string name, 
     if (run && slash != std::string_view::npos && parsed.ec == std::errc() && parsed.ptr == path.data() + path.size())
       shown.runs[std::string(path.substr(0, slash))][epoch] = *run;
   }
-  if (shown.jobs.empty()) co_return fail(Errc::key_not_found, "there is no job '" + name + "'");
+  if (shown.jobs.empty()) co_return fail(Errc::key_not_found, "job '" + name + "' not found");
   co_return shown;
 }
 

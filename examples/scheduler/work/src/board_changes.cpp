@@ -58,7 +58,7 @@ Task<Result<bool>> Board::one(HubPtr hub, Keys keys, std::string job, What what,
     if (!reply) co_return fail(std::move(reply.error()));
     if (succeeded(*reply).value_or(false)) co_return true;
   }
-  co_return fail(Errc::overloaded, "the job changes too often");
+  co_return fail(Errc::overloaded, "the job keeps being changed concurrently; try again");
 }
 
 /// Those that no agent has, many at a time; one by one what changed meanwhile.
@@ -111,7 +111,7 @@ Task<Result<std::uint64_t>> Board::each(HubPtr hub, Keys keys, std::string name,
     done += *changed;
     if (!adds) co_return done;
   }
-  co_return fail(Errc::overloaded, "the job changes too often");
+  co_return fail(Errc::overloaded, "the job keeps being changed concurrently; try again");
 }
 
 Task<Result<bool>> Board::discard(HubPtr hub, Keys keys, std::string spec, Call call) {
@@ -119,19 +119,19 @@ Task<Result<bool>> Board::discard(HubPtr hub, Keys keys, std::string spec, Call 
     auto showing = show(hub, keys, spec, call);
     Result<Shown> shown = co_await std::move(showing);
     if (!shown) co_return fail(std::move(shown.error()));
-    if (spec != shown->spec.id) co_return fail(Errc::invalid_argument, "elements are discarded with their array");
+    if (spec != shown->spec.id) co_return fail(Errc::invalid_argument, "cannot discard a single array element; discard the whole array");
     for (const auto& [job, row] : shown->jobs)
       if (!is_final(row.record.phase))
-        co_return fail(Errc::already_exists, job + " is " + std::string(name_of(row.record.phase)) + ": cancel it first");
+        co_return fail(Errc::already_exists, job + " is " + std::string(name_of(row.record.phase)) + "; cancel it before you discard it");
     if (shown->jobs.size() < shown->spec.count)
-      co_return fail(Errc::already_exists, spec + " is not complete yet: cancel it first");
+      co_return fail(Errc::already_exists, spec + " still has elements to start; cancel it before you discard it");
     Write write = scheduler::discard(keys, shown->spec, shown->jobs);
     auto asking = execute(hub->store(), std::move(write), call);
     Result<Reply> reply = co_await std::move(asking);
     if (!reply) co_return fail(std::move(reply.error()));
     if (succeeded(*reply).value_or(false)) co_return true;
   }
-  co_return fail(Errc::overloaded, "the job changes too often");
+  co_return fail(Errc::overloaded, "the job keeps being changed concurrently; try again");
 }
 
 Task<Result<bool>> Board::put_schedule(HubPtr hub, Keys keys, std::string name, ScheduleRecord record, Revision changed,
@@ -146,7 +146,7 @@ Task<Result<bool>> Board::put_schedule(HubPtr hub, Keys keys, std::string name, 
   Result<Reply> reply = co_await std::move(asking);
   if (!reply) co_return fail(std::move(reply.error()));
   if (succeeded(*reply).value_or(false)) co_return true;
-  co_return fail(Errc::already_exists, changed.is_zero() ? "there is a schedule '" + name + "'" : "the schedule changed meanwhile");
+  co_return fail(Errc::already_exists, changed.is_zero() ? "schedule '" + name + "' already exists; use --replace to overwrite it" : "schedule '" + name + "' was changed concurrently; try again");
 }
 
 Task<Result<bool>> Board::put(HubPtr hub, std::string key, std::string value, Call call) {

@@ -27,7 +27,7 @@ Task<Result<OutputPiece>> Board::read_file(HubPtr hub, Keys keys, std::string ag
   if (!row) co_return fail(std::move(row.error()));
   const auto record = *row ? agent_from_json((*row)->value) : std::nullopt;
   if (!record || !record->answers || record->leaving)
-    co_return fail(Errc::key_not_found, "agent " + agent + " is not there to ask");
+    co_return fail(Errc::key_not_found, "agent " + agent + " has the files but is not running, or is too old to serve them");
   auto granting = hub->keeper({asker_ttl, "asks agents for files"})->lease(call);
   Result<KeptLeasePtr> lease = co_await std::move(granting);
   if (!lease) co_return fail(std::move(lease.error()));
@@ -63,7 +63,7 @@ Task<Result<OutputPiece>> Board::read_file(HubPtr hub, Keys keys, std::string ag
   tidy.then(DeleteOp{conclave::Keys::one(keys.asks(agent) + id), false})
       .then(DeleteOp{conclave::Keys::one(keys.answer(id)), false});
   store.submit(Write{std::move(tidy), {}}, store.now() + answer_patience, [](const Result<Reply>&) {});
-  if (!*answer) co_return fail(Errc::key_not_found, "agent " + agent + " does not answer");
+  if (!*answer) co_return fail(Errc::key_not_found, "agent " + agent + " did not respond to the file request in time");
   co_return answer_from(**answer);
 }
 
@@ -74,7 +74,7 @@ Task<Result<Board::LogStep>> Board::log(HubPtr hub, Keys keys, LogAsk ask, LogTa
   const auto job = shown->jobs.find(ask.job);
   if (job == shown->jobs.end())
     co_return fail(Errc::invalid_argument,
-                   "job: " + ask.job + " is an array: name one of its jobs, as in " + element_of(ask.job, 0));
+                   "job: " + ask.job + " is an array; name one of its elements, such as " + element_of(ask.job, 0));
   LogStep step;
   step.tail = tail;
   step.job = job->second.record;
@@ -83,7 +83,7 @@ Task<Result<Board::LogStep>> Board::log(HubPtr hub, Keys keys, LogAsk ask, LogTa
   const std::uint64_t wanted = ask.epoch != 0 ? ask.epoch : tail.epoch();
   auto run = wanted == 0 ? std::prev(runs.end()) : runs.find(wanted);
   if (run == runs.end() && ask.epoch != 0)
-    co_return fail(Errc::key_not_found, "epoch: there is no run " + std::to_string(ask.epoch));
+    co_return fail(Errc::key_not_found, "epoch: attempt " + std::to_string(ask.epoch) + " not found");
   if (run == runs.end()) run = std::prev(runs.end());
   const auto next = std::next(run);
   if (ask.epoch == 0 && tail.epoch() != 0 && next != runs.end() && tail.taken() >= run->second.output_bytes) {

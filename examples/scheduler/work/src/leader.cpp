@@ -138,7 +138,7 @@ Task<Result<bool>> Scheduler::carry_out(Self self, PlacePtr place, std::vector<D
                          });
   co_await round->done.wait();
   self->counts_.conflicts += round->conflicts;
-  if (round->fenced) co_return fail(Errc::fenced, "another scheduler leads");
+  if (round->fenced) co_return fail(Errc::fenced, "another scheduler has become the leader");
   if (!place->is_kept()) co_return fail(lease_lost);
   auto catching_up = catch_up(self, place, round->unknown ? Revision() : round->newest);
   Result<bool> caught_up = co_await std::move(catching_up);

@@ -47,10 +47,10 @@ def submit_once(park):
     for headers, body in (({"Idempotency-Key": '"k1"'}, job), ({}, {**job, "idempotency_key": "k1"}), ({"Idempotency-Key": "k1"}, {**job, "idempotency_key": "k1"})):
         status, _, text = park.ask("POST", "/v1/jobs", body, headers)
         assert status == 200 and json.loads(text) == {"jobs": ["once"], "new": False}, (status, text)
-    refused(park, 409, "idempotency_key", "it was used for another submission", "POST", "/v1/jobs", COMMAND, {"Idempotency-Key": "k1"})
-    refused(park, 409, "id", "there is a job 'once'", "POST", "/v1/jobs", job)
-    refused(park, 400, "Idempotency-Key", "the body has another one", "POST", "/v1/jobs", {**job, "idempotency_key": "k2"}, {"Idempotency-Key": "k1"})
-    refused(park, 400, "Idempotency-Key", "it begins with a dot", "POST", "/v1/jobs", job, {"Idempotency-Key": "../k"})
+    refused(park, 409, "idempotency_key", "already used for a different submission", "POST", "/v1/jobs", COMMAND, {"Idempotency-Key": "k1"})
+    refused(park, 409, "id", "job 'once' already exists", "POST", "/v1/jobs", job)
+    refused(park, 400, "Idempotency-Key", "differs from idempotency_key in the request body", "POST", "/v1/jobs", {**job, "idempotency_key": "k2"}, {"Idempotency-Key": "k1"})
+    refused(park, 400, "Idempotency-Key", "must not begin with a dot", "POST", "/v1/jobs", job, {"Idempotency-Key": "../k"})
 
 
 def list_in_pages(park):
@@ -75,7 +75,7 @@ def list_in_pages(park):
 def call_off(park):
     park.submit("long", "sleep 600")
     park.await_phase("long", "running")
-    refused(park, 409, "", "long is running: cancel it first", "POST", "/v1/jobs/long/discard")
+    refused(park, 409, "", "long is running; cancel it before you discard it", "POST", "/v1/jobs/long/discard")
     assert park.post("/v1/jobs/long/cancel", {}) == {"changed": 1}
     park.await_phase("long", "cancelled")
     assert park.post("/v1/jobs/long/cancel") == {"changed": 0}
@@ -84,8 +84,8 @@ def call_off(park):
     park.post("/v1/jobs/long/cancel")
     park.await_phase("long", "cancelled")
     assert park.ask("DELETE", "/v1/jobs/long")[0] == 200
-    refused(park, 404, "", "there is no job 'long'", "GET", "/v1/jobs/long")
-    refused(park, 400, "", "elements are discarded with their array", "DELETE", "/v1/jobs/sweep.1")
+    refused(park, 404, "", "job 'long' not found", "GET", "/v1/jobs/long")
+    refused(park, 400, "", "cannot discard a single array element; discard the whole array", "DELETE", "/v1/jobs/sweep.1")
 
 
 def follow_output(park):
@@ -148,31 +148,31 @@ def bad_submissions(park):
     def bad(status, where, what, body, headers=None):
         refused(park, status, where, what, "POST", "/v1/jobs", body, headers)
 
-    bad(400, "colour", "there is no such field", {**COMMAND, "colour": "red"})
-    bad(400, "resources.colour", "there is no such field", {**COMMAND, "resources": {"colour": 1}})
-    bad(400, "jobs[1].resources.slots", "it is negative", {"jobs": [COMMAND, {**COMMAND, "resources": {"slots": -1}}]})
-    bad(400, "jobs[1].resources.memory_mib", "it is negative", [COMMAND, {**COMMAND, "resources": {"memory_mib": -5}}])
-    bad(400, "resources.cpu_milli", "it is no whole number", {**COMMAND, "resources": {"cpu_milli": 0.5}})
+    bad(400, "colour", "unknown field", {**COMMAND, "colour": "red"})
+    bad(400, "resources.colour", "unknown field", {**COMMAND, "resources": {"colour": 1}})
+    bad(400, "jobs[1].resources.slots", "must not be negative", {"jobs": [COMMAND, {**COMMAND, "resources": {"slots": -1}}]})
+    bad(400, "jobs[1].resources.memory_mib", "must not be negative", [COMMAND, {**COMMAND, "resources": {"memory_mib": -5}}])
+    bad(400, "resources.cpu_milli", "must be an integer", {**COMMAND, "resources": {"cpu_milli": 0.5}})
     bad(400, "priority", "100 is not between 0 and 99", {**COMMAND, "priority": 100})
-    bad(400, "command", "it is missing or empty", {})
-    bad(400, "command", "it is no list", {"command": "rm -rf /"})
-    bad(400, "jobs", "there is none", [])
-    bad(400, "jobs[0]", "it is no object", [1])
+    bad(400, "command", "is required and must not be empty", {})
+    bad(400, "command", "must be a JSON array", {"command": "rm -rf /"})
+    bad(400, "jobs", "must contain at least one job", [])
+    bad(400, "jobs[0]", "must be a JSON object", [1])
     bad(400, "after", "a -> b -> a", {"jobs": [{"id": "a", **COMMAND, "after": ["b"]}, {"id": "b", **COMMAND, "after": ["a"]}]})
     bad(400, "after", "c -> c", {"id": "c", **COMMAND, "after": ["c"]})
-    bad(404, "after", "there is no job 'nobody'", {**COMMAND, "after": ["nobody"]})
+    bad(404, "after", "job 'nobody' not found", {**COMMAND, "after": ["nobody"]})
     for name in ("../../etc/passwd", "a/b", "..", ".hidden", "a b", "a\u0000b", "x" * 65, "dot.ted"):
         bad(400, "id", "", {"id": name, **COMMAND})
-    bad(400, "after[0]", "it begins with a dot", {**COMMAND, "after": ["../x"]})
-    bad(400, "directory", "it has a part '..'", {**COMMAND, "directory": "/tmp/../etc"})
-    bad(400, "directory", "it is not absolute", {**COMMAND, "directory": "etc"})
-    bad(400, "the submission", "it is no JSON", '{"command": ["true"]')
+    bad(400, "after[0]", "must not begin with a dot", {**COMMAND, "after": ["../x"]})
+    bad(400, "directory", "must not contain '..'", {**COMMAND, "directory": "/tmp/../etc"})
+    bad(400, "directory", "must be an absolute path", {**COMMAND, "directory": "etc"})
+    bad(400, "the submission", "invalid JSON", '{"command": ["true"]')
     bad(400, "the submission", "nested too deeply", '{"command": ' + "[" * 5000 + "]" * 5000 + "}")
-    bad(400, "id", "it is there twice", '{"id": "a", "id": "b", "command": ["true"]}')
+    bad(400, "id", "given more than once", '{"id": "a", "id": "b", "command": ["true"]}')
     bad(413, "command", "the limit is 65536", {"command": ["x" * 70000]})
-    bad(413, "jobs", "the limit of one submission is 101", [{**COMMAND, "count": 60}, {**COMMAND, "count": 60}])
+    bad(413, "jobs", "122 keys and the limit is 101", [{**COMMAND, "count": 60}, {**COMMAND, "count": 60}])
     for kind in ("text/plain", "application/x-www-form-urlencoded", "multipart/form-data; boundary=x", ""):
-        bad(415, "Content-Type", "this takes application/json", json.dumps(COMMAND), {"Content-Type": kind})
+        bad(415, "Content-Type", "send application/json", json.dumps(COMMAND), {"Content-Type": kind})
     assert park.ask("POST", "/v1/jobs", COMMAND, {"Content-Type": "application/json; charset=utf-8"})[0] == 201
 
 
@@ -220,9 +220,9 @@ def bad_paths(park):
         refused(park, 400, "job", "", "POST", f"/v1/jobs/{name}/cancel")
         refused(park, 400, "agent", "", "POST", f"/v1/agents/{name}/drain")
     for verb in ("cancel", "retry", "discard"):
-        refused(park, 404, "", "there is no job 'nobody'", "POST", f"/v1/jobs/nobody/{verb}")
-    refused(park, 404, "", "there is no job 'nobody'", "GET", "/v1/jobs/nobody/logs?follow=true")
-    refused(park, 404, "agent", "there is no agent 'nobody'", "POST", "/v1/agents/nobody/drain")
+        refused(park, 404, "", "job 'nobody' not found", "POST", f"/v1/jobs/nobody/{verb}")
+    refused(park, 404, "", "job 'nobody' not found", "GET", "/v1/jobs/nobody/logs?follow=true")
+    refused(park, 404, "agent", "agent 'nobody' not found", "POST", "/v1/agents/nobody/drain")
     for path in ("/%zz", "/v1/jobs/%00", "/v1/jobs?limit=%zz"):
         refused(park, 400, "", "", "GET", path)
 
@@ -232,13 +232,13 @@ def bad_parameters(park):
                          ("after=x", "after"), ("after=1-../x", "after"), ("colour=red", "colour"), ("agent=../x", "agent"), ("limit=1&limit=2", "limit")):
         refused(park, 400, where, "", "GET", f"/v1/jobs?{query}")
     refused(park, 400, "epoch", "", "GET", "/v1/jobs/hello/logs?epoch=0")
-    refused(park, 404, "epoch", "there is no run 7", "GET", "/v1/jobs/hello/logs?epoch=7")
+    refused(park, 404, "epoch", "attempt 7 not found", "GET", "/v1/jobs/hello/logs?epoch=7")
     refused(park, 400, "follow", "", "GET", "/v1/jobs/hello/logs?follow=yes")
     refused(park, 400, "job", "sweep is an array", "GET", "/v1/jobs/sweep/logs")
-    refused(park, 400, "within_ms", "it is negative", "POST", "/v1/agents/a0/drain", {"within_ms": -1})
-    refused(park, 400, "colour", "there is no such field", "POST", "/v1/agents/a0/drain", {"colour": 1})
-    refused(park, 400, "x", "there is no such field", "POST", "/v1/jobs/hello/cancel", {"x": 1})
-    refused(park, 400, "the body", "it is no object", "POST", "/v1/unfreeze", [])
+    refused(park, 400, "within_ms", "must not be negative", "POST", "/v1/agents/a0/drain", {"within_ms": -1})
+    refused(park, 400, "colour", "unknown field", "POST", "/v1/agents/a0/drain", {"colour": 1})
+    refused(park, 400, "x", "unknown field", "POST", "/v1/jobs/hello/cancel", {"x": 1})
+    refused(park, 400, "the body", "must be a JSON object", "POST", "/v1/unfreeze", [])
 
 
 def foreign_pages(park):

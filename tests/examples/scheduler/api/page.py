@@ -57,7 +57,7 @@ def complain_about_a_form(browser):
     fill(browser, "command", "true")
     fill(browser, "id", "../../etc/passwd")
     browser.run("document.getElementById('submit-form').requestSubmit()")
-    browser.until("what is wrong", lambda: browser.text("#submit-wrong").startswith("id: it begins with a dot"))
+    browser.until("what is wrong", lambda: browser.text("#submit-wrong").startswith("id: must not begin with a dot"))
     browser.run("document.getElementById('submit-form').reset()")
 
 
@@ -121,7 +121,7 @@ def drain_an_agent(browser, park):
     assert "1 waiting" in browser.text("#queue-count") and "priority 70" in browser.text("#queue")
     press(browser, "#agents li[data-key='a1'] .undrain")
     browser.until("it goes on", lambda: phase_of(browser, "queued") == "succeeded")
-    browser.until("the queue is empty", lambda: "Nothing waits" in browser.text("#queue-more"))
+    browser.until("the queue is empty", lambda: "No jobs are waiting" in browser.text("#queue-more"))
     assert state_of(browser, "a0") == "draining"
     for agent in park.agents():
         if agent != "a1":
@@ -134,7 +134,7 @@ def freeze(browser, park):
     assert browser.run("return document.getElementById('freeze').hidden")
     for name in ("a0", "a1"):
         park[name].pause()
-    browser.until("the freeze", lambda: "2 of 4 agents vanished" in browser.text("#freeze:not([hidden])"))
+    browser.until("the freeze", lambda: "2 of 4 agents became unreachable" in browser.text("#freeze:not([hidden])"))
     assert park.metric("conclave_scheduler_frozen") == 1 and park.get("/v1/status")["frozen"]
     browser.until("who is missed", lambda: state_of(browser, "a0") == state_of(browser, "a1") == "suspect")
     for name in ("a0", "a1"):
@@ -143,9 +143,9 @@ def freeze(browser, park):
     browser.until("they are back", lambda: state_of(browser, "a0") == state_of(browser, "a1") == "ready")
     for name in ("a2", "a3"):
         park.kill(name)
-    browser.until("the next freeze", lambda: "agents vanished" in browser.text("#freeze:not([hidden])"))
+    browser.until("the next freeze", lambda: "agents became unreachable" in browser.text("#freeze:not([hidden])"))
     press(browser, "#unfreeze")
-    assert "give them up" in browser.text("#unfreeze") and park.get("/v1/status")["frozen"], "it asks first"
+    assert "reassign their jobs" in browser.text("#unfreeze") and park.get("/v1/status")["frozen"], "it asks first"
     press(browser, "#unfreeze")
     browser.until("it was ended", lambda: browser.run("return document.getElementById('freeze').hidden"))
     browser.until("they are given up", lambda: state_of(browser, "a2") == state_of(browser, "a3") == "lost")
@@ -159,12 +159,12 @@ def call_off_an_array(browser, park):
     browser.until("it opens", lambda: all(phase_of(browser, f"sweep.{i}") == "running" for i in range(3)))
     press(browser, "#jobs li[data-key='sweep.1'] .name")
     press(browser, "#detail-actions button[data-key='cancel-all']")
-    assert "Yes, all of it" in browser.text("#detail-actions"), "it asks first"
+    assert "Yes, cancel all" in browser.text("#detail-actions"), "it asks first"
     press(browser, "#detail-actions button[data-key='cancel-all']")
     browser.until("all of it is called off", lambda: all(phase_of(browser, f"sweep.{i}") == "cancelled" for i in range(3)))
     press(browser, "#detail-actions button[data-key='discard']")
     press(browser, "#detail-actions button[data-key='discard']")
-    browser.until("it is forgotten", lambda: phase_of(browser, "sweep.0") == "" and "forgotten" in browser.text("#detail-facts"))
+    browser.until("it is forgotten", lambda: phase_of(browser, "sweep.0") == "" and "deleted" in browser.text("#detail-facts"))
     press(browser, "#detail-close")
 
 
@@ -180,7 +180,7 @@ def filter_jobs(browser):
 
 def lose_the_interface(browser, park):
     park.kill("api")
-    browser.until("it says so", lambda: "The connection is lost" in browser.text("#link.down"))
+    browser.until("it says so", lambda: "Connection lost" in browser.text("#link.down"))
     park.start_api()
     wait_for("it is back", lambda: park.answers("/readyz"))
     park.submit("meanwhile", "true")
@@ -190,7 +190,7 @@ def lose_the_interface(browser, park):
 def lose_the_store(browser, park):
     """The interface is there, but the cluster does not answer it: the page says how old it is."""
     park.cluster[0].pause()
-    browser.until("it says so", lambda: "The cluster does not answer. What is shown is" in browser.text("#link.down"))
+    browser.until("it says so", lambda: "The cluster is not responding. The data is" in browser.text("#link.down"))
     park.cluster[0].resume()
     browser.until("it is live again", lambda: browser.text("#link") == "live")
 

@@ -49,7 +49,7 @@ def main(arguments):
         browser.resize(1240, 900)
         for name in ("a0", "a1"):
             park[name].pause()
-        browser.until("the freeze", lambda: "vanished" in browser.text("#freeze:not([hidden])"))
+        browser.until("the freeze", lambda: "unreachable" in browser.text("#freeze:not([hidden])"))
         take(browser, directory, "scheduler-frozen", "light")
         press(browser, "#jobs li[data-key='flaky'] .name")
         browser.until("its output", lambda: "mail.example.org" in browser.text("#detail-log"))

@@ -31,15 +31,15 @@ bool is_let_in(std::initializer_list<http::Field> fields, const Doors& doors = {
 }  // namespace
 
 TEST_CASE("an error says what is wrong and where, and whether it may have happened") {
-  const Trouble named = trouble_of(Error{Errc::invalid_argument, "jobs[1].resources.slots: it is negative"});
-  CHECK(named == Trouble{400, "invalid", "jobs[1].resources.slots", "it is negative", false});
+  const Trouble named = trouble_of(Error{Errc::invalid_argument, "jobs[1].resources.slots: must not be negative"});
+  CHECK(named == Trouble{400, "invalid", "jobs[1].resources.slots", "must not be negative", false});
   CHECK(to_json(named) ==
-        "{\"error\":\"jobs[1].resources.slots: it is negative\",\"kind\":\"invalid\",\"where\":\"jobs[1].resources.slots\","
-        "\"what\":\"it is negative\"}\n");
-  CHECK(trouble_of(Error{Errc::key_not_found, "there is no job 'x'"}).status == 404);
-  CHECK(trouble_of(Error{Errc::already_exists, "id: there is a job 'x'"}).status == 409);
+        "{\"error\":\"jobs[1].resources.slots: must not be negative\",\"kind\":\"invalid\",\"where\":\"jobs[1].resources.slots\","
+        "\"what\":\"must not be negative\"}\n");
+  CHECK(trouble_of(Error{Errc::key_not_found, "job 'x' not found"}).status == 404);
+  CHECK(trouble_of(Error{Errc::already_exists, "id: job 'x' already exists"}).status == 409);
   CHECK(trouble_of(Error{Errc::already_exists, "a.1 is running: cancel it first"}).where.empty());
-  CHECK(trouble_of(Error{Errc::malformed, "the submission: it is no JSON"}).where == "the submission");
+  CHECK(trouble_of(Error{Errc::malformed, "the submission: invalid JSON"}).where == "the submission");
   CHECK(trouble_of(Error{Errc::too_large, "x"}).status == 413);
   CHECK(trouble_of(Error{Errc::not_sent, ""}).status == 503);
   CHECK_FALSE(trouble_of(Error{Errc::not_sent, ""}).is_unknown);
@@ -93,10 +93,10 @@ TEST_CASE("the idempotency key may stand in the header, and is the same word the
     CHECK(std::get<Submission>(parsed).specs[0].idempotency_key == "k1");
   }
   CHECK(refusal(with("k1", R"({"command": ["true"], "idempotency_key": "k2"})")) ==
-        "400 Idempotency-Key: the body has another one");
-  CHECK(refusal(with("", job)) == "400 Idempotency-Key: it is empty");
-  CHECK(refusal(with("\"", job)).starts_with("400 Idempotency-Key: it may have"));
-  CHECK(refusal(submission_of(head_of({}), "[1]")) == "400 jobs[0]: it is no object");
+        "400 Idempotency-Key: differs from idempotency_key in the request body");
+  CHECK(refusal(with("", job)) == "400 Idempotency-Key: must not be empty");
+  CHECK(refusal(with("\"", job)).starts_with("400 Idempotency-Key: may contain only"));
+  CHECK(refusal(submission_of(head_of({}), "[1]")) == "400 jobs[0]: must be a JSON object");
 }
 
 TEST_CASE("a list's query is checked, each part by its name") {
@@ -109,12 +109,12 @@ TEST_CASE("a list's query is checked, each part by its name") {
   CHECK(query.spec == "sweep");
   CHECK(query.newest_first);
   CHECK(query.limit == 7);
-  CHECK(list_refusal({{"phase", "pending,"}}) == "400 phase: there is no phase ''");
+  CHECK(list_refusal({{"phase", "pending,"}}) == "400 phase: unknown phase ''");
   CHECK(list_refusal({{"limit", "1001"}}) == "400 limit: '1001' is not between 1 and 1000");
   CHECK(list_refusal({{"limit", "18446744073709551616"}}).starts_with("400 limit"));
-  CHECK(list_refusal({{"agent", "../x"}}).starts_with("400 agent: it begins with a dot"));
-  CHECK(list_refusal({{"colour", "red"}}) == "400 colour: there is no such parameter of the query");
-  CHECK(list_refusal({{"limit", "1"}, {"limit", "2"}}) == "400 limit: it is there twice");
+  CHECK(list_refusal({{"agent", "../x"}}).starts_with("400 agent: must not begin with a dot"));
+  CHECK(list_refusal({{"colour", "red"}}) == "400 colour: unknown query parameter");
+  CHECK(list_refusal({{"limit", "1"}, {"limit", "2"}}) == "400 limit: given more than once");
   CHECK(list_refusal({{"order", ""}}).starts_with("400 order"));
 }
 
@@ -137,14 +137,14 @@ TEST_CASE("jobs go in the order of their submission, and elements by their numbe
 TEST_CASE("a drain has a time and a reason, and nothing else") {
   CHECK(std::get<DrainRecord>(drain_of("")) == DrainRecord{600'000, ""});
   CHECK(std::get<DrainRecord>(drain_of(R"({"within_ms": 5, "reason": "x"})")) == DrainRecord{5, "x"});
-  CHECK(refusal(drain_of(R"({"within_ms": -5})")) == "400 within_ms: it is negative");
-  CHECK(refusal(drain_of(R"({"within_ms": 1.5})")) == "400 within_ms: it is no whole number");
-  CHECK(refusal(drain_of(R"({"within_ms": 604800001})")).starts_with("400 within_ms: it is more than"));
-  CHECK(refusal(drain_of(R"({"reason": 1})")) == "400 reason: it is no string");
-  CHECK(refusal(drain_of(R"({"x": 1})")) == "400 x: there is no such field");
-  CHECK(refusal(drain_of("[]")) == "400 the body: it is no object");
-  CHECK(refusal(drain_of(std::string(100'000, '['))) == "400 the body: it is nested too deeply");
-  CHECK(refusal(drain_of("{")) == "400 the body: it is no JSON");
+  CHECK(refusal(drain_of(R"({"within_ms": -5})")) == "400 within_ms: must not be negative");
+  CHECK(refusal(drain_of(R"({"within_ms": 1.5})")) == "400 within_ms: must be an integer");
+  CHECK(refusal(drain_of(R"({"within_ms": 604800001})")).starts_with("400 within_ms: must not be more than"));
+  CHECK(refusal(drain_of(R"({"reason": 1})")) == "400 reason: must be a string");
+  CHECK(refusal(drain_of(R"({"x": 1})")) == "400 x: unknown field");
+  CHECK(refusal(drain_of("[]")) == "400 the body: must be a JSON object");
+  CHECK(refusal(drain_of(std::string(100'000, '['))) == "400 the body: the JSON is nested too deeply");
+  CHECK(refusal(drain_of("{")) == "400 the body: invalid JSON");
   CHECK_FALSE(check_empty(""));
   CHECK_FALSE(check_empty("{}"));
   CHECK(check_empty(R"({"x": 1})"));

@@ -53,7 +53,7 @@ def serve_over_tls(park):
 
 def refuse_flags(park):
     for flags, what in ((("--listen", "nowhere"), "--listen: 'nowhere' is not HOST:PORT"), (("--listen", ":1"), "the host is missing"),
-                        (("--tls-cert-file", "x"), "belong together"), (("--tls-client-ca-file", "x"), "needs --tls-cert-file"),
+                        (("--tls-cert-file", "x"), "must be given together"), (("--tls-client-ca-file", "x"), "needs --tls-cert-file"),
                         (("--listen", "127.0.0.1:70000"), "is not HOST:PORT")):
         ran = subprocess.run([park.program, "api", *flags], capture_output=True, text=True, timeout=20, check=False)
         assert ran.returncode == 2 and what in ran.stderr, (flags, ran)

@@ -146,14 +146,14 @@ TEST_CASE("names, lists, ranges, steps and short forms mean what cron means by t
 }
 
 TEST_CASE("what is wrong with a schedule is said with the field") {
-  CHECK(cron_refusal("0 2 * *").ends_with("has 4 fields; it takes five: minute, hour, day of the month, month, day of the week"));
+  CHECK(cron_refusal("0 2 * *").ends_with("has 4 fields; expected five: minute, hour, day of the month, month, day of the week"));
   CHECK(cron_refusal("0 0 2 * * *").find("has 6 fields") != std::string::npos);
-  CHECK(cron_refusal("0 24 * * *") == "cron: the hour '24': it is from 0 to 23");
-  CHECK(cron_refusal("0 2 * * montag") == "cron: the day of the week 'montag': it is from 0 to 7, or sun to sat");
-  CHECK(cron_refusal("0 2 * * fri-mon").find("it ends before it begins") != std::string::npos);
-  CHECK(cron_refusal("*/0 * * * *").find("a step from 1 on") != std::string::npos);
-  CHECK(cron_refusal("1, * * * *").find("it is from 0 to 59") != std::string::npos);
-  CHECK(cron_refusal("@reboot").find("there is no @reboot") != std::string::npos);
+  CHECK(cron_refusal("0 24 * * *") == "cron: the hour '24': must be from 0 to 23");
+  CHECK(cron_refusal("0 2 * * montag") == "cron: the day of the week 'montag': must be from 0 to 7, or sun to sat");
+  CHECK(cron_refusal("0 2 * * fri-mon").find("the range ends before it begins") != std::string::npos);
+  CHECK(cron_refusal("*/0 * * * *").find("the step after '/' must be from 1") != std::string::npos);
+  CHECK(cron_refusal("1, * * * *").find("must be from 0 to 59") != std::string::npos);
+  CHECK(cron_refusal("@reboot").find("unknown shorthand @reboot") != std::string::npos);
   CHECK(cron_refusal("").find("has 0 fields") != std::string::npos);
 }
 

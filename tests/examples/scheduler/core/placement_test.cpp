@@ -121,7 +121,7 @@ TEST_CASE("what becomes free is kept for a job that did not fit, on the agent th
 
 TEST_CASE("why a job fits nowhere names what is missing, and where it is nearest") {
   Made made;
-  CHECK(Placement(made.picture).why_not(spec("x")) == "no agent is there");
+  CHECK(Placement(made.picture).why_not(spec("x")) == "no agent is running");
   made.agent("a", {1000, 100, 4}, {{"disk", "ssd"}, {"zone", "1"}});
   made.agent("b", {1000, 400, 2}, {{"disk", "hdd"}, {"zone", "2"}});
   const auto why = [&](auto change) {
@@ -133,13 +133,13 @@ TEST_CASE("why a job fits nowhere names what is missing, and where it is nearest
   CHECK(why([](Spec& s) { s.labels = {{"gpu", "a100"}}; }) == "no agent has gpu=a100");
   CHECK(why([](Spec& s) { s.labels = {{"disk", "ssd"}, {"zone", "2"}}; }) == "no agent has disk=ssd and zone=2 together");
   CHECK(why([](Spec& s) { s.resources.memory_mib = 999'999; }) ==
-        "no agent that it may run on has 999999 MiB of memory; b has 400");
-  CHECK(why([](Spec& s) { s.resources = {0, 400, 4}; }) == "no agent is large enough in everything that it needs");
+        "no matching agent has 999999 MiB of memory; b has 400");
+  CHECK(why([](Spec& s) { s.resources = {0, 400, 4}; }) == "no single agent has enough slots, memory and CPU");
   made.submit(spec("y"));
   made.give("y", "a");
   CHECK(why([](Spec& s) { s.resources.slots = 4; }) == "4 slots needed, 3 free on a");
   made.put(made.keys.drain("a"), to_json(DrainRecord{}));
-  CHECK(why([](Spec& s) { s.resources.slots = 4; }) == "the agents that it may run on are drained or leaving");
+  CHECK(why([](Spec& s) { s.resources.slots = 4; }) == "all matching agents are drained or shutting down");
 }
 
 }  // namespace conclave::scheduler

@@ -30,11 +30,11 @@ TEST_CASE("the queue has a row for each job or array, in the order in which they
   CHECK(waiting.rows()[1].first == "sweep.1");
   CHECK(waiting.rows()[1].jobs == 11);
   CHECK(waiting.why("sweep.11") == "1 slot needed, 0 free on a");
-  CHECK(waiting.why("later") == "1 slot needed, and what becomes free on a is kept for sweep");
-  CHECK(waiting.why("then") == "it waits for sweep.0");
+  CHECK(waiting.why("later") == "1 slot needed, but free capacity on a is reserved for sweep");
+  CHECK(waiting.why("then") == "waiting for sweep.0");
   CHECK(waiting.why("sweep.0").empty());
   made.erase(made.keys.agent("a"));
-  CHECK(Waiting(made.picture).why("sweep.0").starts_with("a is gone, and what ran there has ended"));
+  CHECK(Waiting(made.picture).why("sweep.0").starts_with("a is unreachable, so its run has ended"));
 }
 
 TEST_CASE("a job that is tried again says when and why") {
@@ -45,7 +45,7 @@ TEST_CASE("a job that is tried again says when and why") {
   record.reason = "exit code 3";
   record.delay_ms = 700;
   made.job("x", record);
-  CHECK(Waiting(made.picture).why("x") == "it is tried again after a pause of 700 ms (exit code 3)");
+  CHECK(Waiting(made.picture).why("x") == "will be retried after a backoff of 700 ms (exit code 3)");
 }
 
 }  // namespace conclave::scheduler

@@ -36,55 +36,55 @@ TEST_CASE("a spec is read as it was written") {
 }
 
 TEST_CASE("a bad submission is refused with what is wrong and where") {
-  CHECK(refusal("[") == "the submission: it is no JSON: line 1: unexpected end of input; expected '[', '{', or a literal");
-  CHECK(refusal("7") == "the submission: it is no object");
-  CHECK(refusal("[]") == "jobs: there is none");
-  CHECK(refusal(R"({"jobs": []})") == "jobs: there is none");
-  CHECK(refusal(R"({"jobs": 3})") == "jobs: it is no list");
-  CHECK(refusal(R"({"jobs": [3]})") == "jobs[0]: it is no object");
-  CHECK(refusal(R"({"command": ["true"], "colour": 1})") == "colour: there is no such field");
-  CHECK(refusal(R"({"jobs": [{"command": ["true"]}, {"command": ["true"], "x": 1}]})") == "jobs[1].x: there is no such field");
-  CHECK(refusal(R"({"command": ["true"], "command": ["false"]})") == "command: it is there twice");
-  CHECK(refusal(R"({"id": "a"})") == "command: it is missing or empty");
-  CHECK(refusal(R"({"command": "true"})") == "command: it is no list");
-  CHECK(refusal(R"({"command": ["true", 1]})") == "command[1]: it is no string");
-  CHECK(refusal(R"({"command": ["a\u0000b"]})") == "command[0]: it has a NUL byte");
-  CHECK(refusal(R"({"command": ["true"], "resources": {"memory_mib": -1}})") == "resources.memory_mib: it is negative");
-  CHECK(refusal(R"({"command": ["true"], "resources": {"cpu_milli": 0.5}})") == "resources.cpu_milli: it is no whole number");
-  CHECK(refusal(R"({"command": ["true"], "resources": {"disk": 1}})") == "resources.disk: there is no such field");
-  CHECK(refusal(R"({"command": ["true"], "resources": 1})") == "resources: it is no object");
+  CHECK(refusal("[") == "the submission: invalid JSON: line 1: unexpected end of input; expected '[', '{', or a literal");
+  CHECK(refusal("7") == "the submission: must be a JSON object");
+  CHECK(refusal("[]") == "jobs: must contain at least one job");
+  CHECK(refusal(R"({"jobs": []})") == "jobs: must contain at least one job");
+  CHECK(refusal(R"({"jobs": 3})") == "jobs: must be a JSON array");
+  CHECK(refusal(R"({"jobs": [3]})") == "jobs[0]: must be a JSON object");
+  CHECK(refusal(R"({"command": ["true"], "colour": 1})") == "colour: unknown field");
+  CHECK(refusal(R"({"jobs": [{"command": ["true"]}, {"command": ["true"], "x": 1}]})") == "jobs[1].x: unknown field");
+  CHECK(refusal(R"({"command": ["true"], "command": ["false"]})") == "command: given more than once");
+  CHECK(refusal(R"({"id": "a"})") == "command: is required and must not be empty");
+  CHECK(refusal(R"({"command": "true"})") == "command: must be a JSON array");
+  CHECK(refusal(R"({"command": ["true", 1]})") == "command[1]: must be a string");
+  CHECK(refusal(R"({"command": ["a\u0000b"]})") == "command[0]: must not contain a NUL byte");
+  CHECK(refusal(R"({"command": ["true"], "resources": {"memory_mib": -1}})") == "resources.memory_mib: must not be negative");
+  CHECK(refusal(R"({"command": ["true"], "resources": {"cpu_milli": 0.5}})") == "resources.cpu_milli: must be an integer");
+  CHECK(refusal(R"({"command": ["true"], "resources": {"disk": 1}})") == "resources.disk: unknown field");
+  CHECK(refusal(R"({"command": ["true"], "resources": 1})") == "resources: must be a JSON object");
   CHECK(refusal(R"({"command": ["true"], "priority": 100})") == "priority: 100 is not between 0 and 99");
   CHECK(refusal(R"({"command": ["true"], "attempts_max": 0})") == "attempts_max: 0 is not between 1 and 100");
   CHECK(refusal(R"({"command": ["true"], "count": 10001})") == "count: 10001 is not between 0 and 10000");
   CHECK(refusal(R"({"command": ["true"], "env": {"A B": "c"}})") ==
-        "env: 'A B' is no name of a variable: letters, digits and '_', no digit in front");
-  CHECK(refusal(R"({"command": ["true"], "env": {"A": 1}})") == "env.A: it is no string");
-  CHECK(refusal(R"({"command": ["true"], "id": "a.b"})") == "id: it has a dot: elements of arrays are named so");
-  CHECK(refusal(R"({"command": ["true"], "id": 5})") == "id: it is no string");
+        "env: 'A B' is not a valid variable name; use letters, digits and '_', and no digit first");
+  CHECK(refusal(R"({"command": ["true"], "env": {"A": 1}})") == "env.A: must be a string");
+  CHECK(refusal(R"({"command": ["true"], "id": "a.b"})") == "id: must not contain a dot, which is reserved for array elements");
+  CHECK(refusal(R"({"command": ["true"], "id": 5})") == "id: must be a string");
 }
 
 TEST_CASE("a name cannot lead out of where it belongs") {
-  const std::string rule = "it may have letters, digits, '_', '-' and '.' only, no slashes or blanks";
-  CHECK(refusal(R"({"command": ["true"], "id": "../etc/passwd"})") == "id: it begins with a dot");
-  const std::string ids_rule = "it may have letters, digits, '_' and '-' only, no blanks, dots or slashes";
+  const std::string rule = "may contain only letters, digits, '_', '-' and '.'";
+  CHECK(refusal(R"({"command": ["true"], "id": "../etc/passwd"})") == "id: must not begin with a dot");
+  const std::string ids_rule = "may contain only letters, digits, '_' and '-'";
   CHECK(refusal(R"({"command": ["true"], "id": "a/../b"})") == "id: " + ids_rule);
   CHECK(refusal(R"({"command": ["true"], "id": "a b"})") == "id: " + ids_rule);
   CHECK(refusal(R"({"command": ["true"], "after": ["a/b"]})") == "after[0]: " + rule);
   CHECK(refusal(R"({"command": ["true"], "idempotency_key": "a/b"})") == "idempotency_key: " + rule);
   CHECK(refusal(R"({"command": ["true"], "anti_affinity": "a/b"})") == "anti_affinity: " + rule);
-  CHECK(refusal(R"({"command": ["true"], "directory": "srv"})") == "directory: it is not absolute");
-  CHECK(refusal(R"({"command": ["true"], "directory": "/srv/../etc"})") == "directory: it has a part '..'");
-  CHECK(refusal(R"({"command": ["true"], "directory": "/srv/.."})") == "directory: it has a part '..'");
+  CHECK(refusal(R"({"command": ["true"], "directory": "srv"})") == "directory: must be an absolute path");
+  CHECK(refusal(R"({"command": ["true"], "directory": "/srv/../etc"})") == "directory: must not contain '..'");
+  CHECK(refusal(R"({"command": ["true"], "directory": "/srv/.."})") == "directory: must not contain '..'");
 }
 
 TEST_CASE("jobs that wait for each other in a circle are refused, with the circle") {
   CHECK(refusal(R"({"id": "a", "command": ["true"], "after": ["a"]})") ==
-        "after: the jobs wait for each other in a circle: a -> a");
+        "after: dependency cycle: a -> a");
   CHECK(refusal(R"({"jobs": [{"id": "a", "command": ["true"], "after": ["b"]}, {"id": "b", "command": ["true"], "after": ["c"]},
     {"id": "c", "command": ["true"], "after": ["b"]}, {"id": "d", "command": ["true"]}]})") ==
-        "after: the jobs wait for each other in a circle: b -> c -> b");
+        "after: dependency cycle: b -> c -> b");
   CHECK(refusal(R"({"jobs": [{"id": "a", "command": ["true"]}, {"id": "a", "command": ["true"]}]})") ==
-        "jobs[1].id: 'a' is there twice");
+        "jobs[1].id: 'a' is used by more than one job");
 }
 
 TEST_CASE("a submission has a size that fits into one transaction") {
@@ -94,21 +94,21 @@ TEST_CASE("a submission has a size that fits into one transaction") {
   const auto huge = parse_submission(std::string(submission_bytes_max + 1, ' '));
   REQUIRE_FALSE(huge.has_value());
   CHECK(huge.error().code == Errc::too_large);
-  CHECK(huge.error().context == "the submission: it has 1048577 bytes; the limit is 1048576");
+  CHECK(huge.error().context == "the submission: is 1048577 bytes long; the limit is 1048576");
   CHECK(refusal(R"({"command": ["true"], "count": 100})") == "accepted");
   CHECK(refusal(R"({"jobs": [{"command": ["true"], "count": 60}, {"command": ["true"], "count": 60}]})") ==
-        "jobs: specs and jobs are 122; the limit of one submission is 101");
-  CHECK(refusal(std::string(100'000, '[') + std::string(100'000, ']')) == "the submission: it is nested too deeply");
+        "jobs: the submission would create 122 keys and the limit is 101; split it into several submissions");
+  CHECK(refusal(std::string(100'000, '[') + std::string(100'000, ']')) == "the submission: the JSON is nested too deeply");
 }
 
 TEST_CASE("what is wrong with a text that is no JSON is said with its line") {
   const auto says = [](const char* text, const std::string& what) {
-    CHECK(refusal(text) == "the submission: it is no JSON: " + what);
+    CHECK(refusal(text) == "the submission: invalid JSON: " + what);
   };
-  says("{\"command\": [\"true\"],\n}", "line 2: a comma stands before '}'");
-  says("{\n  # nightly\n}", "line 2: JSON has no comments");
-  says("{\n\n  // nightly\n}", "line 3: JSON has no comments");
-  says(" \n", "it is empty");
+  says("{\"command\": [\"true\"],\n}", "line 2: trailing comma before '}'");
+  says("{\n  # nightly\n}", "line 2: comments are not allowed in JSON");
+  says("{\n\n  // nightly\n}", "line 3: comments are not allowed in JSON");
+  says(" \n", "the input is empty");
 }
 
 TEST_CASE("what is given beside a submission counts for each of its jobs") {
@@ -121,7 +121,7 @@ TEST_CASE("what is given beside a submission counts for each of its jobs") {
   CHECK(both->specs[1].env == std::map<std::string, std::string>{{"B", "2"}});
   CHECK(parse_submission(R"({"id": "a"})", R"({"command": ["c"]})")->specs[0].command == std::vector<std::string>{"c"});
   const auto named = parse_submission(R"([{"command": ["a"]}, {"command": ["b"]}])", R"({"id": "x"})");
-  CHECK(named.error().context == "id: there are 2 jobs, and each has a name of its own");
+  CHECK(named.error().context == "id: there are 2 jobs in the submission, so one id cannot apply to all of them");
 }
 
 TEST_CASE("an array of any size is one submission, and readers of before see its first elements") {

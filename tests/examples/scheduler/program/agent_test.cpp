@@ -136,17 +136,17 @@ TEST_CASE("work is submitted from files, once under a key, and refused with what
   CHECK(park.await_phase("b", "succeeded"));
   const Ran other = park.verb({"submit", "-f", "-"}, R"({"idempotency_key": "k", "command": ["true"]})");
   CHECK(other.code == 3);
-  CHECK(other.err.find("idempotency_key: it was used for another submission") != std::string::npos);
+  CHECK(other.err.find("idempotency_key: already used for a different submission") != std::string::npos);
   const Ran taken = park.verb({"submit", "--id", "a", "--", "true"});
   CHECK(taken.code == 3);
-  CHECK(taken.err.find("id: there is a job 'a'") != std::string::npos);
+  CHECK(taken.err.find("id: job 'a' already exists") != std::string::npos);
   const Ran unknown = park.verb({"submit", "--id", "c", "--after", "z", "--", "true"});
   CHECK(unknown.code == 3);
-  CHECK(unknown.err.find("after: there is no job 'z'") != std::string::npos);
+  CHECK(unknown.err.find("after: job 'z' not found") != std::string::npos);
   std::ofstream(park.directory() / "job.toml") << "id = \"t\"\ncommand = [\"true\"]\n[resources]\nslots = -1\n";
   const Ran negative = park.verb({"submit", "-f", (park.directory() / "job.toml").string()});
   CHECK(negative.code == 2);
-  CHECK(negative.err.find("resources.slots: it is negative") != std::string::npos);
+  CHECK(negative.err.find("resources.slots: must not be negative") != std::string::npos);
   CHECK(park.verb({"discard", "b"}).code == 0);
   CHECK(park.verb({"show", "b"}).code == 3);
   CHECK(park.verb({"retry", "a"}).code == 3);
@@ -213,7 +213,7 @@ TEST_CASE("what a job wrote where it ran can be fetched, and nothing from elsewh
   std::string where = park.verb({"logs", "maker"}).out;
   where.pop_back();
   CHECK(text_of(std::filesystem::path(where) / "out/result.csv") == "1,2\n");
-  CHECK(park.verb({"fetch", "maker", "."}).err.find("it has ") != std::string::npos);
+  CHECK(park.verb({"fetch", "maker", "."}).err.find("the directory contains ") != std::string::npos);
   CHECK(park.verb({"fetch", "maker", "none", "-o", "-"}).code == 3);
   for (const char* const file : {"away", "/etc/hostname", "../../../../../../etc/hostname"}) {
     const Ran ran = park.verb({"fetch", "maker", file, "-o", "-"});
@@ -254,7 +254,7 @@ TEST_CASE("flags beside submit are refused where they would mean something else,
   CHECK(park.verb({"submit", "-f", (park.directory() / "job.json").string()}).out == "w\n");
   std::ofstream(park.directory() / "wrong.json") << "{\"command\": [\"true\"],\n}";
   CHECK(park.verb({"submit", "-f", (park.directory() / "wrong.json").string()})
-            .err.find("wrong.json: it is no JSON: line 2: a comma") != std::string::npos);
+            .err.find("wrong.json: invalid JSON: line 2: trailing comma") != std::string::npos);
 }
 
 TEST_CASE("a schedule's run is started once, and a command runs when a job has failed for good") {

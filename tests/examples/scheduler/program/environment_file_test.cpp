@@ -49,7 +49,7 @@ TEST_CASE("settings of a service count however they were saved, and a line that 
 TEST_CASE("every variable that the help or the manual page names may stand in the settings of a service") {
   std::ifstream file(CONCLAVE_TEST_DIR "/../../../../examples/scheduler/man/conclave-scheduler.1");
   const std::string page{std::istreambuf_iterator<char>(file), {}};
-  const std::size_t of_runs = page.find("\nA run finds\n");  // what runs get is no setting
+  const std::size_t of_runs = page.find("\n.SH \"JOB ENVIRONMENT\"\n");  // what runs get is no setting
   REQUIRE(of_runs != std::string::npos);
   const std::set<std::string> names = variables_in(run({program("conclave-scheduler"), "--help"}).out + page.substr(0, of_runs));
   CHECK(names.size() >= 4);
@@ -75,7 +75,7 @@ TEST_CASE("settings that only root may read do not stop a service, for systemd h
   if (geteuid() == 0) words.insert(words.begin(), {"/usr/bin/setpriv", "--bounding-set", rights, "--inh-caps", rights});
   const Ran ran = run(words);
   CHECK(ran.code == 0);
-  CHECK(ran.err.find(path + " is not for this user to read") != std::string::npos);
+  CHECK(ran.err.find("cannot read " + path + " (permission denied)") != std::string::npos);
 }
 
 }  // namespace conclave::test

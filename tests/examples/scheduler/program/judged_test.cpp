@@ -210,7 +210,7 @@ TEST_CASE("when many agents vanish together their work is left to them until the
     CHECK(is_frozen(false));
   }
   SECTION("they are given up") {
-    CHECK(park.verb({"unfreeze"}).out == "2 agents given up\n");
+    CHECK(park.verb({"unfreeze"}).out == "2 agents declared lost\n");
     CHECK(is_frozen(false));
     CHECK(await(std::chrono::seconds(20), [&] { return park.agent_row(0)["state"] == "lost" && park.agent_row(0)["jobs"] == 0; }));
   }

@@ -60,7 +60,7 @@ TEST_CASE("an agent refuses a control group that is none") {
   Park park(one_agent({}));
   const Ran ran = park.verb({"agent", "--state", (park.directory() / "other").string(), "--cgroup", park.directory().string()});
   CHECK(ran.code == 2);
-  CHECK(ran.err.find("is no control group of version 2") != std::string::npos);
+  CHECK(ran.err.find("is not a cgroup v2 directory") != std::string::npos);
 }
 
 TEST_CASE("what a run leaves behind ends with it") {

@@ -14,12 +14,12 @@ struct Trouble {
   int status = 400;
   std::string kind;         ///< a short word for programs
   std::string where;        ///< "jobs[1].resources.slots"; may be empty
-  std::string what;         ///< "it is negative"
+  std::string what;         ///< "must not be negative"
   bool is_unknown = false;  ///< it may have happened all the same
   bool operator==(const Trouble&) const = default;
 };
 
-/// Errors of the scheduler begin with where they are: "after: there is no job 'x'".
+/// Errors of the scheduler begin with where they are: "after: job 'x' not found".
 [[nodiscard]] Trouble trouble_of(const Error& error);
 /// What the HTTP server refuses itself.
 [[nodiscard]] Trouble trouble_of(const http::Refusal& refusal);

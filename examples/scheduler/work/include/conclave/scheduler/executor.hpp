@@ -53,7 +53,7 @@ class Executor {
   [[nodiscard]] virtual Result<OutputPiece> read(const RunId& run, const std::string& file, std::uint64_t from,
                                                  std::size_t most) const {
     (void)run, (void)file, (void)from, (void)most;
-    return fail(Errc::key_not_found, "this agent keeps no files");
+    return fail(Errc::key_not_found, "this agent does not store job files");
   }
   /// Whatever happens to this process, nothing runs on this machine after `until` of Store::now() unless this is called again.
   virtual void live_until(Instant until) = 0;
