@@ -22,7 +22,7 @@ conclave_layer(http_core PRIVATE_LIBS ${HTTP_PARSER} ${NGHTTP2})
 conclave_layer(http OPTIMISE -O2 PUBLIC_LIBS conclave_asio PRIVATE_LIBS OpenSSL::SSL OpenSSL::Crypto prometheus-cpp::core)
 
 # What all programs share. Debian's toml++ is compiled: its headers alone would double the time for this layer.
-conclave_layer(command_line OPTIMISE -O1 PUBLIC_LIBS CLI11::CLI11 PRIVATE_LIBS tomlplusplus::tomlplusplus)
+conclave_layer(command_line OPTIMISE -O1 PUBLIC_LIBS CLI11::CLI11 PRIVATE_LIBS tomlplusplus::tomlplusplus absl::time)
 
 # Connection flags, error messages, child processes and atomic files for all programs.
 conclave_layer(program OPTIMISE -O1)

@@ -3,7 +3,7 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME locksmith)
 # Policies, windows and a machine's state; coroutines for them over the port of the recipes; reboot groups over a client.
 conclave_layer(locksmith_core OPTIMISE -O1 PRIVATE_LIBS nlohmann_json::nlohmann_json)
 conclave_layer(locksmith_fleet OPTIMISE -O1)
-conclave_layer(locksmith_groups OPTIMISE -O1 PRIVATE_LIBS absl::time)
+conclave_layer(locksmith_groups OPTIMISE -O1)
 
 conclave_program(locksmithd locksmith_daemon OPTIMISE -O1 PUBLIC_LIBS ${SYSTEMD} PRIVATE_LIBS nlohmann_json::nlohmann_json)
 conclave_program(locksmith-fleetlock locksmith_fleetlock OPTIMISE -O1 PUBLIC_LIBS ${SYSTEMD} PRIVATE_LIBS nlohmann_json::nlohmann_json)

@@ -17,7 +17,8 @@ void submit(std::string_view text) {
   fuzz::demand(submission->specs.size() <= submission_keys_max, "a submission is not too large");
   fuzz::demand(check(*submission).has_value(), "what was read keeps the rules");
   static_cast<void>(digest_of(*submission));
-  for (const Spec& spec : submission->specs) fuzz::demand(jobs_of(spec).size() <= submission_keys_max, "an array is not too large");
+  for (const Spec& spec : submission->specs)
+    fuzz::demand(spec.count <= elements_max && submitted_with(spec) <= submission_keys_max, "an array is not too large");
 }
 
 }  // namespace

@@ -1,8 +1,8 @@
-#include "conclave/locksmith/zones.hpp"
+#include "conclave/command_line/zones.hpp"
 
 #include <absl/time/time.h>
 
-namespace conclave::locksmith {
+namespace conclave::command_line {
 
 Result<OffsetAt> load_zone(const std::string& name) {
   absl::TimeZone zone;
@@ -10,8 +10,8 @@ Result<OffsetAt> load_zone(const std::string& name) {
   const bool harmless =
       !name.empty() && name.front() != '/' && name.find("..") == std::string::npos && name.find(':') == std::string::npos;
   if (!harmless || !absl::LoadTimeZone(name, &zone))
-    return fail(Errc::invalid_argument, "'" + name + "' is no time zone that this machine knows");
+    return fail(Errc::invalid_argument, "'" + name + "' is not a known time zone; use a name such as Europe/Berlin");
   return OffsetAt([zone](std::int64_t utc_seconds) -> std::int64_t { return zone.At(absl::FromUnixSeconds(utc_seconds)).offset; });
 }
 
-}  // namespace conclave::locksmith
+}  // namespace conclave::command_line

@@ -2,6 +2,8 @@
 
 #include <set>
 
+#include "../examples/scheduler/core/rules.hpp"
+
 namespace conclave::sim {
 
 using namespace scheduler;

@@ -10,7 +10,7 @@
 #include <fstream>
 #include <iostream>
 
-#include "conclave/locksmith/zones.hpp"
+#include "conclave/command_line/zones.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
 #include "conclave/command_line/text.hpp"
 #include "json_text.hpp"
@@ -114,7 +114,7 @@ report::Viewer Session::viewer(const Policy& policy) const {
   viewer.now = std::chrono::duration_cast<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
   if (const auto claim = self()) viewer.machine = claim->machine;
   if (policy.windows.empty()) return viewer;
-  auto zone = load_zone(policy.zone);
+  auto zone = command_line::load_zone(policy.zone);
   if (zone)
     viewer.zone = std::move(*zone);
   else

@@ -10,7 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "commands.hpp"
-#include "conclave/locksmith/zones.hpp"
+#include "conclave/command_line/zones.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
 #include "conclave/command_line/text.hpp"
 #include "logind.hpp"
@@ -129,7 +129,7 @@ void SystemHost::reboot(std::function<void(fleet::NoReboot)> failed) {
   });
 }
 
-Result<OffsetAt> SystemHost::zone(const std::string& name) { return load_zone(name); }
+Result<OffsetAt> SystemHost::zone(const std::string& name) { return command_line::load_zone(name); }
 
 void SystemHost::show(const fleet::Shown& shown) {
   reason_ = shown.need.reason;

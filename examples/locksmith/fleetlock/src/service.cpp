@@ -6,7 +6,7 @@
 #include <chrono>
 #include <stop_token>
 
-#include "conclave/locksmith/zones.hpp"
+#include "conclave/command_line/zones.hpp"
 
 namespace conclave::locksmith::fleetlock {
 namespace {
@@ -110,7 +110,7 @@ void Service::pre_reboot(const CallPtr& call) { look(call, &Service::take); }
 void Service::take(const CallPtr& call, const GroupView& view) {
   if (slot_of(view, call->params.id) != nullptr) return done(call);
   if (!view.policy.windows.empty() && !view.broken) {
-    const auto zone = load_zone(view.policy.zone);
+    const auto zone = command_line::load_zone(view.policy.zone);
     if (!zone) return refuse(call, zone.error());
     if (!is_open(view.policy.windows, *zone, wall_now())) {
       return refuse(call, {status_locked, "failed_lock_window_closed", "no window of the group is open"});

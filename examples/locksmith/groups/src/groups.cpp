@@ -5,7 +5,7 @@
 #include <fstream>
 
 #include "conclave/base/text.hpp"
-#include "conclave/locksmith/zones.hpp"
+#include "conclave/command_line/zones.hpp"
 #include "conclave/locksmith_fleet/group.hpp"
 #include "conclave/recipes/own/run.hpp"
 #include "conclave/recipes_core/names.hpp"
@@ -30,7 +30,7 @@ Result<void> check_claim(const Claim& claim) {
 }
 
 Result<void> check_zone_of(const Policy& policy) {
-  if (const auto zone = load_zone(policy.zone); !zone) return fail(zone.error().code, "zone: " + zone.error().context);
+  if (const auto zone = command_line::load_zone(policy.zone); !zone) return fail(zone.error().code, "zone: " + zone.error().context);
   return {};
 }
 

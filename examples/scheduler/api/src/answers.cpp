@@ -149,15 +149,8 @@ std::string schedules_json(const Picture& picture, Revision revision, const Zone
     Json one = parsed(to_json(row.record));
     one["schedule"] = name;
     one["command"] = short_command(row.record.job);
-    one["next"] = Json::array();
-    const auto cron = Cron::parse(row.record.cron);
-    const auto zone = zones ? zones(row.record.time_zone) : std::nullopt;
-    for (std::int64_t at = now_ms / 1000; cron && zone && !row.record.paused && one["next"].size() < next_times_shown;) {
-      const auto next = cron->next(at, *zone);
-      if (!next) break;
-      one["next"].push_back(*next * 1000);
-      at = *next;
-    }
+    const auto zone = zones && !row.record.paused ? zones(row.record.time_zone) : std::nullopt;
+    one["next"] = zone ? next_times(row.record, *zone, now_ms, next_times_shown) : std::vector<std::int64_t>();
     all.push_back(std::move(one));
   }
   return text_of({{"revision", revision.value()}, {"schedules", std::move(all)}});

@@ -58,9 +58,7 @@ void Service::Parts::show(const AskPtr& ask) {
       });
 }
 
-void Service::Parts::submit(const AskPtr& ask) { with_body(ask, &Parts::submit_body); }
-
-void Service::Parts::submit_body(const AskPtr& ask, const std::string& body) {
+void Service::Parts::submit(const AskPtr& ask, const std::string& body) {
   auto parsed = submission_of(ask->head(), body);
   if (const auto* const trouble = std::get_if<Trouble>(&parsed)) return refuse(ask, *trouble);
   on_board<Board::Submitted>(
@@ -87,32 +85,25 @@ void Service::Parts::say_whether(const AskPtr& ask, recipes::Make<bool> make) {
                  [ask](Parts& self, bool changed) { self.reply(ask, {.status = 200, .body = changed_json(changed ? 1 : 0)}); });
 }
 
-void Service::Parts::cancel(const AskPtr& ask) { with_body(ask, &Parts::cancel_body); }
-void Service::Parts::retry(const AskPtr& ask) { with_body(ask, &Parts::retry_body); }
-void Service::Parts::discard(const AskPtr& ask) { with_body(ask, &Parts::discard_body); }
-void Service::Parts::drain(const AskPtr& ask) { with_body(ask, &Parts::drain_body); }
-void Service::Parts::undrain(const AskPtr& ask) { with_body(ask, &Parts::undrain_body); }
-void Service::Parts::unfreeze(const AskPtr& ask) { with_body(ask, &Parts::unfreeze_body); }
-
-void Service::Parts::cancel_body(const AskPtr& ask, const std::string& body) {
+void Service::Parts::cancel(const AskPtr& ask, const std::string& body) {
   if (!is_named(ask, "job")) return;
   if (const auto trouble = check_empty(body)) return refuse(ask, *trouble);
   count_changes(ask, [board = board(), job = ask->part("job")](Call call) { return board.cancel(job, std::move(call)); });
 }
 
-void Service::Parts::retry_body(const AskPtr& ask, const std::string& body) {
+void Service::Parts::retry(const AskPtr& ask, const std::string& body) {
   if (!is_named(ask, "job")) return;
   if (const auto trouble = check_empty(body)) return refuse(ask, *trouble);
   count_changes(ask, [board = board(), job = ask->part("job")](Call call) { return board.retry(job, std::move(call)); });
 }
 
-void Service::Parts::discard_body(const AskPtr& ask, const std::string& body) {
+void Service::Parts::discard(const AskPtr& ask, const std::string& body) {
   if (!is_named(ask, "job")) return;
   if (const auto trouble = check_empty(body)) return refuse(ask, *trouble);
   say_whether(ask, [board = board(), job = ask->part("job")](Call call) { return board.discard(job, std::move(call)); });
 }
 
-void Service::Parts::drain_body(const AskPtr& ask, const std::string& body) {
+void Service::Parts::drain(const AskPtr& ask, const std::string& body) {
   if (!is_named(ask, "agent")) return;
   auto parsed = drain_of(body);
   if (const auto* const trouble = std::get_if<Trouble>(&parsed)) return refuse(ask, *trouble);
@@ -124,13 +115,13 @@ void Service::Parts::drain_body(const AskPtr& ask, const std::string& body) {
   });
 }
 
-void Service::Parts::undrain_body(const AskPtr& ask, const std::string& body) {
+void Service::Parts::undrain(const AskPtr& ask, const std::string& body) {
   if (!is_named(ask, "agent")) return;
   if (const auto trouble = check_empty(body)) return refuse(ask, *trouble);
   say_whether(ask, [board = board(), agent = ask->part("agent")](Call call) { return board.undrain(agent, std::move(call)); });
 }
 
-void Service::Parts::unfreeze_body(const AskPtr& ask, const std::string& body) {
+void Service::Parts::unfreeze(const AskPtr& ask, const std::string& body) {
   if (const auto trouble = check_empty(body)) return refuse(ask, *trouble);
   count_changes(ask, [board = board()](Call call) { return board.unfreeze(std::move(call)); });
 }

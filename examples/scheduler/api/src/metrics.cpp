@@ -75,7 +75,7 @@ void show_agents(http::MetricsPage& page, const Picture& picture) {
 void Service::Parts::metrics(const AskPtr& ask) {
   http::MetricsPage page;
   const auto age = watcher->age();
-  page.gauge("conclave_scheduler_api_up", "1 if the cluster responds", age && *age < seconds(15) ? 1 : 0);
+  page.gauge("conclave_scheduler_api_up", "1 if the cluster responds", age && *age < ready_age_max ? 1 : 0);
   if (age) {
     page.gauge("conclave_scheduler_api_view_age_seconds", "Maximum age of the cached state", in_seconds(*age));
     show_jobs(page, watcher->live().picture());

@@ -18,6 +18,9 @@
 
 namespace conclave::scheduler::api {
 
+/// The service is not ready if its view may be older than this.
+inline constexpr Duration ready_age_max = seconds(15);
+
 /// One request under way.
 struct Ask {
   http::ExchangePtr exchange;
@@ -32,7 +35,7 @@ using AskPtr = std::shared_ptr<Ask>;
 enum class Door : std::uint8_t { open, named, guarded };
 
 struct Service::Parts : std::enable_shared_from_this<Service::Parts> {
-  using Act = void (Parts::*)(const AskPtr&);
+  using Act = std::function<void(Parts&, const AskPtr&)>;
   using WithBody = void (Parts::*)(const AskPtr&, const std::string&);
 
   Parts(asio::io_context& context, Client& with, Keys of, ServiceOptions chosen)
@@ -44,17 +47,17 @@ struct Service::Parts : std::enable_shared_from_this<Service::Parts> {
   // calls.cpp
   void list(const AskPtr& ask);
   void show(const AskPtr& ask);
-  void submit(const AskPtr& ask);
-  void cancel(const AskPtr& ask);
-  void retry(const AskPtr& ask);
-  void discard(const AskPtr& ask);
+  void submit(const AskPtr& ask, const std::string& body);
+  void cancel(const AskPtr& ask, const std::string& body);
+  void retry(const AskPtr& ask, const std::string& body);
+  void discard(const AskPtr& ask, const std::string& body);
   void agents(const AskPtr& ask);
   void status(const AskPtr& ask);
   void queue(const AskPtr& ask);
   void schedules(const AskPtr& ask);
-  void drain(const AskPtr& ask);
-  void undrain(const AskPtr& ask);
-  void unfreeze(const AskPtr& ask);
+  void drain(const AskPtr& ask, const std::string& body);
+  void undrain(const AskPtr& ask, const std::string& body);
+  void unfreeze(const AskPtr& ask, const std::string& body);
   // watching.cpp
   void events(const AskPtr& ask);
   void logs(const AskPtr& ask);
@@ -70,13 +73,6 @@ struct Service::Parts : std::enable_shared_from_this<Service::Parts> {
   /// As soon as the view has everything that completed before.
   void synced(const AskPtr& ask, std::function<void(Parts&)> then);
   void with_body(const AskPtr& ask, WithBody then);
-  void submit_body(const AskPtr& ask, const std::string& body);
-  void cancel_body(const AskPtr& ask, const std::string& body);
-  void retry_body(const AskPtr& ask, const std::string& body);
-  void discard_body(const AskPtr& ask, const std::string& body);
-  void drain_body(const AskPtr& ask, const std::string& body);
-  void undrain_body(const AskPtr& ask, const std::string& body);
-  void unfreeze_body(const AskPtr& ask, const std::string& body);
   void count_changes(const AskPtr& ask, recipes::Make<std::uint64_t> make);
   void say_whether(const AskPtr& ask, recipes::Make<bool> make);
   [[nodiscard]] bool is_named(const AskPtr& ask, std::string_view part);

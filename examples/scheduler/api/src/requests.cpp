@@ -1,9 +1,12 @@
 #include "conclave/scheduler_http/requests.hpp"
 
+#include <absl/strings/str_split.h>
+
 #include <algorithm>
 #include <charconv>
 #include <nlohmann/json.hpp>
 
+#include "conclave/http_core/response.hpp"
 #include "conclave/scheduler_core/keys.hpp"
 
 namespace conclave::scheduler::api {
@@ -16,23 +19,14 @@ constexpr std::size_t reason_bytes_max = 256;
 
 Trouble wrong(std::string where, std::string what) { return {400, "invalid", std::move(where), std::move(what), false}; }
 
-std::optional<std::uint64_t> number_in(std::string_view text) {
-  std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (text.empty() || error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
 std::optional<Trouble> read_phases(std::string_view text, std::vector<Phase>& phases) {
-  while (true) {
-    const auto comma = text.find(',');
-    const std::string_view name = text.substr(0, comma);
+  const std::vector<std::string> names = absl::StrSplit(std::string(text), ',');
+  for (const std::string& name : names) {
     const auto phase = phase_from(name);
-    if (!phase) return wrong("phase", "unknown phase '" + std::string(name) + "'");
+    if (!phase) return wrong("phase", "unknown phase '" + name + "'");
     phases.push_back(*phase);
-    if (comma == std::string_view::npos) return std::nullopt;
-    text.remove_prefix(comma + 1);
   }
+  return std::nullopt;
 }
 
 std::optional<Trouble> read_limit(const http::Parameters& given, std::size_t& into) {
@@ -63,7 +57,56 @@ std::string_view key_in(const http::RequestHead& head) {
   return key;
 }
 
+struct Kind {
+  int status;
+  const char* kind;
+};
+
+Kind kind_of(Errc code) {
+  switch (code) {
+    case Errc::invalid_argument: return {400, "invalid"};
+    case Errc::malformed: return {400, "malformed"};
+    case Errc::too_large: return {413, "too_large"};
+    case Errc::key_not_found: return {404, "not_found"};
+    case Errc::already_exists: return {409, "conflict"};
+    case Errc::overloaded: return {503, "overloaded"};
+    case Errc::no_space: return {507, "no_space"};
+    default: return {503, "store"};
+  }
+}
+
+bool is_digit(char c) { return c >= '0' && c <= '9'; }
+
+/// Without the port: "[::1]:80" is "[::1]".
+std::string_view name_in(std::string_view host) {
+  if (const auto end = host.find(']'); host.starts_with('[') && end != std::string_view::npos) return host.substr(0, end + 1);
+  return host.substr(0, host.find(':'));
+}
+
+/// Of the form of an address: no name server can make it lead anywhere else.
+bool is_address(std::string_view name) {
+  if (name.starts_with('[')) return name.ends_with(']');
+  return !name.empty() && is_digit(name.back()) &&
+         std::all_of(name.begin(), name.end(), [](char c) { return is_digit(c) || c == '.'; });
+}
+
+bool has(const std::vector<std::string>& names, std::string_view name) {
+  return std::any_of(names.begin(), names.end(), [&](const std::string& each) { return http::same_text(each, name); });
+}
+
+std::string_view authority_of(std::string_view origin) {
+  const auto slashes = origin.find("://");
+  return slashes == std::string_view::npos ? std::string_view() : origin.substr(slashes + 3);
+}
+
 }  // namespace
+
+std::optional<std::uint64_t> number_in(std::string_view text) {
+  std::uint64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (text.empty() || error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return number;
+}
 
 std::optional<Trouble> check_content_type(const http::RequestHead& head, std::string_view body) {
   if (body.empty()) return std::nullopt;
@@ -203,6 +246,54 @@ Parsed<DrainRecord> drain_of(std::string_view body) {
     }
   }
   return record;
+}
+
+Trouble trouble_of(const Error& error) {
+  const auto [status, kind] = kind_of(error.code);
+  Trouble trouble{status, kind, {}, error.context, error.certainty() == Certainty::unknown};
+  if (status >= 500 || error.context.empty()) {
+    trouble.what = error.message();
+    return trouble;
+  }
+  const auto colon = error.context.find(": ");
+  const std::string_view where = std::string_view(error.context).substr(0, colon);
+  const bool is_place = where.find(' ') == std::string_view::npos || where.starts_with("the ");  // "the submission", no sentence
+  if (colon != std::string::npos && is_place) {
+    trouble.where = error.context.substr(0, colon);
+    trouble.what = error.context.substr(colon + 2);
+  }
+  return trouble;
+}
+
+Trouble trouble_of(const http::Refusal& refusal) { return {refusal.status, refusal.kind, {}, refusal.text, false}; }
+
+std::string to_json(const Trouble& trouble) {
+  const std::string error = trouble.where.empty() ? trouble.what : trouble.where + ": " + trouble.what;
+  std::string text = "{\"error\":" + http::json_quote(error) + ",\"kind\":" + http::json_quote(trouble.kind) +
+                     ",\"where\":" + http::json_quote(trouble.where) + ",\"what\":" + http::json_quote(trouble.what);
+  if (trouble.is_unknown) text += ",\"outcome\":\"unknown\"";
+  return text + "}\n";
+}
+
+std::optional<Trouble> refuse_host(const http::RequestHead& head, const Doors& doors) {
+  const std::string_view name = name_in(head.fields.get("Host"));
+  if (name.empty() || is_address(name) || http::same_text(name, "localhost") || has(doors.hosts, name) || has(doors.hosts, "*"))
+    return std::nullopt;
+  return Trouble{403, "unknown_host", "Host",
+                 "'" + std::string(name) + "' is not an allowed host name; add it with --allow-host"};
+}
+
+std::optional<Trouble> refuse_stranger(const http::RequestHead& head, const Doors& doors) {
+  if (auto refused = refuse_host(head, doors)) return refused;
+  const std::string_view site = head.fields.get("Sec-Fetch-Site");
+  const std::string_view origin = head.fields.get("Origin");
+  if (!origin.empty() && has(doors.origins, origin)) return std::nullopt;
+  if (!site.empty() && site != "same-origin" && site != "none")
+    return Trouble{403, "cross_site", "Sec-Fetch-Site", "cross-site requests are not allowed; see --allow-origin"};
+  const bool is_own = origin.empty() || site == "same-origin" || http::same_text(authority_of(origin), head.fields.get("Host"));
+  if (!is_own)
+    return Trouble{403, "cross_site", "Origin", "'" + std::string(origin) + "' is not an allowed origin; add it with --allow-origin"};
+  return std::nullopt;
 }
 
 }  // namespace conclave::scheduler::api

@@ -51,20 +51,23 @@ void Service::Parts::start() {
 
 void Service::Parts::add_routes(http::Router& router) {
   const auto guarded = [&](const char* method, const char* pattern, Act act) {
-    route(router, method, pattern, Door::guarded, act);
+    route(router, method, pattern, Door::guarded, std::move(act));
   };
-  guarded("POST", "/v1/jobs", &Parts::submit);
+  const auto changing = [&](const char* method, const char* pattern, WithBody then) {
+    guarded(method, pattern, [then](Parts& self, const AskPtr& ask) { self.with_body(ask, then); });
+  };
+  changing("POST", "/v1/jobs", &Parts::submit);
   guarded("GET", "/v1/jobs", &Parts::list);
   guarded("GET", "/v1/jobs/{job}", &Parts::show);
-  guarded("DELETE", "/v1/jobs/{job}", &Parts::discard);
+  changing("DELETE", "/v1/jobs/{job}", &Parts::discard);
   guarded("GET", "/v1/jobs/{job}/logs", &Parts::logs);
-  guarded("POST", "/v1/jobs/{job}/cancel", &Parts::cancel);
-  guarded("POST", "/v1/jobs/{job}/retry", &Parts::retry);
-  guarded("POST", "/v1/jobs/{job}/discard", &Parts::discard);
+  changing("POST", "/v1/jobs/{job}/cancel", &Parts::cancel);
+  changing("POST", "/v1/jobs/{job}/retry", &Parts::retry);
+  changing("POST", "/v1/jobs/{job}/discard", &Parts::discard);
   guarded("GET", "/v1/agents", &Parts::agents);
-  guarded("POST", "/v1/agents/{agent}/drain", &Parts::drain);
-  guarded("POST", "/v1/agents/{agent}/undrain", &Parts::undrain);
-  guarded("POST", "/v1/unfreeze", &Parts::unfreeze);
+  changing("POST", "/v1/agents/{agent}/drain", &Parts::drain);
+  changing("POST", "/v1/agents/{agent}/undrain", &Parts::undrain);
+  changing("POST", "/v1/unfreeze", &Parts::unfreeze);
   guarded("GET", "/v1/status", &Parts::status);
   guarded("GET", "/v1/queue", &Parts::queue);
   guarded("GET", "/v1/schedules", &Parts::schedules);
@@ -84,7 +87,7 @@ void Service::Parts::route(http::Router& router, const std::string& method, cons
                if (door == Door::named) stranger = refuse_host(ask->head(), self->options.doors);
                if (door == Door::guarded) stranger = refuse_stranger(ask->head(), self->options.doors);
                if (stranger) return self->refuse(ask, *stranger);
-               ((*self).*act)(ask);
+               act(*self, ask);
              });
 }
 

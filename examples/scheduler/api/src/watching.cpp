@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <charconv>
 
 #include "conclave/scheduler_http/answers.hpp"
 #include "files.hpp"
@@ -11,15 +10,7 @@ using recipes::core::Call;
 
 namespace {
 
-constexpr Duration ready_age_max = seconds(15);
 constexpr std::size_t followers_max = 500;
-
-std::optional<Revision> revision_in(std::string_view text) {
-  std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (text.empty() || error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return Revision(number);
-}
 
 http::Reply text_reply(int status, std::string text) {
   return {.status = status, .body = std::move(text), .content_type = "text/plain; charset=utf-8"};
@@ -45,7 +36,8 @@ void Service::Parts::events(const AskPtr& ask) {
     return refuse(ask, {503, "overloaded", {}, "too many event streams; the limit is " + std::to_string(Streams::streams_max), false});
   count(*ask, 200);
   ask->exchange->add_fields({{"X-Content-Type-Options", "nosniff"}, {"Cross-Origin-Resource-Policy", "same-origin"}});
-  streams->add(ask->exchange, revision_in(http::last_event_id(ask->exchange->request())));
+  const auto seen = number_in(http::last_event_id(ask->exchange->request()));
+  streams->add(ask->exchange, seen ? std::optional(Revision(*seen)) : std::nullopt);
 }
 
 void Service::Parts::logs(const AskPtr& ask) {

@@ -1,7 +1,9 @@
 #include "conclave/scheduler_core/cron.hpp"
 
+#include <absl/strings/ascii.h>
+#include <absl/strings/str_split.h>
+
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <chrono>
 #include <span>
@@ -27,23 +29,6 @@ constexpr FieldRule field_rules[] = {{"the minute", 0, 59, {}},
                                      {"the month", 1, 12, month_names},
                                      {"the day of the week", 0, 7, weekday_names}};
 
-std::string lower(std::string_view text) {
-  std::string low(text);
-  for (char& c : low)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return low;
-}
-
-std::vector<std::string_view> parts_of(std::string_view text, std::string_view between, bool keeps_empty) {
-  std::vector<std::string_view> parts;
-  while (true) {
-    const auto end = std::min(text.find_first_of(between), text.size());
-    if (end > 0 || keeps_empty) parts.push_back(text.substr(0, end));
-    if (end == text.size()) return parts;
-    text.remove_prefix(end + 1);
-  }
-}
-
 std::optional<int> value_of(std::string_view text, const FieldRule& rule) {
   for (std::size_t i = 0; i < rule.names.size(); ++i)
     if (rule.names[i] == text) return rule.least + static_cast<int>(i);
@@ -53,13 +38,14 @@ std::optional<int> value_of(std::string_view text, const FieldRule& rule) {
   return number >= rule.least && number <= rule.most ? std::optional(number) : std::nullopt;
 }
 
-/// One field: the values that it has.
-Result<std::vector<int>> read_field(std::string_view text, const FieldRule& rule) {
+/// Returns the values that one field matches.
+Result<std::vector<int>> read_field(const std::string& text, const FieldRule& rule) {
   const auto refuse = [&](std::string_view part, const std::string& why) {
     return fail(Errc::invalid_argument, std::string("cron: ") + rule.name + " '" + std::string(part) + "': " + why);
   };
   std::vector<int> values;
-  for (const std::string_view part : parts_of(text, ",", true)) {
+  const std::vector<std::string> parts = absl::StrSplit(text, ',');
+  for (const std::string_view part : parts) {
     const auto slash = part.find('/');
     const std::string_view range = part.substr(0, slash);
     const auto dash = range.find('-');
@@ -95,10 +81,10 @@ std::string_view meaning_of(std::string_view name) {
   return {};
 }
 
-/// When the clock on the wall showed a time: never, once or twice.
+/// The instants at which a local time occurs: none, one or two.
 struct Instants {
   std::vector<std::int64_t> at;
-  std::int64_t jump = 0;  ///< if never: when the clock jumped over it
+  std::int64_t jump = 0;  ///< if there is none: when the clock skipped that time
 };
 
 Instants instants_of(std::int64_t local, const OffsetAt& offset) {
@@ -127,14 +113,14 @@ std::int64_t day_of(std::int64_t seconds) { return seconds / day_seconds - (seco
 }  // namespace
 
 Result<Cron> Cron::parse(std::string_view text) {
-  const std::string low = lower(text);
-  auto fields = parts_of(low, " \t", false);
+  const std::string lower = absl::AsciiStrToLower(std::string(text));
+  std::vector<std::string> fields = absl::StrSplit(lower, absl::ByAnyChar(" \t"), absl::SkipEmpty());
   if (fields.size() == 1 && fields.front().starts_with('@')) {
     const std::string_view meaning = meaning_of(fields.front());
     if (meaning.empty())
-      return fail(Errc::invalid_argument, "cron: unknown shorthand " + std::string(fields.front()) +
+      return fail(Errc::invalid_argument, "cron: unknown shorthand " + fields.front() +
                                               "; use @hourly, @daily, @weekly, @monthly or @yearly");
-    fields = parts_of(meaning, " ", false);
+    return parse(meaning);
   }
   if (fields.size() != std::size(field_rules))
     return fail(Errc::invalid_argument, "cron: '" + std::string(text) + "' has " + std::to_string(fields.size()) +
@@ -166,13 +152,6 @@ bool Cron::is_day(std::int64_t local_day) const {
   return any_day_ || any_weekday_ ? by_date && by_weekday : by_date || by_weekday;
 }
 
-bool Cron::is_due(std::int64_t local_seconds) const {
-  const std::int64_t day = day_of(local_seconds);
-  const std::int64_t of_day = local_seconds - day * day_seconds;
-  return hours_.test(static_cast<std::size_t>(of_day / 3600)) && minutes_.test(static_cast<std::size_t>(of_day / 60 % 60)) &&
-         of_day % 60 == 0 && is_day(day);
-}
-
 std::optional<std::int64_t> Cron::first_of_day(std::int64_t local_day, std::int64_t after_seconds, const OffsetAt& offset) const {
   std::optional<std::int64_t> first;
   const auto offer = [&](std::int64_t at) {
@@ -181,7 +160,7 @@ std::optional<std::int64_t> Cron::first_of_day(std::int64_t local_day, std::int6
   for (std::int64_t hour = 0; hour < 24; ++hour) {
     if (!hours_.test(static_cast<std::size_t>(hour))) continue;
     const std::int64_t begin = local_day * day_seconds + hour * 3600;
-    // Most hours are like the ones around them: then one question is enough.
+    // Away from a clock change, one offset holds for the whole hour.
     const std::int64_t usual = offset(begin - 2 * day_seconds);
     const bool is_usual = usual == offset(begin + 2 * day_seconds);
     if (is_usual && begin + 3600 - usual <= after_seconds) continue;

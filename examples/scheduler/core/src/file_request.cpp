@@ -1,4 +1,4 @@
-#include "conclave/scheduler_core/asks.hpp"
+#include "conclave/scheduler_core/file_request.hpp"
 
 #include <algorithm>
 
@@ -7,31 +7,31 @@
 
 namespace conclave::scheduler {
 
-std::string to_json(const FileAsk& ask) {
-  return lenient::text_of({{"job", ask.job}, {"epoch", ask.epoch}, {"file", ask.file}, {"from", ask.from}, {"most", ask.most}});
+std::string to_json(const FileRequest& request) {
+  return lenient::text_of({{"job", request.job}, {"epoch", request.epoch}, {"file", request.file}, {"from", request.from}, {"most", request.most}});
 }
 
-std::optional<FileAsk> ask_from_json(std::string_view text) {
+std::optional<FileRequest> file_request_from_json(std::string_view text) {
   const auto json = lenient::object_from(text);
   if (!json) return std::nullopt;
-  FileAsk ask;
-  lenient::read(*json, "job", ask.job);
-  lenient::read(*json, "epoch", ask.epoch);
-  lenient::read(*json, "file", ask.file);
-  lenient::read(*json, "from", ask.from);
-  lenient::read(*json, "most", ask.most);
-  ask.most = std::min(ask.most, answer_bytes_max);
-  // Both become parts of a path.
-  if (!check_word("job", ask.job) || ask.file.find('\0') != std::string::npos) return std::nullopt;
-  return ask;
+  FileRequest request;
+  lenient::read(*json, "job", request.job);
+  lenient::read(*json, "epoch", request.epoch);
+  lenient::read(*json, "file", request.file);
+  lenient::read(*json, "from", request.from);
+  lenient::read(*json, "most", request.most);
+  request.most = std::min(request.most, file_chunk_bytes_max);
+  // The agent builds a path from both names.
+  if (!check_word("job", request.job) || request.file.find('\0') != std::string::npos) return std::nullopt;
+  return request;
 }
 
-std::string answer_text(const Result<OutputPiece>& answer) {
-  if (!answer) return lenient::text_of({{"error", answer.error().context}}) + "\n";
-  return lenient::text_of({{"from", answer->from}, {"total", answer->total}}) + "\n" + answer->bytes;
+std::string encode_file_response(const Result<OutputPiece>& response) {
+  if (!response) return lenient::text_of({{"error", response.error().context}}) + "\n";
+  return lenient::text_of({{"from", response->from}, {"total", response->total}}) + "\n" + response->bytes;
 }
 
-Result<OutputPiece> answer_from(std::string_view text) {
+Result<OutputPiece> decode_file_response(std::string_view text) {
   const auto line = text.find('\n');
   const auto json = lenient::object_from(text.substr(0, line));
   if (!json || line == std::string_view::npos) return fail(Errc::malformed, "malformed response from the agent");

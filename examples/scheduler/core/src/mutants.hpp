@@ -4,7 +4,7 @@
 /// is blind to that rule. All are off in what ships. tests/simulation/CMakeLists.txt lists those that are known to be caught.
 namespace conclave::scheduler::mutants {
 
-/// A clock that is put back is believed: times that had their run come again.
+/// The scheduler trusts a clock that was set back, and so repeats runs.
 #ifdef CONCLAVE_MUTANT_BELIEVE_CLOCK_PUT_BACK
 inline constexpr bool believe_clock_put_back = true;
 #else

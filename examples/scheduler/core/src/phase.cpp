@@ -26,22 +26,4 @@ std::optional<Phase> phase_from(std::string_view name) {
   return std::nullopt;
 }
 
-bool may_follow(Phase before, Phase after) {
-  switch (before) {
-    case Phase::pending: return after == Phase::assigned || after == Phase::dead || after == Phase::cancelled;
-    case Phase::assigned: return after == Phase::accepted || after == Phase::lost || after == Phase::cancelled;
-    case Phase::accepted:
-      return after == Phase::running || after == Phase::succeeded || after == Phase::failed || after == Phase::lost ||
-             after == Phase::cancelled;
-    case Phase::running:
-      return after == Phase::succeeded || after == Phase::failed || after == Phase::lost || after == Phase::cancelled;
-    case Phase::failed:
-    case Phase::lost: return after == Phase::pending || after == Phase::dead || after == Phase::cancelled;
-    case Phase::dead:
-    case Phase::cancelled: return after == Phase::pending;
-    case Phase::succeeded: return false;
-  }
-  return false;
-}
-
 }  // namespace conclave::scheduler

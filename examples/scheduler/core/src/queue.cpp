@@ -31,7 +31,7 @@ bool Queued::operator<(const Queued& other) const {
   if (priority != other.priority) return priority > other.priority;
   if (since != other.since) return since < other.since;
   if (spec != other.spec) return spec->id < other.spec->id;
-  // Numbers of elements have no zeros in front.
+  // Element numbers have no leading zeros, so the shorter name has the smaller number.
   return name->size() != other.name->size() ? name->size() < other.name->size() : *name < *other.name;
 }
 

@@ -1,7 +1,8 @@
 #include "conclave/scheduler_core/schedule.hpp"
 
+#include <absl/strings/str_cat.h>
+
 #include <algorithm>
-#include <array>
 #include <chrono>
 
 #include "lenient.hpp"
@@ -15,9 +16,9 @@ using lenient::Json;
 constexpr std::string_view overlaps[] = {"skip", "queue", "kill"};
 constexpr std::string_view catch_ups[] = {"none", "last", "all"};
 constexpr std::int64_t still_counts_ms = 5 * 60 * 1000;
-/// Times that are further back are not counted one by one.
+/// Missed runs older than this are ignored.
 constexpr std::int64_t looks_back_ms = std::int64_t{31} * 24 * 3600 * 1000;
-/// A clock that was so far ahead when a run was started is not waited for.
+/// If `done_ms` is further in the future than this, an earlier leader's clock was wrong, and the schedule restarts from now.
 constexpr std::int64_t ahead_ms_max = std::int64_t{25} * 3600 * 1000;
 
 template <class Enum, std::size_t N>
@@ -33,11 +34,9 @@ std::string stamp(std::int64_t at_ms) {
   const auto day = std::chrono::floor<std::chrono::days>(time);
   const std::chrono::year_month_day date(day);
   const auto minutes = static_cast<unsigned>(std::chrono::floor<std::chrono::minutes>(time - day).count());
-  const auto two = [](unsigned number) {
-    return std::string(1, static_cast<char>('0' + number / 10 % 10)) + static_cast<char>('0' + number % 10);
-  };
-  return std::to_string(static_cast<int>(date.year())) + two(static_cast<unsigned>(date.month())) +
-         two(static_cast<unsigned>(date.day())) + "T" + two(minutes / 60) + two(minutes % 60) + "Z";
+  const auto two = [](unsigned number) { return absl::Dec(number, absl::kZeroPad2); };
+  return absl::StrCat(static_cast<int>(date.year()), two(static_cast<unsigned>(date.month())), two(static_cast<unsigned>(date.day())),
+                      "T", two(minutes / 60), two(minutes % 60), "Z");
 }
 
 void note(ScheduleRecord& record, std::int64_t at_ms, std::string what) {
@@ -122,6 +121,17 @@ Spec run_of(const std::string& schedule, const ScheduleRecord& record, std::int6
   run.env["CONCLAVE_SCHEDULE"] = schedule;
   run.env["CONCLAVE_SCHEDULED"] = std::to_string(at_ms / 1000);
   return run;
+}
+
+std::vector<std::int64_t> next_times(const ScheduleRecord& record, const OffsetAt& offset, std::int64_t now_ms, std::size_t count) {
+  std::vector<std::int64_t> times;
+  const auto cron = Cron::parse(record.cron);
+  while (cron && times.size() < count) {
+    const auto next = cron->next((times.empty() ? now_ms : times.back()) / 1000, offset);
+    if (!next) break;
+    times.push_back(*next * 1000);
+  }
+  return times;
 }
 
 std::optional<Due> due(const std::string& name, const ScheduleRecord& record, const Cron& cron, const OffsetAt& offset,

@@ -56,13 +56,6 @@ std::string shell_text(const std::vector<std::string>& command) {
   return text;
 }
 
-std::vector<std::string> jobs_of(const Spec& spec) {
-  std::vector<std::string> jobs;
-  for (std::uint64_t index = 0; index < spec.count; ++index) jobs.push_back(element_of(spec.id, index));
-  if (spec.count == 0) jobs.push_back(spec.id);
-  return jobs;
-}
-
 std::uint64_t submitted_with(const Spec& spec) {
   if (spec.count == 0) return 1;
   return spec.count < submission_keys_max + 1 ? spec.count : elements_first;

@@ -6,7 +6,6 @@
 #include "conclave/base/address.hpp"
 #include "conclave/scheduler_http/service.hpp"
 #include "verbs.hpp"
-#include "zones.hpp"
 
 namespace conclave::scheduler {
 namespace {

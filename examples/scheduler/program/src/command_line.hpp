@@ -5,7 +5,7 @@
 
 namespace conclave::scheduler {
 
-/// What conclave-scheduler understands on its command line, and what it was asked for there.
+/// The options of conclave-scheduler and, after parsing, their values and the chosen verb.
 struct CommandLine {
   CommandLine();
   CommandLine(const CommandLine&) = delete;

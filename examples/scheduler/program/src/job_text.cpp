@@ -1,9 +1,11 @@
-#include "for_people.hpp"
+#include "job_text.hpp"
+
+#include <absl/strings/str_join.h>
 
 #include <algorithm>
-#include <array>
 #include <map>
 
+#include "conclave/command_line/table.hpp"
 #include "conclave/command_line/text.hpp"
 
 namespace conclave::scheduler {
@@ -11,43 +13,23 @@ namespace {
 
 using terminal::clean;
 using terminal::count_text;
-using terminal::shorten;
 using terminal::span_text;
 using terminal::time_text;
-using terminal::width_of;
 
 constexpr std::size_t attempts_with_output = 3;
 constexpr std::size_t elements_listed_max = 100;
 
-using Line = std::array<std::string, 6>;
-
-/// Columns as wide as what is in them; the last one as it is.
-std::string aligned(const std::vector<Line>& lines) {
-  std::array<std::size_t, std::tuple_size_v<Line>> widths{};
-  for (const Line& line : lines)
-    for (std::size_t i = 0; i < line.size(); ++i) widths[i] = std::max(widths[i], width_of(line[i]));
-  std::string text;
-  for (const Line& line : lines) {
-    std::string one;
-    for (std::size_t i = 0; i < line.size(); ++i) {
-      one += line[i];
-      if (i + 1 < line.size()) one.append(widths[i] - width_of(line[i]) + 2, ' ');
-    }
-    one.erase(one.find_last_not_of(' ') + 1);
-    text += one + "\n";
-  }
-  return text;
-}
+using Line = std::vector<terminal::Cell>;
 
 std::string ago(std::int64_t then_ms, std::int64_t now_ms) { return then_ms == 0 ? "-" : span_text(now_ms - then_ms) + " ago"; }
 
-/// How long it has run, or ran at last.
+/// The run time of the job's current or last attempt.
 std::string ran(const JobRecord& record, std::int64_t now_ms) {
   if (record.started_ms == 0 || record.phase == Phase::pending) return "-";
   return span_text((is_active(record.phase) ? now_ms : record.changed_ms) - record.started_ms);
 }
 
-/// What an agent has that is not there any more does not run.
+/// A job of an unregistered agent has been killed, although its record still says that it runs.
 std::string phase_text(const Picture& picture, const JobRecord& record) {
   const bool is_cut_off = is_active(record.phase) && !record.agent.empty() && !picture.agents.contains(record.agent);
   return is_cut_off ? "cut off" : std::string(name_of(record.phase));
@@ -58,7 +40,7 @@ struct ArrayLine {
   std::int64_t submitted_ms = 0, first_start_ms = 0, last_end_ms = 0;
   bool is_over = true;
   std::string why;
-  std::size_t at = 0;  ///< among the lines
+  std::size_t at = 0;  ///< the index of the array's line in the table
 };
 
 void add_element(ArrayLine& array, const Picture& picture, const Waiting& waiting, const std::string& name, const Job& job) {
@@ -95,17 +77,9 @@ void add_fact(std::string& text, const std::string& name, const std::string& val
   text += "  " + name + std::string(12 - std::min<std::size_t>(11, name.size()), ' ') + value + "\n";
 }
 
-std::string joined(const std::vector<std::string>& words, const char* between) {
-  std::string all;
-  for (const std::string& word : words) all += (all.empty() ? "" : between) + word;
-  return all;
-}
-
 template <class Map>
 std::string pairs_text(const Map& map) {
-  std::vector<std::string> words;
-  for (const auto& [name, value] : map) words.push_back(clean(name + "=" + value));
-  return joined(words, ", ");
+  return clean(absl::StrJoin(map, ", ", absl::PairFormatter("=")));
 }
 
 std::string facts_of(const Spec& spec) {
@@ -117,9 +91,9 @@ std::string facts_of(const Spec& spec) {
   if (spec.resources.memory_mib != 0) needs.push_back(std::to_string(spec.resources.memory_mib) + " MiB");
   if (spec.resources.cpu_milli != 0) needs.push_back(std::to_string(spec.resources.cpu_milli) + " millicores");
   if (!spec.labels.empty()) needs.push_back(pairs_text(spec.labels));
-  add_fact(text, "needs", joined(needs, ", "));
+  add_fact(text, "needs", absl::StrJoin(needs, ", "));
   add_fact(text, "priority", std::to_string(spec.priority));
-  add_fact(text, "after", joined(spec.after, ", "));
+  add_fact(text, "after", absl::StrJoin(spec.after, ", "));
   if (spec.timeout_ms != 0) add_fact(text, "time limit", span_text(static_cast<std::int64_t>(spec.timeout_ms)));
   add_fact(text, "attempts", "at most " + std::to_string(spec.attempts_max));
   add_fact(text, "on failure", clean(shell_text(spec.on_failure)));
@@ -134,7 +108,7 @@ std::string attempt_text(std::uint64_t epoch, const RunRecord& run, std::int64_t
   return text + "\n";
 }
 
-/// Each line by itself, so that the output cannot pass for something else.
+/// Prefixes each line, so that a job's output cannot be mistaken for this program's.
 std::string quoted_output(const RunRecord& run) {
   LogTail tail;
   const std::string output = tail.take(1, run);
@@ -155,7 +129,7 @@ std::string why_of(const Waiting& waiting, const std::string& name, const Job& j
 }
 
 std::string table_of(const Picture& picture, const Waiting& waiting, const NamedJobs& jobs, bool open, std::int64_t now_ms) {
-  std::vector<Line> lines{Line{"JOB", "STATE", "SUBMITTED", "RAN", "AGENT", "WHY"}};
+  std::vector<Line> lines;
   std::map<std::string, ArrayLine> arrays;
   for (const auto& [name, job] : jobs) {
     const std::string spec(spec_of(name));
@@ -173,7 +147,7 @@ std::string table_of(const Picture& picture, const Waiting& waiting, const Named
                          record.agent.empty() ? "-" : clean(record.agent), why_of(waiting, name, *job)});
   }
   for (const auto& [spec, array] : arrays) lines[array.at] = line_of(spec, array, now_ms);
-  return aligned(lines);
+  return terminal::table({{"JOB"}, {"STATE"}, {"SUBMITTED"}, {"RAN"}, {"AGENT"}, {"WHY"}}, lines, {});
 }
 
 std::string details_of(const Board::Shown& shown, const Waiting& waiting, std::int64_t now_ms) {

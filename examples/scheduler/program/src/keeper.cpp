@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <pwd.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -13,12 +14,11 @@
 #include <csignal>
 #include <cstdlib>
 #include <cstring>
+#include <set>
 #include <sstream>
 
 #include "control_groups.hpp"
 #include "fence.hpp"
-#include "memory_use.hpp"
-#include "run_environment.hpp"
 #include "run_files.hpp"
 #include "run_output.hpp"
 
@@ -35,6 +35,76 @@ void on_term(int) { asked_to_stop = 1; }
 
 std::int64_t wall_ms() {
   return std::chrono::duration_cast<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
+}
+
+std::filesystem::path proc_of(pid_t pid) { return std::filesystem::path("/proc") / std::to_string(pid); }
+
+/// The kernel lists children per thread, so every thread of every descendant is read.
+std::set<pid_t> descendants_of(pid_t ancestor) {
+  std::set<pid_t> all;
+  std::vector<pid_t> open{ancestor};
+  while (!open.empty()) {
+    const pid_t parent = open.back();
+    open.pop_back();
+    std::error_code gone;
+    for (std::filesystem::directory_iterator thread(proc_of(parent) / "task", gone), end; !gone && thread != end;
+         thread.increment(gone)) {
+      std::istringstream children(read_whole(thread->path() / "children").value_or(""));
+      for (pid_t child = 0; children >> child;)
+        if (all.insert(child).second) open.push_back(child);
+    }
+  }
+  return all;
+}
+
+/// The resident set size, which counts a shared page for every process that maps it.
+std::uint64_t resident_bytes(pid_t pid) {
+  std::istringstream fields(read_whole(proc_of(pid) / "statm").value_or(""));
+  std::uint64_t size = 0;
+  std::uint64_t resident = 0;
+  fields >> size >> resident;
+  return resident * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
+}
+
+/// The proportional set size, which divides shared pages among their processes. It is slow: the kernel walks all pages.
+std::uint64_t own_bytes(pid_t pid) {
+  std::istringstream lines(read_whole(proc_of(pid) / "smaps_rollup").value_or(""));
+  std::string word;
+  std::uint64_t kib = 0;
+  while (lines >> word)
+    if (word == "Pss:") return lines >> kib ? kib << 10U : 0;
+  return resident_bytes(pid);
+}
+
+/// Whether all descendants of this process together use more than `bytes`. Memory that is only reserved does not count.
+bool children_use_more_than(std::uint64_t bytes) {
+  const std::set<pid_t> all = descendants_of(getpid());
+  std::uint64_t used = 0;
+  for (const pid_t pid : all) used += resident_bytes(pid);
+  if (used <= bytes) return false;
+  used = 0;
+  for (const pid_t pid : all) used += own_bytes(pid);
+  return used > bytes;
+}
+
+/// cron's PATH, followed by this program's directory, so that a job can run conclave-scheduler.
+std::string search_path() {
+  const std::string usual = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+  std::error_code failed;
+  const std::string own = std::filesystem::read_symlink("/proc/self/exe", failed).parent_path().string();
+  return own.empty() || (":" + usual + ":").find(":" + own + ":") != std::string::npos ? usual : usual + ":" + own;
+}
+
+/// The environment of a run: cron's defaults, overridden by the spec's variables and then by the agent's.
+std::map<std::string, std::string> environment_of(const RunOrder& order) {
+  std::map<std::string, std::string> variables{{"PATH", search_path()}, {"LANG", "C.UTF-8"}, {"SHELL", "/bin/sh"}, {"HOME", "/"}};
+  if (const passwd* const user = getpwuid(geteuid())) {
+    variables["USER"] = variables["LOGNAME"] = user->pw_name;
+    variables["HOME"] = user->pw_dir;
+  }
+  for (const auto& [name, value] : order.spec.env) variables[name] = value;
+  for (const auto& [name, value] : order.env) variables[name] = value;
+  return variables;
 }
 
 /// What the command writes.
@@ -221,7 +291,7 @@ RunRecord watch(pid_t command, Output& output, const Fence& fence, const Spec& s
   kill_all(command, group);
   if (is_open) output.take();
   run.record.ended_ms = wall_ms();
-  output.file().tell(run.record);
+  output.file().fill(run.record);
   return run.record;
 }
 

@@ -21,7 +21,7 @@ bool is_disk_full(const std::filesystem::path& path) {
   return !failed && space.available < space.capacity / 10;
 }
 
-/// Nothing outside of where the run worked, whatever links it left there.
+/// Resolves `file` below `root`, and rejects any path or symbolic link that leads outside.
 Result<std::filesystem::path> inside(const std::filesystem::path& root, const std::string& file) {
   std::error_code failed;
   const std::filesystem::path base = std::filesystem::canonical(root, failed);
@@ -55,8 +55,8 @@ void remove_aside(const std::filesystem::path& directory) {
 void KeptRuns::add(const RunFiles& files, const RunRecord& end) const {
   std::error_code failed;
   const bool has_files = std::filesystem::exists(files.work(), failed) && !std::filesystem::is_empty(files.work(), failed);
-  const bool is_told = end.output_bytes <= end.output.size() + end.output_head.size();
-  if (keep_.count() > 0 && (has_files || !is_told) && write_whole(files.kept(), "")) return;
+  const bool is_in_store = end.output_bytes <= end.output.size() + end.output_head.size();
+  if (keep_.count() > 0 && (has_files || !is_in_store) && write_whole(files.kept(), "")) return;
   if (has_files)
     remove_aside(files.directory);
   else

@@ -5,7 +5,6 @@
 #include <filesystem>
 #include <fstream>
 
-#include "bell.hpp"
 #include "conclave/command_line/output.hpp"
 #include "outcome.hpp"
 #include "verbs.hpp"
@@ -28,8 +27,8 @@ int logs(const GlobalFlags& global, const LogFlags& flags) {
   if (flags.follow && flags.attempt != 0) return report({Errc::invalid_argument, "--attempt: only the latest attempt can be followed"});
   auto session = Session::open(global, "logs");
   if (!session) return report(session.error());
-  const auto bell = std::make_shared<Bell>();
-  const auto ring = [bell](const WatchNotice&) { bell->ring(); };
+  const auto notifier = std::make_shared<Notifier>();
+  const auto ring = [notifier](const WatchNotice&) { notifier->notify(); };
   WatchOptions of_runs, of_job;
   of_runs.keys = conclave::Keys::prefix(session->keys().runs(flags.job));
   of_runs.keys_only = true;
@@ -50,7 +49,7 @@ int logs(const GlobalFlags& global, const LogFlags& flags) {
     if (step->more) continue;
     if (!flags.follow) return exit_ok;
     if (is_final(step->job.phase)) return exit_code_of(step->job, step->run);
-    bell->wait();
+    notifier->wait();
   }
 }
 
@@ -80,7 +79,7 @@ int fetch(const GlobalFlags& global, const FetchFlags& flags) {
   std::ofstream file;
   std::uint64_t from = 0;
   while (true) {
-    const FileAsk ask{flags.job, run->first, flags.file, from, answer_bytes_max};
+    const FileRequest ask{flags.job, run->first, flags.file, from, file_chunk_bytes_max};
     const auto piece = session->wait_for<OutputPiece>(
         [&](Call call) { return session->board().read_file(run->second, ask, std::move(call)); }, piece_patience);
     if (!piece) return report(piece.error());

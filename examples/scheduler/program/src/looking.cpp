@@ -9,7 +9,7 @@
 #include "conclave/command_line/output.hpp"
 #include "conclave/command_line/text.hpp"
 #include "conclave/scheduler_core/agents.hpp"
-#include "for_people.hpp"
+#include "job_text.hpp"
 #include "verbs.hpp"
 
 namespace conclave::scheduler {

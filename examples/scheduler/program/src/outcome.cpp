@@ -5,34 +5,33 @@
 #include <memory>
 #include <thread>
 
-#include "bell.hpp"
 #include "conclave/command_line/text.hpp"
 
 namespace conclave::scheduler {
 namespace {
 
 constexpr int killed = 128;
-/// Between two looks at a spec whose jobs change all the time.
-constexpr std::chrono::milliseconds breath(200);
-constexpr int told_max = 10;
+/// The least time between two reads of a spec whose jobs change all the time.
+constexpr std::chrono::milliseconds poll_interval(200);
+constexpr int listed_max = 10;
 
 Result<Board::Shown> shown_when_final(Session& session, const std::string& spec) {
-  const auto bell = std::make_shared<Bell>();
+  const auto notifier = std::make_shared<Notifier>();
   WatchOptions of_jobs;
   of_jobs.keys = conclave::Keys::prefix(session.keys().job(spec));
   of_jobs.keys_only = true;
-  const Watch watch = session.client().watch(of_jobs, [bell](const WatchNotice&) { bell->ring(); });
+  const Watch watch = session.client().watch(of_jobs, [notifier](const WatchNotice&) { notifier->notify(); });
   while (true) {
     auto shown =
         session.wait_for<Board::Shown>([&](recipes::core::Call call) { return session.board().show(spec, std::move(call)); });
-    // A cluster that does not answer for a while is waited for, as the job is.
+    // Other errors are retried: the job outlasts an outage of the cluster.
     if (!shown && (shown.error().code == Errc::key_not_found || shown.error().code == Errc::permission_denied)) return shown;
     const bool is_complete = shown && shown->jobs.size() >= std::max<std::uint64_t>(1, shown->spec.count);
     if (is_complete &&
         std::all_of(shown->jobs.begin(), shown->jobs.end(), [](const auto& job) { return is_final(job.second.record.phase); }))
       return shown;
-    bell->wait();
-    std::this_thread::sleep_for(breath);
+    notifier->wait();
+    std::this_thread::sleep_for(poll_interval);
   }
 }
 
@@ -56,20 +55,20 @@ int exit_code_of(const JobRecord& job, const RunRecord& last) {
 
 int await_outcome(Session& session, const std::vector<std::string>& specs) {
   int code = exit_ok;
-  int told = 0;
+  int listed = 0;
   for (const std::string& spec : specs) {
     const auto shown = shown_when_final(session, spec);
     if (!shown) return report(shown.error());
     for (const auto& [name, job] : shown->jobs) {
       if (job.record.phase == Phase::succeeded) continue;
       if (code == exit_ok) code = exit_code_of(job.record, last_run(session, *shown, name));
-      if (++told > told_max) continue;
+      if (++listed > listed_max) continue;
       const std::string reason = terminal::clean(job.record.reason);
       std::fprintf(stderr, "conclave-scheduler: %s is %s: %s\n", name.c_str(), std::string(name_of(job.record.phase)).c_str(),
                    reason.c_str());
     }
   }
-  if (told > told_max) std::fprintf(stderr, "conclave-scheduler: and %d more\n", told - told_max);
+  if (listed > listed_max) std::fprintf(stderr, "conclave-scheduler: and %d more\n", listed - listed_max);
   return code;
 }
 

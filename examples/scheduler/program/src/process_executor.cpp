@@ -159,7 +159,7 @@ std::optional<RunState> ProcessExecutor::state(const RunId& id) const {
   if (found->second.end) return found->second.end;
   RunState state;
   state.phase = Phase::running;
-  tell_output(found->second.files.output(), state);
+  read_excerpts(found->second.files.output(), state);
   return state;
 }
 

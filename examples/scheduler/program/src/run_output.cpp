@@ -11,7 +11,7 @@
 namespace conclave::scheduler {
 namespace {
 
-/// The file of an output that is beyond its limit: byte `x` stands at half + (x - half) % half from `half` on.
+/// Beyond the limit, the second half of the file is a ring buffer: byte `x` is stored at half + (x - half) % half.
 struct Ring {
   std::uint64_t half = 0;
   std::uint64_t total = 0;
@@ -19,7 +19,7 @@ struct Ring {
 
 std::filesystem::path ring_of(const std::filesystem::path& path) { return path.string() + ".ring"; }
 
-/// A file that is open as long as this lives.
+/// Owns a read-only file descriptor.
 class OutputReader {
  public:
   explicit OutputReader(const std::filesystem::path& path) : file_(open(path.c_str(), O_RDONLY | O_CLOEXEC)) {}
@@ -64,7 +64,7 @@ void put_ends(RunRecord& record, std::string head, std::string end, std::uint64_
   record.output = std::move(end);
   record.output_head.clear();
   if (total <= record.output.size()) return;
-  // Cut at lines, unless that leaves next to nothing.
+  // Cut at line breaks, unless that drops more than half of an excerpt.
   if (const auto line = record.output.find('\n'); line < record.output.size() / 2) record.output.erase(0, line + 1);
   if (const auto line = head.rfind('\n'); line != std::string::npos && line > head.size() / 2) head.resize(line + 1);
   head.resize(std::min<std::uint64_t>(head.size(), total - record.output.size()));
@@ -76,7 +76,7 @@ void put_ends(RunRecord& record, std::string head, std::string end, std::uint64_
 OutputFile::OutputFile(const std::filesystem::path& path, std::uint64_t limit)
     : file_(open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)),
       path_(path),
-      half_(std::max<std::uint64_t>(limit, 2 * output_told_max) / 2) {}
+      half_(std::max<std::uint64_t>(limit, 2 * output_excerpt_bytes) / 2) {}
 
 OutputFile::~OutputFile() {
   if (file_ >= 0) close(file_);
@@ -96,9 +96,9 @@ void OutputFile::write_at(std::uint64_t at, std::string_view bytes) {
 }
 
 void OutputFile::add(std::string_view bytes) {
-  if (head_.size() < output_told_max) head_ += bytes.substr(0, output_told_max - head_.size());
+  if (head_.size() < output_excerpt_bytes) head_ += bytes.substr(0, output_excerpt_bytes - head_.size());
   end_ += bytes;
-  if (end_.size() > output_told_max) end_.erase(0, end_.size() - output_told_max);
+  if (end_.size() > output_excerpt_bytes) end_.erase(0, end_.size() - output_excerpt_bytes);
   while (!bytes.empty()) {
     const std::uint64_t at = total_ < half_ ? total_ : half_ + (total_ - half_) % half_;
     const std::string_view piece = bytes.substr(0, 2 * half_ - at);
@@ -112,7 +112,7 @@ void OutputFile::add(std::string_view bytes) {
   if (ring_ >= 0 && pwrite(ring_, &ring, sizeof ring, 0) != static_cast<ssize_t>(sizeof ring)) close(std::exchange(ring_, -1));
 }
 
-void OutputFile::tell(RunRecord& record) const { put_ends(record, head_, end_, total_); }
+void OutputFile::fill(RunRecord& record) const { put_ends(record, head_, end_, total_); }
 
 OutputPiece read_output(const std::filesystem::path& path, std::uint64_t from, std::size_t most) {
   const OutputReader file(path);
@@ -130,7 +130,7 @@ OutputPiece read_output(const std::filesystem::path& path, std::uint64_t from, s
     std::string bytes = file.read(at, std::min({std::uint64_t{most}, total - from, 2 * half - at}));
     const auto later = read_ring(path);
     if (later && later->total - half > from) continue;  // overwritten while it was read
-    if (const auto line = bytes.find('\n'); has_gap && line < output_told_max) {
+    if (const auto line = bytes.find('\n'); has_gap && line < output_excerpt_bytes) {
       bytes.erase(0, line + 1);
       from += line + 1;
     }
@@ -139,9 +139,9 @@ OutputPiece read_output(const std::filesystem::path& path, std::uint64_t from, s
   return {from, {}, from};
 }
 
-void tell_output(const std::filesystem::path& path, RunRecord& record) {
-  const OutputPiece head = read_output(path, 0, output_told_max);
-  std::uint64_t at = head.total - std::min<std::uint64_t>(head.total, output_told_max);
+void read_excerpts(const std::filesystem::path& path, RunRecord& record) {
+  const OutputPiece head = read_output(path, 0, output_excerpt_bytes);
+  std::uint64_t at = head.total - std::min<std::uint64_t>(head.total, output_excerpt_bytes);
   std::string end;
   while (at < head.total) {
     const OutputPiece piece = read_output(path, at, head.total - at);

@@ -11,10 +11,10 @@
 namespace conclave::scheduler {
 
 inline constexpr std::uint64_t output_limit_default = std::uint64_t{64} << 20U;
-/// Of the beginning and of the end, what the store keeps for when the agent is gone.
-inline constexpr std::size_t output_told_max = 4096;
+/// The store keeps this much of the output's beginning and of its end, in case the agent is lost.
+inline constexpr std::size_t output_excerpt_bytes = 4096;
 
-/// Writes it. What cannot be written is counted all the same, and its ends are known.
+/// Writes a run's output. After a write error it still counts the bytes and keeps the two excerpts.
 class OutputFile {
  public:
   OutputFile(const std::filesystem::path& path, std::uint64_t limit);
@@ -23,13 +23,13 @@ class OutputFile {
   OutputFile& operator=(const OutputFile&) = delete;
 
   void add(std::string_view bytes);
-  /// Puts the ends and the size into a record.
-  void tell(RunRecord& record) const;
+  /// Puts the two excerpts and the size into a record.
+  void fill(RunRecord& record) const;
 
  private:
   void write_at(std::uint64_t at, std::string_view bytes);
   int file_;
-  int ring_ = -1;  ///< says how much there is, once the file has come to its limit
+  int ring_ = -1;  ///< a file with the total size, once the output has exceeded its limit
   std::filesystem::path path_;
   std::uint64_t half_;
   std::uint64_t total_ = 0;
@@ -37,9 +37,9 @@ class OutputFile {
   std::string end_;
 };
 
-/// At most `most` bytes from `from` on, or from where they begin again if those were dropped. Empty at the end.
+/// Reads at most `most` bytes at offset `from`, or at the next stored offset if those were overwritten. Empty at the end.
 [[nodiscard]] OutputPiece read_output(const std::filesystem::path& path, std::uint64_t from, std::size_t most);
-/// The ends and the size, of a run that goes on.
-void tell_output(const std::filesystem::path& path, RunRecord& record);
+/// Like OutputFile::fill(), for the output of a run that another process is still writing.
+void read_excerpts(const std::filesystem::path& path, RunRecord& record);
 
 }  // namespace conclave::scheduler

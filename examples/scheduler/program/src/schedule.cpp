@@ -1,13 +1,16 @@
+#include <absl/time/time.h>
+
 #include <algorithm>
 #include <cstdio>
+#include <cstdlib>
+#include <filesystem>
 #include <nlohmann/json.hpp>
 
 #include "conclave/command_line/output.hpp"
 #include "conclave/command_line/text.hpp"
-#include "for_people.hpp"
+#include "conclave/command_line/zones.hpp"
 #include "spec_flags.hpp"
 #include "verbs.hpp"
-#include "zones.hpp"
 
 namespace conclave::scheduler {
 namespace {
@@ -15,7 +18,7 @@ namespace {
 using nlohmann::json;
 using recipes::core::Call;
 
-constexpr int times_shown = 5;
+constexpr std::size_t times_shown = 5;
 
 struct ScheduleFlags {
   std::string name;
@@ -35,25 +38,29 @@ Result<ScheduleRow> row_named(const Session& session, const std::string& name) {
   return found->second;
 }
 
-/// The next times, in seconds since 1970; none if its zone is not known here.
-std::vector<std::int64_t> next_times(const ScheduleRecord& record, std::int64_t now_ms, int count) {
-  std::vector<std::int64_t> times;
-  const auto cron = Cron::parse(record.cron);
-  const auto zone = zone_of(record.time_zone);
-  std::int64_t at = now_ms / 1000;
-  while (cron && zone && static_cast<int>(times.size()) < count) {
-    const auto next = cron->next(at, *zone);
-    if (!next) break;
-    times.push_back(at = *next);
-  }
-  return times;
+/// The name of this machine's time zone; UTC if it cannot be found.
+std::string local_zone() {
+  if (const char* const named = std::getenv("TZ"); named != nullptr && zone_of(named)) return named;
+  // /etc/localtime links into the zone database, and the path below "zoneinfo" is the zone's name.
+  std::error_code none;
+  const std::string target = std::filesystem::read_symlink("/etc/localtime", none).string();
+  constexpr std::string_view database = "zoneinfo/";
+  const auto at = target.find(database);
+  if (at == std::string::npos || !zone_of(target.substr(at + database.size()))) return "UTC";
+  return target.substr(at + database.size());
 }
 
 /// "2026-03-29 03:00 Europe/Berlin"
-std::string local_text(std::int64_t seconds, const std::string& zone) {
+std::string local_text(std::int64_t at_ms, const std::string& zone) {
   const auto offset = zone_of(zone);
-  const std::string text = terminal::time_text((seconds + (offset ? (*offset)(seconds) : 0)) * 1000);
-  return text.substr(0, text.rfind(':')) + " " + (offset ? zone : "UTC");
+  const absl::Time local = absl::FromUnixMillis(at_ms) + absl::Seconds(offset ? (*offset)(at_ms / 1000) : 0);
+  return absl::FormatTime("%Y-%m-%d %H:%M ", local, absl::UTCTimeZone()) + (offset ? zone : "UTC");
+}
+
+/// Empty if this machine does not know the schedule's zone.
+std::vector<std::int64_t> upcoming(const ScheduleRecord& record, std::int64_t now_ms, std::size_t count) {
+  const auto zone = zone_of(record.time_zone);
+  return zone ? next_times(record, *zone, now_ms, count) : std::vector<std::int64_t>();
 }
 
 std::int64_t now_of(const Session& session) { return session.base().hub->store().wall_millis(); }
@@ -61,13 +68,12 @@ std::int64_t now_of(const Session& session) { return session.base().hub->store()
 Result<ScheduleRecord> record_of(const ScheduleFlags& flags) {
   ScheduleRecord record;
   record.cron = flags.cron;
-  record.time_zone = flags.time_zone.empty() ? own_zone() : flags.time_zone;
+  record.time_zone = flags.time_zone.empty() ? local_zone() : flags.time_zone;
   record.overlap = *overlap_from(flags.overlap);
   record.catch_up = *catch_up_from(flags.catch_up);
   if (const auto cron = Cron::parse(flags.cron); !cron) return fail(cron.error());
-  if (!zone_of(record.time_zone))
-    return fail(Errc::invalid_argument,
-                "--time-zone: '" + record.time_zone + "' is not a known time zone; use a name such as Europe/Berlin");
+  if (const auto zone = command_line::load_zone(record.time_zone); !zone)
+    return fail(Errc::invalid_argument, "--time-zone: " + zone.error().context);
   if (const auto good = check_id("name", flags.name); !good) return fail(good.error());
   if (flags.name.size() > schedule_name_bytes_max)
     return fail(Errc::invalid_argument, "name: must not be longer than " + std::to_string(schedule_name_bytes_max) +
@@ -81,12 +87,6 @@ Result<ScheduleRecord> record_of(const ScheduleFlags& flags) {
   if (!submission) return fail(submission.error());
   record.job = std::move(submission->specs.front());
   return record;
-}
-
-void print_next(const ScheduleRecord& record, std::int64_t now_ms, int count) {
-  const auto times = next_times(record, now_ms, count);
-  for (const std::int64_t at : times) std::printf("%s\n", local_text(at, record.time_zone).c_str());
-  if (times.empty()) std::printf("never\n");
 }
 
 int add(const Session& session, const ScheduleFlags& flags) {
@@ -106,7 +106,7 @@ int add(const Session& session, const ScheduleFlags& flags) {
   const auto put =
       session.wait_for<bool>([&](Call call) { return session.board().put_schedule(flags.name, *record, before, std::move(call)); });
   if (!put) return report(put.error());
-  const auto times = next_times(*record, now_of(session), 1);
+  const auto times = upcoming(*record, now_of(session), 1);
   std::printf("%s: next %s\n", flags.name.c_str(), times.empty() ? "never" : local_text(times.front(), record->time_zone).c_str());
   return exit_ok;
 }
@@ -114,8 +114,7 @@ int add(const Session& session, const ScheduleFlags& flags) {
 json json_of(const std::string& name, const ScheduleRecord& record, std::int64_t now_ms) {
   json one = json::parse(to_json(record));
   one["schedule"] = name;
-  one["next"] = json::array();
-  for (const std::int64_t at : next_times(record, now_ms, times_shown)) one["next"].push_back(at * 1000);
+  one["next"] = upcoming(record, now_ms, times_shown);
   return one;
 }
 
@@ -130,7 +129,7 @@ int list_schedules(const Session& session, bool as_json) {
       all.push_back(json_of(name, record, now_of(session)));
       continue;
     }
-    const auto times = record.paused ? std::vector<std::int64_t>() : next_times(record, now_of(session), 1);
+    const auto times = record.paused ? std::vector<std::int64_t>() : upcoming(record, now_of(session), 1);
     const std::string next = record.paused ? "paused" : times.empty() ? "never" : local_text(times.front(), record.time_zone);
     std::printf("%-24s %-18s %-34s %-34s %s\n", name.c_str(), record.cron.c_str(), next.c_str(),
                 record.last_run.empty() ? "-" : record.last_run.c_str(),
@@ -140,7 +139,7 @@ int list_schedules(const Session& session, bool as_json) {
   return exit_ok;
 }
 
-/// Its runs that are remembered, and those that did not take place.
+/// Prints the schedule's runs that are still stored, and the runs that were skipped.
 int history(const Session& session, const std::string& name) {
   const auto picture = session.wait_for<Picture>([&](Call call) { return session.board().look(std::move(call)); });
   if (!picture) return report(picture.error());
@@ -173,13 +172,13 @@ int set_paused(const Session& session, const std::string& name, bool paused) {
   if (!row) return report(row.error());
   if (row->record.paused == paused) return exit_condition;
   row->record.paused = paused;
-  row->record.done_ms = now_of(session);  // what came in between is not made up for
+  row->record.done_ms = now_of(session);  // runs that were due during the pause are not made up
   const auto put = session.wait_for<bool>(
       [&](Call call) { return session.board().put_schedule(name, row->record, row->changed, std::move(call)); });
   return put ? exit_ok : report(put.error());
 }
 
-/// Beside what the schedule starts; it neither waits for that nor does that wait for it.
+/// Starts an extra run. The overlap policy does not apply between it and the scheduled runs.
 int run_now(const Session& session, const std::string& name) {
   const auto row = row_named(session, name);
   if (!row) return report(row.error());
@@ -194,7 +193,7 @@ int run_now(const Session& session, const std::string& name) {
   return exit_ok;
 }
 
-int remove_it(const Session& session, const std::string& name) {
+int remove_schedule(const Session& session, const std::string& name) {
   const auto removed = session.wait_for<bool>([&](Call call) { return session.board().remove_schedule(name, std::move(call)); });
   if (!removed) return report(removed.error());
   if (!*removed) return report({Errc::key_not_found, "schedule '" + name + "' not found"});
@@ -204,11 +203,18 @@ int remove_it(const Session& session, const std::string& name) {
 int show_next(const Session& session, const std::string& name) {
   const auto row = row_named(session, name);
   if (!row) return report(row.error());
-  print_next(row->record, now_of(session), times_shown);
+  const auto times = upcoming(row->record, now_of(session), times_shown);
+  for (const std::int64_t at : times) std::printf("%s\n", local_text(at, row->record.time_zone).c_str());
+  if (times.empty()) std::printf("never\n");
   return exit_ok;
 }
 
 }  // namespace
+
+std::optional<OffsetAt> zone_of(const std::string& name) {
+  auto zone = command_line::load_zone(name);
+  return zone ? std::optional(std::move(*zone)) : std::nullopt;
+}
 
 void add_schedule(CLI::App& app, Verb& verb) {
   auto* const schedule = app.add_subcommand("schedule", "Manage schedules, which start jobs at set times as cron does")->group("Jobs");
@@ -256,7 +262,7 @@ void add_schedule(CLI::App& app, Verb& verb) {
       [](const Session& session, const std::string& name) { return set_paused(session, name, true); });
   one("resume", "Resume a paused schedule; missed runs are not made up",
       [](const Session& session, const std::string& name) { return set_paused(session, name, false); });
-  one("remove", "Delete a schedule and keep its jobs", remove_it);
+  one("remove", "Delete a schedule and keep its jobs", remove_schedule);
 }
 
 }  // namespace conclave::scheduler

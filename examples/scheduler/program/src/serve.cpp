@@ -1,3 +1,4 @@
+#include <absl/strings/str_join.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -11,7 +12,6 @@
 #include "metrics_port.hpp"
 #include "process_executor.hpp"
 #include "verbs.hpp"
-#include "zones.hpp"
 
 namespace conclave::scheduler {
 namespace {
@@ -118,12 +118,6 @@ void show(const Agent& agent, http::MetricsPage& page) {
              in_seconds(agent.lease_left().value_or(Duration())));
 }
 
-std::string joined(const std::vector<std::string>& words) {
-  std::string all;
-  for (const std::string& word : words) all += (all.empty() ? "" : ", ") + word;
-  return all.empty() ? "no controllers" : all;
-}
-
 /// How runs are limited; a line on standard error says it.
 Result<std::optional<ControlGroups>> groups_of(const AgentFlags& flags) {
   const auto without = [](const std::string& why) -> Result<std::optional<ControlGroups>> {
@@ -141,7 +135,7 @@ Result<std::optional<ControlGroups>> groups_of(const AgentFlags& flags) {
   if (!groups && flags.cgroup == "auto") return without(groups.error().message());
   if (!groups) return fail(Errc::invalid_argument, "--cgroup: " + groups.error().message());
   std::fprintf(stderr, "conclave-scheduler: jobs are limited by control groups under %s: %s\n", root.c_str(),
-               joined(groups->controllers()).c_str());
+               groups->controllers().empty() ? "no controllers" : absl::StrJoin(groups->controllers(), ", ").c_str());
   return std::optional(std::move(*groups));
 }
 

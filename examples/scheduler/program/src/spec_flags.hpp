@@ -10,11 +10,11 @@
 
 namespace conclave::scheduler {
 
-/// The flags that describe a job, and the command after them. Lives as long as the command line that it was added to.
+/// The flags that describe a job, and the command after them. This object must outlive the CLI::App that it was added to.
 class SpecFlags {
  public:
   void add_to(CLI::App& command);
-  /// What was given, and nothing else, as the JSON that a file has: one set of rules for both.
+  /// Returns only the flags that were given, in the JSON of a job file, so that flags and files share one validation.
   [[nodiscard]] Result<nlohmann::json> to_json() const;
 
  private:

@@ -1,9 +1,16 @@
-#include <cstdio>
-#include <functional>
-#include <nlohmann/json.hpp>
+#include <absl/strings/match.h>
+#include <toml++/toml.h>
 
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <fstream>
+#include <iostream>
+#include <nlohmann/json.hpp>
+#include <sstream>
+
+#include "conclave/base/text.hpp"
 #include "conclave/recipes_core/place.hpp"
-#include "job_file.hpp"
 #include "outcome.hpp"
 #include "spec_flags.hpp"
 #include "verbs.hpp"
@@ -20,6 +27,41 @@ struct SubmitFlags {
   bool wait = false;
 };
 
+std::string name_of_file(const std::string& path) { return path == "-" ? "standard input" : path; }
+
+Result<std::string> bytes_of(const std::string& path) {
+  std::ostringstream text;
+  if (path == "-") {
+    text << std::cin.rdbuf();
+    return text.str();
+  }
+  std::ifstream file(path, std::ios::binary);
+  if (file) text << file.rdbuf();
+  if (!file) return fail(Errc::invalid_argument, "cannot read " + path + ": " + std::strerror(errno));
+  return text.str();
+}
+
+Result<std::string> json_of_toml(const std::string& text) {
+  try {
+    std::ostringstream out;
+    out << toml::json_formatter{toml::parse(text)};
+    return out.str();
+  } catch (const toml::parse_error& error) {
+    return fail(Errc::malformed, "line " + std::to_string(error.source().begin.line) + ": " + std::string(error.description()));
+  }
+}
+
+/// Returns a job file as JSON, converting a FILE.toml. "-" is JSON on standard input. Errors name the file and the line.
+Result<std::string> read_job_file(const std::string& path) {
+  const auto bytes = bytes_of(path);
+  if (!bytes) return bytes;
+  auto text = decode_text(*bytes, name_of_file(path));
+  if (!text || !absl::EndsWithIgnoreCase(path, ".toml")) return text;
+  auto json = json_of_toml(*text);
+  if (!json) return fail(json.error().code, name_of_file(path) + ": " + json.error().context);
+  return json;
+}
+
 Result<Submission> submission_of(const SubmitFlags& flags) {
   const auto wanted = flags.job.to_json();
   if (!wanted) return fail(wanted.error());
@@ -34,8 +76,8 @@ Result<Submission> submission_of(const SubmitFlags& flags) {
   return fail(submission.error().code, name_of_file(flags.file) + ": " + what);
 }
 
-/// A job that nobody will ever assign looks just like one that waits.
-void warn_if_nobody_leads(const Session& session, const std::string& name) {
+/// Without this warning, a job that no scheduler will assign looks like any other pending job.
+void warn_if_no_leader(const Session& session, const std::string& name) {
   const auto places = session.wait_for<Reply>([&](Call call) {
     return recipes::core::execute(session.base().hub->store(),
                                   recipes::core::newest(recipes::core::count_of(session.keys().election())), std::move(call));
@@ -59,7 +101,7 @@ int submit(const GlobalFlags& global, const SubmitFlags& flags) {
     for (const std::string& id : submitted->specs) std::printf("%s\n", id.c_str());
   std::fflush(stdout);
   if (!submitted->is_new && !global.json) std::fprintf(stderr, "conclave-scheduler: these jobs were already submitted with this idempotency key\n");
-  warn_if_nobody_leads(*session, global.scheduler);
+  warn_if_no_leader(*session, global.scheduler);
   return flags.wait ? await_outcome(*session, submitted->specs) : exit_ok;
 }
 

@@ -7,6 +7,9 @@
 /// Each adds its verbs to the program and, when one is given, leaves in `verb` what it does.
 namespace conclave::scheduler {
 
+/// Looks up a zone, such as "Europe/Berlin", in this machine's zone database.
+[[nodiscard]] std::optional<OffsetAt> zone_of(const std::string& name);
+
 void add_agent(CLI::App& app, Verb& verb);
 void add_scheduler(CLI::App& app, Verb& verb);
 void add_submit(CLI::App& app, Verb& verb);

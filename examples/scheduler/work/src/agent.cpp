@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "conclave/recipes_core/place.hpp"
+#include "conclave/recipes_core/wakener.hpp"
 #include "mutants.hpp"
-#include "wakener.hpp"
 
 namespace conclave::scheduler {
 

@@ -2,7 +2,7 @@
 
 #include "conclave/recipes_core/place.hpp"
 #include "conclave/scheduler/agent.hpp"
-#include "conclave/scheduler_core/asks.hpp"
+#include "conclave/scheduler_core/file_request.hpp"
 
 /// What an agent does beside its assignments: it answers who asks for files, and steps aside for its next process.
 namespace conclave::scheduler {
@@ -18,13 +18,13 @@ constexpr Duration telling_patience = seconds(5);
 /// The answer takes the place of the question and hangs on the lease of who asked, so that nothing stays if nobody reads it. A
 /// question that was answered before is not there any more.
 Detached Agent::answer(Self self, KeyValue asked) {
-  const auto ask = ask_from_json(asked.value);
+  const auto ask = file_request_from_json(asked.value);
   const std::string prefix = self->keys_.asks(self->options_.name);
   Result<OutputPiece> piece = fail(Errc::malformed, "the agent received a malformed file request");
   if (ask) piece = self->executor_.read({ask->job, ask->epoch}, ask->file, ask->from, ask->most);
   PutOp put;
   put.key = self->keys_.answer(asked.key.substr(prefix.size()));
-  put.value = answer_text(piece);
+  put.value = encode_file_response(piece);
   put.lease = asked.lease;
   Txn txn;
   txn.when(Compare::create_revision_is(asked.key, asked.create_revision));

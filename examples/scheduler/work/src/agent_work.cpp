@@ -2,9 +2,9 @@
 #include <set>
 
 #include "conclave/recipes_core/place.hpp"
+#include "conclave/recipes_core/wakener.hpp"
 #include "conclave/scheduler/agent.hpp"
 #include "mutants.hpp"
-#include "wakener.hpp"
 
 /// One assignment, from its acceptance to its report.
 namespace conclave::scheduler {
@@ -166,7 +166,7 @@ Task<Result<Agent::Acceptance>> Agent::accept_it(Self self, SessionPtr session, 
     Result<Reply> reply = co_await std::move(asking);
     Acceptance acceptance;
     if (reply) {
-      const auto held_true = succeeded(*reply);
+      const auto held_true = txn_succeeded(*reply);
       bool is_ours = held_true && *held_true;
       // A repeat whose reads were not kept tells only that a compare did not hold. The next try tells which.
       if (!is_ours && std::holds_alternative<AppliedEarlier>(reply->body)) continue;
@@ -308,7 +308,7 @@ Task<bool> Agent::tell(Self self, SessionPtr session, HeldPtr held, RunRecord ru
     auto asking = execute(self->store(), std::move(write), call);
     Result<Reply> reply = co_await std::move(asking);
     if (reply || reply.error().code == Errc::fenced) {
-      const bool counts = reply && succeeded(*reply).value_or(false);
+      const bool counts = reply && txn_succeeded(*reply).value_or(false);
       // Refused after a try that was not answered: that try may have been the one that counted.
       if (counts || was_sent) ++self->counts_.reported;
       if (!counts && !was_sent) ++self->counts_.refused;

@@ -4,7 +4,6 @@
 
 #include "conclave/recipes_core/place.hpp"
 #include "reads.hpp"
-#include "wakener.hpp"
 
 namespace conclave::scheduler {
 
@@ -48,7 +47,7 @@ Task<Result<Board::Submitted>> Board::submit(HubPtr hub, Keys keys, Submission s
     auto asking = execute(store, std::move(write), call);
     Result<Reply> reply = co_await std::move(asking);
     if (!reply) co_return fail(std::move(reply.error()));
-    if (succeeded(*reply).value_or(false)) co_return submitted;
+    if (txn_succeeded(*reply).value_or(false)) co_return submitted;
     if (!submission.idempotency_key.empty()) {
       auto reading = row_at(store, keys.idempotency(submission.idempotency_key), call);
       Result<std::optional<KeyValue>> row = co_await std::move(reading);

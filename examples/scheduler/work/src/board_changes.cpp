@@ -3,9 +3,8 @@
 #include "conclave/recipes_core/place.hpp"
 #include "conclave/scheduler/board.hpp"
 #include "reads.hpp"
-#include "wakener.hpp"
 
-/// What users change.
+/// The Board's writes: cancel, retry, discard, schedules, drains and unfreeze.
 namespace conclave::scheduler {
 
 using namespace recipes::core;
@@ -14,7 +13,7 @@ namespace {
 
 constexpr int tries_max = 8;
 
-/// What becomes of a job that no agent has when it is called off, or asked for again; nothing if it stays as it is.
+/// The new record of an unassigned job that is cancelled or retried; nothing if the record does not change.
 std::optional<JobRecord> changed_record(JobRecord record, bool retries, std::int64_t now) {
   const bool is_over = record.phase == Phase::dead || record.phase == Phase::cancelled;
   if (retries ? !is_over : is_active(record.phase) || is_final(record.phase)) return std::nullopt;
@@ -28,7 +27,7 @@ std::optional<JobRecord> changed_record(JobRecord record, bool retries, std::int
 
 }  // namespace
 
-/// True if something was changed; false if there is nothing to do for this job.
+/// Cancels or retries one job. Returns false if there was nothing to do.
 Task<Result<bool>> Board::one(HubPtr hub, Keys keys, std::string job, What what, Call call) {
   Store& store = hub->store();
   for (int tries = 0; tries < tries_max; ++tries) {
@@ -39,11 +38,11 @@ Task<Result<bool>> Board::one(HubPtr hub, Keys keys, std::string job, What what,
     if (!record) co_return false;
     Write write;
     if (what == What::cancel && is_active(record->phase)) {
-      auto looking = row_at(store, keys.assign(record->agent, job), call);
-      Result<std::optional<KeyValue>> seat = co_await std::move(looking);
+      auto fetching = row_at(store, keys.assign(record->agent, job), call);
+      Result<std::optional<KeyValue>> seat = co_await std::move(fetching);
       if (!seat) co_return fail(std::move(seat.error()));
       auto assigned = *seat ? assign_from_json((*seat)->value) : std::nullopt;
-      if (!assigned) continue;  // it ended meanwhile
+      if (!assigned) continue;  // the run ended after the job was read
       if (assigned->stop == Stop::cancel) co_return false;
       assigned->stop = Stop::cancel;
       assigned->reason = "cancelled";
@@ -53,25 +52,25 @@ Task<Result<bool>> Board::one(HubPtr hub, Keys keys, std::string job, What what,
       if (!after) co_return false;
       write = change(keys, {{job, (*row)->mod_revision, *after}});
     }
-    auto asking = execute(store, std::move(write), call);
-    Result<Reply> reply = co_await std::move(asking);
+    auto writing = execute(store, std::move(write), call);
+    Result<Reply> reply = co_await std::move(writing);
     if (!reply) co_return fail(std::move(reply.error()));
-    if (succeeded(*reply).value_or(false)) co_return true;
+    if (txn_succeeded(*reply).value_or(false)) co_return true;
   }
   co_return fail(Errc::overloaded, "the job keeps being changed concurrently; try again");
 }
 
-/// Those that no agent has, many at a time; one by one what changed meanwhile.
+/// Changes unassigned jobs in batches. If a batch conflicts with another write, its jobs are changed one by one.
 Task<Result<std::uint64_t>> Board::together(HubPtr hub, Keys keys, std::vector<JobChange> changes, What what, Call call) {
   std::uint64_t done = 0;
   for (std::size_t from = 0; from < changes.size(); from += changes_max) {
     const std::size_t end = std::min(changes.size(), from + changes_max);
     const std::vector<JobChange> some(changes.begin() + static_cast<std::ptrdiff_t>(from),
                                       changes.begin() + static_cast<std::ptrdiff_t>(end));
-    auto asking = execute(hub->store(), change(keys, some), call);
-    Result<Reply> reply = co_await std::move(asking);
+    auto writing = execute(hub->store(), change(keys, some), call);
+    Result<Reply> reply = co_await std::move(writing);
     if (!reply) co_return fail(std::move(reply.error()));
-    const bool all = succeeded(*reply).value_or(false);
+    const bool all = txn_succeeded(*reply).value_or(false);
     if (all) done += some.size();
     for (std::size_t i = 0; !all && i < some.size(); ++i) {
       auto changing = one(hub, keys, some[i].job, what, call);
@@ -100,7 +99,7 @@ Task<Result<std::uint64_t>> Board::each(HubPtr hub, Keys keys, std::string name,
       if (!changed) co_return fail(std::move(changed.error()));
       if (*changed) ++done;
     }
-    // Elements that the leading scheduler has not added yet are there from now on, and called off.
+    // Create the elements that the leader has not added yet as cancelled, so that it cannot add them later.
     const bool adds = what == What::cancel && name == shown->spec.id && shown->jobs.size() < shown->spec.count;
     for (std::uint64_t index = 0; adds && index < shown->spec.count; ++index)
       if (const std::string job = element_of(name, index); !shown->jobs.contains(job))
@@ -126,10 +125,10 @@ Task<Result<bool>> Board::discard(HubPtr hub, Keys keys, std::string spec, Call 
     if (shown->jobs.size() < shown->spec.count)
       co_return fail(Errc::already_exists, spec + " still has elements to start; cancel it before you discard it");
     Write write = scheduler::discard(keys, shown->spec, shown->jobs);
-    auto asking = execute(hub->store(), std::move(write), call);
-    Result<Reply> reply = co_await std::move(asking);
+    auto writing = execute(hub->store(), std::move(write), call);
+    Result<Reply> reply = co_await std::move(writing);
     if (!reply) co_return fail(std::move(reply.error()));
-    if (succeeded(*reply).value_or(false)) co_return true;
+    if (txn_succeeded(*reply).value_or(false)) co_return true;
   }
   co_return fail(Errc::overloaded, "the job keeps being changed concurrently; try again");
 }
@@ -142,10 +141,10 @@ Task<Result<bool>> Board::put_schedule(HubPtr hub, Keys keys, std::string name, 
   put.value = to_json(record);
   Txn txn;
   txn.when(changed.is_zero() ? Compare::missing(key) : Compare::mod_revision_is(key, changed)).then(std::move(put));
-  auto asking = execute(hub->store(), Write{std::move(txn), {}}, std::move(call));
-  Result<Reply> reply = co_await std::move(asking);
+  auto writing = execute(hub->store(), Write{std::move(txn), {}}, std::move(call));
+  Result<Reply> reply = co_await std::move(writing);
   if (!reply) co_return fail(std::move(reply.error()));
-  if (succeeded(*reply).value_or(false)) co_return true;
+  if (txn_succeeded(*reply).value_or(false)) co_return true;
   co_return fail(Errc::already_exists, changed.is_zero() ? "schedule '" + name + "' already exists; use --replace to overwrite it" : "schedule '" + name + "' was changed concurrently; try again");
 }
 
@@ -153,8 +152,8 @@ Task<Result<bool>> Board::put(HubPtr hub, std::string key, std::string value, Ca
   PutOp put;
   put.key = std::move(key);
   put.value = std::move(value);
-  auto asking = execute(hub->store(), Write{std::move(put), {}}, std::move(call));
-  Result<Reply> reply = co_await std::move(asking);
+  auto writing = execute(hub->store(), Write{std::move(put), {}}, std::move(call));
+  Result<Reply> reply = co_await std::move(writing);
   if (!reply) co_return fail(std::move(reply.error()));
   co_return true;
 }
@@ -162,16 +161,16 @@ Task<Result<bool>> Board::put(HubPtr hub, std::string key, std::string value, Ca
 Task<Result<bool>> Board::erase(HubPtr hub, std::string key, Call call) {
   DeleteOp erase;
   erase.keys = conclave::Keys::one(std::move(key));
-  auto asking = execute(hub->store(), Write{std::move(erase), {}}, std::move(call));
-  Result<Reply> reply = co_await std::move(asking);
+  auto writing = execute(hub->store(), Write{std::move(erase), {}}, std::move(call));
+  Result<Reply> reply = co_await std::move(writing);
   if (!reply) co_return fail(std::move(reply.error()));
   const auto* erased = std::get_if<DeleteResult>(&reply->body);
   co_return erased == nullptr || erased->deleted > 0;
 }
 
 Task<Result<std::uint64_t>> Board::unfreeze(HubPtr hub, Keys keys, Call call) {
-  auto looking = look(hub, keys, call);
-  Result<Picture> picture = co_await std::move(looking);
+  auto fetching = look(hub, keys, call);
+  Result<Picture> picture = co_await std::move(fetching);
   if (!picture) co_return fail(std::move(picture.error()));
   Txn txn;
   std::uint64_t agents = 0;
@@ -187,8 +186,8 @@ Task<Result<std::uint64_t>> Board::unfreeze(HubPtr hub, Keys keys, Call call) {
   DeleteOp erase;
   erase.keys = conclave::Keys::one(keys.freeze());
   txn.then(std::move(erase));
-  auto asking = execute(hub->store(), Write{std::move(txn), {}}, call);
-  Result<Reply> reply = co_await std::move(asking);
+  auto writing = execute(hub->store(), Write{std::move(txn), {}}, call);
+  Result<Reply> reply = co_await std::move(writing);
   if (!reply) co_return fail(std::move(reply.error()));
   co_return agents;
 }

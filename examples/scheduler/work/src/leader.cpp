@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "wakener.hpp"
+#include "conclave/recipes_core/wakener.hpp"
 
 namespace conclave::scheduler {
 
@@ -26,7 +26,7 @@ struct Round {
   void answered(const Result<Reply>& reply) {
     if (reply) {
       newest = std::max(newest, reply->header.revision);
-      if (const auto held = succeeded(*reply); held && !*held) ++conflicts;
+      if (const auto held = txn_succeeded(*reply); held && !*held) ++conflicts;
     } else {
       fenced = fenced || reply.error().code == Errc::fenced;
       unknown = true;
@@ -132,7 +132,7 @@ Task<Result<bool>> Scheduler::carry_out(Self self, PlacePtr place, std::vector<D
   for (auto& [write, assigns] : writes)
     recipes::core::start(execute(self->store(), std::move(write), call),
                          [self, round, since, assigns = assigns](const Result<Reply>& reply) {
-                           const bool assigned = assigns && reply && succeeded(*reply).value_or(false);
+                           const bool assigned = assigns && reply && txn_succeeded(*reply).value_or(false);
                            if (assigned && self->options_.on_assigned) self->options_.on_assigned(self->store().now() - since);
                            round->answered(reply);
                          });

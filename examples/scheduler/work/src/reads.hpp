@@ -6,10 +6,10 @@
 
 #include "conclave/recipes_core/call.hpp"
 
-/// What users' calls read of the store.
+/// Reads that the Board's calls share.
 namespace conclave::scheduler {
 
-/// A name for what its user gave none.
+/// Generates a name for a job that was submitted without one.
 [[nodiscard]] std::string made_up_name(recipes::core::Store& store);
 /// All keys under a prefix at one revision.
 [[nodiscard]] recipes::core::Task<Result<std::vector<KeyValue>>> rows_under(recipes::core::Store& store, std::string prefix,

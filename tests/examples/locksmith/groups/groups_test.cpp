@@ -4,7 +4,7 @@
 #include <future>
 
 #include "cluster.hpp"
-#include "conclave/locksmith/zones.hpp"
+#include "conclave/command_line/zones.hpp"
 #include "conclave/recipes/reboot_lock.hpp"
 #include "conclave/test/catch.hpp"
 
@@ -187,15 +187,15 @@ TEST_CASE("groups are listed whatever their names begin with") {
 }
 
 TEST_CASE("a zone's clocks are those of the zone database") {
-  const auto berlin = load_zone("Europe/Berlin");
+  const auto berlin = command_line::load_zone("Europe/Berlin");
   REQUIRE(berlin);
   CHECK((*berlin)(1'774'746'000 - 1) == 3600);
   CHECK((*berlin)(1'774'746'000) == 7200);
-  const auto apia = load_zone("Pacific/Apia");  // which had no 30 December 2011
+  const auto apia = command_line::load_zone("Pacific/Apia");  // which had no 30 December 2011
   REQUIRE(apia);
   const std::vector<Window> windows{*parse_window("12:00", "1h")};
   const WallMillis skipped = 1'325'239'200'000;  // the end of the 29th there
   CHECK(is_open(windows, *apia, next_opening(windows, *apia, skipped)));
   for (const char* const name : {"", "../../etc/passwd", "/etc/localtime", "file:/etc/passwd", "Nowhere/Land"})
-    CHECK_FALSE(load_zone(name));
+    CHECK_FALSE(command_line::load_zone(name));
 }

@@ -1,6 +1,5 @@
 #include "conclave/scheduler_http/requests.hpp"
 
-#include "conclave/scheduler_http/doors.hpp"
 #include "conclave/test/catch.hpp"
 
 using namespace conclave;

@@ -1,5 +1,5 @@
 #include "conclave/scheduler_core/log_tail.hpp"
-#include "conclave/scheduler_core/asks.hpp"
+#include "conclave/scheduler_core/file_request.hpp"
 #include "conclave/test/catch.hpp"
 
 namespace conclave::scheduler {
@@ -56,17 +56,17 @@ TEST_CASE("who wants the end of a long output gets its beginning and a mark befo
 }
 
 TEST_CASE("a question for a file and its answer are read as they were written") {
-  const FileAsk ask{"a.1", 2, "out/result.csv", 5, 10};
-  CHECK(ask_from_json(to_json(ask)) == ask);
-  CHECK_FALSE(ask_from_json(to_json(FileAsk{"../x", 1, "f", 0, 1})).has_value());
-  CHECK(ask_from_json(to_json(FileAsk{"a", 1, "f", 0, answer_bytes_max * 2}))->most == answer_bytes_max);
-  const auto answer = answer_from(answer_text(OutputPiece{5, std::string("a\n\0b", 4), 9}));
+  const FileRequest ask{"a.1", 2, "out/result.csv", 5, 10};
+  CHECK(file_request_from_json(to_json(ask)) == ask);
+  CHECK_FALSE(file_request_from_json(to_json(FileRequest{"../x", 1, "f", 0, 1})).has_value());
+  CHECK(file_request_from_json(to_json(FileRequest{"a", 1, "f", 0, file_chunk_bytes_max * 2}))->most == file_chunk_bytes_max);
+  const auto answer = decode_file_response(encode_file_response(OutputPiece{5, std::string("a\n\0b", 4), 9}));
   REQUIRE(answer.has_value());
   CHECK(answer->bytes == std::string("a\n\0b", 4));
   CHECK(answer->from == 5);
   CHECK(answer->total == 9);
-  CHECK(answer_from(answer_text(fail(Errc::key_not_found, "f: no such file"))).error().context == "f: no such file");
-  CHECK_FALSE(answer_from("no answer").has_value());
+  CHECK(decode_file_response(encode_file_response(fail(Errc::key_not_found, "f: no such file"))).error().context == "f: no such file");
+  CHECK_FALSE(decode_file_response("no answer").has_value());
 }
 
 }  // namespace conclave::scheduler

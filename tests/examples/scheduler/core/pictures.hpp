@@ -3,6 +3,7 @@
 #include <string>
 
 #include "conclave/scheduler_core/planner.hpp"
+#include "rules.hpp"
 
 namespace conclave::scheduler::test {
 

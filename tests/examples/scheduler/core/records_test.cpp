@@ -2,6 +2,7 @@
 #include "conclave/base/prng.hpp"
 #include "conclave/scheduler_core/keys.hpp"
 #include "conclave/test/catch.hpp"
+#include "rules.hpp"
 
 namespace conclave::scheduler {
 

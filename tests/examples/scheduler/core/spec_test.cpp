@@ -1,5 +1,6 @@
 #include "conclave/scheduler_core/spec.hpp"
 #include "conclave/test/catch.hpp"
+#include "rules.hpp"
 
 namespace conclave::scheduler {
 namespace {

@@ -6,17 +6,51 @@
 #include <variant>
 #include <vector>
 
+#include "conclave/base/error.hpp"
 #include "conclave/base/ids.hpp"
-#include "conclave/scheduler_http/trouble.hpp"
+#include "conclave/http_core/message.hpp"
 #include "conclave/scheduler_core/agents.hpp"
 #include "conclave/scheduler_core/records.hpp"
 
 /// What requests ask for. Everything is checked, and what nobody asked for is refused with its name.
 namespace conclave::scheduler::api {
 
+/// Why a request is not served: what is wrong, and where.
+struct Trouble {
+  int status = 400;
+  std::string kind;         ///< a short word for programs
+  std::string where;        ///< "jobs[1].resources.slots"; may be empty
+  std::string what;         ///< "must not be negative"
+  bool is_unknown = false;  ///< it may have happened all the same
+  bool operator==(const Trouble&) const = default;
+};
+
+/// Errors of the scheduler begin with where they are: "after: job 'x' not found".
+[[nodiscard]] Trouble trouble_of(const Error& error);
+/// What the HTTP server refuses itself.
+[[nodiscard]] Trouble trouble_of(const http::Refusal& refusal);
+
+/// {"error": "WHERE: WHAT", "kind": KIND, "where": WHERE, "what": WHAT}, with "outcome": "unknown" where it is.
+[[nodiscard]] std::string to_json(const Trouble& trouble);
+
+/// By which names the interface may be called, and which foreign pages may call it.
+struct Doors {
+  std::vector<std::string> hosts;    ///< beside addresses and localhost; "*": any
+  std::vector<std::string> origins;  ///< "https://wiki.example.org"
+};
+
+/// Whoever can call the interface can run commands, and any web page can make a browser call it. So a browser is let in only with
+/// the interface's own page, and only by a name that is known: a page whose own name was made to lead here has another one.
+/// Programs send none of the headers by which this is told and are let in.
+[[nodiscard]] std::optional<Trouble> refuse_stranger(const http::RequestHead& head, const Doors& doors);
+/// The rule for the name alone.
+[[nodiscard]] std::optional<Trouble> refuse_host(const http::RequestHead& head, const Doors& doors);
+
 template <class T>
 using Parsed = std::variant<T, Trouble>;
 
+/// A decimal number, and nothing else.
+[[nodiscard]] std::optional<std::uint64_t> number_in(std::string_view text);
 /// A body is JSON, or there is none.
 [[nodiscard]] std::optional<Trouble> check_content_type(const http::RequestHead& head, std::string_view body);
 /// Parameters of the query beside those that are known.

@@ -6,7 +6,7 @@
 #include "conclave/client.hpp"
 #include "conclave/http/router.hpp"
 #include "conclave/http/server.hpp"
-#include "conclave/scheduler_http/doors.hpp"
+#include "conclave/scheduler_http/requests.hpp"
 #include "conclave/scheduler_core/keys.hpp"
 #include "conclave/scheduler_core/planner.hpp"
 

@@ -31,7 +31,4 @@ enum class Phase : std::uint8_t { pending, assigned, accepted, running, succeede
 /// An attempt came to nothing; the scheduler decides what becomes of the job.
 [[nodiscard]] constexpr bool is_undecided(Phase phase) { return phase == Phase::failed || phase == Phase::lost; }
 
-/// Whether a job may go from one phase to the other. Only `retry` leaves a final phase: dead or cancelled to pending.
-[[nodiscard]] bool may_follow(Phase before, Phase after);
-
 }  // namespace conclave::scheduler

@@ -10,7 +10,7 @@
 
 namespace conclave::scheduler {
 
-/// What dependencies say of a job: it must wait, may run, or will never run, and why.
+/// Whether a job's dependencies let it run now, later or never, and why.
 enum class Ready : std::uint8_t { yes, waits, never };
 struct Readiness {
   Ready ready = Ready::yes;
@@ -18,7 +18,7 @@ struct Readiness {
 };
 [[nodiscard]] Readiness readiness(const Picture& picture, const Spec& spec);
 
-/// A job that may run now, with its place in the queue. Points into the picture.
+/// A job that may run now, with its sort key in the queue. Points into the picture.
 struct Queued {
   std::uint64_t priority = 0;
   Revision since;  ///< when its spec was submitted, which no retry changes
@@ -30,11 +30,11 @@ struct Queued {
 };
 [[nodiscard]] Queued queued(const Picture& picture, const std::string& name, const Job& job, const Spec& spec);
 
-/// The specs of jobs that are asked for in the order of their names, where those of an array stand together.
+/// Looks up the specs of jobs in name order. Elements of an array are adjacent, so the last lookup is cached.
 class SpecsInOrder {
  public:
   explicit SpecsInOrder(const Picture& picture) : picture_(picture) {}
-  /// `job`: a key of the picture's.
+  /// `job` must be a key of the picture's map, because a view of it is kept.
   const Spec* of(const std::string& job);
 
  private:
@@ -43,23 +43,23 @@ class SpecsInOrder {
   const Spec* spec_ = nullptr;
 };
 
-/// The queue as people see it: what waits, in the order in which it will be served, and why. It does what the leading scheduler
-/// does with the same picture.
+/// The queue for display: the pending jobs in scheduling order, each with the reason why it waits. The reasons come from replaying
+/// the leader's placement on the same picture.
 class Waiting {
  public:
   explicit Waiting(const Picture& picture);
 
-  /// All jobs of one spec that wait.
+  /// All pending jobs of one spec.
   struct Row {
     std::string spec;
-    std::string first;  ///< of them
+    std::string first;  ///< the first of these jobs
     std::uint64_t jobs = 0;
     std::uint64_t priority = 0;
-    std::int64_t since_ms = 0;  ///< when it was submitted
-    std::string why;            ///< empty: its turn has come
+    std::int64_t since_ms = 0;  ///< when the spec was submitted
+    std::string why;            ///< empty: the jobs are about to start
   };
   [[nodiscard]] const std::vector<Row>& rows() const { return rows_; }
-  /// Why a job does not go on: one that is pending, or one whose agent is gone. Empty: there is nothing to say.
+  /// The reason why a pending job, or a job of an unreachable agent, is not running. Empty for other jobs.
   [[nodiscard]] std::string why(const std::string& job) const;
 
  private:

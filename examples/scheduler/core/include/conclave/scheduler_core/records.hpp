@@ -37,7 +37,7 @@ struct AgentRecord {
   std::string host;
   bool leaving = false;  ///< it is about to end in good order
   std::int64_t since_ms = 0;
-  bool answers = false;  ///< it can be asked for files of its runs (asks.hpp)
+  bool answers = false;  ///< it can be asked for files of its runs (file_request.hpp)
   bool operator==(const AgentRecord&) const = default;
 };
 

@@ -11,40 +11,40 @@
 
 namespace conclave::scheduler {
 
-/// What happens to a run whose time has come while the one before it goes on.
+/// The policy for a run that is due while the previous run is still active.
 enum class Overlap : std::uint8_t {
-  skip,   ///< it does not take place
-  queue,  ///< it waits until the other has ended
-  kill,   ///< the other one is called off first
+  skip,   ///< the new run is dropped
+  queue,  ///< the new run waits for the previous one
+  kill,   ///< the previous run is cancelled first
 };
-/// What happens to times at which nobody was there to start a run.
+/// The policy for runs that were due while no scheduler was running.
 enum class CatchUp : std::uint8_t {
-  none,  ///< the last one still counts for five minutes
-  last,  ///< one run stands for all of them
-  all,   ///< each has its run, one after the other
+  none,  ///< only a run that is at most five minutes late starts
+  last,  ///< one run replaces all missed runs
+  all,   ///< all missed runs start, one after the other
 };
 [[nodiscard]] std::string_view name_of(Overlap overlap);
 [[nodiscard]] std::string_view name_of(CatchUp catch_up);
 [[nodiscard]] std::optional<Overlap> overlap_from(std::string_view name);
 [[nodiscard]] std::optional<CatchUp> catch_up_from(std::string_view name);
 
-/// schedule/NAME. Times are milliseconds since 1970, by the clock of whoever leads.
+/// schedule/NAME. Times are milliseconds since 1970, by the leader's clock.
 struct ScheduleRecord {
   std::string cron;
   std::string time_zone = "UTC";
-  Spec job;  ///< of each run; without a name
+  Spec job;  ///< the template of each run, without a name
   Overlap overlap = Overlap::skip;
   CatchUp catch_up = CatchUp::none;
   bool paused = false;
   std::int64_t done_ms = 0;           ///< every time up to this one has been dealt with
   std::vector<std::int64_t> waiting;  ///< times whose runs wait for an earlier run
-  std::string last_run;               ///< the job
+  std::string last_run;               ///< the job name of the latest run
   struct Note {
     std::int64_t at_ms = 0;
     std::string what;
     bool operator==(const Note&) const = default;
   };
-  std::vector<Note> notes;  ///< the last runs that did not take place, and why
+  std::vector<Note> notes;  ///< the latest skipped runs, with the reasons
   bool operator==(const ScheduleRecord&) const = default;
 };
 inline constexpr std::size_t schedule_notes_max = 20;
@@ -52,20 +52,24 @@ inline constexpr std::size_t schedule_waiting_max = 100;
 inline constexpr std::size_t schedule_name_bytes_max = 40;
 
 [[nodiscard]] std::string to_json(const ScheduleRecord& record);
-/// Errors say what is wrong with it; it may have been written by others.
+/// Validates the record, because any client may have written it.
 [[nodiscard]] Result<ScheduleRecord> schedule_from_json(std::string_view text);
 
-/// The job of the run at that time: its name has the time in UTC, so that a time has one run, whoever starts it. It finds the
+/// The job for the run at `at_ms`. Its name contains that time in UTC, so two leaders cannot both start the run. The job gets the
 /// schedule's name and the time in CONCLAVE_SCHEDULE and CONCLAVE_SCHEDULED.
 [[nodiscard]] Spec run_of(const std::string& schedule, const ScheduleRecord& record, std::int64_t at_ms);
 
-/// Which runs to start now.
+/// The next `count` run times after `now_ms`, whether or not the schedule is paused.
+[[nodiscard]] std::vector<std::int64_t> next_times(const ScheduleRecord& record, const OffsetAt& offset, std::int64_t now_ms,
+ std::size_t count);
+
+/// The changes that a schedule needs now.
 struct Due {
-  ScheduleRecord record;    ///< as it is afterwards
-  std::optional<Spec> run;  ///< to start
-  bool ends_last = false;   ///< the run before is to be called off
+  ScheduleRecord record;    ///< the updated record
+  std::optional<Spec> run;  ///< the job to submit
+  bool ends_last = false;   ///< the previous run must be cancelled
 };
-/// What a schedule asks for at `now_ms`; nothing if that is nothing. `last_is_over`: nothing of the last run goes on.
+/// Returns nothing if the schedule needs no change at `now_ms`. `last_is_over`: all jobs of the previous run have finished.
 [[nodiscard]] std::optional<Due> due(const std::string& name, const ScheduleRecord& record, const Cron& cron,
                                      const OffsetAt& offset, bool last_is_over, std::int64_t now_ms);
 

@@ -66,9 +66,7 @@ inline constexpr std::uint64_t priority_max = 99;
 /// The rules that hold between the fields and the jobs of a submission: names, sizes, dependencies without a circle.
 [[nodiscard]] Result<void> check(const Submission& submission);
 
-/// The names of its jobs: its own, or those of the elements.
-[[nodiscard]] std::vector<std::string> jobs_of(const Spec& spec);
-/// How many of them are submitted with it.
+/// How many of its jobs are submitted with it.
 [[nodiscard]] std::uint64_t submitted_with(const Spec& spec);
 /// Elements that are added together: the end of the piece that begins at `from`.
 [[nodiscard]] std::uint64_t piece_end(const Spec& spec, std::uint64_t from);

@@ -7,7 +7,7 @@
 
 #include "conclave/recipes_core/hub.hpp"
 #include "conclave/scheduler/writes.hpp"
-#include "conclave/scheduler_core/asks.hpp"
+#include "conclave/scheduler_core/file_request.hpp"
 
 namespace conclave::scheduler {
 
@@ -60,8 +60,8 @@ class Board {
     return log(hub_, keys_, std::move(ask), tail, std::move(call));
   }
   /// Some bytes of a file that a run wrote, from its agent. Errors: key_not_found (the agent, the run or the file is not there).
-  [[nodiscard]] Task<Result<OutputPiece>> read_file(std::string agent, FileAsk ask, Call call) const {
-    return read_file(hub_, keys_, std::move(agent), std::move(ask), std::move(call));
+  [[nodiscard]] Task<Result<OutputPiece>> read_file(std::string agent, FileRequest request, Call call) const {
+    return read_file(hub_, keys_, std::move(agent), std::move(request), std::move(call));
   }
   /// How many jobs were cancelled or asked to stop; those that are final stay as they are.
   [[nodiscard]] Task<Result<std::uint64_t>> cancel(std::string name, Call call) const {
@@ -101,8 +101,8 @@ class Board {
   static Task<Result<Shown>> show(HubPtr hub, Keys keys, std::string name, Call call);
   static Task<Result<std::uint64_t>> each(HubPtr hub, Keys keys, std::string name, What what, Call call);
   static Task<Result<std::uint64_t>> together(HubPtr hub, Keys keys, std::vector<JobChange> changes, What what, Call call);
-  static Task<Result<LogStep>> log(HubPtr hub, Keys keys, LogAsk ask, LogTail tail, Call call);
-  static Task<Result<OutputPiece>> read_file(HubPtr hub, Keys keys, std::string agent, FileAsk ask, Call call);
+  static Task<Result<LogStep>> log(HubPtr hub, Keys keys, LogAsk request, LogTail tail, Call call);
+  static Task<Result<OutputPiece>> read_file(HubPtr hub, Keys keys, std::string agent, FileRequest request, Call call);
   static Task<Result<bool>> one(HubPtr hub, Keys keys, std::string job, What what, Call call);
   static Task<Result<bool>> discard(HubPtr hub, Keys keys, std::string spec, Call call);
   static Task<Result<bool>> put_schedule(HubPtr hub, Keys keys, std::string name, ScheduleRecord record, Revision changed,
