@@ -17,6 +17,7 @@
 #include <set>
 #include <sstream>
 
+#include "conclave/program/process.hpp"
 #include "control_groups.hpp"
 #include "fence.hpp"
 #include "run_files.hpp"
@@ -134,37 +135,26 @@ struct Places {
   std::filesystem::path group;  ///< empty: none
 };
 
-/// In the child: only what may be done between fork and exec of a process with one thread.
-[[noreturn]] void become(const RunOrder& order, const Places& places, const std::map<std::string, std::string>& variables,
-                         int output, int failure, pid_t keeper) {
-  const auto give_up = [&](int why) {
-    (void)!write(failure, &why, sizeof why);
-    _exit(127);
+/// `why` gets the errno if the command cannot be started.
+Result<pid_t> start_command(const RunOrder& order, const Places& places, int output, int& why) {
+  const auto variables = environment_of(order);
+  const auto prepare = [&] {  // may allocate, because the keeper has one thread
+    const rlimit no_core{0, 0};
+    setrlimit(RLIMIT_CORE, &no_core);
+    setenv("PATH", variables.at("PATH").c_str(), 1);  // where the command itself is looked for
+    const bool is_ready = (places.group.empty() || enter_group(places.group)) && chdir(places.directory.c_str()) == 0;
+    return is_ready ? 0 : errno != 0 ? errno : EIO;
   };
-  setsid();
-  prctl(PR_SET_PDEATHSIG, SIGKILL);
-  if (getppid() != keeper) _exit(127);
-  signal(SIGTERM, SIG_DFL);
-  signal(SIGPIPE, SIG_DFL);
-  const int nothing = open("/dev/null", O_RDONLY);
-  if (nothing < 0 || dup2(nothing, 0) < 0 || dup2(output, 1) < 0 || dup2(output, 2) < 0) give_up(errno);
-  const rlimit no_core{0, 0};
-  setrlimit(RLIMIT_CORE, &no_core);
-  if (!places.group.empty() && !enter_group(places.group)) give_up(errno);
-  if (chdir(places.directory.c_str()) != 0) give_up(errno);
-  std::vector<std::string> env;
-  for (const auto& [name, value] : variables) env.push_back(name + "=" + value);
-  setenv("PATH", variables.at("PATH").c_str(), 1);  // where the command itself is looked for
-  std::vector<char*> environment;
-  for (std::string& pair : env) environment.push_back(pair.data());
-  environment.push_back(nullptr);
-  std::vector<std::string> command = order.spec.command;
-  std::vector<char*> words;
-  for (std::string& word : command) words.push_back(word.data());
-  words.push_back(nullptr);
-  execvpe(words.front(), words.data(), environment.data());
-  give_up(errno);
-  _exit(127);
+  return program::spawn({.command = order.spec.command,
+                         .variables = variables,
+                         .inherit_environment = false,
+                         .input = program::null_device,
+                         .output = output,
+                         .errors = output,
+                         .group = program::ProcessGroup::own_session,
+                         .die_with_parent = true,
+                         .before_exec = prepare},
+                        &why);
 }
 
 std::vector<pid_t> own_children() {
@@ -305,26 +295,18 @@ RunRecord not_started(const std::string& why) {
 
 RunRecord run(const RunOrder& order, const RunFiles& files, const Fence& fence, std::uint64_t output_limit) {
   int output[2];
-  int failure[2];
-  if (pipe2(output, O_CLOEXEC) != 0 || pipe2(failure, O_CLOEXEC) != 0) return not_started(std::strerror(errno));
-  const pid_t keeper = getpid();
+  if (pipe2(output, O_CLOEXEC) != 0) return not_started(std::strerror(errno));
   const Places places{order.spec.directory.empty() ? files.work() : std::filesystem::path(order.spec.directory),
                       read_whole(files.group()).value_or("")};
-  const auto variables = environment_of(order);
-  const pid_t command = fork();
-  if (command < 0) return not_started(std::strerror(errno));
-  if (command == 0) become(order, places, variables, output[1], failure[1], keeper);
-  close(output[1]);
-  close(failure[1]);
   int why = 0;
-  if (read(failure[0], &why, sizeof why) == sizeof why) {
-    waitpid(command, nullptr, 0);
+  const auto command = start_command(order, places, output[1], why);
+  close(output[1]);
+  if (!command)
     return not_started(order.spec.command.front() + " in " + places.directory.string() +
                        " cannot be started: " + std::strerror(why));
-  }
   fcntl(output[0], F_SETFL, O_NONBLOCK);
   Output kept(output[0], files.output(), output_limit);
-  RunRecord record = watch(command, kept, fence, order.spec, places.group);
+  RunRecord record = watch(*command, kept, fence, order.spec, places.group);
   if (places.group.empty()) return record;
   if (record.phase == Phase::failed && ran_out_of_memory(places.group))
     record.reason = too_much_memory(order.spec.resources.memory_mib);

@@ -148,10 +148,10 @@ int show(const Session& session, bool as_json, const std::string& name, bool as_
   return exit_ok;
 }
 
-int top(const Session& session, double every, std::uint64_t rounds) {
+int top(const Session& session, milliseconds every, std::uint64_t rounds) {
   const bool is_screen = isatty(STDOUT_FILENO) == 1;
   for (std::uint64_t round = 0; rounds == 0 || round < rounds; ++round) {
-    if (round > 0) std::this_thread::sleep_for(milliseconds_of(every));
+    if (round > 0) std::this_thread::sleep_for(every);
     const auto picture = look(session);
     if (!picture) return report(picture.error());
     std::map<std::string, std::uint64_t> phases, states;
@@ -179,7 +179,7 @@ void add_looking(CLI::App& app, Verb& verb) {
   struct Flags {
     ListFlags list;
     std::string name;
-    double every = 2;
+    milliseconds every = seconds(2);
     std::uint64_t rounds = 0;
   };
   const auto flags = std::make_shared<Flags>();
@@ -210,7 +210,7 @@ void add_looking(CLI::App& app, Verb& verb) {
   add("agents", "List agents, and show whether reassignment is frozen", agents)->group("Agents");
   auto* const top_command = add("top", "Show job and agent counts by state, refreshed periodically",
                                 [flags](const Session& s, bool) { return top(s, flags->every, flags->rounds); });
-  top_command->add_option("--every", flags->every, "Refresh interval")->capture_default_str();
+  add_span(*top_command, "--every", flags->every, "Refresh interval");
   top_command->add_option("--rounds", flags->rounds, "Exit after this many refreshes (default: never)")->type_name("N");
 }
 

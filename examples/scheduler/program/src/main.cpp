@@ -1,9 +1,7 @@
 #include <csignal>
-#include <cstdio>
 
 #include "command_line.hpp"
 #include "conclave/command_line/output.hpp"
-#include "environment_file.hpp"
 #include "keeper.hpp"
 
 using namespace conclave::scheduler;
@@ -11,14 +9,14 @@ using namespace conclave::scheduler;
 int main(int argc, char** argv) {
   if (argc >= 2 && std::string(argv[1]) == "keep") return keep(std::vector<std::string>(argv + 2, argv + argc));
   std::signal(SIGPIPE, SIG_IGN);
-  const auto words = with_environment_file(std::vector<std::string>(argv + 1, argv + argc));
-  if (!words) {
-    std::fprintf(stderr, "conclave-scheduler: %s\n", words.error().context.c_str());
+  std::vector<std::string> words(argv + 1, argv + argc);
+  CommandLine line;
+  if (const auto loaded = line.load_environment_file(words); !loaded) {
+    conclave::program::print_error("conclave-scheduler", loaded.error().context);
     return exit_usage;
   }
-  CommandLine line;
   try {
-    conclave::command_line::parse(line.app, *words);
+    conclave::command_line::parse(line.app, words, line.sources);
   } catch (const CLI::ParseError& error) {
     return conclave::command_line::answer(line.app, error);
   }

@@ -9,6 +9,8 @@
 #include <csignal>
 #include <cstring>
 
+#include "conclave/program/process.hpp"
+
 namespace conclave::scheduler {
 namespace {
 
@@ -127,25 +129,23 @@ Result<void> ProcessExecutor::prepare(const RunOrder& order, const RunFiles& fil
 }
 
 Result<ProcessMark> ProcessExecutor::spawn(const RunFiles& files) const {
-  std::string program = "/proc/self/exe";
-  std::string verb = "keep";
-  std::string directory = files.directory.string();
-  std::string fence = (state_ / "fence").string();
-  std::string limit = std::to_string(options_.output_limit);
-  char* const words[] = {program.data(), verb.data(), directory.data(), fence.data(), limit.data(), nullptr};
-  const pid_t pid = fork();
-  if (pid < 0) return fail(Errc::io_error, std::string("fork: ") + std::strerror(errno));
-  if (pid == 0) {
-    setsid();
-    const int nothing = ::open("/dev/null", O_RDWR);
-    for (int standard = 0; standard <= 2; ++standard) dup2(nothing, standard);
-    close_range(3, ~0U, 0);
-    execv(words[0], words);
-    _exit(127);
-  }
+  const auto hold_sigterm = [] {  // until the keeper has installed its handler
+    sigset_t term;
+    sigemptyset(&term);
+    sigaddset(&term, SIGTERM);
+    return pthread_sigmask(SIG_BLOCK, &term, nullptr);
+  };
+  const auto pid = program::spawn(
+      {.command = {"/proc/self/exe", "keep", files.directory, state_ / "fence", std::to_string(options_.output_limit)},
+       .input = program::null_device,
+       .output = program::null_device,
+       .errors = program::null_device,
+       .group = program::ProcessGroup::own_session,
+       .before_exec = hold_sigterm});
+  if (!pid) return fail(pid.error());
   // Our child: its number is nobody else's before it ends.
-  const auto mark = mark_of(pid);
-  return mark ? *mark : ProcessMark{pid, 0};
+  const auto mark = mark_of(*pid);
+  return mark ? *mark : ProcessMark{*pid, 0};
 }
 
 void ProcessExecutor::stop(const RunId& id) {

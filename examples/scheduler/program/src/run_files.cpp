@@ -1,14 +1,11 @@
 #include "run_files.hpp"
 
-#include <fcntl.h>
-#include <unistd.h>
-
-#include <cerrno>
 #include <charconv>
-#include <cstring>
 #include <fstream>
 #include <nlohmann/json.hpp>
 #include <sstream>
+
+#include "conclave/program/atomic_file.hpp"
 
 namespace conclave::scheduler {
 namespace {
@@ -48,15 +45,7 @@ std::optional<RunId> run_of(const std::string& directory_name) {
 }
 
 Result<void> write_whole(const std::filesystem::path& path, const std::string& text) {
-  const std::string fresh = path.string() + ".new";
-  const int file = open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (file < 0) return fail(Errc::io_error, fresh + ": " + std::strerror(errno));
-  const ssize_t written = write(file, text.data(), text.size());
-  const bool whole = written == static_cast<ssize_t>(text.size());
-  close(file);
-  if (!whole || std::rename(fresh.c_str(), path.c_str()) != 0)
-    return fail(Errc::io_error, path.string() + ": " + std::strerror(errno));
-  return {};
+  return program::write_atomically(path, text, {.mode = 0600, .durable = false});
 }
 
 std::optional<std::string> read_whole(const std::filesystem::path& path) {

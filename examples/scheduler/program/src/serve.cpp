@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <thread>
 
+#include "conclave/program/process.hpp"
 #include "conclave/scheduler/agent.hpp"
 #include "conclave/scheduler/leader.hpp"
 #include "metrics_port.hpp"
@@ -18,12 +19,6 @@ namespace {
 
 using recipes::core::Call;
 using recipes::core::Task;
-
-std::string host_name() {
-  char host[256] = "";
-  if (gethostname(host, sizeof host - 1) != 0) return "agent";
-  return host;
-}
 
 Resources this_machine() {
   Resources resources;
@@ -65,14 +60,14 @@ T there(const Session& session, std::function<T()> ask, T otherwise) {
 double in_seconds(Duration span) { return std::chrono::duration<double>(span).count(); }
 
 struct AgentFlags {
-  std::string name = host_name();
+  std::string name = program::host_name("agent");
   std::string state = "/var/lib/conclave-scheduler";
-  double ttl = 10;
-  double leave_within = 10;
+  milliseconds ttl = seconds(10);
+  milliseconds leave_within = seconds(10);
   bool leaves = false;  ///< asked to end, it ends its work, too
-  double restart_within = 60;
+  milliseconds restart_within = seconds(60);
   std::uint64_t output_mib = output_limit_default >> 20U;
-  double keep_hours = 24;
+  milliseconds keep = std::chrono::hours(24);
   std::string metrics;
   std::string cgroup = "auto";
   std::uint64_t pids_max = 4096;
@@ -84,10 +79,10 @@ Result<AgentOptions> options_of(const AgentFlags& flags) {
   if (const auto good = check_word("--agent", flags.name); !good) return fail(good.error());
   AgentOptions options;
   options.name = flags.name;
-  options.ttl = milliseconds_of(flags.ttl);
+  options.ttl = flags.ttl;
   if (options.ttl < seconds(2)) return fail(Errc::invalid_argument, "--ttl: must be at least 2s");
   options.record.capacity = flags.capacity;
-  options.record.host = host_name();
+  options.record.host = program::host_name("agent");
   options.record.answers = true;
   for (const std::string& label : flags.labels) {
     const auto equals = label.find('=');
@@ -143,11 +138,11 @@ Result<std::optional<ControlGroups>> groups_of(const AgentFlags& flags) {
 bool end_agent(const Session& session, const std::shared_ptr<Agent>& agent, const AgentFlags& flags, bool leaves) {
   constexpr std::chrono::milliseconds patience(5000);
   constexpr std::chrono::milliseconds grace(60'000);  // what a job may take to end when it is asked to
-  const auto away = milliseconds_of(flags.restart_within);
+  const auto away = flags.restart_within;
   const bool is_idle = there<bool>(
       session, [&] { return agent->held() == 0; }, false);
-  if (leaves || is_idle || away <= milliseconds_of(flags.ttl)) {
-    const auto within = milliseconds_of(flags.leave_within);
+  if (leaves || is_idle || away <= flags.ttl) {
+    const auto within = flags.leave_within;
     const auto left =
         session.wait_for<bool>([&](Call call) { return Agent::leave(agent, within, std::move(call)); }, within + grace);
     return left && *left;
@@ -155,7 +150,7 @@ bool end_agent(const Session& session, const std::shared_ptr<Agent>& agent, cons
   const auto aside = session.wait_for<bool>([&](Call call) { return Agent::step_aside(agent, away, std::move(call)); }, patience);
   if (aside && *aside)
     std::fprintf(stderr, "conclave-scheduler: jobs keep running for %.0f s; restart the agent within that time to take them over\n",
-                 flags.restart_within);
+                 in_seconds(away));
   // Without the usual good-byes: they would end the lease that the work may still hang on.
   std::fflush(nullptr);
   std::_Exit(aside && *aside ? exit_ok : exit_error);
@@ -171,8 +166,8 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
   std::unique_ptr<MetricsPort> metrics;
   auto session = Session::open(global, "agent " + flags.name);
   if (!session) return report(session.error());
-  options->env = {{"CONCLAVE_ENDPOINTS", global.endpoints}, {"CONCLAVE_SCHEDULER", global.scheduler}};
-  const auto keep = std::chrono::duration_cast<std::chrono::seconds>(milliseconds_of(flags.keep_hours * 3600));
+  options->env = {{"CONCLAVE_ENDPOINTS", global.connection.endpoints}, {"CONCLAVE_SCHEDULER", global.scheduler}};
+  const auto keep = std::chrono::duration_cast<std::chrono::seconds>(flags.keep);
   auto executor =
       ProcessExecutor::open(session->base().hub->store(), flags.state, {std::move(*groups), flags.output_mib << 20U, keep});
   if (!executor) return report(executor.error());
@@ -198,10 +193,7 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
 }
 
 struct LeaderFlags {
-  double ttl = 5;
-  double agent_ttl = 10;
-  double grace = 20;
-  double freeze_window = 60;
+  milliseconds ttl = seconds(5);
   std::string metrics;
   LeaderOptions options;
 };
@@ -241,10 +233,7 @@ int run_scheduler(const GlobalFlags& global, const LeaderFlags& flags) {
   auto session = Session::open(global, "scheduler");
   if (!session) return report(session.error());
   LeaderOptions options = flags.options;
-  options.keeper = {milliseconds_of(flags.ttl), recipes::default_owner()};
-  options.settings.agent_ttl = milliseconds_of(flags.agent_ttl);
-  options.settings.grace = milliseconds_of(flags.grace);
-  options.settings.freeze_window = milliseconds_of(flags.freeze_window);
+  options.keeper = {flags.ttl, recipes::default_owner()};
   options.zones = zone_of;
   const auto latency = std::make_shared<http::LatencyHistogram>();  // of the client's thread
   options.on_assigned = [latency](Duration took) { latency->observe(took); };
@@ -267,38 +256,41 @@ int run_scheduler(const GlobalFlags& global, const LeaderFlags& flags) {
   return exit_ok;
 }
 
+void add_metrics(CLI::App& command, std::string& address) {
+  command.add_option("--metrics", address, "Serve Prometheus metrics at /metrics on this address (default: off)")->type_name("HOST:PORT");
+}
+
 }  // namespace
 
 void add_agent(CLI::App& app, Verb& verb) {
-  auto* const command = app.add_subcommand("agent", "runs on each machine: takes what is assigned to it, runs it, reports");
+  auto* const command = app.add_subcommand("agent", "Run the jobs that are assigned to this machine")->group("Services");
+  command->footer("Examples:\n  conclave-scheduler agent --agent rack1 --slots 4 --label disk=ssd");
   const auto flags = std::make_shared<AgentFlags>();
-  command->add_option("--agent", flags->name, "its name, one for each machine")->capture_default_str();
-  command->add_option("--state", flags->state, "a directory that outlives the process")->capture_default_str();
-  command->add_option("--ttl", flags->ttl, "seconds after which it counts as gone")->capture_default_str();
-  command->add_option("--slots", flags->capacity.slots, "how many jobs that take one slot")->capture_default_str();
-  command->add_option("--cpu-milli", flags->capacity.cpu_milli, "thousandths of a processor to give away")->capture_default_str();
-  command->add_option("--memory-mib", flags->capacity.memory_mib, "memory to give away")->capture_default_str();
-  command->add_option("--label", flags->labels, "NAME=VALUE that jobs can ask for")->allow_extra_args(false);
-  command
-      ->add_option("--cgroup", flags->cgroup,
-                   "directory of a control group (version 2) that is the agent's to divide among its runs; auto: the one that a "
-                   "service manager delegated; none: only their memory is limited")
-      ->capture_default_str();
-  command->add_option("--pids-max", flags->pids_max, "processes and threads of a run, in a control group")->capture_default_str();
-  const auto* const leave = command->add_option(
-      "--leave-within", flags->leave_within,
-      "when the agent is asked to end, its jobs end, too: so many seconds they have, then others are given them");
-  command
-      ->add_option(
-          "--restart-within", flags->restart_within,
-          "without --leave-within its jobs go on when it is asked to end, for so many seconds, and the next agent of this name "
-          "takes them over")
-      ->capture_default_str();
-  command->add_option("--output-mib", flags->output_mib, "how much of a job's output is kept: its beginning and its end")
-      ->capture_default_str();
-  command->add_option("--keep-hours", flags->keep_hours, "how long a job's output and files stay here when it is over")
-      ->capture_default_str();
-  command->add_option("--metrics", flags->metrics, "HOST:PORT that serves /metrics for Prometheus; nothing if it is not given");
+  const auto add = [&](const char* flag, auto& value, const char* type, const char* help) {
+    return command->add_option(flag, value, help)->type_name(type)->capture_default_str();
+  };
+  add("--agent", flags->name, "NAME", "Unique name of this agent (default: the host name)");
+  add("--state", flags->state, "DIR", "Persistent directory for running jobs and their output");
+  add_span(*command, "--ttl", flags->ttl, "TTL of the agent's lease; jobs are killed if the lease cannot be renewed");
+  add_metrics(*command, flags->metrics);
+  command->option_defaults()->group("Capacity");
+  add("--slots", flags->capacity.slots, "N", "Job slots to offer; a job usually needs one (default: the number of CPUs)");
+  add("--cpu-milli", flags->capacity.cpu_milli, "N", "CPU to offer, in thousandths of a core (default: all CPUs)");
+  add("--memory-mib", flags->capacity.memory_mib, "N", "Memory to offer, in MiB (default: all physical memory)");
+  add("--label", flags->labels, "NAME=VALUE", "Label that jobs can require; repeatable")->allow_extra_args(false);
+  command->option_defaults()->group("Limits");
+  add("--cgroup", flags->cgroup, "DIR|auto|none",
+      "Parent cgroup (v2) for the jobs' cgroups; auto uses the one that systemd delegated, and none limits only memory");
+  add("--pids-max", flags->pids_max, "N", "Maximum processes and threads per job; needs a cgroup");
+  add("--output-mib", flags->output_mib, "N", "Output to keep per job, in MiB; of longer output the middle is dropped");
+  add_span(*command, "--keep-hours", flags->keep, "How long to keep a finished job's output and files; a bare number is hours",
+           std::chrono::hours(1));
+  command->option_defaults()->group("Shutdown");
+  add_span(*command, "--restart-within", flags->restart_within,
+           "After SIGTERM, leave jobs running this long, so that a restarted agent can take them over");
+  const auto* const leave = add_span(*command, "--leave-within", flags->leave_within,
+                                     "After SIGTERM, instead wait this long for jobs to finish, then stop and requeue the rest")
+                                ->default_str("");
   command->callback([flags, leave, &verb] {
     verb = [flags, leave](const GlobalFlags& global) {
       flags->leaves = leave->count() > 0;
@@ -308,21 +300,24 @@ void add_agent(CLI::App& app, Verb& verb) {
 }
 
 void add_scheduler(CLI::App& app, Verb& verb) {
-  auto* const command = app.add_subcommand("scheduler", "assigns work to agents; of any number of them one leads");
+  auto* const command = app.add_subcommand("scheduler", "Assign jobs to agents; of several schedulers, one is elected leader");
+  command->group("Services")->footer("Examples:\n  conclave-scheduler scheduler --grace 1m --metrics 127.0.0.1:7481");
   const auto flags = std::make_shared<LeaderFlags>();
   auto& settings = flags->options.settings;
-  command->add_option("--ttl", flags->ttl, "seconds after which another one leads")->capture_default_str();
-  command->add_option("--agent-ttl", flags->agent_ttl, "the agents' --ttl")->capture_default_str();
-  command->add_option("--grace", flags->grace, "seconds that an agent that vanished is waited for")->capture_default_str();
+  add_span(*command, "--ttl", flags->ttl, "TTL of the leader's lease, after which a standby scheduler takes over");
+  command->add_option("--history", settings.history_max, "Number of finished jobs to keep")->capture_default_str();
+  command->add_flag("--preempt", settings.preempt, "Stop and requeue running jobs to make room for jobs of higher priority");
+  add_metrics(*command, flags->metrics);
+  command->option_defaults()->group("Agent failures");
+  add_span(*command, "--agent-ttl", settings.agent_ttl, "The agents' --ttl; a new leader waits this long before it reassigns jobs");
+  add_span(*command, "--grace", settings.grace, "How long to wait for an unreachable agent before reassigning its jobs");
   command
       ->add_option("--freeze-percent", settings.freeze_percent,
-                   "when more of the agents vanish together nothing is taken from them")
+                   "Stop reassigning jobs if more than this percentage of agents is lost within --freeze-window")
       ->capture_default_str();
-  command->add_option("--freeze-window", flags->freeze_window, "seconds that count as together")->capture_default_str();
-  command->add_option("--history", settings.history_max, "final jobs that are kept")->capture_default_str();
-  command->add_option("--losses", settings.losses_max, "how often a job may be lost before it is dead")->capture_default_str();
-  command->add_flag("--preempt", settings.preempt, "let more urgent work take the place of less urgent work");
-  command->add_option("--metrics", flags->metrics, "HOST:PORT that serves /metrics for Prometheus; nothing if it is not given");
+  add_span(*command, "--freeze-window", settings.freeze_window, "Time window for --freeze-percent");
+  command->add_option("--losses", settings.losses_max, "Mark a job dead after it has lost its agent more than this many times")
+      ->capture_default_str();
   command->callback([flags, &verb] { verb = [flags](const GlobalFlags& global) { return run_scheduler(global, *flags); }; });
 }
 

@@ -1,50 +1,31 @@
 #include "session.hpp"
 
-#include <cmath>
-#include <cstdio>
+#include <absl/strings/numbers.h>
 
+#include "conclave/command_line/parse.hpp"
 #include "conclave/recipes_core/names.hpp"
 
 namespace conclave::scheduler {
-namespace {
 
-std::vector<std::string> parts_of(const std::string& text) {
-  std::vector<std::string> parts(1);
-  for (const char c : text) {
-    if (c == ',')
-      parts.emplace_back();
-    else
-      parts.back() += c;
-  }
-  std::erase_if(parts, [](const std::string& part) { return part.empty(); });
-  return parts;
-}
-
-}  // namespace
-
-std::chrono::milliseconds milliseconds_of(double seconds) {
-  constexpr double most = 365.0 * 24 * 3600;
-  return std::chrono::milliseconds(std::llround(std::fmin(std::fmax(seconds, 0), most) * 1000));
+CLI::Option* add_span(CLI::App& command, const std::string& flag, milliseconds& value, const std::string& help, milliseconds unit) {
+  const auto capped = [unit](std::string text) {
+    const auto span = command_line::parse_duration_in(text, unit);
+    double number = 0;
+    const bool is_over_a_year = span ? *span > std::chrono::days(365) : absl::SimpleAtod(text, &number) && number > 0;
+    return is_over_a_year ? std::string("365d") : text;
+  };
+  return command_line::add_duration(command, flag, value, help, unit)->transform(capped);
 }
 
 Result<Session> Session::open(const GlobalFlags& flags, const std::string& name) {
   if (const auto good = recipes::core::check_name(flags.scheduler); !good) return fail(good.error());
-  ClientOptions options;
-  options.endpoints = parts_of(flags.endpoints);
-  options.name = name;
-  options.request_timeout = milliseconds_of(flags.timeout);
-  options.user = flags.user;
-  options.password_file = flags.password_file;
-  if (!flags.ca_file.empty() || !flags.cert_file.empty())
-    options.tls = TlsOptions{flags.ca_file, flags.cert_file, flags.key_file, flags.server_name};
-  auto client = Client::open(std::move(options));
+  auto client = program::open_client(flags.connection, name);
   if (!client) return fail(client.error());
-  return Session(std::move(*client), Keys(flags.scheduler), milliseconds_of(flags.timeout));
+  return Session(std::move(*client), Keys(flags.scheduler), flags.connection.timeout);
 }
 
 int report(const Error& error) {
-  const bool is_definite = error.certainty() == Certainty::definite;
-  std::fprintf(stderr, "conclave-scheduler: %s (%s)\n", error.message().c_str(), is_definite ? "definite" : "unknown outcome");
+  program::report("conclave-scheduler", error);
   switch (error.code) {
     case Errc::invalid_argument:
     case Errc::malformed:

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "conclave/client.hpp"
+#include "conclave/program/connection.hpp"
 #include "conclave/recipes/own/run.hpp"
 #include "conclave/scheduler/board.hpp"
 
@@ -18,12 +19,9 @@ inline constexpr int exit_usage = 2;      ///< wrong words on the command line o
 inline constexpr int exit_condition = 3;  ///< it did not apply: no such job, or nothing to do
 
 struct GlobalFlags {
-  std::string endpoints = "127.0.0.1:7400";  ///< comma-separated
-  std::string ca_file, cert_file, key_file, server_name;
-  std::string user, password_file;
+  program::ConnectionFlags connection{.timeout = seconds(10)};
   std::string scheduler = "main";
-  double timeout = 10;           ///< seconds
-  std::string environment_file;  ///< read before these flags (environment_file.hpp)
+  std::string environment_file;  ///< read before these flags (command_line.hpp)
   bool json = false;
 };
 
@@ -58,6 +56,8 @@ class Session {
 
 /// One line on standard error, and the exit code.
 int report(const Error& error);
-[[nodiscard]] std::chrono::milliseconds milliseconds_of(double seconds);
+/// Adds a duration option whose value is capped at a year, so that a huge number can stand for "forever".
+CLI::Option* add_span(CLI::App& command, const std::string& flag, milliseconds& value, const std::string& help,
+                      milliseconds unit = seconds(1));
 
 }  // namespace conclave::scheduler

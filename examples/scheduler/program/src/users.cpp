@@ -23,7 +23,7 @@ int done(const Result<bool>& result) {
 void add_changing(CLI::App& app, Verb& verb) {
   struct Named {
     std::string name;
-    double within = 600;
+    milliseconds within = seconds(600);
     std::string reason;
   };
   const auto add = [&](const char* word, const char* help, const char* what, auto act) {
@@ -54,10 +54,10 @@ void add_changing(CLI::App& app, Verb& verb) {
   });
   const auto [drain, flags] = add("drain", "Stop assigning jobs to an agent", "agent", [](const Session& session, const Named& named) {
     if (const auto good = check_word("agent", named.name); !good) return report(good.error());
-    const DrainRecord record{static_cast<std::uint64_t>(milliseconds_of(named.within).count()), named.reason};
+    const DrainRecord record{static_cast<std::uint64_t>(named.within.count()), named.reason};
     return done(session.wait_for<bool>([&](Call call) { return session.board().drain(named.name, record, std::move(call)); }));
   });
-  drain->add_option("--within", flags->within, "Time after which jobs still running are moved to other agents")->capture_default_str();
+  add_span(*drain, "--within", flags->within, "Time after which jobs still running are moved to other agents");
   drain->add_option("--reason", flags->reason, "Reason to show on the web page and in the API");
   drain->footer("Examples:\n  conclave-scheduler drain rack1 --within 5m --reason 'new disk'");
   add("undrain", "Resume assigning jobs to a drained agent", "agent", [](const Session& session, const Named& named) {

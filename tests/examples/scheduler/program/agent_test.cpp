@@ -222,6 +222,49 @@ TEST_CASE("what a job wrote where it ran can be fetched, and nothing from elsewh
   }
 }
 
+TEST_CASE("conclavectl and conclave-scheduler in a job reach the cluster without flags") {
+  Park park(small());
+  park.submit("job", program("conclavectl") + " put from-job hello && conclave-scheduler list job", {"--attempts", "1"});
+  REQUIRE(park.await_phase("job", "succeeded"));
+  const Ran read = run({program("conclavectl"), "--endpoints", park.cluster().endpoints(), "get", "from-job"});
+  CHECK(read.out.find("hello") != std::string::npos);
+}
+
+TEST_CASE("every duration option accepts units, and a bare number keeps its unit") {
+  ParkOptions options = small();
+  options.grace = "1m";
+  options.agent_ttl = "10s";
+  options.agent_flags = {"--restart-within", "1m30s", "--keep-hours", "99999999"};
+  Park park(options);
+  // A bare --keep-hours is not seconds, and a huge one does not overflow: the file outlasts the clean-up at an agent's start.
+  park.submit("job", "echo kept > file");
+  REQUIRE(park.await_phase("job", "succeeded"));
+  const auto mark = park.directory() / "a0/runs/job@1/kept";
+  REQUIRE(await(std::chrono::seconds(20), [&] { return std::filesystem::exists(mark); }));
+  std::filesystem::last_write_time(mark, std::filesystem::last_write_time(mark) - std::chrono::minutes(30));
+  for (const auto& [keep, stays] : {std::pair("99999999", true), std::pair("1", true), std::pair("10m", false)}) {
+    CAPTURE(keep);
+    park.kill_agent(0);
+    park.set_agent_flags({"--keep-hours", keep});
+    park.start_agent(0);
+    REQUIRE(park.verb({"submit", "--wait", "--", "true"}).code == 0);
+    CHECK(std::filesystem::exists(mark) == stays);
+  }
+  CHECK(park.verb({"top", "--every", "10ms", "--rounds", "2"}).code == 0);
+  CHECK(park.verb({"drain", "a0", "--within", "soon"}).code == 2);
+  const auto connected = [&](std::vector<std::string> words) {
+    words.insert(words.begin(), {program("conclave-scheduler"), "--endpoint", "http://" + park.cluster().endpoints()});
+    return run(words).code;
+  };
+  CHECK(connected({"--timeout", "1m", "list"}) == 0);
+  for (const char* const within : {"90", "1m30s"}) {
+    CHECK(connected({"drain", "a0", "--within", within}) == 0);
+    const Ran stored = run({program("conclavectl"), "--endpoints", park.cluster().endpoints(), "get", "/conclave/scheduler/main//drain/a0"});
+    CHECK(stored.out.find("\"within_ms\":90000") != std::string::npos);
+    CHECK(connected({"undrain", "a0"}) == 0);
+  }
+}
+
 TEST_CASE("scripts get the exit code of a job") {
   Park park(small());
   const auto code = [&](const std::string& shell) {

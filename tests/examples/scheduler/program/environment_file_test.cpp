@@ -46,6 +46,21 @@ TEST_CASE("settings of a service count however they were saved, and a line that 
   CHECK(ran("ENDPOINTS=127.0.0.1:1\n", {"list"}).err.find("rename it to CONCLAVE_ENDPOINTS") != std::string::npos);
 }
 
+TEST_CASE("a flag overrides a variable, and a variable overrides the environment file") {
+  const ScratchDir directory;
+  const std::string path = (directory.path() / "settings").string();
+  // Invalid endpoints are named in the error before anything is contacted.
+  std::ofstream(path) << "CONCLAVE_ENDPOINTS=from/file\nTIMEOUT=of another program\n";
+  const auto error = [&](const std::string& variable, const std::vector<std::string>& flags) {
+    std::vector<std::string> words{"/usr/bin/env", variable, program("conclave-scheduler"), "--environment-file", path, "list"};
+    words.insert(words.end(), flags.begin(), flags.end());
+    return run(words).err;
+  };
+  CHECK(error("OTHER=1", {}).find("'from/file'") != std::string::npos);
+  CHECK(error("CONCLAVE_ENDPOINTS=from/variable", {}).find("'from/variable'") != std::string::npos);
+  CHECK(error("CONCLAVE_ENDPOINTS=from/variable", {"--endpoints", "from/flag"}).find("'from/flag'") != std::string::npos);
+}
+
 TEST_CASE("every variable that the help or the manual page names may stand in the settings of a service") {
   std::ifstream file(CONCLAVE_TEST_DIR "/../../../../examples/scheduler/man/conclave-scheduler.1");
   const std::string page{std::istreambuf_iterator<char>(file), {}};
