@@ -52,7 +52,7 @@ scheduler::ScheduleRecord record_of(const PlainSchedule& plain, std::int64_t beg
   return record;
 }
 
-/// A store whose machine has a clock of its own on the wall.
+/// A store whose machine has its own wall clock.
 class WalledStore final : public SimStore {
  public:
   WalledStore(EngineWorld& shared, SimClient& client, const Calendar& calendar, const std::int64_t& skew_ms)
@@ -120,7 +120,7 @@ void ScheduleProgram::look() const {
   common_->judge.advance(shared_.store.reference(), common_->calendar.now_ms() / 1000 + skew_seconds_max);
 }
 
-/// Not further ahead of the runs than a scheduler remembers.
+/// Advances the calendar, but no further ahead of the runs than a scheduler catches up.
 void ScheduleProgram::pass_time() {
   look();
   const std::int64_t now = common_->calendar.now_ms() / 1000;
@@ -149,7 +149,7 @@ Detached ScheduleProgram::misfortunes(LifePtr life) {
   }
 }
 
-/// Schedulers look at the clock when something changes, and every ten seconds.
+/// Schedulers read the clock when something changes, and every ten seconds.
 Detached ScheduleProgram::make_noise(LifePtr life) {
   while (life == life_) {
     auto waiting = pause(life->store, prng_.between(milliseconds(50), milliseconds(500)), Call{});

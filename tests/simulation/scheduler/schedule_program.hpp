@@ -13,7 +13,7 @@
 
 namespace conclave::sim {
 
-/// The time of the year. It goes like the world's, and leaps over hours in which little happens.
+/// The calendar time. It advances with the simulation, and skips hours in which little happens.
 class Calendar {
  public:
   Calendar(EngineWorld& shared, std::int64_t begin) : shared_(shared), base_(begin * 1000) {}
@@ -72,11 +72,11 @@ class ScheduleProgram final : public Program {
   bool first_;
   Prng prng_;
   AgentMachine machine_;
-  std::int64_t skew_ms_ = 0;  ///< of this machine's clock on the wall
+  std::int64_t skew_ms_ = 0;  ///< of this machine's wall clock
   bool stopped_ = false;
-  bool are_there_ = false;  ///< the schedules
+  bool are_there_ = false;  ///< the schedules have been created
   LifePtr life_;
-  std::vector<LifePtr> lives_;  ///< what died stays in memory, because its callbacks may still be on their way
+  std::vector<LifePtr> lives_;  ///< dead processes stay in memory, because their callbacks may still be queued
 };
 
 }  // namespace conclave::sim

@@ -8,7 +8,7 @@ namespace conclave::sim {
 namespace {
 
 constexpr std::int64_t day = 86'400;
-/// So long a world sees a whole year.
+/// A world of this duration covers a whole year.
 constexpr Duration whole_year = seconds(300);
 
 /// Short worlds begin some days before a night in which clocks change.
