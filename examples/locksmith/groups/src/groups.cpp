@@ -30,7 +30,8 @@ Result<void> check_claim(const Claim& claim) {
 }
 
 Result<void> check_zone_of(const Policy& policy) {
-  if (const auto zone = command_line::load_zone(policy.zone); !zone) return fail(zone.error().code, "zone: " + zone.error().context);
+  if (const auto zone = command_line::load_zone(policy.zone); !zone)
+    return fail(zone.error().code, "zone: " + zone.error().context);
   return {};
 }
 

@@ -67,7 +67,8 @@ void show_agents(http::MetricsPage& page, const Picture& picture) {
   }
   page.counter("conclave_scheduler_refused_reports_total", "Late job reports that were rejected",
                number(refused));
-  page.gauge("conclave_scheduler_frozen", "1 while reassignment is frozen because too many agents are unreachable", picture.freeze ? 1 : 0);
+  page.gauge("conclave_scheduler_frozen", "1 while reassignment is frozen because too many agents are unreachable",
+             picture.freeze ? 1 : 0);
 }
 
 }  // namespace
@@ -89,7 +90,8 @@ void Service::Parts::metrics(const AskPtr& ask) {
     page.counter("conclave_scheduler_api_requests_total", "Requests by route and status", number(count),
                  {{"route", route_and_status.first}, {"status", std::to_string(route_and_status.second)}});
   for (const auto& [route, histogram] : latencies)
-    page.histogram("conclave_scheduler_api_request_seconds", "Request latency; for streams, the time to the first byte", histogram, {{"route", route}});
+    page.histogram("conclave_scheduler_api_request_seconds", "Request latency; for streams, the time to the first byte", histogram,
+                   {{"route", route}});
   if (server != nullptr) page.server("conclave_scheduler_api", server->counters());
   page.process();
   reply(ask, page.reply());

@@ -292,7 +292,8 @@ std::optional<Trouble> refuse_stranger(const http::RequestHead& head, const Door
     return Trouble{403, "cross_site", "Sec-Fetch-Site", "cross-site requests are not allowed; see --allow-origin"};
   const bool is_own = origin.empty() || site == "same-origin" || http::same_text(authority_of(origin), head.fields.get("Host"));
   if (!is_own)
-    return Trouble{403, "cross_site", "Origin", "'" + std::string(origin) + "' is not an allowed origin; add it with --allow-origin"};
+    return Trouble{403, "cross_site", "Origin",
+                   "'" + std::string(origin) + "' is not an allowed origin; add it with --allow-origin"};
   return std::nullopt;
 }
 

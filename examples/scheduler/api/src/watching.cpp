@@ -33,7 +33,8 @@ void Service::Parts::events(const AskPtr& ask) {
   if (const auto trouble = check_parameters(ask->head(), {"last_event_id"})) return refuse(ask, *trouble);
   if (ask->head().method == "HEAD") return reply(ask, {.status = 200, .content_type = "text/event-stream"});
   if (streams->is_full())
-    return refuse(ask, {503, "overloaded", {}, "too many event streams; the limit is " + std::to_string(Streams::streams_max), false});
+    return refuse(ask,
+                  {503, "overloaded", {}, "too many event streams; the limit is " + std::to_string(Streams::streams_max), false});
   count(*ask, 200);
   ask->exchange->add_fields({{"X-Content-Type-Options", "nosniff"}, {"Cross-Origin-Resource-Policy", "same-origin"}});
   const auto seen = number_in(http::last_event_id(ask->exchange->request()));

@@ -32,7 +32,8 @@ bool has_nul(const std::string& text) { return text.find('\0') != std::string::n
 
 Result<void> check_command(const std::string& where, const std::vector<std::string>& command) {
   if (command.empty()) return refuse(where, "is required and must not be empty");
-  if (command.size() > arguments_max) return refuse(where, "must not have more than " + std::to_string(arguments_max) + " arguments");
+  if (command.size() > arguments_max)
+    return refuse(where, "must not have more than " + std::to_string(arguments_max) + " arguments");
   if (command.front().empty()) return refuse(where + "[0]", "must not be empty");
   for (std::size_t i = 0; i < command.size(); ++i)
     if (has_nul(command[i])) return refuse(where + "[" + std::to_string(i) + "]", "must not contain a NUL byte");
@@ -40,7 +41,8 @@ Result<void> check_command(const std::string& where, const std::vector<std::stri
 }
 
 Result<void> check_env(const std::string& where, const Spec& spec) {
-  if (spec.env.size() > pairs_max) return refuse(where + "env", "must not have more than " + std::to_string(pairs_max) + " variables");
+  if (spec.env.size() > pairs_max)
+    return refuse(where + "env", "must not have more than " + std::to_string(pairs_max) + " variables");
   const auto is_name_char = [](char c) {
     return (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_';
   };
@@ -63,7 +65,8 @@ Result<void> check_directory(const std::string& where, const std::string& path) 
 }
 
 Result<void> check_labels(const std::string& where, const Labels& labels) {
-  if (labels.size() > pairs_max) return refuse(where + "labels", "must not have more than " + std::to_string(pairs_max) + " labels");
+  if (labels.size() > pairs_max)
+    return refuse(where + "labels", "must not have more than " + std::to_string(pairs_max) + " labels");
   for (const auto& [name, value] : labels) {
     if (const auto good = check_word(where + "labels." + name, name); !good) return good;
     if (value.size() > label_bytes_max)
@@ -85,7 +88,8 @@ Result<void> check_names(const std::string& where, const Spec& spec) {
   for (std::size_t i = 0; i < spec.after.size(); ++i) {
     const std::string at = where + "after[" + std::to_string(i) + "]";
     if (const auto good = check_word(at, spec.after[i]); !good) return good;
-    if (spec.after[i].find('.') != std::string::npos) return refuse(at, "a job cannot depend on one array element; name the whole array");
+    if (spec.after[i].find('.') != std::string::npos)
+      return refuse(at, "a job cannot depend on one array element; name the whole array");
   }
   return {};
 }
@@ -168,7 +172,8 @@ Result<void> check(const Submission& submission) {
     const Spec& spec = submission.specs[i];
     const std::string where = submission.specs.size() == 1 ? "" : "jobs[" + std::to_string(i) + "].";
     if (const auto good = check_spec(where, spec); !good) return good;
-    if (!spec.id.empty() && !ids.insert(spec.id).second) return refuse(where + "id", "'" + spec.id + "' is used by more than one job");
+    if (!spec.id.empty() && !ids.insert(spec.id).second)
+      return refuse(where + "id", "'" + spec.id + "' is used by more than one job");
     keys += 1 + submitted_with(spec);
   }
   if (keys > submission_keys_max + 1)

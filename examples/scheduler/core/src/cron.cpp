@@ -118,8 +118,8 @@ Result<Cron> Cron::parse(std::string_view text) {
   if (fields.size() == 1 && fields.front().starts_with('@')) {
     const std::string_view meaning = meaning_of(fields.front());
     if (meaning.empty())
-      return fail(Errc::invalid_argument, "cron: unknown shorthand " + fields.front() +
-                                              "; use @hourly, @daily, @weekly, @monthly or @yearly");
+      return fail(Errc::invalid_argument,
+                  "cron: unknown shorthand " + fields.front() + "; use @hourly, @daily, @weekly, @monthly or @yearly");
     return parse(meaning);
   }
   if (fields.size() != std::size(field_rules))

@@ -8,7 +8,8 @@
 namespace conclave::scheduler {
 
 std::string to_json(const FileRequest& request) {
-  return lenient::text_of({{"job", request.job}, {"epoch", request.epoch}, {"file", request.file}, {"from", request.from}, {"most", request.most}});
+  return lenient::text_of(
+      {{"job", request.job}, {"epoch", request.epoch}, {"file", request.file}, {"from", request.from}, {"most", request.most}});
 }
 
 std::optional<FileRequest> file_request_from_json(std::string_view text) {

@@ -35,8 +35,8 @@ std::string stamp(std::int64_t at_ms) {
   const std::chrono::year_month_day date(day);
   const auto minutes = static_cast<unsigned>(std::chrono::floor<std::chrono::minutes>(time - day).count());
   const auto two = [](unsigned number) { return absl::Dec(number, absl::kZeroPad2); };
-  return absl::StrCat(static_cast<int>(date.year()), two(static_cast<unsigned>(date.month())), two(static_cast<unsigned>(date.day())),
-                      "T", two(minutes / 60), two(minutes % 60), "Z");
+  return absl::StrCat(static_cast<int>(date.year()), two(static_cast<unsigned>(date.month())),
+                      two(static_cast<unsigned>(date.day())), "T", two(minutes / 60), two(minutes % 60), "Z");
 }
 
 void note(ScheduleRecord& record, std::int64_t at_ms, std::string what) {

@@ -84,7 +84,8 @@ int run_api(const GlobalFlags& global, const ApiFlags& flags) {
     (*server)->stop(stop_patience, [&io] { io.stop(); });
   });
   if (!is_loopback(options->host) && !options->tls.require_client_cert)
-    log.warning("anyone who can reach this port can run commands on the agents; use --tls-require-client-cert to authenticate clients");
+    log.warning(
+        "anyone who can reach this port can run commands on the agents; use --tls-require-client-cert to authenticate clients");
   log.info("listening", {{"host", options->host}, {"port", static_cast<std::uint64_t>((*server)->port())}});
   io.run();
   return exit_ok;

@@ -103,7 +103,8 @@ CommandLine::CommandLine()
   add_api(app, verb);
   app.footer(
       "A DURATION is written as 90s, 5m or 1h30m; a bare number is seconds.\n\n"
-      "Exit status: 0 success, 1 the request failed (standard error says whether the outcome is unknown), 2 invalid usage or input, "
+      "Exit status: 0 success, 1 the request failed (standard error says whether the outcome is unknown), 2 invalid usage or "
+      "input, "
       "3 not found, already exists or nothing to do.");
 }
 

@@ -36,7 +36,8 @@ Result<std::filesystem::path> inside(const std::filesystem::path& root, const st
       names += (names.empty() ? "" : ", ") + entry.path().filename().string();
       if (names.size() > 1000) break;
     }
-  return fail(Errc::invalid_argument, file + ": not a regular file; " + (names.empty() ? "no entries" : "the directory contains " + names));
+  return fail(Errc::invalid_argument,
+              file + ": not a regular file; " + (names.empty() ? "no entries" : "the directory contains " + names));
 }
 
 }  // namespace

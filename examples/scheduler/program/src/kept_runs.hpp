@@ -7,7 +7,8 @@
 
 namespace conclave::scheduler {
 
-/// Renames a run's directory and deletes it on another thread: a large tree must not block the thread that renews the agent's lease.
+/// Renames a run's directory and deletes it on another thread: a large tree must not block the thread that renews the agent's
+/// lease.
 void remove_aside(const std::filesystem::path& directory);
 
 /// Serves the output and files of an agent's runs, and keeps them for `keep` after a run has finished.

@@ -24,7 +24,8 @@ struct LogFlags {
 };
 
 int logs(const GlobalFlags& global, const LogFlags& flags) {
-  if (flags.follow && flags.attempt != 0) return report({Errc::invalid_argument, "--attempt: only the latest attempt can be followed"});
+  if (flags.follow && flags.attempt != 0)
+    return report({Errc::invalid_argument, "--attempt: only the latest attempt can be followed"});
   auto session = Session::open(global, "logs");
   if (!session) return report(session.error());
   const auto notifier = std::make_shared<Notifier>();

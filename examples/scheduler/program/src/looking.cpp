@@ -29,7 +29,8 @@ Result<Picture> look(const Session& session) {
 void print_freeze(const Picture& picture) {
   if (picture.freeze)
     std::printf(
-        "FROZEN since %s: %llu of %llu agents are unreachable; their jobs are not reassigned until they return or you run `unfreeze`\n",
+        "FROZEN since %s: %llu of %llu agents are unreachable; their jobs are not reassigned until they return or you run "
+        "`unfreeze`\n",
         terminal::time_text(picture.freeze->since_ms).c_str(), static_cast<unsigned long long>(picture.freeze->gone),
         static_cast<unsigned long long>(picture.freeze->agents));
 }

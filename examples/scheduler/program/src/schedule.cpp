@@ -82,7 +82,8 @@ Result<ScheduleRecord> record_of(const ScheduleFlags& flags) {
   if (!job) return fail(job.error());
   for (const char* const field : {"id", "idempotency_key"})
     if (job->contains(field))
-      return fail(Errc::invalid_argument, std::string(field) + ": cannot be set for a schedule; each run is named after the schedule and its time");
+      return fail(Errc::invalid_argument,
+                  std::string(field) + ": cannot be set for a schedule; each run is named after the schedule and its time");
   auto submission = parse_submission(job->dump(-1, ' ', false, json::error_handler_t::replace));
   if (!submission) return fail(submission.error());
   record.job = std::move(submission->specs.front());
@@ -132,8 +133,7 @@ int list_schedules(const Session& session, bool as_json) {
     const auto times = record.paused ? std::vector<std::int64_t>() : upcoming(record, now_of(session), 1);
     const std::string next = record.paused ? "paused" : times.empty() ? "never" : local_text(times.front(), record.time_zone);
     std::printf("%-24s %-18s %-34s %-34s %s\n", name.c_str(), record.cron.c_str(), next.c_str(),
-                record.last_run.empty() ? "-" : record.last_run.c_str(),
-                terminal::clean(shell_text(record.job.command)).c_str());
+                record.last_run.empty() ? "-" : record.last_run.c_str(), terminal::clean(shell_text(record.job.command)).c_str());
   }
   if (as_json) std::printf("%s\n", json{{"schedules", all}}.dump().c_str());
   return exit_ok;
@@ -159,8 +159,7 @@ int history(const Session& session, const std::string& name) {
       lines.emplace_back(record.submitted_ms, std::move(line));
     }
   }
-  if (lines.empty() && found == picture->schedules.end())
-    return report({Errc::key_not_found, "schedule '" + name + "' not found"});
+  if (lines.empty() && found == picture->schedules.end()) return report({Errc::key_not_found, "schedule '" + name + "' not found"});
   std::sort(lines.begin(), lines.end());
   for (const auto& [at_ms, line] : lines)
     std::printf("%s  %s\n", terminal::time_text(at_ms).c_str(), terminal::clean(line).c_str());
@@ -217,7 +216,8 @@ std::optional<OffsetAt> zone_of(const std::string& name) {
 }
 
 void add_schedule(CLI::App& app, Verb& verb) {
-  auto* const schedule = app.add_subcommand("schedule", "Manage schedules, which start jobs at set times as cron does")->group("Jobs");
+  auto* const schedule =
+      app.add_subcommand("schedule", "Manage schedules, which start jobs at set times as cron does")->group("Jobs");
   schedule->require_subcommand(1);
   schedule->fallthrough();
   const auto flags = std::make_shared<ScheduleFlags>();
@@ -232,12 +232,14 @@ void add_schedule(CLI::App& app, Verb& verb) {
   auto* const adds = schedule->add_subcommand("add", "Create a schedule; the job is described as for `submit`");
   adds->footer("Examples:\n  conclave-scheduler schedule add nightly --cron '0 2 * * 1-5' --time-zone UTC -- ./report");
   adds->add_option("NAME", flags->name, "Schedule name, also the prefix of its jobs' names")->required();
-  adds->add_option("--cron", flags->cron, "Five cron fields (minute, hour, day of month, month, day of week), or @daily, @hourly, ...")
+  adds->add_option("--cron", flags->cron,
+                   "Five cron fields (minute, hour, day of month, month, day of week), or @daily, @hourly, ...")
       ->type_name("EXPRESSION")
       ->required();
   adds->add_option("--time-zone", flags->time_zone, "Time zone of --cron, such as Europe/Berlin (default: this machine's)")
       ->type_name("ZONE");
-  adds->add_option("--overlap", flags->overlap, "If the previous run is still active: skip the new run, queue it, or kill the old one")
+  adds->add_option("--overlap", flags->overlap,
+                   "If the previous run is still active: skip the new run, queue it, or kill the old one")
       ->check(CLI::IsMember({"skip", "queue", "kill"}))
       ->capture_default_str();
   adds->add_option("--catch-up", flags->catch_up, "Runs missed while no scheduler was running: start none, the last, or all")

@@ -184,7 +184,9 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
   });
   const bool replaced = there<bool>(
       *session, [&] { return agent->was_replaced(); }, false);
-  if (replaced) std::fprintf(stderr, "conclave-scheduler: exiting: another agent has registered as %s; give each a unique --agent\n", flags.name.c_str());
+  if (replaced)
+    std::fprintf(stderr, "conclave-scheduler: exiting: another agent has registered as %s; give each a unique --agent\n",
+                 flags.name.c_str());
   const bool is_told = end_agent(*session, agent, flags, flags.leaves || replaced) && !replaced;
   // The client first: what still waits for it ends then, and may look at the executor.
   const auto close = [](Session) {};
@@ -257,7 +259,8 @@ int run_scheduler(const GlobalFlags& global, const LeaderFlags& flags) {
 }
 
 void add_metrics(CLI::App& command, std::string& address) {
-  command.add_option("--metrics", address, "Serve Prometheus metrics at /metrics on this address (default: off)")->type_name("HOST:PORT");
+  command.add_option("--metrics", address, "Serve Prometheus metrics at /metrics on this address (default: off)")
+      ->type_name("HOST:PORT");
 }
 
 }  // namespace

@@ -30,7 +30,8 @@ void SpecFlags::text(CLI::App& command, const char* flag, const char* field, con
 
 void SpecFlags::number(CLI::App& command, const char* flag, const char* field, const std::string& help) {
   const auto value = std::make_shared<std::uint64_t>(0);
-  const auto* const option = command.add_option(flag, *value, help)->type_name("N")->check(CLI::Validator(CLI::NonNegativeNumber).description(""));
+  const auto* const option =
+      command.add_option(flag, *value, help)->type_name("N")->check(CLI::Validator(CLI::NonNegativeNumber).description(""));
   fields_.push_back({option, [value, field](json& job) -> Result<void> {
                        job[json::json_pointer(field)] = *value;
                        return {};
@@ -95,7 +96,8 @@ void SpecFlags::add_to(CLI::App& command) {
   number(command, "--timeout-ms", "/timeout_ms", "Same as --time-limit, in milliseconds");
   span(command, "--grace", "grace_ms", "Time between SIGTERM and SIGKILL when the job is stopped (default: 10s)");
   number(command, "--attempts", "/attempts_max", "Maximum number of failed attempts; 1 disables retries (default: 3)");
-  number(command, "--backoff-ms", "/backoff_ms", "Delay before the first retry, in milliseconds; doubles each time (default: 1000)");
+  number(command, "--backoff-ms", "/backoff_ms",
+         "Delay before the first retry, in milliseconds; doubles each time (default: 1000)");
   const auto hook = std::make_shared<std::string>();
   const auto* const on_failure =
       command.add_option("--on-failure", *hook, "Shell command to run, as a separate job, when the last attempt has failed")

@@ -84,7 +84,8 @@ void warn_if_no_leader(const Session& session, const std::string& name) {
   });
   const auto* range = places ? std::get_if<RangeResult>(&places->body) : nullptr;
   if (range != nullptr && range->count == 0)
-    std::fprintf(stderr, "conclave-scheduler: scheduler '%s' is not running; the jobs stay pending until it starts\n", name.c_str());
+    std::fprintf(stderr, "conclave-scheduler: scheduler '%s' is not running; the jobs stay pending until it starts\n",
+                 name.c_str());
 }
 
 int submit(const GlobalFlags& global, const SubmitFlags& flags) {
@@ -100,7 +101,8 @@ int submit(const GlobalFlags& global, const SubmitFlags& flags) {
   else
     for (const std::string& id : submitted->specs) std::printf("%s\n", id.c_str());
   std::fflush(stdout);
-  if (!submitted->is_new && !global.json) std::fprintf(stderr, "conclave-scheduler: these jobs were already submitted with this idempotency key\n");
+  if (!submitted->is_new && !global.json)
+    std::fprintf(stderr, "conclave-scheduler: these jobs were already submitted with this idempotency key\n");
   warn_if_no_leader(*session, global.scheduler);
   return flags.wait ? await_outcome(*session, submitted->specs) : exit_ok;
 }

@@ -52,11 +52,12 @@ void add_changing(CLI::App& app, Verb& verb) {
   add("discard", "Delete a finished job or array", "job", [](const Session& session, const Named& named) {
     return done(session.wait_for<bool>([&](Call call) { return session.board().discard(named.name, std::move(call)); }));
   });
-  const auto [drain, flags] = add("drain", "Stop assigning jobs to an agent", "agent", [](const Session& session, const Named& named) {
-    if (const auto good = check_word("agent", named.name); !good) return report(good.error());
-    const DrainRecord record{static_cast<std::uint64_t>(named.within.count()), named.reason};
-    return done(session.wait_for<bool>([&](Call call) { return session.board().drain(named.name, record, std::move(call)); }));
-  });
+  const auto [drain, flags] =
+      add("drain", "Stop assigning jobs to an agent", "agent", [](const Session& session, const Named& named) {
+        if (const auto good = check_word("agent", named.name); !good) return report(good.error());
+        const DrainRecord record{static_cast<std::uint64_t>(named.within.count()), named.reason};
+        return done(session.wait_for<bool>([&](Call call) { return session.board().drain(named.name, record, std::move(call)); }));
+      });
   add_span(*drain, "--within", flags->within, "Time after which jobs still running are moved to other agents");
   drain->add_option("--reason", flags->reason, "Reason to show on the web page and in the API");
   drain->footer("Examples:\n  conclave-scheduler drain rack1 --within 5m --reason 'new disk'");

@@ -111,7 +111,8 @@ Task<Result<Agent::SessionPtr>> Agent::enroll(Self self) {
   Result<Reply> read = co_await std::move(reading);
   if (!read) co_return fail(std::move(read.error()));
   const auto* range = std::get_if<RangeResult>(&read->body);
-  if (range == nullptr || range->kvs.empty()) co_return fail(Errc::unknown_outcome, "the agent's key is missing after registration");
+  if (range == nullptr || range->kvs.empty())
+    co_return fail(Errc::unknown_outcome, "the agent's key is missing after registration");
   const KeyValue& kv = range->kvs.front();
   if (kv.lease != (*lease)->id()) {
     const auto other = agent_from_json(kv.value);

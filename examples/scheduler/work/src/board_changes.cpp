@@ -118,10 +118,12 @@ Task<Result<bool>> Board::discard(HubPtr hub, Keys keys, std::string spec, Call 
     auto showing = show(hub, keys, spec, call);
     Result<Shown> shown = co_await std::move(showing);
     if (!shown) co_return fail(std::move(shown.error()));
-    if (spec != shown->spec.id) co_return fail(Errc::invalid_argument, "cannot discard a single array element; discard the whole array");
+    if (spec != shown->spec.id)
+      co_return fail(Errc::invalid_argument, "cannot discard a single array element; discard the whole array");
     for (const auto& [job, row] : shown->jobs)
       if (!is_final(row.record.phase))
-        co_return fail(Errc::already_exists, job + " is " + std::string(name_of(row.record.phase)) + "; cancel it before you discard it");
+        co_return fail(Errc::already_exists,
+                       job + " is " + std::string(name_of(row.record.phase)) + "; cancel it before you discard it");
     if (shown->jobs.size() < shown->spec.count)
       co_return fail(Errc::already_exists, spec + " still has elements to start; cancel it before you discard it");
     Write write = scheduler::discard(keys, shown->spec, shown->jobs);
@@ -145,7 +147,8 @@ Task<Result<bool>> Board::put_schedule(HubPtr hub, Keys keys, std::string name, 
   Result<Reply> reply = co_await std::move(writing);
   if (!reply) co_return fail(std::move(reply.error()));
   if (txn_succeeded(*reply).value_or(false)) co_return true;
-  co_return fail(Errc::already_exists, changed.is_zero() ? "schedule '" + name + "' already exists; use --replace to overwrite it" : "schedule '" + name + "' was changed concurrently; try again");
+  co_return fail(Errc::already_exists, changed.is_zero() ? "schedule '" + name + "' already exists; use --replace to overwrite it"
+                                                         : "schedule '" + name + "' was changed concurrently; try again");
 }
 
 Task<Result<bool>> Board::put(HubPtr hub, std::string key, std::string value, Call call) {

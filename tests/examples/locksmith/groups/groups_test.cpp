@@ -142,7 +142,7 @@ TEST_CASE("what cannot be done to a group is refused with a reason") {
   Client client = cluster.client();
   Group group(client);
   CHECK(group.set("zone", "Europe/Atlantis", "anna").error().context ==
-        "zone: 'Europe/Atlantis' is no time zone that this machine knows");
+        "zone: 'Europe/Atlantis' is not a known time zone; use a name such as Europe/Berlin");
   CHECK(group.lock(machine("")).error().code == Errc::invalid_argument);
   CHECK(Group(client, "a//b").status().error().code == Errc::invalid_argument);
   REQUIRE(client.put("/conclave/reboot/default", "{\"slots\": \"many\"}"));

@@ -65,7 +65,8 @@ TEST_CASE("a question for a file and its answer are read as they were written") 
   CHECK(answer->bytes == std::string("a\n\0b", 4));
   CHECK(answer->from == 5);
   CHECK(answer->total == 9);
-  CHECK(decode_file_response(encode_file_response(fail(Errc::key_not_found, "f: no such file"))).error().context == "f: no such file");
+  CHECK(decode_file_response(encode_file_response(fail(Errc::key_not_found, "f: no such file"))).error().context ==
+        "f: no such file");
   CHECK_FALSE(decode_file_response("no answer").has_value());
 }
 

@@ -259,7 +259,8 @@ TEST_CASE("every duration option accepts units, and a bare number keeps its unit
   CHECK(connected({"--timeout", "1m", "list"}) == 0);
   for (const char* const within : {"90", "1m30s"}) {
     CHECK(connected({"drain", "a0", "--within", within}) == 0);
-    const Ran stored = run({program("conclavectl"), "--endpoints", park.cluster().endpoints(), "get", "/conclave/scheduler/main//drain/a0"});
+    const Ran stored =
+        run({program("conclavectl"), "--endpoints", park.cluster().endpoints(), "get", "/conclave/scheduler/main//drain/a0"});
     CHECK(stored.out.find("\"within_ms\":90000") != std::string::npos);
     CHECK(connected({"undrain", "a0"}) == 0);
   }

@@ -61,7 +61,7 @@ inline constexpr std::size_t schedule_name_bytes_max = 40;
 
 /// The next `count` run times after `now_ms`, whether or not the schedule is paused.
 [[nodiscard]] std::vector<std::int64_t> next_times(const ScheduleRecord& record, const OffsetAt& offset, std::int64_t now_ms,
- std::size_t count);
+                                                   std::size_t count);
 
 /// The changes that a schedule needs now.
 struct Due {
