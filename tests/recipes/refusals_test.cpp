@@ -29,7 +29,7 @@ void fill_up(Client& client) {
 
 }  // namespace
 
-TEST_CASE("without room everything that would take a place says so, without waiting") {
+TEST_CASE("without disk space every acquisition fails at once with no_space") {
   Cluster cluster(1, {"--quota-bytes", "1MiB"});
   Client client = cluster.client();
   fill_up(client);
@@ -51,7 +51,7 @@ TEST_CASE("without room everything that would take a place says so, without wait
   CHECK(mutex.lock({.timeout = 60s}));
 }
 
-TEST_CASE("a wait that ends while no server can be asked does not say that somebody has it") {
+TEST_CASE("a wait that ends while no server is reachable does not report the lock as held") {
   Cluster cluster(1);
   Client client = cluster.client();
   cluster.kill(0);

@@ -84,7 +84,7 @@ TEST_CASE("an endpoint that is a URL or no host is refused with the right form")
     CHECK(why_not(endpoint) == "ok");
 }
 
-TEST_CASE("a client tells once that no endpoint can be reached, and why") {
+TEST_CASE("a client reports once that no endpoint can be reached, and why") {
   auto options = to_nobody();
   std::promise<ConnectionEvent> promise;
   options.on_news = [&](const ConnectionEvent& news) { promise.set_value(news); };  // a second one would throw

@@ -127,7 +127,7 @@ TEST_CASE("literal addresses are not looked up") {
   CHECK(names().asked == before);
 }
 
-TEST_CASE("who asks for a name that is being looked up shares the lookup") {
+TEST_CASE("concurrent requests for a name share one lookup") {
   asio::io_context io;
   Lookups lookups(io);
   const int before = names().asked;
@@ -149,7 +149,7 @@ TEST_CASE("who asks for a name that is being looked up shares the lookup") {
   CHECK(names().asked == before + 1);
 }
 
-TEST_CASE("a slow lookup that nobody waits for holds nobody up, and serves who asks next") {
+TEST_CASE("an abandoned slow lookup delays no caller, and its result serves the next one") {
   asio::io_context io;
   Lookups lookups(io);
   const int before = names().asked;

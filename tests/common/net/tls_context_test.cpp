@@ -116,7 +116,7 @@ TEST_CASE("a refused certificate is named with the reason, on both sides") {
   CHECK(says(elsewhere.server, "rejected our certificate: it is not valid yet, or is for another host"));
 }
 
-TEST_CASE("so is a client's") {
+TEST_CASE("a refused client certificate is named with the reason") {
   const auto expired = shake(made().client("old"), "127.0.0.1", made().server("server"));
   CHECK(says(expired.server, "CN=old expired on 20"));
   CHECK(says(expired.client, "rejected our certificate: it has expired"));
@@ -138,7 +138,7 @@ TEST_CASE("names are asked for by name, literal addresses are not, and both are 
   CHECK_FALSE(shake(made().client(""), "elsewhere.test", server).client.empty());
 }
 
-TEST_CASE("renewed files serve the next connection, and unusable ones leave the old in force and are told once") {
+TEST_CASE("renewed files serve the next connection, and unusable ones leave the old in force and are reported once") {
   TlsFixture own;  // changed below
   std::vector<std::string> told;
   auto settings = own.client("alice");

@@ -2,7 +2,7 @@
 
 #include "conclave/test/catch.hpp"
 
-/// Where keys lie, for users that have a home.
+/// The keys of users that have a namespace (`home`).
 using namespace conclave;
 using conclave::client::Home;
 
@@ -23,7 +23,7 @@ Keys sent(const std::string& prefix, const Keys& keys) {
 
 }  // namespace
 
-TEST_CASE("keys with open ends stay within the home") {
+TEST_CASE("keys with open ends stay within the namespace") {
   CHECK(sent("team/", Keys::one("a")) == Keys::one("team/a"));
   CHECK(sent("team/", Keys::all()) == Keys::prefix("team/"));
   CHECK(sent("team/", Keys::range("a", "b")) == Keys::range("team/a", "team/b"));
@@ -34,9 +34,9 @@ TEST_CASE("keys with open ends stay within the home") {
   CHECK(sent("", Keys::from("a")) == Keys::from("a"));
 }
 
-TEST_CASE("an empty key is no key of the home") { CHECK(sent("team/", Keys::one("")) == Keys::one("")); }
+TEST_CASE("an empty key gets no namespace prefix") { CHECK(sent("team/", Keys::one("")) == Keys::one("")); }
 
-TEST_CASE("every key of a transaction lies in the home, however deep, and so do those of guards") {
+TEST_CASE("every key of a transaction gets the prefix, at any depth, and so do guards") {
   Txn inner;
   inner.when(Compare::exists("c")).then(DeleteOp{Keys::prefix("d")});
   Txn outer;
@@ -53,7 +53,7 @@ TEST_CASE("every key of a transaction lies in the home, however deep, and so do 
   CHECK(std::get<DeleteOp>(nested.success.front().body).keys == Keys::prefix("h/d"));
 }
 
-TEST_CASE("answers have the keys as the program knows them") {
+TEST_CASE("responses have their keys without the prefix") {
   const Home home = home_at("h/");
   TxnResult txn;
   txn.results.push_back({RangeResult{{{"h/a", "v"}}, 2, true, "h/b"}});

@@ -1,14 +1,14 @@
 #include "conclave/test/catch.hpp"
 #include "fake_server.hpp"
 
-/// Whose requests they are: logins, and what happens when one has ended.
+/// Authentication: logins, and what happens when one has expired.
 using namespace conclave;
 using namespace conclave::client;
 using namespace conclave::client::test;
 
 namespace {
 
-/// What ann shows; a test may change it while the client runs.
+/// The password of ann; a test may change it while the client runs.
 struct Ann {
   std::string password = "secret";
   std::optional<Error> unreadable;
@@ -66,7 +66,7 @@ TEST_CASE("a token logs in further links, and requests follow it at once") {
   CHECK(bench.last("put b").link == bench.link);
 }
 
-TEST_CASE("a token that has ended costs the program nothing") {
+TEST_CASE("an expired token is replaced without an error") {
   Ann ann;
   Bench bench(ann.options());
   begin(bench);
@@ -94,7 +94,7 @@ TEST_CASE("a token that has ended costs the program nothing") {
   CHECK(bench.outcome(put)->has_value());
 }
 
-TEST_CASE("a changed password is read again, and whoever has it goes on without an error") {
+TEST_CASE("a changed password is read again, and the client continues without an error") {
   Ann ann;
   Bench bench(ann.options());
   begin(bench);
@@ -117,7 +117,7 @@ TEST_CASE("a changed password is read again, and whoever has it goes on without 
   CHECK(bench.notices == std::vector<std::string>{"progress 5"});
 }
 
-TEST_CASE("a renewal that nobody known has sent is repeated after a login, before the lease is in danger") {
+TEST_CASE("an unauthenticated renewal is repeated after a login, before the lease is in danger") {
   Ann ann;
   Bench bench(ann.options());
   begin(bench);
@@ -132,7 +132,7 @@ TEST_CASE("a renewal that nobody known has sent is repeated after a login, befor
   CHECK(bench.leases.empty());
 }
 
-TEST_CASE("a session that nobody known has asked for is asked for again") {
+TEST_CASE("an unauthenticated session request is repeated") {
   Ann ann;
   Bench bench(ann.options());
   bench.hello();
@@ -147,7 +147,7 @@ TEST_CASE("a session that nobody known has asked for is asked for again") {
   CHECK(bench.count("login") == 2);
 }
 
-TEST_CASE("a refused login is the error of what waits for it, and the next request tries again") {
+TEST_CASE("a rejected login fails the waiting requests, and the next request tries again") {
   Ann ann;
   Bench bench(ann.options());
   const OperationId put = bench.put("a");
@@ -187,7 +187,7 @@ TEST_CASE("a login that a member cannot judge at the moment is tried again withi
   CHECK(bench.outcome(put) == nullptr);
 }
 
-TEST_CASE("a member with an older program asks nobody") {
+TEST_CASE("a member of an older version needs no login") {
   Ann ann;
   Bench bench(ann.options());
   bench.put("a");
@@ -196,7 +196,7 @@ TEST_CASE("a member with an older program asks nobody") {
   CHECK(bench.count("open") == 1);
 }
 
-TEST_CASE("without a user the program hears that nobody is known, and what is denied is denied") {
+TEST_CASE("without a user, unauthenticated and permission_denied reach the caller") {
   Bench bench;
   bench.hello();
   const OperationId first = bench.put("a");
@@ -219,7 +219,7 @@ TEST_CASE("a write that may have been carried out is no definite error when a lo
   CHECK(bench.outcome(put)->error().code == Errc::unknown_outcome);
 }
 
-TEST_CASE("keys lie in the user's home, and programs do not see it") {
+TEST_CASE("keys get the user's namespace, and programs do not see it") {
   Ann ann;
   Bench bench(ann.options());
   bench.hello();

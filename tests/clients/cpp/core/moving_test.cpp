@@ -39,7 +39,7 @@ TEST_CASE("a write that is under way when the client moves is not sent again, an
   CHECK(bench.count("put a") == 1);
 }
 
-TEST_CASE("without a session a client moves as well, and hears of its writes") {
+TEST_CASE("without a session a client moves as well, and gets the responses to its writes") {
   SessionOptions options = Bench::defaults();
   options.use_session = false;
   AtFollower bench(options);
@@ -153,7 +153,7 @@ TEST_CASE("a watch that is being made begins where the member that was asked say
   CHECK(bench.is_closed(old));
 }
 
-TEST_CASE("who waits for a turn waits for it at the leader") {
+TEST_CASE("a turn watch moves to the leader") {
   AtFollower bench;
   const LocalWatchId turn = bench.core.watch_turn({"q/", "q/me", 1}, bench.now);
   bench.pump();
@@ -165,7 +165,7 @@ TEST_CASE("who waits for a turn waits for it at the leader") {
   CHECK(bench.notices == std::vector<std::string>{"turn"});
 }
 
-TEST_CASE("a place that is being taken keeps its turn, which is then waited for at the leader") {
+TEST_CASE("a pending queue_up keeps its turn watch, which moves to the leader") {
   AtFollower bench;
   QueuedUp both;
   const LinkId old = bench.move_to_leader([&] {
@@ -188,7 +188,7 @@ TEST_CASE("a place that is being taken keeps its turn, which is then waited for 
   CHECK(bench.is_closed(old));
 }
 
-TEST_CASE("a member without a leader is left, and what it was asked waits for its word, but not for long") {
+TEST_CASE("a member without a leader is left, and its pending requests wait briefly for a response") {
   AtFollower bench;
   bench.core.keep_alive(LeaseId(7), milliseconds(10'000), bench.now - seconds(2));
   const OperationId refused = bench.put("refused");

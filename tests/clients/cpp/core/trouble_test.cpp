@@ -1,7 +1,7 @@
 #include "conclave/test/catch.hpp"
 #include "fake_server.hpp"
 
-/// What a program hears when servers refuse, or when there are none.
+/// The errors that a caller gets when servers reject requests or are unreachable.
 using namespace conclave;
 using namespace conclave::client;
 using namespace conclave::client::test;
@@ -52,7 +52,7 @@ TEST_CASE("a session that is refused for now is asked for until the deadline, wh
   CHECK(bench.outcome(put)->error().context == "the request timed out (cannot open a session: overloaded)");
 }
 
-TEST_CASE("a deadline holds while no link, no member and no session can be had") {
+TEST_CASE("a deadline holds without a connection, a member or a session") {
   const auto times_out = [](Bench& bench) {
     const OperationId put = bench.put("late", milliseconds(300));
     bench.run(milliseconds(290));
@@ -125,7 +125,7 @@ TEST_CASE("a member that does not answer holds up a client for a moment only") {
   }
 }
 
-TEST_CASE("an outage is told once when it has lasted a second, and once when it is over") {
+TEST_CASE("an outage is reported once when it has lasted a second, and once when it is over") {
   SessionOptions options = Bench::defaults();
   options.endpoints = {"a:1"};
   Bench bench(options);
@@ -171,7 +171,7 @@ TEST_CASE("a broken link that is replaced soon is no outage, members without a l
   CHECK(bench.outages.size() == 2);
 }
 
-TEST_CASE("a member that lets clients in and closes at once is not asked without a pause") {
+TEST_CASE("a member that accepts and closes at once is retried with a backoff") {
   SessionOptions options = Bench::defaults();
   options.endpoints = {"a:1"};
   Bench bench(options);
@@ -208,7 +208,7 @@ TEST_CASE("an answer that cannot be read ends its request, and the link") {
   CHECK(bench.disconnects.size() == 1);
 }
 
-TEST_CASE("what is refused for want of room is definite, but not if it was sent before") {
+TEST_CASE("no_space is definite, unless the write was sent before") {
   Bench bench;
   bench.hello();
   const OperationId once = bench.put("once");
