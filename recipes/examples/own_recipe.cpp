@@ -32,7 +32,8 @@ core::Task<Result<std::string>> receive(core::HubPtr hub, std::string key, core:
 Result<std::string> receive(Client& client, const std::string& key, const recipes::Wait& wait) {
   const recipes::Base base(client);
   const auto make = [hub = base.hub, key](core::Call call) { return receive(hub, key, std::move(call)); };
-  return recipes::blocking<std::string>(*base.loop, [&](auto done) { recipes::run<std::string>(base.loop, wait, make, done); });
+  const auto start = [&](std::function<void(Result<std::string>)> done) { recipes::run<std::string>(base.loop, wait, make, done); };
+  return recipes::blocking<std::string>(*base.loop, start);
 }
 
 int main(int argc, char** argv) {

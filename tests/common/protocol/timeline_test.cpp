@@ -48,7 +48,7 @@ TEST_CASE("members of two timelines refuse each other and name both") {
                                judge(welcome, hello_in(TimelineId(7))).error()}) {
     CHECK(refusal.code == Errc::wrong_cluster);
     CHECK(refusal.context.find("timeline 7, restored from revision 2;") != std::string::npos);
-    CHECK(refusal.context.find("timeline 8, restored from revision 31.") != std::string::npos);
+    CHECK(refusal.context.find("timeline 8, restored from revision 31;") != std::string::npos);
     CHECK(decode_farewell(without_header(encode_farewell(refusal)))->context == refusal.context);
   }
 }
