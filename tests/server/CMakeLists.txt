@@ -10,6 +10,7 @@ set_source_files_properties(storage/revision_times_test.cpp storage/snapshot_rec
 conclave_test(transport transport LAYERS transport)
 conclave_test(app app LAYERS app INTERNALS app)
 conclave_man_test(conclaved_man server/app/man)
+conclave_script_test(conclaved_options ../project/docs/options.py ARGS "${conclaved}")
 
 conclave_test(grpc grpc LAYERS grpc LIBS ${NGHTTP2})
 target_sources(grpc_test PRIVATE ../common/http/http2_client.cpp)

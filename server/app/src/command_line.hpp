@@ -7,7 +7,7 @@
 
 namespace conclave::app {
 
-/// What conclaved understands on its command line, and what it was given there.
+/// The flags of conclaved, and the values that they were given.
 struct CommandLine {
   explicit CommandLine(const std::string& version);
   CommandLine(const CommandLine&) = delete;
@@ -16,6 +16,7 @@ struct CommandLine {
   CLI::App app;
   std::string config;                        ///< the file
   std::map<std::string, std::string> given;  ///< flags without their dashes
+  bool lists_options = false;
 };
 
 }  // namespace conclave::app

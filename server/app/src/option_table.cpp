@@ -1,5 +1,7 @@
 #include "option_table.hpp"
 
+#include <absl/strings/str_split.h>
+
 #include <algorithm>
 
 #include "conclave/base/address.hpp"
@@ -20,19 +22,22 @@ constexpr std::string_view address_allowed = "HOST:PORT with a port from 1 to 65
 
 Result<void> wrong() { return fail(Errc::invalid_argument); }
 
-template <class Field>
-Setter text_setter(Field field) {
+Setter text_setter(std::string Options::*field) {
   return [field](Options& options, std::string_view value) -> Result<void> {
     if (value.empty()) return wrong();
-    field(options) = std::string(value);
+    options.*field = std::string(value);
     return {};
   };
 }
 
+OptionSpec text(std::string name, std::string value_name, std::string help, std::string Options::*field) {
+  return {std::move(name), std::move(value_name), std::move(help), Options{}.*field, "a value that is not empty", text_setter(field)};
+}
+
 OptionSpec address(std::string name, std::string help, std::string Options::*field, bool any_port = false) {
   const std::string allowed =
-      any_port ? "HOST:PORT with a port from 0 (the system chooses) to 65535" : std::string(address_allowed);
-  return {std::move(name), "HOST:PORT", std::move(help), allowed,
+      any_port ? "HOST:PORT with a port from 0 (any free port) to 65535" : std::string(address_allowed);
+  return {std::move(name), "HOST:PORT", std::move(help), Options{}.*field, allowed,
           [field, any_port](Options& options, std::string_view value) -> Result<void> {
             if (!parse_address(value, any_port).has_value()) return wrong();
             options.*field = std::string(value);
@@ -41,14 +46,17 @@ OptionSpec address(std::string name, std::string help, std::string Options::*fie
 }
 
 OptionSpec file(std::string name, std::string help, TlsPaths Options::*side, std::string TlsPaths::*field) {
-  return {std::move(name), "FILE", std::move(help), "the path of a PEM file",
-          text_setter([side, field](Options& options) -> std::string& { return options.*side.*field; })};
+  return {std::move(name), "FILE", std::move(help), "", "the path of a PEM file",
+          [side, field](Options& options, std::string_view value) -> Result<void> {
+            if (value.empty()) return wrong();
+            options.*side.*field = std::string(value);
+            return {};
+          }};
 }
 
 OptionSpec duration(std::string name, const std::string& help, Duration Options::*field, Duration low, Duration high) {
-  const std::string allowed =
-      "a duration such as 1h30m, from " + duration_text(low) + " to " + duration_text(high);
-  return {std::move(name), "TIME", help + "; " + allowed + "; default " + duration_text(Options{}.*field), allowed,
+  const std::string range = "from " + duration_text(low) + " to " + duration_text(high);
+  return {std::move(name), "DURATION", help + ", " + range, duration_text(Options{}.*field), "a duration " + range,
           [field, low, high](Options& options, std::string_view value) -> Result<void> {
             const auto parsed = parse_duration(value);
             if (!parsed.has_value() || *parsed < low || *parsed > high) return wrong();
@@ -58,9 +66,9 @@ OptionSpec duration(std::string name, const std::string& help, Duration Options:
 }
 
 OptionSpec bytes(std::string name, const std::string& help, std::uint64_t Options::*field, std::uint64_t low, std::uint64_t high) {
-  const std::string allowed =
-      "bytes, or a whole number with the unit KiB, MiB, GiB or TiB, from " + bytes_text(low) + " to " + bytes_text(high);
-  return {std::move(name), "BYTES", help + "; " + allowed + "; default " + bytes_text(Options{}.*field), allowed,
+  const std::string range = "from " + bytes_text(low) + " to " + bytes_text(high);
+  return {std::move(name), "SIZE", help + ", " + range, bytes_text(Options{}.*field),
+          "a size " + range + ", in bytes or as a whole number of KiB, MiB, GiB or TiB",
           [field, low, high](Options& options, std::string_view value) -> Result<void> {
             const auto parsed = parse_bytes(value);
             if (!parsed.has_value() || *parsed < low || *parsed > high) return wrong();
@@ -69,24 +77,21 @@ OptionSpec bytes(std::string name, const std::string& help, std::uint64_t Option
           }};
 }
 
-OptionSpec memory_max() {
-  constexpr std::uint64_t low = 64ULL << 20;
-  constexpr std::uint64_t high = 1ULL << 50;
-  OptionSpec spec =
-      bytes("memory-max", "memory of this process: near it, writes that add are refused", &Options::memory_max, low, high);
-  spec.help = spec.help.substr(0, spec.help.rfind(';')) + "; default: the limit of its control group, or the machine's memory";
-  return spec;
-}
-
 OptionSpec number(std::string name, const std::string& help, std::uint64_t Options::*field, std::uint64_t low, std::uint64_t high) {
-  const std::string allowed = "a whole number from " + std::to_string(low) + " to " + std::to_string(high);
-  return {std::move(name), "NUMBER", help + "; " + allowed + "; default " + std::to_string(Options{}.*field), allowed,
+  const std::string range = "from " + std::to_string(low) + " to " + std::to_string(high);
+  return {std::move(name), "NUMBER", help + ", " + range, std::to_string(Options{}.*field), "a whole number " + range,
           [field, low, high](Options& options, std::string_view value) -> Result<void> {
             const auto parsed = parse_number(value);
             if (!parsed.has_value() || *parsed < low || *parsed > high) return wrong();
             options.*field = *parsed;
             return {};
           }};
+}
+
+/// For a default that is computed at the start.
+OptionSpec with_default(OptionSpec spec, std::string described) {
+  spec.default_text = std::move(described);
+  return spec;
 }
 
 Result<void> set_name(Options& options, std::string_view value) {
@@ -106,12 +111,22 @@ Setter list_setter(bool Options::*given) {
   };
 }
 
-Setter switch_setter(bool Options::*field) {
-  return [field](Options& options, std::string_view value) -> Result<void> {
-    if (value != "true" && value != "false") return wrong();
-    options.*field = value == "true";
-    return {};
-  };
+OptionSpec flag(std::string name, std::string help, bool Options::*field) {
+  return {std::move(name), "", std::move(help), "", "true or false", [field](Options& options, std::string_view value) -> Result<void> {
+            if (value != "true" && value != "false") return wrong();
+            options.*field = value == "true";
+            return {};
+          }};
+}
+
+/// A comma at the end is ignored.
+std::vector<std::string> items_of(std::string_view list) {
+  if (list.ends_with(',')) list.remove_suffix(1);
+  return absl::StrSplit(std::string(list), ',');
+}
+
+bool are_addresses(const std::vector<std::string>& items) {
+  return std::ranges::all_of(items, [](const std::string& item) { return parse_address(item).has_value(); });
 }
 
 Result<void> set_discovery(Options& options, std::string_view value) {
@@ -120,25 +135,20 @@ Result<void> set_discovery(Options& options, std::string_view value) {
   if (!value.starts_with(scheme)) return wrong();
   value.remove_prefix(scheme.size());
   const auto slash = value.find('/');
-  if (slash == std::string_view::npos || slash == 0 || !is_name(value.substr(slash + 1))) return wrong();
-  for (value = value.substr(0, slash); !value.empty();) {
-    const std::string_view endpoint = value.substr(0, value.find(','));
-    if (!parse_address(endpoint).has_value()) return wrong();
-    value.remove_prefix(std::min(value.size(), endpoint.size() + 1));
-  }
-  return {};
+  if (slash == std::string_view::npos || !is_name(value.substr(slash + 1))) return wrong();
+  return are_addresses(items_of(value.substr(0, slash))) ? Result<void>() : wrong();
 }
 
 Result<void> set_join(Options& options, std::string_view value) {
   options.join = value != "false";
-  options.join_endpoints.clear();
-  if (value == "true" || value == "false") return {};
-  do {
-    const std::string_view endpoint = value.substr(0, value.find(','));
-    if (!parse_address(endpoint).has_value()) return wrong();
-    options.join_endpoints.emplace_back(endpoint);
-    value.remove_prefix(std::min(value.size(), endpoint.size() + 1));
-  } while (!value.empty());
+  options.join_endpoints = value == "true" || value == "false" ? std::vector<std::string>() : items_of(value);
+  return are_addresses(options.join_endpoints) ? Result<void>() : wrong();
+}
+
+Result<void> set_token(Options& options, std::string_view value) {
+  if (!is_name(value)) return wrong();
+  options.cluster_token = std::string(value);
+  options.token_given = true;
   return {};
 }
 
@@ -159,164 +169,157 @@ Result<void> set_log_format(Options& options, std::string_view value) {
 }
 
 Result<void> set_cors(Options& options, std::string_view value) {
-  std::vector<std::string> origins;
-  while (!value.empty()) {
-    const std::string_view origin = value.substr(0, value.find(','));
+  options.cors = items_of(value);
+  for (const std::string& origin : options.cors) {
     const bool is_url = origin.starts_with("http://") || origin.starts_with("https://");
     if (origin != "*" && (!is_url || origin.ends_with('/') || origin.find(' ') != std::string_view::npos)) return wrong();
-    origins.emplace_back(origin);
-    value.remove_prefix(std::min(value.size(), origin.size() + 1));
   }
-  if (origins.empty()) return wrong();
-  options.cors = std::move(origins);
   return {};
 }
 
-const std::string discovery_allowed = "conclave://HOST:PORT,.../TOKEN";
-const std::string join_allowed = "true, false, or HOST:PORT of members, separated by commas";
-const std::string cors_allowed = "* or http(s)://HOST[:PORT], separated by commas";
 const std::string name_allowed = "1 to 64 letters, digits, '-', '_' or '.'";
-const std::string cluster_allowed = "NAME=HOST:PORT, 1 to 9 of them separated by commas, no name twice, no address twice";
-const std::string level_allowed = "debug, info, warning, error";
+const std::string cluster_allowed = "1 to 9 entries NAME=HOST:PORT, separated by commas, with no name twice and no address twice";
 
-std::vector<OptionSpec> identity_options() {
+std::vector<OptionSpec> member_options() {
   return {
-      {"name", "NAME", "name of this member; " + name_allowed + "; default default", name_allowed, set_name},
-      {"data-dir", "DIR", "directory of this member's data, made when missing; default conclave.data", "a path",
-       text_setter([](Options& options) -> std::string& { return options.data_dir; })},
-      {"formats", "", "print the directory format, wire protocol and machine version that this program knows, and exit",
-       "true or false", switch_setter(&Options::formats)},
-      {"check", "",
-       "verify the data in --data-dir, whose member is stopped: each checksum, the chain of the log, and the state against the "
-       "log; "
-       "then exit, with 1 if something is damaged",
-       "true or false", switch_setter(&Options::check)},
-      address("listen-client", "where to listen for clients; default 127.0.0.1:7400", &Options::listen_client, true),
-      address("listen-peer", "where to listen for the other members; default 127.0.0.1:7401", &Options::listen_peer, true),
-      address("listen-http",
-              "where to serve HTTP: the interfaces of etcd (v3 as JSON, v2 keys), health, metrics and the dashboard at /ui, "
-              "with the certificates of the client port; default: no HTTP",
-              &Options::listen_http, true),
-      address("advertise-http", "where HTTP clients reach this member; default: where it listens", &Options::advertise_http),
-      {"cors", "ORIGIN,...", "origins of web pages that may use HTTP, " + cors_allowed + "; default: none", cors_allowed, set_cors},
-      number("max-concurrent-streams", "requests that one HTTP/2 connection (of a gRPC client) may have open at a time",
-             &Options::max_concurrent_streams, 1, 1'000'000),
-      address("advertise-client", "where clients reach this member; default: where it listens", &Options::advertise_client),
-      address("advertise-peer",
-              "where the other members reach this one; default: its address in the list of members, else where it listens",
-              &Options::advertise_peer),
+      {"name", "NAME", "Name of this member: " + name_allowed, Options{}.name, name_allowed, set_name},
+      text("data-dir", "DIR", "Data directory; created if missing", &Options::data_dir),
+      address("listen-client", "Address to listen on for clients of the native protocol", &Options::listen_client, true),
+      address("listen-peer", "Address to listen on for other members", &Options::listen_peer, true),
+      with_default(address("listen-http",
+                           "Address to listen on for etcd's API (gRPC, v3 JSON, v2 keys), health checks, metrics and the dashboard at "
+                           "/ui; uses the TLS settings of the client port",
+                           &Options::listen_http, true),
+                   "no HTTP or gRPC"),
+      with_default(address("advertise-client", "Client address to advertise; required if --listen-client is 0.0.0.0 or [::]",
+                           &Options::advertise_client),
+                   "the listen address"),
+      with_default(address("advertise-peer", "Peer address to advertise to other members", &Options::advertise_peer),
+                   "this member's address in --members, else the listen address"),
+      with_default(address("advertise-http", "HTTP and gRPC address to advertise; required if --listen-http is 0.0.0.0 or [::]",
+                           &Options::advertise_http),
+                   "the listen address"),
+      {"cors", "ORIGIN,...", "Origins allowed to make cross-origin HTTP requests (CORS), or * for all", "",
+       "* or http(s)://HOST[:PORT], separated by commas", set_cors},
+  };
+}
+
+std::vector<OptionSpec> cluster_options() {
+  return {
       {"members", "NAME=HOST:PORT,...",
-       "all members with their peer addresses, the same on every machine and at every start. A member with data uses it; an empty "
-       "one joins the running cluster, or founds one when every listed member is empty, or waits; default: this member alone",
-       cluster_allowed, list_setter(&Options::members_given)},
-      {"restore-from", "BACKUP",
-       "with --members: found the cluster from this snapshot file or continuous backup instead of empty; ignored once a cluster exists",
-       "a file, a directory, or s3://BUCKET/PREFIX", text_setter([](Options& options) -> std::string& { return options.restore_from; })},
+       "Names and peer addresses of all members (at most 9), the same on every member and at every start. A member without data "
+       "joins the running cluster, or bootstraps a new one once all listed members are running and empty",
+       "this member alone", cluster_allowed, list_setter(&Options::members_given)},
       {"initial-cluster", "NAME=HOST:PORT,...",
-       "like --members, but starts at once, so a majority that has lost its data founds a new, empty cluster; prefer --members",
-       cluster_allowed, list_setter(&Options::cluster_given)},
+       "Like --members, but does not wait for the other members, so a majority that has lost its data bootstraps a new, empty "
+       "cluster; prefer --members",
+       "", cluster_allowed, list_setter(&Options::cluster_given)},
+      {"cluster-token", "TOKEN", "Name that distinguishes this cluster from others with the same member names",
+       Options{}.cluster_token, name_allowed, set_token},
       {"join", "[ENDPOINT,...]",
-       "this member is new in a cluster that runs, and clients of that connect to ENDPOINT: it learns there what it needs, and "
-       "adds "
-       "itself. Without ENDPOINT --initial-cluster names the members the cluster was made with, and `conclavectl member add` makes "
-       "this one known",
-       join_allowed, set_join},
-      {"standby", "",
-       "with --join ENDPOINT or --members: this member joins as a spare, which holds the data and votes when it takes another's place; default "
-       "false",
-       "true or false", switch_setter(&Options::standby)},
-      {"join-user", "NAME", "with --members or --join ENDPOINT: user that adds this member when access control is on; needs the role root", "a name",
-       text_setter([](Options& options) -> std::string& { return options.join_user; })},
-      {"join-password-file", "FILE", "holds the password of --join-user", "a path",
-       text_setter([](Options& options) -> std::string& { return options.join_password_file; })},
-      {"discovery", "URL",
-       "a new cluster whose members find each other there, with their --name and --advertise-peer; from `conclavectl discovery "
-       "new`",
-       discovery_allowed, set_discovery},
-      {"discovery-srv", "DOMAIN",
-       "a new cluster whose members are those in the SRV records of _conclave-peer._tcp.DOMAIN, each called after its host",
-       "a domain", text_setter([](Options& options) -> std::string& { return options.discovery_srv; })},
-      {"cluster-token", "TOKEN", "keeps clusters with like members apart; " + name_allowed + "; default conclave", name_allowed,
-       [](Options& options, std::string_view value) -> Result<void> {
-         if (!is_name(value)) return wrong();
-         options.cluster_token = std::string(value);
-         options.token_given = true;
-         return {};
-       }},
+       "Join the running cluster at these client endpoints. Without endpoints, first run `conclavectl member add`, and set "
+       "--initial-cluster to the cluster's original members",
+       "", "HOST:PORT endpoints separated by commas, true or false", set_join},
+      flag("standby", "Join as a spare: a learner that is promoted to replace a failed voter; requires --members or --join ENDPOINT",
+           &Options::standby),
+      text("join-user", "NAME", "User to join the cluster as if authentication is enabled; needs the root role", &Options::join_user),
+      text("join-password-file", "FILE", "File with the password of --join-user", &Options::join_password_file),
+      {"discovery", "URL", "Bootstrap a new cluster by finding its members through this URL from `conclavectl discovery new`", "",
+       "conclave://HOST:PORT,.../TOKEN", set_discovery},
+      text("discovery-srv", "DOMAIN",
+           "Bootstrap a new cluster from the DNS SRV records of `_conclave-peer._tcp.DOMAIN`; members are named after their hosts",
+           &Options::discovery_srv),
   };
 }
 
 std::vector<OptionSpec> tls_options() {
   return {
-      file("cert-file", "certificate chain shown to clients, PEM; default: no TLS for clients", &Options::client_tls,
-           &TlsPaths::cert_file),
-      file("key-file", "its private key, PEM", &Options::client_tls, &TlsPaths::key_file),
-      file("trusted-ca-file", "authorities that sign clients' certificates, PEM", &Options::client_tls, &TlsPaths::trusted_ca_file),
-      {"client-cert-auth", "", "refuse clients without a certificate signed by --trusted-ca-file; default false", "true or false",
-       switch_setter(&Options::client_cert_auth)},
-      file("peer-cert-file",
-           "certificate chain shown to other members, PEM; its names include the host of --advertise-peer; default: no TLS",
-           &Options::peer_tls, &TlsPaths::cert_file),
-      file("peer-key-file", "its private key, PEM", &Options::peer_tls, &TlsPaths::key_file),
-      file("peer-trusted-ca-file", "authorities that sign the members' certificates, PEM", &Options::peer_tls,
-           &TlsPaths::trusted_ca_file),
+      with_default(file("cert-file", "Certificate chain (PEM) presented to clients", &Options::client_tls, &TlsPaths::cert_file),
+                   "no TLS for clients"),
+      file("key-file", "Private key (PEM) for --cert-file", &Options::client_tls, &TlsPaths::key_file),
+      file("trusted-ca-file", "CA certificates (PEM) that verify client certificates", &Options::client_tls, &TlsPaths::trusted_ca_file),
+      flag("client-cert-auth", "Require clients to present a certificate signed by --trusted-ca-file", &Options::client_cert_auth),
+      with_default(file("peer-cert-file", "Certificate chain (PEM) presented to other members; must be valid for the host of --advertise-peer",
+                        &Options::peer_tls, &TlsPaths::cert_file),
+                   "no TLS between members"),
+      file("peer-key-file", "Private key (PEM) for --peer-cert-file", &Options::peer_tls, &TlsPaths::key_file),
+      file("peer-trusted-ca-file", "CA certificates (PEM) that verify the certificates of other members; required with --peer-cert-file",
+           &Options::peer_tls, &TlsPaths::trusted_ca_file),
   };
 }
 
 std::vector<OptionSpec> backup_options() {
-  const std::string to_allowed = "a directory, or s3://BUCKET/PREFIX";
-  const std::string endpoint_allowed = "http(s)://HOST[:PORT]";
   return {
-      {"backup-to", "DIR|s3://BUCKET/PREFIX",
-       "where the leader ships every write within a second, the same on each member: a directory that all of them see, or an "
-       "S3-compatible bucket; default: no backup",
-       to_allowed, text_setter([](Options& options) -> std::string& { return options.backup_to; })},
-      {"backup-endpoint", "URL", "the server of the bucket, " + endpoint_allowed + "; default: that of AWS", endpoint_allowed,
-       text_setter([](Options& options) -> std::string& { return options.backup_endpoint; })},
-      {"backup-key-file", "FILE",
-       "64 hexadecimal digits that encrypt the backup, the same on each member; `openssl rand -hex 32` makes them; default: it is "
-       "not encrypted",
-       "a file", text_setter([](Options& options) -> std::string& { return options.backup_key_file; })},
-      duration("backup-copy-every", "how often the backup gets a copy of the whole state", &Options::backup_copy_every, seconds(1),
+      with_default(text("backup-to", "LOCATION",
+                        "Back up every write within a second to a directory that all members share, or to s3://BUCKET/PREFIX; use the "
+                        "same location on every member",
+                        &Options::backup_to),
+                   "no backup"),
+      with_default(text("backup-endpoint", "URL", "URL of the S3-compatible server, as http(s)://HOST[:PORT]", &Options::backup_endpoint),
+                   "Amazon S3"),
+      with_default(text("backup-key-file", "FILE",
+                        "File with the backup's encryption key, the same on every member; create it with `openssl rand -hex 32`",
+                        &Options::backup_key_file),
+                   "no encryption"),
+      duration("backup-copy-every", "Time between full snapshots in the backup", &Options::backup_copy_every, seconds(1),
                std::chrono::hours(24 * 365)),
-      duration("backup-keep", "how far back the backup can restore any moment", &Options::backup_keep, seconds(1),
+      duration("backup-keep", "Retention period for point-in-time restores", &Options::backup_keep, seconds(1),
                std::chrono::hours(24 * 3650)),
-  };
-}
-
-std::vector<OptionSpec> audit_options() {
-  return {
-      {"audit-log", "FILE|journald",
-       "one line of JSON for each change and refusal that clients of this member see: to a file, which is exchanged after 100 MiB, or to "
-       "systemd's journal; default: none",
-       "a file, or journald", text_setter([](Options& options) -> std::string& { return options.audit_log; })},
-      {"audit-leave-out", "OPERATIONS", "operations that the audit log has only if they were refused, such as put,delete,transaction",
-       "names, separated by commas", text_setter([](Options& options) -> std::string& { return options.audit_leave_out; })},
+      text("restore-from", "BACKUP",
+           "Bootstrap the cluster from this snapshot file, backup directory or s3://BUCKET/PREFIX; requires --members, and is ignored "
+           "once the cluster exists",
+           &Options::restore_from),
   };
 }
 
 std::vector<OptionSpec> tuning_options() {
   return {
-      duration("heartbeat-interval", "time between a leader's heartbeats", &Options::heartbeat_interval, milliseconds(10),
+      duration("heartbeat-interval", "Time between the leader's heartbeats", &Options::heartbeat_interval, milliseconds(10),
                seconds(10)),
-      duration("election-timeout", "silence of the leader after which the others elect one; at least three heartbeats",
+      duration("election-timeout", "Time without a heartbeat before followers elect a new leader; at least three heartbeat intervals",
                &Options::election_timeout, milliseconds(50), seconds(60)),
-      number("snapshot-entries", "log entries between two checkpoints of the state", &Options::snapshot_entries, 100,
+      number("snapshot-entries", "Log entries between checkpoints of the state to disk", &Options::snapshot_entries, 100,
              1'000'000'000),
-      bytes("max-request-bytes", "largest request", &Options::max_request_bytes, 4096, 1536 * 1024),
-      duration("history-retention", "how long old revisions are kept", &Options::history_retention, seconds(1),
+      bytes("max-request-bytes", "Maximum size of a client request", &Options::max_request_bytes, 4096, 1536 * 1024),
+      number("max-concurrent-streams", "Maximum concurrent requests on one gRPC (HTTP/2) connection", &Options::max_concurrent_streams,
+             1, 1'000'000),
+      duration("history-retention", "Age at which old revisions are compacted", &Options::history_retention, seconds(1),
                std::chrono::hours(24 * 365)),
-      bytes("history-bytes", "how much of old revisions is kept", &Options::history_bytes, 1ULL << 20, 1ULL << 40),
-      bytes("quota-bytes", "what current data may take: a write that would pass it is refused", &Options::quota_bytes, 1ULL << 20,
+      bytes("history-bytes", "Size of the history above which the oldest revisions are compacted", &Options::history_bytes, 1ULL << 20,
             1ULL << 40),
-      memory_max(),
-      {"realtime", "",
-       "the two threads that decide and flush run before everything else on the machine that has no real-time priority; for "
-       "machines "
-       "whose processors others use; needs CAP_SYS_NICE or an rtprio limit of 1; default false",
-       "true or false", switch_setter(&Options::realtime)},
-      {"log-level", "LEVEL", "what to log to standard error: " + level_allowed + "; default info", level_allowed, set_log_level},
-      {"log-format", "FORMAT", "text or json; default text", "text, json", set_log_format},
+      bytes("quota-bytes", "Size of current keys and values above which writes are rejected", &Options::quota_bytes, 1ULL << 20,
+            1ULL << 40),
+      with_default(bytes("memory-max", "Memory limit of this process, near which writes that add data are rejected", &Options::memory_max,
+                         64ULL << 20, 1ULL << 50),
+                   "the cgroup's limit, else the machine's memory"),
+      flag("realtime",
+           "Run the Raft loop and the log writer at real-time priority, for machines that are busy with other work; needs "
+           "CAP_SYS_NICE or an rtprio limit of 1",
+           &Options::realtime),
+  };
+}
+
+std::vector<OptionSpec> logging_options() {
+  return {
+      {"log-level", "LEVEL", "Lowest level to log to standard error: debug, info, warning or error", "info",
+       "one of debug, info, warning, error", set_log_level},
+      {"log-format", "FORMAT", "Log format: text or json", "text", "one of text, json", set_log_format},
+      with_default(text("audit-log", "FILE|journald",
+                        "Write a line of JSON for each change and each rejected request on this member, to the systemd journal or to a "
+                        "file that is rotated at 100 MiB (nine old files are kept)",
+                        &Options::audit_log),
+                   "no audit log"),
+      text("audit-leave-out", "OPERATION,...", "Operations to audit only when they are rejected, such as put,delete,transaction",
+           &Options::audit_leave_out),
+  };
+}
+
+std::vector<OptionSpec> other_options() {
+  return {
+      flag("check", "Verify the checksums, log and state in the --data-dir of a stopped member, and exit; exit status 1 on failure",
+           &Options::check),
+      flag("formats", "Print the data directory format, wire protocol and machine version that this program supports, and exit",
+           &Options::formats),
   };
 }
 
@@ -324,19 +327,24 @@ std::vector<OptionSpec> tuning_options() {
 
 const std::vector<OptionSpec>& option_table() {
   static const std::vector<OptionSpec> table = [] {
-    std::vector<OptionSpec> all = identity_options();
-    std::ranges::move(tls_options(), std::back_inserter(all));
-    std::ranges::move(backup_options(), std::back_inserter(all));
-    std::ranges::move(audit_options(), std::back_inserter(all));
-    std::ranges::move(tuning_options(), std::back_inserter(all));
+    std::vector<OptionSpec> all;
+    const auto add = [&all](const char* group, std::vector<OptionSpec> specs) {
+      for (OptionSpec& spec : specs) all.emplace_back(std::move(spec)).group = group;
+    };
+    add("Member", member_options());
+    add("Cluster", cluster_options());
+    add("TLS", tls_options());
+    add("Backup", backup_options());
+    add("Tuning", tuning_options());
+    add("Logging", logging_options());
+    add(general_group, other_options());
     return all;
   }();
   return table;
 }
 
-Result<void> set_option(Options& options, const OptionSpec& spec, std::string_view value) {
-  if (spec.set(options, value).has_value()) return {};
-  return fail(Errc::invalid_argument, "--" + spec.name + ": '" + std::string(value) + "' is not allowed; allowed: " + spec.allowed);
+Unexpected invalid_value(const std::string& name, std::string_view value, const std::string& allowed) {
+  return fail(Errc::invalid_argument, "--" + name + ": '" + std::string(value) + "' is invalid; expected " + allowed);
 }
 
 }  // namespace conclave::app

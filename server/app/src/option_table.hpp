@@ -12,18 +12,22 @@ namespace conclave::app {
 
 /// One flag and, under the same name, one key of the TOML file.
 struct OptionSpec {
-  std::string name;        ///< without the dashes
-  std::string value_name;  ///< empty: a switch; in brackets: one that may also have a value
-  std::string help;        ///< with unit, what is allowed and the default
-  std::string allowed;     ///< for the message about a wrong value
+  std::string name;          ///< without the dashes
+  std::string value_name;    ///< empty: a switch; in brackets: one that may also have a value
+  std::string help;          ///< also in the man page and the manual: tests/project/docs/options.py --write updates them
+  std::string default_text;  ///< empty: none to mention
+  std::string allowed;       ///< for the message about a wrong value
   std::function<Result<void>(Options&, std::string_view)> set;
+  std::string group{};  ///< its heading in the help
 };
+
+inline constexpr const char* general_group = "General";
 
 /// All of them, in the order of the help text.
 [[nodiscard]] const std::vector<OptionSpec>& option_table();
 
-/// Sets one; the error names the flag, the value and what is allowed.
-[[nodiscard]] Result<void> set_option(Options& options, const OptionSpec& spec, std::string_view value);
+/// The error names the flag, the value and what is allowed.
+[[nodiscard]] Unexpected invalid_value(const std::string& name, std::string_view value, const std::string& allowed);
 
 /// Fills in what was left out and checks what belongs together.
 [[nodiscard]] Result<void> complete(Options& options);

@@ -1,9 +1,6 @@
 #include "conclave/app/options.hpp"
 
-#include <algorithm>
-
 #include "command_line.hpp"
-#include "conclave/command_line/settings.hpp"
 #include "option_table.hpp"
 
 namespace conclave::app {
@@ -11,69 +8,80 @@ namespace {
 
 Parsed usage_error(const std::string& text) { return {std::nullopt, "conclaved: " + text + "\n", exit_usage}; }
 
-Result<command_line::Settings> read_file(const std::string& path) {
-  if (path.empty()) return command_line::Settings{};
-  command_line::KnownSettings known;
-  for (const OptionSpec& spec : option_table()) known.flags.push_back(spec.name);
-  return command_line::read_settings(path, command_line::FileKind::toml, known);
-}
+constexpr const char* help_footer =
+    "A DURATION is a number of seconds, or has units, as in 250ms or 1h30m. A SIZE is a number of bytes, or has the unit KiB, MiB, GiB "
+    "or TiB.\n"
+    "\n"
+    "Examples:\n"
+    "  # A single member that also serves etcd's API and the dashboard\n"
+    "  conclaved --data-dir /var/lib/conclave/data --listen-http 127.0.0.1:2379\n"
+    "\n"
+    "  # The first of three members\n"
+    "  conclaved --name n1 --listen-client 10.0.0.1:7400 --listen-peer 10.0.0.1:7401 \\\n"
+    "    --members n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401\n"
+    "\n"
+    "  # Add a member to that cluster\n"
+    "  conclaved --name n4 --listen-client 10.0.0.4:7400 --listen-peer 10.0.0.4:7401 \\\n"
+    "    --join 10.0.0.1:7400";
 
-/// The values that were given, and of the others those of the file.
-Result<Options> assemble(const std::map<std::string, std::string>& given, const std::string& config) {
-  auto file = read_file(config);
-  if (!file.has_value()) return fail(Errc::invalid_argument, "--config: " + file.error().context);
-  for (const auto& [name, value] : given) file->erase(name);
-  const auto with_file = [&](const Error& error) { return fail(error.code, command_line::with_place(*file, error.context)); };
+Result<Options> assemble(const std::map<std::string, std::string>& given) {
   Options options;
   for (const OptionSpec& spec : option_table()) {
     const auto found = given.find(spec.name);
-    const auto setting = file->find(spec.name);
-    if (found == given.end() && setting == file->end()) continue;
-    if (found == given.end() && setting->second.values.size() != 1)
-      return fail(Errc::invalid_argument, setting->second.place + ": must have one value; allowed: " + spec.allowed);
-    auto set = set_option(options, spec, found == given.end() ? setting->second.values.front() : found->second);
-    if (!set.has_value()) return with_file(set.error());
+    if (found != given.end() && !spec.set(options, found->second).has_value())
+      return invalid_value(spec.name, found->second, spec.allowed);
   }
-  if (auto completed = complete(options); !completed.has_value()) return with_file(completed.error());
+  if (auto completed = complete(options); !completed.has_value()) return fail(completed.error());
   return options;
+}
+
+/// A line for each option, with tabs between group, name, value, default and help. The man page and the manual are made from it.
+std::string option_list() {
+  std::string lines;
+  for (const OptionSpec& spec : option_table())
+    lines += spec.group + '\t' + spec.name + '\t' + spec.value_name + '\t' + spec.default_text + '\t' + spec.help + '\n';
+  return lines;
 }
 
 }  // namespace
 
 CommandLine::CommandLine(const std::string& version)
-    : app("A member of a conclave cluster. Without arguments: a single member on 127.0.0.1:7400.", "conclaved") {
-  app.add_option("--config", config, "TOML file with the same keys as these flags; a flag wins over it")->type_name("FILE");
+    : app("Run a member of a conclave cluster. Without options, run a single member on 127.0.0.1:7400.", "conclaved") {
+  app.footer(help_footer);
+  app.get_help_ptr()->group(general_group);
   for (const OptionSpec& spec : option_table()) {
     const auto keep = [this, name = spec.name](const std::string& value) { given[name] = value; };
+    const std::string help = spec.default_text.empty() ? spec.help : spec.help + " (default: " + spec.default_text + ")";
     if (spec.value_name.empty()) {
-      app.add_flag_function(
-          "--" + spec.name, [keep](std::int64_t count) { keep(count > 0 ? "true" : "false"); }, spec.help);
-    } else if (spec.value_name.front() == '[') {
-      app.add_option_function<std::string>("--" + spec.name, keep, spec.help)
-          ->type_name(spec.value_name)
-          ->option_text(spec.value_name)
-          ->expected(0, 1)
-          ->default_str("true");
-    } else {
-      app.add_option_function<std::string>("--" + spec.name, keep, spec.help)->type_name(spec.value_name);
+      app.add_flag_function("--" + spec.name, [keep](std::int64_t count) { keep(count > 0 ? "true" : "false"); }, help)->group(spec.group);
+      continue;
     }
+    CLI::Option* option = app.add_option_function<std::string>("--" + spec.name, keep, help);
+    option->type_name(spec.value_name)->group(spec.group);
+    if (spec.value_name.front() == '[') option->option_text(spec.value_name)->expected(0, 1)->default_str("true");
   }
-  app.set_version_flag("--version", "conclaved " + version, "print the version and exit");
+  app.add_option("--config", config, "Read options from this TOML file, whose keys are the flags without dashes; flags take precedence")
+      ->type_name("FILE")
+      ->group(general_group);
+  app.add_flag("--list-options", lists_options)->group("");
+  app.set_version_flag("--version", "conclaved " + version, "Print the version and exit")->group(general_group);
 }
 
 Parsed parse_options(std::span<const std::string> arguments, const std::string& version) {
   CommandLine line(version);
+  command_line::Sources sources{.files = {{"config"}}};
   try {
-    command_line::parse(line.app, {arguments.begin(), arguments.end()});
+    command_line::parse(line.app, {arguments.begin(), arguments.end()}, sources);
   } catch (const CLI::CallForHelp&) {
     return {std::nullopt, line.app.help(), 0};
   } catch (const CLI::CallForVersion& text) {
     return {std::nullopt, std::string(text.what()) + "\n", 0};
   } catch (const CLI::ParseError& error) {
-    return usage_error(command_line::explain(line.app, error) + "; conclaved --help lists what is allowed");
+    return usage_error(command_line::explain(line.app, error) + "; see conclaved --help");
   }
-  auto options = assemble(line.given, line.config);
-  if (!options.has_value()) return usage_error(options.error().context);
+  if (line.lists_options) return {std::nullopt, option_list(), 0};
+  auto options = assemble(line.given);
+  if (!options.has_value()) return usage_error(command_line::with_place(sources.used, options.error().context));
   return {std::move(*options), {}, 0};
 }
 

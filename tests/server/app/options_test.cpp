@@ -48,14 +48,14 @@ TEST_CASE("a wrong value names the flag, the value and what is allowed, and exit
       {{"--initial-cluster", "n1=127.0.0.1:1,n1=127.0.0.1:2"}, "--initial-cluster", "n1=127.0.0.1:1,n1", "no name twice"},
       {{"--name", "n9", "--initial-cluster", "n1=127.0.0.1:1"}, "--name", "'n9'", "n1"},
       {{"--listen-client", "0.0.0.0:7400"}, "--listen-client", "'0.0.0.0:7400'", "--advertise-client"},
-      {{"--cert-file", "c.pem"}, "--key-file", "''", "--cert-file"},
+      {{"--cert-file", "c.pem"}, "--key-file", "is required with", "--cert-file"},
       {{"--listen-http", "7402"}, "--listen-http", "'7402'", "HOST:PORT"},
       {{"--listen-http", "0.0.0.0:7402"}, "--listen-http", "'0.0.0.0:7402'", "--advertise-http"},
       {{"--advertise-http", "h:1"}, "--advertise-http", "'h:1'", "--listen-http"},
       {{"--cors", "*"}, "--cors", "'*'", "--listen-http"},
       {{"--listen-http", "h:1", "--cors", "page.example"}, "--cors", "'page.example'", "http(s)://"},
-      {{"--client-cert-auth"}, "--cert-file", "''", "--client-cert-auth"},
-      {{"--peer-cert-file", "c.pem", "--peer-key-file", "k.pem"}, "--peer-trusted-ca-file", "''", "--peer-cert-file"},
+      {{"--client-cert-auth"}, "--cert-file", "is required with", "--client-cert-auth"},
+      {{"--peer-cert-file", "c.pem", "--peer-key-file", "k.pem"}, "--peer-trusted-ca-file", "is required with", "--peer-cert-file"},
   };
   for (const Case& wrong : cases) {
     const Parsed parsed = parse(wrong.arguments);
@@ -141,4 +141,33 @@ TEST_CASE("help and version exit 0, and help names every flag with its default")
     CHECK(help.output.find(flag) != std::string::npos);
   }
   CHECK(parse({"--version"}).output == "conclaved 9.9\n");
+}
+
+TEST_CASE("switches and --join can be set and cleared in the TOML file") {
+  const test::ScratchDir dir;
+  const Parsed on = parse({"--config", file_with(dir, "realtime = true\nstandby = true\njoin = \"h:1,h:2\"\n")});
+  INFO(on.output);
+  REQUIRE(on.options.has_value());
+  CHECK(on.options->realtime);
+  CHECK(on.options->standby);
+  CHECK(on.options->join_endpoints == std::vector<std::string>{"h:1", "h:2"});
+  const Parsed off = parse({"--config", file_with(dir, "realtime = false\njoin = false\n")});
+  INFO(off.output);
+  REQUIRE(off.options.has_value());
+  CHECK_FALSE(off.options->realtime);
+  CHECK_FALSE(off.options->join);
+  for (const char* wrong : {"realtime = \"maybe\"\n", "realtime = \"\"\n", "join = \"\"\n", "data-dir = \"\"\n"}) {
+    INFO(wrong);
+    CHECK(parse({"--config", file_with(dir, wrong)}).exit_code == 2);
+  }
+}
+
+TEST_CASE("a list may end with a comma, but has no empty item") {
+  CHECK(parse({"--join", "h:1,"}).options.value().join_endpoints == std::vector<std::string>{"h:1"});
+  for (const char* list : {"", ",", ",h:1", "h:1,,h:2"}) {
+    INFO(list);
+    CHECK(parse({std::string("--join=") + list}).exit_code == 2);
+    CHECK(parse({"--discovery", std::string("conclave://") + list + "/token"}).exit_code == 2);
+  }
+  CHECK(parse({"--listen-http", "h:1", "--cors="}).exit_code == 2);
 }
