@@ -6,6 +6,7 @@
 #include <system_error>
 
 #include "conclave/base/crc32c.hpp"
+#include "conclave/base/hex.hpp"
 #include "conclave/storage/storage.hpp"
 
 namespace conclave::storage {
@@ -45,30 +46,6 @@ class Lines {
  private:
   ByteView rest_;
 };
-
-/// Names and tokens come from flags: whatever they hold, a line stays a line.
-std::string escaped(std::string_view text) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string out;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    out += digits[byte >> 4];
-    out += digits[byte & 15];
-  }
-  return out;
-}
-
-std::optional<std::string> unescaped(ByteView text) {
-  if (text.size() % 2 != 0) return std::nullopt;
-  std::string out;
-  for (std::size_t i = 0; i < text.size(); i += 2) {
-    unsigned byte = 0;
-    const auto [end, code] = std::from_chars(text.data() + i, text.data() + i + 2, byte, 16);
-    if (code != std::errc() || end != text.data() + i + 2) return std::nullopt;
-    out += static_cast<char>(byte);
-  }
-  return out;
-}
 
 std::string text_of(const Owner& owner) { return "member " + to_string(owner.member) + " (" + owner.name + ")"; }
 
@@ -127,8 +104,8 @@ std::string encode(const Identity& identity) {
   line(text, "cluster", to_string(identity.owner.cluster));
   line(text, "member", to_string(identity.owner.member));
   line(text, "incarnation", to_string(identity.incarnation));
-  line(text, "name", escaped(identity.owner.name));
-  line(text, "token", escaped(identity.owner.cluster_token));
+  line(text, "name", to_hex(identity.owner.name));
+  line(text, "token", to_hex(identity.owner.cluster_token));
   line(text, "crc32c", std::to_string(crc32c(text)));
   return text;
 }
@@ -153,8 +130,8 @@ Result<Identity> decode_identity(ByteView text, const std::filesystem::path& pat
   const auto sum = lines.count("crc32c");
   if (!cluster || !member || !incarnation || *incarnation == 0 || !name || !token || !sum || !lines.empty()) return bad();
   if (*sum != crc32c(text.substr(0, text.rfind("crc32c ")))) return bad();
-  const auto plain_name = unescaped(*name);
-  const auto plain_token = unescaped(*token);
+  const auto plain_name = from_hex(*name);
+  const auto plain_token = from_hex(*token);
   if (!plain_name || !plain_token) return bad();
   return Identity{static_cast<std::uint32_t>(*format), Owner{MemberId(*member), *plain_name, ClusterId(*cluster), *plain_token},
                   Incarnation(*incarnation)};
