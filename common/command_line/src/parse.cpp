@@ -300,8 +300,14 @@ class Fallbacks {
     if (auto own = find_variable(names, false)) return own;
     for (const Settings& file : files_)
       for (const std::string& name : option.get_lnames())
-        if (const auto found = file.find(name); is_top_level && found != file.end() && !found->second.values.empty())
-          return found->second;
+        if (const auto found = file.find(name); is_top_level && found != file.end()) {
+          const std::size_t count = found->second.values.size();
+          const bool takes_several = is_list(option) || option.get_multi_option_policy() == CLI::MultiOptionPolicy::TakeAll;
+          // An empty array must not pass for an option that was left out.
+          if ((count == 0 && !is_list(option)) || (count > 1 && !takes_several))
+            throw CLI::ValidationError(found->second.place + ": must have one value");
+          if (count != 0) return found->second;
+        }
     return find_variable(names, true);
   }
 

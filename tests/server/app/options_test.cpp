@@ -156,7 +156,7 @@ TEST_CASE("switches and --join can be set and cleared in the TOML file") {
   REQUIRE(off.options.has_value());
   CHECK_FALSE(off.options->realtime);
   CHECK_FALSE(off.options->join);
-  for (const char* wrong : {"realtime = \"maybe\"\n", "realtime = \"\"\n", "join = \"\"\n", "data-dir = \"\"\n"}) {
+  for (const char* wrong : {"realtime = \"maybe\"\n", "realtime = \"\"\n", "join = \"\"\n", "data-dir = \"\"\n", "members = []\n"}) {
     INFO(wrong);
     CHECK(parse({"--config", file_with(dir, wrong)}).exit_code == 2);
   }
