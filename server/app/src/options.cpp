@@ -24,6 +24,16 @@ constexpr const char* help_footer =
     "  conclaved --name n4 --listen-client 10.0.0.4:7400 --listen-peer 10.0.0.4:7401 \\\n"
     "    --join 10.0.0.1:7400";
 
+/// CLI11's callbacks for a switch abort on a value such as "maybe", or skip an empty one. Here both reach the table, which rejects them.
+void read_switches(CommandLine& line) {
+  for (const OptionSpec& spec : option_table()) {
+    const auto& values = line.app.get_option("--" + spec.name)->results();
+    if (!spec.value_name.empty() || values.empty()) continue;
+    bool on = false;
+    line.given[spec.name] = !CLI::detail::lexical_cast(values.back(), on) ? values.back() : on ? "true" : "false";
+  }
+}
+
 Result<Options> assemble(const std::map<std::string, std::string>& given) {
   Options options;
   for (const OptionSpec& spec : option_table()) {
@@ -53,7 +63,7 @@ CommandLine::CommandLine(const std::string& version)
     const auto keep = [this, name = spec.name](const std::string& value) { given[name] = value; };
     const std::string help = spec.default_text.empty() ? spec.help : spec.help + " (default: " + spec.default_text + ")";
     if (spec.value_name.empty()) {
-      app.add_flag_function("--" + spec.name, [keep](std::int64_t count) { keep(count > 0 ? "true" : "false"); }, help)->group(spec.group);
+      app.add_flag("--" + spec.name, help)->group(spec.group);
       continue;
     }
     CLI::Option* option = app.add_option_function<std::string>("--" + spec.name, keep, help);
@@ -80,6 +90,7 @@ Parsed parse_options(std::span<const std::string> arguments, const std::string& 
     return usage_error(command_line::explain(line.app, error) + "; see conclaved --help");
   }
   if (line.lists_options) return {std::nullopt, option_list(), 0};
+  read_switches(line);
   auto options = assemble(line.given);
   if (!options.has_value()) return usage_error(command_line::with_place(sources.used, options.error().context));
   return {std::move(*options), {}, 0};

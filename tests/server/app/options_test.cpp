@@ -162,6 +162,13 @@ TEST_CASE("switches and --join can be set and cleared in the TOML file") {
   }
 }
 
+TEST_CASE("a switch may have a value on the command line, and a wrong one exits 2") {
+  CHECK(parse({"--realtime"}).options.value().realtime);
+  CHECK(parse({"--realtime=1"}).options.value().realtime);
+  CHECK_FALSE(parse({"--realtime=no"}).options.value().realtime);
+  CHECK(parse({"--realtime=maybe"}).output == "conclaved: --realtime: 'maybe' is invalid; expected true or false\n");
+}
+
 TEST_CASE("a list may end with a comma, but has no empty item") {
   CHECK(parse({"--join", "h:1,"}).options.value().join_endpoints == std::vector<std::string>{"h:1"});
   for (const char* list : {"", ",", ",h:1", "h:1,,h:2"}) {
