@@ -1,12 +1,12 @@
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME discovery)
 
-# States of checks, the names of a DNS zone and bursts of changes, as values.
-conclave_layer(discovery_core)
+# Pure logic: health check states, the DNS zone, caches and rate limits.
+conclave_layer(discovery_core PRIVATE_LIBS absl::strings)
 
-# One program for agents, DNS servers, renderers and people.
+# One program: the agent, the DNS server, the renderer and the operator commands.
 conclave_program(conclave-discovery discovery_program ONE_BATCH OPTIMISE -O2
-  PUBLIC_LIBS nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus ${LDNS})
-# g++ 12 takes the frames of asio::awaitable, which have their own new and delete, for a mismatch when it inlines only one of them.
+  PUBLIC_LIBS nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus ${LDNS} PRIVATE_LIBS absl::strings)
+# g++ 12 reports a false mismatch when it inlines only one of the custom new and delete of asio::awaitable's frames.
 target_compile_options(conclave_discovery_program PRIVATE -Wno-mismatched-new-delete)
 
 # The templates are part of the program.

@@ -46,7 +46,7 @@ conclave_fuzz(NAME dns_packet LAYERS session_core SOURCES "${discovery}/program/
   "${discovery}/program/src/dns/dns_relay.cpp" "${discovery}/core/src/dns_zone.cpp"
   "${discovery}/core/src/services.cpp" "${recipes}/src/service_record.cpp"
   INCLUDES "${discovery}/program/src" "${discovery}/core/include" "${recipes}/include")
-target_link_libraries(fuzz_dns_packet PRIVATE ${LDNS})
+target_link_libraries(fuzz_dns_packet PRIVATE absl::strings ${LDNS})
 
 # Writes the binary part of the corpus anew, after a change of the format.
 add_executable(fuzz_seeds EXCLUDE_FROM_ALL seeds.cpp "${CMAKE_SOURCE_DIR}/tests/server/codec/samples.cpp")

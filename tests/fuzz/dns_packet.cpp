@@ -21,9 +21,9 @@ DnsZone filled_zone() {
 
 /// The packet is what a resolver says.
 void relay(std::string_view packet) {
-  const OutsideQuestion question{labels_from("www.example.org."), 1, false, false};
+  const ForwardedQuestion question{labels_from("www.example.org."), 1, false, false};
   const std::string query = upstream_query(question, 7);
-  (void)judge_reply(packet, question, 7);
+  (void)check_reply(packet, question, 7);
   fuzz::demand(lifetime_of(packet) <= std::chrono::hours(24), "nothing is kept for ever");
   const std::string reply = relayed_reply(query, packet, std::chrono::seconds(5), DnsTransport::udp);
   fuzz::demand(reply.size() >= 12 && reply.size() <= 1232, "a relayed reply fits into a packet");

@@ -50,7 +50,7 @@ void judge_given(const State& before, const State& after, const std::string& key
 
 void judge_entry(const State& before, const Entry& entry, Revision at, const std::map<std::string, SimMachine*>& machines) {
   if (entry.deed != Deed::released && entry.deed != Deed::returned) return;
-  if (entry.detail == "the answer was lost") return;
+  if (entry.detail == "the response was lost") return;
   const SimMachine& machine = *machines.at(entry.machine);
   const auto& allowed = entry.deed == Deed::released ? machine.releasing : machine.returning;
   for (const auto& [key, slot] : before.slots)

@@ -1,10 +1,13 @@
 #include "conclave/discovery_core/dns_zone.hpp"
 
+#include <absl/strings/ascii.h>
+#include <absl/strings/str_split.h>
 #include <arpa/inet.h>
 
 #include <algorithm>
 #include <cmath>
 
+#include "conclave/base/hex.hpp"
 #include "conclave/discovery_core/services.hpp"
 
 namespace conclave::discovery {
@@ -15,34 +18,11 @@ constexpr std::size_t texts_max = 16;
 constexpr std::uint64_t srv_weight_max = 65'535;
 constexpr std::size_t address_4 = 4, address_6 = 16;
 
-std::string hex_of(const std::string& bytes) {
-  constexpr char digits[] = "0123456789abcdef";
-  std::string text;
-  for (const char c : bytes) {
-    const auto byte = static_cast<unsigned char>(c);
-    text += digits[byte >> 4U];
-    text += digits[byte & 15U];
-  }
-  return text;
-}
-
-int digit_of(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 std::string bytes_of_hex(const std::string& hex) {
-  if (hex.size() != 2 * address_4 && hex.size() != 2 * address_6) return {};
-  std::string bytes;
-  for (std::size_t i = 0; i < hex.size(); i += 2) {
-    const int high = digit_of(hex[i]), low = digit_of(hex[i + 1]);
-    if (high < 0 || low < 0) return {};
-    bytes += static_cast<char>(high * 16 + low);
-  }
-  return bytes;
+  return hex.size() == 2 * address_4 || hex.size() == 2 * address_6 ? from_hex(hex).value_or("") : "";
 }
 
-/// Of a name below in-addr.arpa or ip6.arpa; empty if it is no whole address.
+/// The address in a name below in-addr.arpa or ip6.arpa; empty if the name is not a complete address.
 std::string reversed_address(const Labels& name) {
   const bool is_4 = name.size() == address_4 + 2 && name[address_4] == "in-addr" && name.back() == "arpa";
   const bool is_6 = name.size() == 2 * address_6 + 2 && name[2 * address_6] == "ip6" && name.back() == "arpa";
@@ -62,7 +42,7 @@ std::vector<std::string> texts_of(const recipes::core::ServiceRecord& record) {
   std::vector<std::string> texts;
   if (!record.version.empty()) texts.push_back("version=" + record.version);
   for (const auto& [name, value] : record.meta)
-    if (!is_for_people(name)) texts.push_back(name + "=" + value);
+    if (!is_agent_field(name)) texts.push_back(name + "=" + value);
   if (texts.size() > texts_max) texts.resize(texts_max);
   for (std::string& text : texts) text.resize(std::min(text.size(), text_bytes_max));
   return texts;
@@ -77,22 +57,9 @@ bool add_if_new(std::vector<T>& list, const T& item) {
 
 }  // namespace
 
-std::string lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return lower;
-}
+std::string lower_case(std::string_view text) { return absl::AsciiStrToLower({text.data(), text.size()}); }
 
-Labels labels_from(std::string_view dotted) {
-  Labels labels;
-  while (!dotted.empty()) {
-    const auto end = std::min(dotted.find('.'), dotted.size());
-    if (end > 0) labels.push_back(lower_case(dotted.substr(0, end)));
-    dotted.remove_prefix(std::min(end + 1, dotted.size()));
-  }
-  return labels;
-}
+Labels labels_from(std::string_view dotted) { return absl::StrSplit(lower_case(dotted), '.', absl::SkipEmpty()); }
 
 std::string address_bytes(const std::string& text) {
   unsigned char bytes[address_6];
@@ -126,7 +93,7 @@ void DnsZone::apply(std::string_view key, const std::string* value) {
   if (endpoint.address.empty()) endpoint.host = labels_from(record->address);
   endpoint.port = record->port;
   endpoint.weight = record->weight;
-  endpoint.takes_work = takes_work(*record);
+  endpoint.accepts_traffic = accepts_traffic(*record);
   for (const std::string& tag : record->tags) endpoint.tags.push_back(lower_case(tag));
   if (const auto dc = record->meta.find("dc"); dc != record->meta.end()) endpoint.data_center = lower_case(dc->second);
   endpoint.texts = texts_of(*record);
@@ -155,7 +122,7 @@ DnsAnswer DnsZone::answer(const Labels& name, std::uint16_t type, Prng& random) 
   return in_zone(Labels(name.begin(), name.end() - static_cast<std::ptrdiff_t>(origin_.size())), type, random);
 }
 
-/// Addresses of instances are the only ones that this server speaks for.
+/// This server is authoritative only for the addresses of instances.
 DnsAnswer DnsZone::reverse(const Labels& name, std::uint16_t type) const {
   DnsAnswer answer;
   const auto found = at_address_.find(reversed_address(name));
@@ -220,10 +187,10 @@ DnsAnswer DnsZone::of_service(const Wanted& wanted, std::uint16_t type, Prng& ra
         wanted.tag.empty() || std::find(endpoint.tags.begin(), endpoint.tags.end(), wanted.tag) != endpoint.tags.end();
     if (!has_tag || (!wanted.data_center.empty() && endpoint.data_center != wanted.data_center)) continue;
     exists = true;
-    if (!endpoint.takes_work) continue;
+    if (!endpoint.accepts_traffic) continue;
     const bool is_address = is(type, RecordType::a) || is(type, RecordType::aaaa);
     if (is_address && (endpoint.address.empty() || !is(type, type_of_address(endpoint.address)))) continue;
-    // Whose clock rings first, if each rings by chance as often as its weight says.
+    // Weighted random order: sort by an exponentially distributed key whose rate is the weight.
     const double chance = static_cast<double>((random.next() >> 11U) + 1) / 9007199254740993.0;
     chosen.emplace_back(-std::log(chance) / static_cast<double>(endpoint.weight), &endpoint);
   }
@@ -232,7 +199,7 @@ DnsAnswer DnsZone::of_service(const Wanted& wanted, std::uint16_t type, Prng& ra
   std::partial_sort(chosen.begin(), end, chosen.end());
 
   DnsAnswer answer;
-  std::vector<std::string> addresses;  // a set of records has none twice
+  std::vector<std::string> addresses;  // an RRset must not contain duplicates
   for (auto it = chosen.begin(); it != end; ++it) {
     const Endpoint& one = *it->second;
     if (is(type, RecordType::a) || is(type, RecordType::aaaa)) {
@@ -240,7 +207,7 @@ DnsAnswer DnsZone::of_service(const Wanted& wanted, std::uint16_t type, Prng& ra
     } else if (is(type, RecordType::txt) && !one.texts.empty()) {
       answer.answers.push_back({{}, RecordType::txt, one.texts});
     } else if (is(type, RecordType::srv)) {
-      const Labels target = one.address.empty() ? one.host : below({hex_of(one.address), "addr"});
+      const Labels target = one.address.empty() ? one.host : below({to_hex(one.address), "addr"});
       const auto weight = static_cast<std::uint16_t>(std::min(one.weight, srv_weight_max));
       answer.answers.push_back({{}, RecordType::srv, SrvData{one.port, weight, target}});
       if (!one.address.empty() && add_if_new(addresses, one.address))

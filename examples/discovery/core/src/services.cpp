@@ -4,7 +4,7 @@ namespace conclave::discovery {
 
 using recipes::core::ServiceState;
 
-bool is_for_people(std::string_view field) { return field == checks_field || field == failing_field || field == failed_field; }
+bool is_agent_field(std::string_view field) { return field == checks_field || field == failing_field || field == failed_field; }
 
 std::optional<InstanceName> instance_name(std::string_view key, std::string_view prefix) {
   if (!key.starts_with(prefix)) return std::nullopt;
@@ -37,6 +37,6 @@ std::string_view name_of(ServiceState state) {
   return "unhealthy";
 }
 
-bool takes_work(const recipes::core::ServiceRecord& record) { return record.state == ServiceState::up && record.weight > 0; }
+bool accepts_traffic(const recipes::core::ServiceRecord& record) { return record.state == ServiceState::up && record.weight > 0; }
 
 }  // namespace conclave::discovery

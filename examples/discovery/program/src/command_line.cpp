@@ -3,29 +3,47 @@
 namespace conclave::discovery {
 
 CommandLine::CommandLine()
-    : app("conclave-discovery registers services and finds them, for programs that need not know about it.\n"
-          "Exit codes: 0 done, 1 failed (standard error says if definite or unknown), 2 wrong usage or input, 3 no such thing.",
+    : app("Register services and publish them in DNS and in load balancer configurations.\n"
+          "Exit codes: 0 success, 1 request failed, 2 invalid usage or input, 3 no such service or instance.",
           "conclave-discovery") {
   app.require_subcommand(1);
   app.fallthrough();
   app.set_version_flag("--version", "conclave-discovery " CONCLAVE_VERSION);
-  app.add_option("--endpoints", flags.endpoints, "HOST:PORT of members, comma-separated")
-      ->envname("CONCLAVE_ENDPOINTS")
-      ->capture_default_str();
-  app.add_option("--cacert", flags.ca_file, "PEM file of who signed the servers' certificates; turns TLS on");
-  app.add_option("--cert", flags.cert_file, "PEM file of the client's certificate");
-  app.add_option("--key", flags.key_file, "PEM file of the client's key");
-  app.add_option("--server-name", flags.server_name,
-                 "the name to expect in the servers' certificates instead of the endpoint's host");
-  app.add_option("--user", flags.user, "who asks, where access control is on")->envname("CONCLAVE_USER");
-  app.add_option("--password-file", flags.password_file, "holds the user's password")->envname("CONCLAVE_PASSWORD_FILE");
-  app.add_option("--timeout", flags.timeout, "seconds that a request may take")->capture_default_str();
-  app.add_flag("--json", flags.json, "print JSON");
+  app.add_flag("--json", flags.json, "Print the output of ls and show as JSON");
+  program::add_connection_flags(app, flags.connection);
   add_agent(app, verb);
   add_dns(app, verb);
   add_render(app, verb);
-  add_looking(app, verb);
+  add_listing(app, verb);
   add_draining(app, verb);
 }
+
+Result<Client> connect(const GlobalFlags& flags, const std::string& name) {
+  auto options = program::client_options(flags.connection, name);
+  if (!options) return fail(options.error());
+  options->on_news = [](const ClientNews& event) {
+    switch (event.kind) {
+      case ClientNews::Kind::unreachable: return log_line("no member can be reached: " + event.why);
+      case ClientNews::Kind::reachable: return log_line("members can be reached again");
+      case ClientNews::Kind::files_not_read: return log_line("cannot load the changed TLS files: " + event.why);
+    }
+  };
+  return Client::open(std::move(*options));
+}
+
+int report(const Error& error) {
+  program::report("conclave-discovery", error);
+  switch (error.code) {
+    case Errc::invalid_argument:
+    case Errc::malformed:
+    case Errc::too_large: return exit_usage;
+    case Errc::key_not_found: return exit_condition;
+    default: return exit_error;
+  }
+}
+
+void log_line(const std::string& line) { program::print_error("conclave-discovery", line); }
+
+Instant time_now() { return Instant(std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now().time_since_epoch())); }
 
 }  // namespace conclave::discovery

@@ -1,11 +1,29 @@
 #pragma once
 
-#include "conclave/command_line/parse.hpp"
-#include "verbs.hpp"
+#include <chrono>
+#include <functional>
+#include <string>
 
+#include "conclave/base/time.hpp"
+#include "conclave/command_line/parse.hpp"
+#include "conclave/program/connection.hpp"
+
+/// The command line of conclave-discovery, and the helpers that all its verbs share.
 namespace conclave::discovery {
 
-/// What conclave-discovery understands on its command line, and what it was asked for there.
+inline constexpr int exit_ok = 0;
+inline constexpr int exit_error = 1;      ///< the request failed
+inline constexpr int exit_usage = 2;      ///< invalid usage or input
+inline constexpr int exit_condition = 3;  ///< the service or instance does not exist
+
+struct GlobalFlags {
+  program::ConnectionFlags connection{.timeout = std::chrono::seconds(10)};
+  bool json = false;
+};
+
+/// Runs the chosen verb and returns the exit code.
+using Verb = std::function<int(const GlobalFlags&)>;
+
 struct CommandLine {
   CommandLine();
   CommandLine(const CommandLine&) = delete;
@@ -15,5 +33,19 @@ struct CommandLine {
   GlobalFlags flags;
   Verb verb;
 };
+
+/// Each function adds its verbs to `app`. Parsing stores the chosen one in `verb`.
+void add_agent(CLI::App& app, Verb& verb);
+void add_dns(CLI::App& app, Verb& verb);
+void add_render(CLI::App& app, Verb& verb);
+void add_listing(CLI::App& app, Verb& verb);   ///< ls, top, show
+void add_draining(CLI::App& app, Verb& verb);  ///< drain, undrain
+
+/// Opens a client that logs when it loses or regains the cluster. `name` is shown beside its session.
+[[nodiscard]] Result<Client> connect(const GlobalFlags& flags, const std::string& name);
+/// Prints the error on standard error and returns its exit code.
+int report(const Error& error);
+void log_line(const std::string& line);
+[[nodiscard]] Instant time_now();
 
 }  // namespace conclave::discovery

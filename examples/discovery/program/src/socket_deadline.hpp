@@ -8,12 +8,12 @@
 
 namespace conclave::discovery {
 
-/// Closes a socket when its time is over, which ends whatever is waited for.
+/// Closes a socket after a timeout, which aborts its pending operations.
 template <class Socket>
 class SocketDeadline {
  public:
-  SocketDeadline(const std::shared_ptr<Socket>& socket, std::chrono::milliseconds patience)
-      : timer_(socket->get_executor(), patience) {
+  SocketDeadline(const std::shared_ptr<Socket>& socket, std::chrono::milliseconds timeout)
+      : timer_(socket->get_executor(), timeout) {
     timer_.async_wait([socket, over = over_](std::error_code cancelled) {
       if (cancelled) return;
       *over = true;
@@ -22,7 +22,7 @@ class SocketDeadline {
     });
   }
   [[nodiscard]] bool is_over() const { return *over_; }
-  [[nodiscard]] std::string explain(const std::error_code& error) const { return *over_ ? "no answer in time" : error.message(); }
+  [[nodiscard]] std::string explain(const std::error_code& error) const { return *over_ ? "timed out" : error.message(); }
 
  private:
   std::shared_ptr<bool> over_ = std::make_shared<bool>(false);

@@ -1,39 +1,39 @@
 #include <condition_variable>
 #include <mutex>
 
+#include "command_line.hpp"
 #include "conclave/discovery_core/services.hpp"
 #include "conclave/recipes/cached_view.hpp"
-#include "verbs.hpp"
 
 namespace conclave::discovery {
 namespace {
 
 using recipes::core::ServiceState;
 
-/// One instance's key, and waiting for what it says.
+/// Watches the state of one instance.
 class Watched {
  public:
   Watched(Client& client, const InstanceName& name)
-      : key_(key_of(name)), view_(client, key_, {.on_change = [this](const recipes::ViewStep&) { tell(); }}) {}
+      : key_(key_of(name)), view_(client, key_, {.on_change = [this](const recipes::ViewStep&) { notify(); }}) {}
 
-  [[nodiscard]] Result<void> ready(std::chrono::milliseconds patience) { return view_.ready({patience, {}}); }
+  [[nodiscard]] Result<void> ready(std::chrono::milliseconds timeout) { return view_.ready({timeout, {}}); }
   /// Nothing if there is no such instance.
   [[nodiscard]] std::optional<ServiceState> state() const {
     const auto kv = view_.get(key_);
     const auto record = kv ? recipes::core::service_from_json(kv->value) : std::nullopt;
     return record ? std::optional(record->state) : std::nullopt;
   }
-  /// Whether it came to drain, or not to, in time. An instance that is gone does neither.
-  [[nodiscard]] bool await(bool draining, std::chrono::milliseconds patience) {
+  /// Waits until the instance exists and is, or is not, draining. Returns false on a timeout.
+  [[nodiscard]] bool await(bool draining, std::chrono::milliseconds timeout) {
     std::unique_lock lock(mutex_);
-    return changed_.wait_for(lock, patience, [&] {
+    return changed_.wait_for(lock, timeout, [&] {
       const auto now = state();
       return now && (*now == ServiceState::draining) == draining;
     });
   }
 
  private:
-  void tell() {
+  void notify() {
     const std::lock_guard lock(mutex_);
     changed_.notify_all();
   }
@@ -43,16 +43,17 @@ class Watched {
   recipes::CachedView view_;
 };
 
-/// The request stands in the store, so it holds for the next agent too.
-int ask(const GlobalFlags& flags, const InstanceName& name, bool drain) {
+/// The drain request is a key in the store, so it survives a restart of the agent.
+int set_draining(const GlobalFlags& flags, const InstanceName& name, bool drain) {
   auto client = connect(flags, "conclave-discovery");
   if (!client) return report(client.error());
-  const auto patience = milliseconds_of(flags.timeout);
+  const auto timeout = flags.connection.timeout;
   Watched instance(*client, name);
-  if (const auto ready = instance.ready(patience); !ready) return report(ready.error());
+  if (const auto ready = instance.ready(timeout); !ready) return report(ready.error());
   const std::string request = key_of(name, drains_prefix);
   if (drain && !instance.state())
-    return report(Error{Errc::key_not_found, "there is no instance '" + name.id + "' of '" + name.service + "'"});
+    return report(Error{Errc::key_not_found,
+                        "service '" + name.service + "' has no instance '" + name.id + "'; see `conclave-discovery show`"});
   if (drain) {
     if (const auto put = client->put(request, "{}"); !put) return report(put.error());
   } else {
@@ -60,27 +61,31 @@ int ask(const GlobalFlags& flags, const InstanceName& name, bool drain) {
     if (!erased) return report(erased.error());
     if (!instance.state()) return exit_ok;
   }
-  if (instance.await(drain, patience)) return exit_ok;
-  if (!drain) return report(Error{Errc::deadline_exceeded, "it still drains: its file or its program says so"});
+  if (instance.await(drain, timeout)) return exit_ok;
+  if (!drain)
+    return report(
+        Error{Errc::deadline_exceeded,
+              "the instance is still draining; check for `drain = true` in its service file, and that its agent is running"});
   const auto taken_back = client->erase(Keys::one(request));
   return report(Error{Errc::deadline_exceeded,
-                      std::string("it did not come to drain: no agent registers it, or none answers; the request is ") +
-                          (taken_back ? "taken back" : "still there")});
+                      std::string("the instance did not start draining: no running agent manages it; the drain request ") +
+                          (taken_back ? "was withdrawn" : "is still pending")});
 }
 
 void add_verb(CLI::App& app, Verb& verb, const char* word, const char* help, bool drain) {
-  auto* const command = app.add_subcommand(word, help);
+  auto* const command = app.add_subcommand(word, help)->group("Operators");
+  command->footer(std::string("Examples:\n  conclave-discovery ") + word + " web host-1:web");
   const auto name = std::make_shared<InstanceName>();
-  command->add_option("service", name->service)->required();
-  command->add_option("instance", name->id, "its id, as `show` has it")->required();
-  command->callback([=, &verb] { verb = [=](const GlobalFlags& flags) { return ask(flags, *name, drain); }; });
+  command->add_option("service", name->service, "Name of the service")->required();
+  command->add_option("instance", name->id, "Id of the instance, as listed by `show`")->required();
+  command->callback([=, &verb] { verb = [=](const GlobalFlags& flags) { return set_draining(flags, *name, drain); }; });
 }
 
 }  // namespace
 
 void add_draining(CLI::App& app, Verb& verb) {
-  add_verb(app, verb, "drain", "nothing new for an instance of an agent, until `undrain`", true);
-  add_verb(app, verb, "undrain", "an instance takes new work again", false);
+  add_verb(app, verb, "drain", "Stop sending new traffic to an instance, until `undrain`", true);
+  add_verb(app, verb, "undrain", "Send traffic to a drained instance again", false);
 }
 
 }  // namespace conclave::discovery

@@ -107,18 +107,18 @@ GroupState state_of(const GroupView& view, WallMillis now) {
 std::string explain(const GroupView& view, WallMillis now) {
   switch (state_of(view, now)) {
     case GroupState::open: return "slots are free";
-    case GroupState::broken: return "the group's record cannot be read: " + *view.broken;
+    case GroupState::broken: return "the group's policy cannot be read: " + *view.broken;
     case GroupState::paused:
       return "the group is paused" + (view.policy.paused_by.empty() ? std::string() : " by " + view.policy.paused_by);
     case GroupState::frozen: {
       const std::uint64_t unhealthy = unhealthy_machines(view, now);
-      return std::to_string(unhealthy) + (unhealthy == 1 ? " machine is" : " machines are") + " unhealthy; at most " +
-             amount_text(*view.policy.unhealthy_max) + " may be";
+      return std::to_string(unhealthy) + (unhealthy == 1 ? " machine is" : " machines are") + " unhealthy; the policy allows " +
+             amount_text(*view.policy.unhealthy_max);
     }
     case GroupState::full:
       return std::to_string(view.slots.size()) + " of " + std::to_string(effective_slots(view)) + " slots are taken" +
              (view.slots.empty() ? std::string() : ", by " + holders_text(view));
-    case GroupState::resting: return "the last slot was given a short while ago";
+    case GroupState::resting: return "the spacing interval since the last slot has not passed";
   }
   return {};
 }
@@ -128,7 +128,7 @@ Verdict judge(const GroupView& view, std::string_view waiter_key, WallMillis now
   const std::uint64_t slots = effective_slots(view) + (mutants::one_slot_too_many ? 1 : 0);
   const std::size_t ahead = rank(view, waiter_key);
   const std::uint64_t free = view.policy.spacing.count() > 0 ? 1 : slots - view.slots.size();  // after each the group rests
-  if (ahead >= free) return {std::nullopt, std::to_string(ahead) + " machines come before"};
+  if (ahead >= free) return {std::nullopt, "machines ahead in the queue: " + std::to_string(ahead)};
   return {free_number(view, slots), {}};
 }
 

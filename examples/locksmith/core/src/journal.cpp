@@ -1,5 +1,7 @@
 #include "conclave/locksmith_core/journal.hpp"
 
+#include <absl/strings/str_cat.h>
+
 #include <algorithm>
 #include <array>
 
@@ -17,11 +19,7 @@ constexpr std::array<std::string_view, 13> stage_names{"idle",      "waiting",  
                                                        "releasing", "undoing",    "returning"};
 
 std::string checksum_of(std::string_view body) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  const std::uint32_t sum = crc32c(body);
-  std::string text;
-  for (std::size_t i = 0; i < checksum_digits; ++i) text += digits[sum >> (28 - 4 * i) & 15];
-  return text;
+  return absl::StrCat(absl::Hex(crc32c(body), absl::kZeroPad8));
 }
 
 Unexpected spoilt(const std::string& what) { return fail(Errc::corruption, what); }
@@ -37,7 +35,7 @@ Result<Journal> read(const Fields& fields) {
   const auto stage = fields.text("stage");
   if (!stage) return fail(stage.error());
   const auto found = std::find(stage_names.begin(), stage_names.end(), *stage);
-  if (found == stage_names.end()) return fields.wrong("stage", "'" + *stage + "' is none");
+  if (found == stage_names.end()) return fields.wrong("stage", "'" + *stage + "' is not a known stage");
   const auto boot = fields.text("boot");
   if (!boot) return fail(boot.error());
   const auto reason = fields.text("reason", journal_bytes_max);
@@ -64,13 +62,13 @@ std::string encode(const Journal& journal) {
 }
 
 Result<Journal> decode_journal(std::string_view bytes) {
-  if (bytes.size() > journal_bytes_max) return spoilt("it has more than 64 KiB");
-  if (!bytes.starts_with(magic_any_version)) return spoilt("it does not begin with '" + std::string(magic_any_version) + "'");
-  if (!bytes.starts_with(magic)) return fail(Errc::unsupported, "its version is not 1, which this program knows");
+  if (bytes.size() > journal_bytes_max) return spoilt("the file is larger than 64 KiB");
+  if (!bytes.starts_with(magic_any_version)) return spoilt("the file does not begin with '" + std::string(magic_any_version) + "'");
+  if (!bytes.starts_with(magic)) return fail(Errc::unsupported, "unsupported journal version; this program supports only 1");
   const std::size_t head = magic.size() + checksum_digits + 1;
-  if (bytes.size() < head || bytes[head - 1] != '\n') return spoilt("its first line is cut off");
+  if (bytes.size() < head || bytes[head - 1] != '\n') return spoilt("the first line is truncated");
   const std::string_view body = bytes.substr(head);
-  if (bytes.substr(magic.size(), checksum_digits) != checksum_of(body)) return spoilt("its checksum is not that of its content");
+  if (bytes.substr(magic.size(), checksum_digits) != checksum_of(body)) return spoilt("checksum mismatch");
   const auto json = parse_object(body, "it");
   if (!json) return spoilt(json.error().context);
   auto journal = read(Fields(*json, ""));

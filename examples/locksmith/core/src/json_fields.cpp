@@ -20,7 +20,7 @@ Result<void> Fields::only(std::initializer_list<std::string_view> names) const {
     if (std::find(names.begin(), names.end(), item.key()) != names.end()) continue;
     std::string known;
     for (const std::string_view name : names) known += (known.empty() ? "" : ", ") + std::string(name);
-    return fail(Errc::invalid_argument, where(item.key()) + ": this field is not known; there are " + known);
+    return fail(Errc::invalid_argument, where(item.key()) + ": unknown field; expected one of " + known);
   }
   return {};
 }
@@ -32,7 +32,7 @@ Unexpected Fields::wrong(std::string_view name, const std::string& what) const {
 Result<std::string> Fields::text(std::string_view name, std::size_t bytes_max) const {
   if (!has(name)) return wrong(name, "is missing");
   const Json& value = at(name);
-  if (!value.is_string()) return wrong(name, "must be a text");
+  if (!value.is_string()) return wrong(name, "must be a string");
   std::string found = value.get<std::string>();
   if (found.size() > bytes_max) return wrong(name, "is longer than " + std::to_string(bytes_max) + " bytes");
   return found;

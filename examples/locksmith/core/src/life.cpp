@@ -1,6 +1,8 @@
 #include "conclave/locksmith_core/life.hpp"
 
 #include <utility>
+#include <algorithm>
+#include <string>
 
 #include "mutants.hpp"
 
@@ -19,7 +21,7 @@ Result<Strategy> parse_strategy(std::string_view text) {
   for (const Strategy strategy : {Strategy::off, Strategy::reboot, Strategy::lock})
     if (name_of(strategy) == text) return strategy;
   if (text == "etcd-lock") return Strategy::lock;
-  return fail(Errc::invalid_argument, "'" + std::string(text) + "' is no strategy; there are off, reboot and lock");
+  return fail(Errc::invalid_argument, "'" + std::string(text) + "' is not a strategy; use off, reboot or lock");
 }
 
 std::vector<Effect> Life::step(const Event& event, const Now& now) {
@@ -72,20 +74,20 @@ void Life::on(const happened::Began& began, const Now& now, Effects& out) {
     case Stage::confirming:
       drained_ = true;
       if (has_rebooted()) return check_health(now, out);
-      enter(Stage::admitting, "after a restart in the middle");
+      enter(Stage::admitting, "interrupted by a daemon restart");
       out.emplace_back(todo::Look{});
       return;
     case Stage::rebooting:
       drained_ = true;
       if (has_rebooted()) return check_health(now, out);
       // Perhaps the machine is about to go down: neither is the slot given back nor the reboot asked for twice.
-      enter(Stage::rebooting, "a reboot was asked for");
+      enter(Stage::rebooting, "a reboot was requested");
       return wake_in(options_.reboot_patience, now);
     case Stage::undoing:
     case Stage::returning:
       drained_ = true;
       if (has_rebooted()) return check_health(now, out);
-      return undo(out, "after a restart in the middle");
+      return undo(out, "interrupted by a daemon restart");
     case Stage::checking:
     case Stage::restoring:
     case Stage::releasing: drained_ = true; return check_health(now, out);
@@ -131,13 +133,13 @@ void Life::on(const happened::SlotGone&, const Now& now, Effects& out) {
     case Stage::admitting:
       if (options_.strategy == Strategy::reboot) return;
       if (!drained_) return be_idle(now, out);
-      return undo(out, "the slot was taken away");
+      return undo(out, "the slot was revoked");
     case Stage::warning:
     case Stage::confirming:
       if (options_.strategy == Strategy::reboot) return;
-      return undo(out, "the slot was taken away");
+      return undo(out, "the slot was revoked");
     case Stage::draining:  // hooks that run come to their end before others undo them
-      detail_ = "the slot was taken away";
+      detail_ = "the slot was revoked";
       return;
     case Stage::returning: return be_idle(now, out);
     case Stage::idle:
@@ -160,7 +162,7 @@ void Life::on(const happened::QueueFailed& failed, const Now& now, Effects&) {
 
 /// The slot stays, and nothing is asked for or undone: an inhibitor may hold a shutdown up for long.
 void Life::await_shutdown(const Now& now, Effects& out) {
-  const std::string why = "a shutdown is under way";
+  const std::string why = "a shutdown is in progress";
   if (stage_ == Stage::admitting) {
     detail_ = why;  // if it is called off, the machine is drained before it reboots
   } else if (journal_.stage == Stage::rebooting) {
@@ -201,9 +203,9 @@ void Life::on(const happened::Looked& looked, const Now& now, Effects& out) {
     return;
   }
   enter_for_good(Stage::rebooting, out,
-                 asked_ == 0
-                     ? need_.reason
-                     : "asked for " + std::to_string(asked_) + (asked_ == 1 ? " time" : " times") + ", and it did not come");
+                 asked_ == 0 ? need_.reason
+                             : "reboot requested " + std::to_string(asked_) + (asked_ == 1 ? " time" : " times") +
+                                   ", but the machine is still up");
   ++asked_;
   wake_in(options_.reboot_patience, now);
   out.emplace_back(todo::Reboot{});
@@ -233,7 +235,7 @@ void Life::on(const happened::HooksDone& done, const Now& now, Effects& out) {
       if (!done.ok) {
         return fail_try(out, "pre-reboot hooks failed: " + done.detail);
       }
-      if (slot_.is_zero() && options_.strategy == Strategy::lock) return undo(out, "the slot was taken away");
+      if (slot_.is_zero() && options_.strategy == Strategy::lock) return undo(out, "the slot was revoked");
       enter(Stage::warning, need_.reason);
       out.emplace_back(todo::WarnUsers{});
       return;
@@ -255,7 +257,7 @@ void Life::on(const happened::HooksDone& done, const Now& now, Effects& out) {
         out.emplace_back(todo::Release{Deed::returned, slot_});
         return;
       }
-      enter_for_good(Stage::releasing, out, "in good health");
+      enter_for_good(Stage::releasing, out, "health checks passed");
       out.emplace_back(todo::Release{Deed::released, slot_});
       return;
     case Stage::idle:
@@ -284,7 +286,7 @@ void Life::on(const happened::UsersWarned& warned, const Now& now, Effects& out)
 void Life::on(const happened::RebootFailed& failed, const Now& now, Effects& out) {
   if (stage_ != Stage::rebooting) return;
   if (!failed.certain) {  // as if it had been accepted, but people are told
-    detail_ = "it is not known whether the reboot comes: " + failed.detail;
+    detail_ = "the outcome of the reboot request is unknown: " + failed.detail;
     return;
   }
   // The machine is not about to go down. What refuses may change its mind in a moment; others do not wait for it for long.
@@ -318,6 +320,119 @@ void Life::on(const happened::Woken&, const Now& now, Effects& out) {
     case Stage::returning: out.emplace_back(todo::Release{Deed::returned, slot_}); return wake_at_.reset();
     case Stage::draining: return;
   }
+}
+
+namespace {
+/// The wall clock can jump, so the window is checked at least this often, however far away it is.
+constexpr Duration window_look_max = std::chrono::minutes(1);
+constexpr const char* window_closed = "the reboot window is closed";
+
+std::string in_vain(const std::string& reason) {
+  return reason + ", even after a reboot; remove the cause, or retry with `locksmithctl need-reboot`";
+}
+}  // namespace
+
+void Life::wake_at_window(const Now& now) {
+  if (now.window_changes == 0) return;
+  const Duration until = milliseconds(std::max<WallMillis>(1, now.window_changes - now.wall));
+  wake_in(std::min(until, window_look_max), now);
+}
+
+bool Life::is_window_right(const Now& now) {
+  if (!now.window_open) {
+    was_closed_ = true;
+    enter(Stage::waiting, needs_longer_window_ ? window_fit_.why_not() : window_closed);
+    return false;
+  }
+  const bool has_just_opened = std::exchange(was_closed_, false);
+  if (has_just_opened) window_fit_.open();
+  const bool fits = window_fit_.allows(now.wall, now.window_changes, need_.wish);
+  needs_longer_window_ = !fits && (needs_longer_window_ || has_just_opened);
+  if (!fits) enter(Stage::waiting, window_fit_.why_not());
+  return fits;
+}
+
+void Life::consider(const Now& now, Effects& out) {
+  if (options_.strategy == Strategy::off || !need_.needed)
+    return enter(Stage::idle, need_.needed ? "a reboot is needed: " + need_.reason : "");
+  if (was_in_vain()) return enter(Stage::waiting, in_vain(need_.reason));
+  if (not_before_ && now.time < *not_before_) {
+    enter(Stage::waiting, detail_.empty() ? failure_ : detail_);
+    wake_at_ = *not_before_;
+    return;
+  }
+  if (!now.hindrance.empty()) return enter(Stage::waiting, now.hindrance);
+  if (!is_window_right(now)) return wake_at_window(now);
+  if (options_.strategy == Strategy::reboot) {
+    enter(Stage::admitting, need_.reason);
+    out.emplace_back(todo::Look{});
+    return;
+  }
+  enter(Stage::queueing, need_.reason);
+  wake_at_window(now);
+  out.emplace_back(todo::Queue{need_.reason, need_.priority});
+}
+
+std::string Life::why_not(const happened::Looked& looked, const Now& now) const {
+  if (options_.strategy == Strategy::off) return "the strategy is off";
+  if (options_.strategy == Strategy::lock && looked.token.is_zero()) return "the slot was revoked";
+  if (looked.moved) return "the slot was acquired under this machine's previous group or id";
+  if (!looked.need.needed) return "a reboot is no longer needed";
+  if (was_in_vain()) return in_vain(need_.reason);
+  if (!now.hindrance.empty()) return now.hindrance;
+  if (!now.window_open && !mutants::trust_old_window) return window_closed;
+  if (!drained_ && !window_fit_.allows(now.wall, now.window_changes, looked.need.wish)) return window_fit_.why_not();
+  if (looked.paused && options_.strategy == Strategy::lock) return "the group is paused";
+  return {};
+}
+
+void Life::check_health(const Now&, Effects& out) {
+  healthy_since_.reset();
+  enter_for_good(Stage::checking, out, "after the boot");
+  out.emplace_back(todo::CheckHealth{});
+}
+
+void Life::on(const happened::Health& health, const Now& now, Effects& out) {
+  if (stage_ != Stage::checking) {
+    if (stage_ == Stage::idle || stage_ == Stage::waiting || stage_ == Stage::queueing) healthy_ = health.ok;
+    return;
+  }
+  if (mutants::release_unhealthy) healthy_since_ = now.time - options_.health_hold;
+  if (!health.ok && !mutants::release_unhealthy) {
+    healthy_since_.reset();
+    detail_ = "unhealthy: " + health.detail;
+    return wake_in(options_.health_pause, now);
+  }
+  if (!healthy_since_) healthy_since_ = now.time;
+  const Duration held = now.time - *healthy_since_;
+  if (held < options_.health_hold) {
+    detail_ = "healthy for " + std::to_string(std::chrono::duration_cast<seconds>(held).count()) + " s";
+    return wake_in(std::min(options_.health_pause, options_.health_hold - held), now);
+  }
+  healthy_ = true;
+  enter_for_good(Stage::restoring, out, "health checks passed");
+  out.emplace_back(todo::PostHooks{});
+}
+
+void Life::on(const happened::Released&, const Now& now, Effects& out) {
+  if (stage_ != Stage::releasing && stage_ != Stage::returning) return;
+  if (stage_ == Stage::releasing && !journal_.wish.is_zero()) {
+    out.emplace_back(todo::Fulfil{journal_.wish});
+    if (need_.wish == journal_.wish) need_ = {};
+  }
+  if (stage_ == Stage::releasing) {  // check again whether the reboot removed the need
+    need_ = {};
+    rebooted_for_ = journal_.reason;
+  }
+  if (failed_) not_before_ = now.time + options_.failure_pause;
+  failed_ = false;
+  be_idle(now, out);
+}
+
+void Life::on(const happened::ReleaseFailed& failed, const Now& now, Effects&) {
+  if (stage_ != Stage::releasing && stage_ != Stage::returning) return;
+  detail_ = "cannot release the slot: " + failed.detail;
+  wake_in(options_.retry_pause, now);
 }
 
 }  // namespace conclave::locksmith

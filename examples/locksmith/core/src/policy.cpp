@@ -41,7 +41,7 @@ Result<Amount> amount_in(const Fields& fields, std::string_view name) {
 }
 
 Result<Window> window_in(const Json& json, const std::string& path) {
-  if (!json.is_object()) return wrong(path, "must be an object with start, length and perhaps days");
+  if (!json.is_object()) return wrong(path, "must be an object with start, length and optionally days");
   const Fields fields(json, path);
   if (const auto only = fields.only({"days", "start", "length"}); !only) return fail(only.error());
   std::string start;
@@ -155,7 +155,7 @@ Result<void> check_zone(std::string_view zone) {
            c == '/';
   };
   if (zone.empty() || zone.size() > 64 || zone.front() == '/' || !std::all_of(zone.begin(), zone.end(), allowed))
-    return wrong("zone", "'" + std::string(zone) + "' is no name of a time zone such as Europe/Berlin");
+    return wrong("zone", "'" + std::string(zone) + "' is not a time zone name such as Europe/Berlin");
   return {};
 }
 
@@ -200,14 +200,14 @@ Result<void> check(const Policy& policy) {
   const AutoRelease& release = *policy.auto_release;
   if (release.after < seconds(2) || release.after > spacing_max) return wrong("auto_release.after", "must be from 2s to 24h");
   if (policy.deadline == milliseconds(0) || release.after < policy.deadline)
-    return wrong("auto_release.after", "must not be before the deadline, after which a holder is overdue");
+    return wrong("auto_release.after", "must not be shorter than the deadline");
   if (release.down_max < 1 || release.down_max > slots_max)
     return wrong("auto_release.down_max", "must be from 1 to " + std::to_string(slots_max));
   return {};
 }
 
 Result<Policy> parse_policy(std::string_view text) {
-  if (text.size() > policy_bytes_max) return fail(Errc::too_large, "the policy has more than 64 KiB");
+  if (text.size() > policy_bytes_max) return fail(Errc::too_large, "the policy is larger than 64 KiB");
   const auto json = parse_object(text, "the policy");
   if (!json) return fail(json.error());
   const Fields fields(*json, "");
@@ -216,7 +216,7 @@ Result<Policy> parse_policy(std::string_view text) {
     if (!version) return fail(version.error());
     if (*version > version_known)
       return fail(Errc::unsupported,
-                  "version: the policy is of version " + std::to_string(*version) + "; this program knows 1");
+                  "version: the policy has version " + std::to_string(*version) + "; this program supports only 1");
   }
   const auto only = fields.only({"version", "slots", "percent", "paused", "paused_by", "spacing", "zone", "windows", "order",
                                  "unhealthy_max", "deadline", "auto_release"});

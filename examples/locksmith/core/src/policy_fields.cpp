@@ -1,11 +1,14 @@
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
 
 #include "conclave/locksmith_core/duration_text.hpp"
 #include "conclave/locksmith_core/policy.hpp"
-#include "trimmed.hpp"
 
 namespace conclave::locksmith {
 namespace {
+
+std::string trimmed(std::string_view text) { return std::string(absl::StripAsciiWhitespace(std::string(text))); }
 
 bool is_none(std::string_view value) { return value.empty() || value == "none"; }
 
@@ -14,11 +17,11 @@ Result<std::vector<Window>> windows_from(std::string_view value) {
   std::vector<Window> windows;
   while (!is_none(trimmed(value))) {
     const std::size_t semicolon = value.find(';');
-    const std::string_view one = trimmed(value.substr(0, semicolon));
+    const std::string one = trimmed(value.substr(0, semicolon));
     value = semicolon == std::string_view::npos ? std::string_view() : value.substr(semicolon + 1);
     const std::size_t space = one.rfind(' ');
     if (space == std::string_view::npos)
-      return fail(Errc::invalid_argument, "'" + std::string(one) + "' is no window such as 'mon,thu 02:00 1h30m'");
+      return fail(Errc::invalid_argument, "'" + std::string(one) + "' is not a window such as 'mon,thu 02:00 1h30m'");
     auto window = parse_window(trimmed(one.substr(0, space)), one.substr(space + 1));
     if (!window) return fail(window.error());
     windows.push_back(std::move(*window));
@@ -60,28 +63,28 @@ Result<void> set_field(Policy& policy, std::string_view name, std::string_view v
     if (!policy.auto_release) return fail(Errc::invalid_argument, "set auto_release first");
     Amount number;
     if (const auto read = set(number, parse_amount(value)); !read) return read;
-    if (number.kind != Amount::Kind::absolute) return fail(Errc::invalid_argument, "is a number, not a percentage");
+    if (number.kind != Amount::Kind::absolute) return fail(Errc::invalid_argument, "must be a number, not a percentage");
     policy.auto_release->down_max = number.number;
     return {};
   }
   std::string known;
   for (const PolicyField& field : policy_fields()) known += (known.empty() ? "" : ", ") + std::string(field.name);
-  return fail(Errc::invalid_argument, "this field is not known; there are " + known);
+  return fail(Errc::invalid_argument, "unknown field; expected one of " + known);
 }
 
 }  // namespace
 
 const std::vector<PolicyField>& policy_fields() {
   static const std::vector<PolicyField> fields{
-      {"slots", "a number, or a percentage of the known machines such as 20%"},
-      {"spacing", "at least so long between two slots that are given: 0s, or 2s to 24h"},
-      {"zone", "the time zone of the windows, such as Europe/Berlin"},
-      {"windows", "when machines may reboot: 'mon-thu 02:00 1h30m; sat 22:00 6h', or none for always"},
-      {"order", "arrival or priority"},
-      {"unhealthy_max", "more unhealthy machines than this, a number or a percentage, and no slot is given; or none"},
-      {"deadline", "after which a holder counts as overdue, or none"},
-      {"auto_release", "after which a slot of a machine that stays away is given to others, 2s to 24h, or none"},
-      {"down_max", "at most so many machines may lose their slot so"},
+      {"slots", "Machines that may reboot at once: a number, or a percentage such as 20%"},
+      {"spacing", "Minimum time between granting two slots: 0s, or 2s to 24h"},
+      {"zone", "Time zone of the windows, such as Europe/Berlin"},
+      {"windows", "Reboot windows, such as 'mon-thu 02:00 1h30m; sat 22:00 6h'; none: any time"},
+      {"order", "Order of the queue: arrival or priority"},
+      {"unhealthy_max", "Grant no slot while more machines are unhealthy: a number, a percentage, or none"},
+      {"deadline", "Time after which a slot holder is reported as overdue, or none"},
+      {"auto_release", "Time after which an unreachable machine loses its slot: 2s to 24h, or none"},
+      {"down_max", "Maximum number of machines that are down after an automatic release"},
   };
   return fields;
 }

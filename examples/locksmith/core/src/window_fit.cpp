@@ -6,7 +6,7 @@
 
 namespace conclave::locksmith {
 namespace {
-constexpr int left_out_max = 4;
+constexpr int skipped_windows_max = 4;
 }
 
 void WindowFit::begin(WallMillis now, WallMillis closes) {
@@ -15,24 +15,24 @@ void WindowFit::begin(WallMillis now, WallMillis closes) {
 }
 
 void WindowFit::call_off(WallMillis now, Revision wish) {
-  // If it closed earlier than was foreseen, somebody changed the windows: that says nothing about the machine.
+  // A window that closed early was changed by an operator, which says nothing about the drain's duration.
   if (closes_ == 0 || now < closes_) return;
   too_little_ = closes_ - began_;
   wish_ = wish;
   opened_ = 0;
-  to_leave_out_ = std::clamp(to_leave_out_ * 2, 1, left_out_max);
+  to_skip_ = std::clamp(to_skip_ * 2, 1, skipped_windows_max);
 }
 
 bool WindowFit::allows(WallMillis now, WallMillis closes, Revision wish) const {
-  if (too_little_ == 0 || wish != wish_ || closes == 0 || opened_ > to_leave_out_) return true;
+  if (too_little_ == 0 || wish != wish_ || closes == 0 || opened_ > to_skip_) return true;
   return closes - now > too_little_ + too_little_ / 10;  // the same window opens a moment earlier or later each time
 }
 
 std::string WindowFit::why_not() const {
   const milliseconds seconds_only(too_little_ / 1000 * 1000);
   return "the " + duration_text(seconds_only) +
-         " that the last window left were too short to get ready; it tries again in a longer one, some windows later, or after "
-         "locksmithctl need-reboot";
+         " left in the last window were too short to drain; retrying in a longer window, after skipping some windows, or after "
+         "`locksmithctl need-reboot`";
 }
 
 }  // namespace conclave::locksmith

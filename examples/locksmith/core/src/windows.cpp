@@ -1,11 +1,13 @@
 #include "conclave/locksmith_core/windows.hpp"
 
+#include <absl/strings/ascii.h>
+#include <absl/strings/str_split.h>
+
 #include <algorithm>
 #include <array>
 #include <limits>
 
 #include "conclave/locksmith_core/duration_text.hpp"
-#include "trimmed.hpp"
 
 namespace conclave::locksmith {
 namespace {
@@ -74,19 +76,18 @@ namespace {
 /// "mon, wed-fri", each day once.
 Result<std::vector<Weekday>> parse_days(std::string_view text) {
   std::vector<Weekday> days;
-  for (std::size_t at = 0; at <= text.size();) {
-    const std::size_t comma = std::min(text.find(',', at), text.size());
-    const std::string_view item = trimmed(text.substr(at, comma - at));
-    at = comma + 1;
+  const auto day_of = [](absl::string_view name) { return weekday_from(std::string(absl::StripAsciiWhitespace(name))); };
+  for (const absl::string_view part : absl::StrSplit(std::string(text), ',')) {
+    const absl::string_view item = absl::StripAsciiWhitespace(part);
     const std::size_t dash = std::min(item.find('-'), item.size());
-    const auto first = weekday_from(trimmed(item.substr(0, dash)));
-    const auto last = dash == item.size() ? first : weekday_from(trimmed(item.substr(dash + 1)));
+    const auto first = day_of(item.substr(0, dash));
+    const auto last = dash == item.size() ? first : day_of(item.substr(dash + 1));
     if (!first || !last)
-      return fail(Errc::invalid_argument, "'" + std::string(item) + "' is no day of the week; write days as mon,thu or mon-fri");
+      return fail(Errc::invalid_argument, "'" + std::string(item) + "' is not a day of the week; write days as mon,thu or mon-fri");
     for (auto day = static_cast<unsigned>(*first);; day = (day + 1) % day_names.size()) {
       if (std::find(days.begin(), days.end(), static_cast<Weekday>(day)) != days.end())
         return fail(Errc::invalid_argument,
-                    "'" + std::string(name_of(static_cast<Weekday>(day))) + "' stands twice in the days of a window");
+                    "'" + std::string(name_of(static_cast<Weekday>(day))) + "' appears twice in the days of a window");
       days.push_back(static_cast<Weekday>(day));
       if (day == static_cast<unsigned>(*last)) break;
     }
@@ -102,7 +103,7 @@ Result<std::uint32_t> parse_time_of_day(std::string_view text) {
   const auto number = [&](std::size_t at) { return static_cast<std::uint32_t>((text[at] - '0') * 10 + (text[at + 1] - '0')); };
   const bool shaped = text.size() == 5 && text[2] == ':' && digit(0) && digit(1) && digit(3) && digit(4);
   if (!shaped || number(0) > 23 || number(3) > 59)
-    return fail(Errc::invalid_argument, "'" + std::string(text) + "' is no time of day from 00:00 to 23:59");
+    return fail(Errc::invalid_argument, "'" + std::string(text) + "' is not a time of day from 00:00 to 23:59");
   return number(0) * 60 + number(3);
 }
 
@@ -125,7 +126,7 @@ Result<Window> parse_window(std::string_view start, std::string_view length) {
   if (!span) return fail(span.error());
   if (span->count() <= 0 || *span > week)
     return fail(Errc::invalid_argument,
-                "a window is open for more than nothing and at most a week, not for '" + std::string(length) + "'");
+                "a window's length must be positive and at most a week, not '" + std::string(length) + "'");
   window.start_minute = *minute;
   window.length = *span;
   return window;

@@ -5,10 +5,10 @@
 
 namespace conclave::locksmith::ctl {
 
-/// What a verb does that needs no cluster; gives the exit code.
+/// A verb that needs no cluster. Returns the exit code.
 using Early = std::function<int()>;
 
-/// What locksmithctl understands on its command line, and what it was asked for there.
+/// The options and verbs of locksmithctl, and their parsed values.
 struct CommandLine {
   explicit CommandLine(const Ports& ports);
   CommandLine(const CommandLine&) = delete;

@@ -18,16 +18,18 @@ int run_import(Session& session, const std::string& path) {
   if (!adopted) return report_error(adopted.error());
   Group group = session.group();
   return show_changed(session, group,
-                      "group " + group.name() + " has " + terminal::count_text(old->max, "slot") + " and " +
-                          terminal::count_text(old->holders.size(), "holder") + " now\n");
+                      "group " + group.name() + " now has " + terminal::count_text(old->max, "slot") + " and " +
+                          terminal::count_text(old->holders.size(), "holder") + "\n");
 }
 
 }  // namespace
 
 void add_import(CLI::App& app, Run& run) {
   auto path = std::make_shared<std::string>();
-  CLI::App* import = app.add_subcommand("import", "Take over the semaphore of locksmith 0.6 or airlock, as JSON");
-  import->add_option("FILE", *path, "what their key had as its value; standard input if it is left out");
+  CLI::App* import = app.add_subcommand("import", "Import the semaphore of locksmith 0.6 or airlock");
+  import->group("Groups")->footer(
+      "Examples:\n  etcdctl get coreos.com/updateengine/rebootlock/semaphore | locksmithctl import");
+  import->add_option("FILE", *path, "JSON value of the semaphore's etcd key (default: standard input)");
   import->callback([path, &run] { run = [path](Session& session) { return run_import(session, *path); }; });
 }
 

@@ -12,11 +12,11 @@ using report::Json;
 
 /// Why somebody has to look at the group, or empty.
 std::string worry_of(const GroupView& view, WallMillis now) {
-  if (view.broken) return "the group's record cannot be read";
+  if (view.broken) return "the group's policy cannot be read";
   if (const auto late = report::overdue(view, now); late > 0)
     return terminal::count_text(late, "holder is", "holders are") + " overdue";
   if (const auto stuck = machines_that_need_a_person(view); stuck > 0)
-    return terminal::count_text(stuck, "machine needs", "machines need") + " a person";
+    return terminal::count_text(stuck, "machine needs", "machines need") + " an operator";
   return {};
 }
 
@@ -87,15 +87,20 @@ int run_history(Session& session, std::uint64_t count) {
 
 void add_looks(CLI::App& app, Run& run) {
   auto checks = std::make_shared<bool>(false);
-  CLI::App* status = app.add_subcommand("status", "Show the group's slots, who holds them and who waits");
-  status->add_flag("--check", *checks, "end with exit code 3 if somebody has to look at the group");
+  CLI::App* status = app.add_subcommand("status", "Show the group's slots, holders and queue")->group("Status");
+  status->footer("Examples:\n  locksmithctl --group web status\n  locksmithctl -o json status --check");
+  status->add_flag("--check", *checks,
+                   "Exit with code 3 if a holder is overdue, a machine needs an operator or the policy is invalid");
   status->callback([checks, &run] { run = [checks](Session& session) { return run_status(session, *checks); }; });
-  app.add_subcommand("groups", "List all groups")->callback([&run] { run = run_groups; });
-  app.add_subcommand("machines", "List the machines that the group knows")->callback([&run] { run = run_machines; });
+  app.add_subcommand("groups", "List all groups")->group("Status")->callback([&run] { run = run_groups; });
+  app.add_subcommand("machines", "List the group's machines with their state and health")->group("Status")->callback([&run] {
+    run = run_machines;
+  });
   auto count = std::make_shared<std::uint64_t>(50);
-  CLI::App* history = app.add_subcommand("history", "Show what happened in the group, the newest last");
-  history->add_option("-n,--count", *count, "how many entries at most, 1 to 2000")
-      ->check(CLI::Range(1, 2000))
+  CLI::App* history = app.add_subcommand("history", "Show the group's recent events, oldest first")->group("Status");
+  history->add_option("-n,--count", *count, "Maximum number of events to show, 1 to 2000")
+      ->type_name("N")
+      ->check(CLI::Range(1, 2000).description(""))
       ->capture_default_str();
   history->callback([count, &run] { run = [count](Session& session) { return run_history(session, *count); }; });
 }

@@ -25,7 +25,7 @@ int run_show(Session& session) {
   Group group = session.group();
   const auto view = group.status(session.wait());
   if (!view) return report_error(view.error());
-  if (view->broken) complain("the group's record cannot be read: " + *view->broken);
+  if (view->broken) complain("the group's policy cannot be read: " + *view->broken);
   if (session.json())
     print_json({{"group", view->name}, {"exists", !view->policy_revision.is_zero()}, {"policy", report::json_of(view->policy)}});
   else
@@ -76,27 +76,27 @@ int run_remove(Session& session) {
   if (session.json())
     print_json({{"group", session.group_name()}, {"removed", *removed}});
   else
-    print("group " + session.group_name() + (*removed ? " is removed\n" : " was not there\n"));
+    print("group " + session.group_name() + (*removed ? " removed\n" : " does not exist\n"));
   return exit_ok;
 }
 
 int run_pause(Session& session, const std::string& reason) {
   Group group = session.group();
   return show_change(session, group, group.pause(session.by(), reason, session.wait()),
-                     "group " + group.name() + " is paused: no slot is given until locksmithctl resume\n");
+                     "group " + group.name() + " is paused: no slots are granted until `locksmithctl resume`\n");
 }
 
 int run_resume(Session& session) {
   Group group = session.group();
-  return show_change(session, group, group.resume(session.by(), session.wait()), "group " + group.name() + " gives slots again\n");
+  return show_change(session, group, group.resume(session.by(), session.wait()), "group " + group.name() + " resumed\n");
 }
 
 std::string settings_help() {
-  std::string text = "Change settings of the policy. NAME=VALUE, where NAME is\n";
+  std::string text = "Settings:\n";
   for (const PolicyField& field : policy_fields())
     text += "  " + std::string(field.name) + std::string(15 - std::min<std::size_t>(15, field.name.size()), ' ') +
             std::string(field.value) + "\n";
-  return text;
+  return text + "\nExamples:\n  locksmithctl group set slots=20% windows='mon-thu 02:00 3h' zone=Europe/Berlin";
 }
 
 }  // namespace
@@ -104,7 +104,7 @@ std::string settings_help() {
 int show_changed(Session& session, Group& group, const std::string& text) {
   const auto view = group.status(session.wait());
   if (!view) {
-    complain("it is done, but what the group looks like now cannot be read");
+    complain("the change was applied, but the group's new status cannot be read");
     return report_error(view.error());
   }
   const report::Viewer viewer = session.viewer(view->policy);
@@ -116,35 +116,38 @@ int show_changed(Session& session, Group& group, const std::string& text) {
   if (over_committed(*view) > 0)
     complain("group " + group.name() + " is over-committed by " + std::to_string(over_committed(*view)) + ": " +
              terminal::count_text(view->slots.size(), "machine holds", "machines hold") +
-             " a slot; they keep it until they are done");
+             " a slot; holders keep their slots until they release them");
   return exit_ok;
 }
 
 CLI::App& add_policy(CLI::App& app, Run& run) {
   auto slots = std::make_shared<std::string>();
-  CLI::App* set_max = app.add_subcommand("set-max", "Change the number of slots");
-  set_max->add_option("N", *slots, "a number, or a percentage of the known machines such as 20%")->required();
+  CLI::App* set_max = app.add_subcommand("set-max", "Set how many machines may reboot at once")->group("Groups");
+  set_max->footer("Examples:\n  locksmithctl set-max 2\n  locksmithctl --group web set-max 20%");
+  set_max->add_option("N", *slots, "Number of slots, or a percentage of the group's machines such as 20%")->required();
   set_max->callback([slots, &run] { run = [slots](Session& session) { return run_set_max(session, *slots); }; });
 
-  CLI::App* group = app.add_subcommand("group", "The group's policy");
+  CLI::App* group = app.add_subcommand("group", "Show or change the group's policy, or remove the group")->group("Groups");
   group->require_subcommand(1);
-  group->add_subcommand("show", "Show it")->callback([&run] { run = run_show; });
+  group->add_subcommand("show", "Show the policy")->callback([&run] { run = run_show; });
   auto settings = std::make_shared<std::vector<std::string>>();
-  CLI::App* set = group->add_subcommand("set", settings_help());
-  set->add_option("SETTING", *settings, "NAME=VALUE, as many as you like; all or none")->required();
+  CLI::App* set = group->add_subcommand("set", "Change settings of the policy")->footer(settings_help());
+  set->add_option("SETTING", *settings, "One or more NAME=VALUE pairs, applied atomically")->required();
   set->callback([settings, &run] { run = [settings](Session& session) { return run_set(session, *settings); }; });
   auto path = std::make_shared<std::string>();
-  CLI::App* edit = group->add_subcommand("edit", "Replace it by a JSON file");
-  edit->add_option("FILE", *path, "as group show -o json prints it under \"policy\"; standard input if it is left out");
+  CLI::App* edit = group->add_subcommand("edit", "Replace the policy with a JSON document");
+  edit->footer("Examples:\n  locksmithctl -o json group show | jq .policy >policy.json\n  locksmithctl group edit policy.json");
+  edit->add_option("FILE", *path, "JSON file with the new policy (default: standard input)");
   edit->callback([path, &run] { run = [path](Session& session) { return run_edit(session, *path); }; });
 
-  group->add_subcommand("remove", "Remove the group, its history too, if no machine uses it")->callback([&run] { run = run_remove; });
+  group->add_subcommand("remove", "Remove an unused group with its policy and history")->callback([&run] { run = run_remove; });
 
   auto reason = std::make_shared<std::string>();
-  CLI::App* pause = app.add_subcommand("pause", "Give no slots until resume");
-  pause->add_option("--reason", *reason, "why, for people");
+  CLI::App* pause = app.add_subcommand("pause", "Stop granting slots until the group is resumed")->group("Groups");
+  pause->footer("Examples:\n  locksmithctl pause --reason 'release 2.4'");
+  pause->add_option("--reason", *reason, "Reason to show in the status and history");
   pause->callback([reason, &run] { run = [reason](Session& session) { return run_pause(session, *reason); }; });
-  app.add_subcommand("resume", "Give slots again")->callback([&run] { run = run_resume; });
+  app.add_subcommand("resume", "Resume granting slots after a pause")->group("Groups")->callback([&run] { run = run_resume; });
   return *group;
 }
 

@@ -28,9 +28,9 @@ daemon::RebootAnswer start_reboot(const Session& session, const Claim& claim, co
 /// Nobody but this program knows that the slot is for nothing.
 int give_back(Session& session, Group& group, const Claim& claim, const std::string& why) {
   const auto unlocked = group.unlock(claim.machine, session.by(), session.wait());
-  complain(unlocked ? "the reboot failed, and the slot was given back: " + why : "the reboot failed: " + why);
+  complain(unlocked ? "the reboot failed, and the slot was released: " + why : "the reboot failed: " + why);
   if (!unlocked) {
-    complain("the slot could not be given back; locksmithctl unlock does");
+    complain("cannot release the slot; run `locksmithctl unlock`");
     return report_error(unlocked.error());
   }
   return exit_error;
@@ -39,8 +39,8 @@ int give_back(Session& session, Group& group, const Claim& claim, const std::str
 int report_no_reboot(Session& session, Group& group, const Claim& claim, const Attempt& attempt,
                      const daemon::RebootAnswer& answer) {
   if (answer.kind == daemon::RebootAnswer::Kind::unknown) {
-    complain("it is not known whether the machine reboots, and it keeps the slot: " + answer.detail +
-             "; if it does not: locksmithctl unlock");
+    complain("the outcome of the reboot request is unknown, so the machine keeps the slot: " + answer.detail +
+             "; if it does not reboot, run `locksmithctl unlock`");
     return exit_error;
   }
   if (!attempt.had_it) return give_back(session, group, claim, answer.detail);
@@ -50,12 +50,12 @@ int report_no_reboot(Session& session, Group& group, const Claim& claim, const A
 
 int run_reboot(Session& session, const RebootFlags& flags, bool is_superuser) {
   if (!is_superuser) {
-    complain("only the superuser may reboot the machine");
+    complain("only the superuser may reboot the machine; use sudo");
     return exit_error;
   }
   auto claim = session.self();
   if (!claim) return report_error(claim.error());
-  claim->reason = flags.reason.empty() ? "asked for by " + session.by() : flags.reason;
+  claim->reason = flags.reason.empty() ? "requested by " + session.by() : flags.reason;
   claim->by = session.by();
   Group group = session.group();
   const auto attempt = take_slot(group, *claim, flags.wait);
@@ -67,7 +67,7 @@ int run_reboot(Session& session, const RebootFlags& flags, bool is_superuser) {
     print_json(
         {{"group", group.name()}, {"machine", claim->machine}, {"rebooting", true}, {"token", attempt->slot->token.value()}});
   else
-    print(terminal::clean(claim->machine) + " reboots now; fencing token " + to_string(attempt->slot->token) + "\n");
+    print(terminal::clean(claim->machine) + " is rebooting; fencing token " + to_string(attempt->slot->token) + "\n");
   return exit_ok;
 }
 
@@ -75,10 +75,13 @@ int run_reboot(Session& session, const RebootFlags& flags, bool is_superuser) {
 
 void add_reboot(CLI::App& app, Run& run, Ports ports) {
   auto flags = std::make_shared<RebootFlags>();
-  CLI::App* command = app.add_subcommand("reboot", "Take a slot for this machine and reboot it");
-  command->add_option("--reason", flags->reason, "why, for people");
-  command->add_option("--wait", flags->wait, "queue for a slot at most so long (10m), or forever; without it: now or not at all");
-  command->add_option("--reboot-command", flags->command, "reboots the machine instead of systemd-logind");
+  CLI::App* command = app.add_subcommand("reboot", "Acquire a slot for this machine and reboot it")->group("Slots");
+  command->footer("Examples:\n  sudo locksmithctl reboot --reason 'kernel 6.1.90' --wait 1h");
+  command->add_option("--reason", flags->reason, "Reason to show in the status and history");
+  command->add_option("--wait", flags->wait, "Maximum time to wait for a slot, such as 10m, or forever (default: do not wait)")
+        ->type_name("DURATION");
+  command->add_option("--reboot-command", flags->command, "Shell command that reboots the machine (default: use systemd-logind)")
+      ->type_name("COMMAND");
   command->callback([flags, &run, ports = std::move(ports)] {
     run = [flags, ports](Session& session) { return run_reboot(session, *flags, ports.is_superuser()); };
   });

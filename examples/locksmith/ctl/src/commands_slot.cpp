@@ -11,7 +11,7 @@ namespace {
 
 using report::Json;
 
-constexpr const char* wrong_id = "a machine's id is a text of 1 to 1024 bytes";
+constexpr const char* wrong_id = "a machine id must be valid text of 1 to 1024 bytes";
 
 struct SlotFlags {
   std::string id, reason, wait;
@@ -57,7 +57,7 @@ int run_lock(Session& session, const SlotFlags& flags) {
   Group group = session.group();
   auto claim = claim_for(session, group, flags.id);
   if (!claim) return report_error(claim.error());
-  claim->reason = flags.reason.empty() ? "asked for by " + session.by() : flags.reason;
+  claim->reason = flags.reason.empty() ? "requested by " + session.by() : flags.reason;
   claim->by = session.by();
   claim->priority = flags.priority;
   const auto attempt = take_slot(group, *claim, flags.wait);
@@ -67,7 +67,7 @@ int run_lock(Session& session, const SlotFlags& flags) {
   if (session.json()) return exit_ok;
   const SlotView& slot = *attempt->slot;
   print(terminal::clean(name_of_machine(*claim)) +
-        (attempt->had_it ? " holds a slot already, since " + terminal::time_text(slot.claim.at) : " holds a slot now") +
+        (attempt->had_it ? " already holds a slot, since " + terminal::time_text(slot.claim.at) : " now holds a slot") +
         "; fencing token " + to_string(slot.token) + "\n");
   return exit_ok;
 }
@@ -87,13 +87,13 @@ int run_unlock(Session& session, const SlotFlags& flags) {
   if (!can_be_machine(id)) return usage_error(wrong_id);
   if (!self || id != self->machine)
     return refuse(id +
-                  " is another machine, which may be in the middle of its reboot; if its slot is to be taken away all the same: "
+                  " is another machine and may be rebooting; to revoke its slot anyway, run: "
                   "locksmithctl evict " +
                   id + " --force");
   const auto unlocked = session.group().unlock(id, session.by(), session.wait());
   if (!unlocked && unlocked.error().code == Errc::invalid_argument) return refuse(unlocked.error().context);
   if (!unlocked) return report_error(unlocked.error());
-  return show_unlocked(session, id, *unlocked, " gave its slot back\n");
+  return show_unlocked(session, id, *unlocked, " released its slot\n");
 }
 
 /// What would be taken away, for the hesitant.
@@ -103,9 +103,9 @@ int warn_of_eviction(Session& session, Group& group, const std::string& id) {
   const SlotView* const slot = slot_of(*view, id);
   if (slot == nullptr) return show_unlocked(session, id, false, "");
   const std::string state = report::state_text(*view, id);
-  return refuse(name_of_machine(slot->claim) + " holds a slot since " + terminal::time_text(slot->claim.at) +
+  return refuse(name_of_machine(slot->claim) + " has held a slot since " + terminal::time_text(slot->claim.at) +
                 (slot->claim.reason.empty() ? "" : " (" + slot->claim.reason + ")") +
-                (state.empty() ? "" : ", its daemon is " + state) + "; if it is gone, or in the middle of nothing, say --force");
+                (state.empty() ? "" : ", its daemon is " + state) + "; make sure that it is not rebooting, then add --force");
 }
 
 int run_evict(Session& session, const SlotFlags& flags) {
@@ -122,7 +122,7 @@ int run_need_reboot(Session& session, const SlotFlags& flags) {
   if (!self && flags.id.empty()) return report_error(self.error());
   const std::string id = flags.id.empty() ? self->machine : flags.id;
   if (!can_be_machine(id)) return usage_error(wrong_id);
-  const std::string reason = flags.reason.empty() ? "asked for by " + session.by() : flags.reason;
+  const std::string reason = flags.reason.empty() ? "requested by " + session.by() : flags.reason;
   Group group = session.group();
   const auto wished = group.need_reboot(id, reason, session.by(), flags.priority, session.wait());
   if (!wished) return report_error(wished.error());
@@ -131,10 +131,10 @@ int run_need_reboot(Session& session, const SlotFlags& flags) {
   if (session.json())
     print_json({{"group", session.group_name()}, {"machine", id}, {"wished", true}, {"known", listens}});
   else
-    print(terminal::clean(id) + " is asked to reboot when it may\n");
+    print(terminal::clean(id) + " will reboot once it has a window and a slot\n");
   if (view && !listens)
-    complain("no daemon of " + id + " was ever heard in group " + group.name() +
-             "; the wish waits for it, and locksmithctl forget takes it back");
+    complain("no daemon of " + id + " has ever registered in group " + group.name() +
+             "; the request stays pending until one does, or until `locksmithctl forget`");
   return exit_ok;
 }
 
@@ -146,7 +146,7 @@ int run_forget(Session& session, const SlotFlags& flags) {
   if (session.json())
     print_json({{"group", session.group_name()}, {"machine", flags.id}, {"forgotten", *forgotten}});
   else
-    print(terminal::clean(flags.id) + (*forgotten ? " is forgotten\n" : " was not known\n"));
+    print(terminal::clean(flags.id) + (*forgotten ? " removed from the group\n" : " is not in the group\n"));
   return exit_ok;
 }
 
@@ -173,43 +173,48 @@ Result<Attempt> take_slot(Group& group, const Claim& claim, const std::string& w
 }
 
 void add_slots(CLI::App& app, Run& run) {
-  const auto add = [&](const char* verb, const char* text, int (*act)(Session&, const SlotFlags&), auto more) {
+  const auto add = [&](const char* verb, const char* text, const std::string& example, int (*act)(Session&, const SlotFlags&),
+                       auto more) {
     auto flags = std::make_shared<SlotFlags>();
-    CLI::App* command = app.add_subcommand(verb, text);
+    CLI::App* command = app.add_subcommand(verb, text)->group("Slots")->footer("Examples:\n  locksmithctl " + example);
     more(*command, *flags);
     command->callback([flags, act, &run] { run = [flags, act](Session& session) { return act(session, *flags); }; });
   };
   const auto with_id = [](CLI::App& command, SlotFlags& flags) {
-    command.add_option("ID", flags.id, "a machine's id; this machine if it is left out");
+    command.add_option("ID", flags.id, "Machine id (default: this machine)");
   };
   const auto with_other_id = [](CLI::App& command, SlotFlags& flags) {
-    command.add_option("ID", flags.id, "a machine's id")->required();
+    command.add_option("ID", flags.id, "Machine id")->required();
   };
   const auto with_reason = [](CLI::App& command, SlotFlags& flags) {
-    command.add_option("--reason", flags.reason, "why, for people");
+    command.add_option("--reason", flags.reason, "Reason to show in the status and history");
   };
   const auto with_priority = [](CLI::App& command, SlotFlags& flags) {
-    command.add_option("--priority", flags.priority, "higher comes first, where the group goes by it");
+    command.add_option("--priority", flags.priority, "Queue priority, highest first, if the policy has order=priority (default: 0)")
+        ->type_name("N");
   };
-  add("lock", "Take a slot", run_lock, [&](CLI::App& command, SlotFlags& flags) {
+  add("lock", "Acquire a reboot slot", "lock --reason 'disk swap' --wait 10m", run_lock, [&](CLI::App& command, SlotFlags& flags) {
     with_id(command, flags);
     with_reason(command, flags);
     with_priority(command, flags);
-    command.add_option("--wait", flags.wait, "queue for a slot at most so long (10m), or forever; without it: now or not at all");
+    command.add_option("--wait", flags.wait, "Maximum time to wait for a slot, such as 10m, or forever (default: do not wait)")
+        ->type_name("DURATION");
   });
-  add("unlock", "Give this machine's slot back", run_unlock, with_id);
-  add("evict", "Take another machine's slot away", run_evict, [&](CLI::App& command, SlotFlags& flags) {
+  add("unlock", "Release this machine's slot", "--group web unlock", run_unlock, with_id);
+  add("evict", "Revoke another machine's slot", "evict web-2 --force --reason 'hardware failure'", run_evict,
+      [&](CLI::App& command, SlotFlags& flags) {
     with_other_id(command, flags);
     with_reason(command, flags);
-    command.add_flag("--force", flags.force, "do it");
+    command.add_flag("--force", flags.force, "Revoke the slot; without this flag, only show its holder");
   });
-  add("need-reboot", "Tell a machine's daemon that it needs to reboot", run_need_reboot, [&](CLI::App& command, SlotFlags& flags) {
+  add("need-reboot", "Request a reboot from a machine's daemon", "need-reboot web-1 --reason 'firmware update'", run_need_reboot,
+      [&](CLI::App& command, SlotFlags& flags) {
     command.alias("send-need-reboot");  // its name in locksmith 0.6
     with_id(command, flags);
     with_reason(command, flags);
     with_priority(command, flags);
   });
-  add("forget", "Forget a machine that is gone for good", run_forget, with_other_id);
+  add("forget", "Remove a retired machine from the group", "forget web-2", run_forget, with_other_id);
 }
 
 }  // namespace conclave::locksmith::ctl

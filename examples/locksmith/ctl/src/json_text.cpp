@@ -8,15 +8,15 @@
 namespace conclave::locksmith::ctl {
 namespace {
 
-/// In a text that is no JSON from this byte on.
+/// Explains a syntax error at byte `at`. `said` is nlohmann's message.
 std::string cause_at(std::string_view text, std::size_t at, std::string said) {
   const std::string_view before = text.substr(0, at);
   const char sign = at < text.size() ? text[at] : '\0';
   const std::size_t last = before.find_last_not_of(" \t\r\n");
   if ((sign == '}' || sign == ']') && last != std::string_view::npos && before[last] == ',')
-    return std::string("a comma stands before ") + sign;
-  if (sign == '/' || sign == '#' || before.ends_with('/')) return "JSON has no comments";
-  if (sign == '\'') return "texts are in double quotes";
+    return std::string("trailing comma before ") + sign;
+  if (sign == '/' || sign == '#' || before.ends_with('/')) return "comments are not allowed";
+  if (sign == '\'') return "strings need double quotes";
   // "[json.exception...] parse error at line 1, column 2: syntax error while parsing value - unexpected end of input; expected ..."
   const std::size_t dash = said.rfind(" - ");
   return dash == std::string::npos ? said.substr(said.rfind(": ") + 2) : said.substr(dash + 3);
@@ -33,7 +33,7 @@ Result<std::string> read_json_text(std::string_view bytes, std::string_view name
     const std::size_t at = error.byte == 0 ? 0 : std::min(error.byte - 1, text->size());
     const auto line = 1 + std::count(text->begin(), text->begin() + static_cast<std::ptrdiff_t>(at), '\n');
     return fail(Errc::malformed,
-                std::string(name) + ":" + std::to_string(line) + ": this is no JSON: " + cause_at(*text, at, error.what()));
+                std::string(name) + ":" + std::to_string(line) + ": invalid JSON: " + cause_at(*text, at, error.what()));
   }
   return text;
 }

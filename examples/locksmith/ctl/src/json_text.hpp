@@ -7,8 +7,8 @@
 
 namespace conclave::locksmith::ctl {
 
-/// The JSON of a file that people wrote, however it was saved (decode_text()), for a reader that knows what should be in it.
-/// `name`: of the file, for messages. Errors: malformed, "NAME:LINE: " and why it is no JSON.
+/// Decodes a hand-written file (see decode_text()) and checks that it is valid JSON. `name` is the file's name, for messages.
+/// Errors: malformed, with "NAME:LINE: " and the cause.
 [[nodiscard]] Result<std::string> read_json_text(std::string_view bytes, std::string_view name);
 
 }  // namespace conclave::locksmith::ctl

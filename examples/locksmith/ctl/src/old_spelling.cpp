@@ -4,7 +4,6 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "conclave/base/address.hpp"
 #include "conclave/locksmith_core/records.hpp"
 
 namespace conclave::locksmith::ctl {
@@ -12,28 +11,11 @@ namespace {
 
 constexpr std::uint64_t slots_max = 1000;
 
-/// HOST:PORT without its scheme, or what is wrong with it.
-Result<std::string> address_of(std::string_view text) {
-  const auto wrong = [whole = std::string(text)](const char* what) {
-    return fail(Errc::invalid_argument, "endpoint '" + whole + "' " + what);
-  };
-  if (const auto scheme = text.find("://"); scheme != std::string_view::npos) {
-    const std::string_view name = text.substr(0, scheme);
-    if (name != "http" && name != "https") return wrong("is neither HOST:PORT nor an http or https URL");
-    text.remove_prefix(scheme + 3);
-    while (!text.empty() && text.back() == '/') text.remove_suffix(1);
-  }
-  if (text.find('/') != std::string_view::npos) return wrong("has a path; members are reached at HOST:PORT");
-  if (text.find('@') != std::string_view::npos) return wrong("has a user; give a client certificate");
-  if (!parse_address(text)) return wrong("names no host and port");
-  return std::string(text);
-}
-
 auto malformed(std::string what) { return fail(Errc::malformed, "the old semaphore " + std::move(what)); }
 
 /// Refuses what a parser would read in silence: nesting, and a field that is there twice.
 Result<nlohmann::json> parsed(std::string_view text) {
-  if (text.size() > old_semaphore_bytes_max) return malformed("has more than 1,000,000 bytes");
+  if (text.size() > old_semaphore_bytes_max) return malformed("is larger than 1,000,000 bytes");
   std::set<std::string> seen;
   std::string twice;
   bool deep = false;
@@ -45,8 +27,8 @@ Result<nlohmann::json> parsed(std::string_view text) {
   };
   nlohmann::json json = nlohmann::json::parse(text, look, false);
   if (deep) return malformed("is nested too deeply");
-  if (json.is_discarded() || !json.is_object()) return malformed("is no JSON object");
-  if (!twice.empty()) return malformed("has its field \"" + twice + "\" twice");
+  if (json.is_discarded() || !json.is_object()) return malformed("is not a JSON object");
+  if (!twice.empty()) return malformed("has the field \"" + twice + "\" twice");
   return json;
 }
 
@@ -54,10 +36,10 @@ Result<std::vector<std::string>> holders_of(const nlohmann::json& json) {
   std::vector<std::string> holders;
   const auto field = json.find("holders");
   if (field == json.end() || field->is_null()) return holders;
-  if (!field->is_array()) return malformed("has \"holders\" that are no list");
+  if (!field->is_array()) return malformed("must have a list as \"holders\"");
   for (const nlohmann::json& one : *field) {
     if (!one.is_string() || !can_be_machine(one.get<std::string>()))
-      return malformed("has a holder that is no text of 1 to 1024 bytes");
+      return malformed("has a holder that is not a string of 1 to 1024 bytes");
     holders.push_back(one.get<std::string>());
   }
   std::sort(holders.begin(), holders.end());
@@ -70,13 +52,13 @@ Result<std::vector<std::string>> holders_of(const nlohmann::json& json) {
 Result<std::uint64_t> slots_in(const nlohmann::json& json, const char* name) {
   const auto field = json.find(name);
   if (field == json.end() || !field->is_number_unsigned() || field->get<std::uint64_t>() > slots_max)
-    return malformed(std::string("has no \"") + name + "\" from 0 to 1000");
+    return malformed(std::string("needs a field \"") + name + "\" from 0 to 1000");
   return field->get<std::uint64_t>();
 }
 
 Result<void> only(const nlohmann::json& json, const std::set<std::string>& known) {
   for (const auto& [name, value] : json.items())
-    if (!known.contains(name)) return malformed("has a field \"" + name + "\" that it never had");
+    if (!known.contains(name)) return malformed("has an unknown field \"" + name + "\"");
   return {};
 }
 
@@ -93,28 +75,6 @@ std::vector<std::string> modern_words(const std::vector<std::string>& words, con
     out.push_back(known ? "-" + word : word);
   }
   return out;
-}
-
-Result<Endpoints> endpoints_of(const std::vector<std::string>& given) {
-  Endpoints endpoints;
-  bool plain = false;
-  for (const std::string& list : given) {
-    std::size_t begin = 0;
-    while (begin <= list.size()) {
-      const std::size_t comma = std::min(list.find(',', begin), list.size());
-      const std::string_view one = std::string_view(list).substr(begin, comma - begin);
-      begin = comma + 1;
-      if (one.empty()) continue;
-      auto address = address_of(one);
-      if (!address) return fail(std::move(address.error()));
-      plain = plain || one.starts_with("http://");
-      endpoints.tls = endpoints.tls || one.starts_with("https://");
-      endpoints.addresses.push_back(std::move(*address));
-    }
-  }
-  if (endpoints.addresses.empty()) return fail(Errc::invalid_argument, "no endpoint is named");
-  if (plain && endpoints.tls) return fail(Errc::invalid_argument, "endpoints with http and with https cannot be mixed");
-  return endpoints;
 }
 
 Result<OldSemaphore> old_semaphore_of(std::string_view text) {
@@ -134,12 +94,12 @@ Result<OldSemaphore> old_semaphore_of(std::string_view text) {
   }
   if (const auto known = only(*json, {"semaphore", "max", "holders"}); !known) return fail(known.error());
   const auto free = json->find("semaphore");
-  if (free == json->end() || !free->is_number_integer()) return malformed("has no whole number \"semaphore\"");
+  if (free == json->end() || !free->is_number_integer()) return malformed("needs an integer field \"semaphore\"");
   const auto expected = static_cast<std::int64_t>(old.max) - static_cast<std::int64_t>(old.holders.size());
   if (free->is_number_unsigned() && free->get<std::uint64_t>() > slots_max) return malformed("has too many free slots");
   if (free->get<std::int64_t>() != expected)
-    return malformed("is not true to itself: " + std::to_string(free->get<std::int64_t>()) + " free slots and " +
-                     std::to_string(old.holders.size()) + " holders do not make up " + std::to_string(old.max));
+    return malformed("is inconsistent: " + std::to_string(free->get<std::int64_t>()) + " free slots and " +
+                     std::to_string(old.holders.size()) + " holders do not add up to " + std::to_string(old.max));
   return old;
 }
 

@@ -15,15 +15,6 @@ namespace conclave::locksmith::ctl {
 [[nodiscard]] std::vector<std::string> modern_words(const std::vector<std::string>& words,
                                                     const std::vector<std::string_view>& long_flags);
 
-/// Where members are: from `-endpoint` given several times, each a comma list, each part HOST:PORT or a URL
-/// (http://HOST:PORT/, https://HOST:PORT).
-struct Endpoints {
-  std::vector<std::string> addresses;  ///< HOST:PORT
-  bool tls = false;                    ///< one was written with https
-};
-/// invalid_argument for none at all, another scheme, a path, a missing port, or http and https together.
-[[nodiscard]] Result<Endpoints> endpoints_of(const std::vector<std::string>& given);
-
 /// What the older programs kept in one key.
 struct OldSemaphore {
   std::uint64_t max = 0;

@@ -18,7 +18,7 @@ int run_help(CLI::App& app, const std::vector<std::string>& verbs) {
     try {
       of = of->get_subcommand(verb);
     } catch (const CLI::OptionNotFound&) {
-      return usage_error("there is no verb '" + verb + "'");
+      return usage_error("unknown command '" + verb + "'; see `locksmithctl --help`");
     }
   }
   print(of->help());
@@ -31,23 +31,23 @@ void add_verbs(CLI::App& app, Run& run, Early& early, const Ports& ports) {
   add_reboot(app, run, ports);
   add_policy(app, run);
   add_import(app, run);
-  app.add_subcommand("version", "Print the version")->callback([&early] {
+  app.add_subcommand("version", "Print the version")->group("Other")->callback([&early] {
     early = [] {
       print("locksmithctl " CONCLAVE_VERSION "\n");
       return exit_ok;
     };
   });
   auto verbs = std::make_shared<std::vector<std::string>>();
-  CLI::App* help = app.add_subcommand("help", "Print this, or what a verb takes");
-  help->add_option("VERB", *verbs, "a verb");
+  CLI::App* help = app.add_subcommand("help", "Show help for locksmithctl or one of its commands")->group("Other");
+  help->add_option("VERB", *verbs, "Command to describe");
   help->callback([verbs, &app, &early] { early = [asked = *verbs, &app] { return run_help(app, asked); }; });
 }
 
 }  // namespace
 
 CommandLine::CommandLine(const Ports& ports)
-    : app("locksmithctl shows and steers which machines of a cluster may reboot.\n"
-          "Exit codes: 0 done, 1 failed (standard error says if definite or unknown), 2 wrong usage or input, 3 refused as things are.",
+    : app("Show and control which machines of a group may reboot.\n"
+          "Exit codes: 0 success, 1 request failed, 2 invalid usage or input, 3 refused in the group's current state.",
           "locksmithctl") {
   app.require_subcommand(1);
   app.fallthrough();
@@ -65,7 +65,6 @@ int run_program(int argc, const char* const* argv, const Ports& ports) {
     return command_line::answer(line.app, error);
   }
   if (line.early) return line.early();
-  if (const auto filled = fill_from_environment(line.app, line.flags); !filled) return report_error(filled.error());
   auto session = Session::open(std::move(line.flags));
   if (!session) return report_error(session.error());
   release_signals();

@@ -13,8 +13,8 @@
 #include "conclave/command_line/zones.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
 #include "conclave/command_line/text.hpp"
+#include "conclave/program/process.hpp"
 #include "json_text.hpp"
-#include "old_spelling.hpp"
 
 namespace conclave::locksmith::ctl {
 namespace {
@@ -48,49 +48,25 @@ terminal::Look look_of_output() {
   return {terminal_width(), environment("NO_COLOR").empty() && !terminal.empty() && terminal != "dumb", has_unicode()};
 }
 
-std::string host_name() {
-  char host[256] = "";
-  return gethostname(host, sizeof host - 1) == 0 ? host : "unknown";
-}
-
-ClientOptions options_of(const GlobalFlags& flags, Endpoints endpoints, milliseconds timeout) {
-  ClientOptions options;
-  options.endpoints = std::move(endpoints.addresses);
-  options.request_timeout = timeout;
-  options.connect_timeout = std::min<milliseconds>(timeout, std::chrono::seconds(2));
-  options.name = "locksmithctl";
-  options.user = flags.user;
-  options.password_file = flags.password_file;
-  if (endpoints.tls || !flags.ca_file.empty() || !flags.cert_file.empty())
-    options.tls = TlsOptions{flags.ca_file, flags.cert_file, flags.key_file, flags.server_name};
-  return options;
-}
-
 }  // namespace
 
 Result<Session> Session::open(GlobalFlags flags) {
-  if (flags.endpoints.empty()) flags.endpoints = {"127.0.0.1:7400"};
-  auto endpoints = endpoints_of(flags.endpoints);
-  if (!endpoints) return fail(std::move(endpoints.error()));
-  const auto timeout = parse_duration(flags.timeout);
-  if (!timeout) return fail(timeout.error().code, "timeout: " + timeout.error().context);
-  if (timeout->count() == 0) return fail(Errc::invalid_argument, "timeout: must be more than nothing");
-  if (flags.cert_file.empty() != flags.key_file.empty())
-    return fail(Errc::invalid_argument, "a certificate and its key are given together or not at all");
+  auto options = program::client_options(flags.connection, "locksmithctl");
+  if (!options) return fail(std::move(options.error()));
+  const milliseconds timeout = flags.connection.timeout;
+  if (timeout.count() == 0) return fail(Errc::invalid_argument, "--timeout: must be greater than 0");
   if (flags.group.empty()) flags.group = default_group;
-  if (flags.debug) {
-    std::string list;
-    for (const std::string& one : endpoints->addresses) list += " " + one;
-    complain("debug: group " + flags.group + ", endpoints" + list + ", timeout " + duration_text(*timeout));
-  }
-  auto client = Client::open(options_of(flags, std::move(*endpoints), *timeout));
+  if (flags.debug)
+    complain("debug: group " + flags.group + ", endpoints " + CLI::detail::join(options->endpoints, " ") + ", timeout " +
+             duration_text(timeout));
+  auto client = Client::open(std::move(*options));
   if (!client) return fail(std::move(client.error()));
-  return Session(std::move(flags), *timeout, std::move(*client), look_of_output());
+  return Session(std::move(flags), timeout, std::move(*client), look_of_output());
 }
 
 Result<Claim> Session::self() const {
   Claim claim;
-  claim.host = host_name();
+  claim.host = program::host_name("unknown");
   if (flags_.machine.empty() || flags_.boot.empty()) {
     auto read = this_machine();
     if (read) claim = std::move(*read);
@@ -98,7 +74,7 @@ Result<Claim> Session::self() const {
   }
   if (!flags_.machine.empty()) claim.machine = flags_.machine;
   if (!flags_.boot.empty()) claim.boot = flags_.boot;
-  if (!can_be_machine(claim.machine)) return fail(Errc::invalid_argument, "the machine's id is no text of 1 to 1024 bytes");
+  if (!can_be_machine(claim.machine)) return fail(Errc::invalid_argument, "a machine id must be valid text of 1 to 1024 bytes");
   return claim;
 }
 
@@ -106,7 +82,7 @@ std::string Session::by() const {
   std::string user = environment("SUDO_USER");
   if (user.empty())
     if (const passwd* const entry = getpwuid(getuid()); entry != nullptr) user = entry->pw_name;
-  return (user.empty() ? std::to_string(getuid()) : user) + "@" + host_name();
+  return (user.empty() ? std::to_string(getuid()) : user) + "@" + program::host_name("unknown");
 }
 
 report::Viewer Session::viewer(const Policy& policy) const {
@@ -118,7 +94,7 @@ report::Viewer Session::viewer(const Policy& policy) const {
   if (zone)
     viewer.zone = std::move(*zone);
   else
-    complain("this machine does not know the time zone " + policy.zone + "; windows are shown as if they were in UTC");
+    complain("time zone " + policy.zone + " is not installed on this machine; showing windows in UTC");
   return viewer;
 }
 
@@ -129,14 +105,10 @@ void print(const std::string& text) {
 
 void print_json(const report::Json& body) { print(report::document(body)); }
 
-void complain(const std::string& text) {
-  const std::string line = "locksmithctl: " + terminal::clean(text) + "\n";
-  std::fwrite(line.data(), 1, line.size(), stderr);
-}
+void complain(const std::string& text) { program::print_error("locksmithctl", terminal::clean(text)); }
 
 int report_error(const Error& error) {
-  const char* const sure = error.certainty() == Certainty::definite ? " (definite)" : " (unknown)";
-  complain(error.message() + sure);
+  program::report("locksmithctl", {error.code, terminal::clean(error.context)}, "(unknown)");
   return error.code == Errc::invalid_argument || error.code == Errc::malformed || error.code == Errc::unsupported ? exit_usage
                                                                                                                   : exit_error;
 }
@@ -163,7 +135,7 @@ Result<std::string> read_json(const std::string& path, std::size_t bytes_max) {
   input.read(text.data(), static_cast<std::streamsize>(text.size()));
   if (input.bad()) return fail(Errc::io_error, "cannot read " + name_of_input(path));
   text.resize(static_cast<std::size_t>(input.gcount()));
-  if (text.size() > bytes_max) return fail(Errc::malformed, "the input has more than " + std::to_string(bytes_max) + " bytes");
+  if (text.size() > bytes_max) return fail(Errc::malformed, "the input is larger than " + std::to_string(bytes_max) + " bytes");
   return read_json_text(text, name_of_input(path));
 }
 

@@ -7,6 +7,7 @@
 
 #include "conclave/client.hpp"
 #include "conclave/locksmith/groups.hpp"
+#include "conclave/program/connection.hpp"
 #include "report/json.hpp"
 #include "report/render.hpp"
 
@@ -19,11 +20,8 @@ inline constexpr int exit_usage = 2;    ///< wrong words on the command line or 
 inline constexpr int exit_refused = 3;  ///< not as things are; nothing was done
 
 struct GlobalFlags {
-  std::vector<std::string> endpoints;
-  std::string ca_file, cert_file, key_file, server_name;
-  std::string user, password_file;
+  program::ConnectionFlags connection;
   std::string group{default_group};
-  std::string timeout = "5s";
   std::string output = "text";
   std::string machine, boot;
   bool debug = false;

@@ -5,20 +5,21 @@
 #include <vector>
 
 #include "conclave/command_line/parse.hpp"
+#include "conclave/program/connection.hpp"
 #include "options.hpp"
 
 namespace conclave::locksmith::daemon {
 
-/// What locksmithd understands on its command line, and what it was given there.
+/// The options of locksmithd and their parsed values.
 struct CommandLine {
   CommandLine();
   CommandLine(const CommandLine&) = delete;
   CommandLine& operator=(const CommandLine&) = delete;
 
   CLI::App app;
-  std::string config;                                     ///< the file
-  std::string environment_file;                           ///< what systemd read the environment from
-  std::map<std::string, std::vector<std::string>> given;  ///< flags without their dashes
+  program::ConnectionFlags connection;
+  std::string config, environment_file;
+  std::map<std::string, std::vector<std::string>> given;  ///< values of all other options, by name without dashes
 };
 
 }  // namespace conclave::locksmith::daemon

@@ -8,9 +8,6 @@
 
 namespace conclave::locksmith::daemon {
 
-/// Puts a file in place whole or not at all, for good if `durable`: written beside it, flushed, renamed, the directory flushed.
-[[nodiscard]] Result<void> replace_file(const std::string& path, const std::string& bytes, bool durable);
-
 /// The directory of what must survive, for one daemon at a time.
 class StateDirectory {
  public:

@@ -13,6 +13,7 @@
 #include "conclave/command_line/zones.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
 #include "conclave/command_line/text.hpp"
+#include "conclave/program/atomic_file.hpp"
 #include "logind.hpp"
 #include "people.hpp"
 
@@ -80,6 +81,7 @@ void SystemHost::check_need(std::function<void(Need)> done) {
       need.reason = options_.sentinel_file + " exists";
     } else if (!options_.need_command.empty() && run_command(options_.need_command, {}, options_.health_timeout, stop).ok()) {
       need.needed = true;
+      // The journal compares this text across a reboot, which may upgrade the daemon: new wording would cause a second reboot.
       need.reason = "'" + options_.need_command + "' says so";
     }
     return [done, need] { done(need); };
@@ -151,7 +153,7 @@ void SystemHost::show(const fleet::Shown& shown) {
   if (!options_.show_file.empty()) {
     std::error_code error;
     std::filesystem::create_directories(std::filesystem::path(options_.show_file).parent_path(), error);
-    if (const auto written = replace_file(options_.show_file, text, false); !written)
+    if (const auto written = program::write_atomically(options_.show_file, text, {.durable = false}); !written)
       std::fprintf(stderr, "locksmithd: %s\n", written.error().context.c_str());
   }
   std::string line = std::string(name_of(shown.stage));

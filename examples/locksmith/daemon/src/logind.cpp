@@ -85,8 +85,8 @@ Reply reply_of(Message message) {
 
 Reply no_answer(sd_bus& bus, const Patience& patience) {
   // What was not sent yet never is.
-  if (sd_bus_is_ready(&bus) <= 0) return {nullptr, "the system bus does not answer", {}, true};
-  return {nullptr, "systemd-logind did not answer in " + duration_text(patience.whole), {}, false};
+  if (sd_bus_is_ready(&bus) <= 0) return {nullptr, "the system bus does not respond", {}, true};
+  return {nullptr, "systemd-logind did not respond within " + duration_text(patience.whole), {}, false};
 }
 
 /// Sends a call and waits for what comes of it.

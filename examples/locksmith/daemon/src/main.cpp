@@ -14,6 +14,8 @@
 
 #include "conclave/recipes/own/run.hpp"
 #include "conclave/recipes_core/names.hpp"
+#include "conclave/command_line/parse.hpp"
+#include "conclave/program/connection.hpp"
 #include "host.hpp"
 #include "options.hpp"
 
@@ -27,7 +29,7 @@ constexpr int exit_usage = 2;
 constexpr int exit_failure = 1;
 
 int complain(const Error& error) {
-  std::fprintf(stderr, "locksmithd: %s\n", error.message().c_str());
+  program::print_error("locksmithd", error.message());
   return exit_failure;
 }
 
@@ -108,11 +110,7 @@ int run(Options options) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  const Environment environment = [](const std::string& name) -> std::optional<std::string> {
-    const char* const value = std::getenv(name.c_str());
-    return value == nullptr || *value == '\0' ? std::nullopt : std::optional<std::string>(value);
-  };
-  Parsed parsed = parse_options(std::vector<std::string>(argv + 1, argv + argc), environment);
+  Parsed parsed = parse_options(std::vector<std::string>(argv + 1, argv + argc), command_line::process_environment);
   if (!parsed.options) {
     std::fputs(parsed.text.c_str(), parsed.exit_code == 0 ? stdout : stderr);
     return parsed.exit_code == 0 ? 0 : exit_usage;

@@ -4,7 +4,6 @@
 
 #include "command_line.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
-#include "sources.hpp"
 
 namespace conclave::locksmith::daemon {
 namespace {
@@ -42,25 +41,6 @@ auto into_span(Field field) {
   };
 }
 
-TlsOptions& tls(Options& options) { return options.client.tls ? *options.client.tls : options.client.tls.emplace(); }
-
-Result<void> set_endpoints(Options& options, const Values& values) {
-  options.client.endpoints.clear();
-  for (const std::string& value : values) {
-    for (std::size_t at = 0; at <= value.size();) {
-      const std::size_t comma = std::min(value.find(',', at), value.size());
-      std::string one = value.substr(at, comma - at);
-      if (one.starts_with("https://")) (void)tls(options);  // also without a certificate of our own or a file of whom to trust
-      for (const std::string_view scheme : {"http://", "https://"})
-        if (one.starts_with(scheme)) one.erase(0, scheme.size());
-      if (!one.empty()) options.client.endpoints.push_back(std::move(one));
-      at = comma + 1;
-    }
-  }
-  if (options.client.endpoints.empty()) return fail(Errc::invalid_argument, "no HOST:PORT is named");
-  return {};
-}
-
 Result<void> set_strategy(Options& options, const Values& values) {
   const auto strategy = parse_strategy(values.back());
   if (!strategy) return fail(strategy.error());
@@ -73,7 +53,7 @@ Result<void> set_priority(Options& options, const Values& values) {
   char* end = nullptr;
   const long long number = std::strtoll(text.c_str(), &end, 10);
   if (text.empty() || *end != '\0' || number < -1'000'000 || number > 1'000'000)
-    return fail(Errc::invalid_argument, "'" + text + "' is no number from -1000000 to 1000000");
+    return fail(Errc::invalid_argument, "'" + text + "' is not a number from -1000000 to 1000000");
   options.priority = number;
   return {};
 }
@@ -82,155 +62,187 @@ const std::vector<Spec>& table() {
   static const std::vector<Spec> specs{
       {"strategy",
        "off|reboot|lock",
-       "what to do when a reboot is needed; lock asks the group for a slot (lock)",
+       "Action when a reboot is needed: lock (acquire a slot first), reboot (without a slot) or off (default: lock)",
        {"REBOOT_STRATEGY"},
        set_strategy},
-      {"group", "NAME", "machines that share slots (default)", {}, into([](Options& o) -> std::string& { return o.group; })},
-      {"endpoints", "HOST:PORT,...", "members of the cluster (127.0.0.1:7400)", {"LOCKSMITHD_ENDPOINT"}, set_endpoints},
-      {"ca-file",
-       "FILE",
-       "who signed the members' certificates; turns TLS on",
-       {"LOCKSMITHD_ETCD_CAFILE"},
-       into([](Options& o) -> std::string& { return tls(o).ca_file; })},
-      {"cert-file", "FILE", "this machine's certificate", {"LOCKSMITHD_ETCD_CERTFILE"}, into([](Options& o) -> std::string& {
-         return tls(o).cert_file;
+      {"group", "NAME", "Group of machines that share reboot slots (default: default)", {}, into([](Options& o) -> std::string& {
+         return o.group;
        })},
-      {"key-file", "FILE", "the key of that certificate", {"LOCKSMITHD_ETCD_KEYFILE"}, into([](Options& o) -> std::string& {
-         return tls(o).key_file;
-       })},
-      {"user", "NAME", "who asks, where the cluster controls access", {}, into([](Options& o) -> std::string& { return o.client.user; })},
-      {"password-file", "FILE", "holds the user's password", {}, into([](Options& o) -> std::string& {
-         return o.client.password_file;
-       })},
-      {"zone", "ZONE", "time zone of this machine's own window (UTC)", {}, into([](Options& o) -> std::string& {
+      {"zone", "ZONE", "Time zone of this machine's reboot window (default: UTC)", {}, into([](Options& o) -> std::string& {
          return o.agent.zone;
        })},
       {"sentinel-file",
        "FILE",
-       "a reboot is needed while it exists (/run/reboot-required)",
+       "A reboot is needed while this file exists (default: /run/reboot-required)",
        {},
        into([](Options& o) -> std::string& { return o.sentinel_file; })},
-      {"need-command", "COMMAND", "a reboot is needed if it exits with 0", {}, into([](Options& o) -> std::string& {
+      {"need-command", "COMMAND", "A reboot is needed if this shell command exits with 0", {}, into([](Options& o) -> std::string& {
          return o.need_command;
        })},
-      {"priority", "NUMBER", "of this machine, where its group goes by it (0)", {}, set_priority},
+      {"priority", "NUMBER", "Queue priority, highest first, if the policy has order=priority (default: 0)", {}, set_priority},
       {"pre-hook",
        "COMMAND",
-       "runs before the reboot, such as a drain; may be given more than once",
+       "Shell command to run before the reboot, such as a drain; repeatable",
        {},
        into_list([](Options& o) -> Values& { return o.pre_hooks; })},
       {"post-hook",
        "COMMAND",
-       "runs after the reboot, and when a reboot is called off; may be given more than once",
+       "Shell command to run after the reboot, or after a cancelled one; repeatable",
        {},
        into_list([](Options& o) -> Values& { return o.post_hooks; })},
-      {"hook-timeout", "TIME", "after which a hook is stopped and has failed (10m)", {}, into_span([](Options& o) -> milliseconds& {
-         return o.hook_timeout;
-       })},
+      {"hook-timeout",
+       "DURATION",
+       "Timeout for all pre-reboot or all post-reboot hooks together (default: 10m)",
+       {},
+       into_span([](Options& o) -> milliseconds& { return o.hook_timeout; })},
       {"health-command",
        "COMMAND",
-       "the machine is well if it exits with 0; may be given more than once",
+       "Shell command that exits with 0 if the machine is healthy; repeatable",
        {},
        into_list([](Options& o) -> Values& { return o.health_commands; })},
       {"health-hold",
-       "TIME",
-       "for so long the machine must be well after the boot before it gives the slot back (30s)",
+       "DURATION",
+       "How long the machine must stay healthy after a reboot before its slot is released (default: 30s)",
        {},
        into_span([](Options& o) -> Duration& { return o.agent.life.health_hold; })},
-      {"health-interval", "TIME", "between two looks at it meanwhile (5s)", {}, into_span([](Options& o) -> Duration& {
-         return o.agent.life.health_pause;
-       })},
+      {"health-interval",
+       "DURATION",
+       "Interval between health checks after a reboot (default: 5s)",
+       {},
+       into_span([](Options& o) -> Duration& { return o.agent.life.health_pause; })},
       {"health-timeout",
-       "TIME",
-       "after which a health command is stopped and has failed (30s)",
+       "DURATION",
+       "Timeout for the health commands, and for --need-command (default: 30s)",
        {},
        into_span([](Options& o) -> milliseconds& { return o.health_timeout; })},
-      {"warn-time", "TIME", "that users who are logged in have before the reboot (5m)", {}, into_span([](Options& o) -> Duration& {
-         return o.agent.life.warn_time;
-       })},
-      {"reboot-command", "COMMAND", "reboots the machine; without it systemd-logind does", {}, into([](Options& o) -> std::string& {
-         return o.reboot_command;
-       })},
+      {"warn-time",
+       "DURATION",
+       "Delay between warning logged-in users and rebooting (default: 5m)",
+       {},
+       into_span([](Options& o) -> Duration& { return o.agent.life.warn_time; })},
+      {"reboot-command",
+       "COMMAND",
+       "Shell command that reboots the machine (default: use systemd-logind)",
+       {},
+       into([](Options& o) -> std::string& { return o.reboot_command; })},
       {"reboot-timeout",
-       "TIME",
-       "after which no answer of systemd-logind or that command is expected any more (30s)",
+       "DURATION",
+       "Timeout for systemd-logind or --reboot-command to respond (default: 30s)",
        {},
        into_span([](Options& o) -> milliseconds& { return o.reboot_timeout; })},
       {"reboot-patience",
-       "TIME",
-       "after which a reboot that has not come is asked for again (5m)",
+       "DURATION",
+       "Repeat the reboot request if the machine is still up after this long (default: 5m)",
        {},
        into_span([](Options& o) -> Duration& { return o.agent.life.reboot_patience; })},
-      {"check-interval", "TIME", "between two looks at need and health (1m)", {}, into_span([](Options& o) -> Duration& {
-         return o.agent.check_pause;
-       })},
-      {"retry-pause", "TIME", "after what failed for want of an answer (5s)", {}, into_span([](Options& o) -> Duration& {
-         return o.agent.life.retry_pause;
-       })},
+      {"check-interval",
+       "DURATION",
+       "Interval between checks for a needed reboot and for health (default: 1m)",
+       {},
+       into_span([](Options& o) -> Duration& { return o.agent.check_pause; })},
+      {"retry-pause",
+       "DURATION",
+       "Delay before retrying a failed request (default: 5s)",
+       {},
+       into_span([](Options& o) -> Duration& { return o.agent.life.retry_pause; })},
       {"failure-pause",
-       "TIME",
-       "after hooks that failed, before the next try to reboot (10m)",
+       "DURATION",
+       "Delay before the next attempt after failed hooks or a refused reboot (default: 10m)",
        {},
        into_span([](Options& o) -> Duration& { return o.agent.life.failure_pause; })},
       {"presence-ttl",
-       "TIME",
-       "after which a machine that is not heard counts as unhealthy (30s)",
+       "DURATION",
+       "Time without a heartbeat after which this machine counts as unhealthy (default: 30s)",
        {},
        into_span([](Options& o) -> milliseconds& { return o.agent.presence_ttl; })},
       {"state-dir",
        "DIR",
-       "what must survive the daemon and the machine (/var/lib/locksmith)",
+       "Directory for state that must survive a reboot (default: /var/lib/locksmith)",
        {},
        into([](Options& o) -> std::string& { return o.state_directory; })},
       {"show-file",
        "FILE",
-       "what the daemon does, for other programs (/run/locksmith/state.json)",
+       "JSON status file for other programs to read (default: /run/locksmith/state.json)",
        {},
        into([](Options& o) -> std::string& { return o.show_file; })},
-      {"machine-id-file", "FILE", "(/etc/machine-id)", {}, into([](Options& o) -> std::string& {
+      {"machine-id-file", "FILE", "File with the machine id (default: /etc/machine-id)", {}, into([](Options& o) -> std::string& {
          return o.machine_files.machine_id;
        })},
-      {"boot-id-file", "FILE", "(/proc/sys/kernel/random/boot_id)", {}, into([](Options& o) -> std::string& {
-         return o.machine_files.boot_id;
-       })},
-      {"host", "NAME", "shown to people (the host's name)", {}, into([](Options& o) -> std::string& { return o.host; })},
+      {"boot-id-file",
+       "FILE",
+       "File with the boot id (default: /proc/sys/kernel/random/boot_id)",
+       {},
+       into([](Options& o) -> std::string& { return o.machine_files.boot_id; })},
+      {"host",
+       "NAME",
+       "Machine name to show in the status and history (default: the host name)",
+       {},
+       into([](Options& o) -> std::string& { return o.host; })},
   };
   return specs;
 }
 
-std::vector<OptionNames> names_of_options() {
-  std::vector<OptionNames> names{{"window-start", {"LOCKSMITHD_REBOOT_WINDOW_START", "REBOOT_WINDOW_START"}},
-                                 {"window-length", {"LOCKSMITHD_REBOOT_WINDOW_LENGTH", "REBOOT_WINDOW_LENGTH"}}};
-  for (const Spec& spec : table()) names.push_back({spec.name, spec.familiar});
-  return names;
+/// The heading in the help that begins with an option of the table.
+const std::map<std::string, std::string> headings = {
+    {"strategy", "When to reboot"}, {"pre-hook", "Hooks and health checks"}, {"warn-time", "Rebooting"},
+    {"check-interval", "Timing"},   {"state-dir", "Files and identity"}};
+
+command_line::Sources sources_of(const Environment& environment) {
+  using command_line::FileKind;
+  command_line::Sources sources;
+  sources.files = {{"environment-file", FileKind::variables, true}, {"config", FileKind::by_name}};
+  sources.environment = environment;
+  command_line::KnownSettings& known = sources.known;
+  known.prefix = "LOCKSMITHD_";
+  known.commands = {"need-command", "pre-hook", "post-hook", "health-command", "reboot-command"};
+  // The files may be shared: GROUP is the release channel in /etc/coreos/update.conf, and hooks and other programs have their own
+  // connection settings.
+  known.foreign = {"GROUP", "LOCKSMITHCTL_GROUP", "LOCKSMITH_FLEETLOCK_CA_FILE", "LOCKSMITH_FLEETLOCK_CERT_FILE",
+                   "LOCKSMITH_FLEETLOCK_KEY_FILE", "LOCKSMITH_FLEETLOCK_STORE_TIMEOUT"};
+  for (const std::string prefix : {"LOCKSMITHCTL_", "LOCKSMITH_FLEETLOCK_", "CONCLAVECTL_", "CONCLAVE_", ""}) {
+    if (!prefix.empty()) known.foreign.push_back(prefix + "ENDPOINTS");
+    for (const char* const name :
+         {"ENDPOINT", "TIMEOUT", "CACERT", "CERT", "KEY", "SERVER_NAME", "ETCD_CAFILE", "ETCD_CERTFILE", "ETCD_KEYFILE"})
+      known.foreign.push_back(prefix + name);
+  }
+  return sources;
+}
+
+/// "--group", "LOCKSMITHD_GROUP" or "FILE:LINE: group".
+std::string origin_of(const std::string& name, const command_line::Settings& used) {
+  const auto found = used.find(name);
+  return found == used.end() ? "--" + name : found->second.place;
 }
 
 /// Its two halves are read together.
-Result<void> set_window(Options& options, const Sources& sources) {
-  const auto start = sources.find("window-start");
-  const auto length = sources.find("window-length");
-  if (start.has_value() != length.has_value())
+Result<void> set_window(Options& options, const CommandLine& line, const command_line::Settings& used) {
+  const bool has_start = line.given.contains("window-start");
+  const std::string start = origin_of("window-start", used), length = origin_of("window-length", used);
+  if (has_start != line.given.contains("window-length"))
     return fail(Errc::invalid_argument,
-                "a window needs both its start and its length; " + (start ? start->what : length->what) + " is alone");
-  if (!start) return {};
-  auto window = parse_window(start->values.back(), length->values.back());
-  if (!window) return fail(Errc::invalid_argument, start->what + ", " + length->what + ": " + window.error().context);
+                "a window needs both a start and a length, but only " + (has_start ? start : length) + " is set");
+  if (!has_start) return {};
+  auto window = parse_window(line.given.at("window-start").back(), line.given.at("window-length").back());
+  if (!window) return fail(Errc::invalid_argument, start + ", " + length + ": " + window.error().context);
   options.agent.windows = {std::move(*window)};
   return {};
 }
 
-Result<Options> assemble(const CommandLine& line, const Environment& environment) {
-  const auto opened = Sources::open(line, environment, names_of_options());
-  if (!opened) return fail(opened.error());
-  const Sources& sources = *opened;
+Result<Options> assemble(const CommandLine& line, const command_line::Settings& used) {
   Options options;
+  auto client = program::client_options(line.connection, "locksmithd");
+  if (!client) return fail(Errc::invalid_argument, command_line::with_place(used, client.error().context));
+  options.client = std::move(*client);
+  // An empty --ca-file means TLS with the system's CA certificates.
+  if (!options.client.tls && line.app.count("--ca-file") > 0)
+    options.client.tls = TlsOptions{{}, {}, {}, line.connection.server_name};
   for (const Spec& spec : table()) {
-    const auto source = sources.find(spec.name);
-    if (!source) continue;
-    if (const auto set = spec.set(options, source->values); !set)
-      return fail(Errc::invalid_argument, source->what + ": " + set.error().context);
+    const auto given = line.given.find(spec.name);
+    if (given == line.given.end()) continue;
+    if (const auto set = spec.set(options, given->second); !set)
+      return fail(Errc::invalid_argument, origin_of(spec.name, used) + ": " + set.error().context);
   }
-  if (const auto set = set_window(options, sources); !set) return fail(set.error());
+  if (const auto set = set_window(options, line, used); !set) return fail(set.error());
   if (options.agent.check_pause < milliseconds(10)) return fail(Errc::invalid_argument, "--check-interval: must be at least 10ms");
   if (options.agent.presence_ttl < seconds(2)) return fail(Errc::invalid_argument, "--presence-ttl: must be at least 2s");
   return options;
@@ -241,38 +253,52 @@ Parsed usage_error(const std::string& text) { return {std::nullopt, "locksmithd:
 }  // namespace
 
 CommandLine::CommandLine()
-    : app("Reboots this machine when it needs it: in its window, with a slot of its group, and in good health afterwards.\n"
-          "Each flag can be set by the environment (LOCKSMITHD_HEALTH_HOLD for --health-hold) or in the file, too.",
+    : app("Reboot this machine when needed, coordinating with its group so that only a few machines are down at once.\n"
+          "Each flag can also be set in the environment (LOCKSMITHD_HEALTH_HOLD for --health-hold) or in the --config file.",
           "locksmithd") {
-  app.add_option("--config", config, "TOML with the names of these flags as keys, or lines of NAME=VALUE")->type_name("FILE");
+  app.add_option("--config", config, "Settings file: TOML with flag names as keys, or NAME=VALUE lines")->type_name("FILE");
   app.add_option("--environment-file", environment_file,
-                 "lines of NAME=VALUE that count as if they were in the environment, which wins; it may be missing")
+                 "File of NAME=VALUE lines for variables that the environment does not set; ignored if missing")
       ->type_name("FILE");
-  const auto add = [this](const std::string& name, const std::string& type, const std::string& help) {
-    app.add_option_function<std::vector<std::string>>(
-           "--" + name, [this, name](const std::vector<std::string>& values) { given[name] = values; }, help)
-        ->type_name(type)
-        ->expected(1)
-        ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
+  program::add_connection_flags(app, connection, {.variable_prefix = "LOCKSMITHD_", .file_names = true});
+  std::string heading;
+  const auto add = [&](const std::string& name, const std::string& type, const std::string& help, Values familiar) {
+    if (headings.contains(name)) heading = headings.at(name);
+    CLI::Option* const option = app.add_option_function<Values>(
+        "--" + name, [this, name](const Values& values) { given[name] = values; }, help);
+    option->type_name(type)->group(heading)->expected(1)->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
+    if (familiar.empty()) return;
+    familiar.insert(familiar.begin(), command_line::variable_name("LOCKSMITHD_", name));
+    command_line::hide_aliases(command_line::set_variables(option, familiar));
   };
-  for (const Spec& spec : table()) add(spec.name, spec.value, spec.help);
-  add("window-start", "[DAYS ]HH:MM", "when this machine's own window opens, such as 'Mon,Thu 02:00'");
-  add("window-length", "TIME", "for how long, such as 1h30m");
-  app.set_version_flag("--version", "locksmithd " CONCLAVE_VERSION, "print the version and exit");
+  for (const Spec& spec : table()) add(spec.name, spec.value, spec.help, spec.familiar);
+  heading = headings.at("strategy");
+  add("window-start", "[DAYS ]HH:MM", "Start of this machine's reboot window, such as 'Mon,Thu 02:00' (default: any time)",
+      {"LOCKSMITHD_REBOOT_WINDOW_START", "REBOOT_WINDOW_START"});
+  add("window-length", "DURATION", "Length of this machine's reboot window, such as 1h30m",
+      {"LOCKSMITHD_REBOOT_WINDOW_LENGTH", "REBOOT_WINDOW_LENGTH"});
+  app.footer(
+      "Examples:\n"
+      "  locksmithd --endpoints 10.0.0.1:7400,10.0.0.2:7400 --group web\n"
+      "  locksmithd --window-start 'Mon,Thu 02:00' --window-length 1h30m --pre-hook /usr/local/bin/drain");
+  app.set_version_flag("--version", "locksmithd " CONCLAVE_VERSION, "Print the version and exit");
 }
 
 Parsed parse_options(const std::vector<std::string>& arguments, const Environment& environment) {
   CommandLine line;
+  command_line::Sources sources = sources_of(environment);
   try {
-    command_line::parse(line.app, arguments);
+    command_line::parse(line.app, arguments, sources);
   } catch (const CLI::CallForHelp&) {
     return {std::nullopt, line.app.help(), 0};
   } catch (const CLI::CallForVersion& text) {
     return {std::nullopt, std::string(text.what()) + "\n", 0};
+  } catch (const CLI::FileError& error) {
+    return usage_error(error.what());
   } catch (const CLI::ParseError& error) {
-    return usage_error(command_line::explain(line.app, error) + "; locksmithd --help lists what is allowed");
+    return usage_error(command_line::explain(line.app, error) + "; see 'locksmithd --help'");
   }
-  auto options = assemble(line, environment);
+  auto options = assemble(line, sources.used);
   if (!options) return usage_error(options.error().context);
   return {std::move(*options), {}, 0};
 }

@@ -14,13 +14,13 @@ Result<void> check_adoption(const Adoption& adoption) {
   if (adoption.slots > slots_max)
     return fail(Errc::invalid_argument, "a group has at most " + std::to_string(slots_max) + " slots");
   if (adoption.holders.size() > adopted_holders_max)
-    return fail(Errc::too_large, "at most " + std::to_string(adopted_holders_max) + " holders can be taken over");
+    return fail(Errc::too_large, "at most " + std::to_string(adopted_holders_max) + " holders can be imported");
   std::vector<std::string> sorted = adoption.holders;
   std::sort(sorted.begin(), sorted.end());
   if (std::adjacent_find(sorted.begin(), sorted.end()) != sorted.end())
-    return fail(Errc::invalid_argument, "a holder is there twice");
+    return fail(Errc::invalid_argument, "a holder is listed twice");
   if (!std::all_of(sorted.begin(), sorted.end(), can_be_machine))
-    return fail(Errc::invalid_argument, "a holder's id is none of a machine");
+    return fail(Errc::invalid_argument, "a holder's id is not a valid machine id");
   return {};
 }
 
@@ -35,7 +35,7 @@ Txn adoption_of(const Group& group, const Adoption& adoption, const Policy& poli
   for (const std::string& machine : adoption.holders) {
     Claim claim;
     claim.machine = machine;
-    claim.reason = "taken over from another program";
+    claim.reason = "imported from another program";
     claim.by = adoption.by;
     claim.at = now;
     claim.deadline = policy.deadline.count() == 0 ? 0 : now + policy.deadline.count();
@@ -47,7 +47,7 @@ Txn adoption_of(const Group& group, const Adoption& adoption, const Policy& poli
                                                     Deed::changed,
                                                     {},
                                                     {},
-                                                    "taken over from another program: slots " + std::to_string(adoption.slots) +
+                                                    "imported from another program: slots " + std::to_string(adoption.slots) +
                                                         ", holders " + std::to_string(adoption.holders.size()),
                                                     adoption.by}));
   entry.sequence = true;
@@ -62,10 +62,10 @@ Task<Result<bool>> adopt(Group group, Adoption adoption, Call call) {
     auto looking = group.look(call);
     Result<GroupView> view = co_await std::move(looking);
     if (!view) co_return fail(std::move(view.error()));
-    if (view->broken) co_return fail(Errc::invalid_argument, "the group's record cannot be read: " + *view->broken);
+    if (view->broken) co_return fail(Errc::invalid_argument, "the group's policy cannot be read: " + *view->broken);
     if (!view->slots.empty())
       co_return fail(Errc::already_exists,
-                     "group " + group.name() + " has holders already: " + view->slots.front().claim.machine +
+                     "group " + group.name() + " already has holders: " + view->slots.front().claim.machine +
                          (view->slots.size() == 1 ? "" : " and " + std::to_string(view->slots.size() - 1) + " more"));
     Policy policy = view->policy;
     policy.slots = Amount{Amount::Kind::absolute, adoption.slots};

@@ -285,12 +285,12 @@ Need Agent::whole_need() const {
 /// Who asks nobody needs no id of its own.
 std::string Agent::hindrance() const {
   if (options_.life.strategy != Strategy::lock) return {};
-  if (!registrar_->is_settled()) return "the group was not reached yet";
+  if (!registrar_->is_settled()) return "not yet connected to the cluster";
   return registrar_->hindrance().empty() ? other_slot_ : registrar_->hindrance();
 }
 
 void Agent::seen(const GroupView& view) {
-  trouble_ = view.broken ? "the group's record cannot be read: " + *view.broken : "";
+  trouble_ = view.broken ? "the group's policy cannot be read: " + *view.broken : "";
   use_policy(view);
   const Need wish = need_of(view, {});
   const bool wish_changed = wish != wish_;
@@ -300,7 +300,7 @@ void Agent::seen(const GroupView& view) {
   other_slot_ = any == nullptr || is_own(*any)
                     ? ""
                     : "a slot was taken under this machine's id by host '" + any->claim.host + "' (boot " + any->claim.boot +
-                          "), which is not this one; if this machine was renamed, locksmithctl unlock gives it back";
+                          "); if that is this machine's previous name, release the slot with `locksmithctl unlock`";
   const Revision token = slot == nullptr ? Revision{} : slot->token;
   const Revision before = std::exchange(slot_seen_, token);
   if (slot != nullptr && (token > released_ || (left_behind_ && slot == &left_behind_->slot))) {
@@ -358,7 +358,7 @@ void Agent::tell() {
   presence.state =
       std::string(life_.stage() == Stage::idle && options_.life.strategy == Strategy::off ? "off" : name_of(life_.stage()));
   // What is wrong, but not how long it has been right: that would be a write for each look.
-  if (!life_.detail().starts_with("well for ")) presence.detail = life_.detail();
+  if (!life_.detail().starts_with("healthy for ")) presence.detail = life_.detail();
   presence.healthy = life_.is_healthy();
   presence.needs_person = life_.needs_person();
   presence.since = at.wall;

@@ -34,7 +34,7 @@ bool Agent::is_left_behind(const Group& group, const SlotView& slot) {
   if (from_daemon && claim.boot == options_.machine.boot) return true;
   if (is_noted(slot) || (from_daemon && is_here(claim)))
     doubtful_slot_ = "group '" + group.name() + "' has a slot of machine " + claim.machine + " on host '" + claim.host +
-                     "', and nothing proves that it is this one's; if it is: locksmithctl -group " + group.name() + " evict " +
+                     "' that may belong to this machine; if so, release it with: locksmithctl -group " + group.name() + " evict " +
                      claim.machine + " --force";
   return false;
 }

@@ -17,14 +17,15 @@ Result<void> may_release(const GroupView& view, const SlotView& slot, const Rele
   if (request.deed == Deed::released && same_boot)
     return fail(Errc::invalid_argument, "the machine has not rebooted since it took its slot");
   if (request.deed == Deed::returned && !same_boot)
-    return fail(Errc::invalid_argument, "the machine has rebooted since it took its slot; it is released in good health");
+    return fail(Errc::invalid_argument,
+                "the machine has rebooted since it took its slot; its daemon releases the slot once it is healthy");
   const MachineView* const machine = machine_of(view, slot.claim.machine);
   // A daemon in these stages has no slot of its own: it is a person's.
   const auto at_rest = [](const std::string& state) { return state == "idle" || state == "off" || state == "waiting"; };
   const bool looked_after = machine != nullptr && machine->presence && !at_rest(machine->presence->state);
   if (request.deed == Deed::unlocked && looked_after)
-    return fail(Errc::invalid_argument, "the daemon of " + slot.claim.machine + " is at work (" + machine->presence->state +
-                                            ") and gives the slot back itself; evict takes it away all the same");
+    return fail(Errc::invalid_argument, "the daemon of " + slot.claim.machine + " is busy (" + machine->presence->state +
+                                            ") and will release the slot itself; to override, use `locksmithctl evict`");
   return {};
 }
 
@@ -148,7 +149,8 @@ Task<Result<bool>> Group::forget_machine(Group self, std::string machine, std::s
   if (slot_of(*view, machine) != nullptr) co_return fail(Errc::invalid_argument, machine + " has a slot; evict it first");
   const MachineView* const known = machine_of(*view, machine);
   if (known != nullptr && known->presence)
-    co_return fail(Errc::invalid_argument, "the daemon of " + machine + " lives and would register it again");
+    co_return fail(Errc::invalid_argument,
+                   "the daemon of " + machine + " is running and would register it again; stop the daemon first");
   Txn txn;
   txn.when(Compare::missing(self.key("machine", machine))).when(Compare::missing(self.key("alive", machine)));
   txn.then(erase(self.key("known", machine))).then(erase(self.key("lost", machine))).then(erase(self.key("wish", machine)));
@@ -184,14 +186,14 @@ Task<Result<bool>> Group::remove_group(Group self, Call call) {
   if (in_use > 0)
     co_return fail(Errc::invalid_argument, "the group is in use; slots taken: " + std::to_string(view->slots.size()) +
                                                ", machines waiting: " + std::to_string(view->waiters.size()) +
-                                               ", daemons heard: " + std::to_string(heard));
+                                               ", daemons running: " + std::to_string(heard));
   Txn txn;
   for (const char* const part : {"slot", "queue", "alive"}) txn.when(no_key_under(self.directory(part)));
   txn.then(erase(self.budget_)).then(DeleteOp{Keys::prefix(self.budget_ + "//"), false});
   auto writing = execute(self.store(), write_of(std::move(txn)), call);
   Result<Reply> reply = co_await std::move(writing);
   if (!reply) co_return fail(std::move(reply.error()));
-  if (!succeeded(*reply)) co_return fail(Errc::invalid_argument, "the group came into use again at this moment");
+  if (!succeeded(*reply)) co_return fail(Errc::invalid_argument, "a machine began to use the group during the removal");
   co_return !view->policy_revision.is_zero() || !view->machines.empty() || !view->wishes.empty();
 }
 

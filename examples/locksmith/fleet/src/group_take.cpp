@@ -84,7 +84,7 @@ Task<Result<Taken>> Group::take_slot(Group self, Claim claim, bool wait, std::fu
     view = co_await std::move(once_more);
     if (!view) co_return fail(std::move(view.error()));
   }
-  if (view->broken) co_return fail(Errc::invalid_argument, "the group's record cannot be read: " + *view->broken);
+  if (view->broken) co_return fail(Errc::invalid_argument, "the group's policy cannot be read: " + *view->broken);
   const Verdict first = judge(*view, "", self.store().wall_millis());
   if (!wait && !first.slot) co_return Taken{std::nullopt, false, first.why_not};
   if (view->policy_revision.is_zero()) {
@@ -107,7 +107,7 @@ Task<Result<Taken>> Group::take_slot(Group self, Claim claim, bool wait, std::fu
     if (!verdict.slot) co_return Taken{std::nullopt, false, verdict.why_not};
     auto converting = convert(self, entered->place, *view, *verdict.slot, claim, call);
     Result<Taken> taken = co_await std::move(converting);
-    if (taken && !taken->slot) taken->why_not = "somebody else was faster";
+    if (taken && !taken->slot) taken->why_not = "another machine took the slot first";
     co_return taken;
   }
   auto waiting = wait_for_slot(self, entered->place, std::move(claim), std::move(on_wait), call);
@@ -137,7 +137,7 @@ Task<Result<Taken>> Group::wait_for_slot(Group self, PlacePtr place, Claim claim
     if (!view && !why_not.empty() && (view.error().code == deadline_passed || view.error().code == unanswered))
       co_return Taken{std::nullopt, false, why_not};
     if (!view) co_return fail(std::move(view.error()));
-    if (!place->is_kept()) co_return fail(lease_lost, "the place in the queue was lost; nothing is held");
+    if (!place->is_kept()) co_return fail(lease_lost, "the lease of the queue entry expired; no slot is held");
     if (const SlotView* const mine = slot_of(*view, claim.machine)) {  // another process of this machine was faster
       auto keeping = keep(self, *mine, call);
       Result<Taken> kept = co_await std::move(keeping);
@@ -154,7 +154,7 @@ Task<Result<Taken>> Group::wait_for_slot(Group self, PlacePtr place, Claim claim
     why_not = verdict.why_not;
     if (on_wait) on_wait(why_not);
     if (const SlotView* const due = due_for_auto_release(*view)) {
-      ReleaseRequest request{due->claim.machine, {}, Deed::auto_released, claim.machine, "not heard of since it took its slot",
+      ReleaseRequest request{due->claim.machine, {}, Deed::auto_released, claim.machine, "unreachable since it took its slot",
                              due->token};
       auto releasing = self.release(std::move(request), call);
       (void)co_await std::move(releasing);
@@ -187,11 +187,11 @@ Task<Result<Taken>> Group::convert(Group self, PlacePtr place, GroupView view, s
   auto writing = execute(store, write_of(self.conversion(place, view, number, value, claim, *terms), std::move(guards)), call);
   Result<Reply> reply = co_await std::move(writing);
   if (!reply) {
-    if (reply.error().code == Errc::fenced) co_return fail(lease_lost, "the place in the queue was lost; nothing is held");
+    if (reply.error().code == Errc::fenced) co_return fail(lease_lost, "the lease of the queue entry expired; no slot is held");
     if (reply.error().certainty() == Certainty::definite) co_return fail(std::move(reply.error()));
     undo(self, place, number, value, claim);
-    if (call.stop->raised()) co_return fail(Errc::cancelled, "stopped by the program; nothing is held");
-    co_return fail(out_of_time(store, "no answer came in time, " + reply.error().message() + "; nothing is held"));
+    if (call.stop->raised()) co_return fail(Errc::cancelled, "cancelled; no slot is held");
+    co_return fail(out_of_time(store, "the request timed out: " + reply.error().message() + "; no slot is held"));
   }
   if (!succeeded(*reply)) {
     terms->drop(store);
@@ -265,7 +265,7 @@ Detached Group::undo(Group self, PlacePtr place, std::uint64_t number, std::stri
   Txn txn;
   txn.when(Compare::value_is(self.slot_key(number), value));
   txn.then(erase(self.slot_key(number))).then(erase(name)).then(erase(self.key("due", claim.machine))).then(erase(place->key()));
-  txn.then(self.entry_op({0, Deed::returned, claim.machine, claim.host, "the answer was lost", claim.by}));
+  txn.then(self.entry_op({0, Deed::returned, claim.machine, claim.host, "the response was lost", claim.by}));
   txn.otherwise(erase(place->key()));
   auto writing = recipes::core::write_until_known(store, write_of(std::move(txn)), undo_pause);  // either branch deletes its place
   (void)co_await std::move(writing);

@@ -58,9 +58,9 @@ void Registrar::see_other(const Presence& other) {
   const std::string who = text_of(other);
   if (!other_until_ || who != other_) other_until_ = now + ttl_ * leases_of_former_boot;
   other_ = who;
-  if (now < *other_until_) return settle(who + " was heard under this machine's id a moment ago");
+  if (now < *other_until_) return settle(who + " recently used this machine's id; waiting for its lease to expire");
   settle("the machine id '" + machine_ + "' is used twice: by " + who + " and by this " + text_of(presence_) +
-         "; give each machine an /etc/machine-id of its own");
+         "; give each machine its own /etc/machine-id");
 }
 
 Detached Registrar::run(Self self) {

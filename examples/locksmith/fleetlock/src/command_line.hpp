@@ -1,21 +1,19 @@
 #pragma once
 
 #include "conclave/command_line/parse.hpp"
+#include "conclave/program/connection.hpp"
 #include "options.hpp"
 
 namespace conclave::locksmith::fleetlock {
 
-/// What flags fill in before it is looked at.
+/// Flag values that are validated after parsing.
 struct Texts {
   std::string config;
   std::string listen = "127.0.0.1:7430";
-  std::vector<std::string> endpoints = {"127.0.0.1:7400"};
-  TlsOptions store_tls;
-  std::string queue_time = "0s";
-  std::string store_timeout = "10s";
+  program::ConnectionFlags connection{.timeout = std::chrono::seconds(10)};
 };
 
-/// What locksmith-fleetlock understands on its command line, and what it was given there.
+/// The options of locksmith-fleetlock and their parsed values.
 struct CommandLine {
   CommandLine();
   CommandLine(const CommandLine&) = delete;

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "conclave/program/connection.hpp"
 #include "options.hpp"
 #include "service.hpp"
 
@@ -43,7 +44,7 @@ class StderrLog final : public LogSink {
 };
 
 int complain(const Error& error) {
-  std::fprintf(stderr, "locksmith-fleetlock: %s\n", error.message().c_str());
+  program::print_error("locksmith-fleetlock", error.message());
   return 1;
 }
 

@@ -35,14 +35,14 @@ std::variant<ClientParams, Refusal> parse_request(std::string_view body) {
   if (json.is_discarded()) return bad("bad_body", "the body is not JSON");
   if (!json.is_object()) return bad("bad_body", "the body is not a JSON object");
   const Json* const params = member(json, "client_params");
-  if (params == nullptr || !params->is_object()) return bad("bad_body", "the body has no object client_params");
+  if (params == nullptr || !params->is_object()) return bad("bad_body", "the body has no client_params object");
   const Json* const id = member(*params, "id");
-  if (id == nullptr || !id->is_string()) return bad("invalid_client_identity", "client_params has no text id");
+  if (id == nullptr || !id->is_string()) return bad("invalid_client_identity", "client_params.id must be a string");
   const Json* const group = member(*params, "group");
-  if (group != nullptr && !group->is_string()) return bad("invalid_group", "the group is not a text");
+  if (group != nullptr && !group->is_string()) return bad("invalid_group", "client_params.group must be a string");
   ClientParams parsed{id->get<std::string>(), group == nullptr ? "default" : group->get<std::string>()};
-  if (!can_be_machine(parsed.id)) return bad("invalid_client_identity", "the id is no text of 1 to 1024 bytes");
-  if (!is_group(parsed.group)) return bad("invalid_group", "the group is not 1 to 128 letters, digits, dots and dashes");
+  if (!can_be_machine(parsed.id)) return bad("invalid_client_identity", "client_params.id must be valid text of 1 to 1024 bytes");
+  if (!is_group(parsed.group)) return bad("invalid_group", "client_params.group must be 1 to 128 letters, digits, dots and dashes");
   return parsed;
 }
 

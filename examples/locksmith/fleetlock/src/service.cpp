@@ -79,7 +79,8 @@ std::optional<http::Refusal> Service::identify(Call& call, std::string_view body
   }
   const std::string& name = call.exchange->request().remote.common_name;
   if (options_.match_common_name && name != call.params.id) {
-    return http::Refusal{403, "failed_identity", "the certificate names '" + name + "', the request '" + call.params.id + "'"};
+    return http::Refusal{403, "failed_identity",
+                         "the certificate is for '" + name + "', but the request is for '" + call.params.id + "'"};
   }
   return std::nullopt;
 }
@@ -113,7 +114,7 @@ void Service::take(const CallPtr& call, const GroupView& view) {
     const auto zone = command_line::load_zone(view.policy.zone);
     if (!zone) return refuse(call, zone.error());
     if (!is_open(view.policy.windows, *zone, wall_now())) {
-      return refuse(call, {status_locked, "failed_lock_window_closed", "no window of the group is open"});
+      return refuse(call, {status_locked, "failed_lock_window_closed", "the group's reboot window is closed"});
     }
   }
   Claim claim;
@@ -178,7 +179,7 @@ void Service::refuse(const CallPtr& call, http::Refusal refusal) {
 void Service::refuse(const CallPtr& call, const Error& error) {
   if (call->exchange->gone()) return count(*call, "client_gone");
   log_.warning("request not served", {{"verb", call->verb}, {"group", call->params.group}, {"why", error.message()}});
-  refuse(call, {503, "failed_store", "the cluster did not answer, repeat the request: " + error.message()});
+  refuse(call, {503, "failed_store", "the cluster did not respond; retry the request: " + error.message()});
 }
 
 void Service::count(const Call& call, const std::string& outcome) {

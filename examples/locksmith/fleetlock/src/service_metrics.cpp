@@ -24,11 +24,11 @@ void show_group(http::MetricsPage& page, const GroupView& view) {
   for (const SlotView& slot : view.slots) overdue += is_overdue(slot, now) ? 1 : 0;
   page.gauge("locksmith_group_slots", "Slots that the policy allows", static_cast<double>(effective_slots(view)), group);
   page.gauge("locksmith_group_holders", "Slots that are taken", static_cast<double>(view.slots.size()), group);
-  page.gauge("locksmith_group_overdue", "Slots that were taken longer ago than the policy's deadline", overdue, group);
+  page.gauge("locksmith_group_overdue", "Slots held past the policy's deadline", overdue, group);
   page.gauge("locksmith_group_waiters", "Machines in the queue", static_cast<double>(view.waiters.size()), group);
-  page.gauge("locksmith_group_need_person", "Machines that do nothing before somebody has looked at them",
+  page.gauge("locksmith_group_need_person", "Machines that are waiting for an operator",
              static_cast<double>(machines_that_need_a_person(view)), group);
-  page.gauge("locksmith_group_paused", "1 if no slot is given because somebody paused the group", view.policy.paused ? 1 : 0,
+  page.gauge("locksmith_group_paused", "1 if the group is paused", view.policy.paused ? 1 : 0,
              group);
 }
 
@@ -41,7 +41,7 @@ http::MetricsPage Service::page() const {
                  static_cast<double>(count), {{"verb", verb_and_outcome.first}, {"outcome", verb_and_outcome.second}});
   }
   for (const auto& [verb, histogram] : latencies_) {
-    page.histogram("locksmith_fleetlock_request_seconds", "Time to answer, waiting in queues included", histogram,
+    page.histogram("locksmith_fleetlock_request_seconds", "Request latency, including time in the queue", histogram,
                    {{"verb", verb}});
   }
   if (server_ != nullptr) page.server("locksmith_fleetlock", server_->counters());
@@ -75,7 +75,7 @@ void Service::ready(const http::ExchangePtr& exchange) {
           [self = shared_from_this(), exchange](Result<GroupView> view) {
             asio::post(self->io_, [exchange, view = std::move(view)] {
               if (view) return exchange->reply({.status = 200, .body = "ok\n", .content_type = "text/plain"});
-              exchange->refuse({503, "not_ready", "the cluster does not answer: " + view.error().message()});
+              exchange->refuse({503, "not_ready", "the cluster does not respond: " + view.error().message()});
             });
           },
           {patience, {}});

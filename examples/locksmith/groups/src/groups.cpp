@@ -1,12 +1,11 @@
 #include "conclave/locksmith/groups.hpp"
 
-#include <unistd.h>
-
 #include <fstream>
 
 #include "conclave/base/text.hpp"
 #include "conclave/command_line/zones.hpp"
 #include "conclave/locksmith_fleet/group.hpp"
+#include "conclave/program/process.hpp"
 #include "conclave/recipes/own/run.hpp"
 #include "conclave/recipes_core/names.hpp"
 
@@ -26,7 +25,7 @@ Wait bounded(Wait wait) {
 
 Result<void> check_claim(const Claim& claim) {
   if (can_be_machine(claim.machine)) return {};
-  return fail(Errc::invalid_argument, "the machine's id is no text of 1 to 1024 bytes");
+  return fail(Errc::invalid_argument, "a machine id must be valid text of 1 to 1024 bytes");
 }
 
 Result<void> check_zone_of(const Policy& policy) {
@@ -233,8 +232,7 @@ Result<Claim> this_machine(const MachineFiles& files) {
   claim.boot = first_line_of(files.boot_id);
   if (claim.boot.empty() || claim.boot.size() > 128)
     return fail(Errc::io_error, files.boot_id + " has no boot id in its first line");
-  char host[256] = "";
-  if (gethostname(host, sizeof host - 1) == 0) claim.host = host;
+  claim.host = program::host_name("");
   return claim;
 }
 

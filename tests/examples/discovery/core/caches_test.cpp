@@ -1,7 +1,6 @@
 #include <map>
 
 #include "conclave/discovery_core/expiring_cache.hpp"
-#include "conclave/discovery_core/ready_replies.hpp"
 #include "conclave/test/catch.hpp"
 
 using namespace conclave;
@@ -11,7 +10,7 @@ namespace {
 Instant second(std::int64_t number) { return Instant(seconds(1'000 + number)); }
 }  // namespace
 
-TEST_CASE("a text is there for its lifetime and knows its age") {
+TEST_CASE("a cache entry lasts for its lifetime and reports its age") {
   ExpiringCache cache(10'000);
   cache.put("a", "text", second(0), seconds(10));
   cache.put("never", "text", second(0), seconds(0));
@@ -28,7 +27,7 @@ TEST_CASE("a text is there for its lifetime and knows its age") {
   CHECK(cache.find("a", second(12))->text == "new");
 }
 
-TEST_CASE("a full cache gives up what was used longest ago") {
+TEST_CASE("a full cache evicts the least recently used entry") {
   ExpiringCache cache(100'000);
   for (int i = 0; i < 10'000; ++i) {
     cache.put(std::to_string(i), std::string(100, 'x'), second(0), seconds(100));
@@ -43,8 +42,8 @@ TEST_CASE("a full cache gives up what was used longest ago") {
   CHECK(cache.find("9999", second(1)));
 }
 
-TEST_CASE("replies are given in turn, few are made, and none outlives what it was made of") {
-  ReadyReplies replies;
+TEST_CASE("cached replies rotate, are rarely rebuilt, and are dropped when the zone changes") {
+  ReplyCache replies;
   int made = 0;
   const auto ask = [&](const std::string& question, Instant now) {
     if (const std::string* const ready = replies.find(question, now)) return *ready;
@@ -64,8 +63,8 @@ TEST_CASE("replies are given in turn, few are made, and none outlives what it wa
   CHECK(std::stoi(ask("a", second(5))) > late);
 }
 
-TEST_CASE("ready replies have a bound") {
-  ReadyReplies replies;
+TEST_CASE("the reply cache is bounded") {
+  ReplyCache replies;
   const std::string reply(1000, 'x');
   for (int i = 0; i < 100'000; ++i) replies.add(std::to_string(i), reply, second(5));
   CHECK(replies.bytes() > 1'000'000);

@@ -33,7 +33,7 @@ std::set<std::string> bytes(const std::vector<std::string>& addresses) {
 
 }  // namespace
 
-TEST_CASE("a name has the addresses of the instances that take work") {
+TEST_CASE("a name resolves to the instances that accept traffic") {
   ZoneUnderTest test;
   test.put("db", "a", R"({"address":"10.0.0.1","port":5432,"tags":["Primary"],"meta":{"dc":"fra"}})");
   test.put("db", "b", R"({"address":"10.0.0.2","port":5432,"meta":{"dc":"ber"}})");
@@ -51,7 +51,7 @@ TEST_CASE("a name has the addresses of the instances that take work") {
   CHECK(test.addresses("db.service.example.org") == bytes({"10.0.0.2"}));
 }
 
-TEST_CASE("nothing comes with the reason, and with the zone's SOA") {
+TEST_CASE("a negative answer has the right code and the zone's SOA") {
   ZoneUnderTest test;
   test.put("db", "c", R"({"address":"10.0.0.3","port":5432,"state":"draining"})");
   const auto check = [&](const std::string& name, std::uint16_t type, ResponseCode code) {
@@ -75,7 +75,7 @@ TEST_CASE("nothing comes with the reason, and with the zone's SOA") {
     CHECK(test.ask(other, type_a).code == ResponseCode::refused);
 }
 
-TEST_CASE("SRV has ports and names whose addresses come along; PTR leads back") {
+TEST_CASE("SRV answers have ports, targets and their addresses; PTR resolves an address to its services") {
   ZoneUnderTest test;
   test.put("db", "a", R"({"address":"10.0.0.1","port":5432,"weight":70000})");
   const DnsAnswer answer = test.ask("db.service.example.org", type_srv);
@@ -95,7 +95,7 @@ TEST_CASE("SRV has ports and names whose addresses come along; PTR leads back") 
   CHECK(test.addresses("ns.example.org") == bytes({"10.0.0.53"}));
 }
 
-TEST_CASE("TXT tells version and metadata, but not what agents say to people") {
+TEST_CASE("TXT has the version and metadata, but not the agent's own fields") {
   ZoneUnderTest test;
   test.put("db", "a",
            R"({"address":"10.0.0.1","port":1,"version":"2","meta":{"dc":"fra","checks":"command /secret","failed":"x"}})");
@@ -104,7 +104,7 @@ TEST_CASE("TXT tells version and metadata, but not what agents say to people") {
   CHECK(std::get<std::vector<std::string>>(answer.answers.front().data) == std::vector<std::string>{"version=2", "dc=fra"});
 }
 
-TEST_CASE("instances of more weight come first more often, and an answer has a bound") {
+TEST_CASE("heavier instances come first more often, and an answer is bounded") {
   ZoneUnderTest test;
   test.put("web", "heavy", R"({"address":"10.0.0.1","port":80,"weight":3})");
   test.put("web", "light", R"({"address":"10.0.0.2","port":80,"weight":1})");
@@ -121,7 +121,7 @@ TEST_CASE("instances of more weight come first more often, and an answer has a b
   CHECK(test.zone.size() == 1002);
 }
 
-TEST_CASE("whatever is put and taken away leaves nothing behind") {
+TEST_CASE("removing all instances leaves the zone empty") {
   ZoneUnderTest test;
   Prng random(5);
   for (int i = 0; i < 5000; ++i) {

@@ -11,7 +11,7 @@ namespace {
 Instant at(std::int64_t millis) { return Instant(milliseconds(1'000'000 + millis)); }
 }  // namespace
 
-TEST_CASE("a check turns after so many results of one kind in a row") {
+TEST_CASE("a check's health changes after enough consecutive results") {
   CheckState check({.failures = 3, .successes = 2});
   CHECK(check.health() == Health::unknown);
   CHECK_FALSE(check.note(true));
@@ -33,7 +33,7 @@ TEST_CASE("a check turns after so many results of one kind in a row") {
   CHECK(check.health() == Health::passing);
 }
 
-TEST_CASE("a service is healthy when all checks pass, and nobody knows before all have said") {
+TEST_CASE("a service is healthy when all checks pass, and unknown until all have a result") {
   std::vector<CheckState> checks;
   CHECK(verdict(checks) == true);
   checks.assign(2, CheckState({.failures = 1, .successes = 1}));
@@ -62,7 +62,7 @@ TEST_CASE("a burst of changes makes one action, and there are never two in an in
   CHECK(changes.due() == at(4000));
 }
 
-TEST_CASE("a client gets its answers, then truncated ones, then none, and others are not touched") {
+TEST_CASE("a client gets its answers, then truncated ones, then none, and other clients are unaffected") {
   RateLimiter limiter(10, 7);
   std::map<Admission, int> seen;
   for (int i = 0; i < 30; ++i) ++seen[limiter.admit("1234", at(0))];
@@ -75,7 +75,7 @@ TEST_CASE("a client gets its answers, then truncated ones, then none, and others
   for (int i = 0; i < 1000; ++i) CHECK(unlimited.admit("1234", at(0)) == Admission::answer);
 }
 
-TEST_CASE("keys name instances as the recipes have them") {
+TEST_CASE("instance keys follow the layout of the recipes") {
   CHECK(instance_name("/conclave/service/mail/out//a:1") == InstanceName{"mail/out", "a:1"});
   CHECK(key_of({"mail/out", "a:1"}) == "/conclave/service/mail/out//a:1");
   for (const char* const other :

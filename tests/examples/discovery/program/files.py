@@ -47,14 +47,14 @@ def see_checks(world, services):
         wait_for(f"{name} is not found any more", lambda: not is_found())
     listener = socket.create_server(("127.0.0.1", port))
     told = world.run("top", "--rounds", "1").stdout
-    assert told.startswith("3 services, instances: ") and ": silent for " in told, told
+    assert told.startswith("3 services, instances: ") and ": not touched for " in told, told
     shown = {name: world.run("show", name).stdout for name in ("command", "beat")}
-    assert "command test: exit code 1" in shown["command"] and "silent for" in shown["beat"], shown
+    assert "command test: exited with code 1" in shown["command"] and "not touched for" in shown["beat"], shown
     flag.touch()
     beat.touch()
     for name, is_found in found.items():
         wait_for(f"{name} is found again", is_found)
-    assert "not now; 20" in world.run("show", "beat").stdout
+    assert "none; last: 20" in world.run("show", "beat").stdout
     return listener
 
 
@@ -71,7 +71,7 @@ def see_edits(world, services):
     wait_for("a file of Windows counts", lambda: tagged("green") and not tagged("blue"))
     file.write_text(service_file("command", check, 'tag = ["red"]'))
     log = world.directory / "agent.log"
-    wait_for("the mistake is told", lambda: "command.toml: tag: there is no such key; it stays as it was" in log.read_text())
+    wait_for("the mistake is told", lambda: "command.toml: tag: unknown key; keeping the previous definition" in log.read_text())
     assert tagged("green")
     file.unlink()
     wait_for("a removed file ends the service", lambda: world.dig("command.service.conclave.") == [])

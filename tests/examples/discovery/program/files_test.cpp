@@ -3,12 +3,13 @@
 #include <fstream>
 #include <sstream>
 
+#include "agent/service_file.hpp"
+#include "command_line.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
 #include "render/output_file.hpp"
-#include "agent/service_file.hpp"
-#include "skydns/skydns_record.hpp"
 #include "render/template_text.hpp"
+#include "skydns/skydns_record.hpp"
 
 using namespace conclave;
 using namespace conclave::discovery;
@@ -57,6 +58,7 @@ command = ["/bin/true", ""]
 [[check]]
 heartbeat = "/run/web"
 within = 10
+timeout = "1m"
 )",
                                       file_defaults);
   REQUIRE(file);
@@ -74,26 +76,27 @@ within = 10
   CHECK(std::get<TcpCheck>(file->checks[1].what) == TcpCheck{"::1", 8080});
   CHECK(std::get<CommandCheck>(file->checks[2].what).words == std::vector<std::string>{"/bin/true", ""});
   CHECK(std::get<HeartbeatCheck>(file->checks[3].what).within == std::chrono::seconds(10));
+  CHECK(file->checks[3].timeout == std::chrono::minutes(1));
 }
 
-TEST_CASE("what is wrong in a service file is said with its key") {
+TEST_CASE("an error in a service file names its key") {
   const std::string good = "name = \"web\"\nport = 80\n";
   CHECK(wrong_with(good) == "nothing");
   const std::vector<std::pair<std::string, std::string>> cases = {
-      {"port = 80", "name: it is missing"},
-      {"name = \"web\"", "port: it is missing"},
-      {"name = \"web\"\nport = 70000", "port: it is no whole number from 1 to 65535"},
-      {good + "tag = [\"a\"]", "tag: there is no such key"},
-      {good + "tags = [1]", "tags: it is no list of texts"},
-      {good + "weight = -1", "weight: it is no whole number"},
-      {good + "[meta]\na = 1", "meta.a: it is no text"},
-      {good + "[[check]]\ninterval = 1", "check 1, tcp, http, command, heartbeat: a check has exactly one"},
-      {good + "[[check]]\ntcp = \"host\"", "check 1, tcp: it is no HOST:PORT"},
-      {good + "[[check]]\nhttp = \"https://host/\"", "check 1, http: it is no http://HOST:PORT/PATH"},
-      {good + "[[check]]\nhttp = \"http://host/a b\"", "check 1, http: it is no http://HOST:PORT/PATH"},
-      {good + "[[check]]\ncommand = []", "check 1, command: it is empty"},
-      {good + "[[check]]\nheartbeat = \"run\"", "check 1, heartbeat: it is no whole path"},
-      {good + "[[check]]\ntcp = \"a:1\"\ninterval = 0", "check 1, interval: it is no number of seconds"},
+      {"port = 80", "name: is required"},
+      {"name = \"web\"", "port: is required"},
+      {"name = \"web\"\nport = 70000", "port: must be an integer from 1 to 65535"},
+      {good + "tag = [\"a\"]", "tag: unknown key"},
+      {good + "tags = [1]", "tags: must be a list of strings"},
+      {good + "weight = -1", "weight: must be an integer"},
+      {good + "[meta]\na = 1", "meta.a: must be a string"},
+      {good + "[[check]]\ninterval = 1", "check 1, tcp, http, command, heartbeat: a check needs exactly one"},
+      {good + "[[check]]\ntcp = \"host\"", "check 1, tcp: must be HOST:PORT"},
+      {good + "[[check]]\nhttp = \"https://host/\"", "check 1, http: must be http://HOST:PORT/PATH"},
+      {good + "[[check]]\nhttp = \"http://host/a b\"", "check 1, http: must be http://HOST:PORT/PATH"},
+      {good + "[[check]]\ncommand = []", "check 1, command: must not be empty"},
+      {good + "[[check]]\nheartbeat = \"run\"", "check 1, heartbeat: must be an absolute path"},
+      {good + "[[check]]\ntcp = \"a:1\"\ninterval = 0", "check 1, interval: must be a duration"},
       {"name = \"web", "line 1: "},
   };
   for (const auto& [text, why] : cases) {
@@ -102,7 +105,7 @@ TEST_CASE("what is wrong in a service file is said with its key") {
   }
 }
 
-TEST_CASE("a service file counts however it was saved") {
+TEST_CASE("a service file is read in any supported encoding") {
   const std::string plain = "name = \"web\"\nport = 80\ntags = [\"gr\u00fcn\"]\n";
   std::string windows = "\xEF\xBB\xBF", wide = "\xFF\xFE";
   for (const char c : plain) windows += c == '\n' ? std::string("\r\n") : std::string(1, c);
@@ -116,7 +119,28 @@ TEST_CASE("a service file counts however it was saved") {
   CHECK_THAT(wrong_with("name = \"web\"\nversion = \"\xE9\"\n"), Catch::Matchers::StartsWith("line:2: "));
 }
 
-TEST_CASE("skydns' keys spell names from their end, and lead back") {
+TEST_CASE("every duration option accepts units, and plain seconds") {
+  const std::vector<std::vector<std::string>> options = {{"ls", "--timeout"},
+                                                         {"agent", "--ttl"},
+                                                         {"agent", "--leave-after"},
+                                                         {"dns", "--ttl"},
+                                                         {"dns", "--negative-ttl"},
+                                                         {"top", "--every"},
+                                                         {"render", "--template", "nginx", "--interval"},
+                                                         {"render", "--template", "nginx", "--settle"}};
+  for (const std::vector<std::string>& option : options) {
+    for (const char* const value : {"1m", "60", "60.0"}) {
+      std::vector<std::string> words = option;
+      words.emplace_back(value);
+      CAPTURE(words);
+      CommandLine line;
+      CHECK_NOTHROW(command_line::parse(line.app, words));
+      CHECK(line.flags.connection.timeout == std::chrono::seconds(option.back() == "--timeout" ? 60 : 10));
+    }
+  }
+}
+
+TEST_CASE("skydns keys are reversed names and can be parsed back") {
   const std::string root = skydns_root("/skydns/", labels_from("Example.org."));
   CHECK(root == "/skydns/org/example/service/");
   CHECK(skydns_key(root, {"web", "10-1"}) == "/skydns/org/example/service/web/10-1");
@@ -136,7 +160,7 @@ TEST_CASE("skydns' keys spell names from their end, and lead back") {
   CHECK(skydns_value(record, 5) == std::nullopt);
 }
 
-TEST_CASE("text stays text in templates") {
+TEST_CASE("templates escape untrusted text") {
   TemplateData data;
   data.services["a \"b\"\n}"]["x/1"] = record_at("10.0.0.1", 80);
   data.services["web"]["1"] = record_at("10.0.0.2 check\nserver evil", 80);  // no address
@@ -154,7 +178,7 @@ TEST_CASE("text stays text in templates") {
   CHECK(fill("{{#services}}{{word}} {{/services}}") == "a_2Fb a_5F2Fb a_5F5F2Fb a_b ");
 }
 
-TEST_CASE("a file changes whole, as it was, and only if it is accepted") {
+TEST_CASE("the output file changes atomically, keeps its mode, and only if the check passes") {
   const test::ScratchDir scratch;
   const std::string path = scratch.path() / "file", link = scratch.path() / "link", loaded = scratch.path() / "loaded";
   OutputFile file{path, "grep -q good \"$FILE\"", "cp \"$FILE\" " + loaded, std::chrono::seconds(20)};
@@ -172,7 +196,7 @@ TEST_CASE("a file changes whole, as it was, and only if it is accepted") {
   CHECK(text_of_file(loaded) == "good 2");
   const auto refused = write_output_file(file, "bad");
   REQUIRE_FALSE(refused);
-  CHECK(refused.error().context.find("stays as it was") != std::string::npos);
+  CHECK(refused.error().context.find("was not changed") != std::string::npos);
   CHECK(text_of_file(path) == "good 2");
   const auto entries = std::distance(std::filesystem::directory_iterator(scratch.path()), {});
   CHECK(entries == 3);  // no draft is left

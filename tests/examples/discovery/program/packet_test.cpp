@@ -32,7 +32,7 @@ struct Server {
 
 }  // namespace
 
-TEST_CASE("answers have what was asked for, spelt as it was asked") {
+TEST_CASE("a reply has the requested records and keeps the query's letter case") {
   Server server;
   const auto reply = server.ask(question("OnE.service.example.", LDNS_RR_TYPE_A));
   CHECK(ldns_pkt_get_rcode(reply.get()) == LDNS_RCODE_NOERROR);
@@ -47,7 +47,7 @@ TEST_CASE("answers have what was asked for, spelt as it was asked") {
   CHECK(ldns_pkt_nscount(none.get()) == 1);
 }
 
-TEST_CASE("what does not fit into a packet is asked for over TCP") {
+TEST_CASE("a reply that is too large for UDP is truncated") {
   Server server;
   const auto count = [](const PacketPtr& reply) { return ldns_pkt_ancount(reply.get()); };
   for (const auto type : {LDNS_RR_TYPE_A, LDNS_RR_TYPE_SRV, LDNS_RR_TYPE_TXT}) {
@@ -67,7 +67,7 @@ TEST_CASE("what does not fit into a packet is asked for over TCP") {
   CHECK(ldns_pkt_tc(server.ask(question("one.service.example.", LDNS_RR_TYPE_A), DnsTransport::udp_truncated).get()));
 }
 
-TEST_CASE("what is not answered gets the right code") {
+TEST_CASE("an unsupported query gets the right response code") {
   Server server;
   const auto code = [&](const std::string& packet) { return ldns_pkt_get_rcode(server.ask(packet).get()); };
   CHECK(code(question("one.service.example.", LDNS_RR_TYPE_ANY)) == LDNS_RCODE_REFUSED);
@@ -83,7 +83,7 @@ TEST_CASE("what is not answered gets the right code") {
   CHECK(server.raw("short").empty());
 }
 
-TEST_CASE("packets of noise get a reply that is no larger than it may be, or none") {
+TEST_CASE("random packets get a reply within the size limit, or none") {
   Server server;
   Prng random(11);
   const std::string good = question("many.service.example.", LDNS_RR_TYPE_SRV, 1232);

@@ -9,7 +9,6 @@
 #include <map>
 
 #include "conclave/test/ports.hpp"
-#include "dns/dns_framing.hpp"
 #include "dns/dns_server.hpp"
 #include "packets.hpp"
 
@@ -165,7 +164,7 @@ const std::string soa_of_example = "example. 60 IN SOA ns.example. host.example.
 
 }  // namespace
 
-TEST_CASE("names outside the zone are answered by resolvers, which are asked once for as long as an answer lasts") {
+TEST_CASE("names outside the zone are forwarded once and cached for their TTL") {
   Forwarding test;
   test.resolver.names["www.example."] = {.answers = {"www.example. 300 IN A 10.1.1.1", "www.example. 300 IN A 10.1.1.2"}};
   for (int i = 0; i < 100; ++i) {
@@ -193,7 +192,7 @@ TEST_CASE("names outside the zone are answered by resolvers, which are asked onc
   CHECK(test.resolver.asked["now.example."] == 3);
 }
 
-TEST_CASE("that there is nothing is remembered as long as the SOA allows") {
+TEST_CASE("a negative answer is cached as long as the SOA allows") {
   Forwarding test;
   test.resolver.names["none.example."] = {.authority = soa_of_example, .code = LDNS_RCODE_NXDOMAIN};
   test.resolver.names["empty.example."] = {.authority = soa_of_example};
@@ -210,7 +209,7 @@ TEST_CASE("that there is nothing is remembered as long as the SOA allows") {
   CHECK(test.resolver.asked["bare.example."] == 3);
 }
 
-TEST_CASE("what is too long for UDP comes over TCP, and goes on as the client can take it") {
+TEST_CASE("a large upstream answer is fetched over TCP and relayed within the client's limit") {
   Forwarding test;
   MockResolver::Says says{.is_cut_over_udp = true};
   for (int i = 0; i < 50; ++i) says.answers.push_back("big.example. 300 IN A 10.1.1." + std::to_string(i));
@@ -225,7 +224,7 @@ TEST_CASE("what is too long for UDP comes over TCP, and goes on as the client ca
   CHECK(test.resolver.asked["big.example."] == 2);
 }
 
-TEST_CASE("a resolver that is away or cannot tell is passed over, and forgeries are not taken") {
+TEST_CASE("an unreachable or failing resolver is skipped, and forged replies are ignored") {
   asio::io_context unused;
   LoopbackUdp::socket silent(unused, {loopback, 0});  // nobody reads it
   Forwarding test({closed_place(), silent.local_endpoint()});
@@ -236,14 +235,14 @@ TEST_CASE("a resolver that is away or cannot tell is passed over, and forgeries 
   CHECK(test.upstream->counts().failures == 1);
 }
 
-TEST_CASE("of more resolvers than one question tries, the next question tries the others") {
+TEST_CASE("the next query starts with the resolvers that the last one did not try") {
   Forwarding test(std::vector<LoopbackUdp::endpoint>(4, closed_place()));
   test.resolver.names["www.example."] = {.answers = {"www.example. 300 IN A 10.1.1.1"}};
   CHECK(ldns_pkt_get_rcode(test.ask("first.example.").get()) == LDNS_RCODE_SERVFAIL);
   CHECK(first_answer(test.ask("www.example.")) == "www.example.\t300\tIN\tA\t10.1.1.1\n");
 }
 
-TEST_CASE("resolvers hear nothing of the zone, nor what is refused, nor of clients that ask too much") {
+TEST_CASE("queries for the zone, refused queries and rate-limited queries are not forwarded") {
   {
     Forwarding test;
     const std::string json = R"({"port":80,"address":"10.0.0.1"})";

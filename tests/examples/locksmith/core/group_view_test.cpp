@@ -46,7 +46,7 @@ TEST_CASE("as many of the oldest waiters may take a slot as there are free ones"
   CHECK(judge(view, "place-a", now).slot == 0U);
   CHECK(judge(view, "place-b", now).slot == 0U);
   CHECK_FALSE(judge(view, "place-c", now).slot);
-  CHECK(judge(view, "place-c", now).why_not == "2 machines come before");
+  CHECK(judge(view, "place-c", now).why_not == "machines ahead in the queue: 2");
   CHECK_FALSE(judge(view, "", now).slot);
 }
 
@@ -96,7 +96,7 @@ TEST_CASE("no slot is given while the group is paused, resting, frozen or cannot
   view.broken.reset();
   view.policy.unhealthy_max = Amount{Amount::Kind::absolute, 1};
   view.machines = {machine("a", true), machine("b", false), machine("c", true, false)};
-  CHECK(judge(view, "place-a", now).why_not == "2 machines are unhealthy; at most 1 may be");
+  CHECK(judge(view, "place-a", now).why_not == "2 machines are unhealthy; the policy allows 1");
   view.policy.unhealthy_max = Amount{Amount::Kind::absolute, 2};
   CHECK(judge(view, "place-a", now).slot);
 }

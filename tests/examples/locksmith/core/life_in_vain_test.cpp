@@ -15,7 +15,7 @@ TEST_CASE("a machine that needs what it rebooted for waits for a person, also af
     CHECK(bench.happens(happened::NeedKnown{bench.need}).empty());
     CHECK(bench.life.stage() == Stage::waiting);
     CHECK(bench.life.needs_person());
-    CHECK(bench.life.detail().starts_with("kernel, also after the reboot"));
+    CHECK(bench.life.detail().starts_with("kernel, even after a reboot"));
     CHECK_FALSE(bench.life.wake_at());
     CHECK(bench.happens(happened::Woken{}).empty());
     bench.restarts(boot);

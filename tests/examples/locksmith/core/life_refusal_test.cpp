@@ -32,7 +32,7 @@ TEST_CASE("a reboot of which nobody knows whether it comes is waited for like on
   const Instant asked_at = bench.now.time;
   CHECK(bench.happens(happened::RebootFailed{"no answer", false}).empty());
   CHECK(bench.life.stage() == Stage::rebooting);
-  CHECK(bench.life.detail() == "it is not known whether the reboot comes: no answer");
+  CHECK(bench.life.detail() == "the outcome of the reboot request is unknown: no answer");
   CHECK(bench.wakes() == "look");
   CHECK(bench.now.time - asked_at == 5min);
 }
@@ -43,7 +43,7 @@ TEST_CASE("a reboot that was accepted and does not come is asked for again, and 
   for (const char* times : {"1 time", "2 times"}) {
     CHECK(bench.wakes() == "look");
     CHECK(bench.happens(happened::Looked{bench.need, false, Revision(7)}) == "save rebooting, reboot");
-    CHECK(bench.life.detail() == "asked for " + std::string(times) + ", and it did not come");
+    CHECK(bench.life.detail() == "reboot requested " + std::string(times) + ", but the machine is still up");
   }
 }
 
@@ -56,7 +56,7 @@ TEST_CASE("a machine that goes down keeps its slot and is asked nothing, however
     CHECK(bench.happens(happened::SlotGone{}).empty());
     CHECK(bench.happens(happened::Looked{{}, true, Revision(7), true}).empty());
     CHECK(bench.life.stage() == Stage::rebooting);
-    CHECK(bench.life.detail() == "a shutdown is under way");
+    CHECK(bench.life.detail() == "a shutdown is in progress");
   }
   SECTION("until it is down") { CHECK(bench.restarts("boot-2") == "save checking, health"); }
   SECTION("or the shutdown is called off") {

@@ -52,7 +52,7 @@ TEST_CASE("a machine that its window is too short for tries again ever more rare
     for (int night = 0; night < left_out; ++night) {
       CHECK(bench.opens(10 * minute).empty());
       CHECK(bench.life.needs_person());
-      CHECK(bench.life.detail().starts_with("the 10m that the last window left were too short"));
+      CHECK(bench.life.detail().starts_with("the 10m left in the last window were too short"));
       CHECK(bench.closes().empty());
       CHECK(bench.life.needs_person());
     }

@@ -68,21 +68,21 @@ TEST_CASE("what is wrong with a policy is told with its place") {
   CHECK(why(R"({"paused": "yes"})") == "paused: must be true or false");
   CHECK(why(R"({"spacing": "1s"})") == "spacing: must be 0s, or from 2s to 24h");
   CHECK(why(R"({"spacing": "soon"})") == "spacing: 'soon' is not a duration such as 1h30m: each unit needs a whole number before it");
-  CHECK(why(R"({"zone": "../../etc/passwd"})") == "zone: '../../etc/passwd' is no name of a time zone such as Europe/Berlin");
+  CHECK(why(R"({"zone": "../../etc/passwd"})") == "zone: '../../etc/passwd' is not a time zone name such as Europe/Berlin");
   CHECK(why(R"({"order": "random"})") == "order: 'random' is neither arrival nor priority");
   CHECK(why(R"({"windows": {}})") == "windows: must be a list");
   CHECK(why(R"({"windows": [{"start": "02:00", "length": "1h"}, {"start": "25:00", "length": "1h"}]})") ==
-        "windows[1].start: '25:00' is no time of day from 00:00 to 23:59");
+        "windows[1].start: '25:00' is not a time of day from 00:00 to 23:59");
   CHECK(why(R"({"windows": [{"start": "02:00", "length": "0s"}]})") ==
-        "windows[0]: a window is open for more than nothing and at most a week, not for '0s'");
+        "windows[0]: a window's length must be positive and at most a week, not '0s'");
   CHECK(why(R"({"windows": [{"days": ["mon", "mon"], "start": "02:00", "length": "1h"}]})") ==
-        "windows[0]: 'mon' stands twice in the days of a window");
+        "windows[0]: 'mon' appears twice in the days of a window");
   CHECK(why(R"({"windows": [{"start": "02:00", "length": "1h", "zone": "UTC"}]})") ==
-        "windows[0].zone: this field is not known; there are days, start, length");
+        "windows[0].zone: unknown field; expected one of days, start, length");
   CHECK(why(R"({"auto_release": {"after": "1m"}})") ==
-        "auto_release.after: must not be before the deadline, after which a holder is overdue");
-  CHECK(why(R"({"colour": "red"})").starts_with("colour: this field is not known"));
-  CHECK(why(std::string(policy_bytes_max + 1, ' ')) == "the policy has more than 64 KiB");
+        "auto_release.after: must not be shorter than the deadline");
+  CHECK(why(R"({"colour": "red"})").starts_with("colour: unknown field"));
+  CHECK(why(std::string(policy_bytes_max + 1, ' ')) == "the policy is larger than 64 KiB");
   const auto later = parse_policy(R"({"version": 2, "miracle": true})");
   REQUIRE_FALSE(later);
   CHECK(later.error().code == Errc::unsupported);
@@ -126,7 +126,7 @@ TEST_CASE("single fields are changed by name") {
   CHECK(with_field(*policy, "auto_release", "2h")->auto_release->after == 2h);
   CHECK(with_field(*policy, "slots", "many").error().context.starts_with("slots: 'many' is neither"));
   CHECK(with_field(*policy, "down_max", "2").error().context == "down_max: set auto_release first");
-  CHECK(with_field(*policy, "colour", "red").error().context.starts_with("colour: this field is not known"));
+  CHECK(with_field(*policy, "colour", "red").error().context.starts_with("colour: unknown field"));
 }
 
 TEST_CASE("a duration is a year at most") {

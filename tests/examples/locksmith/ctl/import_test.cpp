@@ -17,32 +17,32 @@ TEST_CASE("the semaphores of locksmith and airlock are read") {
 TEST_CASE("what is not a semaphore, or not true to itself, is refused with what is wrong") {
   const std::string long_id(1025, 'a');
   const std::vector<std::pair<std::string, std::string>> wrong = {
-      {"", "no JSON object"},
-      {"[]", "no JSON object"},
-      {"{\"semaphore\":1,\"max\":1,\"holders\":[]", "no JSON object"},
-      {R"({"semaphore":1,"max":1,"holders":[]} {})", "no JSON object"},
-      {R"({"semaphore":2,"max":2,"holders":["a"]})", "2 free slots and 1 holders do not make up 2"},
-      {R"({"semaphore":0,"max":1,"holders":[]})", "do not make up"},
+      {"", "not a JSON object"},
+      {"[]", "not a JSON object"},
+      {"{\"semaphore\":1,\"max\":1,\"holders\":[]", "not a JSON object"},
+      {R"({"semaphore":1,"max":1,"holders":[]} {})", "not a JSON object"},
+      {R"({"semaphore":2,"max":2,"holders":["a"]})", "2 free slots and 1 holders do not add up to 2"},
+      {R"({"semaphore":0,"max":1,"holders":[]})", "do not add up to"},
       {R"({"semaphore":0,"max":2,"holders":["a","a"]})", "'a' twice"},
-      {R"({"semaphore":0,"max":1,"holders":[""]})", "no text of 1 to 1024 bytes"},
-      {R"({"semaphore":0,"max":1,"holders":[")" + long_id + R"("]})", "no text of 1 to 1024 bytes"},
-      {R"({"semaphore":0,"max":1,"holders":[7]})", "no text of 1 to 1024 bytes"},
-      {R"({"semaphore":0,"max":1,"holders":{"a":1}})", "no list"},
+      {R"({"semaphore":0,"max":1,"holders":[""]})", "not a string of 1 to 1024 bytes"},
+      {R"({"semaphore":0,"max":1,"holders":[")" + long_id + R"("]})", "not a string of 1 to 1024 bytes"},
+      {R"({"semaphore":0,"max":1,"holders":[7]})", "not a string of 1 to 1024 bytes"},
+      {R"({"semaphore":0,"max":1,"holders":{"a":1}})", "must have a list"},
       {R"({"semaphore":1,"max":-1,"holders":[]})", "no \"max\""},
       {R"({"semaphore":1,"max":1.0,"holders":[]})", "no \"max\""},
       {R"({"semaphore":1,"max":1e3,"holders":[]})", "no \"max\""},
       {R"({"semaphore":1001,"max":1001,"holders":[]})", "no \"max\""},
       {R"({"semaphore":18446744073709551615,"max":0,"holders":["a"]})", "too many free slots"},
-      {R"({"semaphore":-9223372036854775808,"max":0,"holders":[]})", "do not make up"},
-      {R"({"semaphore":"1","max":1,"holders":[]})", "no whole number"},
-      {R"({"max":1,"holders":[]})", "no whole number"},
+      {R"({"semaphore":-9223372036854775808,"max":0,"holders":[]})", "do not add up to"},
+      {R"({"semaphore":"1","max":1,"holders":[]})", "needs an integer field"},
+      {R"({"max":1,"holders":[]})", "needs an integer field"},
       {R"({"semaphore":1,"max":1,"max":2,"holders":[]})", "\"max\" twice"},
-      {R"({"semaphore":1,"max":1,"holders":[],"owner":"x"})", "never had"},
+      {R"({"semaphore":1,"max":1,"holders":[],"owner":"x"})", "unknown field"},
       {R"({"semaphore":0,"max":1,"holders":[["a"]]})", "too deeply"},
       {R"({"semaphore":0,"max":1,"holders":[[["a"]]]})", "too deeply"},
-      {"{\"semaphore\":0,\"max\":1,\"holders\":[\"\xff\"]}", "no JSON object"},
+      {"{\"semaphore\":0,\"max\":1,\"holders\":[\"\xff\"]}", "not a JSON object"},
       {std::string(200'000, '['), "too deeply"},
-      {std::string(1'000'001, ' '), "more than 1,000,000 bytes"},
+      {std::string(1'000'001, ' '), "larger than 1,000,000 bytes"},
   };
   for (const auto& [text, what] : wrong) {
     const auto read = old_semaphore_of(text);
@@ -80,7 +80,7 @@ TEST_CASE("an import into a group that has holders is refused; one into a group 
   const auto before = revision();
   const Ran second = desk.run({"import"}, R"({"semaphore":1,"max":1,"holders":null})");
   CHECK(second.code == 3);
-  CHECK(has(second.err, "has holders already"));
+  CHECK(has(second.err, "already has holders"));
   CHECK(revision() == before);
 }
 

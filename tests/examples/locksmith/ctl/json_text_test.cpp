@@ -7,11 +7,11 @@ using conclave::locksmith::ctl::read_json_text;
 TEST_CASE("JSON that people saved is read, or refused with its line and its cause") {
   CHECK(read_json_text("\xEF\xBB\xBF{\r\n\"a\": 1}", "a.json") == std::string("{\n\"a\": 1}"));
   const auto refusal = [](const char* bytes) { return read_json_text(bytes, "a.json").error().context; };
-  CHECK(refusal("{\n \"command\": [\"true\"],\n}") == "a.json:3: this is no JSON: a comma stands before }");
-  CHECK(refusal("{\n // slots\n \"slots\": 1}") == "a.json:2: this is no JSON: JSON has no comments");
-  CHECK(refusal("{\"slots\": 1} # one") == "a.json:1: this is no JSON: JSON has no comments");
-  CHECK(refusal("{'slots': 1}") == "a.json:1: this is no JSON: texts are in double quotes");
-  CHECK(refusal("{\"slots\": 1").starts_with("a.json:1: this is no JSON: unexpected end of input"));
-  CHECK(refusal("").starts_with("a.json:1: this is no JSON: "));
+  CHECK(refusal("{\n \"command\": [\"true\"],\n}") == "a.json:3: invalid JSON: trailing comma before }");
+  CHECK(refusal("{\n // slots\n \"slots\": 1}") == "a.json:2: invalid JSON: comments are not allowed");
+  CHECK(refusal("{\"slots\": 1} # one") == "a.json:1: invalid JSON: comments are not allowed");
+  CHECK(refusal("{'slots': 1}") == "a.json:1: invalid JSON: strings need double quotes");
+  CHECK(refusal("{\"slots\": 1").starts_with("a.json:1: invalid JSON: unexpected end of input"));
+  CHECK(refusal("").starts_with("a.json:1: invalid JSON: "));
   CHECK(refusal("{\"a\": \"K\xF6ln\"}") == "a.json:1: the byte 0xf6 is not UTF-8; save the file as UTF-8");
 }

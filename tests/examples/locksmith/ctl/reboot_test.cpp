@@ -26,7 +26,7 @@ TEST_CASE("a reboot takes a slot and keeps it; the command knows what it is for"
                       "echo $LOCKSMITH_GROUP $LOCKSMITH_MACHINE $LOCKSMITH_BOOT $LOCKSMITH_REASON >" + file.string()});
   INFO(ran.err);
   CHECK(ran.code == 0);
-  CHECK(has(ran.out, "own reboots now"));
+  CHECK(has(ran.out, "own is rebooting"));
   CHECK(conclave::test::run({"/bin/cat", file.string()}).out == "rebooting own boot-1 kernel\n");
   const Json status = desk.status();
   REQUIRE(status["held"] == 1);
@@ -38,7 +38,7 @@ TEST_CASE("a slot that was taken for a reboot that fails is given back; one that
   const Desk desk("failing");
   const Ran ran = as("root", desk, {"reboot", "-reboot-command", "exit 7"});
   CHECK(ran.code == 1);
-  CHECK(has(ran.err, "the slot was given back: 'exit 7' exits with 7"));
+  CHECK(has(ran.err, "the slot was released: 'exit 7' exited with code 7"));
   CHECK(desk.holders().empty());
   CHECK(desk.json({"history"})["history"].back()["event"] == "unlocked");
   CHECK(desk.run({"lock"}).code == 0);
@@ -86,7 +86,7 @@ TEST_CASE("without a command systemd-logind is asked, and the slot goes by its a
     logind.set(denied);
     const Ran ran = as("root", desk, {"reboot"}, bus.variable());
     CHECK(ran.code == 1);
-    CHECK(has(ran.err, "the slot was given back: systemd-logind: Permission denied"));
+    CHECK(has(ran.err, "the slot was released: systemd-logind: Permission denied"));
     CHECK(desk.holders().empty());
   }
   SECTION("blocked") {
@@ -115,7 +115,7 @@ TEST_CASE("without a command systemd-logind is asked, and the slot goes by its a
     logind.set(lost);
     const Ran ran = as("root", desk, {"reboot"}, bus.variable());
     CHECK(ran.code == 1);
-    CHECK(has(ran.err, "it is not known whether the machine reboots, and it keeps the slot"));
+    CHECK(has(ran.err, "the outcome of the reboot request is unknown, so the machine keeps the slot"));
     CHECK(desk.holders() == std::vector<std::string>{"own"});
   }
   CHECK(desk.run({"unlock"}).code == 0);

@@ -27,7 +27,7 @@ TEST_CASE("locksmith#58: a holder that locks again is told that it holds a slot,
   CHECK(desk.run({"lock", "m1", "--reason", "kernel"}).code == 0);
   const Ran again = desk.run({"lock", "m1"});
   CHECK(again.code == 0);
-  CHECK(has(again.out, "m1 holds a slot already"));
+  CHECK(has(again.out, "m1 already holds a slot"));
   const Json answer = desk.json({"lock", "m1"});
   CHECK(answer["already"] == true);
   CHECK(answer["holder"]["reason"] == "kernel");
@@ -118,7 +118,7 @@ TEST_CASE("who asks for a slot at once overtakes nobody who waits") {
 TEST_CASE("a wish to reboot stands beside the machine until it is fulfilled; a machine that holds nothing can be forgotten") {
   const Desk desk("wishing");
   CHECK(desk.json({"need-reboot", "m1", "--reason", "microcode"})["wished"] == true);
-  CHECK(has(desk.run({"need-reboot", "m9"}).err, "no daemon of m9 was ever heard in group wishing"));
+  CHECK(has(desk.run({"need-reboot", "m9"}).err, "no daemon of m9 has ever registered in group wishing"));
   CHECK(has(desk.run({"machines"}).out, "m9"));
   CHECK(desk.run({"send-need-reboot"}).code == 0);
   CHECK(desk.json({"forget", "nobody"})["forgotten"] == false);

@@ -1,9 +1,9 @@
+#include "conclave/program/connection.hpp"
 #include "conclave/test/catch.hpp"
 #include "fixture.hpp"
 #include "old_spelling.hpp"
 
 using namespace conclave::locksmith::test;
-using conclave::locksmith::ctl::endpoints_of;
 using conclave::locksmith::ctl::modern_words;
 
 TEST_CASE("Go's flags with one dash are read, and nothing else is touched") {
@@ -16,14 +16,15 @@ TEST_CASE("Go's flags with one dash are read, and nothing else is touched") {
 }
 
 TEST_CASE("endpoints are given in every way that was ever right") {
-  const auto given = endpoints_of({"a:1,b:2", "http://c:3/", "[::1]:4"});
+  const auto endpoints_of = [](const char* text) { return conclave::program::client_options({.endpoints = text}, "test"); };
+  const auto given = endpoints_of("a:1,b:2,http://c:3/,[::1]:4");
   REQUIRE(given);
-  CHECK(given->addresses == std::vector<std::string>{"a:1", "b:2", "c:3", "[::1]:4"});
+  CHECK(given->endpoints == std::vector<std::string>{"a:1", "b:2", "c:3", "[::1]:4"});
   CHECK_FALSE(given->tls);
-  CHECK(endpoints_of({"https://a:1"})->tls);
+  CHECK(endpoints_of("https://a:1")->tls);
   for (const char* const wrong : {"", ",", "a", "a:", ":1", "a:0", "a:65536", "a:1x", "ftp://a:1", "http://a:1/v2/keys",
                                   "http://u@a:1", "http://", "http://a:1,https://b:1"})
-    CHECK_FALSE(endpoints_of({wrong}).has_value());
+    CHECK_FALSE(endpoints_of(wrong).has_value());
 }
 
 namespace {
@@ -63,6 +64,14 @@ TEST_CASE("the familiar flags and environment variables work, flags before varia
   const Ran password = with_environment({}, {"-etcd-username=root:x", "status"});
   CHECK(password.code == 2);
   CHECK(has(password.err, "client certificate"));
+}
+
+TEST_CASE("the flags and variables of all programs work, after locksmithctl's own") {
+  const std::string endpoints = cluster().endpoints();
+  CHECK(with_environment({"CONCLAVE_ENDPOINTS=" + endpoints}, {"--timeout", "1m", "status"}).code == 0);
+  CHECK(with_environment({"CONCLAVE_ENDPOINTS=bad", "LOCKSMITHCTL_ENDPOINTS=" + endpoints}, {"status"}).code == 0);
+  CHECK(with_environment({"LOCKSMITHCTL_ENDPOINTS=bad", "LOCKSMITHCTL_ENDPOINT=" + endpoints}, {"status"}).code == 0);
+  CHECK(has(with_environment({}, {"-ca-file", "/nowhere.pem", "-endpoint", endpoints, "status"}).err, "/nowhere.pem"));
 }
 
 TEST_CASE("wrong words end with 2 and a line that says what is wrong") {

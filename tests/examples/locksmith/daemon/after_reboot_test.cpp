@@ -19,7 +19,7 @@ TEST_CASE("a machine whose need outlives its reboot reboots once, says so, and t
     const auto view = bench.group.status();
     const MachineView* const seen = view ? machine_of(*view, "m") : nullptr;
     return seen != nullptr && seen->presence && seen->presence->needs_person &&
-           seen->presence->detail.starts_with("'true' says so, also after the reboot for it");
+           seen->presence->detail.starts_with("'true' says so, even after a reboot; remove the cause");
   }));
   CHECK(machine.read("state.json").find("\"needs_person\": true") != std::string::npos);
   CHECK(machines_that_need_a_person(*bench.group.status()) == 1);

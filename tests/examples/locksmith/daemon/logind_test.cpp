@@ -110,7 +110,7 @@ TEST_CASE("a systemd-logind that hangs may reboot yet: the slot stays, and it is
   FakeMachine machine = seat.machine({"--reboot-timeout", "300ms", "--reboot-patience", "3s"});
   machine.start();
   REQUIRE(await(20s, [&] {
-    return Seat::tells(machine, "it is not known whether the reboot comes: systemd-logind did not answer in 300ms");
+    return Seat::tells(machine, "the outcome of the reboot request is unknown: systemd-logind did not respond within 300ms");
   }));
   CHECK(machine.stage() == "rebooting");
   CHECK(seat.bench.has_slot("m"));
@@ -140,7 +140,7 @@ TEST_CASE("a reboot that was accepted and does not come is told, and asked for a
   machine.start();
   REQUIRE(await(20s, [&] { return logind.reboots().size() == 1; }));
   const auto first_at = std::chrono::steady_clock::now();
-  REQUIRE(await(20s, [&] { return Seat::tells(machine, "asked for 2 times, and it did not come"); }));
+  REQUIRE(await(20s, [&] { return Seat::tells(machine, "reboot requested 2 times, but the machine is still up"); }));
   CHECK(std::chrono::steady_clock::now() - first_at > 1500ms);
   CHECK(seat.bench.has_slot("m"));
   CHECK(logind.reboots().size() <= 3);
@@ -167,7 +167,7 @@ TEST_CASE("a machine whose shutdown is held up keeps its slot, so that no other 
   FakeMachine next = seat.bench.machine("next");
   next.touch("reboot-required");
   next.start();
-  REQUIRE(await(20s, [&] { return seat.bench.waits("next") && Seat::tells(machine, "a shutdown is under way"); }));
+  REQUIRE(await(20s, [&] { return seat.bench.waits("next") && Seat::tells(machine, "a shutdown is in progress"); }));
   const auto asked = logind.reboots().size();
   machine.remove("reboot-required");  // not even then
   for (const auto until = std::chrono::steady_clock::now() + 2s; std::chrono::steady_clock::now() < until;) {

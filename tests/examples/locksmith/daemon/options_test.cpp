@@ -76,7 +76,31 @@ TEST_CASE("lines that systemd passed over count as if they were in the environme
   CHECK(parse({"--environment-file", "/nowhere/locksmithd"}).options);
   std::ofstream(file) << "\nLOCKSMITHD_STRATEGY=never\n";
   CHECK(parse({"--environment-file", file})
-            .text.starts_with("locksmithd: " + file + ":2: LOCKSMITHD_STRATEGY: 'never' is no strategy"));
+            .text.starts_with("locksmithd: " + file + ":2: LOCKSMITHD_STRATEGY: 'never' is not a strategy"));
+}
+
+TEST_CASE("the flags and variables of all programs work, after locksmithd's own settings") {
+  const std::map<std::string, std::string> shared = {{"CONCLAVE_ENDPOINTS", "shared:1"}, {"CONCLAVE_USER", "ann"}};
+  const auto parsed = parse({"--cacert", "/ca.pem", "--server-name", "members", "--timeout", "1m"}, shared);
+  INFO(parsed.text);
+  REQUIRE(parsed.options);
+  CHECK(parsed.options->client.endpoints == std::vector<std::string>{"shared:1"});
+  CHECK(parsed.options->client.user == "ann");
+  CHECK(parsed.options->client.request_timeout == 1min);
+  CHECK(parsed.options->client.tls.value().server_name == "members");
+  test::ScratchDir scratch;
+  const std::string file = scratch.path() / "locksmithd.toml";
+  std::ofstream(file) << "endpoints = [\"a:1\", \"b:2\"]\nca-file = \"\"\n";
+  const Options from_file = parse({"--config", file}, shared).options.value();
+  CHECK(from_file.client.endpoints == std::vector<std::string>{"a:1", "b:2"});
+  CHECK(from_file.client.tls.has_value());
+}
+
+TEST_CASE("the connection settings of other programs may share the environment file") {
+  test::ScratchDir scratch;
+  const std::string file = scratch.path() / "locksmithd";
+  std::ofstream(file) << "TIMEOUT=3\nKEY=x\nLOCKSMITHCTL_ENDPOINT=a:1\nCONCLAVECTL_CACERT=/ca.pem\nCONCLAVE_ENDPOINTS=a:1\n";
+  CHECK(parse({"--environment-file", file}).text == "");
 }
 
 TEST_CASE("an endpoint that is written with https is never asked in the clear") {
@@ -85,7 +109,7 @@ TEST_CASE("an endpoint that is written with https is never asked in the clear") 
 }
 
 TEST_CASE("what is wrong with an option is told with its place") {
-  CHECK(parse({"--strategy", "maybe"}).text == "locksmithd: --strategy: 'maybe' is no strategy; there are off, reboot and lock\n");
+  CHECK(parse({"--strategy", "maybe"}).text == "locksmithd: --strategy: 'maybe' is not a strategy; use off, reboot or lock\n");
   CHECK(parse({}, {{"LOCKSMITHD_HEALTH_HOLD", "soon"}})
             .text.starts_with("locksmithd: LOCKSMITHD_HEALTH_HOLD: 'soon' is not a duration"));
   CHECK(parse({"--window-start", "02:00"}).text.find("a window needs both") != std::string::npos);

@@ -47,7 +47,7 @@ TEST_CASE("the group shows why a machine is not well after its boot") {
     const auto status = group.status();
     const MachineView* const row = status ? machine_of(*status, "m") : nullptr;
     return row != nullptr && row->presence && row->presence->state == "checking" &&
-           row->presence->detail.find("exits with 1") != std::string::npos;
+           row->presence->detail.find("exited with code 1") != std::string::npos;
   }));
 }
 

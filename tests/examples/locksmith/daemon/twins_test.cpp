@@ -41,7 +41,7 @@ TEST_CASE("a second machine with the id of one that lives is refused, and told o
     return Twins::tells(
         copy,
         "the machine id 'm' is used twice: by host 'host-of-m' (boot boot-1) and by this host 'copy' (boot boot-9); "
-        "give each machine an /etc/machine-id of its own");
+        "give each machine its own /etc/machine-id");
   }));
   CHECK(copy.stage() == "waiting");
   CHECK(twins.heard() == "host-of-m");
@@ -64,8 +64,9 @@ TEST_CASE("the slot of a machine that is down is neither used nor given back by 
   copy.touch("reboot-required");
   copy.start();
   REQUIRE(await(20s, [&] {
-    return twins.heard() == "copy" &&
-           Twins::tells(copy, "a slot was taken under this machine's id by host 'host-of-m' (boot boot-1), which is not this one");
+    return twins.heard() == "copy" && Twins::tells(copy,
+                                                   "a slot was taken under this machine's id by host 'host-of-m' (boot boot-1); if "
+                                                   "that is this machine's previous name");
   }));
   CHECK(copy.stage() == "waiting");
   CHECK_FALSE(copy.exists("drained"));

@@ -59,7 +59,7 @@ TEST_CASE("FleetLock: flags, environment and file, in this order") {
   refuses({"--queue-time", "soon"}, "--queue-time");
   refuses({"--queue-time", "2h"}, "at most 25m");
   refuses({"--groups", "a b"}, "'a b'");
-  refuses({"--tls-cert-file", "x"}, "belong together");
+  refuses({"--tls-cert-file", "x"}, "must be given together");
   refuses({"--tls-require-client-cert"}, "--tls-client-ca-file");
   refuses({"--no-such-flag"}, "--no-such-flag");
   const std::string file = (directory.path() / "fleetlock.toml").string();
@@ -71,6 +71,21 @@ TEST_CASE("FleetLock: flags, environment and file, in this order") {
   CHECK(by_environment.err.find("'environment'") != std::string::npos);
   std::ofstream(file) << "lisen = \"x:1\"\n";
   refuses({"--config", file}, "lisen");
+}
+
+TEST_CASE("FleetLock: the flags and variables of all programs work, and its own spellings") {
+  // The last check of the options rejects the endpoint, so nothing listens or connects.
+  const auto error_of = [](const std::string& variable, const std::vector<std::string>& flags) {
+    std::vector<std::string> command = {"/usr/bin/env", variable, program("locksmith-fleetlock")};
+    command.insert(command.end(), flags.begin(), flags.end());
+    return run(command).err;
+  };
+  using Catch::Matchers::Contains;
+  CHECK_THAT(error_of("CONCLAVE_ENDPOINTS=shared", {"--timeout", "1m", "--cacert", "x", "--user", "ann"}), Contains("'shared'"));
+  CHECK_THAT(error_of("LOCKSMITH_FLEETLOCK_ENDPOINTS=own", {"--store-timeout", "1m", "--ca-file", "x"}), Contains("'own'"));
+  CHECK_THAT(error_of("LOCKSMITH_FLEETLOCK_STORE_TIMEOUT=6m", {"--endpoints", "bad"}), Contains("at most 5m"));
+  CHECK_THAT(error_of("LOCKSMITH_FLEETLOCK_MATCH_COMMON_NAME=true", {"--endpoints", "bad"}), Contains("--tls-client-ca-file"));
+  CHECK_THAT(error_of("CONCLAVE_ENDPOINTS=shared", {"--endpoints", "a:1", "second"}), Contains("invalid endpoint 'second'"));
 }
 
 TEST_CASE("FleetLock: whose slot is whose") {

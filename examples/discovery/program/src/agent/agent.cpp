@@ -6,56 +6,52 @@
 #include <asio/redirect_error.hpp>
 #include <asio/steady_timer.hpp>
 #include <asio/use_awaitable.hpp>
-#include <ctime>
 
-#include "check_runner.hpp"
+#include "command_line.hpp"
+#include "conclave/command_line/text.hpp"
 #include "conclave/recipes/asio.hpp"
 #include "conclave/recipes/own/run.hpp"
 #include "conclave/recipes/registration.hpp"
-#include "connection.hpp"
 
 namespace conclave::discovery {
 namespace {
 
-constexpr auto drain_patience = std::chrono::seconds(2);
-constexpr auto removal_patience = std::chrono::seconds(3);
-/// How often at least a service is checked that was not healthy yet: it has just been started.
+constexpr auto drain_timeout = std::chrono::seconds(2);
+constexpr auto removal_timeout = std::chrono::seconds(3);
+/// A service that has never been healthy is probably starting, so it is checked at least this often.
 constexpr auto first_interval = std::chrono::milliseconds(1000);
 
 std::string title_of(const ServiceFile& file) { return file.service + " " + file.instance.id; }
 
 std::string time_text() {
-  const std::time_t now = std::time(nullptr);
-  std::tm parts{};
-  char text[32] = "";
-  if (gmtime_r(&now, &parts) != nullptr) std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &parts);
-  return text;
+  const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
+  return terminal::rfc3339(now.time_since_epoch().count()).value_or("");
 }
 
 }  // namespace
 
-/// A service of a file. Its checks run as long as `checks` are the same object.
+/// The state of one service file. Its check coroutines run as long as `checks` points to the same object.
 struct Agent::Served {
   ServiceFile file;
   std::unique_ptr<recipes::Registration> registration;
   std::shared_ptr<const std::vector<Check>> checks;
   std::vector<CheckState> states;
-  std::vector<std::string> troubles;
+  std::vector<std::string> failures;
   std::string last_failure;
   std::optional<bool> is_healthy;
   bool was_healthy = false;
   bool is_draining = false;
-  recipes::ServiceInstance told;  ///< what others were last told
+  recipes::ServiceInstance published;  ///< the last published record
 
   [[nodiscard]] InstanceName name() const { return {file.service, file.instance.id}; }
-  /// What others are to be told.
+  /// The record to publish.
   [[nodiscard]] recipes::ServiceInstance shown() const {
     recipes::ServiceInstance instance = file.instance;
     std::string& described = instance.meta[checks_field];
     for (const Check& check : file.checks) described += (described.empty() ? "" : ", ") + describe(check);
     if (file.checks.empty()) instance.meta.erase(checks_field);
     for (std::size_t number = 0; number < states.size(); ++number)
-      if (states[number].health() == Health::failing) instance.meta[failing_field] = troubles[number];
+      if (states[number].health() == Health::failing) instance.meta[failing_field] = failures[number];
     if (!last_failure.empty()) instance.meta[failed_field] = last_failure;
     return instance;
   }
@@ -66,18 +62,18 @@ Agent::Agent(asio::io_context& io, Client& client, AgentOptions options)
   recipes::CachedViewOptions view;
   view.on_change = [this](const recipes::ViewStep& step) { asio::post(io_, [this, step] { drains_changed(step); }); };
   drain_view_ = std::make_unique<recipes::CachedView>(client_, std::string(drains_prefix), std::move(view));
-  // A service that drains is not to be announced as up first.
+  // Read the drain requests first, so that a drained service is never published as up.
   drain_view_->ready([this](const Result<void>&) {
     asio::post(io_, [this] {
       drains_known_ = true;
-      take(std::exchange(waiting_, {}));
+      apply(std::exchange(waiting_, {}));
     });
   });
 }
 
 Agent::~Agent() = default;
 
-void Agent::take(const ServiceDirectory::Files& files) {
+void Agent::apply(const ServiceDirectory::Files& files) {
   if (left_) return;
   if (!drains_known_) {
     waiting_ = files;
@@ -85,14 +81,14 @@ void Agent::take(const ServiceDirectory::Files& files) {
   }
   for (auto it = served_.begin(); it != served_.end();) {
     const bool is_gone = !files.contains(it->first);
-    if (is_gone) let_go(it->second);
+    if (is_gone) start_retiring(it->second);
     it = is_gone ? served_.erase(it) : std::next(it);
   }
-  std::erase_if(refused_, [&](const auto& file) { return !files.contains(file.first); });
-  for (const auto& [name, text] : files) take_file(name, text);
+  std::erase_if(invalid_, [&](const auto& file) { return !files.contains(file.first); });
+  for (const auto& [name, text] : files) apply_file(name, text);
 }
 
-void Agent::take_file(const std::string& name, const std::string& text) {
+void Agent::apply_file(const std::string& name, const std::string& text) {
   auto file = service_file_from(text, {options_.host + ":" + name, options_.address});
   std::string wrong = file ? "" : file.error().context;
   if (file)
@@ -100,12 +96,13 @@ void Agent::take_file(const std::string& name, const std::string& text) {
       if (other != name && served->name() == InstanceName{file->service, file->instance.id})
         wrong = "id: " + other + ".toml has the same service and id";
   if (!wrong.empty()) {
-    const auto [known, is_new] = refused_.try_emplace(name);
-    if (is_new || known->second != text) say(name + ".toml: " + wrong + (served_.contains(name) ? "; it stays as it was" : ""));
+    const auto [known, is_new] = invalid_.try_emplace(name);
+    if (is_new || known->second != text)
+      log_line(name + ".toml: " + wrong + (served_.contains(name) ? "; keeping the previous definition" : ""));
     known->second = text;
     return;
   }
-  refused_.erase(name);
+  invalid_.erase(name);
   const auto old = served_.find(name);
   if (old == served_.end()) return serve(name, std::move(*file));
   if (old->second->file == *file) return;
@@ -114,7 +111,7 @@ void Agent::take_file(const std::string& name, const std::string& text) {
     if (!old->second->checks) start_checks(old->second);
     return;
   }
-  let_go(old->second);
+  start_retiring(old->second);
   served_.erase(old);
   serve(name, std::move(*file));
 }
@@ -122,7 +119,7 @@ void Agent::take_file(const std::string& name, const std::string& text) {
 void Agent::serve(const std::string& name, ServiceFile file) {
   const auto served = std::make_shared<Served>();
   served->file = std::move(file);
-  served->told = served->shown();
+  served->published = served->shown();
   recipes::RegistrationOptions options;
   options.ttl = options_.ttl;
   // Registrations of one owner and key share a lease, and one that leaves would take it from its successor.
@@ -130,36 +127,38 @@ void Agent::serve(const std::string& name, ServiceFile file) {
   options.healthy = false;
   options.on_state = [title = title_of(served->file)](recipes::RegistrationState state) {
     switch (state) {
-      case recipes::RegistrationState::waiting: return say(title + ": its lease was lost; it registers again");
-      case recipes::RegistrationState::registered: return say(title + ": registered");
+      case recipes::RegistrationState::waiting: return log_line(title + ": lease expired; registering again");
+      case recipes::RegistrationState::registered: return log_line(title + ": registered");
       case recipes::RegistrationState::replaced:
-        return say(title + ": another process registered it under the same id; this one stays away until its file changes its id");
+        return log_line(title +
+                        ": another process registered the same id; set a different id in the service file to register again");
       case recipes::RegistrationState::ended: return;
     }
   };
-  served->registration = std::make_unique<recipes::Registration>(client_, served->file.service, served->told, std::move(options));
+  served->registration =
+      std::make_unique<recipes::Registration>(client_, served->file.service, served->published, std::move(options));
   served_[name] = served;
-  settle_drain(*served);
+  apply_drain(*served);
   start_checks(served);
 }
 
-/// The id stays, and with it what others know of its health: only new checks that fail change it.
+/// The instance keeps its id and its published health until the new checks have a result.
 void Agent::change(Served& served, ServiceFile file) {
   if (file.checks != served.file.checks) served.checks.reset();
   served.file = std::move(file);
-  tell(served);
-  settle_drain(served);
-  say(title_of(served.file) + ": changed");
+  publish(served);
+  apply_drain(served);
+  log_line(title_of(served.file) + ": definition changed");
 }
 
 void Agent::start_checks(const ServedPtr& served) {
   served->checks = std::make_shared<const std::vector<Check>>(served->file.checks);
   served->states.clear();
-  served->troubles.assign(served->checks->size(), "");
+  served->failures.assign(served->checks->size(), "");
   for (const Check& check : *served->checks) served->states.emplace_back(check.thresholds);
   for (std::size_t number = 0; number < served->checks->size(); ++number)
     asio::co_spawn(io_, follow_check(served, number), asio::detached);
-  judge(*served);
+  update_health(*served);
 }
 
 asio::awaitable<void> Agent::follow_check(ServedPtr served, std::size_t number) {
@@ -169,40 +168,41 @@ asio::awaitable<void> Agent::follow_check(ServedPtr served, std::size_t number) 
   while (served->checks == checks) {
     timer.expires_after(served->was_healthy ? check.interval : std::min(check.interval, first_interval));
     auto running = run_check(lookups_, check);
-    const std::string trouble = co_await std::move(running);
+    const std::string failure = co_await std::move(running);
     if (served->checks != checks) break;
-    if (!trouble.empty()) served->troubles[number] = describe(check) + ": " + trouble;
-    if (served->states[number].note(trouble.empty())) {
-      if (!trouble.empty()) served->last_failure = time_text() + " " + served->troubles[number];
-      judge(*served);
+    if (!failure.empty()) served->failures[number] = describe(check) + ": " + failure;
+    if (served->states[number].note(failure.empty())) {
+      if (!failure.empty()) served->last_failure = time_text() + " " + served->failures[number];
+      update_health(*served);
     }
     std::error_code ignored;
     co_await timer.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
   }
 }
 
-void Agent::judge(Served& served) {
+void Agent::update_health(Served& served) {
   const auto healthy = verdict(served.states);
   if (!healthy) return;
   const bool is_change = std::exchange(served.is_healthy, healthy) != healthy;
   served.was_healthy = served.was_healthy || *healthy;
-  tell(served);
+  publish(served);
   served.registration->report_health(*healthy);
-  if (is_change) say(title_of(served.file) + (*healthy ? ": healthy" : ": unhealthy: " + served.told.meta[failing_field]));
+  if (is_change)
+    log_line(title_of(served.file) + (*healthy ? ": healthy" : ": unhealthy: " + served.published.meta[failing_field]));
 }
 
-void Agent::tell(Served& served) {
+void Agent::publish(Served& served) {
   recipes::ServiceInstance instance = served.shown();
-  if (instance == served.told) return;
-  served.told = instance;
+  if (instance == served.published) return;
+  served.published = instance;
   served.registration->update(std::move(instance));
 }
 
-void Agent::settle_drain(Served& served) {
+void Agent::apply_drain(Served& served) {
   const bool drain = served.file.drain || drains_.contains(served.name());
   if (std::exchange(served.is_draining, drain) == drain) return;
-  say(title_of(served.file) + (drain ? ": drains" : ": takes work again"));
-  const auto ignore = [](const Result<void>&) {};  // it is written as soon as that is possible
+  log_line(title_of(served.file) + (drain ? ": draining" : ": accepting traffic again"));
+  const auto ignore = [](const Result<void>&) {};  // the registration retries the write itself
   if (drain)
     served.registration->drain(ignore);
   else
@@ -218,29 +218,30 @@ void Agent::drains_changed(const recipes::ViewStep& step) {
     else
       drains_.erase(*name);
   }
-  for (const auto& [file, served] : served_) settle_drain(*served);
+  for (const auto& [file, served] : served_) apply_drain(*served);
 }
 
-/// Says that it drains, gives others a moment to hear of it, and removes it.
+/// Publishes the instance as draining, waits for clients to notice, and deregisters it.
 asio::awaitable<void> Agent::retire(ServedPtr served) {
   if (served->registration->state() == recipes::RegistrationState::registered) {
-    const recipes::Wait wait{drain_patience, {}};
+    const recipes::Wait wait{drain_timeout, {}};
     auto draining = recipes::async_drain(*served->registration, wait, asio::use_awaitable);
     (void)co_await std::move(draining);
     std::error_code ignored;
     asio::steady_timer timer(io_, options_.leave_after);
     co_await timer.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
   }
-  const recipes::Wait wait{removal_patience, {}};
+  const recipes::Wait wait{removal_timeout, {}};
   auto removing = recipes::async_deregister(*served->registration, wait, asio::use_awaitable);
   const Result<void> removed = co_await std::move(removing);
   served->registration.reset();
-  say(title_of(served->file) + (removed ? ": removed" : ": it goes when its lease ends: " + removed.error().message()));
+  log_line(title_of(served->file) +
+           (removed ? ": removed" : ": cannot deregister; the instance will expire with its lease: " + removed.error().message()));
   --retiring_;
   if (left_ && retiring_ == 0) left_();
 }
 
-void Agent::let_go(ServedPtr served) {
+void Agent::start_retiring(ServedPtr served) {
   served->checks.reset();
   ++retiring_;
   asio::co_spawn(io_, retire(std::move(served)), asio::detached);
@@ -249,7 +250,7 @@ void Agent::let_go(ServedPtr served) {
 void Agent::leave(std::function<void()> then) {
   left_ = std::move(then);
   const auto all = std::exchange(served_, {});
-  for (const auto& [name, served] : all) let_go(served);
+  for (const auto& [name, served] : all) start_retiring(served);
   if (retiring_ == 0) left_();
 }
 

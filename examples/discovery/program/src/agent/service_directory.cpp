@@ -8,12 +8,12 @@
 #include <fstream>
 #include <memory>
 
-#include "connection.hpp"
+#include "command_line.hpp"
 
 namespace conclave::discovery {
 namespace {
 
-constexpr auto look_every = std::chrono::seconds(10);
+constexpr auto poll_interval = std::chrono::seconds(10);
 constexpr std::size_t file_bytes_max = 64 * 1024;
 
 }  // namespace
@@ -22,9 +22,10 @@ Result<std::unique_ptr<ServiceDirectory>> ServiceDirectory::open(asio::io_contex
   const int descriptor = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
   if (descriptor < 0) return fail(Errc::io_error, std::string("inotify: ") + std::strerror(errno));
   std::unique_ptr<ServiceDirectory> directory(new ServiceDirectory(io, descriptor, path, std::move(changed)));
-  // Not IN_MODIFY: a file that is being written counts when it is finished.
+  // Not IN_MODIFY: a file is read only after its writer has closed it.
   const std::uint32_t events = IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE | IN_ONLYDIR;
-  if (inotify_add_watch(descriptor, path.c_str(), events) < 0) return fail(Errc::io_error, path + ": " + std::strerror(errno));
+  if (inotify_add_watch(descriptor, path.c_str(), events) < 0)
+    return fail(Errc::io_error, "cannot watch the service directory " + path + ": " + std::strerror(errno));
   directory->await_change();
   directory->await_time();
   directory->read_all();
@@ -43,7 +44,7 @@ void ServiceDirectory::await_change() {
 }
 
 void ServiceDirectory::await_time() {
-  timer_.expires_after(look_every);
+  timer_.expires_after(poll_interval);
   timer_.async_wait([this](std::error_code cancelled) {
     if (cancelled) return;
     read_all();
@@ -66,12 +67,12 @@ void ServiceDirectory::read_all() {
       files[name] = std::move(text);
     } else if (const auto old = files_.find(name); old != files_.end()) {
       files[name] = old->second;
-      say(name + ".toml cannot be read or has more than 64 KiB; it stays as it was");
+      log_line(name + ".toml is unreadable or larger than 64 KiB; keeping the previous definition");
     } else {
-      say(name + ".toml cannot be read or has more than 64 KiB");
+      log_line(name + ".toml is unreadable or larger than 64 KiB; skipping it");
     }
   }
-  if (error) return say(path_ + ": " + error.message() + "; services stay as they are");
+  if (error) return log_line("cannot list " + path_ + ": " + error.message() + "; keeping the current services");
   if (std::exchange(is_known_, true) && files == files_) return;
   files_ = std::move(files);
   changed_(files_);

@@ -12,14 +12,14 @@
 
 namespace conclave::discovery {
 
-/// The service files of a directory, *.toml, and every change of them.
+/// Watches the service files (*.toml) in a directory.
 class ServiceDirectory {
  public:
-  using Files = std::map<std::string, std::string>;  ///< texts by name, without the directory and ".toml"
+  using Files = std::map<std::string, std::string>;  ///< contents by file name, without the directory and ".toml"
   using Changed = std::function<void(const Files&)>;
 
-  /// `changed` is told of all files, on the io_context's thread: once at first, then when one was written, moved or removed. What
-  /// the kernel does not tell, such as a change of a file that a link leads to, is found within 10 s.
+  /// Calls `changed` with all files, on the io_context's thread: once at the start, then whenever a file is written, moved or
+  /// removed. Polling finds changes that inotify misses, such as one to the target of a symbolic link, within 10 s.
   [[nodiscard]] static Result<std::unique_ptr<ServiceDirectory>> open(asio::io_context& io, const std::string& path,
                                                                       Changed changed);
 

@@ -10,30 +10,30 @@
 #include "conclave/discovery_core/check_state.hpp"
 #include "conclave/recipes/service.hpp"
 
-/// What an administrator says of a service on this machine, in a file of TOML.
+/// The TOML file that describes a service on this machine.
 namespace conclave::discovery {
 
-/// The port can be connected to.
+/// Passes if the port accepts a connection.
 struct TcpCheck {
   std::string host;
   std::uint16_t port = 0;
   bool operator==(const TcpCheck&) const = default;
 };
-/// A GET is answered as it should be.
+/// Passes if a GET request gets the expected response.
 struct HttpCheck {
   TcpCheck server;
   std::string authority;  ///< as in the URL
   std::string path;
   std::uint64_t status = 0;  ///< 0: any from 200 to 299
-  std::string body;          ///< a text that must occur in it
+  std::string body;          ///< text that the response body must contain
   bool operator==(const HttpCheck&) const = default;
 };
-/// It ends with 0.
+/// Passes if the command exits with 0.
 struct CommandCheck {
   std::vector<std::string> words;
   bool operator==(const CommandCheck&) const = default;
 };
-/// The service touches a file at least so often.
+/// Passes if the file was modified recently.
 struct HeartbeatCheck {
   std::string file;
   std::chrono::milliseconds within{};
@@ -56,16 +56,16 @@ struct ServiceFile {
   bool operator==(const ServiceFile&) const = default;
 };
 
-/// What a file need not say.
+/// Values for keys that a file omits.
 struct FileDefaults {
-  std::string id;       ///< the same again after a restart
-  std::string address;  ///< may be empty: then it must say it
+  std::string id;       ///< stable across restarts
+  std::string address;  ///< if empty, the file must set an address
 };
 
-/// Errors name the key. Keys that are not known are errors, for they are misspelt ones.
+/// Errors name the key. An unknown key is an error, because it is probably misspelt.
 [[nodiscard]] Result<ServiceFile> service_file_from(std::string_view text, const FileDefaults& defaults);
 
-/// In few words, for people: "tcp 127.0.0.1:80".
+/// A short description, such as "tcp 127.0.0.1:80".
 [[nodiscard]] std::string describe(const Check& check);
 
 }  // namespace conclave::discovery

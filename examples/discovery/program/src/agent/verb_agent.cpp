@@ -1,48 +1,36 @@
-#include <unistd.h>
-
 #include <asio/io_context.hpp>
 #include <asio/signal_set.hpp>
 #include <csignal>
 
 #include "agent.hpp"
-#include "verbs.hpp"
+#include "command_line.hpp"
+#include "conclave/program/process.hpp"
 
 namespace conclave::discovery {
 namespace {
 
 struct AgentFlags {
   std::string directory = "/etc/conclave/services.d";
-  std::string host;
-  std::string address;
-  double ttl = 10;
-  double leave_after = 1;
+  AgentOptions options;
 };
 
-std::string this_host() {
-  char host[256] = "";
-  return gethostname(host, sizeof host - 1) == 0 ? host : "localhost";
-}
-
 int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
-  AgentOptions options;
-  options.host = flags.host.empty() ? this_host() : flags.host;
-  options.address = flags.address;
-  options.ttl = milliseconds_of(flags.ttl);
-  options.leave_after = milliseconds_of(flags.leave_after);
-  if (options.ttl < std::chrono::seconds(2)) return report(Error{Errc::invalid_argument, "--ttl: at least 2 seconds"});
+  AgentOptions options = flags.options;
+  if (options.host.empty()) options.host = program::host_name();
+  if (options.ttl < std::chrono::seconds(2)) return report(Error{Errc::invalid_argument, "--ttl: must be at least 2s"});
   asio::io_context io(1);
   asio::signal_set signals(io, SIGTERM, SIGINT);
   auto client = connect(global, "discovery agent " + options.host);
   if (!client) return report(client.error());
   Agent agent(io, *client, options);
   const auto directory =
-      ServiceDirectory::open(io, flags.directory, [&](const ServiceDirectory::Files& files) { agent.take(files); });
+      ServiceDirectory::open(io, flags.directory, [&](const ServiceDirectory::Files& files) { agent.apply(files); });
   if (!directory) return report(directory.error());
-  say("services of " + flags.directory);
+  log_line("watching service files in " + flags.directory);
   signals.async_wait([&](std::error_code failed, int) {
     if (failed) return;
     agent.leave([&] { io.stop(); });
-    signals.async_wait([&](std::error_code, int) { io.stop(); });  // a second one ends it at once
+    signals.async_wait([&](std::error_code, int) { io.stop(); });  // a second signal exits immediately
   });
   io.run();
   return exit_ok;
@@ -51,14 +39,19 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
 }  // namespace
 
 void add_agent(CLI::App& app, Verb& verb) {
-  auto* const command = app.add_subcommand("agent", "runs on each machine: registers its services while their checks pass");
+  auto* const command = app.add_subcommand("agent", "Register this machine's services while their health checks pass");
+  command->group("Daemons")->footer("Examples:\n  conclave-discovery agent --services /etc/conclave/services.d --address 10.0.0.7");
   const auto flags = std::make_shared<AgentFlags>();
-  command->add_option("--services", flags->directory, "directory of service files, *.toml")->capture_default_str();
-  command->add_option("--host", flags->host, "begins the ids of services whose files name none; this machine's name if not given");
-  command->add_option("--address", flags->address, "of services whose files name none");
-  command->add_option("--ttl", flags->ttl, "seconds after which services of a machine that died are gone")->capture_default_str();
-  command->add_option("--leave-after", flags->leave_after, "seconds between the word that a service drains and its removal")
+  command->add_option("--services", flags->directory, "Directory of service files (*.toml)")
+      ->type_name("DIR")
       ->capture_default_str();
+  command->add_option("--host", flags->options.host, "Prefix of default instance ids (default: the host name)")->type_name("NAME");
+  command->add_option("--address", flags->options.address, "Address to register for services whose files set none")
+      ->type_name("ADDRESS");
+  command_line::add_duration(*command, "--ttl", flags->options.ttl,
+                             "Lease TTL: the services expire this long after the machine dies");
+  command_line::add_duration(*command, "--leave-after", flags->options.leave_after,
+                             "How long a service drains before it is deregistered");
   command->callback([flags, &verb] { verb = [flags](const GlobalFlags& global) { return run_agent(global, *flags); }; });
 }
 

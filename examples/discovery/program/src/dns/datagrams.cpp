@@ -9,20 +9,20 @@
 namespace conclave::discovery {
 
 Datagrams::Datagrams(int descriptor) : descriptor_(descriptor) {
-  for (std::size_t i = 0; i < at_once; ++i) {
-    packet_places_[i] = {packets_[i].data(), packet_bytes_max};
-    received_[i].msg_hdr.msg_iov = &packet_places_[i];
+  for (std::size_t i = 0; i < batch_size; ++i) {
+    packet_buffers_[i] = {packets_[i].data(), packet_bytes_max};
+    received_[i].msg_hdr.msg_iov = &packet_buffers_[i];
     received_[i].msg_hdr.msg_iovlen = 1;
     received_[i].msg_hdr.msg_name = &senders_[i];
-    replied_[i].msg_hdr.msg_iov = &reply_places_[i];
+    replied_[i].msg_hdr.msg_iov = &reply_buffers_[i];
     replied_[i].msg_hdr.msg_iovlen = 1;
   }
 }
 
 std::size_t Datagrams::receive() {
   for (mmsghdr& one : received_) one.msg_hdr.msg_namelen = sizeof(sockaddr_storage);
-  const int count = recvmmsg(descriptor_, received_.data(), at_once, MSG_DONTWAIT, nullptr);
-  // Errors are of earlier answers, to clients that are gone, or say that nothing waits.
+  const int count = recvmmsg(descriptor_, received_.data(), batch_size, MSG_DONTWAIT, nullptr);
+  // An error means that no packet is waiting, or that an earlier reply was undeliverable.
   return static_cast<std::size_t>(std::max(count, 0));
 }
 
@@ -36,11 +36,11 @@ asio::ip::udp::endpoint Datagrams::sender(std::size_t number) const {
 
 void Datagrams::reply(std::size_t number, std::string_view text) {
   CONCLAVE_ASSERT(text.size() >= 2 && text.size() <= reply_bytes_max);
-  CONCLAVE_ASSERT(reply_count_ < at_once);
+  CONCLAVE_ASSERT(reply_count_ < batch_size);
   std::array<char, reply_bytes_max>& bytes = replies_[reply_count_];
   std::copy_n(packets_[number].data(), 2, bytes.data());
   std::copy(text.begin() + 2, text.end(), bytes.begin() + 2);
-  reply_places_[reply_count_] = {bytes.data(), text.size()};
+  reply_buffers_[reply_count_] = {bytes.data(), text.size()};
   msghdr& header = replied_[reply_count_].msg_hdr;
   header.msg_name = &senders_[number];
   header.msg_namelen = received_[number].msg_hdr.msg_namelen;

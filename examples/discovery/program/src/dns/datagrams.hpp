@@ -9,23 +9,23 @@
 
 namespace conclave::discovery {
 
-/// Packets of a UDP socket that does not block. Many are received, and answered, with one call of the kernel.
+/// Batched I/O on a non-blocking UDP socket: one system call receives or sends many packets.
 class Datagrams {
  public:
-  static constexpr std::size_t at_once = 64;
+  static constexpr std::size_t batch_size = 64;
 
   explicit Datagrams(int descriptor);
   Datagrams(const Datagrams&) = delete;
   Datagrams& operator=(const Datagrams&) = delete;
 
-  /// Receives what waits, at most `at_once`; gives how many that are.
+  /// Receives up to `batch_size` waiting packets and returns their number.
   [[nodiscard]] std::size_t receive();
-  /// Until the next receive().
+  /// The view is valid until the next receive().
   [[nodiscard]] std::string_view packet(std::size_t number) const { return {packets_[number].data(), received_[number].msg_len}; }
   [[nodiscard]] asio::ip::udp::endpoint sender(std::size_t number) const;
-  /// To the sender, with the first two bytes of its packet, which are the query's id; sent by send(). One for each packet.
+  /// Queues a reply for send(), with the id of the query (its first two bytes). Call at most once per packet.
   void reply(std::size_t number, std::string_view text);
-  /// What cannot be sent is lost, as it may be on the way.
+  /// Sends the queued replies. A reply that cannot be sent is dropped, which UDP allows.
   void send();
 
  private:
@@ -34,11 +34,11 @@ class Datagrams {
 
   int descriptor_;
   std::size_t reply_count_ = 0;
-  std::array<std::array<char, packet_bytes_max>, at_once> packets_;
-  std::array<std::array<char, reply_bytes_max>, at_once> replies_;
-  std::array<sockaddr_storage, at_once> senders_;
-  std::array<iovec, at_once> packet_places_, reply_places_;
-  std::array<mmsghdr, at_once> received_{}, replied_{};
+  std::array<std::array<char, packet_bytes_max>, batch_size> packets_;
+  std::array<std::array<char, reply_bytes_max>, batch_size> replies_;
+  std::array<sockaddr_storage, batch_size> senders_;
+  std::array<iovec, batch_size> packet_buffers_, reply_buffers_;
+  std::array<mmsghdr, batch_size> received_{}, replied_{};
 };
 
 }  // namespace conclave::discovery

@@ -9,17 +9,17 @@ namespace {
 
 constexpr std::uint8_t edns_bad_version = 1;  // the upper bits of the code 16
 
-/// For what ldns cannot read.
+/// A reply with only a header, for a packet that ldns cannot parse.
 std::string bare_reply(std::string_view packet, ResponseCode code) {
   std::string reply(packet.substr(0, wire::header_bytes));
   const auto flags = static_cast<unsigned char>(reply[2]);
-  reply[2] = static_cast<char>((flags & 0x79U) | 0x80U);  // a reply to this opcode, RD as it was
+  reply[2] = static_cast<char>((flags & 0x79U) | 0x80U);  // set QR; keep the opcode and RD
   reply[3] = static_cast<char>(code);
   std::fill(reply.begin() + 4, reply.end(), '\0');
   return reply;
 }
 
-/// Adds a field; false if there is none.
+/// Appends a field to the record. Returns false if the field is null.
 bool push(ldns_rr* record, ldns_rdf* field) { return field != nullptr && ldns_rr_push_rdf(record, field); }
 
 struct PushData {
@@ -47,14 +47,14 @@ struct PushData {
   bool operator()(const SoaData& soa) const {
     bool done = push(record, wire::name_from(soa.server)) && push(record, wire::name_from(soa.contact)) &&
                 push(record, ldns_native2rdf_int32(LDNS_RDF_TYPE_INT32, soa.serial));
-    // Refresh, retry and expire are for secondary servers, which there are none of.
+    // Refresh, retry and expire matter only to secondary servers, and this zone has none.
     for (const std::uint32_t period : {3600U, 600U, 86400U, negative_ttl})
       done = done && push(record, ldns_native2rdf_int32(LDNS_RDF_TYPE_PERIOD, period));
     return done;
   }
 };
 
-/// What cannot be written, for a name that is too long, is left out.
+/// Omits a record that cannot be encoded because a name is too long.
 void add_record(ldns_pkt* reply, ldns_pkt_section section, const DnsRecord& record, const ldns_rdf* asked, const DnsTtls& ttls) {
   ldns_rdf* const owner = record.owner ? wire::name_from(*record.owner) : ldns_rdf_clone(asked);
   if (owner == nullptr) return;
@@ -76,8 +76,8 @@ std::string write(const ldns_pkt* query, const DnsAnswer& answer, const DnsTtls&
   return wire::bytes_of(reply.get());
 }
 
-/// What does not fit is cut: first what was not asked for, then everything, and the client asks again over TCP. There, where nobody
-/// can be asked any more, half of the records go until the rest fits.
+/// Shrinks a reply that is too large, first by dropping the additional section. Over UDP it then truncates, so that the client
+/// retries over TCP. Over TCP there is no fallback, so it halves the answer section until the reply fits.
 std::string fit(const ldns_pkt* query, DnsAnswer answer, const DnsTtls& ttls, DnsTransport transport) {
   const std::size_t most = wire::bytes_max(query, transport);
   std::string reply = write(query, answer, ttls, false);
@@ -98,7 +98,7 @@ std::string fit(const ldns_pkt* query, DnsAnswer answer, const DnsTtls& ttls, Dn
 
 std::string dns_reply(std::string_view packet, DnsTransport transport, const DnsTtls& ttls, const Resolve& resolve) {
   const bool is_query = packet.size() >= wire::header_bytes && (static_cast<unsigned char>(packet[2]) & 0x80U) == 0;
-  if (!is_query) return {};  // two servers must not talk to each other for ever
+  if (!is_query) return {};  // answering a reply could make two servers loop forever
   if ((static_cast<unsigned char>(packet[2]) & 0x78U) != 0) return bare_reply(packet, ResponseCode::not_implemented);
   const wire::Packet query = wire::read(packet);
   if (!query || ldns_pkt_qdcount(query.get()) != 1) return bare_reply(packet, ResponseCode::malformed);

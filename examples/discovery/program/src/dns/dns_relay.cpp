@@ -11,14 +11,14 @@ constexpr std::uint32_t lifetime_max = 86'400;          // seconds
 constexpr std::uint32_t negative_lifetime_max = 3'600;  // RFC 2308, section 5
 constexpr std::size_t soa_minimum_field = 6;
 
-/// Records of a reply, by how much room they deserve.
+/// The sections of an upstream reply that are relayed.
 enum class Kept : std::uint8_t { all, answers, none };
 
 const ldns_rr* question_of(const ldns_pkt* packet) {
   return ldns_pkt_qdcount(packet) == 1 ? ldns_rr_list_rr(ldns_pkt_question(packet), 0) : nullptr;
 }
 
-/// A lifetime with its highest bit set is none (RFC 2181, section 8).
+/// A TTL with its highest bit set counts as zero (RFC 2181, section 8).
 std::uint32_t ttl_of(const ldns_rr* record) { return ldns_rr_ttl(record) > INT32_MAX ? 0 : ldns_rr_ttl(record); }
 
 void copy_records(ldns_pkt* reply, ldns_pkt_section section, const ldns_rr_list* records, std::uint32_t age) {
@@ -32,7 +32,7 @@ void copy_records(ldns_pkt* reply, ldns_pkt_section section, const ldns_rr_list*
 
 std::string write_relayed(const ldns_pkt* query, const ldns_pkt* answer, std::uint32_t age, Kept kept) {
   const wire::Packet reply = wire::reply_to(query, static_cast<ResponseCode>(ldns_pkt_get_rcode(answer)), false);
-  // Who asks for signatures, or sets the bit, understands what it says.
+  // Only a client that sets DO or AD understands the AD bit (RFC 6840, section 5.8).
   ldns_pkt_set_ad(reply.get(), ldns_pkt_ad(answer) && (ldns_pkt_ad(query) || ldns_pkt_edns_do(query)));
   ldns_pkt_set_ra(reply.get(), true);
   ldns_pkt_set_tc(reply.get(), kept == Kept::none);
@@ -51,7 +51,7 @@ bool has_answer_of(const ldns_pkt* reply, std::uint16_t type) {
   return false;
 }
 
-/// How long it may be remembered that there is nothing: the SOA says it.
+/// The TTL of a negative answer, from its SOA record.
 std::uint32_t negative_lifetime(const ldns_pkt* reply) {
   const ldns_rr_list* const authority = ldns_pkt_authority(reply);
   for (std::size_t i = 0; i < ldns_rr_list_rr_count(authority); ++i) {
@@ -64,15 +64,15 @@ std::uint32_t negative_lifetime(const ldns_pkt* reply) {
 
 }  // namespace
 
-std::optional<OutsideQuestion> outside_question(std::string_view packet) {
+std::optional<ForwardedQuestion> question_to_forward(std::string_view packet) {
   const wire::Packet query = wire::read(packet);
   const ldns_rr* const question = query ? question_of(query.get()) : nullptr;
   if (question == nullptr || !ldns_pkt_rd(query.get()) || !wire::is_answered(question)) return std::nullopt;
-  return OutsideQuestion{wire::labels_of(ldns_rr_owner(question)), static_cast<std::uint16_t>(ldns_rr_get_type(question)),
-                         ldns_pkt_edns_do(query.get()), ldns_pkt_cd(query.get())};
+  return ForwardedQuestion{wire::labels_of(ldns_rr_owner(question)), static_cast<std::uint16_t>(ldns_rr_get_type(question)),
+                           ldns_pkt_edns_do(query.get()), ldns_pkt_cd(query.get())};
 }
 
-std::string upstream_query(const OutsideQuestion& question, std::uint16_t id) {
+std::string upstream_query(const ForwardedQuestion& question, std::uint16_t id) {
   ldns_rdf* const name = wire::name_from(question.name);
   if (name == nullptr) return {};
   const wire::Packet query(ldns_pkt_query_new(name, static_cast<ldns_rr_type>(question.type), LDNS_RR_CLASS_IN, LDNS_RD));
@@ -83,16 +83,16 @@ std::string upstream_query(const OutsideQuestion& question, std::uint16_t id) {
   return wire::bytes_of(query.get());
 }
 
-UpstreamReply judge_reply(std::string_view reply, const OutsideQuestion& question, std::uint16_t id) {
+UpstreamReply check_reply(std::string_view reply, const ForwardedQuestion& question, std::uint16_t id) {
   if (reply.size() < wire::header_bytes) return UpstreamReply::foreign;
   const auto byte = [reply](std::size_t at) { return static_cast<unsigned char>(reply[at]); };
   if (byte(0) * 256U + byte(1) != id || (byte(2) & 0x80U) == 0) return UpstreamReply::foreign;
-  if ((byte(2) & 0x02U) != 0) return UpstreamReply::truncated;  // and it may end within a record
+  if ((byte(2) & 0x02U) != 0) return UpstreamReply::truncated;  // do not parse: the packet may end within a record
   const wire::Packet said = wire::read(reply);
   if (!said) return UpstreamReply::foreign;
   const ldns_rr* const answered = question_of(said.get());
   const auto code = ldns_pkt_get_rcode(said.get());
-  // A resolver that does not understand a question need not repeat it.
+  // An error reply may omit the question.
   if (answered == nullptr) return code == LDNS_RCODE_NOERROR ? UpstreamReply::foreign : UpstreamReply::failed;
   const bool is_same = ldns_rr_get_type(answered) == question.type && ldns_rr_get_class(answered) == LDNS_RR_CLASS_IN &&
                        wire::labels_of(ldns_rr_owner(answered)) == question.name;

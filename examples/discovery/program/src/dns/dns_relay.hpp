@@ -8,32 +8,32 @@
 
 #include "dns_packet.hpp"
 
-/// Questions that other resolvers answer, and what becomes of their replies.
+/// Packets for forwarding queries to upstream resolvers and relaying their replies.
 namespace conclave::discovery {
 
-struct OutsideQuestion {
+struct ForwardedQuestion {
   Labels name;
   std::uint16_t type = 0;
-  bool wants_signatures = false;  ///< the bit DO
-  bool is_unchecked = false;      ///< the bit CD
+  bool wants_signatures = false;  ///< the DO bit
+  bool is_unchecked = false;      ///< the CD bit
 };
 
-/// What a packet asks others through this server; nothing if it is malformed, does not want that, or asks what is always refused.
-[[nodiscard]] std::optional<OutsideQuestion> outside_question(std::string_view packet);
-/// The packet that asks a resolver.
-[[nodiscard]] std::string upstream_query(const OutsideQuestion& question, std::uint16_t id);
+/// The question to forward; nothing if the packet is malformed, does not request recursion, or has a type that is always refused.
+[[nodiscard]] std::optional<ForwardedQuestion> question_to_forward(std::string_view packet);
+/// Encodes the query for a resolver.
+[[nodiscard]] std::string upstream_query(const ForwardedQuestion& question, std::uint16_t id);
 
 enum class UpstreamReply : std::uint8_t {
-  foreign,    ///< it answers something else
-  truncated,  ///< to be asked again over TCP
-  failed,     ///< this resolver cannot tell
-  answer,     ///< one that there is no such name included
+  foreign,    ///< not a reply to this query
+  truncated,  ///< retry over TCP
+  failed,     ///< the resolver returned an error
+  answer,     ///< including NXDOMAIN
 };
-[[nodiscard]] UpstreamReply judge_reply(std::string_view reply, const OutsideQuestion& question, std::uint16_t id);
-/// How long an answer may be kept: as long as the record that lasts shortest, and nothing that names no time.
+[[nodiscard]] UpstreamReply check_reply(std::string_view reply, const ForwardedQuestion& question, std::uint16_t id);
+/// How long an answer may be cached: the smallest TTL of its records. A negative answer without an SOA record is not cached.
 [[nodiscard]] std::chrono::seconds lifetime_of(std::string_view reply);
 
-/// The reply to `packet` when resolvers said `answer`, `age` ago; empty if none of them did.
+/// Builds the reply to `packet` from an upstream `answer` that is `age` old. An empty `answer` yields SERVFAIL.
 [[nodiscard]] std::string relayed_reply(std::string_view packet, std::string_view answer, std::chrono::seconds age,
                                         DnsTransport transport);
 

@@ -9,8 +9,7 @@
 #include <asio/write.hpp>
 #include <random>
 
-#include "connection.hpp"
-#include "dns_framing.hpp"
+#include "command_line.hpp"
 
 namespace conclave::discovery {
 namespace {
@@ -18,9 +17,9 @@ namespace {
 constexpr std::size_t id_bytes = 2, header_bytes = 12;
 constexpr std::size_t connections_max = 256;
 constexpr auto connection_idle_max = std::chrono::seconds(10);
-constexpr std::size_t network_bytes_6 = 8;  // one client has at least so large a network of IPv6
+constexpr std::size_t network_bytes_6 = 8;  // an IPv6 client controls at least a /64
 
-/// The bytes by which a client is told from others.
+/// The bytes that identify a client for rate limiting.
 std::string client_of(const asio::ip::address& address) {
   if (address.is_v4()) {
     const auto bytes = address.to_v4().to_bytes();
@@ -30,8 +29,8 @@ std::string client_of(const asio::ip::address& address) {
   return {bytes.begin(), bytes.begin() + network_bytes_6};
 }
 
-/// Whether others, or this client again, will ask with the same bytes. Options of EDNS, such as cookies, are new each time.
-bool comes_again(std::string_view packet) {
+/// Whether the same query bytes are likely to recur. EDNS options, such as cookies, differ from query to query.
+bool is_cacheable(std::string_view packet) {
   constexpr std::size_t without_options = 12 + 255 + 4 + 11;
   if (packet.size() > without_options) return false;
   const bool has_more_records = packet[10] != 0 || packet[11] != 0;
@@ -39,10 +38,10 @@ bool comes_again(std::string_view packet) {
 }
 
 template <class Socket>
-std::error_code bind_to(Socket& socket, const typename Socket::endpoint_type& endpoint, bool after_others) {
+std::error_code bind_to(Socket& socket, const typename Socket::endpoint_type& endpoint, bool reuse_address) {
   std::error_code error;
   socket.open(endpoint.protocol(), error);
-  if (!error) socket.set_option(asio::socket_base::reuse_address(after_others), error);
+  if (!error) socket.set_option(asio::socket_base::reuse_address(reuse_address), error);
   if (!error) socket.bind(endpoint, error);
   return error;
 }
@@ -52,12 +51,12 @@ std::error_code bind_to(Socket& socket, const typename Socket::endpoint_type& en
 Result<std::unique_ptr<DnsServer>> DnsServer::open(asio::io_context& io, DnsServerOptions options, Resolve resolve) {
   std::error_code error;
   const auto address = asio::ip::make_address(options.host, error);
-  if (error) return fail(Errc::invalid_argument, "--listen: '" + options.host + "' is no IP address");
-  const std::string where = options.host + ":" + std::to_string(options.port) + ": ";
+  if (error) return fail(Errc::invalid_argument, "--listen: '" + options.host + "' is not an IP address");
+  const std::string where = "cannot listen on " + options.host + ":" + std::to_string(options.port) + ": ";
   std::unique_ptr<DnsServer> server(new DnsServer(io, std::move(options), std::move(resolve)));
   error = bind_to(server->tcp_, {address, server->options_.port}, true);
   if (!error) server->tcp_.listen(asio::socket_base::max_listen_connections, error);
-  // Over UDP that would let two servers share a port.
+  // No SO_REUSEADDR for UDP, where it would let two servers share the port.
   if (!error) error = bind_to(server->udp_, {address, server->options_.port}, false);
   if (!error) server->udp_.non_blocking(true, error);
   if (error) return fail(Errc::io_error, where + error.message());
@@ -112,28 +111,28 @@ void DnsServer::answer_packet(std::size_t number, Instant now) {
 
   const auto transport = is_usual ? DnsTransport::udp : DnsTransport::udp_truncated;
   const std::string reply = own_reply(packet, transport);
-  if (const auto outside = left_to_others(packet, reply))
+  if (const auto outside = forwarded_question(packet, reply))
     return relay(*outside, packet, transport, [this, client = datagrams_->sender(number)](const std::string& relayed) {
-      std::error_code ignored;  // a reply that cannot be sent is lost as others are on the way
+      std::error_code ignored;  // UDP allows a reply to be lost
       udp_.send_to(asio::buffer(relayed), client, 0, ignored);
     });
   if (reply.empty()) return;
-  if (is_usual && comes_again(packet)) ready_.add(question, reply, Instant::max());
+  if (is_usual && is_cacheable(packet)) ready_.add(question, reply, Instant::max());
   datagrams_->reply(number, reply);
 }
 
-std::optional<OutsideQuestion> DnsServer::left_to_others(std::string_view packet, const std::string& reply) const {
+std::optional<ForwardedQuestion> DnsServer::forwarded_question(std::string_view packet, const std::string& reply) const {
   constexpr unsigned int code_bits = 15;
   const bool is_refused = reply.size() >= header_bytes &&
                           (static_cast<unsigned char>(reply[3]) & code_bits) == static_cast<unsigned>(ResponseCode::refused);
-  return is_refused && options_.upstream != nullptr ? outside_question(packet) : std::nullopt;
+  return is_refused && options_.upstream != nullptr ? question_to_forward(packet) : std::nullopt;
 }
 
-void DnsServer::relay(const OutsideQuestion& question, std::string_view packet, DnsTransport transport, Send send) {
-  options_.upstream->ask(question, [this, packet = std::string(packet), transport,
-                                    send = std::move(send)](const Upstream::Answer& answer) {
+void DnsServer::relay(const ForwardedQuestion& question, std::string_view packet, DnsTransport transport, Send send) {
+  options_.upstream->forward(question, [this, packet = std::string(packet), transport,
+                                        send = std::move(send)](const Upstream::Answer& answer) {
     const std::string reply = relayed_reply(packet, answer.reply, answer.age, transport);
-    if (transport == DnsTransport::udp && comes_again(packet))  // no longer than a second, for its records' time runs
+    if (transport == DnsTransport::udp && is_cacheable(packet))  // for a second at most, because the TTLs count down
       ready_.add(std::string_view(packet).substr(id_bytes), reply, std::min(answer.until, time_now() + std::chrono::seconds(1)));
     send(reply);
   });
@@ -146,7 +145,7 @@ asio::awaitable<void> DnsServer::accept() {
     asio::ip::tcp::socket socket(io_);
     co_await tcp_.async_accept(socket, asio::redirect_error(asio::use_awaitable, error));
     if (error == asio::error::operation_aborted) co_return;
-    if (error) {  // no descriptors are left, for example
+    if (error) {  // for example, out of file descriptors
       pause.expires_after(std::chrono::milliseconds(100));
       co_await pause.async_wait(asio::redirect_error(asio::use_awaitable, error));
     } else if (connections_ < connections_max) {
@@ -158,7 +157,7 @@ asio::awaitable<void> DnsServer::accept() {
 
 asio::awaitable<std::string> DnsServer::reply_over_tcp(std::string packet) {
   std::string reply = own_reply(packet, DnsTransport::tcp);
-  const auto outside = left_to_others(packet, reply);
+  const auto outside = forwarded_question(packet, reply);
   if (!outside) co_return reply;
   asio::steady_timer answered(io_, asio::steady_timer::time_point::max());
   bool is_known = false;

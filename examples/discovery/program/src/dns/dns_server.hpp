@@ -10,8 +10,8 @@
 #include <string>
 
 #include "conclave/base/result.hpp"
+#include "conclave/discovery_core/expiring_cache.hpp"
 #include "conclave/discovery_core/rate_limiter.hpp"
-#include "conclave/discovery_core/ready_replies.hpp"
 #include "datagrams.hpp"
 #include "dns_packet.hpp"
 #include "upstream.hpp"
@@ -22,8 +22,8 @@ struct DnsServerOptions {
   std::string host = "127.0.0.1";  ///< an IP address
   std::uint16_t port = 53;
   DnsTtls ttls;
-  std::uint64_t rate = 0;        ///< answers a second for each client over UDP; 0: no limit
-  Upstream* upstream = nullptr;  ///< answers what is refused otherwise; may be null
+  std::uint64_t rate = 0;        ///< UDP answers per second and client; 0: no limit
+  Upstream* upstream = nullptr;  ///< resolves queries outside the zone; if null, they are refused
 };
 struct DnsCounts {
   std::uint64_t udp = 0, tcp = 0, truncated_for_rate = 0, ignored_for_rate = 0;
@@ -32,7 +32,7 @@ struct DnsCounts {
 /// Answers over UDP and TCP on one port. Lives on the io_context's thread.
 class DnsServer {
  public:
-  /// `resolve` is called for questions, but not for each: what it said is said again until forget_answers().
+  /// The server caches the results of `resolve` until forget_answers().
   [[nodiscard]] static Result<std::unique_ptr<DnsServer>> open(asio::io_context& io, DnsServerOptions options, Resolve resolve);
   void forget_answers() { ready_.forget(); }
   [[nodiscard]] const DnsCounts& counts() const { return counts_; }
@@ -45,8 +45,8 @@ class DnsServer {
   void answer_packet(std::size_t number, Instant now);
   [[nodiscard]] std::string own_reply(std::string_view packet, DnsTransport transport) const;
   [[nodiscard]] Admission admit(std::size_t number, Instant now);
-  [[nodiscard]] std::optional<OutsideQuestion> left_to_others(std::string_view packet, const std::string& reply) const;
-  void relay(const OutsideQuestion& question, std::string_view packet, DnsTransport transport, Send send);
+  [[nodiscard]] std::optional<ForwardedQuestion> forwarded_question(std::string_view packet, const std::string& reply) const;
+  void relay(const ForwardedQuestion& question, std::string_view packet, DnsTransport transport, Send send);
   [[nodiscard]] asio::awaitable<void> accept();
   [[nodiscard]] asio::awaitable<void> serve(asio::ip::tcp::socket socket);
   [[nodiscard]] asio::awaitable<std::string> reply_over_tcp(std::string packet);
@@ -55,7 +55,7 @@ class DnsServer {
   DnsServerOptions options_;
   Resolve resolve_;
   RateLimiter limiter_;
-  ReadyReplies ready_;
+  ReplyCache ready_;
   DnsCounts counts_;
   asio::ip::udp::socket udp_;
   std::unique_ptr<Datagrams> datagrams_;

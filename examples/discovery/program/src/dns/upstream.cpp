@@ -9,29 +9,44 @@
 #include <asio/use_awaitable.hpp>
 #include <asio/write.hpp>
 
-#include "connection.hpp"
-#include "dns_framing.hpp"
+#include "command_line.hpp"
 #include "socket_deadline.hpp"
 
 namespace conclave::discovery {
 namespace {
 
 constexpr std::size_t cache_bytes_max = 16U << 20U;
-constexpr std::size_t questions_max = 512;  // at resolvers, each with a socket
+constexpr std::size_t questions_max = 512;  // in flight, each with its own socket
 constexpr std::size_t waiting_max = 10'000;
-constexpr auto resolver_patience = std::chrono::milliseconds(1000);
-constexpr std::size_t tries_max = 4;                        // of all resolvers together: clients wait about five seconds
-constexpr auto failure_lifetime = std::chrono::seconds(1);  // so that a question without an answer is not asked all the time
+constexpr auto resolver_timeout = std::chrono::milliseconds(1000);
+constexpr std::size_t tries_max = 4;                        // across all resolvers; clients give up after about five seconds
+constexpr auto failure_lifetime = std::chrono::seconds(1);  // caching a failure keeps it from flooding the resolvers
 
 using UdpDeadline = SocketDeadline<asio::ip::udp::socket>;
 using TcpDeadline = SocketDeadline<asio::ip::tcp::socket>;
 
 }  // namespace
 
+std::string framed(std::string_view packet) {
+  std::string all{static_cast<char>(packet.size() >> 8U), static_cast<char>(packet.size() & 255U)};
+  return all.append(packet);
+}
+
+asio::awaitable<std::string> read_framed(asio::ip::tcp::socket& socket) {
+  std::array<unsigned char, 2> length{};
+  std::error_code error;
+  co_await asio::async_read(socket, asio::buffer(length), asio::redirect_error(asio::use_awaitable, error));
+  if (error) co_return std::string();
+  std::string packet(static_cast<std::size_t>(length[0]) * 256 + length[1], '\0');
+  co_await asio::async_read(socket, asio::buffer(packet), asio::redirect_error(asio::use_awaitable, error));
+  if (error) packet.clear();
+  co_return packet;
+}
+
 Upstream::Upstream(asio::io_context& io, std::vector<Endpoint> resolvers)
     : io_(io), resolvers_(std::move(resolvers)), cache_(cache_bytes_max) {}
 
-void Upstream::ask(const OutsideQuestion& question, Done done) {
+void Upstream::forward(const ForwardedQuestion& question, Done done) {
   std::string key = upstream_query(question, 0);
   if (const auto known = cache_.find(key, time_now())) {
     ++counts_.hits;
@@ -47,9 +62,9 @@ void Upstream::ask(const OutsideQuestion& question, Done done) {
   asio::co_spawn(io_, look_up(std::move(key), question), asio::detached);
 }
 
-asio::awaitable<void> Upstream::look_up(std::string key, OutsideQuestion question) {
-  auto asking = ask_resolvers(std::move(question));
-  const std::string reply = co_await std::move(asking);
+asio::awaitable<void> Upstream::look_up(std::string key, ForwardedQuestion question) {
+  auto querying = query_resolvers(std::move(question));
+  const std::string reply = co_await std::move(querying);
   if (reply.empty()) ++counts_.failures;
   const Instant now = time_now();
   const std::chrono::seconds lifetime = reply.empty() ? failure_lifetime : lifetime_of(reply);
@@ -59,29 +74,29 @@ asio::awaitable<void> Upstream::look_up(std::string key, OutsideQuestion questio
   for (const Done& done : waiting.mapped()) done({reply, {}, now + lifetime});
 }
 
-/// Each in turn, beginning with the one that answered last.
-asio::awaitable<std::string> Upstream::ask_resolvers(OutsideQuestion question) {
+/// Tries the resolvers in turn, starting with the one that answered last.
+asio::awaitable<std::string> Upstream::query_resolvers(ForwardedQuestion question) {
   const std::size_t first = first_;
   for (std::size_t i = 0; i < tries_max; ++i) {
     const std::size_t number = (first + i) % resolvers_.size();
-    auto asking = ask_over_udp(resolvers_[number], question);
-    std::string reply = co_await std::move(asking);
+    auto querying = query_over_udp(resolvers_[number], question);
+    std::string reply = co_await std::move(querying);
     if (reply.empty()) continue;
     first_ = number;
     co_return reply;
   }
-  // The next question goes to those that were not asked, unless another one has found who answers.
+  // Start the next query at the untried resolvers, unless a concurrent query has found a working one.
   if (resolvers_.size() > tries_max && first_ == first) first_ = (first + tries_max) % resolvers_.size();
   co_return std::string();
 }
 
-asio::awaitable<std::string> Upstream::ask_over_udp(Endpoint resolver, OutsideQuestion question) {
-  // A socket for each question has a port of its own, which others would have to guess, and receives from the resolver alone.
+asio::awaitable<std::string> Upstream::query_over_udp(Endpoint resolver, ForwardedQuestion question) {
+  // A connected socket per query has a random source port and accepts only the resolver's packets, which hinders spoofing.
   const auto socket = std::make_shared<asio::ip::udp::socket>(io_);
   std::error_code error;
   socket->connect(resolver, error);
   if (error) co_return std::string();
-  const UdpDeadline deadline(socket, resolver_patience);
+  const UdpDeadline deadline(socket, resolver_timeout);
   const std::uint16_t id = next_id();
   const std::string query = upstream_query(question, id);
   co_await socket->async_send(asio::buffer(query), asio::redirect_error(asio::use_awaitable, error));
@@ -90,13 +105,13 @@ asio::awaitable<std::string> Upstream::ask_over_udp(Endpoint resolver, OutsideQu
     const std::size_t size = co_await socket->async_receive(asio::buffer(packet), asio::redirect_error(asio::use_awaitable, error));
     if (error) break;
     const std::string_view reply(packet.data(), size);
-    switch (judge_reply(reply, question, id)) {
+    switch (check_reply(reply, question, id)) {
       case UpstreamReply::foreign: break;
       case UpstreamReply::failed: co_return std::string();
       case UpstreamReply::answer: co_return std::string(reply);
       case UpstreamReply::truncated: {
-        auto asking = ask_over_tcp(resolver, std::move(question));
-        std::string whole = co_await std::move(asking);
+        auto querying = query_over_tcp(resolver, std::move(question));
+        std::string whole = co_await std::move(querying);
         co_return whole;
       }
     }
@@ -104,9 +119,9 @@ asio::awaitable<std::string> Upstream::ask_over_udp(Endpoint resolver, OutsideQu
   co_return std::string();
 }
 
-asio::awaitable<std::string> Upstream::ask_over_tcp(Endpoint resolver, OutsideQuestion question) {
+asio::awaitable<std::string> Upstream::query_over_tcp(Endpoint resolver, ForwardedQuestion question) {
   const auto socket = std::make_shared<asio::ip::tcp::socket>(io_);
-  const TcpDeadline deadline(socket, resolver_patience);
+  const TcpDeadline deadline(socket, resolver_timeout);
   const std::uint16_t id = next_id();
   const std::string query = framed(upstream_query(question, id));
   std::error_code error;
@@ -115,7 +130,7 @@ asio::awaitable<std::string> Upstream::ask_over_tcp(Endpoint resolver, OutsideQu
   if (error) co_return std::string();
   auto reading = read_framed(*socket);
   std::string reply = co_await std::move(reading);
-  if (judge_reply(reply, question, id) != UpstreamReply::answer) reply.clear();
+  if (check_reply(reply, question, id) != UpstreamReply::answer) reply.clear();
   co_return reply;
 }
 

@@ -1,19 +1,84 @@
 #include <asio/io_context.hpp>
+#include <asio/post.hpp>
 #include <asio/signal_set.hpp>
 #include <csignal>
+#include <functional>
+#include <memory>
+#include <random>
 
+#include "command_line.hpp"
 #include "conclave/base/address.hpp"
 #include "conclave/base/log_sink.hpp"
+#include "conclave/client.hpp"
+#include "conclave/discovery_core/dns_zone.hpp"
+#include "conclave/discovery_core/services.hpp"
 #include "conclave/http/metrics.hpp"
 #include "conclave/http/router.hpp"
 #include "conclave/http/server.hpp"
+#include "conclave/recipes/cached_view.hpp"
 #include "dns_server.hpp"
-#include "dns_service.hpp"
 #include "skydns/skydns_mirror.hpp"
-#include "verbs.hpp"
 
 namespace conclave::discovery {
 namespace {
+
+/// Answers from an in-memory zone that a cached view keeps current. Everything but the view lives on the io_context's thread.
+class DnsService {
+ public:
+  /// `changed` is called whenever the answers may have changed.
+  DnsService(asio::io_context& io, Client& client, DnsZone zone, std::function<void()> changed);
+
+  [[nodiscard]] DnsAnswer resolve(const Labels& name, std::uint16_t type);
+  void fill(http::MetricsPage& page) const;
+
+ private:
+  void apply(const recipes::ViewStep& step);
+
+  DnsZone zone_;
+  Prng random_;
+  std::function<void()> changed_;
+  bool is_known_ = false;
+  std::unique_ptr<recipes::CachedView> view_;
+};
+
+constexpr auto confirm_every = std::chrono::seconds(1);
+constexpr auto stale_after = std::chrono::seconds(5);
+
+DnsService::DnsService(asio::io_context& io, Client& client, DnsZone zone, std::function<void()> changed)
+    : zone_(std::move(zone)), random_(std::random_device()()), changed_(std::move(changed)) {
+  recipes::CachedViewOptions options;
+  options.confirm_every = confirm_every;
+  options.on_change = [this, &io](const recipes::ViewStep& step) { asio::post(io, [this, step] { apply(step); }); };
+  view_ = std::make_unique<recipes::CachedView>(client, std::string(services_prefix), std::move(options));
+  view_->ready([this, &io](const Result<void>& ready) {
+    if (!ready) return log_line("cannot read the services: " + ready.error().message());
+    asio::post(io, [this] {
+      is_known_ = true;
+      changed_();
+    });
+  });
+}
+
+DnsAnswer DnsService::resolve(const Labels& name, std::uint16_t type) {
+  if (is_known_) return zone_.answer(name, type, random_);
+  return {ResponseCode::failed, false, {}, {}, {}};
+}
+
+void DnsService::apply(const recipes::ViewStep& step) {
+  for (const recipes::ViewChange& change : step.changes) zone_.apply(change.key, change.after ? &change.after->value : nullptr);
+  zone_.set_serial(static_cast<std::uint32_t>(step.revision.value()));
+  changed_();
+}
+
+void DnsService::fill(http::MetricsPage& page) const {
+  page.gauge("conclave_discovery_dns_instances", "Registered instances", static_cast<double>(zone_.size()));
+  const auto age = view_->age();
+  if (age)
+    page.gauge("conclave_discovery_dns_view_age_seconds", "Time since the cluster last confirmed that the answers are current",
+               std::chrono::duration<double>(*age).count());
+  page.gauge("conclave_discovery_dns_stale", "1 if the cluster has not confirmed the answers for 5 seconds",
+             !age || *age > stale_after ? 1 : 0);
+}
 
 struct DnsFlags {
   std::string listen = "127.0.0.1:53";
@@ -21,25 +86,25 @@ struct DnsFlags {
   std::vector<std::string> own_addresses;
   std::vector<std::string> upstream;
   bool refuse_others = false;
-  std::uint32_t ttl = 2;
-  std::uint32_t negative_ttl = 1;
+  milliseconds ttl{2000};
+  milliseconds negative_ttl{1000};
   std::uint64_t rate = 1000;
   std::string metrics;
   std::string skydns_prefix;
 };
 
-Result<Address> place_from(const std::string& flag, const std::string& text) {
-  auto place = parse_address(text, true);
-  if (!place) return fail(Errc::invalid_argument, flag + ": '" + text + "' is no ADDRESS:PORT: " + place.error().context);
-  return place;
+Result<Address> parse_flag_address(const std::string& flag, const std::string& text) {
+  auto parsed = parse_address(text, true);
+  if (!parsed) return fail(Errc::invalid_argument, flag + ": '" + text + "' is not ADDRESS:PORT: " + parsed.error().context);
+  return parsed;
 }
 
-/// The addresses that the name of this server has: those given, or the one it listens on.
+/// The addresses of this server's name: --own-address, or else the listen address.
 Result<std::vector<std::string>> own_addresses(const DnsFlags& flags, const std::string& host) {
   std::vector<std::string> own;
   for (const std::string& text : flags.own_addresses) {
     own.push_back(address_bytes(text));
-    if (own.back().empty()) return fail(Errc::invalid_argument, "--own-address: '" + text + "' is no IP address");
+    if (own.back().empty()) return fail(Errc::invalid_argument, "--own-address: '" + text + "' is not an IP address");
   }
   const bool is_any = host == "0.0.0.0" || host == "::";
   if (own.empty() && !is_any) own.push_back(address_bytes(host));
@@ -47,17 +112,17 @@ Result<std::vector<std::string>> own_addresses(const DnsFlags& flags, const std:
 }
 
 Result<std::vector<asio::ip::udp::endpoint>> resolvers_from(const std::vector<std::string>& texts) {
-  constexpr std::uint16_t usual_port = 53;
+  constexpr std::uint16_t default_port = 53;
   std::vector<asio::ip::udp::endpoint> resolvers;
   for (const std::string& text : texts) {
     std::error_code error;
     auto address = asio::ip::make_address(text, error);
-    std::uint16_t port = usual_port;
+    std::uint16_t port = default_port;
     if (error) {
-      const auto place = place_from("--upstream", text);
-      if (place) address = asio::ip::make_address(place->host, error);
-      if (!place || error) return fail(Errc::invalid_argument, "--upstream: '" + text + "' is neither ADDRESS nor ADDRESS:PORT");
-      port = place->port;
+      const auto parsed = parse_flag_address("--upstream", text);
+      if (parsed) address = asio::ip::make_address(parsed->host, error);
+      if (!parsed || error) return fail(Errc::invalid_argument, "--upstream: '" + text + "' is neither ADDRESS nor ADDRESS:PORT");
+      port = parsed->port;
     }
     resolvers.emplace_back(address, port);
   }
@@ -68,13 +133,13 @@ void fill(http::MetricsPage& page, const DnsCounts& counts, const UpstreamCounts
   const auto count = [&page](const char* name, const char* help, std::uint64_t value, const char* label, const char* which) {
     page.counter(name, help, static_cast<double>(value), {{label, which}});
   };
-  constexpr const char* queries = "Packets and questions that came";
+  constexpr const char* queries = "Queries received";
   count("conclave_discovery_dns_queries_total", queries, counts.udp, "over", "udp");
   count("conclave_discovery_dns_queries_total", queries, counts.tcp, "over", "tcp");
-  constexpr const char* limited = "Questions of clients that asked too often, by what became of them";
+  constexpr const char* limited = "Rate-limited queries, by the reply that they got";
   count("conclave_discovery_dns_limited_total", limited, counts.truncated_for_rate, "reply", "truncated");
   count("conclave_discovery_dns_limited_total", limited, counts.ignored_for_rate, "reply", "none");
-  constexpr const char* outside = "Questions for other resolvers: answered from the cache, asked, and those that none could answer";
+  constexpr const char* outside = "Queries outside the zone: answered from the cache, forwarded (asked), or failed";
   count("conclave_discovery_dns_upstream_total", outside, upstream.hits, "result", "cached");
   count("conclave_discovery_dns_upstream_total", outside, upstream.misses, "result", "asked");
   count("conclave_discovery_dns_upstream_total", outside, upstream.failures, "result", "failed");
@@ -84,32 +149,43 @@ void fill(http::MetricsPage& page, const DnsCounts& counts, const UpstreamCounts
 Result<std::unique_ptr<http::Server>> open_metrics(asio::io_context& io, const std::string& address, http::Router& router,
                                                    LogSink& log) {
   if (address.empty()) return std::unique_ptr<http::Server>();
-  const auto place = place_from("--metrics", address);
-  if (!place) return fail(place.error());
+  const auto parsed = parse_flag_address("--metrics", address);
+  if (!parsed) return fail(parsed.error());
   http::Options options;
-  options.host = place->host;
-  options.port = place->port;
+  options.host = parsed->host;
+  options.port = parsed->port;
   options.limits.connections_max = 64;
   return http::Server::open(
       io, options, [&router](const http::ExchangePtr& exchange) { router(exchange); }, log);
 }
 
-/// Where services are mirrored for skydns; empty if they are not.
+Result<DnsTtls> ttls_of(const DnsFlags& flags) {
+  for (const milliseconds ttl : {flags.ttl, flags.negative_ttl})
+    if (ttl.count() % 1000 != 0 || ttl.count() / 1000 > UINT32_MAX)
+      return fail(Errc::invalid_argument, "--ttl and --negative-ttl must be whole seconds, at most 4294967295");
+  return DnsTtls{static_cast<std::uint32_t>(flags.ttl.count() / 1000),
+                 static_cast<std::uint32_t>(flags.negative_ttl.count() / 1000)};
+}
+
+/// The key prefix of the skydns mirror; empty if there is no mirror.
 Result<std::string> skydns_root_of(const DnsFlags& flags) {
   if (flags.skydns_prefix.empty()) return std::string();
   std::string root = skydns_root(flags.skydns_prefix, labels_from(flags.zone));
   if (root.starts_with("/conclave/"))
-    return fail(Errc::invalid_argument, "--skydns-prefix: '" + flags.skydns_prefix + "' leads to conclave's own keys; try /skydns");
+    return fail(Errc::invalid_argument, "--skydns-prefix: '" + flags.skydns_prefix +
+                                            "' is inside conclave's own keys; use another prefix, such as /skydns");
   return root;
 }
 
 int run_dns(const GlobalFlags& global, const DnsFlags& flags) {
-  const auto place = place_from("--listen", flags.listen);
-  if (!place) return report(place.error());
-  const auto own = own_addresses(flags, place->host);
+  const auto parsed = parse_flag_address("--listen", flags.listen);
+  if (!parsed) return report(parsed.error());
+  const auto own = own_addresses(flags, parsed->host);
   if (!own) return report(own.error());
   auto resolvers = resolvers_from(flags.upstream);
   if (!resolvers) return report(resolvers.error());
+  const auto ttls = ttls_of(flags);
+  if (!ttls) return report(ttls.error());
   const auto mirrored = skydns_root_of(flags);
   if (!mirrored) return report(mirrored.error());
   asio::io_context io(1);
@@ -120,15 +196,14 @@ int run_dns(const GlobalFlags& global, const DnsFlags& flags) {
   Upstream upstream(io, std::move(*resolvers));
   Result<std::unique_ptr<DnsServer>> server;
   DnsService service(io, *client, DnsZone(labels_from(flags.zone), *own), [&server] { (*server)->forget_answers(); });
-  DnsServerOptions options{
-      place->host, place->port, {flags.ttl, flags.negative_ttl}, flags.rate, flags.upstream.empty() ? nullptr : &upstream};
+  DnsServerOptions options{parsed->host, parsed->port, *ttls, flags.rate, flags.upstream.empty() ? nullptr : &upstream};
   server = DnsServer::open(io, std::move(options),
                            [&service](const Labels& name, std::uint16_t type) { return service.resolve(name, type); });
   if (!server) return report(server.error());
   std::vector<std::unique_ptr<SkydnsMirror>> mirrors;
   if (!mirrored->empty())
     for (const auto layout : {skydns_for_v2, skydns_for_v3})
-      mirrors.push_back(std::make_unique<SkydnsMirror>(io, *client, layout(*mirrored), flags.ttl));
+      mirrors.push_back(std::make_unique<SkydnsMirror>(io, *client, layout(*mirrored), ttls->records));
   NullLogSink log;
   http::Router router;
   router.add("GET", "/metrics", [&](const http::ExchangePtr& exchange) {
@@ -140,7 +215,7 @@ int run_dns(const GlobalFlags& global, const DnsFlags& flags) {
   });
   const auto metrics = open_metrics(io, flags.metrics, router, log);
   if (!metrics) return report(metrics.error());
-  say("answers for " + flags.zone + " at " + flags.listen);
+  log_line("serving zone " + flags.zone + " on " + flags.listen);
   io.run();
   return exit_ok;
 }
@@ -148,25 +223,35 @@ int run_dns(const GlobalFlags& global, const DnsFlags& flags) {
 }  // namespace
 
 void add_dns(CLI::App& app, Verb& verb) {
-  auto* const command = app.add_subcommand("dns", "answers from the registered services, over UDP and TCP");
+  auto* const command = app.add_subcommand("dns", "Serve the registered services over DNS");
+  command->group("Daemons")->footer(
+      "Examples:\n  conclave-discovery dns --listen 127.0.0.1:5353\n  dig @127.0.0.1 -p 5353 web.service.conclave. SRV");
   const auto flags = std::make_shared<DnsFlags>();
-  command->add_option("--listen", flags->listen, "ADDRESS:PORT")->capture_default_str();
-  command->add_option("--zone", flags->zone, "the zone that it answers for")->capture_default_str();
-  auto* const upstream =
-      command
-          ->add_option("--upstream", flags->upstream, "ADDRESS or ADDRESS:PORT of a resolver for everything else; may be repeated")
-          ->allow_extra_args(false);
-  command->add_flag("--refuse-others", flags->refuse_others, "refuse everything else; so it is without --upstream")
-      ->excludes(upstream);
-  command->add_option("--own-address", flags->own_addresses, "of this server, for NS; the one of --listen if not given")
-      ->allow_extra_args(false);
-  command->add_option("--ttl", flags->ttl, "seconds that answers may be kept")->capture_default_str();
-  command->add_option("--negative-ttl", flags->negative_ttl, "seconds that others may remember that there is nothing")
+  command->add_option("--listen", flags->listen, "Address to listen on, for UDP and TCP")
+      ->type_name("ADDRESS:PORT")
       ->capture_default_str();
-  command->add_option("--rate", flags->rate, "answers a second for each client over UDP; 0: no limit")->capture_default_str();
-  command->add_option("--metrics", flags->metrics, "HOST:PORT that serves /metrics for Prometheus; nothing if it is not given");
-  command->add_option("--skydns-prefix", flags->skydns_prefix,
-                      "prefix of keys where programs that read skydns' find the services too, /skydns for example");
+  command->add_option("--zone", flags->zone, "DNS zone to serve")->type_name("ZONE")->capture_default_str();
+  auto* const upstream = command->add_option("--upstream", flags->upstream, "Resolver for queries outside the zone; repeatable")
+                             ->type_name("ADDRESS[:PORT]")
+                             ->allow_extra_args(false);
+  command->add_flag("--refuse-others", flags->refuse_others, "Refuse queries outside the zone (the default without --upstream)")
+      ->excludes(upstream);
+  command
+      ->add_option("--own-address", flags->own_addresses,
+                   "IP address of this server for its NS record; repeatable (default: that of --listen)")
+      ->type_name("ADDRESS")
+      ->allow_extra_args(false);
+  command_line::add_duration(*command, "--ttl", flags->ttl, "TTL of DNS records, in whole seconds");
+  command_line::add_duration(*command, "--negative-ttl", flags->negative_ttl, "TTL of negative answers, in whole seconds");
+  command->add_option("--rate", flags->rate, "Maximum UDP answers per second for each client; 0 means no limit")
+      ->type_name("N")
+      ->capture_default_str();
+  command->add_option("--metrics", flags->metrics, "Serve Prometheus metrics at /metrics on this address (default: off)")
+      ->type_name("HOST:PORT");
+  command
+      ->add_option("--skydns-prefix", flags->skydns_prefix,
+                   "Also publish the services for skydns and CoreDNS under this key prefix, such as /skydns")
+      ->type_name("PREFIX");
   command->callback([flags, &verb] { verb = [flags](const GlobalFlags& global) { return run_dns(global, *flags); }; });
 }
 

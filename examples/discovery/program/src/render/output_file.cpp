@@ -1,68 +1,41 @@
 #include "output_file.hpp"
 
-#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
-#include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
 
-#include "child.hpp"
+#include "conclave/program/atomic_file.hpp"
+#include "conclave/program/process.hpp"
 
 namespace conclave::discovery {
 namespace {
 
-constexpr mode_t usual_mode = 0644;
+constexpr mode_t default_mode = 0644;
 
 Unexpected system_error(const std::string& what) { return fail(Errc::io_error, what + ": " + std::strerror(errno)); }
 
-/// A file beside the one that it is to become; removed unless it did.
-class Draft {
- public:
-  explicit Draft(const std::string& target) : path_(target + ".XXXXXX"), descriptor_(mkostemp(path_.data(), O_CLOEXEC)) {}
-  ~Draft() {
-    if (descriptor_ < 0) return;
-    close(descriptor_);
-    if (!is_kept_) unlink(path_.c_str());
-  }
-  Draft(const Draft&) = delete;
-  Draft& operator=(const Draft&) = delete;
+/// Writes the text to a temporary file beside `target`.
+Result<program::AtomicFile> draft_of(const std::string& target, const std::string& text) {
+  auto draft = program::AtomicFile::create(target, {.suffix = {}, .durable = false});
+  if (!draft) return draft;
+  if (const auto written = draft->append(text); !written) return fail(written.error());
+  return draft;
+}
 
-  [[nodiscard]] const std::string& path() const { return path_; }
-  [[nodiscard]] Result<void> write(const std::string& text) const {
-    if (descriptor_ < 0) return system_error(path_);
-    for (std::size_t at = 0; at < text.size();) {
-      const ssize_t done = ::write(descriptor_, text.data() + at, text.size() - at);
-      if (done < 0 && errno != EINTR) return system_error(path_);
-      at += static_cast<std::size_t>(std::max<ssize_t>(done, 0));
-    }
-    return {};
-  }
-  /// Owner and mode of the file that is there, if there is one.
-  [[nodiscard]] Result<void> look_like(const std::string& target) const {
-    struct stat there {};
-    const bool exists = stat(target.c_str(), &there) == 0;
-    if (exists && fchown(descriptor_, there.st_uid, there.st_gid) != 0) return system_error(target + " belongs to another user");
-    if (fchmod(descriptor_, exists ? there.st_mode & 07777 : usual_mode) != 0) return system_error(path_);
-    return {};
-  }
-  [[nodiscard]] Result<void> become(const std::string& target) {
-    if (fsync(descriptor_) != 0 || rename(path_.c_str(), target.c_str()) != 0) return system_error(target);
-    is_kept_ = true;
-    return {};
-  }
+Result<void> copy_owner_and_mode(const std::string& target, int descriptor) {
+  struct stat there {};
+  const bool exists = stat(target.c_str(), &there) == 0;
+  if (exists && fchown(descriptor, there.st_uid, there.st_gid) != 0) return system_error("cannot keep the owner of " + target);
+  if (fchmod(descriptor, exists ? there.st_mode & 07777 : default_mode) != 0)
+    return system_error("cannot set the mode of " + target);
+  return {};
+}
 
- private:
-  std::string path_;
-  int descriptor_;
-  bool is_kept_ = false;
-};
-
-/// The file itself, if the path is a link.
+/// Resolves symbolic links, so that the target is replaced and the link stays.
 std::string real_path(const std::string& path) {
   std::error_code error;
   const auto real = std::filesystem::canonical(path, error);
@@ -77,10 +50,13 @@ bool has_text(const std::string& path, const std::string& text) {
   return there.str() == text;
 }
 
-Result<void> run_command(const std::string& command, const std::string& file, std::chrono::milliseconds patience) {
-  const std::string trouble = run_to_end({"/bin/sh", "-c", command}, {.environment = {{"FILE", file}}}, patience);
-  if (trouble.empty()) return {};
-  return fail(Errc::io_error, "'" + command + "': " + trouble);
+Result<void> run_command(const std::string& command, std::map<std::string, std::string> variables,
+                         std::chrono::milliseconds timeout, int output = STDERR_FILENO) {
+  const auto ran = program::run(
+      {.command = {"/bin/sh", "-c", command}, .variables = std::move(variables), .input = program::null_device, .output = output},
+      {.timeout = timeout});
+  if (ran && ran->status == 0) return {};
+  return fail(Errc::io_error, "'" + command + "' " + (ran ? program::describe_exit(ran->status) : ran.error().context));
 }
 
 }  // namespace
@@ -88,32 +64,31 @@ Result<void> run_command(const std::string& command, const std::string& file, st
 Result<Written> write_output_file(const OutputFile& file, const std::string& text) {
   const std::string target = real_path(file.path);
   if (has_text(target, text)) return Written::same;
-  Draft draft(target);
-  if (const auto done = draft.write(text); !done) return fail(done.error());
-  if (const auto done = draft.look_like(target); !done) return fail(done.error());
+  auto draft = draft_of(target, text);
+  if (!draft) return fail(draft.error());
+  if (const auto done = copy_owner_and_mode(target, draft->descriptor()); !done) return fail(done.error());
   if (!file.check.empty())
-    if (const auto good = run_command(file.check, draft.path(), file.patience); !good)
-      return fail(good.error().code, file.path + " stays as it was: " + good.error().context);
-  if (const auto done = draft.become(target); !done) return fail(done.error());
+    if (const auto good = run_command(file.check, {{"FILE", draft->temporary_path().string()}}, file.timeout); !good)
+      return fail(good.error().code, file.path + " was not changed because --check failed: " + good.error().context);
+  // Flush here and not in commit(): an error after the rename would leave a changed file that is never reloaded.
+  if (fsync(draft->descriptor()) != 0) return system_error("cannot flush " + target);
+  if (const auto done = draft->commit(); !done) return fail(done.error());
   return Written::changed;
 }
 
 Result<void> reload(const OutputFile& file) {
-  return file.reload.empty() ? Result<void>() : run_command(file.reload, real_path(file.path), file.patience);
+  return file.reload.empty() ? Result<void>() : run_command(file.reload, {{"FILE", real_path(file.path)}}, file.timeout);
 }
 
 Result<void> print_difference(const OutputFile& file, const std::string& text) {
   const std::string target = real_path(file.path);
-  const Draft draft((std::filesystem::temp_directory_path() / "conclave-discovery").string());
-  if (const auto done = draft.write(text); !done) return done;
+  const auto draft = draft_of((std::filesystem::temp_directory_path() / "conclave-discovery").string(), text);
+  if (!draft) return fail(draft.error());
   const std::string old = std::filesystem::exists(target) ? target : "/dev/null";
-  Child::Options options;
-  options.environment = {{"OLD", old}, {"NEW", draft.path()}, {"TITLE", file.path}};
-  options.output = Child::Output::kept;
-  // It ends with 1 if there is a difference, and with more if something is wrong.
-  const std::string command = R"(diff -u --label "$TITLE" --label "$TITLE, new" "$OLD" "$NEW"; [ $? -lt 2 ])";
-  const std::string trouble = run_to_end({"/bin/sh", "-c", command}, options, file.patience);
-  return trouble.empty() ? Result<void>() : fail(Errc::io_error, "diff: " + trouble);
+  // diff exits with 1 if the files differ, and with more on an error.
+  return run_command(R"(diff -u --label "$TITLE" --label "$TITLE, new" "$OLD" "$NEW"; [ $? -lt 2 ])",
+                     {{"OLD", old}, {"NEW", draft->temporary_path().string()}, {"TITLE", file.path}}, file.timeout,
+                     program::inherited);
 }
 
 }  // namespace conclave::discovery

@@ -10,20 +10,19 @@ namespace conclave::discovery {
 /// A file that other programs read as their configuration.
 struct OutputFile {
   std::string path;
-  std::string check;   ///< command of the shell that must end with 0 before the file is changed; the new text is in the file $FILE
-  std::string reload;  ///< command of the shell for afterwards
-  std::chrono::milliseconds patience{30'000};  ///< for each of the two
+  std::string check;   ///< shell command that must accept the new text, in the file $FILE, before the file changes
+  std::string reload;  ///< shell command to run after a change
+  std::chrono::milliseconds timeout{30'000};  ///< for each command
 };
 
 enum class Written : std::uint8_t { changed, same };
 
-/// Puts the text into the file, whole or not at all, with the owner and the mode that it had. Errors leave the last good file,
-/// except one of the reload command, which says so.
+/// Replaces the file atomically and keeps its owner and mode. After an error the previous file is still in place.
 [[nodiscard]] Result<Written> write_output_file(const OutputFile& file, const std::string& text);
 /// Runs the reload command, if there is one.
 [[nodiscard]] Result<void> reload(const OutputFile& file);
 
-/// Prints on standard output what would change, as `diff -u` has it.
+/// Prints the change that `text` would make, as `diff -u` does.
 [[nodiscard]] Result<void> print_difference(const OutputFile& file, const std::string& text);
 
 }  // namespace conclave::discovery

@@ -1,8 +1,11 @@
 #include "template_text.hpp"
 
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
 #include <kainjow/mustache.hpp>
 
+#include "conclave/base/hex.hpp"
 #include "conclave/discovery_core/dns_zone.hpp"
 
 namespace conclave::discovery {
@@ -12,16 +15,11 @@ using MustacheData = kainjow::mustache::data;
 using MustacheList = kainjow::mustache::list;
 using MustacheObject = kainjow::mustache::object;
 
-bool is_letter_or_digit(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9'); }
+bool is_letter_or_digit(char c) { return absl::ascii_isalnum(static_cast<unsigned char>(c)); }
 bool is_capital_hex(char c) { return (c >= '0' && c <= '9') || (c >= 'A' && c <= 'F'); }
+void add_hex(std::string& text, char c) { text += absl::AsciiStrToUpper(to_hex({&c, 1})); }
 
-void add_hex(std::string& text, char c) {
-  constexpr char digits[] = "0123456789ABCDEF";
-  text += digits[static_cast<unsigned char>(c) >> 4U];
-  text += digits[static_cast<unsigned char>(c) & 15U];
-}
-
-/// Other characters become '_' and two digits, and so does a '_' that could be taken for one of those.
+/// Escapes unsafe characters as '_' and two hex digits. A '_' that looks like such an escape is escaped too.
 std::string word_of(const std::string& text) {
   std::string word;
   for (std::size_t i = 0; i < text.size(); ++i) {
@@ -67,7 +65,7 @@ MustacheData texts_by_name(const std::map<std::string, std::string>& texts) {
   return all;
 }
 
-/// HAProxy knows weights up to 256: larger ones are taken as shares of the largest.
+/// HAProxy accepts weights up to 256, so larger weights are scaled down in proportion.
 std::uint64_t share_of(std::uint64_t weight, std::uint64_t largest) {
   constexpr std::uint64_t share_max = 256;
   return largest <= share_max ? weight : std::max<std::uint64_t>(1, weight * share_max / largest);
@@ -77,9 +75,9 @@ MustacheList instances_of(const Instances& instances) {
   MustacheList all;
   std::uint64_t largest = 0;
   for (const auto& [id, record] : instances)
-    if (takes_work(record)) largest = std::max(largest, record.weight);
+    if (accepts_traffic(record)) largest = std::max(largest, record.weight);
   for (const auto& [id, record] : instances) {
-    if (!takes_work(record) || record.port == 0 || !is_address(record.address)) continue;
+    if (!accepts_traffic(record) || record.port == 0 || !is_address(record.address)) continue;
     const bool is_6 = record.address.find(':') != std::string::npos;
     const std::string port = std::to_string(record.port);
     MustacheList tags;
@@ -129,9 +127,9 @@ MustacheData data_of(const TemplateData& from) {
 Result<std::string> fill_template(const std::string& text, const TemplateData& from) {
   kainjow::mustache::mustache page(text);
   page.set_custom_escape(for_quotes);
-  if (!page.is_valid()) return fail(Errc::invalid_argument, "the template: " + page.error_message());
+  if (!page.is_valid()) return fail(Errc::invalid_argument, "invalid template: " + page.error_message());
   std::string filled = page.render(data_of(from));
-  if (!page.is_valid()) return fail(Errc::invalid_argument, "the template: " + page.error_message());
+  if (!page.is_valid()) return fail(Errc::invalid_argument, "invalid template: " + page.error_message());
   return filled;
 }
 

@@ -6,13 +6,13 @@
 #include <fstream>
 #include <sstream>
 
+#include "command_line.hpp"
 #include "conclave/base/text.hpp"
 #include "conclave/command_line/output.hpp"
 #include "conclave/discovery_core/coalescer.hpp"
 #include "conclave/recipes/cached_view.hpp"
 #include "output_file.hpp"
 #include "template_text.hpp"
-#include "verbs.hpp"
 
 namespace conclave::discovery {
 namespace {
@@ -24,19 +24,19 @@ struct RenderFlags {
   OutputFile file;
   std::string keys;
   std::vector<std::string> settings;
-  double interval = 1;
-  double settle = 0.1;
+  milliseconds interval{1000};
+  milliseconds settle{100};
   bool once = false;
   bool dry_run = false;
 };
 
 Result<std::string> template_from(const std::string& source) {
-  if (const std::string* const ready = ready_template(source)) return *ready;
+  if (const std::string* const ready = builtin_template(source)) return *ready;
   std::ifstream file(source, std::ios::binary);
   std::ostringstream text;
   if (!file || !(text << file.rdbuf()))
     return fail(Errc::invalid_argument,
-                "--template: '" + source + "' is neither a file with text nor haproxy, nginx or prometheus");
+                "--template: '" + source + "' must be a readable, non-empty file or one of haproxy, nginx and prometheus");
   return decode_text(text.str(), source);
 }
 
@@ -44,13 +44,13 @@ Result<std::map<std::string, std::string>> settings_from(const std::vector<std::
   std::map<std::string, std::string> settings;
   for (const std::string& word : words) {
     const auto equals = word.find('=');
-    if (equals == std::string::npos || equals == 0) return fail(Errc::invalid_argument, "--set: '" + word + "' is no NAME=VALUE");
+    if (equals == std::string::npos || equals == 0) return fail(Errc::invalid_argument, "--set: '" + word + "' is not NAME=VALUE");
     settings[word.substr(0, equals)] = word.substr(equals + 1);
   }
   return settings;
 }
 
-/// The keys that a template is filled from, kept up to date.
+/// Cached views of the services and keys that the template uses.
 class Sources {
  public:
   Sources(Client& client, const std::string& keys, const std::function<void()>& changed) : prefix_(keys) {
@@ -63,7 +63,7 @@ class Sources {
     if (auto ready = services_->ready(wait); !ready || !keys_) return ready;
     return keys_->ready(wait);
   }
-  /// Once both are, on the client's thread.
+  /// Calls `done` on the client's thread once both views are ready.
   void when_ready(std::function<void(Result<void>)> done) {
     if (!keys_) return services_->ready(std::move(done));
     services_->ready([this, done = std::move(done)](const Result<void>& ready) {
@@ -83,7 +83,7 @@ class Sources {
   std::unique_ptr<recipes::CachedView> services_, keys_;
 };
 
-/// Writes the file whenever what it is made of has changed. Lives on the io_context's thread, which waits for the commands.
+/// Rewrites the file when its inputs change. Lives on the io_context's thread, and blocks that thread while commands run.
 class Renderer {
  public:
   Renderer(asio::io_context& io, const RenderFlags& flags, std::string text, std::function<void(TemplateData&)> read,
@@ -92,7 +92,7 @@ class Renderer {
         text_(std::move(text)),
         read_(std::move(read)),
         data_(std::move(data)),
-        coalescer_(milliseconds_of(flags.settle), milliseconds_of(flags.interval)),
+        coalescer_(flags.settle, flags.interval),
         timer_(io) {}
 
   void note_change() {
@@ -110,7 +110,7 @@ class Renderer {
     if (*written == Written::same && !reload_failed_) return {};
     const auto reloaded = reload(flags_.file);
     reload_failed_ = !reloaded;
-    say(flags_.file.path + (reloaded ? ": written" : ": written, but not loaded"));
+    log_line(flags_.file.path + (reloaded ? ": written" : ": written, but --reload failed"));
     return reloaded;
   }
 
@@ -121,12 +121,12 @@ class Renderer {
     timer_.expires_after(*due - time_now());
     timer_.async_wait([this](std::error_code cancelled) {
       if (cancelled) return;
-      // A change that comes when the time is up sets the timer anew although this still runs: the next one may be too early.
+      // A change can reset the timer after it has expired, and this handler still runs. Check that the action is really due.
       if (const auto now_due = coalescer_.due(); !now_due || *now_due > time_now()) return wait_until_due();
       const auto done = render();
-      coalescer_.note_action(time_now());  // afterwards: filling a large template takes its time, now more and now less
+      coalescer_.note_action(time_now());  // count from the end, because rendering time varies
       if (done) return;
-      say(done.error().context);
+      log_line(done.error().context);
       try_again();
     });
   }
@@ -169,25 +169,25 @@ int run_render(const GlobalFlags& global, const RenderFlags& flags) {
   signals.async_wait([&io](std::error_code, int) { io.stop(); });
   auto client = connect(global, "discovery render");
   if (!client) return report(client.error());
-  const bool is_short = flags.once || flags.dry_run || flags.file.path.empty();
+  const bool runs_once = flags.once || flags.dry_run || flags.file.path.empty();
   std::unique_ptr<Renderer> renderer;
-  bool is_ready = false;  // of the io_context's thread
+  bool is_ready = false;  // used only on the io_context's thread
   const auto changed = [&] {
     asio::post(io, [&] {
       if (is_ready) renderer->note_change();
     });
   };
-  Sources sources(*client, flags.keys, is_short ? std::function<void()>([] {}) : changed);
+  Sources sources(*client, flags.keys, runs_once ? std::function<void()>([] {}) : changed);
   renderer = std::make_unique<Renderer>(
       io, flags, *text, [&sources](TemplateData& into) { sources.read(into); }, data);
-  if (is_short) {
-    if (const auto ready = sources.ready({milliseconds_of(global.timeout), {}}); !ready) return report(ready.error());
+  if (runs_once) {
+    if (const auto ready = sources.ready({global.connection.timeout, {}}); !ready) return report(ready.error());
     if (flags.file.path.empty()) return print_once(sources, *text, data);
     const auto done = renderer->render();
     return done ? exit_ok : report(done.error());
   }
   sources.when_ready([&](const Result<void>& ready) {
-    if (!ready) return say("services or keys cannot be read: " + ready.error().message());
+    if (!ready) return log_line("cannot read the services or keys: " + ready.error().message());
     asio::post(io, [&] {
       is_ready = true;
       renderer->note_change();
@@ -200,18 +200,31 @@ int run_render(const GlobalFlags& global, const RenderFlags& flags) {
 }  // namespace
 
 void add_render(CLI::App& app, Verb& verb) {
-  auto* const command = app.add_subcommand("render", "keeps a file up to date that is made of services, keys and a template");
+  auto* const command = app.add_subcommand("render", "Keep a configuration file up to date from a template");
+  command->group("Daemons")->footer(
+      "Examples:\n"
+      "  conclave-discovery render --template prometheus\n"
+      "  conclave-discovery render --template haproxy --output /etc/haproxy/haproxy.cfg \\\n"
+      "      --check 'haproxy -c -f $FILE' --reload 'systemctl reload haproxy'");
   const auto flags = std::make_shared<RenderFlags>();
-  command->add_option("--template", flags->source, "a file of Mustache, or one of haproxy, nginx and prometheus")->required();
-  command->add_option("-o,--output", flags->file.path, "the file; if it is not given the text is printed once");
-  command->add_option("--keys", flags->keys, "prefix of keys that the template uses");
-  command->add_option("--set", flags->settings, "NAME=VALUE for the template")->allow_extra_args(false);
-  command->add_option("--check", flags->file.check, "command that must accept the new text, in $FILE, before the file is changed");
-  command->add_option("--reload", flags->file.reload, "command for when the file has changed");
-  command->add_option("--interval", flags->interval, "seconds between two changes of the file at least")->capture_default_str();
-  command->add_option("--settle", flags->settle, "seconds without a change that end a burst of them")->capture_default_str();
-  command->add_flag("--once", flags->once, "write the file once and end");
-  command->add_flag("--dry-run", flags->dry_run, "print what would change, and change nothing");
+  command->add_option("--template", flags->source, "Mustache template file, or a built-in template: haproxy, nginx or prometheus")
+      ->type_name("TEMPLATE")
+      ->required();
+  command->add_option("-o,--output", flags->file.path, "File to write (default: print the result once and exit)")
+      ->type_name("FILE");
+  command->add_option("--keys", flags->keys, "Make the keys under this prefix available to the template")->type_name("PREFIX");
+  command->add_option("--set", flags->settings, "Define {{set.NAME}} for the template; repeatable")
+      ->type_name("NAME=VALUE")
+      ->allow_extra_args(false);
+  command
+      ->add_option("--check", flags->file.check, "Shell command that validates the new file ($FILE) before it replaces the old one")
+      ->type_name("COMMAND");
+  command->add_option("--reload", flags->file.reload, "Shell command to run after the file has changed")->type_name("COMMAND");
+  command_line::add_duration(*command, "--interval", flags->interval, "Minimum time between two writes of the file");
+  command_line::add_duration(*command, "--settle", flags->settle,
+                             "Wait until there has been no change for this long before writing");
+  command->add_flag("--once", flags->once, "Write the file once and exit");
+  command->add_flag("--dry-run", flags->dry_run, "Print a diff instead of writing the file");
   command->callback([flags, &verb] { verb = [flags](const GlobalFlags& global) { return run_render(global, *flags); }; });
 }
 

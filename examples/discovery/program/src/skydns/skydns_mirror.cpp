@@ -2,15 +2,53 @@
 
 #include <asio/post.hpp>
 
-#include "connection.hpp"
+#include "command_line.hpp"
+#include "conclave/protocol/v2_nodes.hpp"
+#include "skydns_record.hpp"
 
 namespace conclave::discovery {
 namespace {
 
-constexpr std::size_t writes_at_once = 64;
+constexpr std::size_t concurrent_writes_max = 64;
 constexpr auto mirror_retry_after = std::chrono::seconds(1);
 
+namespace v2 = gateway::v2;
+
+Txn update_key(const SkydnsCopy& copy) {
+  if (!copy.wanted) return copy.there ? Txn().then(DeleteOp{Keys::one(copy.key)}) : Txn();
+  if (copy.there && copy.there->lease == copy.lease && is_same_for_skydns(copy.there->value, *copy.wanted)) return {};
+  return Txn().then(PutOp{copy.key, *copy.wanted, copy.lease});
+}
+
+void add_directories(const std::string& path, Txn& txn) {
+  for (auto end = path.find('/', 1); end != std::string::npos; end = path.find('/', end + 1)) {
+    const v2::Node directory{path.substr(0, end), true, {}};
+    const std::string key = v2::node_key(directory.path);
+    txn.then(Txn().when(Compare::missing(key)).then(PutOp{key, v2::encode_node(directory)}));
+  }
+}
+
+Txn update_node(const SkydnsCopy& copy) {
+  const v2::Node node{copy.key.substr(v2::node_key("").size()), false, copy.wanted.value_or("")};
+  const auto before = copy.there ? v2::decode_node(node.path, copy.there->value, copy.there->mod_revision.value()) : std::nullopt;
+  const bool is_right = copy.wanted ? before && is_same_for_skydns(before->value, node.value) : !copy.there;
+  if (is_right) return {};
+  Txn txn;
+  // With several mirrors, this guard lets only one of them publish the event.
+  txn.when(copy.there ? Compare::mod_revision_is(copy.key, copy.there->mod_revision) : Compare::missing(copy.key));
+  txn.then(PutOp{v2::event_key(), v2::encode_event({copy.wanted ? v2::Action::set : v2::Action::erase, node, before})});
+  if (!copy.wanted) return txn.then(DeleteOp{Keys::one(copy.key)});
+  add_directories(node.path, txn);
+  return txn.then(PutOp{copy.key, v2::encode_node(node)});
+}
+
 }  // namespace
+
+SkydnsLayout skydns_for_v3(const std::string& root) { return {root, update_key}; }
+
+SkydnsLayout skydns_for_v2(const std::string& root) {
+  return {v2::node_key(root.starts_with('/') ? root : "/" + root), update_node};
+}
 
 SkydnsMirror::SkydnsMirror(asio::io_context& io, Client& client, SkydnsLayout layout, std::uint32_t ttl)
     : io_(io), client_(client), layout_(std::move(layout)), ttl_(ttl), retry_(io) {
@@ -22,10 +60,10 @@ SkydnsMirror::SkydnsMirror(asio::io_context& io, Client& client, SkydnsLayout la
   mirrored_ = std::make_unique<recipes::CachedView>(client_, layout_.root, options);
   for (recipes::CachedView* const view : {services_.get(), mirrored_.get()})
     view->ready([this, &io](const Result<void>& ready) {
-      if (!ready) return say("services cannot be mirrored: " + ready.error().message());
+      if (!ready) return log_line("cannot mirror the services for skydns: " + ready.error().message());
       asio::post(io, [this] {
         ++ready_;
-        settle();
+        sync();
       });
     });
 }
@@ -34,41 +72,41 @@ void SkydnsMirror::note(const std::vector<recipes::ViewChange>& changes) {
   for (const recipes::ViewChange& change : changes) {
     auto name = instance_name(change.key);
     if (!name) name = skydns_instance(layout_.root, change.key);
-    if (name) unsettled_.insert(std::move(*name));
+    if (name) dirty_.insert(std::move(*name));
   }
-  settle();
+  sync();
 }
 
-void SkydnsMirror::settle() {
+void SkydnsMirror::sync() {
   if (ready_ < 2) return;
-  while (!unsettled_.empty() && under_way_ < writes_at_once) settle(unsettled_.extract(unsettled_.begin()).value());
+  while (!dirty_.empty() && in_flight_ < concurrent_writes_max) sync(dirty_.extract(dirty_.begin()).value());
 }
 
-void SkydnsMirror::settle(const InstanceName& name) {
+void SkydnsMirror::sync(const InstanceName& name) {
   const std::string source = key_of(name), copy = skydns_key(layout_.root, name);
   const auto instance = services_->get(source);
   const auto record = instance ? recipes::core::service_from_json(instance->value) : std::nullopt;
   auto wanted = record ? skydns_value(*record, ttl_) : std::nullopt;
-  Txn txn = layout_.mend({copy, mirrored_->get(copy), std::move(wanted), instance ? instance->lease : LeaseId()});
+  Txn txn = layout_.update({copy, mirrored_->get(copy), std::move(wanted), instance ? instance->lease : LeaseId()});
   if (txn.success.empty()) return;
   txn.when(instance ? Compare::mod_revision_is(source, instance->mod_revision) : Compare::missing(source));
   send(name, std::move(txn));
 }
 
-/// What did not apply was seen too late: the change that made it so comes, and settles it.
+/// A failed comparison needs no retry: the views were stale, and the change that they missed will trigger another sync.
 void SkydnsMirror::send(const InstanceName& name, Txn txn) {
-  ++under_way_;
-  // The client's end fails what is open, when this is gone: only what runs on the io_context may use it.
+  ++in_flight_;
+  // Closing the client fails open requests after this object is destroyed, so use `this` only on the io_context.
   client_.execute(Write{std::move(txn)}, std::nullopt, [this, &io = io_, name](const Result<Reply>& reply) {
-    asio::post(io, [this, name, trouble = reply ? std::string() : reply.error().message()] {
-      --under_way_;
-      if (trouble != std::exchange(trouble_, trouble) && !trouble.empty())
-        say("a service cannot be mirrored for skydns: " + trouble);
-      if (trouble.empty()) return settle();
-      unsettled_.insert(name);
+    asio::post(io, [this, name, failure = reply ? std::string() : reply.error().message()] {
+      --in_flight_;
+      if (failure != std::exchange(failure_, failure) && !failure.empty())
+        log_line("cannot mirror a service for skydns; retrying: " + failure);
+      if (failure.empty()) return sync();
+      dirty_.insert(name);
       retry_.expires_after(mirror_retry_after);
       retry_.async_wait([this](std::error_code cancelled) {
-        if (!cancelled) settle();
+        if (!cancelled) sync();
       });
     });
   });

@@ -4,37 +4,58 @@
 #include <asio/steady_timer.hpp>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 
 #include "conclave/client.hpp"
+#include "conclave/client/types.hpp"
 #include "conclave/recipes/cached_view.hpp"
-#include "skydns_layout.hpp"
 #include "skydns_record.hpp"
 
 namespace conclave::discovery {
 
-/// Keeps what skydns reads like the registered services. Several programs may do so at once: each write holds only while the
-/// instance is as it was seen. Lives on the io_context's thread.
+/// The mirrored key of an instance: its current and its desired value.
+struct SkydnsCopy {
+  std::string key;
+  std::optional<KeyValue> there;
+  std::optional<std::string> wanted;  ///< from skydns_value()
+  LeaseId lease;                      ///< the instance's lease
+};
+
+/// The layout of the mirror for one version of etcd's API.
+struct SkydnsLayout {
+  std::string root;  ///< the prefix of the mirrored keys
+  /// Returns the transaction that updates the mirrored key; it has no operations if the key is current.
+  Txn (*update)(const SkydnsCopy& copy);
+};
+
+/// Plain keys on the lease of the instance, for CoreDNS. `root` comes from skydns_root().
+[[nodiscard]] SkydnsLayout skydns_for_v3(const std::string& root);
+/// Nodes of the v2 tree, for skydns itself. The nodes have no lease, because v2 watchers would not be notified of its expiry.
+[[nodiscard]] SkydnsLayout skydns_for_v2(const std::string& root);
+
+/// Mirrors the registered services into the keys that skydns reads. Several mirrors can run at once, because each write is
+/// conditional on the instance's revision. Lives on the io_context's thread.
 class SkydnsMirror {
  public:
-  /// `ttl`: seconds that answers may be kept.
+  /// `ttl` is the TTL of the DNS records, in seconds.
   SkydnsMirror(asio::io_context& io, Client& client, SkydnsLayout layout, std::uint32_t ttl);
 
  private:
   void note(const std::vector<recipes::ViewChange>& changes);
-  void settle();
-  void settle(const InstanceName& name);
+  void sync();
+  void sync(const InstanceName& name);
   void send(const InstanceName& name, Txn txn);
 
   asio::io_context& io_;
   Client& client_;
   SkydnsLayout layout_;
   std::uint32_t ttl_;
-  std::set<InstanceName> unsettled_;  ///< what changed on either side
-  std::size_t under_way_ = 0;
-  std::size_t ready_ = 0;  ///< of the two views
-  std::string trouble_;    ///< of the last write; empty if it had none
+  std::set<InstanceName> dirty_;  ///< instances whose source or mirror has changed
+  std::size_t in_flight_ = 0;
+  std::size_t ready_ = 0;  ///< how many of the two views are ready
+  std::string failure_;    ///< error of the last write; empty if it succeeded
   asio::steady_timer retry_;
   std::unique_ptr<recipes::CachedView> services_, mirrored_;
 };

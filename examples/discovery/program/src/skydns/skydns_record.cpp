@@ -2,28 +2,19 @@
 
 #include <nlohmann/json.hpp>
 
+#include "conclave/base/hex.hpp"
+
 namespace conclave::discovery {
 namespace {
 
-constexpr char hex_digits[] = "0123456789abcdef";
-
-/// Before a label that would begin with '_', which v2 leaves out of its listings.
+/// The prefix for a label that would begin with '_', which the v2 API hides from listings.
 constexpr std::string_view unhide = "x_";
 
 bool is_plain(char c) { return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-'; }
 
 std::string label_of(std::string_view text) {
   std::string label;
-  for (const char c : text) {
-    if (is_plain(c)) {
-      label += c;
-      continue;
-    }
-    const auto byte = static_cast<unsigned char>(c);
-    label += '_';
-    label += hex_digits[byte >> 4U];
-    label += hex_digits[byte & 15U];
-  }
+  for (const char c : text) label += is_plain(c) ? std::string(1, c) : '_' + to_hex({&c, 1});
   return label.starts_with('_') ? std::string(unhide) + label : label;
 }
 
@@ -35,11 +26,9 @@ std::optional<std::string> text_of_label(std::string_view label) {
       text += label[at];
       continue;
     }
-    const std::string_view digits(hex_digits);
-    const auto high = at + 2 < label.size() ? digits.find(label[at + 1]) : std::string_view::npos;
-    const auto low = high == std::string_view::npos ? high : digits.find(label[at + 2]);
-    if (label[at] != '_' || low == std::string_view::npos) return std::nullopt;
-    text += static_cast<char>(high * 16 + low);
+    const auto byte = label[at] == '_' && at + 2 < label.size() ? from_hex(label.substr(at + 1, 2)) : std::nullopt;
+    if (!byte) return std::nullopt;
+    text += *byte;
     at += 2;
   }
   return text;
@@ -70,7 +59,7 @@ std::optional<InstanceName> skydns_instance(std::string_view root, std::string_v
 }
 
 std::optional<std::string> skydns_value(const recipes::core::ServiceRecord& record, std::uint32_t ttl) {
-  if (!takes_work(record) || record.address.empty()) return std::nullopt;
+  if (!accepts_traffic(record) || record.address.empty()) return std::nullopt;
   nlohmann::json value{{"host", record.address}, {"port", record.port}, {"weight", std::min<std::uint64_t>(record.weight, 65'535)}};
   if (ttl > 0) value["ttl"] = ttl;
   return value.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);

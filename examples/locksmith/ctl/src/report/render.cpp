@@ -28,7 +28,7 @@ std::string slots_text(const GroupView& group) {
 std::string window_text(const Policy& policy, const Viewer& viewer, bool open) {
   const auto changes = window_changes(policy, viewer);
   std::string text = open ? "open, " : "closed, ";
-  if (!changes) return text + (open ? "does not close" : "does not open") + " in the next days";
+  if (!changes) return text + (open ? "does not close" : "does not open") + " in the next few days";
   return text + (open ? "closes in " : "opens in ") + span_text(*changes - viewer.now) + " (" + time_text(*changes) + ")";
 }
 
@@ -62,7 +62,7 @@ std::string holders_text(const GroupView& group, const Viewer& viewer, const Loo
 }
 
 std::string queue_text(const GroupView& group, const Viewer& viewer, const Look& look) {
-  if (group.waiters.empty()) return "No machine waits.\n";
+  if (group.waiters.empty()) return "No machine is waiting.\n";
   const std::vector<WaiterView> queue = queue_order(group);
   const bool priorities = std::any_of(queue.begin(), queue.end(), [](const WaiterView& one) { return one.claim.priority != 0; });
   std::vector<Column> columns = {
@@ -88,8 +88,8 @@ std::string warnings_text(const GroupView& group, const Viewer& viewer, const Lo
     out +=
         line("Warning", count_text(count, "holder is", "holders are") + " overdue; see locksmithctl help evict", Tone::bad, look);
   if (const auto count = machines_that_need_a_person(group); count > 0)
-    out += line("Warning", count_text(count, "machine needs", "machines need") + " a person; see locksmithctl machines", Tone::bad,
-                look);
+    out += line("Warning", count_text(count, "machine needs", "machines need") + " an operator; see locksmithctl machines",
+                Tone::bad, look);
   return out;
 }
 
@@ -98,7 +98,7 @@ std::string summary_text(const GroupView& group, const Viewer& viewer, const Loo
   const bool windows = !group.policy.windows.empty();
   const bool open = is_open(group.policy.windows, viewer.zone, viewer.now);
   const GroupState state = state_of(group, viewer.now);
-  std::string out = line("Group", group.name + (exists ? "" : " (nobody used it yet)"), Tone::strong, look);
+  std::string out = line("Group", group.name + (exists ? "" : " (not used yet)"), Tone::strong, look);
   out += line("Available", std::to_string(available(group)), available(group) == 0 ? Tone::warning : Tone::good, look);
   out += line("Max", slots_text(group), Tone::plain, look);
   out += warnings_text(group, viewer, look);
@@ -182,7 +182,7 @@ std::string machines_text(const GroupView& group, const Viewer& viewer, const Lo
                                                : or_dash(presence.state);
     rows.push_back({machine_cell(one.id, viewer), or_dash(one.host), state, age_cell(presence.since, viewer.now), health,
                     wished ? Cell("wished", Tone::warning) : or_dash({}), or_dash(presence.boot.substr(0, boot_shown)),
-                    one.was_auto_released ? Cell("lost its slot: it stayed away", Tone::warning) : or_dash(presence.detail)});
+                    one.was_auto_released ? Cell("lost its slot: unreachable", Tone::warning) : or_dash(presence.detail)});
   }
   for (const WishView& wish : group.wishes)
     if (machine_of(group, wish.machine) == nullptr)

@@ -8,18 +8,18 @@ namespace conclave::discovery {
 
 enum class Health : std::uint8_t { unknown, passing, failing };
 
-/// How many results of one kind in a row turn a check.
+/// The numbers of consecutive results that change a check's health.
 struct Thresholds {
   std::uint64_t failures = 2;
   std::uint64_t successes = 1;
   bool operator==(const Thresholds&) const = default;
 };
 
-/// What a check's results say of a service. One bad result among good ones changes nothing.
+/// The health of one check, debounced by its thresholds.
 class CheckState {
  public:
   explicit CheckState(Thresholds thresholds) : thresholds_(thresholds) {}
-  /// True if this result turned it.
+  /// Records a result. Returns true if the health changed.
   bool note(bool passed);
   [[nodiscard]] Health health() const { return health_; }
 
@@ -30,8 +30,7 @@ class CheckState {
   std::uint64_t in_a_row_ = 0;
 };
 
-/// Whether a service with these checks is healthy: all of them must pass. Nothing while that is not known, because some have not
-/// said yet and none fails.
+/// A service is healthy if all its checks pass. Returns nothing while no check fails and some have no result yet.
 [[nodiscard]] std::optional<bool> verdict(const std::vector<CheckState>& checks);
 
 }  // namespace conclave::discovery

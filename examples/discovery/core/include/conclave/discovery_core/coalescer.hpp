@@ -6,15 +6,15 @@
 
 namespace conclave::discovery {
 
-/// Makes one action of a burst of changes: it is due when it has been quiet for a moment, or when the first change has waited for
-/// an interval, and never twice within an interval.
+/// Turns a burst of changes into one action. The action is due after `quiet` without a change, or `interval` after the first
+/// change, and at most once per `interval`.
 class Coalescer {
  public:
   Coalescer(Duration quiet, Duration interval) : quiet_(quiet), interval_(interval) {}
   void note_change(Instant now);
-  /// When to act; nothing if nothing has changed since the last time.
+  /// The time of the next action; nothing if there was no change since the last one.
   [[nodiscard]] std::optional<Instant> due() const;
-  /// Changes from now on count for the next time.
+  /// Later changes count towards the next action.
   void note_action(Instant now);
 
  private:

@@ -10,12 +10,12 @@
 
 #include "conclave/base/prng.hpp"
 
-/// The names of a zone that is made of registered services, as values. With the zone `conclave.`:
+/// A DNS zone built from the registered services, without I/O. These names exist below its origin:
 ///
-///     NAME.service          A, AAAA, SRV, TXT of the instances that take work
-///     TAG.NAME.service      those with the tag
-///     _ANY._tcp.NAME...     the same as without the first two, for programs that look for SRV that way
-///     NAME.service.DC       those whose metadata say `dc = DC`
+///     NAME.service          A, AAAA, SRV, TXT of the instances that accept traffic
+///     TAG.NAME.service      only instances with the tag
+///     _ANY._tcp.NAME...     the same as NAME..., for clients that look up SRV records in the style of RFC 2782
+///     NAME.service.DC       only instances with the metadata `dc = DC`
 ///     HEX.addr              an instance's address: the target of SRV
 ///     ns                    this server
 namespace conclave::discovery {
@@ -24,7 +24,7 @@ namespace conclave::discovery {
 using Labels = std::vector<std::string>;
 [[nodiscard]] Labels labels_from(std::string_view dotted);
 [[nodiscard]] std::string lower_case(std::string_view text);
-/// The 4 or 16 bytes of an IP address; empty if it is none.
+/// The 4 or 16 bytes of an IP address; empty if the text is not one.
 [[nodiscard]] std::string address_bytes(const std::string& text);
 
 enum class RecordType : std::uint16_t { a = 1, ns = 2, soa = 6, ptr = 12, txt = 16, aaaa = 28, srv = 33 };
@@ -40,7 +40,7 @@ struct SoaData {
   std::uint32_t serial = 0;
 };
 struct DnsRecord {
-  std::optional<Labels> owner;  ///< empty: the name that was asked for
+  std::optional<Labels> owner;  ///< empty: the name in the query
   RecordType type = RecordType::a;
   /// The bytes of an address; the target of NS and PTR, or the strings of TXT.
   std::variant<std::string, std::vector<std::string>, SrvData, SoaData> data{};
@@ -53,16 +53,16 @@ struct DnsAnswer {
 
 class DnsZone {
  public:
-  /// `own_addresses`: of this server, as address_bytes() gives them.
+  /// `own_addresses` are this server's addresses, in the form of address_bytes().
   DnsZone(Labels origin, std::vector<std::string> own_addresses) : origin_(std::move(origin)), own_(std::move(own_addresses)) {}
 
-  /// A key below services_prefix has this value now; none: it is gone. Others are not looked at.
+  /// Applies a change to a key below services_prefix; a null value is a deletion. Other keys are ignored.
   void apply(std::string_view key, const std::string* value);
-  /// Goes up with each change.
+  /// Sets the SOA serial, which must increase with each change.
   void set_serial(std::uint32_t serial) { serial_ = serial; }
   [[nodiscard]] std::size_t size() const { return count_; }
 
-  /// Instances come in an order of chance, those of more weight rather first, and at most `answers_max` of them.
+  /// The answer lists at most `answers_max` instances, in weighted random order.
   [[nodiscard]] DnsAnswer answer(const Labels& name, std::uint16_t type, Prng& random) const;
 
  private:
@@ -71,7 +71,7 @@ class DnsZone {
     Labels host;
     std::uint16_t port = 0;
     std::uint64_t weight = 1;
-    bool takes_work = false;
+    bool accepts_traffic = false;
     std::vector<std::string> tags;
     std::string data_center;
     std::vector<std::string> texts;
@@ -93,12 +93,12 @@ class DnsZone {
   Labels origin_;
   std::vector<std::string> own_;
   std::map<std::string, Endpoints, std::less<>> services_;                ///< by name in lower case
-  std::map<std::string, std::map<std::string, std::size_t>> at_address_;  ///< which services have how many instances there
+  std::map<std::string, std::map<std::string, std::size_t>> at_address_;  ///< instance counts by address and service
   std::size_t count_ = 0;
   std::uint32_t serial_ = 0;
 };
 
-/// Of one answer: as many addresses as fit into a packet that no network splits.
+/// The most instances in one answer. This many IPv4 addresses fit into a packet that is not fragmented.
 inline constexpr std::size_t answers_max = 64;
 
 }  // namespace conclave::discovery

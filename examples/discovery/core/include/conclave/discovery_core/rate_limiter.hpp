@@ -10,17 +10,17 @@ namespace conclave::discovery {
 
 enum class Admission : std::uint8_t {
   answer,
-  truncate,  ///< says only that the client should ask over TCP, which nobody can do in another's name
+  truncate,  ///< makes the client retry over TCP, where its address cannot be forged
   ignore,
 };
 
-/// How many answers over UDP one client gets, so that a forged sender's address is of little use. Its memory is fixed: clients
-/// share places, by a hash that they cannot foresee.
+/// Limits the UDP answers per client, which blunts amplification attacks with forged source addresses. Memory is fixed: clients
+/// share buckets, chosen by a seeded hash.
 class RateLimiter {
  public:
-  /// `per_second` answers, after a pause as many at once; then as many truncated ones. Zero: no limit.
+  /// Allows `per_second` answers, also as a burst, and then as many truncated ones. Zero means no limit.
   RateLimiter(std::uint64_t per_second, std::uint64_t seed);
-  /// `client`: the bytes of its address or network.
+  /// `client` is the bytes of the client's address or network.
   [[nodiscard]] Admission admit(std::string_view client, Instant now);
 
  private:

@@ -8,18 +8,18 @@
 #include "conclave/client/types.hpp"
 #include "conclave/recipes_core/service_record.hpp"
 
-/// Registered services, as docs/recipes.md has them in keys.
+/// The keys of registered services; docs/recipes.md describes their layout.
 namespace conclave::discovery {
 
 inline constexpr std::string_view services_prefix = "/conclave/service/";
-/// Below it is a key for each instance that was asked to drain, named as below services_prefix; on no lease.
+/// Each drain request is a key below this prefix, named like its instance below services_prefix. These keys have no lease.
 inline constexpr std::string_view drains_prefix = "/conclave/drain/";
 
-/// What agents add to an instance's metadata, for people.
-inline constexpr const char* checks_field = "checks";    ///< what is checked
-inline constexpr const char* failing_field = "failing";  ///< which check fails now, and why
-inline constexpr const char* failed_field = "failed";    ///< the same of the last failure, with its time
-[[nodiscard]] bool is_for_people(std::string_view field);
+/// Metadata fields that agents add for operators.
+inline constexpr const char* checks_field = "checks";    ///< the list of checks
+inline constexpr const char* failing_field = "failing";  ///< the check that currently fails, with its error
+inline constexpr const char* failed_field = "failed";    ///< the latest failure, with its time
+[[nodiscard]] bool is_agent_field(std::string_view field);
 
 struct InstanceName {
   std::string service;
@@ -32,11 +32,11 @@ struct InstanceName {
 
 using Instances = std::map<std::string, recipes::core::ServiceRecord>;  ///< by id
 using Services = std::map<std::string, Instances>;                      ///< by name
-/// What is no record is left out.
+/// Skips keys whose values are not service records.
 [[nodiscard]] Services services_in(const std::map<std::string, KeyValue, std::less<>>& keys);
 
 [[nodiscard]] std::string_view name_of(recipes::core::ServiceState state);
-/// Whether new work should go to it.
-[[nodiscard]] bool takes_work(const recipes::core::ServiceRecord& record);
+/// Whether the instance should receive new traffic.
+[[nodiscard]] bool accepts_traffic(const recipes::core::ServiceRecord& record);
 
 }  // namespace conclave::discovery

@@ -65,7 +65,7 @@ struct Policy {
 };
 
 /// Reads the record strictly: JSON, no field that this version does not know, every value in its range. Errors: invalid_argument
-/// with where and what ("windows[1].start: '25:00' is no time of day from 00:00 to 23:59"), unsupported if a later version wrote
+/// with where and what ("windows[1].start: '25:00' is not a time of day from 00:00 to 23:59"), unsupported if a later version wrote
 /// it.
 [[nodiscard]] Result<Policy> parse_policy(std::string_view json);
 /// What parse_policy() reads as `policy`. `pretty`: for people, with line breaks.

@@ -7,28 +7,28 @@
 
 namespace conclave::locksmith {
 
-/// Keeps a machine from draining in vain in each of its windows. A try that the end of its window called off is repeated in a
-/// window that leaves clearly more time, or when somebody wishes a reboot again; else some windows are left out first, after each
-/// such try more of them. `closes` is when the open window closes; zero: nobody knows.
+/// Keeps a machine from draining in every window when its windows are too short. An attempt that the end of its window cancelled
+/// is retried in a window that leaves clearly more time, or after a new reboot request. Otherwise windows are skipped, with
+/// exponential backoff. `closes` is the end of the open window, or zero if that is unknown.
 class WindowFit {
  public:
-  /// The machine begins to drain.
+  /// Records the start of a drain.
   void begin(WallMillis now, WallMillis closes);
-  /// The try is called off while the window is closed. `wish`: that it was for, if any.
+  /// Records that the attempt was cancelled while the window is closed. `wish` is the reboot request that it served, if any.
   void call_off(WallMillis now, Revision wish);
   [[nodiscard]] bool allows(WallMillis now, WallMillis closes, Revision wish) const;
-  /// A window has opened.
+  /// Records that a window has opened.
   void open() { ++opened_; }
-  /// For people.
+  /// The status text for a machine that allows() holds back.
   [[nodiscard]] std::string why_not() const;
 
  private:
   WallMillis began_ = 0;
   WallMillis closes_ = 0;
-  WallMillis too_little_ = 0;  ///< what the window left when the try began that it ended; zero: none was
+  WallMillis too_little_ = 0;  ///< the time that the cancelled attempt had; zero if no attempt was cancelled
   Revision wish_;
-  int to_leave_out_ = 0;  ///< windows
-  int opened_ = 0;        ///< since that try
+  int to_skip_ = 0;  ///< windows to skip
+  int opened_ = 0;   ///< windows opened since the cancelled attempt
 };
 
 }  // namespace conclave::locksmith
