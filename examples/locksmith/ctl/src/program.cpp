@@ -14,14 +14,16 @@ namespace {
 int run_help(CLI::App& app, const std::vector<std::string>& verbs) {
   app.clear();  // else it is the help of what was parsed, which is this verb
   const CLI::App* of = &app;
+  std::string parents;
   for (const std::string& verb : verbs) {
+    parents += (parents.empty() ? "" : " ") + of->get_name();
     try {
       of = of->get_subcommand(verb);
     } catch (const CLI::OptionNotFound&) {
       return usage_error("unknown command '" + verb + "'; see `locksmithctl --help`");
     }
   }
-  print(of->help());
+  print(of->help(parents));
   return exit_ok;
 }
 

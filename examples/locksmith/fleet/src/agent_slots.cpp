@@ -1,15 +1,38 @@
 #include <algorithm>
 
 #include "conclave/locksmith_fleet/agent.hpp"
+#include "requests.hpp"
 
-/// Which slots are an agent's own, where they are, and how they go back.
+/// How an agent recognizes, finds and releases its own slots.
 namespace conclave::locksmith::fleet {
 
 using namespace recipes::core;
 
 namespace {
+
 constexpr int forget_tries_max = 10;
+
+/// Returns the first slot in any group that matches `is_it`. Only reads, one group after the other.
+Task<Result<std::optional<LeftBehind>>> find_left_behind(Group own,
+                                                         std::function<bool(const Group& group, const SlotView& slot)> is_it,
+                                                         Call call) {
+  auto naming = group_names(own.hub(), call);
+  Result<std::vector<std::string>> names = co_await std::move(naming);
+  if (!names) co_return fail(std::move(names.error()));
+  for (const std::string& name : *names) {
+    const Group group = own.sibling(name);
+    auto asked = execute<RangeResult>(own.store(), newest(rows_of(group.directory("slot"))), call);
+    auto rows = co_await std::move(asked);
+    if (!rows) co_return fail(std::move(rows.error()));
+    for (const KeyValue& kv : rows->kvs) {
+      SlotView slot{kv.key, 0, kv.create_revision, claim_from_json(kv.value), false};
+      if (is_it(group, slot)) co_return LeftBehind{group, std::move(slot)};
+    }
+  }
+  co_return std::nullopt;
 }
+
+}  // namespace
 
 bool Agent::is_here(const Claim& claim) const { return claim.host == options_.machine.host || claim.host == options_.system_host; }
 
@@ -28,7 +51,7 @@ const SlotView* Agent::own_slot(const GroupView& view) const {
 bool Agent::is_left_behind(const Group& group, const SlotView& slot) {
   const Claim& claim = slot.claim;
   const bool same_id = claim.machine == options_.machine.machine;
-  if (same_id && group.name() == group_.name()) return false;  // the group itself is followed
+  if (same_id && group.name() == group_.name()) return false;  // the agent already watches its own group
   if (is_noted(slot) && (same_id || is_here(claim))) return true;
   const bool from_daemon = same_id && claim.by == "locksmithd";
   if (from_daemon && claim.boot == options_.machine.boot) return true;
@@ -39,7 +62,7 @@ bool Agent::is_left_behind(const Group& group, const SlotView& slot) {
   return false;
 }
 
-/// Once, before anything is queued for, and again after each slot that was found so.
+/// Searches all groups for a slot left behind. Runs before the first queueing, and again after each such slot is released.
 Task<Result<bool>> Agent::look_behind(Self self, Call call) {
   if (self->looked_behind_) co_return true;
   self->doubtful_slot_.clear();
@@ -52,7 +75,7 @@ Task<Result<bool>> Agent::look_behind(Self self, Call call) {
   co_return true;
 }
 
-/// What the machine was there is away for good, and would count as unhealthy. Its former presence has to end first.
+/// Removes the machine's old identity from its old group, where it would count as unhealthy. Its presence there must expire first.
 Detached Agent::forget_behind(Self self, Group group, std::string machine) {
   Store& store = group.store();
   for (int tries = 0; tries < forget_tries_max && !self->stop_->raised(); ++tries) {

@@ -7,10 +7,16 @@
 #include <vector>
 
 #include "conclave/locksmith_core/life.hpp"
-#include "conclave/locksmith_fleet/left_behind.hpp"
+#include "conclave/locksmith_fleet/group.hpp"
 #include "conclave/locksmith_fleet/registrar.hpp"
 
 namespace conclave::locksmith::fleet {
+
+/// A slot that a machine acquired before its group or id changed.
+struct LeftBehind {
+  Group group;
+  SlotView slot;
+};
 
 struct Done {
   bool ok = true;
