@@ -23,7 +23,7 @@ TEST_CASE("a journal that was changed or cut off is a clear error") {
     INFO(changed);
     CHECK_FALSE(decode_journal(changed));
   }
-  CHECK(decode_journal("").error().context == "it does not begin with 'locksmith-journal '");
+  CHECK(decode_journal("").error().context == "the file does not begin with 'locksmith-journal '");
   CHECK(decode_journal("locksmith-journal 2 x").error().code == Errc::unsupported);
   CHECK(decode_journal(std::string(100'000, 'x')).error().code == Errc::corruption);
 }

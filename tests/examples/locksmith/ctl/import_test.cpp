@@ -28,10 +28,10 @@ TEST_CASE("what is not a semaphore, or not true to itself, is refused with what 
       {R"({"semaphore":0,"max":1,"holders":[")" + long_id + R"("]})", "not a string of 1 to 1024 bytes"},
       {R"({"semaphore":0,"max":1,"holders":[7]})", "not a string of 1 to 1024 bytes"},
       {R"({"semaphore":0,"max":1,"holders":{"a":1}})", "must have a list"},
-      {R"({"semaphore":1,"max":-1,"holders":[]})", "no \"max\""},
-      {R"({"semaphore":1,"max":1.0,"holders":[]})", "no \"max\""},
-      {R"({"semaphore":1,"max":1e3,"holders":[]})", "no \"max\""},
-      {R"({"semaphore":1001,"max":1001,"holders":[]})", "no \"max\""},
+      {R"({"semaphore":1,"max":-1,"holders":[]})", "needs a field \"max\""},
+      {R"({"semaphore":1,"max":1.0,"holders":[]})", "needs a field \"max\""},
+      {R"({"semaphore":1,"max":1e3,"holders":[]})", "needs a field \"max\""},
+      {R"({"semaphore":1001,"max":1001,"holders":[]})", "needs a field \"max\""},
       {R"({"semaphore":18446744073709551615,"max":0,"holders":["a"]})", "too many free slots"},
       {R"({"semaphore":-9223372036854775808,"max":0,"holders":[]})", "do not add up to"},
       {R"({"semaphore":"1","max":1,"holders":[]})", "needs an integer field"},
@@ -74,7 +74,7 @@ TEST_CASE("an import into a group that has holders is refused; one into a group 
   CHECK(desk.run({"group", "set", "slots=5", "windows=02:00 1h"}).code == 0);
   const Ran first = desk.run({"import"}, R"({"semaphore":-1,"max":1,"holders":["m1","m2"]})");
   CHECK(first.code == 0);
-  CHECK(has(first.out, "has 1 slot and 2 holders now"));
+  CHECK(has(first.out, "now has 1 slot and 2 holders"));
   CHECK(has(first.err, "over-committed by 1"));
   CHECK(desk.status()["policy"]["windows"].size() == 1);
   const auto before = revision();

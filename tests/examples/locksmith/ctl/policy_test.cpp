@@ -124,7 +124,7 @@ TEST_CASE("a file that cannot be a policy is named with its line and the cause, 
   };
   CHECK(has(edits("{\n \"slots\": 1,\n}").err, file + ":3: invalid JSON: trailing comma before }"));
   CHECK(has(edits("{\"slots\": \"many\"}").err, file + ": slots: "));
-  CHECK(has(desk.run({"group", "edit"}, "{").err, "standard input:1: this is no JSON"));
+  CHECK(has(desk.run({"group", "edit"}, "{").err, "standard input:1: invalid JSON"));
   CHECK(edits(std::string("\xFF\xFE{\0\"\0s\0l\0o\0t\0s\0\"\0:\0003\0}\0", 24)).code == 0);
   CHECK(desk.status()["max"] == 3);
 }

@@ -223,6 +223,6 @@ TEST_CASE("a spoilt journal is a clear error and nothing is done") {
   machine.touch("state/journal");
   machine.start();
   CHECK(machine.wait_for_end(10s) == 1);
-  CHECK(machine.read("log").find("state/journal: it does not begin with 'locksmith-journal '") != std::string::npos);
+  CHECK(machine.read("log").find("state/journal: the file does not begin with 'locksmith-journal '") != std::string::npos);
   CHECK_FALSE(bench.has_slot("m"));
 }
