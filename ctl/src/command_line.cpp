@@ -220,7 +220,7 @@ CommandLine::CommandLine() : app("Command-line client for a conclave cluster. Ea
   app.footer(
       "Exit codes:\n"
       "  0  Success\n"
-      "  1  Failure. The error ends in (definite) if the request had no effect, (unknown) if it may have\n"
+      "  1  Failure; (definite) after the error means no effect, (unknown) that it may have taken effect\n"
       "  2  Invalid command line or input\n"
       "  3  A condition was false or --wait timed out; nothing was changed");
   complete_help(app, "");

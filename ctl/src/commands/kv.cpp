@@ -257,7 +257,7 @@ void add_get(CLI::App& app, Run& run) {
   auto flags = std::make_shared<GetFlags>();
   CLI::App* get = app.add_subcommand("get", "Print a key or a range of keys");
   get->add_option("KEY", flags->key, "Key, or start of the key range")->required();
-  get->add_option("END,--range-end", flags->range_end, "End of the key range (exclusive)");
+  get->add_option("END,--range-end", flags->range_end, "End of the key range (exclusive); may be given as --range-end END");
   get->add_flag("--prefix", flags->prefix, "Select all keys that start with KEY");
   get->add_flag("--from-key", flags->from_key, "Select all keys greater than or equal to KEY");
   get->add_option("--limit", flags->limit, "Maximum number of keys to print (default: no limit)");
@@ -288,7 +288,7 @@ void add_del(CLI::App& app, Run& run) {
   auto flags = std::make_shared<DelFlags>();
   CLI::App* del = app.add_subcommand("del", "Delete a key or a range of keys and print the number deleted");
   del->add_option("KEY", flags->key, "Key, or start of the key range")->required();
-  del->add_option("END,--range-end", flags->range_end, "End of the key range (exclusive)");
+  del->add_option("END,--range-end", flags->range_end, "End of the key range (exclusive); may be given as --range-end END");
   del->add_flag("--prefix", flags->prefix,
                 "Select all keys that start with KEY; more than 10,000 keys are deleted in batches, not atomically");
   del->add_flag("--from-key", flags->from_key, "Select all keys greater than or equal to KEY");

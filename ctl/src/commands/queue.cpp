@@ -264,7 +264,7 @@ void add_push(CLI::App& queue, Run& run) {
   push->add_option("--attempts", flags->options.attempts_max,
                    "Number of failed deliveries after which the item moves to the dead-letter list")
       ->capture_default_str();
-  add_duration(*push, "--delay", flags->options.delay, "Deliver the item only after this delay, from 2s to 24h");
+  add_duration(*push, "--delay", flags->options.delay, "Deliver the item only after this delay (rounded up to 2s, at most 24h)");
   push->callback([flags, &run] { run = [flags](Session& session) { return run_push(session, *flags); }; });
 }
 
@@ -295,7 +295,7 @@ void add_settle(CLI::App& queue, Run& run, bool good) {
   settle->add_option("NAME", flags->name, "Queue name")->required();
   settle->add_option("HANDLE", flags->handle, "Handle of the item: the first line that 'queue pop' printed")->required();
   if (!good) {
-    add_duration(*settle, "--delay", flags->delay, "Redeliver the item only after this delay, from 2s to 24h");
+    add_duration(*settle, "--delay", flags->delay, "Redeliver the item only after this delay (rounded up to 2s, at most 24h)");
     settle->add_option("--why", flags->why, "Reason for the rejection, stored with the item");
   }
   settle->callback([flags, good, &run] { run = [flags, good](Session& session) { return run_settle(session, *flags, good); }; });

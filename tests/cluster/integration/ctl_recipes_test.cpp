@@ -257,10 +257,12 @@ TEST_CASE("conclavectl discover --watch tells of every instance that registers, 
 }
 
 TEST_CASE("conclavectl's recipes tell at once that no member answers, and what is wrong with a name") {
+  Cluster cluster(1);
+  cluster.kill(0);
   const std::vector<std::vector<std::string>> verbs = {{"lock", "x"},       {"rwlock", "x"},       {"semaphore", "x"},
                                                        {"elect", "x", "v"}, {"queue", "pop", "x"}, {"barrier", "wait", "x"}};
   for (const auto& verb : verbs) {
-    const Ran ran = run(words_of({program("conclavectl"), "--endpoints", "127.0.0.1:1", "--timeout", "300ms"}, verb));
+    const Ran ran = run(words_of({program("conclavectl"), "--endpoints", cluster.endpoint(0), "--timeout", "300ms"}, verb));
     INFO(verb.front() + ": " + ran.err);
     CHECK(ran.code == 1);
     CHECK(contains(ran.err, "(definite)"));

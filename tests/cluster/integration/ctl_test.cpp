@@ -1,4 +1,6 @@
+#include <fstream>
 #include <nlohmann/json.hpp>
+#include <sstream>
 
 #include "cluster.hpp"
 #include "conclave/test/catch.hpp"
@@ -90,7 +92,57 @@ TEST_CASE("conclavectl: conditions, guards, transactions and their exit codes") 
 }
 
 TEST_CASE("conclavectl says that nothing was done when no member can be reached") {
-  const Ran ran = run({program("conclavectl"), "--endpoints", "127.0.0.1:1", "--timeout", "500ms", "put", "a", "1"});
+  Cluster cluster(1);
+  cluster.kill(0);
+  const Ran ran = run({program("conclavectl"), "--endpoints", cluster.endpoint(0), "--timeout", "500ms", "put", "a", "1"});
   CHECK(ran.code == 1);
   CHECK(ran.err.find("(definite)") != std::string::npos);
+}
+
+TEST_CASE("conclavectl status names the leader and a member that is gone") {
+  Cluster cluster(3);
+  const std::size_t leader = cluster.await_leader();
+  const std::size_t follower = (leader + 1) % 3;
+  const auto status_of = [&](std::size_t member, const char* format) {
+    return run({program("conclavectl"), "--endpoints", cluster.endpoint(member), "status", "-w", format}).out;
+  };
+  const auto json_of = [&](std::size_t member) { return nlohmann::json::parse(status_of(member, "json"))[0]; };
+  // The column of the first row, as awk numbers them.
+  const auto column = [](const std::string& table, int number) {
+    std::istringstream row(table.substr(table.find('\n') + 1));
+    std::string word;
+    while (number-- > 0) row >> word;
+    return word;
+  };
+  const auto leading = json_of(leader);
+  const auto following = json_of(follower);
+
+  SECTION("the LEADER column has a name, also if the leader is not an endpoint; MEMBER and JSON keep the ID") {
+    CHECK(column(cluster.ctl({"status"}).out, 10) == leading["name"]);
+    const std::string table = status_of(follower, "simple");
+    CHECK(column(table, 2) == following["name"]);
+    CHECK(column(table, 3) == following["member_id_str"]);
+    CHECK(column(table, 10) == leading["name"]);
+    CHECK(following["leader"] == leading["member_id"]);
+  }
+  SECTION("status still needs no user, and shows the leader's ID if it may not list the members") {
+    std::ofstream(cluster.directory() / "password") << "secret\n";
+    REQUIRE(cluster.ctl({"user", "add", "root", "--password-file", cluster.directory() / "password"}).code == 0);
+    REQUIRE(cluster.ctl({"user", "grant", "root", "root"}).code == 0);
+    REQUIRE(cluster.ctl({"auth", "enable"}).code == 0);
+    CHECK(await(std::chrono::seconds(20), [&] { return column(status_of(follower, "simple"), 10) == leading["member_id_str"]; }));
+    CHECK(column(cluster.ctl({"status"}).out, 10) == leading["name"]);
+  }
+  SECTION("below the table it names the dead voter and says that no spare can replace it") {
+    cluster.kill(follower);
+    std::string last_line;
+    const bool reported = await(std::chrono::seconds(60), [&] {
+      std::istringstream lines(cluster.ctl({"--timeout", "1s", "status"}).out);
+      for (std::string line; std::getline(lines, line);) last_line = line;
+      return last_line.find("no spare") != std::string::npos;
+    });
+    INFO(last_line);
+    CHECK(reported);
+    CHECK(last_line.find(following["name"].get<std::string>()) != std::string::npos);
+  }
 }

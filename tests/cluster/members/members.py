@@ -194,7 +194,7 @@ def settings(fleet: Fleet) -> None:
         file.write("#!/bin/sh\n[ \"$1\" = --version ] && echo conclaved 0.1.0\n")
     os.chmod(old, 0o755)
     downgrade = fleet.run("upgrade", "check", "--program", old)
-    assert downgrade.returncode == 3 and downgrade.stdout.startswith("no: the cluster follows machine version"), downgrade
+    assert downgrade.returncode == 3 and downgrade.stdout.startswith("no: the cluster is at machine version"), downgrade
     node = fleet.nodes["n1"]
     assert "in use by another process; stop the member first" in fleet.run("check", node.directory).stderr
     node.stop(signal.SIGKILL)
