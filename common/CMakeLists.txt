@@ -18,7 +18,7 @@ if(NOT PROJECT_IS_TOP_LEVEL)
 endif()
 
 # HTTP/1.1, HTTP/2 and gRPC's framing as values; the server for them, over Asio.
-conclave_layer(http_core PRIVATE_LIBS ${HTTP_PARSER} ${NGHTTP2})
+conclave_layer(http_core OPTIMISE -O2 PRIVATE_LIBS ${HTTP_PARSER} ${NGHTTP2} absl::strings absl::str_format nlohmann_json::nlohmann_json)
 conclave_layer(http OPTIMISE -O2 PUBLIC_LIBS conclave_asio PRIVATE_LIBS OpenSSL::SSL OpenSSL::Crypto prometheus-cpp::core)
 
 # What all programs share. Debian's toml++ is compiled: its headers alone would double the time for this layer.

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "conclave/base/hex.hpp"
 #include "conclave/http_core/request_parser.hpp"
 #include "conclave/http_core/response.hpp"
 #include "conclave/http_core/routes.hpp"
@@ -75,7 +76,9 @@ Seen parse(std::string_view bytes, std::size_t piece) {
 
 void check_texts(std::string_view bytes) {
   const auto decoded = decode_percent(bytes, false);
-  demand(decode_percent(encode_percent(bytes), true) == std::string(bytes), "encoded and decoded");
+  std::string encoded;
+  for (const char byte : bytes) encoded.append("%").append(conclave::to_hex({&byte, 1}));
+  demand(decode_percent(encoded, true) == std::string(bytes), "encoded and decoded");
   demand(!decoded.has_value() || decoded->size() <= bytes.size(), "decoding makes nothing longer");
   static_cast<void>(parse_parameters(bytes));
   const std::string quoted = json_quote(bytes);

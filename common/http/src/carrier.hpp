@@ -9,8 +9,8 @@
 
 namespace conclave::http {
 
-/// What brings a request and takes its reply away: a connection of HTTP/1.1, which has one exchange after the other and does
-/// nothing for those that are past, or a stream of HTTP/2, which has one. What each function promises stands at Exchange.
+/// The transport of an Exchange, which documents these methods. An HTTP/1.1 connection carries one exchange after another and
+/// ignores calls for earlier ones; an HTTP/2 stream carries a single exchange.
 class Carrier {
  public:
   virtual ~Carrier() = default;
@@ -28,7 +28,7 @@ class Carrier {
   [[nodiscard]] virtual std::size_t queued_bytes() const = 0;
 
  protected:
-  static void tell_gone(Exchange& exchange) { exchange.client_gone(); }
+  static void notify_gone(Exchange& exchange) { exchange.client_gone(); }
   static void mark_answered(Exchange& exchange) { exchange.answered(); }
 };
 

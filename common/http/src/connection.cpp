@@ -89,7 +89,7 @@ void Connection::on_end_of_input(std::error_code why) {
   if (phase_ == Phase::serving) {
     // Whoever ended only its own half still reads the reply.
     if (!request_ended_) body_failed({400, "cut_body", "the request ended before its body was complete"});
-    if (exchange != nullptr && !reply_ended_) tell_gone(*exchange);
+    if (exchange != nullptr && !reply_ended_) notify_gone(*exchange);
     if (why == asio::error::connection_reset || why == asio::error::broken_pipe) return close();
     return pump();
   }
@@ -186,7 +186,7 @@ void Connection::begin_exchange() {
     shared_->handler(exchange);
   } catch (const std::exception& thrown) {
     shared_->log.error("an HTTP handler failed", {{"path", exchange->request().head.path}, {"why", thrown.what()}});
-    exchange->refuse({500, "internal", "the handler failed"});
+    exchange->refuse({500, "internal", "internal error: the request handler failed"});
   }
 }
 
@@ -233,7 +233,7 @@ void Connection::sweep() {
       return close();
     case Phase::head:
       if (in_request() && passed(since_, limits.head_deadline)) {
-        refuse_request({408, "head_timeout", "the headers did not come in time"});
+        refuse_request({408, "head_timeout", "timed out waiting for the request headers"});
         return pump();
       }
       if (in_request() || !passed(since_, limits.idle_max)) return;
@@ -241,7 +241,7 @@ void Connection::sweep() {
       return close();
     case Phase::serving:
       if (body_waits() && passed(body_since_, limits.body_deadline)) {
-        body_failed({408, "body_timeout", "the body did not come in time"});
+        body_failed({408, "body_timeout", "timed out waiting for the request body"});
         pump();
       }
       return;
@@ -273,8 +273,8 @@ void Connection::close() {
   out_.clear();
   shared_->connections.erase(self);
   shared_->counters.connections = shared_->connections.size();
-  if (auto reader = std::exchange(reader_, nullptr)) reader(fail(Errc::connection_lost, "the client is gone"));
-  if (const auto exchange = exchange_.lock()) tell_gone(*exchange);
+  if (auto reader = std::exchange(reader_, nullptr)) reader(fail(Errc::connection_lost, "the client disconnected"));
+  if (const auto exchange = exchange_.lock()) notify_gone(*exchange);
   wake_waiters();
 }
 

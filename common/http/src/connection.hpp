@@ -9,7 +9,6 @@
 #include <system_error>
 #include <vector>
 
-#include "any_connection.hpp"
 #include "carrier.hpp"
 #include "channel.hpp"
 #include "conclave/http/exchange.hpp"

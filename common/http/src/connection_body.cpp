@@ -32,7 +32,8 @@ void Connection::take_body(std::string_view piece) {
   }
   body_.append(piece);
   if (reads_whole_ && body_.size() > limits.body_bytes_max) {
-    return body_failed({413, "body_too_large", "the body is larger than " + std::to_string(limits.body_bytes_max) + " bytes"});
+    return body_failed(
+        {413, "body_too_large", "the request body is larger than " + std::to_string(limits.body_bytes_max) + " bytes"});
   }
   deliver_body();
 }
@@ -68,14 +69,15 @@ void Connection::read(const Exchange& exchange, bool whole, std::function<void(R
   const auto self = shared_from_this();
   const Limits& limits = shared_->options.limits;
   if (body_error_.has_value() && &exchange == present_) return then(fail(*body_error_));
-  if (!is_present(exchange)) return then(fail(Errc::connection_lost, "the client is gone"));
-  if (reader_) return then(fail(Errc::invalid_argument, "the body is being read already"));
+  if (!is_present(exchange)) return then(fail(Errc::connection_lost, "the client disconnected"));
+  if (reader_) return then(fail(Errc::invalid_argument, "another read of the request body is in progress"));
   reader_ = std::move(then);
   reads_whole_ = whole;
   body_since_ = shared_->now;
   const bool told_too_large = length_left_.value_or(0) > limits.body_bytes_max;
   if (whole && (told_too_large || body_.size() > limits.body_bytes_max)) {
-    return body_failed({413, "body_too_large", "the body is larger than " + std::to_string(limits.body_bytes_max) + " bytes"});
+    return body_failed(
+        {413, "body_too_large", "the request body is larger than " + std::to_string(limits.body_bytes_max) + " bytes"});
   }
   if (std::exchange(expects_continue_, false) && !request_ended_ && !begun_) send("HTTP/1.1 100 Continue\r\n\r\n");
   deliver_body();

@@ -99,7 +99,7 @@ void Connection::dropped(const Exchange& exchange, bool begun, bool finished) {
   shared_->log.error("an HTTP handler did not answer", {{"begun", begun ? "yes" : "no"}});
   if (begun) return close();
   present_ = nullptr;
-  send_refusal({500, "internal", "the handler did not answer"}, {});
+  send_refusal({500, "internal", "internal error: the request handler sent no response"}, {});
 }
 
 void Connection::send(std::string_view text) {

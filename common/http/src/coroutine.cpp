@@ -15,7 +15,7 @@ asio::awaitable<void> run(CoHandler handler, ExchangePtr exchange) { co_await ha
 Handler as_handler(asio::io_context& io, CoHandler handler) {
   return [&io, handler = std::move(handler)](const ExchangePtr& exchange) {
     asio::co_spawn(io, run(handler, exchange), [exchange](std::exception_ptr thrown) {
-      if (thrown) exchange->refuse({500, "internal", "the handler failed"});
+      if (thrown) exchange->refuse({500, "internal", "internal error: the request handler failed"});
     });
   };
 }

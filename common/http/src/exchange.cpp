@@ -10,7 +10,7 @@ Exchange::Exchange(Request request, std::function<void(Outcome)> outcome)
     : request_(std::move(request)), outcome_(std::move(outcome)) {}
 
 Exchange::~Exchange() {
-  if (outcome_) outcome_(std::pair(Refusal{500, "internal", "the handler did not answer"}, Fields{}));
+  if (outcome_) outcome_(std::pair(Refusal{500, "internal", "internal error: the request handler sent no response"}, Fields{}));
   if (const auto carrier = carrier_.lock()) carrier->dropped(*this, begun_, finished_);
 }
 
@@ -22,13 +22,13 @@ Fields Exchange::with_extra(Fields fields) const {
 
 void Exchange::read_body(std::function<void(Result<std::string>)> then) {
   const auto carrier = carrier_.lock();
-  if (carrier == nullptr) return then(fail(Errc::connection_lost, "the client is gone"));
+  if (carrier == nullptr) return then(fail(Errc::connection_lost, "the client disconnected"));
   carrier->read(*this, true, std::move(then));
 }
 
 void Exchange::read_piece(std::function<void(Result<std::string>)> then) {
   const auto carrier = carrier_.lock();
-  if (carrier == nullptr) return then(fail(Errc::connection_lost, "the client is gone"));
+  if (carrier == nullptr) return then(fail(Errc::connection_lost, "the client disconnected"));
   carrier->read(*this, false, std::move(then));
 }
 

@@ -5,7 +5,7 @@
 namespace conclave::http {
 namespace {
 
-/// What is taken from the session for one write.
+/// The amount of output to collect for one write.
 constexpr std::size_t write_bytes = 64 * 1024;
 
 }  // namespace
@@ -15,7 +15,7 @@ Http2Connection::Http2Connection(std::shared_ptr<Shared> shared, std::unique_ptr
       channel_(std::move(channel)),
       remote_(std::move(remote)),
       session_(shared_->options.limits.http2, shared_->options.limits.parse, *this),
-      heard_(shared_->now) {}
+      last_read_(shared_->now) {}
 
 void Http2Connection::start(std::string_view input) {
   session_.receive(input, shared_->now);
@@ -34,7 +34,7 @@ void Http2Connection::read_more() {
 void Http2Connection::on_read(std::error_code failed, std::size_t size) {
   if (closed_) return;
   if (failed) return close();
-  heard_ = shared_->now;
+  last_read_ = shared_->now;
   shared_->counters.bytes_in += size;
   session_.receive({buffer_.data(), size}, shared_->now);
   serve_touched();
@@ -50,8 +50,9 @@ Http2Stream* Http2Connection::touch(Http2Session::StreamId id) {
 }
 
 void Http2Connection::on_request(Http2Session::StreamId id, RequestHead head, std::optional<Refusal> refusal) {
-  // Reading must go on, because windows are opened by what comes; but who reads no answers need not be given more of them.
-  if (session_.queued_in_all() > shared_->options.limits.queued_bytes_max) {
+  // Reading cannot pause, because window updates arrive on the same connection. Reject new requests instead while the client is not
+  // reading its responses.
+  if (session_.queued_total() > shared_->options.limits.queued_bytes_max) {
     shared_->refused("slow_reader");
     return session_.reset(id, Http2Reset::refused_stream);
   }
@@ -62,15 +63,15 @@ void Http2Connection::on_request(Http2Session::StreamId id, RequestHead head, st
 }
 
 void Http2Connection::on_body(Http2Session::StreamId id, std::string_view piece) {
-  if (Http2Stream* stream = touch(id)) stream->take_body(piece);
+  if (Http2Stream* stream = touch(id)) stream->record_body(piece);
 }
 
 void Http2Connection::on_end(Http2Session::StreamId id) {
-  if (Http2Stream* stream = touch(id)) stream->take_end();
+  if (Http2Stream* stream = touch(id)) stream->record_end();
 }
 
 void Http2Connection::on_closed(Http2Session::StreamId id) {
-  if (Http2Stream* stream = touch(id)) stream->take_loss();
+  if (Http2Stream* stream = touch(id)) stream->record_close();
   streams_.erase(id);
 }
 
@@ -83,7 +84,7 @@ void Http2Connection::serve_touched() {
   const auto self = shared_from_this();
   while (!touched_.empty()) {
     const auto touched = std::exchange(touched_, {});
-    for (const auto& stream : touched) stream->look();
+    for (const auto& stream : touched) stream->dispatch();
   }
 }
 
@@ -110,11 +111,11 @@ void Http2Connection::send() {
   serve_touched();
 }
 
-/// Closing at once could make the other side lose what it has not read yet.
+/// Closing at once could discard data that the client has not read yet.
 void Http2Connection::linger() {
   if (lingers_since_) return;
   lingers_since_ = shared_->now;
-  if (!session_.sent_away().empty()) shared_->refused(std::string(session_.sent_away()));
+  if (!session_.goaway_reason().empty()) shared_->refused(std::string(session_.goaway_reason()));
   channel_->end_sending([self = shared_from_this()](std::error_code) {});
 }
 
@@ -143,34 +144,34 @@ void Http2Connection::sweep() {
     return close();
   }
   if (lingers_since_ && shared_->now - *lingers_since_ > shared_->options.limits.linger_max) return close();
-  std::vector<std::shared_ptr<Http2Stream>> due;  // some leave
+  std::vector<std::shared_ptr<Http2Stream>> due;  // a copy, because sweep() may remove streams
   for (const auto& [id, stream] : streams_) {
     if (stream->has_deadline()) due.push_back(stream);
   }
   for (const auto& stream : due) stream->sweep();
-  look_for_life();
-  if (farewell_ == Farewell::announced) {
+  check_keepalive();
+  if (shutdown_ == Shutdown::announced) {
     session_.shut_down(true);
-    farewell_ = Farewell::said;
+    shutdown_ = Shutdown::completed;
   }
   send();
 }
 
-/// A client that says nothing for long may be gone without a word.
-void Http2Connection::look_for_life() {
+/// Pings a silent client, which may have vanished without closing the connection.
+void Http2Connection::check_keepalive() {
   const Limits& limits = shared_->options.limits;
-  const Duration silent = shared_->now - heard_;
+  const Duration silent = shared_->now - last_read_;
   if (silent <= limits.ping_after) return;
-  if (session_.pings_open() == 0) return session_.ping();
-  if (silent <= limits.ping_after + limits.ping_patience) return;
+  if (session_.pings_outstanding() == 0) return session_.ping();
+  if (silent <= limits.ping_after + limits.ping_timeout) return;
   shared_->refused("silent");
   close();
 }
 
 void Http2Connection::stop() {
-  if (farewell_ != Farewell::none) return;
-  farewell_ = Farewell::announced;
-  session_.shut_down(false);  // the next sweep says which requests were the last
+  if (shutdown_ != Shutdown::none) return;
+  shutdown_ = Shutdown::announced;
+  session_.shut_down(false);  // the next sweep sends the final GOAWAY
   send_soon();
 }
 
@@ -181,8 +182,8 @@ void Http2Connection::close() {
   shared_->connections.erase(self);
   shared_->counters.connections = shared_->connections.size();
   const auto streams = std::exchange(streams_, {});
-  for (const auto& [id, stream] : streams) stream->take_loss();
-  for (const auto& [id, stream] : streams) stream->look();
+  for (const auto& [id, stream] : streams) stream->record_close();
+  for (const auto& [id, stream] : streams) stream->dispatch();
 }
 
 }  // namespace conclave::http

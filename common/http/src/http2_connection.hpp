@@ -8,7 +8,6 @@
 #include <unordered_map>
 #include <vector>
 
-#include "any_connection.hpp"
 #include "channel.hpp"
 #include "conclave/http_core/http2_session.hpp"
 #include "http2_stream.hpp"
@@ -16,25 +15,25 @@
 
 namespace conclave::http {
 
-/// One connection that speaks HTTP/2: moves bytes between the channel and the session, and has a stream for each request. Handlers
-/// are called when everything that came at once was looked at, and what they answer is sent together.
+/// An HTTP/2 connection. It moves bytes between the channel and the session, and owns a stream for each request. Handlers run after
+/// a whole read has been parsed, and their responses are sent in one write.
 class Http2Connection final : public AnyConnection,
                               private Http2Session::Listener,
                               public std::enable_shared_from_this<Http2Connection> {
  public:
   Http2Connection(std::shared_ptr<Shared> shared, std::unique_ptr<Channel> channel, Remote remote);
 
-  /// `input`: what was read already.
+  /// `input` holds the bytes that were read to detect the protocol.
   void start(std::string_view input);
   void sweep() override;
   void stop() override;
   void close() override;
 
-  // For its streams.
+  // Used by the streams.
   [[nodiscard]] Http2Session& session() { return session_; }
   [[nodiscard]] Shared& shared() { return *shared_; }
   [[nodiscard]] const Remote& remote() const { return remote_; }
-  /// Sends what the session has as soon as the handlers that are due now have run.
+  /// Sends the session's output after the handlers that are ready have run.
   void send_soon();
 
  private:
@@ -51,7 +50,7 @@ class Http2Connection final : public AnyConnection,
   void send();
   void write_some();
   void on_written(std::error_code failed, std::size_t size);
-  void look_for_life();
+  void check_keepalive();
   void linger();
 
   std::shared_ptr<Shared> shared_;
@@ -59,13 +58,13 @@ class Http2Connection final : public AnyConnection,
   Remote remote_;
   Http2Session session_;
   std::unordered_map<Http2Session::StreamId, std::shared_ptr<Http2Stream>> streams_;
-  std::vector<std::shared_ptr<Http2Stream>> touched_;  // those with news, each once
+  std::vector<std::shared_ptr<Http2Stream>> touched_;  // streams with pending events, each listed once
   bool closed_ = false;
-  enum class Farewell : std::uint8_t { none, announced, said } farewell_ = Farewell::none;
-  std::optional<Instant> lingers_since_;  // everything is said; the other side is to close
+  enum class Shutdown : std::uint8_t { none, announced, completed } shutdown_ = Shutdown::none;
+  std::optional<Instant> lingers_since_;  // all output is sent; waiting for the client to close
 
   std::array<char, 16 * 1024> buffer_{};
-  Instant heard_;
+  Instant last_read_;
   std::string out_;
   std::size_t written_ = 0;
   Instant wrote_{};

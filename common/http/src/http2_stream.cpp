@@ -10,12 +10,12 @@ namespace {
 
 bool is_without_body(int status) { return status == 204 || status == 304; }
 
-/// Its clients read neither the date nor the server's name, and other servers of gRPC send neither.
+/// gRPC responses omit the Date and Server headers, as they do on other gRPC servers.
 bool is_for_grpc(const Fields& fields) { return fields.get("content-type").starts_with("application/grpc"); }
 
 }  // namespace
 
-void Http2Stream::take_body(std::string_view piece) {
+void Http2Stream::record_body(std::string_view piece) {
   if (!reply_ended_) {
     body_.append(piece);
     uncredited_ += piece.size();
@@ -28,7 +28,7 @@ void Http2Stream::take_body(std::string_view piece) {
   if (discarded_ > connection->shared().options.limits.discarded_bytes_max) connection->session().reset(id_, Http2Reset::no_error);
 }
 
-void Http2Stream::look() {
+void Http2Stream::dispatch() {
   touched_ = false;
   const auto self = shared_from_this();
   const auto connection = connection_.lock();
@@ -54,7 +54,7 @@ void Http2Stream::begin_exchange(Http2Connection& connection) {
     connection.shared().handler(exchange);
   } catch (const std::exception& thrown) {
     connection.shared().log.error("an HTTP handler failed", {{"path", exchange->request().head.path}, {"why", thrown.what()}});
-    exchange->refuse({500, "internal", "the handler failed"});
+    exchange->refuse({500, "internal", "internal error: the request handler failed"});
   }
 }
 
@@ -63,9 +63,9 @@ void Http2Stream::lose() {
   if (!reply_ended_) {
     reply_ended_ = true;
     if (connection != nullptr) --connection->shared().counters.open_replies;
-    if (const auto exchange = exchange_.lock()) tell_gone(*exchange);
+    if (const auto exchange = exchange_.lock()) notify_gone(*exchange);
   }
-  if (auto reader = std::exchange(reader_, nullptr)) reader(fail(Errc::connection_lost, "the client is gone"));
+  if (auto reader = std::exchange(reader_, nullptr)) reader(fail(Errc::connection_lost, "the client disconnected"));
   wake_waiters();
 }
 
@@ -81,14 +81,14 @@ void Http2Stream::credit_body() {
 void Http2Stream::read(const Exchange&, bool whole, std::function<void(Result<std::string>)> then) {
   if (body_error_) return then(fail(*body_error_));
   const auto connection = open();
-  if (connection == nullptr) return then(fail(Errc::connection_lost, "the client is gone"));
-  if (reader_) return then(fail(Errc::invalid_argument, "the body is being read already"));
+  if (connection == nullptr) return then(fail(Errc::connection_lost, "the client disconnected"));
+  if (reader_) return then(fail(Errc::invalid_argument, "another read of the request body is in progress"));
   const auto self = shared_from_this();
   reader_ = std::move(then);
   reads_whole_ = whole;
   body_since_ = connection->shared().now;
   if (std::exchange(expects_continue_, false) && !request_ended_ && !begun_) {
-    connection->session().please_continue(id_);
+    connection->session().send_continue(id_);
     connection->send_soon();
   }
   deliver_body();
@@ -100,7 +100,8 @@ void Http2Stream::deliver_body() {
   if (const auto connection = connection_.lock(); reads_whole_ && connection != nullptr) {
     const std::size_t most = connection->shared().options.limits.body_bytes_max;
     if (body_.size() > most) {
-      return body_failed(*connection, {413, "body_too_large", "the body is larger than " + std::to_string(most) + " bytes"});
+      return body_failed(*connection,
+                         {413, "body_too_large", "the request body is larger than " + std::to_string(most) + " bytes"});
     }
     credit_body();
   }
@@ -130,9 +131,9 @@ void Http2Stream::sweep() {
   const Instant now = connection->shared().now;
   if (!reply_ended_) {
     if (!reads_whole_ || now - body_since_ <= limits.body_deadline) return;
-    return body_failed(*connection, {408, "body_timeout", "the body did not come in time"});
+    return body_failed(*connection, {408, "body_timeout", "timed out waiting for the request body"});
   }
-  // The client has its reply; the rest of its request is not waited for.
+  // The response is complete, so stop waiting for the rest of the request.
   if (now - ended_ > limits.linger_max && queued_bytes() == 0) connection->session().reset(id_, Http2Reset::no_error);
 }
 
@@ -205,8 +206,8 @@ bool Http2Stream::write(const Exchange&, std::string_view text) {
   if (queued_bytes() > connection->shared().options.limits.queued_bytes_max) {
     connection->shared().refused("slow_reader");
     const auto exchange = exchange_.lock();
-    break_off(*connection, Http2Reset::enhance_your_calm);
-    if (exchange != nullptr) tell_gone(*exchange);
+    reset_stream(*connection, Http2Reset::enhance_your_calm);
+    if (exchange != nullptr) notify_gone(*exchange);
     return false;
   }
   connection->session().body(id_, text);
@@ -223,10 +224,10 @@ void Http2Stream::finish(const Exchange&, std::string_view text, const Fields& t
 }
 
 void Http2Stream::abort() {
-  if (const auto connection = open()) break_off(*connection, Http2Reset::internal_error);
+  if (const auto connection = open()) reset_stream(*connection, Http2Reset::internal_error);
 }
 
-void Http2Stream::break_off(Http2Connection& connection, Http2Reset why) {
+void Http2Stream::reset_stream(Http2Connection& connection, Http2Reset why) {
   connection.session().reset(id_, why);
   end_reply(connection);
 }
@@ -236,7 +237,7 @@ void Http2Stream::dropped(const Exchange&, bool begun, bool finished) {
   if (finished || connection == nullptr) return;
   connection->shared().log.error("an HTTP handler did not answer", {{"begun", begun ? "yes" : "no"}});
   if (begun) return abort();
-  send_refusal(*connection, {500, "internal", "the handler did not answer"}, {});
+  send_refusal(*connection, {500, "internal", "internal error: the request handler sent no response"}, {});
 }
 
 std::size_t Http2Stream::queued_bytes() const {

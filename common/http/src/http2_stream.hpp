@@ -15,21 +15,21 @@ namespace conclave::http {
 
 class Http2Connection;
 
-/// One request of HTTP/2 and its reply. What comes is noted first (take_...) and handed to the handler afterwards (look), because
-/// the session may not be asked for more while it tells.
+/// One HTTP/2 request and its response. Events are recorded first and passed to the handler later by dispatch(), because the
+/// session must not be re-entered from its own callbacks.
 class Http2Stream final : public Carrier, public std::enable_shared_from_this<Http2Stream> {
  public:
   Http2Stream(std::weak_ptr<Http2Connection> connection, Http2Session::StreamId id, RequestHead head,
               std::optional<Refusal> refusal)
       : connection_(std::move(connection)), id_(id), head_(std::move(head)), refusal_(std::move(refusal)) {}
 
-  void take_body(std::string_view piece);
-  void take_end() { request_ended_ = true; }
-  void take_loss() { lost_ = true; }
-  /// True if look() is to be called and was not due before.
+  void record_body(std::string_view piece);
+  void record_end() { request_ended_ = true; }
+  void record_close() { lost_ = true; }
+  /// Marks the stream for dispatch(). Returns false if it was already marked.
   [[nodiscard]] bool touch() { return !std::exchange(touched_, true); }
-  void look();
-  /// Whether sweep() has anything to look at.
+  void dispatch();
+  /// True if sweep() has a deadline to check.
   [[nodiscard]] bool has_deadline() const { return !request_ended_ && (reads_whole_ || reply_ended_); }
   void sweep();
   [[nodiscard]] bool has_waiters() const { return !waiters_.empty(); }
@@ -60,14 +60,14 @@ class Http2Stream final : public Carrier, public std::enable_shared_from_this<Ht
   void send_whole(Http2Connection& connection, int status, Fields fields, std::string_view body);
   void send_refusal(Http2Connection& connection, const Refusal& refusal, Fields fields);
   void end_reply(Http2Connection& connection);
-  void break_off(Http2Connection& connection, Http2Reset why);
+  void reset_stream(Http2Connection& connection, Http2Reset why);
   void wake_waiters();
-  /// The connection while a reply can still reach the client; else null.
+  /// Returns the connection if a response can still reach the client, or else null.
   [[nodiscard]] std::shared_ptr<Http2Connection> open() const { return lost_ || reply_ended_ ? nullptr : connection_.lock(); }
 
   std::weak_ptr<Http2Connection> connection_;
   Http2Session::StreamId id_;
-  std::optional<RequestHead> head_;  // until the handler has it
+  std::optional<RequestHead> head_;  // until the handler is called
   std::optional<Refusal> refusal_;
   std::weak_ptr<Exchange> exchange_;
   bool touched_ = false;
@@ -76,8 +76,8 @@ class Http2Stream final : public Carrier, public std::enable_shared_from_this<Ht
   bool head_only_ = false;
   bool expects_continue_ = false;
   bool request_ended_ = false;
-  std::string body_;            // that the handler has not read
-  std::size_t uncredited_ = 0;  // bytes of it that hold up the client
+  std::string body_;            // received, but not yet read by the handler
+  std::size_t uncredited_ = 0;  // body bytes not yet returned to the flow-control window
   std::size_t discarded_ = 0;
   std::optional<Error> body_error_;
   std::function<void(Result<std::string>)> reader_;

@@ -53,20 +53,20 @@ void MetricsPage::histogram(std::string_view name, std::string_view help, const 
 void MetricsPage::server(std::string_view prefix, const Counters& counters) {
   const std::string http = std::string(prefix) + "_http_";
   const auto number = [](std::uint64_t value) { return static_cast<double>(value); };
-  gauge(http + "connections", "HTTP connections that are open", number(counters.connections));
-  gauge(http + "open_replies", "HTTP requests that are not answered to the end, streams among them", number(counters.open_replies));
-  counter(http + "connections_total", "HTTP connections accepted", number(counters.accepted));
-  counter(http + "requests_total", "HTTP requests whose headers were understood", number(counters.requests));
-  counter(http + "received_bytes_total", "Bytes of HTTP received", number(counters.bytes_in));
-  counter(http + "sent_bytes_total", "Bytes of HTTP sent", number(counters.bytes_out));
-  counter(http + "certificate_failures_total", "Changed certificate files that could not be used",
+  gauge(http + "connections", "Number of open HTTP connections", number(counters.connections));
+  gauge(http + "open_replies", "Number of HTTP responses in progress, including streams", number(counters.open_replies));
+  counter(http + "connections_total", "Total number of accepted HTTP connections", number(counters.accepted));
+  counter(http + "requests_total", "Total number of HTTP requests with valid headers", number(counters.requests));
+  counter(http + "received_bytes_total", "Total bytes received on HTTP connections", number(counters.bytes_in));
+  counter(http + "sent_bytes_total", "Total bytes sent on HTTP connections", number(counters.bytes_out));
+  counter(http + "certificate_failures_total", "Total number of failed reloads of the HTTP certificates",
           number(counters.certificates_failed));
   for (std::size_t family = 1; family < counters.replies.size(); ++family) {
-    counter(http + "replies_total", "HTTP replies by the first digit of their status", number(counters.replies[family]),
+    counter(http + "replies_total", "Total number of HTTP responses, by status class", number(counters.replies[family]),
             {{"status", std::to_string(family) + "xx"}});
   }
   for (const auto& [kind, count] : counters.refused) {
-    counter(http + "refused_total", "HTTP requests and connections that the server refused itself", number(count),
+    counter(http + "refused_total", "Total number of rejected HTTP requests and connections, by reason", number(count),
             {{"kind", kind}});
   }
 }

@@ -50,13 +50,14 @@ void MetricsPage::process() {
   ::getrlimit(RLIMIT_NOFILE, &descriptors);
   const auto page = static_cast<double>(::sysconf(_SC_PAGESIZE));
   const auto tick = static_cast<double>(::sysconf(_SC_CLK_TCK));
-  counter("process_cpu_seconds_total", "Processor time", in_seconds(usage.ru_utime) + in_seconds(usage.ru_stime));
-  gauge("process_resident_memory_bytes", "Memory in use", stat_field(24) * page);
-  gauge("process_virtual_memory_bytes", "Address space in use", stat_field(23));
-  gauge("process_open_fds", "Open file descriptors", open_descriptors());
-  gauge("process_max_fds", "Allowed file descriptors", static_cast<double>(descriptors.rlim_cur));
-  gauge("process_threads", "Threads", stat_field(20));
-  gauge("process_start_time_seconds", "Start, in seconds since 1970", boot_seconds() + stat_field(22) / tick);
+  counter("process_cpu_seconds_total", "Total user and system CPU time in seconds",
+          in_seconds(usage.ru_utime) + in_seconds(usage.ru_stime));
+  gauge("process_resident_memory_bytes", "Resident memory size in bytes", stat_field(24) * page);
+  gauge("process_virtual_memory_bytes", "Virtual memory size in bytes", stat_field(23));
+  gauge("process_open_fds", "Number of open file descriptors", open_descriptors());
+  gauge("process_max_fds", "Maximum number of open file descriptors", static_cast<double>(descriptors.rlim_cur));
+  gauge("process_threads", "Number of threads", stat_field(20));
+  gauge("process_start_time_seconds", "Start time of the process in Unix seconds", boot_seconds() + stat_field(22) / tick);
 }
 
 }  // namespace conclave::http

@@ -12,10 +12,12 @@ void Router::operator()(const ExchangePtr& exchange) const {
   RouteTable::Match match = table_.match(request.head.method, request.head.path);
   switch (match.outcome) {
     case RouteTable::Outcome::found: request.parts = std::move(match.parts); return handlers_[match.route](exchange);
-    case RouteTable::Outcome::no_such_path: return exchange->refuse({404, "not_found", "there is nothing at " + request.head.path});
+    case RouteTable::Outcome::no_such_path: return exchange->refuse({404, "not_found", "no such path: " + request.head.path});
     case RouteTable::Outcome::wrong_method:
-      return exchange->refuse({405, "wrong_method", request.head.path + " takes " + match.allow + ", not " + request.head.method},
-                              {{"Allow", match.allow}});
+      return exchange->refuse(
+          {405, "wrong_method",
+           "method " + request.head.method + " is not allowed for " + request.head.path + "; use " + match.allow},
+          {{"Allow", match.allow}});
   }
 }
 

@@ -100,7 +100,7 @@ void Server::Parts::admit(tcp::socket socket) {
   const auto connection = std::make_shared<Connection>(shared, std::move(channel));
   shared->connections.insert(connection);
   shared->counters.connections = shared->connections.size();
-  if (full) return connection->turn_away({503, "too_many_connections", "there are too many connections"});
+  if (full) return connection->turn_away({503, "too_many_connections", "too many connections; retry later"});
   connection->start();
 }
 

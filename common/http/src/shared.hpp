@@ -5,13 +5,23 @@
 #include <set>
 #include <string>
 
-#include "any_connection.hpp"
 #include "conclave/base/log_sink.hpp"
 #include "conclave/http/counters.hpp"
 #include "conclave/http/exchange.hpp"
 #include "conclave/http/options.hpp"
 
 namespace conclave::http {
+
+/// The server's interface to a connection of either HTTP version.
+class AnyConnection {
+ public:
+  virtual ~AnyConnection() = default;
+  /// Checks the deadlines.
+  virtual void sweep() = 0;
+  /// Closes the connection once no request is in progress.
+  virtual void stop() = 0;
+  virtual void close() = 0;
+};
 
 /// What all connections of a server have in common.
 struct Shared {

@@ -23,19 +23,19 @@ http::Options short_deadlines() {
 TEST_CASE("hostile requests get a 4xx that says what was wrong, and the connection is closed") {
   Site site;
   const std::vector<std::pair<std::string, std::string>> cases = {
-      {"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\nab", "more than one Content-Length"},
-      {"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", "and a Transfer-Encoding"},
-      {"POST /echo HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n", "size of a chunk"},
-      {"GET / HTTP/1.1\r\nHost: a\r\nX: 1\r\n folded\r\n\r\n", "obsolete"},
+      {"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\nab", "duplicate Content-Length"},
+      {"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", "and Transfer-Encoding"},
+      {"POST /echo HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n", "chunk size"},
+      {"GET / HTTP/1.1\r\nHost: a\r\nX: 1\r\n folded\r\n\r\n", "folded headers"},
       {std::string("GET / HTTP/1.1\r\nHost: a\r\nX: \0\r\n\r\n", 33), "control characters"},
-      {"GET / HTTP/1.1\r\nHost: a\r\nX Y: 1\r\n\r\n", "not a token"},
+      {"GET / HTTP/1.1\r\nHost: a\r\nX Y: 1\r\n\r\n", "invalid header name"},
       {"GET /\r\n", "HTTP/0.9"},
       {"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "HTTP/2"},
       {"GET http://a/ HTTP/1.1\r\nHost: a\r\n\r\n", "proxy"},
       {"GET /%q HTTP/1.1\r\nHost: a\r\n\r\n", "hexadecimal"},
       {"GET / HTTP/1.1\r\nHost: a\r\nX: " + std::string(20'000, 'x') + "\r\n\r\n", "larger than 16384 bytes"},
       {"GET /" + std::string(10'000, 'x') + " HTTP/1.1\r\nHost: a\r\n\r\n", "longer than 8192 bytes"},
-      {"\x16\x03\x01\x05\x01", "without TLS"},
+      {"\x16\x03\x01\x05\x01", "plain HTTP port"},
   };
   for (const auto& [bytes, text] : cases) {
     INFO(bytes.substr(0, 100));

@@ -73,7 +73,7 @@ TEST_CASE("both directions of a stream of HTTP/2 are used at the same time") {
   CHECK(client.wait_for(id).ended);
 }
 
-TEST_CASE("a handler learns that its stream was taken back, and the connection goes on") {
+TEST_CASE("a handler learns that its stream was reset, and the connection stays open") {
   Site site(with_http2());
   Http2Client client(site.port());
   const auto id = client.ask("GET", "/wait");
@@ -83,7 +83,7 @@ TEST_CASE("a handler learns that its stream was taken back, and the connection g
   CHECK(client.wait_for(client.ask("GET", "/hello")).status == 200);
 }
 
-TEST_CASE("who does not read one stream is given a window of it, and reads the others") {
+TEST_CASE("an unread stream fills only its own window and does not block the others") {
   Site site(with_http2());
   Http2Client client(site.port(), 10'000);
   client.stop_reading();
@@ -94,7 +94,7 @@ TEST_CASE("who does not read one stream is given a window of it, and reads the o
   CHECK(site.counters().bytes_out < 100'000);
 }
 
-TEST_CASE("who reads no answers is given no more of them than the queue holds") {
+TEST_CASE("requests are refused once unread responses fill the queue") {
   http::Options options = with_http2();
   options.limits.queued_bytes_max = 1'000'000;
   Site site(options);
@@ -108,21 +108,21 @@ TEST_CASE("who reads no answers is given no more of them than the queue holds") 
   CHECK(other.wait_for(other.ask("GET", "/hello")).status == 200);
 }
 
-TEST_CASE("a malformed request of HTTP/2 is refused with its reason, and others are not concerned") {
+TEST_CASE("a malformed HTTP/2 request is rejected with a reason, and other requests go on") {
   Site site(with_http2());
   Http2Client client(site.port());
   const auto waiting = client.ask("GET", "/wait");
   const std::pair<http::Fields, std::string> cases[] = {
-      {{{"connection", "close"}}, "no header 'connection'"},
-      {{{"transfer-encoding", "chunked"}}, "no header 'transfer-encoding'"},
-      {{{"te", "gzip"}}, "no header 'te'"},
-      {{{"x", "a\nb"}}, "breaks a line"},
-      {{{"x y", "a"}}, "not a token"},
-      {{{"host", "other"}}, "not the same"},
-      {{{":path", "/"}}, "more than one :path"},
-      {{{"x", "a"}, {":path", "/"}}, "comes after headers"},
-      {{{":color", "red"}}, "not known"},
-      {{{"content-length", "1"}, {"content-length", "2"}}, "more than one Content-Length"},
+      {{{"connection", "close"}}, "header 'connection' is not allowed"},
+      {{{"transfer-encoding", "chunked"}}, "header 'transfer-encoding' is not allowed"},
+      {{{"te", "gzip"}}, "header 'te' is not allowed"},
+      {{{"x", "a\nb"}}, "contains CR, LF or NUL"},
+      {{{"x y", "a"}}, "invalid header name"},
+      {{{"host", "other"}}, "does not match :authority"},
+      {{{":path", "/"}}, "duplicate pseudo-header ':path'"},
+      {{{"x", "a"}, {":path", "/"}}, "must come before all regular headers"},
+      {{{":color", "red"}}, "unknown pseudo-header"},
+      {{{"content-length", "1"}, {"content-length", "2"}}, "duplicate Content-Length"},
   };
   for (const auto& [fields, text] : cases) {
     INFO(text);
@@ -151,7 +151,7 @@ TEST_CASE("a body above the limit is refused over HTTP/2, and the rest of it not
   CHECK(client.reply(id).reset == NGHTTP2_NO_ERROR);
 }
 
-TEST_CASE("pings are answered, and who sends too many is told so") {
+TEST_CASE("pings are acknowledged, and too many of them cause GOAWAY") {
   Site site(with_http2());
   Http2Client client(site.port());
   client.ping();
@@ -163,7 +163,7 @@ TEST_CASE("pings are answered, and who sends too many is told so") {
   CHECK(site.has_refused("too_many_pings", 1));
 }
 
-TEST_CASE("who begins and takes back streams without end is sent away") {
+TEST_CASE("a client that resets streams too fast gets GOAWAY") {
   http::Options options = with_http2();
   options.limits.http2.resets_max = 50;
   options.limits.http2.resets_per_second = 0;
@@ -175,7 +175,7 @@ TEST_CASE("who begins and takes back streams without end is sent away") {
   CHECK(site.eventually([](const http::Counters& counters) { return counters.open_replies == 0 && counters.connections == 0; }));
 }
 
-TEST_CASE("what is no HTTP/2 behind its preface ends the connection with a reason") {
+TEST_CASE("invalid frames after the preface end the connection with a reason") {
   Site site(with_http2());
   Http2Client client(site.port());
   client.raw(std::string("\0\0\5\1\5\0\0\0\2hello", 14));  // headers on a stream of the server's
@@ -183,7 +183,7 @@ TEST_CASE("what is no HTTP/2 behind its preface ends the connection with a reaso
   CHECK(client.goaway() == NGHTTP2_PROTOCOL_ERROR);
 }
 
-TEST_CASE("a server that stops says so, and lets requests of HTTP/2 end") {
+TEST_CASE("a stopping server sends GOAWAY and lets HTTP/2 requests finish") {
   Site site(with_http2());
   Http2Client client(site.port());
   Http2Client idle(site.port());
@@ -199,10 +199,10 @@ TEST_CASE("a server that stops says so, and lets requests of HTTP/2 end") {
   CHECK(client.is_closed());
 }
 
-TEST_CASE("a silent client of HTTP/2 is asked whether it is there") {
+TEST_CASE("a silent HTTP/2 client is pinged") {
   http::Options options = with_http2();
   options.limits.ping_after = milliseconds(200);
-  options.limits.ping_patience = milliseconds(200);
+  options.limits.ping_timeout = milliseconds(200);
   Site site(options);
   Http2Client silent(site.port());
   CHECK(silent.wait_for(silent.ask("GET", "/hello")).status == 200);

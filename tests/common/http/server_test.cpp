@@ -100,7 +100,7 @@ TEST_CASE("unknown paths are 404, wrong methods 405 with what is allowed") {
   RawHttp client(site.port());
   const HttpReply missing = client.ask(http_request("GET", "/nowhere"));
   CHECK(missing.status == 404);
-  CHECK(missing.body == "{\"error\":\"there is nothing at /nowhere\",\"kind\":\"not_found\"}\n");
+  CHECK(missing.body == "{\"error\":\"no such path: /nowhere\",\"kind\":\"not_found\"}\n");
   const HttpReply wrong = client.ask(http_request("DELETE", "/hello"));
   CHECK(wrong.status == 405);
   CHECK(wrong.header("Allow") == "GET, HEAD");

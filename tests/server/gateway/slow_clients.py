@@ -95,7 +95,7 @@ def slow_heads(port):
     slow = [connect(port) for _ in range(DRIBBLERS)]
     dribble(slow, "GET /livez HTTP/1.1\r\nX-Slow: " + "x" * 200, HEAD_SECONDS + 1)
     words = [last_words(connection) for connection in slow]
-    told = sum(text.startswith("HTTP/1.1 408") and "did not come in time" in text for text in words)
+    told = sum(text.startswith("HTTP/1.1 408") and "timed out waiting for the request" in text for text in words)
     # Who went on sending after it was told may have lost the answer to a reset.
     assert told > 0, words[:3]
     await_refused(port, "head_timeout", DRIBBLERS)

@@ -1,5 +1,7 @@
 #include "conclave/http_core/grpc_wire.hpp"
 
+#include <absl/strings/str_format.h>
+
 #include <algorithm>
 
 namespace conclave::grpc {
@@ -7,9 +9,9 @@ namespace {
 
 constexpr std::size_t text_bytes_max = 4096;
 constexpr std::size_t timeout_digits_max = 8;
-constexpr Duration timeout_max = std::chrono::hours(24 * 365);  // eight digits of hours are more than a Duration holds
+constexpr Duration timeout_max = std::chrono::hours(24 * 365);  // eight digits of hours would overflow a Duration
 
-/// What one of a timeout's units is.
+/// The duration that a unit letter of grpc-timeout stands for.
 std::optional<Duration> unit_of(char letter) {
   switch (letter) {
     case 'H': return std::chrono::hours(1);
@@ -23,6 +25,29 @@ std::optional<Duration> unit_of(char letter) {
 }
 
 }  // namespace
+
+std::string_view name_of(Code code) {
+  switch (code) {
+    case Code::ok: return "OK";
+    case Code::cancelled: return "Canceled";
+    case Code::unknown: return "Unknown";
+    case Code::invalid_argument: return "InvalidArgument";
+    case Code::deadline_exceeded: return "DeadlineExceeded";
+    case Code::not_found: return "NotFound";
+    case Code::already_exists: return "AlreadyExists";
+    case Code::permission_denied: return "PermissionDenied";
+    case Code::resource_exhausted: return "ResourceExhausted";
+    case Code::failed_precondition: return "FailedPrecondition";
+    case Code::aborted: return "Aborted";
+    case Code::out_of_range: return "OutOfRange";
+    case Code::unimplemented: return "Unimplemented";
+    case Code::internal: return "Internal";
+    case Code::unavailable: return "Unavailable";
+    case Code::data_loss: return "DataLoss";
+    case Code::unauthenticated: return "Unauthenticated";
+  }
+  return "Unknown";
+}
 
 std::array<char, prefix_bytes> message_prefix(std::size_t size) {
   const auto byte = [size](unsigned shift) { return static_cast<char>((size >> shift) & 0xffU); };
@@ -74,14 +99,13 @@ std::optional<Duration> parse_timeout(std::string_view text) {
 }
 
 std::string encode_text(std::string_view text) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
   std::string encoded;
   for (const char c : text.substr(0, text_bytes_max)) {
     const auto byte = static_cast<unsigned char>(c);
     if (byte >= 0x20 && byte <= 0x7e && c != '%') {
       encoded += c;
     } else {
-      encoded += {'%', digits[byte >> 4U], digits[byte & 15U]};
+      absl::StrAppendFormat(&encoded, "%%%02X", byte);
     }
   }
   return encoded;

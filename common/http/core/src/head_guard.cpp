@@ -49,9 +49,9 @@ std::size_t HeadGuard::take(std::string_view input) {
 
 void HeadGuard::check_start() {
   if (static_cast<unsigned char>(text_.front()) == tls_handshake_record) {
-    return refuse(400, "tls_on_plain_port", "this port speaks HTTP without TLS");
+    return refuse(400, "tls_on_plain_port", "received a TLS handshake on a plain HTTP port; use http:// instead of https://");
   }
-  if (!is_token_char(text_.front())) refuse(400, "bad_request_line", "a request begins with a method");
+  if (!is_token_char(text_.front())) refuse(400, "bad_request_line", "invalid request line: expected an HTTP method");
 }
 
 void HeadGuard::check_size() {
@@ -68,7 +68,7 @@ void HeadGuard::end_of_line() {
   std::string_view line = std::string_view(text_).substr(line_start_);
   line.remove_suffix(1);
   line_start_ = text_.size();
-  if (!line.ends_with('\r')) return refuse(400, "bare_line_feed", "a line ends with LF alone; lines end with CR LF");
+  if (!line.ends_with('\r')) return refuse(400, "bare_line_feed", "invalid line ending: expected CRLF, found a bare LF");
   line.remove_suffix(1);
   if (line.empty()) {
     complete_ = true;
@@ -81,49 +81,51 @@ void HeadGuard::end_of_line() {
 void HeadGuard::check_request_line(std::string_view line) {
   const auto first = line.find(' ');
   const std::string_view method = line.substr(0, first);
-  if (!is_token(method)) return refuse(400, "bad_method", "the method " + shown(method) + " is not a token");
-  if (first == std::string_view::npos) return refuse(400, "bad_request_line", "the request line has a method and nothing else");
+  if (!is_token(method)) return refuse(400, "bad_method", "invalid method " + shown(method));
+  if (first == std::string_view::npos)
+    return refuse(400, "bad_request_line", "invalid request line: the path and HTTP version are missing");
   const std::string_view rest = line.substr(first + 1);
   const auto second = rest.find(' ');
   const std::string_view target = rest.substr(0, second);
   if (second == std::string_view::npos) {
-    return refuse(400, "http_0_9", "the request line has no version; HTTP/0.9 is not spoken here");
+    return refuse(400, "http_0_9", "invalid request line: the HTTP version is missing; HTTP/0.9 is not supported");
   }
-  if (target.empty()) return refuse(400, "bad_request_line", "the request line has two spaces where one belongs");
-  if (std::any_of(target.begin(), target.end(), is_control)) return refuse(400, "bad_target", "the target has control characters");
+  if (target.empty()) return refuse(400, "bad_request_line", "invalid request line: extra space after the method");
+  if (std::any_of(target.begin(), target.end(), is_control))
+    return refuse(400, "bad_target", "the URL contains control characters");
   if (target.size() > limits_.target_bytes_max) {
-    return refuse(
-        414, "target_too_long",
-        "the target has " + std::to_string(target.size()) + " bytes; the limit is " + std::to_string(limits_.target_bytes_max));
+    return refuse(414, "target_too_long",
+                  "the URL is too long: " + std::to_string(target.size()) + " bytes, the limit is " +
+                      std::to_string(limits_.target_bytes_max));
   }
   check_version(method, rest.substr(second + 1));
 }
 
 void HeadGuard::check_version(std::string_view method, std::string_view version) {
   if (version == "HTTP/1.1" || version == "HTTP/1.0") return;
-  if (method == "PRI") return refuse(400, "http_2_preface", "this port speaks HTTP/1.1, not HTTP/2 without an upgrade");
+  if (method == "PRI") return refuse(400, "http_2_preface", "this port does not support HTTP/2; use HTTP/1.1");
   if (!is_version(version)) {
-    return refuse(400, "bad_request_line", "the request line has " + shown(version) + " where the version belongs");
+    return refuse(400, "bad_request_line", "invalid request line: expected an HTTP version, found " + shown(version));
   }
   const bool well_formed =
       version.size() == 8 && version[5] >= '0' && version[5] <= '9' && version[6] == '.' && version[7] >= '0' && version[7] <= '9';
-  refuse(well_formed ? 505 : 400, "bad_version", shown(version) + " is not spoken here; HTTP/1.1 is");
+  refuse(well_formed ? 505 : 400, "bad_version", "unsupported HTTP version " + shown(version) + "; use HTTP/1.1");
 }
 
 void HeadGuard::check_field_line(std::string_view line) {
   if (lines_ > limits_.fields_max + 1) {
-    return refuse(431, "too_many_headers", "more than " + std::to_string(limits_.fields_max) + " headers");
+    return refuse(431, "too_many_headers", "the request has more than " + std::to_string(limits_.fields_max) + " headers");
   }
   if (line.front() == ' ' || line.front() == '\t') {
-    return refuse(400, "folded_header", "a header goes on in the next line; that has been obsolete since RFC 7230");
+    return refuse(400, "folded_header", "folded headers are not supported; send each header on one line");
   }
   const auto colon = line.find(':');
   const std::string_view name = line.substr(0, colon);
   if (colon == std::string_view::npos) return refuse(400, "bad_header", "the header line " + shown(line) + " has no colon");
-  if (!is_token(name)) return refuse(400, "bad_header_name", "the header name " + shown(name) + " is not a token");
+  if (!is_token(name)) return refuse(400, "bad_header_name", "invalid header name " + shown(name));
   const std::string_view value = line.substr(colon + 1);
   if (std::any_of(value.begin(), value.end(), [](char c) { return is_control(c) && c != '\t'; })) {
-    refuse(400, "bad_header_value", "the value of the header " + shown(name) + " has control characters");
+    refuse(400, "bad_header_value", "the value of the header " + shown(name) + " contains control characters");
   }
 }
 

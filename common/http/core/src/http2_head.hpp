@@ -10,14 +10,14 @@
 
 namespace conclave::http {
 
-/// The head of one HTTP/2 request, put together of its fields as they come. Refuses what RFC 9113 calls malformed, with one
-/// exception: what the authority looks like. Clients of etcd 3.5.0 call every server "#initially=[host:port]".
+/// Assembles the head of one HTTP/2 request from its fields, and rejects what RFC 9113 calls malformed. The form of the authority
+/// is not checked, because clients of etcd 3.5.0 send "#initially=[host:port]".
 class Http2Head {
  public:
   explicit Http2Head(const ParseLimits& limits) : limits_(limits) {}
 
   void add(std::string_view name, std::string_view value);
-  /// After the last field: the head, or why there is none. Once.
+  /// Call this once, after the last field. The head is valid only if refusal() is empty afterwards.
   [[nodiscard]] RequestHead take();
   [[nodiscard]] const std::optional<Refusal>& refusal() const { return refusal_; }
 

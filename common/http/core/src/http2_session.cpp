@@ -5,31 +5,91 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <span>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "conclave/base/assert.hpp"
 #include "http2_head.hpp"
-#include "outgoing.hpp"
-#include "token_bucket.hpp"
 
 namespace conclave::http {
 namespace {
 
-/// Of the fields of a reply. The library's own default is 64 KiB, and a reply that does not fit in it would never end.
+/// Limit for a response's headers. nghttp2's default is 64 KiB, and a larger response would never complete.
 constexpr std::size_t reply_fields_bytes_max = 1024 * 1024;
 
-/// One request and its reply.
+/// A rate limiter that allows a burst, and a fixed number of events per second after that.
+class TokenBucket {
+ public:
+  TokenBucket(std::size_t burst, std::size_t per_second)
+      : burst_(static_cast<double>(burst)), per_second_(static_cast<double>(per_second)), left_(burst_) {}
+
+  /// Returns false if the event exceeds the limit.
+  [[nodiscard]] bool take(Instant now) {
+    const double passed = std::chrono::duration<double>(now - filled_).count();
+    filled_ = now;
+    left_ = std::min(burst_, left_ + passed * per_second_);
+    if (left_ < 1) return false;
+    left_ -= 1;
+    return true;
+  }
+
+ private:
+  double burst_;
+  double per_second_;
+  double left_;
+  Instant filled_{};
+};
+
+/// A FIFO queue of bytes.
+class ByteQueue {
+ public:
+  void add(std::string_view piece) {
+    if (taken_ > kept_bytes_max && taken_ > bytes_.size() / 2) {
+      bytes_.erase(0, taken_);
+      taken_ = 0;
+    }
+    bytes_.append(piece);
+  }
+
+  /// Moves bytes to `into` and returns their number.
+  [[nodiscard]] std::size_t take(std::span<std::uint8_t> into) {
+    const std::size_t size = std::min(into.size(), this->size());
+    std::copy_n(bytes_.data() + taken_, size, into.begin());
+    taken_ += size;
+    if (taken_ == bytes_.size()) clear();
+    return size;
+  }
+
+  [[nodiscard]] std::size_t size() const { return bytes_.size() - taken_; }
+
+ private:
+  static constexpr std::size_t kept_bytes_max = 64 * 1024;  // a larger buffer is freed when it runs empty
+
+  void clear() {
+    taken_ = 0;
+    if (bytes_.capacity() > kept_bytes_max) {
+      bytes_ = std::string();
+    } else {
+      bytes_.clear();
+    }
+  }
+
+  std::string bytes_;
+  std::size_t taken_ = 0;
+};
+
+/// One request and its response.
 struct Http2Exchange {
-  std::optional<Http2Head> head;           // until it is complete
-  std::optional<std::uint64_t> body_left;  // if the request told its length
+  std::optional<Http2Head> head;           // until the headers are complete
+  std::optional<std::uint64_t> body_left;  // set if the request has a Content-Length
   std::size_t unread = 0;                  // bytes of the body that count against the windows
-  bool too_long = false;                   // more came than was announced: the rest is passed over
+  bool too_long = false;                   // the body exceeds its Content-Length; the rest is ignored
   bool request_ended = false;
   bool begun = false;
-  Outgoing body;
-  bool waits_for_body = false;  // the library asks again when it is told to
+  ByteQueue body;
+  bool waits_for_body = false;  // nghttp2 has deferred the body until resume_body()
   bool body_ended = false;
   Fields trailers;
 };
@@ -40,7 +100,7 @@ nghttp2_nv name_and_value(std::string_view name, std::string_view value) {
   return {bytes(name), bytes(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE};
 }
 
-/// Fields as the library wants them; those of a connection are left out. Valid as long as the fields are.
+/// Converts fields for nghttp2, without the Connection header. The result points into `fields`.
 std::vector<nghttp2_nv> as_pairs(const Fields& fields, std::string_view status = {}) {
   std::vector<nghttp2_nv> pairs;
   pairs.reserve(fields.size() + 1);
@@ -54,22 +114,22 @@ std::vector<nghttp2_nv> as_pairs(const Fields& fields, std::string_view status =
 }  // namespace
 
 struct Http2Session::Parts {
-  Parts(const Http2Limits& bounds, const ParseLimits& of_heads, Listener& to)
-      : limits(bounds), parse(of_heads), listener(to), resets(bounds.resets_max, bounds.resets_per_second) {}
+  Parts(const Http2Limits& bounds, const ParseLimits& parse_limits, Listener& to)
+      : limits(bounds), parse(parse_limits), listener(to), resets(bounds.resets_max, bounds.resets_per_second) {}
 
   void open();
   [[nodiscard]] Http2Exchange* find(StreamId id) {
     const auto found = streams.find(id);
     return found == streams.end() ? nullptr : &found->second;
   }
-  void send_away(std::uint32_t code, std::string_view why);
+  void send_goaway(std::uint32_t code, std::string_view why);
   void on_ping();
   void on_head_complete(StreamId id, Http2Exchange& stream);
   void on_request_end(StreamId id, Http2Exchange& stream);
-  void go_on(StreamId id, Http2Exchange& stream);
+  void resume_body(StreamId id, Http2Exchange& stream);
   [[nodiscard]] ssize_t fill(StreamId id, std::span<std::uint8_t> into, std::uint32_t& flags);
 
-  // What the library calls; `user` is the Parts.
+  // Callbacks of nghttp2; `user` points to the Parts.
   static int begin_headers(nghttp2_session*, const nghttp2_frame* frame, void* user);
   static int header(nghttp2_session*, const nghttp2_frame* frame, const std::uint8_t* name, std::size_t name_size,
                     const std::uint8_t* value, std::size_t value_size, std::uint8_t, void* user);
@@ -86,14 +146,14 @@ struct Http2Session::Parts {
   nghttp2_session* session = nullptr;
   std::unordered_map<StreamId, Http2Exchange> streams;
   Instant now{};
-  Instant pinged{};
+  Instant last_ping{};
   std::size_t early_pings = 0;
-  std::size_t queued = 0;  // bytes of all bodies that wait
-  std::size_t pings_open = 0;
+  std::size_t queued = 0;  // response bytes of all streams
+  std::size_t pings_outstanding = 0;
   TokenBucket resets;
-  std::string_view away;  // why the client was sent away
-  bool away_told = false;
-  bool broken = false;  // the library gave up
+  std::string_view goaway_reason;  // empty until an error GOAWAY is submitted
+  bool goaway_sent = false;
+  bool broken = false;  // nghttp2 reported a fatal error
 };
 
 void Http2Session::Parts::open() {
@@ -107,7 +167,7 @@ void Http2Session::Parts::open() {
   nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, data);
   nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, stream_closed);
   nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, frame_sent);
-  nghttp2_option_set_no_http_messaging(option, 1);  // Http2Head looks at the fields
+  nghttp2_option_set_no_http_messaging(option, 1);  // Http2Head validates the fields
   nghttp2_option_set_no_auto_window_update(option, 1);
   nghttp2_option_set_no_closed_streams(option, 1);
   nghttp2_option_set_max_send_header_block_length(option, reply_fields_bytes_max);
@@ -124,17 +184,17 @@ void Http2Session::Parts::open() {
   nghttp2_session_set_local_window_size(session, NGHTTP2_FLAG_NONE, 0, static_cast<std::int32_t>(limits.connection_window_bytes));
 }
 
-void Http2Session::Parts::send_away(std::uint32_t code, std::string_view why) {
-  if (!away.empty()) return;
-  away = why;
+void Http2Session::Parts::send_goaway(std::uint32_t code, std::string_view why) {
+  if (!goaway_reason.empty()) return;
+  goaway_reason = why;
   nghttp2_submit_goaway(session, NGHTTP2_FLAG_NONE, nghttp2_session_get_last_proc_stream_id(session), code,
                         reinterpret_cast<const std::uint8_t*>(why.data()), why.size());
 }
 
 void Http2Session::Parts::on_ping() {
-  const bool early = now - pinged < limits.ping_interval_min;
-  pinged = now;
-  if (early && ++early_pings > limits.early_pings_max) send_away(NGHTTP2_ENHANCE_YOUR_CALM, "too_many_pings");
+  const bool early = now - last_ping < limits.ping_interval_min;
+  last_ping = now;
+  if (early && ++early_pings > limits.early_pings_max) send_goaway(NGHTTP2_ENHANCE_YOUR_CALM, "too_many_pings");
 }
 
 int Http2Session::Parts::begin_headers(nghttp2_session*, const nghttp2_frame* frame, void* user) {
@@ -146,7 +206,7 @@ int Http2Session::Parts::begin_headers(nghttp2_session*, const nghttp2_frame* fr
 int Http2Session::Parts::header(nghttp2_session*, const nghttp2_frame* frame, const std::uint8_t* name, std::size_t name_size,
                                 const std::uint8_t* value, std::size_t value_size, std::uint8_t, void* user) {
   Http2Exchange* const stream = static_cast<Parts*>(user)->find(frame->hd.stream_id);
-  // Fields after a body are passed over.
+  // Request trailers are ignored.
   if (stream == nullptr || !stream->head) return 0;
   stream->head->add({reinterpret_cast<const char*>(name), name_size}, {reinterpret_cast<const char*>(value), value_size});
   return 0;
@@ -172,17 +232,17 @@ void Http2Session::Parts::on_request_end(StreamId id, Http2Exchange& stream) {
 
 int Http2Session::Parts::frame_received(nghttp2_session*, const nghttp2_frame* frame, void* user) {
   auto& parts = *static_cast<Parts*>(user);
-  if (!parts.away.empty()) return 0;  // whatever came in the same piece is as late as what comes after it
+  if (!parts.goaway_reason.empty()) return 0;  // ignore the frames that follow in the same read
   if (frame->hd.type == NGHTTP2_PING) {
     if ((frame->hd.flags & NGHTTP2_FLAG_ACK) == 0) {
       parts.on_ping();
-    } else if (parts.pings_open > 0) {
-      --parts.pings_open;
+    } else if (parts.pings_outstanding > 0) {
+      --parts.pings_outstanding;
     }
     return 0;
   }
   if (frame->hd.type == NGHTTP2_RST_STREAM && !parts.resets.take(parts.now)) {
-    parts.send_away(NGHTTP2_ENHANCE_YOUR_CALM, "too_many_resets");
+    parts.send_goaway(NGHTTP2_ENHANCE_YOUR_CALM, "too_many_resets");
     return 0;
   }
   if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA) return 0;
@@ -199,7 +259,7 @@ int Http2Session::Parts::data(nghttp2_session*, std::uint8_t, std::int32_t id, c
   Http2Exchange* const stream = parts.find(id);
   if (stream == nullptr) return 0;
   stream->unread += size;
-  if (!parts.away.empty() || stream->too_long) return 0;
+  if (!parts.goaway_reason.empty() || stream->too_long) return 0;
   const std::size_t announced = stream->body_left ? std::min<std::size_t>(*stream->body_left, size) : size;
   if (stream->body_left) *stream->body_left -= announced;
   if (announced > 0) parts.listener.on_body(id, {reinterpret_cast<const char*>(bytes), announced});
@@ -213,18 +273,18 @@ int Http2Session::Parts::stream_closed(nghttp2_session*, std::int32_t id, std::u
   auto& parts = *static_cast<Parts*>(user);
   Http2Exchange* const stream = parts.find(id);
   if (stream == nullptr) return 0;
-  // What nobody has read must not count against the window of the others for ever.
+  // Return unread bytes to the connection's window, or other streams would lose them for good.
   if (stream->unread > 0) nghttp2_session_consume_connection(parts.session, stream->unread);
   parts.queued -= stream->body.size();
-  const bool was_told = !stream->head;
+  const bool was_announced = !stream->head;
   parts.streams.erase(id);
-  if (was_told) parts.listener.on_closed(id);
+  if (was_announced) parts.listener.on_closed(id);
   return 0;
 }
 
 int Http2Session::Parts::frame_sent(nghttp2_session*, const nghttp2_frame* frame, void* user) {
   auto& parts = *static_cast<Parts*>(user);
-  if (frame->hd.type == NGHTTP2_GOAWAY && !parts.away.empty()) parts.away_told = true;
+  if (frame->hd.type == NGHTTP2_GOAWAY && !parts.goaway_reason.empty()) parts.goaway_sent = true;
   if (frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA) parts.early_pings = 0;
   return 0;
 }
@@ -254,7 +314,7 @@ ssize_t Http2Session::Parts::read_body(nghttp2_session*, std::int32_t id, std::u
   return static_cast<Parts*>(user)->fill(id, {into, size}, *flags);
 }
 
-void Http2Session::Parts::go_on(StreamId id, Http2Exchange& stream) {
+void Http2Session::Parts::resume_body(StreamId id, Http2Exchange& stream) {
   if (std::exchange(stream.waits_for_body, false)) nghttp2_session_resume_data(session, id);
 }
 
@@ -267,14 +327,14 @@ Http2Session::~Http2Session() { nghttp2_session_del(parts_->session); }
 
 void Http2Session::receive(std::string_view input, Instant now) {
   parts_->now = now;
-  if (parts_->broken || !parts_->away.empty()) return;
+  if (parts_->broken || !parts_->goaway_reason.empty()) return;
   const ssize_t taken =
       nghttp2_session_mem_recv(parts_->session, reinterpret_cast<const std::uint8_t*>(input.data()), input.size());
   if (taken < 0) parts_->broken = true;
 }
 
 void Http2Session::output(std::string& to, std::size_t bytes) {
-  while (to.size() < bytes && !parts_->away_told) {
+  while (to.size() < bytes && !parts_->goaway_sent) {
     const std::uint8_t* frame = nullptr;
     const ssize_t size = nghttp2_session_mem_send(parts_->session, &frame);
     if (size < 0) parts_->broken = true;
@@ -284,11 +344,11 @@ void Http2Session::output(std::string& to, std::size_t bytes) {
 }
 
 bool Http2Session::over() const {
-  if (parts_->broken || parts_->away_told) return true;
+  if (parts_->broken || parts_->goaway_sent) return true;
   return nghttp2_session_want_read(parts_->session) == 0 && nghttp2_session_want_write(parts_->session) == 0;
 }
 
-std::string_view Http2Session::sent_away() const { return parts_->away; }
+std::string_view Http2Session::goaway_reason() const { return parts_->goaway_reason; }
 
 void Http2Session::head(StreamId id, int status, const Fields& fields, bool last) {
   Http2Exchange* const stream = parts_->find(id);
@@ -301,7 +361,7 @@ void Http2Session::head(StreamId id, int status, const Fields& fields, bool last
   nghttp2_submit_response(parts_->session, id, pairs.data(), pairs.size(), last ? nullptr : &provider);
 }
 
-void Http2Session::please_continue(StreamId id) {
+void Http2Session::send_continue(StreamId id) {
   const auto pairs = as_pairs({}, "100");
   if (const Http2Exchange* stream = parts_->find(id); stream == nullptr || stream->begun) return;
   nghttp2_submit_headers(parts_->session, NGHTTP2_FLAG_NONE, id, nullptr, pairs.data(), pairs.size(), nullptr);
@@ -312,14 +372,14 @@ void Http2Session::body(StreamId id, std::string_view piece) {
   if (stream == nullptr || stream->body_ended || piece.empty()) return;
   stream->body.add(piece);
   parts_->queued += piece.size();
-  parts_->go_on(id, *stream);
+  parts_->resume_body(id, *stream);
 }
 
 void Http2Session::end(StreamId id, const Fields& trailers) {
   Http2Exchange* const stream = parts_->find(id);
   if (stream == nullptr || std::exchange(stream->body_ended, true)) return;
   stream->trailers = trailers;
-  parts_->go_on(id, *stream);
+  parts_->resume_body(id, *stream);
 }
 
 void Http2Session::reset(StreamId id, Http2Reset why) {
@@ -332,7 +392,7 @@ std::size_t Http2Session::queued(StreamId id) const {
   return stream == nullptr ? 0 : stream->body.size();
 }
 
-std::size_t Http2Session::queued_in_all() const { return parts_->queued; }
+std::size_t Http2Session::queued_total() const { return parts_->queued; }
 
 void Http2Session::consumed(StreamId id, std::size_t bytes) {
   Http2Exchange* const stream = parts_->find(id);
@@ -352,10 +412,10 @@ void Http2Session::shut_down(bool last) {
 }
 
 void Http2Session::ping() {
-  ++parts_->pings_open;
+  ++parts_->pings_outstanding;
   nghttp2_submit_ping(parts_->session, NGHTTP2_FLAG_NONE, nullptr);
 }
 
-std::size_t Http2Session::pings_open() const { return parts_->pings_open; }
+std::size_t Http2Session::pings_outstanding() const { return parts_->pings_outstanding; }
 
 }  // namespace conclave::http

@@ -140,10 +140,10 @@ Refusal RequestParser::Parts::library_refusal() const {
   if (!chunks.wrong().empty()) return {400, "bad_chunk", chunks.wrong()};
   const http_errno code = HTTP_PARSER_ERRNO(&parser);
   const std::string text = http_errno_description(code);
-  if (code == HPE_INVALID_METHOD) return {501, "unknown_method", "the method is not known"};
-  if (code == HPE_INVALID_CHUNK_SIZE) return {400, "bad_chunk", "the size of a chunk is not a hexadecimal number"};
+  if (code == HPE_INVALID_METHOD) return {501, "unknown_method", "unknown HTTP method"};
+  if (code == HPE_INVALID_CHUNK_SIZE) return {400, "bad_chunk", "invalid chunked body: a chunk size is not a hexadecimal number"};
   if (code == HPE_INVALID_CONTENT_LENGTH && phase == Phase::body)
-    return {400, "bad_chunk", "the size of a chunk is too large a number"};
+    return {400, "bad_chunk", "invalid chunked body: a chunk size is too large"};
   if (code == HPE_HEADER_OVERFLOW) return {431, "head_too_large", "the headers are too large"};
   return {400, "malformed", "the request cannot be parsed: " + text};
 }

@@ -1,8 +1,14 @@
 #include "conclave/http_core/response.hpp"
 
+#include <absl/strings/str_format.h>
+
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <chrono>
+#include <nlohmann/json.hpp>
+
+#include "conclave/base/text.hpp"
 
 namespace conclave::http {
 namespace {
@@ -70,11 +76,6 @@ bool follows_from_the_head(std::string_view name) {
   return same_text(name, "content-length") || same_text(name, "transfer-encoding") || same_text(name, "connection");
 }
 
-void append_padded(std::string& to, std::int64_t number) {
-  if (number < 10) to += '0';
-  to += std::to_string(number);
-}
-
 void append_lines(std::string& to, std::string_view prefix, std::string_view text) {
   while (true) {
     const auto end = text.find_first_of("\r\n");
@@ -122,31 +123,30 @@ void append_chunk(std::string& to, std::string_view text) {
 }
 
 std::string http_date(std::int64_t seconds_since_1970) {
-  constexpr std::array<std::string_view, 7> days = {"Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"};
-  constexpr std::array<std::string_view, 12> months = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                                                       "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-  const std::int64_t seconds = std::max<std::int64_t>(seconds_since_1970, 0);
-  const std::int64_t day = seconds / 86400;
-  // The civil date of a count of days; years that begin in March put the leap day at the end.
-  const std::int64_t z = day + 719468;
-  const std::int64_t era = z / 146097;
-  const std::int64_t day_of_era = z - era * 146097;
-  const std::int64_t year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36524 - day_of_era / 146096) / 365;
-  const std::int64_t day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-  const std::int64_t shifted_month = (5 * day_of_year + 2) / 153;
-  const std::int64_t month = shifted_month < 10 ? shifted_month + 3 : shifted_month - 9;
-  const std::int64_t year = year_of_era + era * 400 + (month <= 2 ? 1 : 0);
+  namespace chrono = std::chrono;
+  constexpr std::array days = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
+  constexpr std::array months = {"Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
+  const chrono::sys_seconds time{chrono::seconds(std::max<std::int64_t>(seconds_since_1970, 0))};
+  const auto day = chrono::floor<chrono::days>(time);
+  const chrono::year_month_day date(day);
+  const chrono::hh_mm_ss clock(time - day);
+  return absl::StrFormat("%s, %02d %s %d %02d:%02d:%02d GMT", days[chrono::weekday(day).c_encoding()], unsigned{date.day()},
+                         months[unsigned{date.month()} - 1], int{date.year()}, clock.hours().count(), clock.minutes().count(),
+                         clock.seconds().count());
+}
 
-  std::string text(days[static_cast<std::size_t>(day % 7)]);
-  text += ", ";
-  append_padded(text, day_of_year - (153 * shifted_month + 2) / 5 + 1);
-  text.append(" ").append(months[static_cast<std::size_t>(month - 1)]).append(" ").append(std::to_string(year)).append(" ");
-  append_padded(text, seconds % 86400 / 3600);
-  text += ':';
-  append_padded(text, seconds % 3600 / 60);
-  text += ':';
-  append_padded(text, seconds % 60);
-  return text + " GMT";
+std::string json_quote(std::string_view text) {
+  std::string valid;  // one U+FFFD for each invalid byte; nlohmann would write one for a whole broken sequence
+  while (!text.empty()) {
+    const Utf8Character first = first_character(text);
+    valid.append(first.valid ? text.substr(0, first.bytes) : "\xef\xbf\xbd");
+    text.remove_prefix(first.bytes);
+  }
+  return nlohmann::json(valid).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+std::string json_error(const Refusal& refusal) {
+  return "{\"error\":" + json_quote(refusal.text) + ",\"kind\":" + json_quote(refusal.kind) + "}\n";
 }
 
 std::string render_event(const ServerEvent& event) {

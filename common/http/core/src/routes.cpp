@@ -1,5 +1,7 @@
 #include "conclave/http_core/routes.hpp"
 
+#include <absl/strings/str_split.h>
+
 #include <algorithm>
 
 #include "conclave/base/assert.hpp"
@@ -12,12 +14,9 @@ std::vector<std::string_view> split(std::string_view path) {
   std::vector<std::string_view> parts;
   if (!path.empty() && path.front() == '/') path.remove_prefix(1);
   if (path.empty()) return parts;
-  while (true) {
-    const auto slash = path.find('/');
-    parts.push_back(path.substr(0, slash));
-    if (slash == std::string_view::npos) return parts;
-    path.remove_prefix(slash + 1);
-  }
+  for (const absl::string_view part : absl::StrSplit(absl::string_view(path.data(), path.size()), '/'))
+    parts.emplace_back(part.data(), part.size());
+  return parts;
 }
 
 bool is_named(std::string_view part) { return part.size() > 2 && part.front() == '{' && part.back() == '}'; }
@@ -46,7 +45,7 @@ std::size_t RouteTable::add(std::string_view method, std::string_view pattern) {
   Route route;
   route.method = method;
   for (const std::string_view part : split(pattern)) {
-    CONCLAVE_ASSERT_MSG(!route.has_rest, "nothing follows a rest");
+    CONCLAVE_ASSERT_MSG(!route.has_rest, "a wildcard must be the last part of a route");
     if (is_named(part) && part[part.size() - 2] == '*') {
       route.has_rest = true;
       route.rest = part.substr(1, part.size() - 3);

@@ -1,20 +1,11 @@
 #include "conclave/http_core/target.hpp"
 
+#include <absl/strings/ascii.h>
+#include <absl/strings/str_split.h>
+
+#include "conclave/base/hex.hpp"
+
 namespace conclave::http {
-namespace {
-
-int hex_value(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
-
-bool is_unreserved(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '.' || c == '_' || c == '~';
-}
-
-}  // namespace
 
 Result<std::string> decode_percent(std::string_view text, bool plus_is_space) {
   std::string decoded;
@@ -25,43 +16,23 @@ Result<std::string> decode_percent(std::string_view text, bool plus_is_space) {
     } else if (text[i] != '%') {
       decoded += text[i];
     } else {
-      const int high = i + 1 < text.size() ? hex_value(text[i + 1]) : -1;
-      const int low = i + 2 < text.size() ? hex_value(text[i + 2]) : -1;
-      if (high < 0 || low < 0) {
+      const auto byte = from_hex(absl::AsciiStrToLower(std::string(text.substr(i + 1, 2))));
+      if (!byte || byte->empty()) {
         return fail(Errc::malformed, "the '%' at byte " + std::to_string(i) + " is not followed by two hexadecimal digits");
       }
-      decoded += static_cast<char>(high * 16 + low);
+      decoded += *byte;
       i += 2;
     }
   }
   return decoded;
 }
 
-std::string encode_percent(std::string_view text) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
-  std::string encoded;
-  for (const char c : text) {
-    if (is_unreserved(c)) {
-      encoded += c;
-      continue;
-    }
-    const auto byte = static_cast<unsigned char>(c);
-    encoded += '%';
-    encoded += digits[byte >> 4];
-    encoded += digits[byte & 15];
-  }
-  return encoded;
-}
-
 Result<Parameters> parse_parameters(std::string_view text, std::size_t parameters_max) {
   Parameters parameters;
-  while (!text.empty()) {
-    const auto ampersand = text.find('&');
-    const std::string_view one = text.substr(0, ampersand);
-    text.remove_prefix(ampersand == std::string_view::npos ? text.size() : ampersand + 1);
-    if (one.empty()) continue;
+  for (const absl::string_view part : absl::StrSplit(absl::string_view(text.data(), text.size()), '&', absl::SkipEmpty())) {
+    const std::string_view one(part.data(), part.size());
     if (parameters.all().size() == parameters_max) {
-      return fail(Errc::too_large, "more than " + std::to_string(parameters_max) + " parameters");
+      return fail(Errc::too_large, "the request has more than " + std::to_string(parameters_max) + " parameters");
     }
     const auto equals = one.find('=');
     auto name = decode_percent(one.substr(0, equals), true);

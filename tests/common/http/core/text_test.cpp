@@ -1,3 +1,4 @@
+#include "conclave/base/hex.hpp"
 #include "conclave/http_core/response.hpp"
 #include "conclave/http_core/routes.hpp"
 #include "conclave/http_core/target.hpp"
@@ -7,8 +8,14 @@ namespace conclave::http {
 
 TEST_CASE("what is encoded is decoded to itself") {
   std::string every;
-  for (int i = 0; i < 256; ++i) every += static_cast<char>(i);
-  CHECK(decode_percent(encode_percent(every), false) == every);
+  std::string encoded;
+  for (int i = 0; i < 256; ++i) {
+    every += static_cast<char>(i);
+    encoded.append("%").append(to_hex(every.substr(every.size() - 1)));
+  }
+  CHECK(decode_percent(encoded, false) == every);
+  CHECK(decode_percent("%C3%a4", false) == std::string("\xc3\xa4"));
+  for (const char* bad : {"%4", "%4g", "%+4", "%%41"}) CHECK_FALSE(decode_percent(bad, false).has_value());
   CHECK(decode_percent("a+b%2b", true) == std::string("a b+"));
   CHECK(decode_percent("a+b", false) == std::string("a+b"));
   CHECK(decode_percent("ok%", false).error().context.find("byte 2") != std::string::npos);

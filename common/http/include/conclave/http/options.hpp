@@ -41,7 +41,7 @@ struct Limits {
   Duration write_stall_max = seconds(30);    ///< without a byte accepted by the other side
   Duration linger_max = seconds(2);          ///< for the other side to read the last reply before the connection is closed
   Duration ping_after = seconds(120);        ///< of silence on a connection of HTTP/2, which may be idle for as long as it likes
-  Duration ping_patience = seconds(20);      ///< for the answer
+  Duration ping_timeout = seconds(20);       ///< for the answer
 };
 
 struct Options {

@@ -10,8 +10,8 @@
 
 namespace conclave::http {
 
-/// Calls `start(done)`, where `done` may be called at once or later, and suspends until it is. The result always comes by way of
-/// the executor: a coroutine must not be resumed within the call that suspends it.
+/// Calls `start(done)` and suspends until `done` is called, at once or later. The result is always posted to the executor, because
+/// a coroutine must not be resumed inside the call that suspends it.
 template <class Value, class Start>
 asio::awaitable<Value> suspended(Start start) {
   const auto executor = co_await asio::this_coro::executor;

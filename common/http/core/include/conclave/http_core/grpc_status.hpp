@@ -6,7 +6,7 @@
 
 namespace conclave::grpc {
 
-/// How a call ended. The numbers are gRPC's.
+/// gRPC's status codes.
 enum class Code : std::uint8_t {
   ok = 0,
   cancelled = 1,
@@ -28,12 +28,12 @@ enum class Code : std::uint8_t {
 };
 inline constexpr std::size_t codes = 17;
 
-/// "OK", "Canceled", "InvalidArgument": as Go's gRPC and the metrics of its servers write them.
+/// The name that grpc-go and its metrics use for the code: "OK", "Canceled", "InvalidArgument".
 [[nodiscard]] std::string_view name_of(Code code);
 
 struct Status {
   Code code = Code::ok;
-  std::string text{};  ///< for clients, some of which compare it; any bytes
+  std::string text{};  ///< any bytes; some clients compare this text
   bool operator==(const Status&) const = default;
 };
 

@@ -10,26 +10,26 @@
 #include "conclave/base/time.hpp"
 #include "conclave/http_core/grpc_status.hpp"
 
-/// What gRPC writes into the bodies and headers of HTTP/2.
+/// gRPC's message framing and header formats on HTTP/2.
 namespace conclave::grpc {
 
-/// What stands before each message: not compressed, and its length.
+/// Each message starts with a prefix: a compression flag (always off here) and the length.
 inline constexpr std::size_t prefix_bytes = 5;
 [[nodiscard]] std::array<char, prefix_bytes> message_prefix(std::size_t size);
 
-/// Takes messages out of a body, however that was cut into pieces.
+/// Extracts messages from a body that arrives in pieces of any size.
 class MessageReader {
  public:
-  /// `encoding`: the header grpc-encoding, for the refusal of compressed messages; none is decompressed here.
+  /// `encoding` is the grpc-encoding header. It appears only in the error for compressed messages, which are not supported.
   MessageReader(std::size_t message_bytes_max, std::string encoding)
       : message_bytes_max_(message_bytes_max), encoding_(std::move(encoding)) {}
 
   void add(std::string piece);
-  /// The next message, if it is complete. A message that is too large is refused as soon as its length is known; after a refusal
-  /// nothing more comes.
+  /// Returns the next complete message. An oversized message is rejected as soon as its length is known, and no message follows a
+  /// rejection.
   [[nodiscard]] std::optional<std::string> next();
   [[nodiscard]] const std::optional<Status>& refusal() const { return refusal_; }
-  /// Whether a part of a message is there.
+  /// True if a partial message is buffered.
   [[nodiscard]] bool in_message() const { return at_ < bytes_.size(); }
 
  private:
@@ -42,13 +42,13 @@ class MessageReader {
   std::optional<Status> refusal_;
 };
 
-/// The header grpc-timeout, "100m"; nothing if it is malformed.
+/// Parses a grpc-timeout header such as "100m". Returns nothing if the header is malformed.
 [[nodiscard]] std::optional<Duration> parse_timeout(std::string_view text);
 
-/// A text for the trailer grpc-message: what is not printable ASCII, and '%', as %XX. Cut after some kilobytes.
+/// Encodes a text for the grpc-message trailer: '%' and unprintable bytes become %XX. The text is truncated at 4 KiB.
 [[nodiscard]] std::string encode_text(std::string_view text);
 
-/// "/etcdserverpb.KV/Range" taken apart; nothing if there is no second slash.
+/// The parts of a path such as "/etcdserverpb.KV/Range". split_method() returns nothing if the second slash is missing.
 struct MethodName {
   std::string_view service;
   std::string_view method;
