@@ -8,7 +8,6 @@
 #include "calls.hpp"
 #include "conclave/gateway_core/message_json.hpp"
 #include "conclave/http_core/grpc_wire.hpp"
-#include "conclave/grpc/standard.hpp"
 #include "conclave/http/hand_over.hpp"
 #include "conclave/http/server.hpp"
 #include "conclave/http_core/origin.hpp"
@@ -137,7 +136,7 @@ http::Handler Gateway::Parts::on_loop(http::Handler handler) {
 }
 
 void Gateway::Parts::handle(const http::ExchangePtr& exchange) {
-  if (grpc::Services::takes(exchange->request())) return services(exchange);
+  if (grpc::Services::accepts(exchange->request())) return services(exchange);
   const http::RequestHead& head = exchange->request().head;
   const std::string* const origin = head.fields.find("Origin");
   const bool listed = origin != nullptr && http::is_listed(config.cors, *origin);

@@ -9,7 +9,7 @@ namespace conclave::grpc {
 namespace {
 
 void finish_with(const CallPtr& call, std::exception_ptr thrown, const Status& status) {
-  call->finish(thrown ? Status{Code::internal, "the handler failed"} : status);
+  call->finish(thrown ? Status{Code::internal, "internal error: the request handler failed"} : status);
 }
 
 }  // namespace

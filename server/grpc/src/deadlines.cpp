@@ -2,29 +2,29 @@
 
 namespace conclave::grpc {
 
-Deadlines::Place Deadlines::add(Duration after, Owner& owner) {
-  const Place place = owners_.emplace(Clock::now() + after, &owner);
-  if (!awaited_ || place->first < *awaited_) wait();
-  return place;
+Deadlines::Handle Deadlines::add(Duration after, Owner& owner) {
+  const Handle handle = owners_.emplace(Clock::now() + after, &owner);
+  if (!timer_expiry_ || handle->first < *timer_expiry_) wait();
+  return handle;
 }
 
 void Deadlines::wait() {
-  awaited_ = owners_.begin()->first;
-  timer_.expires_at(*awaited_);
+  timer_expiry_ = owners_.begin()->first;
+  timer_.expires_at(*timer_expiry_);
   timer_.async_wait([this](std::error_code cancelled) {
-    if (!cancelled) look();
+    if (!cancelled) expire();
   });
 }
 
-void Deadlines::look() {
-  awaited_.reset();
+void Deadlines::expire() {
+  timer_expiry_.reset();
   const Clock::time_point now = Clock::now();
   while (!owners_.empty() && owners_.begin()->first <= now) {
     Owner* const owner = owners_.begin()->second;
     owners_.erase(owners_.begin());
     owner->deadline_passed();
   }
-  if (!owners_.empty() && !awaited_) wait();
+  if (!owners_.empty() && !timer_expiry_) wait();
 }
 
 }  // namespace conclave::grpc

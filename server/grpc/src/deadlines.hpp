@@ -10,32 +10,32 @@
 
 namespace conclave::grpc {
 
-/// The deadlines of many calls, with one timer between them: nearly all calls end before theirs, so noting and forgetting one costs
-/// next to nothing. On the thread of `io`.
+/// The deadlines of many calls on one shared timer. Most calls end before their deadline, so adding and removing one must be cheap.
+/// Use it only on the thread of `io`.
 class Deadlines {
  public:
   class Owner {
    public:
     virtual ~Owner() = default;
-    /// Called once; the place is gone already.
+    /// Called once, after the deadline has been removed.
     virtual void deadline_passed() = 0;
   };
   using Clock = std::chrono::steady_clock;
-  using Place = std::multimap<Clock::time_point, Owner*>::iterator;
+  using Handle = std::multimap<Clock::time_point, Owner*>::iterator;
 
   explicit Deadlines(asio::io_context& io) : timer_(io) {}
 
-  /// `owner` gives the place back when it ends before its deadline.
-  [[nodiscard]] Place add(Duration after, Owner& owner);
-  void remove(Place place) { owners_.erase(place); }
+  /// The owner must call remove() if it ends before its deadline.
+  [[nodiscard]] Handle add(Duration after, Owner& owner);
+  void remove(Handle handle) { owners_.erase(handle); }
 
  private:
   void wait();
-  void look();
+  void expire();
 
   std::multimap<Clock::time_point, Owner*> owners_;
   asio::steady_timer timer_;
-  std::optional<Clock::time_point> awaited_;  // when the timer goes off, which may be for nobody
+  std::optional<Clock::time_point> timer_expiry_;  // its deadline may have been removed since
 };
 
 }  // namespace conclave::grpc

@@ -1,4 +1,4 @@
-#include "conclave/grpc/metrics.hpp"
+#include "conclave/grpc/counters.hpp"
 
 #include <string>
 
@@ -10,7 +10,7 @@ std::string type_of(MethodKind kind) {
     case MethodKind::unary: return "unary";
     case MethodKind::client_stream: return "client_stream";
     case MethodKind::server_stream: return "server_stream";
-    case MethodKind::both_stream: return "bidi_stream";
+    case MethodKind::bidi_stream: return "bidi_stream";
   }
   return "unary";
 }
@@ -21,14 +21,15 @@ void add_method(http::MetricsPage& page, const MethodCounters& method) {
   const auto add = [&page](std::string_view name, std::string_view help, std::uint64_t value, http::Labels of) {
     page.counter(name, help, static_cast<double>(value), std::move(of));
   };
-  add("grpc_server_started_total", "Calls of gRPC that began", method.started, labels);
-  add("grpc_server_msg_received_total", "Messages of gRPC received", method.messages_in, labels);
-  add("grpc_server_msg_sent_total", "Messages of gRPC sent", method.messages_out, labels);
+  add("grpc_server_started_total", "Total number of gRPC calls started", method.started, labels);
+  add("grpc_server_msg_received_total", "Total number of gRPC messages received", method.messages_in, labels);
+  add("grpc_server_msg_sent_total", "Total number of gRPC messages sent", method.messages_out, labels);
   for (std::size_t code = 0; code < codes; ++code) {
     if (code > 0 && method.handled[code] == 0) continue;
     http::Labels with_code = labels;
     with_code.emplace_back("grpc_code", name_of(static_cast<Code>(code)));
-    add("grpc_server_handled_total", "Calls of gRPC that ended, by status", method.handled[code], std::move(with_code));
+    add("grpc_server_handled_total", "Total number of gRPC calls completed, by status code", method.handled[code],
+        std::move(with_code));
   }
 }
 

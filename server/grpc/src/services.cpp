@@ -11,7 +11,7 @@
 namespace conclave::grpc {
 namespace {
 
-/// What there is nothing to call for; the texts are those of Go's gRPC.
+/// Rejects a request that reaches no handler. The callers use the texts of grpc-go.
 http::Reply refuse_call(int http_status, Code code, const std::string& text) {
   return {http_status,
           {},
@@ -31,9 +31,9 @@ struct Services::Parts {
 
   void add(std::string_view name, MethodKind kind, StreamHandler handler);
   [[nodiscard]] http::Reply unknown(const std::string& path) const;
-  /// Runs a handler; what it throws ends the call.
+  /// Runs a handler, and ends the call if the handler throws.
   void guard(const CallPtr& call, const std::function<void()>& work) const;
-  /// A handler that gets the one message of its client.
+  /// Wraps a handler so that it is called with the client's only message.
   [[nodiscard]] StreamHandler with_message(UnaryHandler handler);
   void run(const Method& method, const http::ExchangePtr& exchange, std::optional<Duration> timeout);
 
@@ -73,7 +73,7 @@ void Services::Parts::guard(const CallPtr& call, const std::function<void()>& wo
     work();
   } catch (const std::exception& thrown) {
     log.error("a gRPC handler failed", {{"method", call->method()}, {"why", thrown.what()}});
-    call->finish({Code::internal, "the handler failed"});
+    call->finish({Code::internal, "internal error: the request handler failed"});
   }
 }
 
@@ -81,7 +81,7 @@ StreamHandler Services::Parts::with_message(UnaryHandler handler) {
   return [this, handler = std::make_shared<const UnaryHandler>(std::move(handler))](const CallPtr& call) {
     call->read([this, handler, call](Call::Incoming message) {
       if (!message.has_value()) return;
-      if (!message->has_value()) return call->finish({Code::internal, "the request has no message"});
+      if (!message->has_value()) return call->finish({Code::internal, "the request contains no message"});
       guard(call, [&] { (*handler)(call, std::move(**message)); });
     });
   };
@@ -99,20 +99,20 @@ void Services::server_stream(std::string_view method, UnaryHandler handler) {
 void Services::client_stream(std::string_view method, StreamHandler handler) {
   parts_->add(method, MethodKind::client_stream, std::move(handler));
 }
-void Services::both_stream(std::string_view method, StreamHandler handler) {
-  parts_->add(method, MethodKind::both_stream, std::move(handler));
+void Services::bidi_stream(std::string_view method, StreamHandler handler) {
+  parts_->add(method, MethodKind::bidi_stream, std::move(handler));
 }
 
 std::vector<std::string> Services::names() const { return {parts_->services.begin(), parts_->services.end()}; }
 
-bool Services::takes(const http::Request& request) {
+bool Services::accepts(const http::Request& request) {
   return request.head.major_version == 2 && is_grpc(request.head.fields.get("content-type"));
 }
 
 void Services::operator()(const http::ExchangePtr& exchange) {
   const http::RequestHead& head = exchange->request().head;
   if (head.method != "POST") {
-    return exchange->reply(refuse_call(405, Code::internal, "the method of a gRPC request is POST, not " + head.method));
+    return exchange->reply(refuse_call(405, Code::internal, "gRPC requests must use POST, not " + head.method));
   }
   const std::string* const given = head.fields.find("grpc-timeout");
   const std::optional<Duration> timeout = given == nullptr ? std::nullopt : parse_timeout(*given);

@@ -24,12 +24,12 @@ WireCall::WireCall(http::ExchangePtr exchange, MethodCounters& counters, Deadlin
 }
 
 WireCall::~WireCall() {
-  if (!over_) send_status({Code::internal, "the call was not answered"});
+  if (!over_) send_status({Code::internal, "internal error: the request handler sent no response"});
 }
 
 void WireCall::start(std::optional<Duration> timeout) {
   exchange_->on_gone([weak = weak_from_this()] {
-    if (const auto call = weak.lock()) static_cast<WireCall&>(*call).cut({Code::cancelled, "context canceled"});
+    if (const auto call = weak.lock()) static_cast<WireCall&>(*call).abort({Code::cancelled, "context canceled"});
   });
   timeout_ = timeout;
   if (timeout) deadline_ = deadlines_.add(*timeout, *this);
@@ -37,14 +37,14 @@ void WireCall::start(std::optional<Duration> timeout) {
 
 void WireCall::deadline_passed() {
   deadline_.reset();
-  cut({Code::deadline_exceeded, "context deadline exceeded"});
+  abort({Code::deadline_exceeded, "context deadline exceeded"});
 }
 
 // --- Requests
 
 void WireCall::read(std::function<void(Incoming)> then) {
-  if (over_) return then(fail(Errc::connection_lost, "the call is over"));
-  if (waiting_) return then(fail(Errc::invalid_argument, "a message is being waited for already"));
+  if (over_) return then(fail(Errc::connection_lost, "the call has ended"));
+  if (waiting_) return then(fail(Errc::invalid_argument, "another read of this call is in progress"));
   const auto self = shared_from_this();
   waiting_ = std::move(then);
   deliver();
@@ -56,9 +56,9 @@ void WireCall::deliver() {
     ++counters_.messages_in;
     return std::exchange(waiting_, nullptr)(std::move(message));
   }
-  if (reader_.refusal()) return cut(*reader_.refusal());
+  if (reader_.refusal()) return abort(*reader_.refusal());
   if (!ended_) return read_more();
-  if (reader_.in_message()) return cut({Code::internal, "the request ended within a message"});
+  if (reader_.in_message()) return abort({Code::internal, "the request ended in the middle of a message"});
   std::exchange(waiting_, nullptr)(std::optional<std::string>());
 }
 
@@ -72,7 +72,7 @@ void WireCall::read_more() {
 void WireCall::take(Result<std::string> piece) {
   reading_ = false;
   if (over_) return;
-  if (!piece.has_value()) return cut({Code::cancelled, piece.error().context});
+  if (!piece.has_value()) return abort({Code::cancelled, piece.error().context});
   if (piece->empty()) {
     ended_ = true;
   } else {
@@ -81,7 +81,7 @@ void WireCall::take(Result<std::string> piece) {
   deliver();
 }
 
-// --- Answers
+// --- Responses
 
 bool WireCall::write_prefix(std::size_t message_bytes) {
   if (!exchange_->begun()) exchange_->begin(200, {{"content-type", std::string(grpc_type)}});
@@ -95,7 +95,7 @@ bool WireCall::write(std::string_view message) {
   if (taken) {
     ++counters_.messages_out;
   } else {
-    cut({Code::resource_exhausted, "the client does not read"});
+    abort({Code::resource_exhausted, "the client is not reading its responses"});
   }
   return taken;
 }
@@ -103,7 +103,7 @@ bool WireCall::write(std::string_view message) {
 void WireCall::reply(std::string_view message) {
   if (over_) return;
   const auto self = shared_from_this();
-  if (!write_prefix(message.size())) return cut({Code::resource_exhausted, "the client does not read"});
+  if (!write_prefix(message.size())) return abort({Code::resource_exhausted, "the client is not reading its responses"});
   ++counters_.messages_out;
   count_end(Code::ok);
   on_gone_ = nullptr;
@@ -113,14 +113,14 @@ void WireCall::reply(std::string_view message) {
 
 void WireCall::count_end(Code code) {
   over_ = true;
-  if (const auto place = std::exchange(deadline_, std::nullopt)) deadlines_.remove(*place);
+  if (const auto handle = std::exchange(deadline_, std::nullopt)) deadlines_.remove(*handle);
   ++counters_.handled[static_cast<std::size_t>(code)];
 }
 
 void WireCall::send_status(const Status& status) {
   count_end(status.code);
   if (exchange_->begun()) return exchange_->finish({}, status_fields(status));
-  // An end without a message is one header block, which clients tell from a reply whose messages are still to come.
+  // A call without response messages ends with a single header block ("Trailers-Only" in gRPC's specification).
   exchange_->reply({200, {}, std::string(grpc_type), status_fields(status)});
 }
 
@@ -132,7 +132,7 @@ void WireCall::finish(const Status& status) {
   send_status(status);
 }
 
-void WireCall::cut(const Status& status) {
+void WireCall::abort(const Status& status) {
   if (over_) return;
   const auto self = shared_from_this();
   send_status(status);

@@ -13,14 +13,14 @@
 
 namespace conclave::grpc {
 
-/// A call that came over HTTP/2: an exchange whose body is a row of messages.
+/// A call over HTTP/2: an exchange whose bodies are sequences of messages.
 class WireCall final : public Call, private Deadlines::Owner {
  public:
   /// `counters` and `deadlines` outlive the call.
   WireCall(http::ExchangePtr exchange, MethodCounters& counters, Deadlines& deadlines, std::size_t message_bytes_max);
   ~WireCall() override;
 
-  /// `timeout`: after it the call is over.
+  /// The call is aborted after `timeout`.
   void start(std::optional<Duration> timeout);
 
   [[nodiscard]] const std::string& method() const override { return exchange_->request().head.path; }
@@ -44,9 +44,9 @@ class WireCall final : public Call, private Deadlines::Owner {
   void take(Result<std::string> piece);
   void deliver();
   void read_more();
-  /// The call ends without its handler: the client is told the status if it is still there.
-  void cut(const Status& status);
-  /// What stands before each answer; false if the client takes no more.
+  /// Ends the call on the server's initiative, sends the status if the client is still connected, and notifies the handler.
+  void abort(const Status& status);
+  /// Writes the prefix of a response message. Returns false if the client accepts no more data.
   [[nodiscard]] bool write_prefix(std::size_t message_bytes);
   void count_end(Code code);
   void send_status(const Status& status);
@@ -55,13 +55,13 @@ class WireCall final : public Call, private Deadlines::Owner {
   MethodCounters& counters_;
   Deadlines& deadlines_;
   MessageReader reader_;
-  std::function<void(Incoming)> waiting_;  // for a message
-  bool reading_ = false;                   // the exchange was asked for more
-  bool ended_ = false;                     // there is no more
+  std::function<void(Incoming)> waiting_;  // the pending read
+  bool reading_ = false;                   // a read of the exchange is pending
+  bool ended_ = false;                     // the client has half-closed the stream
   bool over_ = false;
   std::function<void()> on_gone_;
   std::optional<Duration> timeout_;
-  std::optional<Deadlines::Place> deadline_;
+  std::optional<Deadlines::Handle> deadline_;
 };
 
 }  // namespace conclave::grpc

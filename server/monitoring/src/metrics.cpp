@@ -4,7 +4,7 @@
 #include <array>
 #include <string>
 
-#include "conclave/grpc/metrics.hpp"
+#include "conclave/grpc/counters.hpp"
 
 namespace conclave::telemetry {
 namespace {

@@ -74,7 +74,7 @@ def ask_standard_services(channel):
         services, file, unknown = reflect(iter(asked), timeout=SECONDS)
         assert all(name in services for name in (b"test.Echo", b"grpc.health.v1.Health", b"grpc.reflection." + version)), services
         assert b"HealthCheckRequest" in file and b"grpc/health/v1/health.proto" in file, file
-        assert b"not known: no.such.Service" in unknown, unknown
+        assert b"unknown file or symbol: no.such.Service" in unknown, unknown
 
 
 def talk_at_once(channel):

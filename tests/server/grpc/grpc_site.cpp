@@ -6,7 +6,6 @@
 #include <stdexcept>
 
 #include "conclave/grpc/coroutine.hpp"
-#include "conclave/grpc/standard.hpp"
 
 namespace conclave::test {
 namespace {
@@ -73,12 +72,12 @@ void GrpcSite::add_methods() {
   });
   grpc::add_health(services_);
   grpc::add_reflection(services_, io_);
-  services_.both_stream("/test.Echo/All", grpc::as_handler(io_, echo_all));
+  services_.bidi_stream("/test.Echo/All", grpc::as_handler(io_, echo_all));
   services_.server_stream("/test.Echo/Flood", grpc::as_handler(io_, flood_messages));
 }
 
 void GrpcSite::handle(const http::ExchangePtr& exchange) {
-  if (grpc::Services::takes(exchange->request())) return services_(exchange);
+  if (grpc::Services::accepts(exchange->request())) return services_(exchange);
   exchange->reply({200, "not gRPC", "text/plain", {}});
 }
 

@@ -1,6 +1,6 @@
 #include "conclave/grpc/services.hpp"
 
-#include "conclave/grpc/metrics.hpp"
+#include "conclave/grpc/counters.hpp"
 #include "conclave/http_core/grpc_wire.hpp"
 #include "conclave/test/catch.hpp"
 #include "grpc_site.hpp"
@@ -28,7 +28,7 @@ std::string status_of(Http2Client& client, const std::string& path, const std::s
 
 }  // namespace
 
-TEST_CASE("a call has its answer in a message and its status in the trailers") {
+TEST_CASE("a call has its response in a message and its status in the trailers") {
   GrpcSite site;
   Http2Client client(site.port());
   const Http2Reply& reply = client.wait_for(client.ask("POST", "/test.Echo/Say", grpc_fields(), as_message("hello")));
@@ -60,20 +60,20 @@ TEST_CASE("a refusal is one block of headers with an encoded text") {
   CHECK(reply.grpc_status() == "5 etcdserver: 100%25 %C3%A4");
 }
 
-TEST_CASE("what cannot be called is refused with the status that clients of gRPC know") {
+TEST_CASE("an invalid call fails with the standard gRPC status") {
   GrpcSite site;
   Http2Client client(site.port());
   const std::string hello = as_message("hello");
   CHECK(status_of(client, "/test.Echo/Sing", hello) == "12 unknown method Sing for service test.Echo");
   CHECK(status_of(client, "/test.Other/Say", hello) == "12 unknown service test.Other");
   CHECK(status_of(client, "/Say", hello) == "12 malformed method name: \"/Say\"");
-  CHECK(status_of(client, "/test.Echo/Say", {}) == "13 the request has no message");
-  CHECK(status_of(client, "/test.Echo/Say", hello.substr(0, 7)) == "13 the request ended within a message");
+  CHECK(status_of(client, "/test.Echo/Say", {}) == "13 the request contains no message");
+  CHECK(status_of(client, "/test.Echo/Say", hello.substr(0, 7)) == "13 the request ended in the middle of a message");
   CHECK(status_of(client, "/test.Echo/Say", as_message(std::string(100'001, 'x'))) ==
         "8 grpc: received message larger than max (100001 vs. 100000)");
   CHECK(status_of(client, "/test.Echo/Say", hello, grpc_fields("5 seconds")) == "13 malformed grpc-timeout: 5 seconds");
-  CHECK(status_of(client, "/test.Echo/Throw", hello) == "13 the handler failed");
-  CHECK(status_of(client, "/test.Echo/Forget", hello) == "13 the call was not answered");
+  CHECK(status_of(client, "/test.Echo/Throw", hello) == "13 internal error: the request handler failed");
+  CHECK(status_of(client, "/test.Echo/Forget", hello) == "13 internal error: the request handler sent no response");
   std::string compressed = hello;
   compressed[0] = 1;
   http::Fields fields = grpc_fields();
@@ -85,7 +85,7 @@ TEST_CASE("what cannot be called is refused with the status that clients of gRPC
   CHECK(status_of(client, "/test.Echo/Say", hello) == "0");
 }
 
-TEST_CASE("a call is over at its deadline, and when the client takes it back") {
+TEST_CASE("a call ends at its deadline, and when the client cancels it") {
   GrpcSite site;
   Http2Client client(site.port());
   CHECK(status_of(client, "/test.Echo/Wait", as_message(""), grpc_fields("50m")) == "4 context deadline exceeded");
@@ -110,7 +110,7 @@ TEST_CASE("a stream of messages goes both ways until the client ends its half") 
   CHECK(client.reply(id).grpc_status() == "0");
 }
 
-TEST_CASE("who does not read the messages of a stream holds up nobody and costs a bounded buffer") {
+TEST_CASE("an unread stream blocks no other call and uses a bounded buffer") {
   GrpcSite site;
   Http2Client client(site.port());
   client.stop_reading();

@@ -25,7 +25,7 @@ class GrpcCaller final : public Caller {
 
 void add_stream(grpc::Services& services, const StreamMethod& method, const CallContext& context, StreamSessions& sessions) {
   if (method.many_requests) {
-    services.both_stream(
+    services.bidi_stream(
         method.name, [&](const grpc::CallPtr& call) { std::make_shared<GrpcStream>(context, method, sessions, call)->start(); });
   } else {
     services.server_stream(method.name, [&](const grpc::CallPtr& call, const std::string& request) {

@@ -9,21 +9,21 @@
 
 #include "conclave/base/result.hpp"
 #include "conclave/base/time.hpp"
-#include "conclave/http_core/grpc_status.hpp"
 #include "conclave/http/exchange.hpp"
+#include "conclave/http_core/grpc_status.hpp"
 
 namespace conclave::grpc {
 
-/// One call of a method: messages come, messages go, a status ends it. A message is the bytes of one protobuf message; what is in
-/// it is the handler's business.
+/// One gRPC call: request messages, response messages and a final status. Messages are serialized protobuf, which only the handler
+/// parses.
 ///
-/// Handlers get a call as a shared_ptr and keep it until they have finished it; if the last one goes before that, the client gets
-/// INTERNAL. A call is over when it was finished, or when the client cancelled it, its deadline passed or the connection broke.
-/// Then everything here does nothing more, and a pending read fails. All of it happens on the thread of the server; `then` may be
-/// called within the call that takes it.
+/// A handler keeps its shared_ptr until it has finished the call; if the last owner drops the call earlier, the client gets
+/// INTERNAL. A call is over when it was finished or cancelled, its deadline passed, or the connection broke. After that all methods
+/// do nothing, and a pending read fails. Use a call only on the server's thread. A `then` callback may run before the method
+/// returns.
 class Call : public std::enable_shared_from_this<Call> {
  public:
-  /// A message; nothing after the last one, when the client has ended its half; an error when the call is over.
+  /// A message; or nothing after the client has half-closed the stream; or an error if the call is over.
   using Incoming = Result<std::optional<std::string>>;
 
   virtual ~Call() = default;
@@ -31,35 +31,35 @@ class Call : public std::enable_shared_from_this<Call> {
   Call(const Call&) = delete;
   Call& operator=(const Call&) = delete;
 
-  /// "/etcdserverpb.KV/Range".
+  /// The full method name, such as "/etcdserverpb.KV/Range".
   [[nodiscard]] virtual const std::string& method() const = 0;
-  /// Who calls; `common_name` is that of the client's certificate.
+  /// The client's address and the common name of its certificate.
   [[nodiscard]] virtual const http::Remote& remote() const = 0;
-  /// The first value of that name (in lower case), as it came; null if there is none.
+  /// The first value of this metadata key (in lower case), or null.
   [[nodiscard]] virtual const std::string* metadata(std::string_view name) const = 0;
-  /// What the client gives the call from its begin to its end. The call is ended then; handlers need not watch it.
+  /// The client's timeout for the whole call. The server enforces it, so handlers need not.
   [[nodiscard]] virtual std::optional<Duration> timeout() const = 0;
 
-  /// The next request message. One read at a time. What nobody reads holds up the client and costs a bounded window.
-  /// Only for methods whose clients send many: the others get their message with the call.
+  /// Reads the next request message; only one read may be pending. Unread messages use a bounded window and then block the client.
+  /// This is for client-streaming methods only: the others get their message with the call.
   virtual void read(std::function<void(Incoming)> then) = 0;
 
-  /// One answer, on its way at once. False if the call is over. A message of any size is taken while fewer than
-  /// http::Limits::queued_bytes_max wait for the client; beyond that the call ends, and the client reads RESOURCE_EXHAUSTED. So
-  /// whoever writes many waits for when_queued_below() in between.
+  /// Sends one response message. Returns false if the call is over. A message of any size is accepted while fewer than
+  /// http::Limits::queued_bytes_max bytes are queued; beyond that the call ends with RESOURCE_EXHAUSTED. A handler that writes many
+  /// messages must therefore wait for when_queued_below().
   virtual bool write(std::string_view message) = 0;
-  /// The end. Nothing happens if the call is over.
+  /// Ends the call, unless it is already over.
   virtual void finish(const Status& status) = 0;
-  /// One last answer and OK.
+  /// Sends a last message and the status OK.
   virtual void reply(std::string_view message) = 0;
 
-  /// Bytes that the client has not taken yet.
+  /// Response bytes that are queued for the client.
   [[nodiscard]] virtual std::size_t queued_bytes() const = 0;
-  /// Calls `then` once, as soon as fewer than `bytes` wait; also when the call is over.
+  /// Calls `then` once, when fewer than `bytes` are queued or the call is over.
   virtual void when_queued_below(std::size_t bytes, std::function<void()> then) = 0;
 
-  /// Called once when the call is over without having been finished; at once if it is. A client that only ended its half is not
-  /// gone.
+  /// Calls `then` once if the call ends without finish(), and at once if it is already over. A half-close by the client does not
+  /// count.
   virtual void on_gone(std::function<void()> then) = 0;
   [[nodiscard]] virtual bool over() const = 0;
 };

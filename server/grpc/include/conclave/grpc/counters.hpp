@@ -5,13 +5,14 @@
 #include <deque>
 #include <string>
 
+#include "conclave/http/metrics.hpp"
 #include "conclave/http_core/grpc_status.hpp"
 
 namespace conclave::grpc {
 
-enum class MethodKind : std::uint8_t { unary, client_stream, server_stream, both_stream };
+enum class MethodKind : std::uint8_t { unary, client_stream, server_stream, bidi_stream };
 
-/// What a method did since the start. Plain integers: for one thread.
+/// Counters of one method since the start. They are not atomic, so only one thread may use them.
 struct MethodCounters {
   std::string service;  ///< "etcdserverpb.KV"
   std::string method;   ///< "Range"
@@ -22,7 +23,10 @@ struct MethodCounters {
   std::array<std::uint64_t, codes> handled{};  ///< by code
 };
 
-/// One for each method that is there; calls of others are not counted, so clients cannot make this grow.
+/// One entry for each registered method. Calls of unknown methods are not counted, so clients cannot make the list grow.
 using Counters = std::deque<MethodCounters>;
+
+/// Adds the grpc_server_*_total metrics of each method, with the labels that etcd's dashboards expect.
+void add_metrics(http::MetricsPage& page, const Counters& counters);
 
 }  // namespace conclave::grpc

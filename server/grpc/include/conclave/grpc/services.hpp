@@ -14,18 +14,18 @@
 
 namespace conclave::grpc {
 
-/// Bounds of calls. Those of connections, and of answers that wait for a client, are the http::Server's.
+/// Limits of calls. The http::Server limits connections and queued responses.
 struct Limits {
-  std::size_t message_bytes_max = (1536 + 512) * 1024;  ///< of a request message, as etcd has it; more is RESOURCE_EXHAUSTED
+  std::size_t message_bytes_max = (1536 + 512) * 1024;  ///< as in etcd; a larger request gets RESOURCE_EXHAUSTED
 };
 
-/// For methods whose clients send one message: it comes with the call. One answer or many: call->reply(), or write() and finish().
+/// Handles a method with one request message. It responds with call->reply(), or with write() and finish().
 using UnaryHandler = std::function<void(const CallPtr& call, std::string request)>;
-/// For methods whose clients send many: call->read().
+/// Handles a client-streaming method. It gets the requests with call->read().
 using StreamHandler = std::function<void(const CallPtr& call)>;
 
-/// The methods of a server by their full names, "/etcdserverpb.KV/Range". Takes the gRPC requests of an http::Server, answers for
-/// what there is no method for, ends calls at their deadlines, and counts. On the thread of that server; outlives it.
+/// Dispatches the gRPC requests of an http::Server by their full method name, such as "/etcdserverpb.KV/Range". It also rejects
+/// unknown methods, enforces deadlines and counts calls. It runs on the server's thread and must outlive the server.
 class Services {
  public:
   Services(asio::io_context& io, Limits limits, LogSink& log);
@@ -33,27 +33,34 @@ class Services {
   Services(const Services&) = delete;
   Services& operator=(const Services&) = delete;
 
-  // Before the server runs. What a handler throws is logged, and its caller gets INTERNAL.
+  // Register all methods before the server runs. An exception from a handler is logged, and the client gets INTERNAL.
   void unary(std::string_view method, UnaryHandler handler);
   void server_stream(std::string_view method, UnaryHandler handler);
   void client_stream(std::string_view method, StreamHandler handler);
-  void both_stream(std::string_view method, StreamHandler handler);
+  void bidi_stream(std::string_view method, StreamHandler handler);
 
   /// Full names of the services that have methods, sorted.
   [[nodiscard]] std::vector<std::string> names() const;
 
-  /// Whether a request is one of gRPC. If not, it is for others.
-  [[nodiscard]] static bool takes(const http::Request& request);
+  /// True if the request is a gRPC call.
+  [[nodiscard]] static bool accepts(const http::Request& request);
   void operator()(const http::ExchangePtr& exchange);
 
-  /// Calls with one answer that do not have it yet.
+  /// The number of unary calls in progress.
   [[nodiscard]] std::uint64_t unary_calls_open() const;
-  /// Copy it to read it on another thread.
+  /// Another thread must read a copy.
   [[nodiscard]] const Counters& counters() const;
 
  private:
   struct Parts;
   std::unique_ptr<Parts> parts_;
 };
+
+/// Adds grpc.health.v1.Health, which always reports SERVING. As in etcd, the only known service name is the empty one.
+void add_health(Services& services);
+
+/// Adds server reflection (v1 and v1alpha) for all registered services and all messages compiled into the program. Both arguments
+/// must outlive the calls.
+void add_reflection(Services& services, asio::io_context& io);
 
 }  // namespace conclave::grpc
