@@ -6,7 +6,7 @@ include(../cmake/protoc.cmake)
 # etcd's API: its messages and what they mean to the engine; the services over HTTP and gRPC.
 conclave_protoc(NAME etcd_messages DIR server/gateway/messages)
 conclave_optimise(conclave_etcd_messages -O2)
-conclave_layer(gateway_core OPTIMISE -O2 PUBLIC_LIBS conclave_etcd_messages nlohmann_json::nlohmann_json)
+conclave_layer(gateway_core OPTIMISE -O2 PUBLIC_LIBS conclave_etcd_messages nlohmann_json::nlohmann_json PRIVATE_LIBS absl::strings absl::str_format)
 conclave_layer(gateway ONE_BATCH OPTIMISE -O2)
 
 # gRPC services and calls on the HTTP server, with health and reflection.

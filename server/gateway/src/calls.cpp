@@ -35,16 +35,17 @@ void carry_out(const CallContext& context, const Identity& identity, const mvcc:
                std::function<void(const Outcome&)> then) {
   // Decoded again as if it had come from the network: one place decides what may go into the log.
   const Bytes bytes = codec::encode_command(command);
-  if (bytes.size() > context.settings.limits.value_bytes_max + command_room_bytes) return then(request_too_large);
+  if (bytes.size() > context.settings.limits.value_bytes_max + command_room_bytes)
+    return then(tl::make_unexpected(request_too_large));
   auto decoded = codec::decode_request(protocol::FrameKind::write, bytes, context.settings.limits);
-  if (!decoded.has_value()) return then(undecodable(decoded.error(), bytes.size(), context.settings.limits));
+  if (!decoded.has_value()) return then(tl::make_unexpected(undecodable(decoded.error(), bytes.size(), context.settings.limits)));
   context.link.ask_patiently(
       identity, [request = std::get<engine::WriteRequest>(std::move(*decoded))] { return engine::ClientBody(request); },
       [context, then = std::move(then)](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
-        if (const auto* refused = refused_in(body)) return then(api_error(*refused));
+        if (const auto* refused = refused_in(body)) return then(tl::make_unexpected(api_error(*refused)));
         const mvcc::Response* response = response_in(body);
-        if (response == nullptr) return then(ApiError{Code::internal, "conclave: an answer of another kind"});
-        then(Carried{context.head(header, response->revision), response->body});
+        if (response == nullptr) return then(tl::make_unexpected(unexpected_reply()));
+        then(Applied{context.head(header, response->revision), response->body});
       });
 }
 

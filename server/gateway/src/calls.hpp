@@ -2,9 +2,10 @@
 
 #include <functional>
 #include <string>
+#include <string_view>
+#include <tl/expected.hpp>
 
 #include "conclave/gateway_core/json_splitter.hpp"
-#include "conclave/gateway_core/json_writer.hpp"
 #include "conclave/gateway_core/kv_answer.hpp"
 #include "conclave/mvcc/limits.hpp"
 #include "link/engine_link.hpp"
@@ -12,10 +13,18 @@
 
 namespace conclave::gateway {
 
+/// The etcd version whose API this is; clients compare it to choose features. From 3.4.31 on, a progress notification guarantees
+/// that all earlier events were delivered, and Kubernetes checks for that version before it relies on them.
+inline constexpr std::string_view etcd_version = "3.4.31";
+
 /// How members are shown to clients.
 struct MemberUrls {
   bool peer_tls = false;
   bool client_tls = false;
+
+  [[nodiscard]] std::string peer(const raft::Member& member) const { return scheme(peer_tls) + member.peer_address; }
+  [[nodiscard]] std::string client(const raft::Member& member) const { return scheme(client_tls) + member.http_address; }
+  [[nodiscard]] static std::string scheme(bool tls) { return tls ? "https://" : "http://"; }
 };
 
 struct CallSettings {
@@ -49,27 +58,17 @@ struct CallContext {
 [[nodiscard]] const mvcc::Refused* refused_in(const engine::ReplyBody& body);
 /// Whether it is refused because of who asks.
 [[nodiscard]] inline bool is_about_access(Errc code) { return code == Errc::unauthenticated || code == Errc::permission_denied; }
+/// The error for a reply whose type does not match its request, which is a bug.
+[[nodiscard]] inline ApiError unexpected_reply() { return {Code::internal, "conclave: internal error: unexpected response type"}; }
 /// What the engine carried out, or null.
 [[nodiscard]] const mvcc::Response* response_in(const engine::ReplyBody& body);
 
-/// What came of a command, valid during the call that tells.
-struct Carried {
+/// The result of a command that was applied. It is valid only during the callback that receives it.
+struct Applied {
   Head head;
   const mvcc::ResponseBody& body;
 };
-/// That, or why there is nothing.
-class Outcome {
- public:
-  Outcome(const Carried& carried) : carried_(&carried) {}
-  Outcome(const ApiError& error) : error_(&error) {}
-  [[nodiscard]] bool has_value() const { return carried_ != nullptr; }
-  [[nodiscard]] const Carried* operator->() const { return carried_; }
-  [[nodiscard]] const ApiError& error() const { return *error_; }
-
- private:
-  const Carried* carried_ = nullptr;
-  const ApiError* error_ = nullptr;
-};
+using Outcome = tl::expected<Applied, ApiError>;
 /// Puts a command into the log; `then` is called once.
 void carry_out(const CallContext& context, const Identity& identity, const mvcc::CommandBody& command,
                std::function<void(const Outcome&)> then);

@@ -3,25 +3,25 @@
 #include <algorithm>
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
+#include <asio/steady_timer.hpp>
 #include <optional>
+#include <utility>
 
 #include "calls.hpp"
+#include "conclave/engine/forwarding_links.hpp"
+#include "conclave/gateway_core/json_writer.hpp"
 #include "conclave/gateway_core/message_json.hpp"
-#include "conclave/http_core/grpc_wire.hpp"
 #include "conclave/http/hand_over.hpp"
 #include "conclave/http/server.hpp"
+#include "conclave/http_core/grpc_wire.hpp"
 #include "conclave/http_core/origin.hpp"
-#include "farewell.hpp"
-#include "v3/grpc_methods.hpp"
-#include "link/joined_links.hpp"
-#include "v3/json_caller.hpp"
-#include "v3/json_stream.hpp"
 #include "link/loop_links.hpp"
-#include "v3/methods.hpp"
 #include "link/own_thread.hpp"
 #include "password_logins.hpp"
 #include "v2/v2_api.hpp"
-#include "version.hpp"
+#include "v3/json_caller.hpp"
+#include "v3/json_stream.hpp"
+#include "v3/methods.hpp"
 
 namespace conclave::gateway {
 namespace {
@@ -50,14 +50,7 @@ std::string refusal_body(const http::Refusal& refused) {
 
 /// `/version`: for clients of etcd, and what this is.
 std::string version_answer(std::string_view conclave_version) {
-  std::string out;
-  JsonWriter json(out);
-  json.begin_object();
-  json.text("etcdserver", etcd_version);
-  json.text("etcdcluster", "3.4.0");
-  json.text("conclave", conclave_version);
-  json.end_object();
-  return out;
+  return dump({{"etcdserver", etcd_version}, {"etcdcluster", "3.4.0"}, {"conclave", conclave_version}});
 }
 
 void refuse(const http::ExchangePtr& exchange, const ApiError& why) {
@@ -65,6 +58,57 @@ void refuse(const http::ExchangePtr& exchange, const ApiError& why) {
 }
 
 }  // namespace
+
+/// Sends the engine's replies to the gateway for its own connections, and to `others` for all the rest.
+class JoinedLinks final : public engine::ForwardingLinks {
+ public:
+  JoinedLinks(LoopLinks& http, engine::ClientLinks& others) : ForwardingLinks(others), http_(http) {}
+
+ private:
+  engine::ClientLinks& route(engine::ConnectionId connection) override {
+    if (EngineLink::owns(connection)) return http_;
+    return ForwardingLinks::route(connection);
+  }
+
+  LoopLinks& http_;
+};
+
+/// Graceful shutdown: HTTP/2 clients get GOAWAY, and the member stays up until the unary calls in progress have their responses.
+/// Streams never end by themselves, so their clients resume them on another member.
+class Drain {
+ public:
+  /// The arguments must outlive it.
+  Drain(asio::io_context& io, const grpc::Services& services, const EngineLink& link)
+      : services_(services), link_(link), timer_(io) {}
+
+  /// Calls `then` once on the gateway's thread, after about a second at the latest.
+  void start(http::Server& server, std::function<void()> then) {
+    then_ = std::move(then);
+    server.stop(close_timeout, [] {});
+    poll_after(server.counters().connections == 0 ? Duration::zero() : goaway_delay, polls_max);
+  }
+
+ private:
+  static constexpr Duration goaway_delay = milliseconds(200);  // for GOAWAY to reach the clients, and their last requests to arrive
+  static constexpr Duration poll_interval = milliseconds(20);
+  static constexpr int polls_max = 50;
+  static constexpr Duration close_timeout = seconds(5);  // for clients that stay connected; longer than a member takes to stop
+
+  void poll_after(Duration delay, int polls_left) {
+    timer_.expires_after(delay);
+    timer_.async_wait([this, polls_left](std::error_code cancelled) {
+      if (cancelled) return;
+      const bool idle = services_.unary_calls_open() == 0 && link_.waiting() == 0;
+      if (idle || polls_left == 1) return std::exchange(then_, nullptr)();
+      poll_after(poll_interval, polls_left - 1);
+    });
+  }
+
+  const grpc::Services& services_;
+  const EngineLink& link_;
+  asio::steady_timer timer_;
+  std::function<void()> then_;
+};
 
 struct Gateway::Parts {
   Parts(asio::io_context& loop_in, Config config_in, Deliver deliver, LogSink& log)
@@ -79,7 +123,7 @@ struct Gateway::Parts {
         v2(io, context),
         streams([this](std::function<void()> work) { asio::post(io, std::move(work)); }),
         services(io, config.grpc, log),
-        farewell(io, services, link) {}
+        drain(io, services, link) {}
 
   void add_routes();
   [[nodiscard]] http::Handler on_loop(http::Handler handler);
@@ -101,7 +145,7 @@ struct Gateway::Parts {
   V2Api v2;
   StreamSessions streams;
   grpc::Services services;
-  Farewell farewell;
+  Drain drain;
   http::Router router;
   std::optional<JoinedLinks> joined;
   std::unique_ptr<http::Server> server;
@@ -147,10 +191,11 @@ void Gateway::Parts::handle(const http::ExchangePtr& exchange) {
   if (http::may_change(head.method) && !listed && http::page_of(head) == http::Page::other) {
     return exchange->refuse(
         {403, "foreign_page",
-         "pages of " + (origin == nullptr ? "other sites" : *origin) + " may not ask this member; --cors names those that may"});
+         "cross-origin request from " + (origin == nullptr ? "another site" : *origin) +
+             " rejected; allow the origin with --cors"});
   }
   const bool asks_engine = head.path.starts_with("/v2/") || head.path.starts_with("/v3") || head.path == "/ui/state";
-  if (!asks_engine || !PasswordLogins::takes(exchange->request())) return serve(exchange);
+  if (!asks_engine || !PasswordLogins::accepts(exchange->request())) return serve(exchange);
   logins.resolve(exchange, [this, exchange](const mvcc::Refused* why) {
     if (why == nullptr) return serve(exchange);
     const bool v2_asked = exchange->request().head.path.starts_with("/v2/");
@@ -178,7 +223,7 @@ void Gateway::Parts::call(const http::ExchangePtr& exchange, const std::string& 
   const Method* const method = method_at(path);
   if (method == nullptr) return refuse(exchange, {Code::not_found, "Not Found"});
   const auto caller = std::make_shared<JsonCaller>(exchange, io);
-  if (timeout) caller->give(*timeout);
+  if (timeout) caller->set_timeout(*timeout);
   exchange->read_body([this, method, caller](const Result<std::string>& body) {
     if (body.has_value()) answer(*method, caller, *body);
   });
@@ -228,7 +273,7 @@ const grpc::Counters& Gateway::grpc_counters() const { return parts_->grpc_count
 
 void Gateway::retire(std::function<void()> then) {
   asio::post(parts_->io,
-             [parts = parts_.get(), then = std::move(then)]() mutable { parts->farewell.say(*parts->server, std::move(then)); });
+             [parts = parts_.get(), then = std::move(then)]() mutable { parts->drain.start(*parts->server, std::move(then)); });
 }
 
 void Gateway::run_aside(std::function<void()> work) { asio::post(parts_->io, std::move(work)); }

@@ -13,34 +13,34 @@
 
 namespace conclave::gateway {
 
-/// Clients that send name and password with each request (`Authorization: Basic`), as those of v2 do. To check a password takes
-/// long on purpose, so whoever was let in is remembered for some seconds: under a hash that says nothing without a key that only
-/// this process has. What was refused is checked again each time.
+/// Handles `Authorization: Basic`, with which v2 clients send name and password in every request. Checking a password is slow on
+/// purpose, so a successful login is cached for a few seconds, under an HMAC whose key exists only in this process. Failed logins
+/// are not cached.
 class PasswordLogins {
  public:
   /// `link` outlives it.
   explicit PasswordLogins(EngineLink& link);
 
-  [[nodiscard]] static bool takes(const http::Request& request);
-  /// Puts the token of a login in the place of name and password, or nothing if access control is off. `then` gets the refusal, or
-  /// null; it is called once, perhaps at once.
+  [[nodiscard]] static bool accepts(const http::Request& request);
+  /// Replaces the credentials in the request with a token, or with nothing if authentication is off. `then` is called once, perhaps
+  /// immediately, with the error or null.
   using Then = std::function<void(const mvcc::Refused* why)>;
   void resolve(const http::ExchangePtr& exchange, Then then);
 
  private:
-  struct Asker {
+  struct Waiter {
     http::ExchangePtr exchange;
     Then then;
   };
   struct Login {
     std::string token;
     std::chrono::steady_clock::time_point until;
-    std::vector<Asker> waiting;  // for the answer, with which the rest is filled
+    std::vector<Waiter> waiting;  // requests that wait for this login
   };
 
-  [[nodiscard]] std::string name_of(const std::string& credentials) const;
-  void make_room();
-  void on_answer(const std::string& name, const engine::ReplyBody& body);
+  [[nodiscard]] std::string cache_key(const std::string& credentials) const;
+  void evict_idle();
+  void on_login(const std::string& name, const engine::ReplyBody& body);
 
   EngineLink& link_;
   std::array<unsigned char, 32> key_{};

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "conclave/gateway_core/json_writer.hpp"
+#include "conclave/http_core/response.hpp"
 #include "conclave/mvcc/access.hpp"
 
 namespace conclave::gateway {
@@ -27,22 +28,6 @@ constexpr std::array<std::pair<std::string_view, Code>, 14> access_codes{{
     {mvcc::access_text::invalid_token, Code::unauthenticated},
     {mvcc::access_text::root_is_needed, Code::invalid_argument},
 }};
-
-std::string_view reason_of(unsigned status) {
-  switch (status) {
-    case 400: return "Bad Request";
-    case 401: return "Unauthorized";
-    case 403: return "Forbidden";
-    case 404: return "Not Found";
-    case 409: return "Conflict";
-    case 429: return "Too Many Requests";
-    case 499: return "Client Closed Request";
-    case 501: return "Not Implemented";
-    case 503: return "Service Unavailable";
-    case 504: return "Gateway Timeout";
-    default: return "Internal Server Error";
-  }
-}
 
 ApiError ours(Code code, std::string_view what, std::string_view context) {
   std::string text = "conclave: " + std::string(what);
@@ -100,9 +85,9 @@ ApiError api_error(Errc code, std::string_view context) {
     case Errc::timeout:
     case Errc::connection_lost:
     case Errc::unknown_outcome: return {Code::unavailable, "etcdserver: request timed out"};
-    case Errc::too_large: return ours(Code::invalid_argument, "beyond a limit", context);
-    case Errc::invalid_argument: return ours(Code::invalid_argument, "not allowed", context);
-    case Errc::malformed: return ours(Code::invalid_argument, "malformed", context);
+    case Errc::too_large: return ours(Code::invalid_argument, "limit exceeded", context);
+    case Errc::invalid_argument: return ours(Code::invalid_argument, "invalid request", context);
+    case Errc::malformed: return ours(Code::invalid_argument, "malformed request", context);
     case Errc::unsupported: return ours(Code::unimplemented, "not supported", context);
     case Errc::cancelled: return {Code::cancelled, "etcdserver: request canceled"};
     default: return ours(Code::internal, name_of(code), context);
@@ -110,32 +95,18 @@ ApiError api_error(Errc code, std::string_view context) {
 }
 
 std::string error_body(const ApiError& error) {
-  std::string out;
-  JsonWriter json(out);
-  json.begin_object();
-  json.text("error", error.text);
-  json.text("message", error.text);
-  json.number("code", static_cast<std::uint64_t>(error.code));
-  json.end_object();
-  out.push_back('\n');
-  return out;
+  return dump({{"error", error.text}, {"message", error.text}, {"code", static_cast<int>(error.code)}}) + '\n';
 }
 
 std::string stream_error_line(const ApiError& error) {
-  const unsigned status = http_status(error.code);
-  std::string out;
-  JsonWriter json(out);
-  json.begin_object();
-  json.begin_object("error");
-  json.number("grpc_code", static_cast<std::uint64_t>(error.code));
-  json.number("http_code", status);
-  json.text("message", error.text);
-  json.text("http_status", reason_of(status));
-  json.number("code", static_cast<std::uint64_t>(error.code));
-  json.end_object();
-  json.end_object();
-  out.push_back('\n');
-  return out;
+  const int code = static_cast<int>(error.code);
+  const int status = static_cast<int>(http_status(error.code));
+  const OrderedJson fields = {{"grpc_code", code},
+                              {"http_code", status},
+                              {"message", error.text},
+                              {"http_status", http::reason_of(status)},
+                              {"code", code}};
+  return dump({{"error", fields}}) + '\n';
 }
 
 }  // namespace conclave::gateway

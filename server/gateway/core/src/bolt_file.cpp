@@ -13,9 +13,9 @@ namespace {
 constexpr std::size_t bolt_page_bytes = 4096;
 constexpr std::size_t page_head_bytes = 16;
 constexpr std::size_t item_head_bytes = 16;
-constexpr std::size_t key_bytes_most = 64;
-constexpr std::size_t branch_children_max = (bolt_page_bytes - page_head_bytes) / (item_head_bytes + key_bytes_most);
-constexpr std::size_t bytes_at_once = 64 * 1024;
+constexpr std::size_t bolt_key_bytes_max = 64;
+constexpr std::size_t branch_children_max = (bolt_page_bytes - page_head_bytes) / (item_head_bytes + bolt_key_bytes_max);
+constexpr std::size_t output_bytes = 64 * 1024;
 constexpr std::uint64_t free_list_page = 2;
 constexpr std::uint64_t first_page = 3;
 
@@ -38,24 +38,24 @@ std::uint64_t fnv_1a(std::string_view bytes) {
   return hash;
 }
 
-/// Heads of items, and what they point to: the distance is counted from the head.
+/// The item headers of a leaf page, followed by their data. Each header stores its data's offset from the header itself.
 class LeafItems {
  public:
-  explicit LeafItems(std::size_t count) : place_(count * item_head_bytes) {}
+  explicit LeafItems(std::size_t count) : data_offset_(count * item_head_bytes) {}
 
   void add(std::string_view key, std::string_view value, std::uint32_t flags = 0) {
     put_little_endian<std::uint32_t>(heads_, flags);
-    put_little_endian<std::uint32_t>(heads_, static_cast<std::uint32_t>(place_ + data_.size()));
+    put_little_endian<std::uint32_t>(heads_, static_cast<std::uint32_t>(data_offset_ + data_.size()));
     put_little_endian<std::uint32_t>(heads_, static_cast<std::uint32_t>(key.size()));
     put_little_endian<std::uint32_t>(heads_, static_cast<std::uint32_t>(value.size()));
-    place_ -= item_head_bytes;
+    data_offset_ -= item_head_bytes;
     data_.append(key).append(value);
   }
   void put(std::string& out) const { out.append(heads_).append(data_); }
   [[nodiscard]] std::size_t bytes() const { return heads_.size() + data_.size(); }
 
  private:
-  std::size_t place_;  // from the next head to the data
+  std::size_t data_offset_;  // from the next header to the start of the data
   std::string heads_;
   std::string data_;
 };
@@ -64,7 +64,7 @@ class LeafItems {
 
 BoltFile::BoltFile(std::vector<BoltBucket> buckets) : end_(first_page), page_(first_page) {
   for (BoltBucket& bucket : buckets) plan(trees_.emplace_back(Tree{std::move(bucket), {}, 0}));
-  ++end_;  // the bucket of buckets
+  ++end_;  // the root bucket
 }
 
 void BoltFile::plan(Tree& tree) {
@@ -92,20 +92,20 @@ void BoltFile::plan(Tree& tree) {
 
 std::uint64_t BoltFile::bytes() const { return end_ * bolt_page_bytes; }
 
-/// Two pages that say where everything begins, of which bbolt takes the newer, and the list of free pages: there are none.
+/// Writes the two meta pages, of which bbolt uses the newer, and an empty freelist.
 void BoltFile::put_head(std::string& out) const {
   for (std::uint64_t page = 0; page < 2; ++page) {
     put_page_head(out, page, meta_page, 0, 1);
     std::string meta;
     put_little_endian<std::uint32_t>(meta, 0xED0CDAED);
-    put_little_endian<std::uint32_t>(meta, 2);  // of the format
+    put_little_endian<std::uint32_t>(meta, 2);  // format version
     put_little_endian<std::uint32_t>(meta, bolt_page_bytes);
     put_little_endian<std::uint32_t>(meta, 0);
-    put_little_endian<std::uint64_t>(meta, end_ - 1);  // the bucket of buckets
+    put_little_endian<std::uint64_t>(meta, end_ - 1);  // the root bucket
     put_little_endian<std::uint64_t>(meta, 0);
     put_little_endian<std::uint64_t>(meta, free_list_page);
     put_little_endian<std::uint64_t>(meta, end_);
-    put_little_endian<std::uint64_t>(meta, page);  // the transaction
+    put_little_endian<std::uint64_t>(meta, page);  // transaction ID
     put_little_endian<std::uint64_t>(meta, fnv_1a(meta));
     out.append(meta);
     fill_page(out);
@@ -125,7 +125,7 @@ void BoltFile::put_leaf(std::string& out) {
     key.clear();
     value.clear();
     tree.bucket.read(item_++, key, value);
-    CONCLAVE_ASSERT(key.size() <= key_bytes_most);
+    CONCLAVE_ASSERT(key.size() <= bolt_key_bytes_max);
     if (i == 0) child.key = key;
     items.add(key, value);
   }
@@ -137,19 +137,19 @@ void BoltFile::put_leaf(std::string& out) {
   children_.push_back(std::move(child));
 }
 
-/// Level by level, until one page stands above all others.
+/// Writes branch pages level by level, up to the root.
 void BoltFile::put_branches(std::string& out) {
   while (children_.size() > 1) {
     std::vector<Child> above;
     for (std::size_t from = 0; from < children_.size(); from += branch_children_max) {
       const std::size_t count = std::min(branch_children_max, children_.size() - from);
-      std::size_t place = count * item_head_bytes;
+      std::size_t offset = count * item_head_bytes;
       put_page_head(out, page_, branch_page, count, 1);
       for (std::size_t i = from; i < from + count; ++i) {
-        put_little_endian<std::uint32_t>(out, static_cast<std::uint32_t>(place));
+        put_little_endian<std::uint32_t>(out, static_cast<std::uint32_t>(offset));
         put_little_endian<std::uint32_t>(out, static_cast<std::uint32_t>(children_[i].key.size()));
         put_little_endian<std::uint64_t>(out, children_[i].page);
-        place += children_[i].key.size() - item_head_bytes;
+        offset += children_[i].key.size() - item_head_bytes;
       }
       for (std::size_t i = from; i < from + count; ++i) out.append(children_[i].key);
       fill_page(out);
@@ -164,10 +164,10 @@ void BoltFile::put_root(std::string& out) const {
   constexpr std::uint32_t is_bucket = 1;
   LeafItems items(trees_.size());
   for (const Tree& tree : trees_) {
-    std::string place;
-    put_little_endian<std::uint64_t>(place, tree.root);
-    put_little_endian<std::uint64_t>(place, 0);  // of numbers that the bucket gives out
-    items.add(tree.bucket.name, place, is_bucket);
+    std::string header;
+    put_little_endian<std::uint64_t>(header, tree.root);
+    put_little_endian<std::uint64_t>(header, 0);  // the bucket's sequence
+    items.add(tree.bucket.name, header, is_bucket);
   }
   put_page_head(out, page_, leaf_page, trees_.size(), 1);
   items.put(out);
@@ -178,7 +178,7 @@ bool BoltFile::next(std::string& out) {
   if (page_ == end_) return false;
   const std::size_t from = out.size();
   if (!std::exchange(begun_, true)) put_head(out);
-  while (tree_ < trees_.size() && out.size() - from < bytes_at_once) {
+  while (tree_ < trees_.size() && out.size() - from < output_bytes) {
     put_leaf(out);
     if (leaf_ < trees_[tree_].leaves.size()) continue;
     put_branches(out);

@@ -74,20 +74,20 @@ std::string JsonObject::path_to(std::string_view name) const {
 }
 
 void JsonObject::wrong(const std::string& path, std::string_view wanted) const {
-  refuse(Code::invalid_argument, "invalid value for field " + path + ": " + std::string(wanted) + " is wanted");
+  refuse(Code::invalid_argument, "invalid value for field " + path + ": expected " + std::string(wanted));
 }
 
 std::int64_t JsonObject::int64(std::string_view name) const {
   const Json* json = find(name);
   std::int64_t value = 0;
-  if (json != nullptr && !number_of(*json, value)) wrong(path_to(name), "a whole number of 64 bits, or one in a string,");
+  if (json != nullptr && !number_of(*json, value)) wrong(path_to(name), "a 64-bit integer, as a number or a string");
   return value;
 }
 
 std::uint64_t JsonObject::uint64(std::string_view name) const {
   const Json* json = find(name);
   std::uint64_t value = 0;
-  if (json != nullptr && !number_of(*json, value)) wrong(path_to(name), "a whole number from 0 to 2^64-1, or one in a string,");
+  if (json != nullptr && !number_of(*json, value)) wrong(path_to(name), "an integer from 0 to 2^64-1, as a number or a string");
   return value;
 }
 
@@ -104,7 +104,7 @@ std::string JsonObject::bytes(std::string_view name) const {
   if (json->is_string()) {
     if (auto decoded = from_base64(json->get_ref<const std::string&>())) return std::move(*decoded);
   }
-  wrong(path_to(name), "a string in base64");
+  wrong(path_to(name), "a base64 string");
   return {};
 }
 
@@ -190,7 +190,7 @@ JsonDocument JsonDocument::parse(ByteView text, const JsonLimits& limits, Proble
   JsonSplitter splitter(limits);
   if (!splitter.feed(text, problem)) return document;
   auto object = splitter.next();
-  if (splitter.within()) note(problem, Code::invalid_argument, "invalid JSON: the object does not end");
+  if (splitter.within()) note(problem, Code::invalid_argument, "invalid JSON: the body ends in the middle of an object");
   if (object && splitter.next()) note(problem, Code::invalid_argument, "invalid JSON: more than one object");
   if (!object || problem) return document;
   try {

@@ -21,7 +21,7 @@ bool JsonSplitter::take(char c, Problem& problem) {
     if (is_space(c)) return true;
     if (c != '{') {
       note(problem, Code::invalid_argument,
-           "invalid JSON: a request is an object; byte " + std::to_string(offset_) + " begins none");
+           "invalid JSON: expected an object at byte " + std::to_string(offset_));
       return false;
     }
   }

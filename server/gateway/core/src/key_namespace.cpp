@@ -1,4 +1,4 @@
-#include "conclave/gateway_core/home.hpp"
+#include "conclave/gateway_core/key_namespace.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -10,7 +10,7 @@ namespace {
 
 using Kind = mvcc::KeySelector::Kind;
 
-/// Each of the items as `change` makes it, in memory of `keep`.
+/// Copies the items into `keep`, applying `change` to each.
 template <class T, class Change>
 std::span<const T> changed(std::span<const T> items, Keep& keep, Change change) {
   const std::span<T> out = keep.arena.make_span<T>(items.size());
@@ -20,10 +20,10 @@ std::span<const T> changed(std::span<const T> items, Keep& keep, Change change) 
 
 }  // namespace
 
-// --- On the way in
+// --- Requests
 
-/// What has no end in the user's eyes ends where the home does.
-mvcc::KeySelector Home::keys_in(const mvcc::KeySelector& keys, Keep& keep) const {
+/// An open-ended range stops at the end of the namespace.
+mvcc::KeySelector KeyNamespace::keys_in(const mvcc::KeySelector& keys, Keep& keep) const {
   const ByteView begin = key_in(keys.begin, keep);
   if (keys.kind == Kind::range) return {Kind::range, begin, key_in(keys.end, keep)};
   if (keys.kind != Kind::from) return {keys.kind, begin, {}};
@@ -31,8 +31,8 @@ mvcc::KeySelector Home::keys_in(const mvcc::KeySelector& keys, Keep& keep) const
   return end.empty() ? mvcc::KeySelector{Kind::from, begin, {}} : mvcc::KeySelector{Kind::range, begin, keep.text(end)};
 }
 
-mvcc::TxnOp Home::txn_in(const mvcc::TxnOp& txn, Keep& keep) const {
-  const auto op_in = [&](const mvcc::Op& op) { return bring_in(op, keep); };
+mvcc::TxnOp KeyNamespace::txn_in(const mvcc::TxnOp& txn, Keep& keep) const {
+  const auto op_in = [&](const mvcc::Op& op) { return add_prefix(op, keep); };
   const auto compare_in = [&](mvcc::Compare compare) {
     compare.keys = keys_in(compare.keys, keep);
     return compare;
@@ -40,7 +40,7 @@ mvcc::TxnOp Home::txn_in(const mvcc::TxnOp& txn, Keep& keep) const {
   return {changed(txn.compares, keep, compare_in), changed(txn.success, keep, op_in), changed(txn.failure, keep, op_in)};
 }
 
-mvcc::Op Home::bring_in(const mvcc::Op& op, Keep& keep) const {
+mvcc::Op KeyNamespace::add_prefix(const mvcc::Op& op, Keep& keep) const {
   if (const auto* txn = std::get_if<mvcc::TxnOp>(&op.body)) return {txn_in(*txn, keep)};
   mvcc::Op out = op;
   if (auto* put = std::get_if<mvcc::PutOp>(&out.body)) put->key = put->key.empty() ? put->key : key_in(put->key, keep);
@@ -49,7 +49,7 @@ mvcc::Op Home::bring_in(const mvcc::Op& op, Keep& keep) const {
   return out;
 }
 
-void Home::watch_in(mvcc::WatchSpec& spec) const {
+void KeyNamespace::watch_in(mvcc::WatchSpec& spec) const {
   Keep keep;
   const mvcc::KeySelector keys = keys_in({spec.kind, spec.begin, spec.end}, keep);
   spec.kind = keys.kind;
@@ -57,11 +57,11 @@ void Home::watch_in(mvcc::WatchSpec& spec) const {
   spec.end = std::string(keys.end);
 }
 
-engine::ReadRequest Home::read_in(engine::ReadRequest read) const {
-  const auto keep = std::make_shared<std::pair<Bytes, Keep>>(read.backing, Keep());  // what the keys are made of, and they
+engine::ReadRequest KeyNamespace::read_in(engine::ReadRequest read) const {
+  const auto keep = std::make_shared<std::pair<Bytes, Keep>>(read.backing, Keep());  // the original buffer, and the prefixed keys
   Keep& mine = keep->second;
   if (const auto* range = std::get_if<mvcc::RangeOp>(&read.query))
-    read.query = std::get<mvcc::RangeOp>(bring_in(mvcc::Op{*range}, mine).body);
+    read.query = std::get<mvcc::RangeOp>(add_prefix(mvcc::Op{*range}, mine).body);
   if (const auto* txn = std::get_if<mvcc::TxnOp>(&read.query)) read.query = txn_in(*txn, mine);
   read.guards = changed(read.guards, mine, [&](mvcc::Guard guard) {
     guard.key = key_in(guard.key, mine);
@@ -71,7 +71,7 @@ engine::ReadRequest Home::read_in(engine::ReadRequest read) const {
   return read;
 }
 
-engine::ClientBody Home::bring_in(engine::ClientBody body) const {
+engine::ClientBody KeyNamespace::add_prefix(engine::ClientBody body) const {
   if (auto* read = std::get_if<engine::ReadRequest>(&body)) return read_in(std::move(*read));
   if (auto* watch = std::get_if<engine::WatchCreate>(&body)) watch_in(watch->spec);
   if (auto* turn = std::get_if<engine::TurnWatch>(&body)) {
@@ -81,39 +81,39 @@ engine::ClientBody Home::bring_in(engine::ClientBody body) const {
   return body;
 }
 
-// --- On the way out
+// --- Responses
 
-mvcc::KeyValuePtr Home::bring_out(ByteView key, ByteView value, const mvcc::KeyValue::Versions& versions) const {
+mvcc::KeyValuePtr KeyNamespace::strip_prefix(ByteView key, ByteView value, const mvcc::KeyValue::Versions& versions) const {
   return mvcc::make_key_value(key_out(key), value, versions);
 }
 
-void Home::pairs_out(std::vector<mvcc::KeyValuePtr>& kvs) const {
-  for (mvcc::KeyValuePtr& kv : kvs) kv = bring_out(kv->key(), kv->value(), kv->versions());
+void KeyNamespace::pairs_out(std::vector<mvcc::KeyValuePtr>& kvs) const {
+  for (mvcc::KeyValuePtr& kv : kvs) kv = strip_prefix(kv->key(), kv->value(), kv->versions());
 }
 
-void Home::result_out(mvcc::RangeResult& result) const {
+void KeyNamespace::result_out(mvcc::RangeResult& result) const {
   pairs_out(result.kvs);
   result.next_key = std::string(key_out(result.next_key));
 }
 
-void Home::result_out(mvcc::PutResult& result) const {
+void KeyNamespace::result_out(mvcc::PutResult& result) const {
   result.key = std::string(key_out(result.key));
-  if (result.prev != nullptr) result.prev = bring_out(result.prev->key(), result.prev->value(), result.prev->versions());
+  if (result.prev != nullptr) result.prev = strip_prefix(result.prev->key(), result.prev->value(), result.prev->versions());
 }
 
-void Home::result_out(mvcc::DeleteResult& result) const { pairs_out(result.prev); }
+void KeyNamespace::result_out(mvcc::DeleteResult& result) const { pairs_out(result.prev); }
 
-void Home::result_out(mvcc::TxnResult& result) const {
+void KeyNamespace::result_out(mvcc::TxnResult& result) const {
   for (mvcc::OpResult& part : result.results) std::visit([this](auto& body) { result_out(body); }, part.body);
 }
 
-/// A lease may also hold keys that others hung on it.
-void Home::lease_out(mvcc::LeaseInfo& lease) const {
+/// Other users may have attached their keys to the same lease.
+void KeyNamespace::lease_out(mvcc::LeaseInfo& lease) const {
   std::erase_if(lease.keys, [this](const std::string& key) { return !key.starts_with(prefix_); });
   for (std::string& key : lease.keys) key.erase(0, prefix_.size());
 }
 
-engine::ReplyBody Home::bring_out(const engine::ReplyBody& body) const {
+engine::ReplyBody KeyNamespace::strip_prefix(const engine::ReplyBody& body) const {
   engine::ReplyBody out = body;
   if (auto* lease = std::get_if<mvcc::LeaseInfo>(&out)) lease_out(*lease);
   if (const auto* shared = std::get_if<mvcc::ResponsePtr>(&out)) {

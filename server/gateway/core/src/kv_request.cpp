@@ -99,7 +99,7 @@ class Planner {
   mvcc::TxnOp read(const etcdserverpb::TxnRequest& ask, int operations_left, std::size_t depth) {
     const int longest = std::max({ask.compare_size(), ask.success_size(), ask.failure_size()});
     if (longest > operations_left) note(problem_, Code::invalid_argument, "etcdserver: too many operations in txn request");
-    if (depth > depth_max) note(problem_, Code::invalid_argument, "conclave: transactions are nested deeper than 4");
+    if (depth > depth_max) note(problem_, Code::invalid_argument, "conclave: transactions are nested more than 4 levels deep");
     mvcc::TxnOp op;
     if (problem_) return op;
     op.compares = compares(ask);

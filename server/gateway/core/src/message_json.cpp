@@ -13,7 +13,7 @@ using google::protobuf::EnumDescriptor;
 using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
 
-/// Of an enumeration of etcd: its numbers count from zero without gaps.
+/// The value names of an enum. In etcd's enums the numbers count from zero without gaps.
 std::vector<std::string_view> names_of(const EnumDescriptor& description) {
   std::vector<std::string_view> names;
   for (int i = 0; i < description.value_count(); ++i) names.emplace_back(description.value(i)->name());
@@ -23,7 +23,7 @@ std::vector<std::string_view> names_of(const EnumDescriptor& description) {
 std::uint32_t number32(const JsonObject& json, const std::string& name) {
   const std::uint64_t value = json.uint64(name);
   if (value > std::numeric_limits<std::uint32_t>::max())
-    json.refuse(Code::invalid_argument, "invalid value for field " + json.path_to(name) + ": a whole number of 32 bits is wanted");
+    json.refuse(Code::invalid_argument, "invalid value for field " + json.path_to(name) + ": expected an integer from 0 to 2^32-1");
   return static_cast<std::uint32_t>(value);
 }
 
@@ -40,7 +40,7 @@ void read_single(const JsonObject& json, const FieldDescriptor& field, Message& 
     case FieldDescriptor::CPPTYPE_STRING:
       return set.SetString(&message, &field, field.type() == FieldDescriptor::TYPE_BYTES ? json.bytes(name) : json.text(name));
     case FieldDescriptor::CPPTYPE_MESSAGE: return read_message(json.object(name), *set.MutableMessage(&message, &field));
-    default: return;  // etcd's messages have no others
+    default: return;  // etcd's messages use no other types
   }
 }
 
@@ -55,7 +55,7 @@ void read_repeated(const JsonObject& json, const FieldDescriptor& field, Message
   json.for_each_text(field.name(), [&](std::string text) { set.AddString(&message, &field, std::move(text)); });
 }
 
-/// The revision of an empty store is written, too: clients read it without looking whether it is there. It stands before the term.
+/// Inserts "revision":"0" before the term, because clients read that field without checking that it exists.
 void write_zero_revision(std::string& json) {
   constexpr std::string_view header = R"({"header":{"cluster_id":)";
   if (!json.starts_with(header)) return;
@@ -84,7 +84,7 @@ std::string to_json(const Message& message) {
   options.preserve_proto_field_names = true;
   std::string out;
   const auto written = google::protobuf::util::MessageToJsonString(message, &out, options);
-  if (!written.ok()) return "{}";  // no message that was made from its description
+  if (!written.ok()) return "{}";  // cannot happen for a generated message
   write_zero_revision(out);
   return out;
 }

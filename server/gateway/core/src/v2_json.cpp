@@ -1,6 +1,9 @@
+#include <absl/strings/str_format.h>
+
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <concepts>
 #include <span>
 
 #include "conclave/gateway_core/json_writer.hpp"
@@ -10,11 +13,27 @@
 namespace conclave::gateway::v2 {
 namespace {
 
-/// Digits with zeros before them.
-std::string padded(std::int64_t number, std::size_t width) {
-  std::string digits = std::to_string(number);
-  return std::string(width - std::min(width, digits.size()), '0') + digits;
-}
+/// Writes nodes straight into a string. A listing can have tens of thousands of them, and a tree of JSON values would take several
+/// times the memory and time. Keys are literals that need no escaping.
+class JsonWriter {
+ public:
+  explicit JsonWriter(std::string& out) : out_(out) {}
+
+  void begin_object() { next().push_back('{'); }
+  void begin_object(std::string_view name) { key(name).push_back('{'); }
+  void end_object() { out_.push_back('}'); }
+  void begin_array(std::string_view name) { key(name).push_back('['); }
+  void end_array() { out_.push_back(']'); }
+  void text(std::string_view name, std::string_view value) { key(name).append(dump(value)); }
+  void number(std::string_view name, std::integral auto value) { key(name).append(std::to_string(value)); }
+  void flag(std::string_view name) { key(name).append("true"); }
+
+ private:
+  std::string& next() { return out_.empty() || out_.back() == '{' || out_.back() == '[' ? out_ : out_ += ','; }
+  std::string& key(std::string_view name) { return next().append("\"").append(name).append("\":"); }
+
+  std::string& out_;
+};
 
 std::int64_t seconds_left(std::int64_t expires_ms, std::int64_t now_ms) {
   const std::int64_t left = expires_ms - now_ms;
@@ -25,11 +44,11 @@ std::int64_t seconds_left(std::int64_t expires_ms, std::int64_t now_ms) {
 void write_front(JsonWriter& json, const Node& node, bool with_value, std::int64_t now_ms) {
   if (node.path != "/") json.text("key", node.path);
   if (with_value && !node.dir) json.text("value", node.value);
-  json.boolean("dir", node.dir);
+  if (node.dir) json.flag("dir");
   if (!node.expires_ms) return;
   json.text("expiration", time_text(*node.expires_ms));
   const std::int64_t left = seconds_left(*node.expires_ms, now_ms);
-  if (left != 0) json.signed_number("ttl", left);
+  if (left != 0) json.number("ttl", left);
 }
 
 void write_back(JsonWriter& json, const Node& node) {
@@ -78,12 +97,12 @@ std::string time_text(std::int64_t since_1970_ms) {
   const auto day = floor<days>(time);
   const year_month_day date(day);
   const hh_mm_ss clock(floor<milliseconds>(time - day));
-  std::string out = padded(static_cast<int>(date.year()), 4) + "-" + padded(static_cast<unsigned>(date.month()), 2) + "-" +
-                    padded(static_cast<unsigned>(date.day()), 2) + "T" + padded(clock.hours().count(), 2) + ":" +
-                    padded(clock.minutes().count(), 2) + ":" + padded(clock.seconds().count(), 2);
-  std::string fraction = padded(clock.subseconds().count(), 3);
-  while (!fraction.empty() && fraction.back() == '0') fraction.pop_back();
-  return out + (fraction.empty() ? "" : "." + fraction) + "Z";
+  std::string out =
+      absl::StrFormat("%04d-%02d-%02dT%02d:%02d:%02d.%03d", int{date.year()}, unsigned{date.month()}, unsigned{date.day()},
+                      clock.hours().count(), clock.minutes().count(), clock.seconds().count(), clock.subseconds().count());
+  out.erase(out.find_last_not_of('0') + 1);
+  if (out.back() == '.') out.pop_back();
+  return out + "Z";
 }
 
 std::string_view name_of(Action action) {

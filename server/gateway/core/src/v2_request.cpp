@@ -1,5 +1,8 @@
 #include "conclave/gateway_core/v2_request.hpp"
 
+#include <absl/strings/str_join.h>
+#include <absl/strings/str_split.h>
+
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -109,32 +112,23 @@ std::string_view message_of(unsigned code) { return row_of(code).message; }
 unsigned http_status(unsigned code) { return row_of(code).status; }
 
 std::string failure_body(const Failure& failure) {
-  std::string out;
-  JsonWriter json(out);
-  json.begin_object();
-  json.number("errorCode", failure.code);
-  json.text("message", message_of(failure.code));
-  if (!failure.cause.empty()) json.text("cause", failure.cause);
-  json.number("index", failure.index);
-  json.end_object();
-  return out + "\n";
+  OrderedJson json = {{"errorCode", failure.code}, {"message", message_of(failure.code)}};
+  if (!failure.cause.empty()) json["cause"] = failure.cause;
+  json["index"] = failure.index;
+  return dump(json) + '\n';
 }
 
 std::string clean_path(std::string_view path) {
-  std::vector<std::string_view> components;
-  while (!path.empty()) {
-    const std::string_view component = path.substr(0, path.find('/'));
-    path.remove_prefix(std::min(path.size(), component.size() + 1));
-    if (component.empty() || component == ".") continue;
+  std::vector<absl::string_view> components;
+  for (const absl::string_view component : absl::StrSplit(absl::string_view(path.data(), path.size()), '/', absl::SkipEmpty())) {
+    if (component == ".") continue;
     if (component != "..") {
       components.push_back(component);
     } else if (!components.empty()) {
       components.pop_back();
     }
   }
-  std::string out;
-  for (const std::string_view component : components) out.append("/").append(component);
-  return out.empty() ? "/" : out;
+  return "/" + absl::StrJoin(components, "/");
 }
 
 std::variant<Request, Failure> parse(Method method, std::string_view path, const Parameters& parameters) {

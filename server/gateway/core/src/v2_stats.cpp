@@ -40,52 +40,36 @@ Action operation_of(const Request& request) {
 }
 
 std::string StoreStats::json(std::uint64_t watchers) const {
-  std::string out;
-  JsonWriter json(out);
-  json.begin_object();
+  OrderedJson json;
   for (const Named& each : counted) {
     const auto& counts = counts_[static_cast<std::size_t>(each.action)];
-    json.number(std::string(each.name) + "Success", counts[1]);
-    json.number(std::string(each.name) + "Fail", counts[0]);
+    json[std::string(each.name) + "Success"] = counts[1];
+    json[std::string(each.name) + "Fail"] = counts[0];
   }
-  json.number("expireCount", counts_[static_cast<std::size_t>(Action::expire)][1]);
-  json.number("watchers", watchers);
-  json.end_object();
-  return out + "\n";
+  json["expireCount"] = counts_[static_cast<std::size_t>(Action::expire)][1];
+  json["watchers"] = watchers;
+  return dump(json) + '\n';
 }
 
 std::string self_json(const engine::StatusReply& status, const Since& since) {
-  constexpr std::uint8_t role_of_leader = 3;  // raft::Role
-  std::string out;
-  JsonWriter json(out);
-  json.begin_object();
-  json.text("name", status.name);
-  json.text("id", hex(status.member.value()));
-  json.text("state", status.role == role_of_leader ? "StateLeader" : "StateFollower");
-  json.text("startTime", time_text(since.started));
-  json.begin_object("leaderInfo");
-  json.text("leader", status.leader.is_zero() ? "" : hex(status.leader.value()));
-  json.text("uptime", duration_text(since.now - since.leader));
-  json.text("startTime", time_text(since.leader));
-  json.end_object();
-  json.end_object();
-  return out + "\n";
+  const bool leads = static_cast<raft::Role>(status.role) == raft::Role::leader;
+  const OrderedJson leader = {{"leader", status.leader.is_zero() ? "" : hex(status.leader.value())},
+                              {"uptime", duration_text(since.now - since.leader)},
+                              {"startTime", time_text(since.leader)}};
+  const OrderedJson json = {{"name", status.name},
+                            {"id", hex(status.member.value())},
+                            {"state", leads ? "StateLeader" : "StateFollower"},
+                            {"startTime", time_text(since.started)},
+                            {"leaderInfo", leader}};
+  return dump(json) + '\n';
 }
 
 std::string leader_json(MemberId leader, const raft::Membership& membership) {
-  std::string out;
-  JsonWriter json(out);
-  json.begin_object();
-  json.text("leader", hex(leader.value()));
-  json.begin_object("followers");
+  OrderedJson followers = OrderedJson::object();
   for (const raft::Member& member : membership.members) {
-    if (member.id == leader) continue;
-    json.begin_object(hex(member.id.value()));
-    json.end_object();
+    if (member.id != leader) followers[hex(member.id.value())] = OrderedJson::object();
   }
-  json.end_object();
-  json.end_object();
-  return out + "\n";
+  return dump({{"leader", hex(leader.value())}, {"followers", followers}}) + '\n';
 }
 
 }  // namespace conclave::gateway::v2

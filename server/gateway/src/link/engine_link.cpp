@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "calls.hpp"
-#include "home_crossing.hpp"
+#include "conclave/codec/client_codec.hpp"
+#include "conclave/codec/command_codec.hpp"
+#include "conclave/codec/event_codec.hpp"
 
 namespace conclave::gateway {
 namespace {
@@ -35,12 +37,40 @@ bool is_unauthenticated(const engine::ReplyBody& body) {
   return refused != nullptr && refused->code == Errc::unauthenticated;
 }
 
+/// Prefixes the keys of a request. A write is encoded, so it is decoded and encoded again; that fails if a key becomes too long.
+Result<engine::ClientBody> request_with_prefix(const KeyNamespace& space, engine::ClientBody body, const mvcc::Limits& limits) {
+  const auto* write = std::get_if<engine::WriteRequest>(&body);
+  if (write == nullptr) return space.add_prefix(std::move(body));
+  Keep keep;
+  const auto command = codec::decode_command(write->request, keep.arena, limits);
+  if (!command.has_value()) return fail(command.error());
+  const auto* op = std::get_if<mvcc::Op>(&*command);
+  if (op == nullptr) return body;  // the command has no keys
+  return codec::decode_request(protocol::FrameKind::write, codec::encode_command(space.add_prefix(*op, keep)), limits);
+}
+
+/// Strips the prefix from encoded events. Bytes that cannot be decoded are returned unchanged.
+Bytes events_without_prefix(const KeyNamespace& space, const Bytes& events) {
+  const auto views = codec::read_events(events.view());
+  if (!views.has_value()) return events;
+  std::vector<mvcc::Event> out;
+  out.reserve(views->size());
+  for (const codec::EventView& view : *views) {
+    mvcc::Event& event = out.emplace_back();
+    event.kind = view.kind;
+    event.cause = view.cause;
+    event.kv = space.strip_prefix(view.kv.key, view.kv.value, view.kv.versions);
+    if (view.prev) event.prev = space.strip_prefix(view.prev->key, view.prev->value, view.prev->versions);
+  }
+  return codec::EventEncoder().encode(out, {}, true, false);
+}
+
 /// The answer for the client where it differs from the engine's. To who came with a token, not being known means that the token is
 /// not valid any more.
 std::optional<engine::ReplyBody> retold(const EngineLine& line, const engine::ReplyBody& body) {
   if (!line.identity.token.empty() && is_unauthenticated(body))
     return mvcc::Refused{Errc::unauthenticated, std::string(mvcc::access_text::invalid_token), {}};
-  if (line.home) return line.home->bring_out(body);
+  if (line.key_namespace) return line.key_namespace->strip_prefix(body);
   return std::nullopt;
 }
 
@@ -69,7 +99,7 @@ void EngineLink::on_login(ConnectionId connection, const engine::ReplyBody& body
   if (found.empty()) return;
   EngineLine& line = *found.mapped();
   const auto* in = std::get_if<engine::LoggedIn>(&body);
-  if (in != nullptr && !in->home.empty() && !line.identity.whole_store) line.home.emplace(in->home);
+  if (in != nullptr && !in->home.empty() && !line.identity.whole_store) line.key_namespace.emplace(in->home);
   // Who came with a token is that user or nobody: what was asked must not run as somebody else, or outside of the home. Others may
   // do what nobody may: all, where access control is off.
   if (in == nullptr) forget(line);
@@ -122,10 +152,10 @@ void EngineLink::end_if_unused(const EngineLine& line) {
 void EngineLink::send(EngineLine& line, RequestId request, engine::ClientBody body) {
   if (line.held) return static_cast<void>(line.held->emplace_back(request, std::move(body)));
   if (line.refused) return refuse_later(line, request, *line.refused);
-  if (line.home) {
-    auto brought = bring_into(*line.home, std::move(body), limits_);
-    if (!brought.has_value()) return refuse_later(line, request, {brought.error().code, brought.error().context, {}});
-    body = std::move(*brought);
+  if (line.key_namespace) {
+    auto prefixed = request_with_prefix(*line.key_namespace, std::move(body), limits_);
+    if (!prefixed.has_value()) return refuse_later(line, request, {prefixed.error().code, prefixed.error().context, {}});
+    body = std::move(*prefixed);
   }
   tell_engine(engine::ClientAsked{line.connection, request, std::move(body)});
 }
@@ -197,9 +227,9 @@ void EngineLink::on_events(ConnectionId connection, const PushedEvents& pushed) 
   const auto found = streams_.find(connection);
   if (found == streams_.end()) return;
   const auto& [line, sink] = found->second;
-  if (!line->home) return sink->on_events(pushed);
+  if (!line->key_namespace) return sink->on_events(pushed);
   PushedEvents out = pushed;
-  out.events = bring_events_out(*line->home, pushed.events);
+  out.events = events_without_prefix(*line->key_namespace, pushed.events);
   sink->on_events(out);
 }
 

@@ -1,17 +1,36 @@
 #pragma once
 
 #include <asio/io_context.hpp>
+#include <chrono>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "conclave/engine/event.hpp"
 #include "conclave/engine/ports.hpp"
-#include "engine_line.hpp"
+#include "conclave/gateway_core/key_namespace.hpp"
+#include "identity.hpp"
 
 namespace conclave::gateway {
+
+/// A virtual connection from the gateway to the engine, and its identity.
+struct EngineLine {
+  using Held = std::vector<std::pair<engine::RequestId, engine::ClientBody>>;
+
+  engine::ConnectionId connection;
+  Identity identity;
+  std::chrono::steady_clock::time_point since;
+  std::size_t waiting = 0;  ///< pending requests that share this connection
+  bool kept = false;        ///< later requests of this identity reuse the connection
+  /// Requests that wait for the login to complete. Unset once it has, or if no login is needed.
+  std::optional<Held> held{};
+  std::optional<mvcc::Refused> refused{};  ///< why the login failed; every request fails the same way
+  std::optional<KeyNamespace> key_namespace{};
+};
 
 /// Events of one revision for watches of one stream.
 struct PushedEvents {

@@ -7,7 +7,6 @@
 #include "conclave/gateway_core/hex.hpp"
 #include "conclave/http_core/target.hpp"
 #include "v2_job.hpp"
-#include "v2_members.hpp"
 
 namespace conclave::gateway {
 namespace {

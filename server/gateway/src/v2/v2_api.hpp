@@ -52,4 +52,11 @@ void refuse_v2(const CallContext& context, const http::ExchangePtr& exchange, co
 /// What the engine refused, as the table of v2 has it.
 [[nodiscard]] v2::Failure failure_of(const mvcc::Refused& refused, std::uint64_t index);
 
+/// /v2/members, its leader, /v2/machines, and of /v2/auth whether it is on. `context` outlives the router.
+void add_members(http::Router& router, const CallContext& context);
+/// /v2/stats/leader, of the member that leads.
+void add_leader_stats(http::Router& router, const CallContext& context);
+/// Every other method is answered 405, in etcd's words. After those that the path takes.
+void add_other_methods(http::Router& router, const std::string& path, const std::string& allowed);
+
 }  // namespace conclave::gateway

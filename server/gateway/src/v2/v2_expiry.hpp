@@ -12,23 +12,23 @@
 
 namespace conclave::gateway {
 
-/// Removes the nodes of v2 whose time is up: from the tree that everybody shares, and from the tree in each user's home. Every
-/// member looks, the leader acts. On the gateway's thread.
+/// Deletes expired v2 nodes from the shared tree and from the tree in each user's namespace. Every member scans, but only the
+/// leader deletes. It runs on the gateway's thread.
 class V2Expiry {
  public:
-  /// Begins at once. The arguments outlive it.
+  /// Starts scanning at once. The arguments must outlive it.
   V2Expiry(asio::io_context& io, const CallContext& context, v2::StoreStats& stats);
 
-  /// When it first saw the present leader, in milliseconds since 1970.
+  /// When this member first saw the current leader, in Unix milliseconds.
   [[nodiscard]] std::int64_t leader_since_ms() const { return leader_since_ms_; }
 
  private:
   void schedule();
-  void learn_homes();
-  /// `home` is empty for the shared tree.
-  void look_into(const std::string& home);
-  void expire(const std::string& home, const v2::Due& due);
-  void remove(const std::string& home, const v2::Due& due, const std::optional<v2::Node>& node);
+  void list_namespaces();
+  /// `prefix` is the namespace; it is empty for the shared tree.
+  void scan(const std::string& prefix);
+  void expire(const std::string& prefix, const v2::Due& due);
+  void remove(const std::string& prefix, const v2::Due& due, const std::optional<v2::Node>& node);
 
   const CallContext& context_;
   v2::StoreStats& stats_;
@@ -36,8 +36,8 @@ class V2Expiry {
   MemberId leader_;
   std::int64_t leader_since_ms_;
   bool leads_ = false;
-  std::set<std::string> homes_;  // that are still to be looked into, before the list is read again
-  std::size_t rest_ = 0;         // looks until it may be read again
+  std::set<std::string> pending_prefixes_;  // namespaces to scan before the list is read again
+  std::size_t ticks_until_list_ = 0;
 };
 
 }  // namespace conclave::gateway

@@ -60,7 +60,7 @@ void V2Feed::admit(std::shared_ptr<V2Wait> wait) {
 void V2Feed::on_reply(engine::RequestId, const engine::ReplyHeader& header, const engine::ReplyBody& body) {
   if (const auto* refused = refused_in(body)) return end(*refused, header.revision.value());
   const auto* created = std::get_if<engine::WatchCreated>(&body);
-  if (created == nullptr) return end({Errc::internal, "an answer of another kind", {}}, header.revision.value());
+  if (created == nullptr) return end({Errc::internal, "unexpected response type", {}}, header.revision.value());
   standing_ = true;
   kept_from_ = created->start.value();
   position_ = kept_from_ - 1;

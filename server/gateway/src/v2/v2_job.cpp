@@ -120,7 +120,7 @@ void V2Job::on_written(const engine::ReplyHeader& header, const engine::ReplyBod
   const mvcc::Response* response = response_in(body);
   if (!std::get<mvcc::TxnResult>(response->body).succeeded) {
     if (++tries_ < job_tries_max) return start();
-    return refuse({300, "etcdserver: too many requests change the same keys", response->revision.value()});
+    return refuse({300, "conclave: too many concurrent writes to these keys; retry later", response->revision.value()});
   }
   stats_.count(v2::operation_of(request_), true);
   const std::uint64_t index = response->revision.value();

@@ -1,20 +1,17 @@
-#include "v2_members.hpp"
-
 #include "conclave/gateway_core/hex.hpp"
+#include "conclave/gateway_core/json_writer.hpp"
 #include "v2_api.hpp"
 
 namespace conclave::gateway {
 namespace {
 
-void write_member(JsonWriter& json, const raft::Member& member, const MemberUrls& urls) {
-  json.text("id", hex(member.id.value()));
-  json.text("name", member.name);
-  json.begin_array("peerURLs");
-  json.element_text((urls.peer_tls ? "https://" : "http://") + member.peer_address);
-  json.end_array();
-  json.begin_array("clientURLs");
-  if (!member.http_address.empty()) json.element_text((urls.client_tls ? "https://" : "http://") + member.http_address);
-  json.end_array();
+OrderedJson member_json(const raft::Member& member, const MemberUrls& urls) {
+  OrderedJson client_urls = OrderedJson::array();
+  if (!member.http_address.empty()) client_urls.push_back(urls.client(member));
+  return {{"id", hex(member.id.value())},
+          {"name", member.name},
+          {"peerURLs", OrderedJson::array({urls.peer(member)})},
+          {"clientURLs", client_urls}};
 }
 
 using RenderMembers = Answer (*)(const engine::ReplyHeader&, const raft::Membership&, const MemberUrls&);
@@ -32,29 +29,14 @@ http::Handler members_handler(const CallContext& context, RenderMembers render) 
 }
 
 Answer render_members(const engine::ReplyHeader&, const raft::Membership& membership, const MemberUrls& urls) {
-  std::string out;
-  JsonWriter json(out);
-  json.begin_object();
-  json.begin_array("members");
-  for (const raft::Member& member : membership.members) {
-    json.begin_object();
-    write_member(json, member, urls);
-    json.end_object();
-  }
-  json.end_array();
-  json.end_object();
-  return done(out + "\n");
+  OrderedJson members = OrderedJson::array();
+  for (const raft::Member& member : membership.members) members.push_back(member_json(member, urls));
+  return done(dump({{"members", members}}) + '\n');
 }
 
 Answer render_leader(const engine::ReplyHeader& header, const raft::Membership& membership, const MemberUrls& urls) {
   for (const raft::Member& member : membership.members) {
-    if (member.id != header.leader) continue;
-    std::string out;
-    JsonWriter json(out);
-    json.begin_object();
-    write_member(json, member, urls);
-    json.end_object();
-    return done(out + "\n");
+    if (member.id == header.leader) return done(dump(member_json(member, urls)) + '\n');
   }
   return {503, "{\"message\":\"During election\"}\n"};
 }
@@ -70,10 +52,9 @@ void machines(const CallContext& context, const http::ExchangePtr& exchange) {
                    [&context, exchange](const engine::ReplyHeader&, const engine::ReplyBody& body) {
                      if (const auto* refused = refused_in(body)) return refuse_v2(context, exchange, *refused);
                      std::string out;
-                     const std::string scheme = context.settings.urls.client_tls ? "https://" : "http://";
                      for (const raft::Member& member : std::get<engine::MemberListReply>(body).membership.members) {
                        if (!member.http_address.empty())
-                         out.append(out.empty() ? "" : ", ").append(scheme).append(member.http_address);
+                         out.append(out.empty() ? "" : ", ").append(context.settings.urls.client(member));
                      }
                      exchange->reply({200, out, "text/plain", {{"X-Etcd-Cluster-Id", hex(context.settings.cluster.value())}}});
                    });
@@ -97,7 +78,8 @@ void auth_enabled(const CallContext& context, const http::ExchangePtr& exchange)
 
 /// Roles of v2 name paths of its tree, and ours name keys: so there is one place where they are made.
 void add_v2_auth(http::Router& router, const CallContext& context) {
-  const Answer unsupported{501, "{\"message\":\"conclave: users and roles are managed over v3 and with conclavectl\"}\n"};
+  const Answer unsupported{501,
+                           "{\"message\":\"conclave: the v2 API cannot manage users and roles; use /v3/auth or conclavectl\"}\n"};
   router.add("GET", "/v2/auth/enable", [&context](const http::ExchangePtr& exchange) { auth_enabled(context, exchange); });
   for (const char* const path :
        {"/v2/auth/enable", "/v2/auth/users", "/v2/auth/users/{name}", "/v2/auth/roles", "/v2/auth/roles/{name}"}) {
@@ -115,7 +97,8 @@ void add_other_methods(http::Router& router, const std::string& path, const std:
 }
 
 void add_members(http::Router& router, const CallContext& context) {
-  const Answer by_ctl{501, "{\"message\":\"conclave: members are added and removed with conclavectl member\"}\n"};
+  const Answer by_ctl{
+      501, "{\"message\":\"conclave: the v2 API cannot change members; use /v3/cluster/member or conclavectl member\"}\n"};
   router.add("GET", "/v2/members", members_handler(context, render_members));
   say(router, context, "POST", "/v2/members", by_ctl);
   add_other_methods(router, "/v2/members", "GET,POST");

@@ -3,7 +3,7 @@
 #include "conclave/gateway_core/kv_request.hpp"
 #include "services.hpp"
 
-/// Users, roles and logins. What is refused, and in which words, decides the state machine; here stands which call means what.
+/// etcd's Auth service. This file maps calls to engine requests; the state machine decides what is rejected, and with which text.
 namespace conclave::gateway {
 namespace {
 
@@ -11,57 +11,57 @@ using engine::AccessRequest;
 using mvcc::AccessVerb;
 
 AccessRequest rule_change(AccessVerb verb, const std::string& user = {}, const std::string& role = {}) {
-  AccessRequest wanted;
-  wanted.verb = verb;
-  wanted.user = user;
-  wanted.role = role;
-  return wanted;
+  AccessRequest rule;
+  rule.verb = verb;
+  rule.user = user;
+  rule.role = role;
+  return rule;
 }
 
-/// Changes the rules, and answers with no more than a header.
-template <class Answer>
-void change_rules(const CallContext& context, const AccessRequest& wanted, const CallerPtr& caller) {
+/// Changes the access rules. The response has only a header.
+template <class Response>
+void change_rules(const CallContext& context, const AccessRequest& rule, const CallerPtr& caller) {
   context.link.ask_patiently(
-      caller->identity(), [wanted] { return engine::ClientBody(wanted); },
+      caller->identity(), [rule] { return engine::ClientBody(rule); },
       [&context, caller](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
         if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
-        caller->answer(answer_of<Answer>(context.head(header)));
+        caller->respond(answer_of<Response>(context.head(header)));
       });
 }
 
 bool has_root(const mvcc::AccessList::User& user) { return std::ranges::binary_search(user.row.roles, mvcc::root_name); }
 
-/// Others than root are told of themselves and their roles alone, and none of them is root.
-bool is_whole(const mvcc::AccessList& list) { return !list.settings.enabled || std::ranges::any_of(list.users, has_root); }
+/// A user without the root role sees only their own account and roles, so a list that contains a root user is complete.
+bool shows_all(const mvcc::AccessList& list) { return !list.settings.enabled || std::ranges::any_of(list.users, has_root); }
 
-/// Reads the rules as the caller may see them; `then(answer, list)` completes an answer that has its header, or gives an error.
-template <class Answer, class Then>
-void answer_rules(const CallContext& context, const CallerPtr& caller, Then then) {
+/// Reads the rules that the caller may see. `then(response, list)` fills in the response or returns an error.
+template <class Response, class Then>
+void read_rules(const CallContext& context, const CallerPtr& caller, Then then) {
   context.link.ask_patiently(
       caller->identity(), [] { return read_of(nullptr, engine::AccessListAsk{}); },
       [&context, caller, then](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
         if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
         const auto* list = std::get_if<mvcc::AccessList>(&body);
-        if (list == nullptr) return caller->refuse({Code::internal, "conclave: an answer of another kind"});
-        auto answer = answer_of<Answer>(context.head(header));
-        const Problem problem = then(answer, *list);
-        problem ? caller->refuse(*problem) : caller->answer(answer);
+        if (list == nullptr) return caller->refuse(unexpected_reply());
+        auto response = answer_of<Response>(context.head(header));
+        const Problem problem = then(response, *list);
+        problem ? caller->refuse(*problem) : caller->respond(response);
       });
 }
 
-/// What is for root's eyes.
-Problem unless_whole(const mvcc::AccessList& list) { return is_whole(list) ? Problem() : api_error(Errc::permission_denied, {}); }
+/// Fails unless the caller may see all rules.
+Problem require_root(const mvcc::AccessList& list) { return shows_all(list) ? Problem() : api_error(Errc::permission_denied, {}); }
 
-/// To root a thing that is not in the list does not exist; others learn nothing of it.
+/// Root is told that the user or role does not exist. Others get "permission denied", so that they learn nothing.
 ApiError not_listed(const mvcc::AccessList& list, std::string_view text) {
-  return api_error(is_whole(list) ? Errc::key_not_found : Errc::permission_denied, text);
+  return api_error(shows_all(list) ? Errc::key_not_found : Errc::permission_denied, text);
 }
 
-/// Hashes are made by the members, each its own kind.
+/// Members hash passwords in their own format, so they cannot use a client's hash.
 bool refuse_hash(const std::string& hashed, const CallerPtr& caller) {
   if (hashed.empty()) return false;
   caller->refuse(
-      {Code::invalid_argument, "conclave: hashedPassword is not taken: send the password, and the member keeps a hash of it"});
+      {Code::invalid_argument, "conclave: hashedPassword is not supported; send the password, and the member will hash it"});
   return true;
 }
 
@@ -71,139 +71,145 @@ void show_grant(const mvcc::Grant& grant, authpb::Permission& out) {
   out.set_range_end(grant.end);
 }
 
-void name_keys(AccessRequest& wanted, const std::string& key, const std::string& range_end) {
+void name_keys(AccessRequest& rule, const std::string& key, const std::string& range_end) {
   const mvcc::KeySelector keys = selector(key, range_end);
-  wanted.kind = keys.kind;
-  wanted.begin = std::string(keys.begin);
-  wanted.end = std::string(keys.end);
+  rule.kind = keys.kind;
+  rule.begin = std::string(keys.begin);
+  rule.end = std::string(keys.end);
 }
 
 }  // namespace
 
-// --- On and off, and logins
+// --- Enabling authentication, and logins
 
-void auth_enable(const CallContext& context, const Ask<etcdserverpb::AuthEnableRequest>&, const CallerPtr& caller) {
+void auth_enable(const CallContext& context, const RequestPtr<etcdserverpb::AuthEnableRequest>&, const CallerPtr& caller) {
   change_rules<etcdserverpb::AuthEnableResponse>(context, rule_change(AccessVerb::enable), caller);
 }
 
-void auth_disable(const CallContext& context, const Ask<etcdserverpb::AuthDisableRequest>&, const CallerPtr& caller) {
+void auth_disable(const CallContext& context, const RequestPtr<etcdserverpb::AuthDisableRequest>&, const CallerPtr& caller) {
   change_rules<etcdserverpb::AuthDisableResponse>(context, rule_change(AccessVerb::disable), caller);
 }
 
-void auth_status(const CallContext& context, const Ask<etcdserverpb::AuthStatusRequest>&, const CallerPtr& caller) {
-  answer_rules<etcdserverpb::AuthStatusResponse>(context, caller, [](auto& answer, const mvcc::AccessList& list) {
-    answer.set_enabled(list.settings.enabled);
-    answer.set_authrevision(list.settings.revision + 1);  // clients take zero for none
-    return unless_whole(list);
+void auth_status(const CallContext& context, const RequestPtr<etcdserverpb::AuthStatusRequest>&, const CallerPtr& caller) {
+  read_rules<etcdserverpb::AuthStatusResponse>(context, caller, [](auto& response, const mvcc::AccessList& list) {
+    response.set_enabled(list.settings.enabled);
+    response.set_authrevision(list.settings.revision + 1);  // clients treat zero as unset
+    return require_root(list);
   });
 }
 
-void authenticate(const CallContext& context, const Ask<etcdserverpb::AuthenticateRequest>& ask, const CallerPtr& caller) {
-  if (ask->name().empty()) return caller->refuse(api_error(Errc::unauthenticated, mvcc::access_text::login_failed));
-  context.link.log_in(caller->identity().address, {ask->name(), ask->password(), {}},
+void authenticate(const CallContext& context, const RequestPtr<etcdserverpb::AuthenticateRequest>& request,
+                  const CallerPtr& caller) {
+  if (request->name().empty()) return caller->refuse(api_error(Errc::unauthenticated, mvcc::access_text::login_failed));
+  context.link.log_in(caller->identity().address, {request->name(), request->password(), {}},
                       [&context, caller](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
                         if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
                         const auto* in = std::get_if<engine::LoggedIn>(&body);
-                        // While access control is off, who is right gets a token all the same, and goes on with it when it is on.
+                        // A correct password gets a token even while authentication is off; the token stays valid once it is on.
                         if (in == nullptr || in->token.empty())
                           return caller->refuse(api_error(Errc::invalid_argument, mvcc::access_text::not_enabled));
-                        auto answer = answer_of<etcdserverpb::AuthenticateResponse>(context.head(header));
-                        answer.set_token(in->token);
-                        caller->answer(answer);
+                        auto response = answer_of<etcdserverpb::AuthenticateResponse>(context.head(header));
+                        response.set_token(in->token);
+                        caller->respond(response);
                       });
 }
 
 // --- Users
 
-void user_add(const CallContext& context, const Ask<etcdserverpb::AuthUserAddRequest>& ask, const CallerPtr& caller) {
-  if (refuse_hash(ask->hashedpassword(), caller)) return;
-  AccessRequest wanted = rule_change(AccessVerb::user_add, ask->name());
-  wanted.password = ask->password();
-  wanted.no_password = ask->options().no_password();
-  change_rules<etcdserverpb::AuthUserAddResponse>(context, wanted, caller);
+void user_add(const CallContext& context, const RequestPtr<etcdserverpb::AuthUserAddRequest>& request, const CallerPtr& caller) {
+  if (refuse_hash(request->hashedpassword(), caller)) return;
+  AccessRequest rule = rule_change(AccessVerb::user_add, request->name());
+  rule.password = request->password();
+  rule.no_password = request->options().no_password();
+  change_rules<etcdserverpb::AuthUserAddResponse>(context, rule, caller);
 }
 
-void user_get(const CallContext& context, const Ask<etcdserverpb::AuthUserGetRequest>& ask, const CallerPtr& caller) {
-  answer_rules<etcdserverpb::AuthUserGetResponse>(context, caller, [ask](auto& answer, const mvcc::AccessList& list) -> Problem {
-    const auto user =
-        std::ranges::find(list.users, ask->name(), [](const auto& each) -> const std::string& { return each.row.name; });
-    if (user == list.users.end()) return not_listed(list, mvcc::access_text::user_missing);
-    for (const std::string& role : user->row.roles) answer.add_roles(role);
-    return {};
+void user_get(const CallContext& context, const RequestPtr<etcdserverpb::AuthUserGetRequest>& request, const CallerPtr& caller) {
+  read_rules<etcdserverpb::AuthUserGetResponse>(
+      context, caller, [request](auto& response, const mvcc::AccessList& list) -> Problem {
+        const auto user =
+            std::ranges::find(list.users, request->name(), [](const auto& each) -> const std::string& { return each.row.name; });
+        if (user == list.users.end()) return not_listed(list, mvcc::access_text::user_missing);
+        for (const std::string& role : user->row.roles) response.add_roles(role);
+        return {};
+      });
+}
+
+void user_list(const CallContext& context, const RequestPtr<etcdserverpb::AuthUserListRequest>&, const CallerPtr& caller) {
+  read_rules<etcdserverpb::AuthUserListResponse>(context, caller, [](auto& response, const mvcc::AccessList& list) {
+    for (const auto& user : list.users) response.add_users(user.row.name);
+    return require_root(list);
   });
 }
 
-void user_list(const CallContext& context, const Ask<etcdserverpb::AuthUserListRequest>&, const CallerPtr& caller) {
-  answer_rules<etcdserverpb::AuthUserListResponse>(context, caller, [](auto& answer, const mvcc::AccessList& list) {
-    for (const auto& user : list.users) answer.add_users(user.row.name);
-    return unless_whole(list);
-  });
+void user_delete(const CallContext& context, const RequestPtr<etcdserverpb::AuthUserDeleteRequest>& request,
+                 const CallerPtr& caller) {
+  change_rules<etcdserverpb::AuthUserDeleteResponse>(context, rule_change(AccessVerb::user_remove, request->name()), caller);
 }
 
-void user_delete(const CallContext& context, const Ask<etcdserverpb::AuthUserDeleteRequest>& ask, const CallerPtr& caller) {
-  change_rules<etcdserverpb::AuthUserDeleteResponse>(context, rule_change(AccessVerb::user_remove, ask->name()), caller);
-}
-
-void user_change_password(const CallContext& context, const Ask<etcdserverpb::AuthUserChangePasswordRequest>& ask,
+void user_change_password(const CallContext& context, const RequestPtr<etcdserverpb::AuthUserChangePasswordRequest>& request,
                           const CallerPtr& caller) {
-  if (refuse_hash(ask->hashedpassword(), caller)) return;
-  AccessRequest wanted = rule_change(AccessVerb::user_password, ask->name());
-  wanted.password = ask->password();
-  change_rules<etcdserverpb::AuthUserChangePasswordResponse>(context, wanted, caller);
+  if (refuse_hash(request->hashedpassword(), caller)) return;
+  AccessRequest rule = rule_change(AccessVerb::user_password, request->name());
+  rule.password = request->password();
+  change_rules<etcdserverpb::AuthUserChangePasswordResponse>(context, rule, caller);
 }
 
-void user_grant_role(const CallContext& context, const Ask<etcdserverpb::AuthUserGrantRoleRequest>& ask, const CallerPtr& caller) {
-  change_rules<etcdserverpb::AuthUserGrantRoleResponse>(context, rule_change(AccessVerb::user_grant, ask->user(), ask->role()),
-                                                        caller);
+void user_grant_role(const CallContext& context, const RequestPtr<etcdserverpb::AuthUserGrantRoleRequest>& request,
+                     const CallerPtr& caller) {
+  change_rules<etcdserverpb::AuthUserGrantRoleResponse>(
+      context, rule_change(AccessVerb::user_grant, request->user(), request->role()), caller);
 }
 
-void user_revoke_role(const CallContext& context, const Ask<etcdserverpb::AuthUserRevokeRoleRequest>& ask,
+void user_revoke_role(const CallContext& context, const RequestPtr<etcdserverpb::AuthUserRevokeRoleRequest>& request,
                       const CallerPtr& caller) {
-  change_rules<etcdserverpb::AuthUserRevokeRoleResponse>(context, rule_change(AccessVerb::user_revoke, ask->name(), ask->role()),
-                                                         caller);
+  change_rules<etcdserverpb::AuthUserRevokeRoleResponse>(
+      context, rule_change(AccessVerb::user_revoke, request->name(), request->role()), caller);
 }
 
 // --- Roles
 
-void role_add(const CallContext& context, const Ask<etcdserverpb::AuthRoleAddRequest>& ask, const CallerPtr& caller) {
-  change_rules<etcdserverpb::AuthRoleAddResponse>(context, rule_change(AccessVerb::role_add, {}, ask->name()), caller);
+void role_add(const CallContext& context, const RequestPtr<etcdserverpb::AuthRoleAddRequest>& request, const CallerPtr& caller) {
+  change_rules<etcdserverpb::AuthRoleAddResponse>(context, rule_change(AccessVerb::role_add, {}, request->name()), caller);
 }
 
-void role_get(const CallContext& context, const Ask<etcdserverpb::AuthRoleGetRequest>& ask, const CallerPtr& caller) {
-  answer_rules<etcdserverpb::AuthRoleGetResponse>(context, caller, [ask](auto& answer, const mvcc::AccessList& list) -> Problem {
-    const auto role = std::ranges::find(list.roles, ask->role(), &mvcc::RoleRow::name);
-    if (role == list.roles.end()) return not_listed(list, mvcc::access_text::role_missing);
-    for (const mvcc::Grant& grant : role->grants) show_grant(grant, *answer.add_perm());
-    return {};
+void role_get(const CallContext& context, const RequestPtr<etcdserverpb::AuthRoleGetRequest>& request, const CallerPtr& caller) {
+  read_rules<etcdserverpb::AuthRoleGetResponse>(
+      context, caller, [request](auto& response, const mvcc::AccessList& list) -> Problem {
+        const auto role = std::ranges::find(list.roles, request->role(), &mvcc::RoleRow::name);
+        if (role == list.roles.end()) return not_listed(list, mvcc::access_text::role_missing);
+        for (const mvcc::Grant& grant : role->grants) show_grant(grant, *response.add_perm());
+        return {};
+      });
+}
+
+void role_list(const CallContext& context, const RequestPtr<etcdserverpb::AuthRoleListRequest>&, const CallerPtr& caller) {
+  read_rules<etcdserverpb::AuthRoleListResponse>(context, caller, [](auto& response, const mvcc::AccessList& list) {
+    for (const mvcc::RoleRow& role : list.roles) response.add_roles(role.name);
+    return require_root(list);
   });
 }
 
-void role_list(const CallContext& context, const Ask<etcdserverpb::AuthRoleListRequest>&, const CallerPtr& caller) {
-  answer_rules<etcdserverpb::AuthRoleListResponse>(context, caller, [](auto& answer, const mvcc::AccessList& list) {
-    for (const mvcc::RoleRow& role : list.roles) answer.add_roles(role.name);
-    return unless_whole(list);
-  });
+void role_delete(const CallContext& context, const RequestPtr<etcdserverpb::AuthRoleDeleteRequest>& request,
+                 const CallerPtr& caller) {
+  change_rules<etcdserverpb::AuthRoleDeleteResponse>(context, rule_change(AccessVerb::role_remove, {}, request->role()), caller);
 }
 
-void role_delete(const CallContext& context, const Ask<etcdserverpb::AuthRoleDeleteRequest>& ask, const CallerPtr& caller) {
-  change_rules<etcdserverpb::AuthRoleDeleteResponse>(context, rule_change(AccessVerb::role_remove, {}, ask->role()), caller);
-}
-
-void role_grant_permission(const CallContext& context, const Ask<etcdserverpb::AuthRoleGrantPermissionRequest>& ask,
+void role_grant_permission(const CallContext& context, const RequestPtr<etcdserverpb::AuthRoleGrantPermissionRequest>& request,
                            const CallerPtr& caller) {
-  if (!ask->has_perm() || !authpb::Permission::Type_IsValid(ask->perm().permtype()))
+  if (!request->has_perm() || !authpb::Permission::Type_IsValid(request->perm().permtype()))
     return caller->refuse({Code::invalid_argument, "etcdserver: permission not given"});
-  AccessRequest wanted = rule_change(AccessVerb::role_grant, {}, ask->name());
-  name_keys(wanted, ask->perm().key(), ask->perm().range_end());
-  wanted.permission = static_cast<mvcc::Permission>(ask->perm().permtype());
-  change_rules<etcdserverpb::AuthRoleGrantPermissionResponse>(context, wanted, caller);
+  AccessRequest rule = rule_change(AccessVerb::role_grant, {}, request->name());
+  name_keys(rule, request->perm().key(), request->perm().range_end());
+  rule.permission = static_cast<mvcc::Permission>(request->perm().permtype());
+  change_rules<etcdserverpb::AuthRoleGrantPermissionResponse>(context, rule, caller);
 }
 
-void role_revoke_permission(const CallContext& context, const Ask<etcdserverpb::AuthRoleRevokePermissionRequest>& ask,
+void role_revoke_permission(const CallContext& context, const RequestPtr<etcdserverpb::AuthRoleRevokePermissionRequest>& request,
                             const CallerPtr& caller) {
-  AccessRequest wanted = rule_change(AccessVerb::role_revoke, {}, ask->role());
-  name_keys(wanted, ask->key(), ask->range_end());
-  change_rules<etcdserverpb::AuthRoleRevokePermissionResponse>(context, wanted, caller);
+  AccessRequest rule = rule_change(AccessVerb::role_revoke, {}, request->role());
+  name_keys(rule, request->key(), request->range_end());
+  change_rules<etcdserverpb::AuthRoleRevokePermissionResponse>(context, rule, caller);
 }
 
 }  // namespace conclave::gateway

@@ -12,14 +12,14 @@ class Message;
 
 namespace conclave::gateway {
 
-/// Who asked something that has one answer, in whatever encoding. It is answered or refused once; more does nothing.
+/// The client of a unary call, in gRPC or JSON. Only the first respond() or refuse() has an effect.
 class Caller {
  public:
   virtual ~Caller() = default;
   [[nodiscard]] virtual const Identity& identity() const = 0;
-  virtual void answer(const google::protobuf::Message& answer) = 0;
+  virtual void respond(const google::protobuf::Message& response) = 0;
   virtual void refuse(const ApiError& why) = 0;
-  /// `then` is called once, should the client go or give up before that. One at a time.
+  /// Calls `then` once if the client disconnects or times out before the response. A later callback replaces an earlier one.
   virtual void on_gone(std::function<void()> then) = 0;
 };
 using CallerPtr = std::shared_ptr<Caller>;

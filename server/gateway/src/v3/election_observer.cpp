@@ -37,7 +37,8 @@ void ElectionObserver::begin() {
     if (const auto* refused = refused_in(body)) return out_.fail(api_error(*refused));
     const mvcc::Response* response = response_in(body);
     const auto& found = std::get<mvcc::RangeResult>(response->body);
-    if (found.more) return out_.fail({Code::resource_exhausted, "conclave: too many keys below the name"});
+    if (found.more)
+      return out_.fail({Code::resource_exhausted, "conclave: cannot observe an election with more than 10000 candidates"});
     for (const auto& kv : found.kvs) put({kv->key(), kv->value(), kv->versions()});
     watch(response->revision.next());
     tell(response->revision);
@@ -78,7 +79,7 @@ void ElectionObserver::on_reply(engine::RequestId, const engine::ReplyHeader&, c
 
 void ElectionObserver::on_events(const PushedEvents& pushed) {
   const auto views = codec::read_events(pushed.events.view());
-  if (!views.has_value()) return out_.fail({Code::internal, "conclave: events that cannot be read"});
+  if (!views.has_value()) return out_.fail({Code::internal, "conclave: internal error: cannot decode watch events"});
   for (const codec::EventView& view : *views) {
     if (view.kind == mvcc::EventKind::put) {
       put({view.kv.key, view.kv.value, view.kv.versions});
@@ -87,7 +88,8 @@ void ElectionObserver::on_events(const PushedEvents& pushed) {
       created_.erase(gone);
     }
   }
-  if (queue_.size() > contenders_max) return out_.fail({Code::resource_exhausted, "conclave: too many keys below the name"});
+  if (queue_.size() > contenders_max)
+    return out_.fail({Code::resource_exhausted, "conclave: cannot observe an election with more than 10000 candidates"});
   if (!pushed.more) tell(pushed.revision);
   out_.owe(pushed.credit);
 }

@@ -7,18 +7,18 @@
 
 namespace conclave::gateway {
 
-/// Events in the forms that clients read, each made once for all the streams that are pushed the same bytes one after the other.
+/// Caches the JSON and protobuf encodings of the last batch of events, because consecutive streams often get the same batch.
 class EventForms {
  public:
-  /// The events to give from now on. False for bytes that are no events, and for none.
+  /// Selects a batch. Returns false if it is empty or cannot be decoded.
   [[nodiscard]] bool take(const Bytes& events);
-  /// As JSON, with commas between them.
+  /// The events as comma-separated JSON objects.
   [[nodiscard]] const std::string& json();
-  /// As they stand in a WatchResponse.
+  /// The events as serialized fields of a WatchResponse.
   [[nodiscard]] const std::string& wire();
 
  private:
-  Bytes last_;  // kept alive, so that nothing else can come to stand at its place
+  Bytes last_;  // kept alive, so that no other batch can have the same address
   etcdserverpb::WatchResponse events_;
   std::string json_;
   std::string wire_;

@@ -25,7 +25,7 @@ void GrpcStream::start(const std::string& request) {
   if (!closing()) task().complete();
 }
 
-/// Messages that are here already come within the call that asks for them: a loop, so that many of them do not nest.
+/// A buffered message is delivered inside read(), so this loops rather than recursing for each message.
 void GrpcStream::read_all() {
   read_more_ = true;
   if (std::exchange(reading_, true)) return;
@@ -46,9 +46,9 @@ void GrpcStream::on_message(const grpc::Call::Incoming& message) {
 }
 
 void GrpcStream::take(const std::string& request) {
-  const auto ask = method_.make();
-  if (!ask->ParseFromString(request)) return fail({Code::internal, "grpc: failed to unmarshal the received message"});
-  task().take(*ask);
+  const auto message = method_.make();
+  if (!message->ParseFromString(request)) return fail({Code::internal, "grpc: failed to unmarshal the received message"});
+  task().take(*message);
 }
 
 void GrpcStream::write(const std::string& message) {
@@ -57,9 +57,9 @@ void GrpcStream::write(const std::string& message) {
 
 void GrpcStream::send(const google::protobuf::Message& message) { write(message.SerializeAsString()); }
 
-/// A row of events is what a message with nothing else would be, and parts of a message, one after the other, are the message.
-void GrpcStream::send_events(const etcdserverpb::WatchResponse& rest, std::string_view row) {
-  write(rest.SerializeAsString().append(row));
+/// Concatenated protobuf messages parse as one merged message, so the encoded events can simply be appended.
+void GrpcStream::send_events(const etcdserverpb::WatchResponse& rest, std::string_view batch) {
+  write(rest.SerializeAsString().append(batch));
 }
 
 void GrpcStream::finish() {

@@ -5,21 +5,21 @@
 
 namespace conclave::gateway {
 
-/// A stream in gRPC.
+/// A streaming call over gRPC.
 class GrpcStream final : public StreamSession {
  public:
   /// `context` and `method` outlive it.
   GrpcStream(const CallContext& context, const StreamMethod& method, StreamSessions& sessions, grpc::CallPtr call)
       : StreamSession(sessions), context_(context), method_(method), call_(std::move(call)) {}
 
-  /// For a client that sends many requests.
+  /// Starts a call with a stream of requests.
   void start();
-  /// For one that has sent its only one.
+  /// Starts a call with a single request.
   void start(const std::string& request);
 
   void send(const google::protobuf::Message& message) override;
-  void add_events(std::string& row, EventForms& events) override { row.append(events.wire()); }
-  void send_events(const etcdserverpb::WatchResponse& rest, std::string_view row) override;
+  void add_events(std::string& batch, EventForms& events) override { batch.append(events.wire()); }
+  void send_events(const etcdserverpb::WatchResponse& rest, std::string_view batch) override;
   void finish() override;
   void fail(const ApiError& why) override;
 

@@ -6,7 +6,7 @@
 
 namespace conclave::gateway {
 
-void JsonCaller::give(Duration timeout) {
+void JsonCaller::set_timeout(Duration timeout) {
   deadline_.expires_after(timeout);
   deadline_.async_wait([weak = weak_from_this()](const std::error_code& failed) {
     const auto self = weak.lock();
@@ -17,7 +17,7 @@ void JsonCaller::give(Duration timeout) {
   });
 }
 
-void JsonCaller::answer(const google::protobuf::Message& answer) { reply(200, to_json(answer).append("\n")); }
+void JsonCaller::respond(const google::protobuf::Message& response) { reply(200, to_json(response).append("\n")); }
 
 void JsonCaller::refuse(const ApiError& why) { reply(static_cast<int>(http_status(why.code)), error_body(why)); }
 

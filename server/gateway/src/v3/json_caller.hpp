@@ -12,17 +12,17 @@
 
 namespace conclave::gateway {
 
-/// Who asked in JSON.
+/// The client of a unary JSON call.
 class JsonCaller final : public Caller, public std::enable_shared_from_this<JsonCaller> {
  public:
   JsonCaller(http::ExchangePtr exchange, asio::io_context& io)
       : identity_(identity_of(exchange->request())), exchange_(std::move(exchange)), deadline_(io) {}
 
-  /// The client waits no longer than that; it is told then, as if it had gone.
-  void give(Duration timeout);
+  /// After `timeout` the call fails with DEADLINE_EXCEEDED, and the handler sees the client as gone.
+  void set_timeout(Duration timeout);
 
   [[nodiscard]] const Identity& identity() const override { return identity_; }
-  void answer(const google::protobuf::Message& answer) override;
+  void respond(const google::protobuf::Message& response) override;
   void refuse(const ApiError& why) override;
   void on_gone(std::function<void()> then) override;
 

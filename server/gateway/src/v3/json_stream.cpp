@@ -30,12 +30,12 @@ void JsonStream::read_next() {
 void JsonStream::on_piece(const Result<std::string>& piece) {
   if (closing()) return;
   if (!piece.has_value()) {
-    // Before the first line the client was told by the server; after it the reply is cut, so that it does not look complete.
+    // Before the first line, the HTTP server has sent the error. After it, abort the response so that it does not look complete.
     if (exchange_->begun() && !exchange_->finished()) exchange_->abort();
     return close();
   }
   if (piece->empty()) {
-    if (splitter_.within()) return fail({Code::invalid_argument, "invalid JSON: the object does not end"});
+    if (splitter_.within()) return fail({Code::invalid_argument, "invalid JSON: the body ends in the middle of an object"});
     return task().complete();
   }
   Problem problem;
@@ -51,23 +51,23 @@ void JsonStream::on_piece(const Result<std::string>& piece) {
 void JsonStream::take(const std::string& object) {
   Problem problem;
   const JsonDocument document = JsonDocument::parse(object, context_.settings.json, problem);
-  const auto ask = method_.make();
-  if (!problem) read_message(document.root(problem), *ask);
+  const auto request = method_.make();
+  if (!problem) read_message(document.root(problem), *request);
   if (problem) return fail(*problem);
-  task().take(*ask);
+  task().take(*request);
 }
 
 void JsonStream::send(const google::protobuf::Message& message) { send_line(to_json(message)); }
 
-void JsonStream::add_events(std::string& row, EventForms& events) {
-  if (!row.empty()) row.push_back(',');
-  row.append(events.json());
+void JsonStream::add_events(std::string& batch, EventForms& events) {
+  if (!batch.empty()) batch.push_back(',');
+  batch.append(events.json());
 }
 
-void JsonStream::send_events(const etcdserverpb::WatchResponse& rest, std::string_view row) {
+void JsonStream::send_events(const etcdserverpb::WatchResponse& rest, std::string_view batch) {
   std::string line = to_json(rest);
-  line.pop_back();  // its last bracket; before it stands the header at least
-  send_line(line.append(",\"events\":[").append(row).append("]}"));
+  line.pop_back();  // drop the closing brace; the header is always there, so a comma may follow
+  send_line(line.append(",\"events\":[").append(batch).append("]}"));
 }
 
 void JsonStream::send_line(std::string_view message) {

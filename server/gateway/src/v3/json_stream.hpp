@@ -10,7 +10,8 @@
 
 namespace conclave::gateway {
 
-/// A stream in JSON: a reply that is a row of lines and a body that is a row of requests, at the same time. Each line is one chunk.
+/// A streaming call over JSON. The request body is a sequence of objects, and the response has one line for each message, each sent
+/// as one chunk.
 class JsonStream final : public StreamSession {
  public:
   /// `context`, `method` and `io` outlive it.
@@ -23,13 +24,13 @@ class JsonStream final : public StreamSession {
         splitter_(context.settings.json),
         deadline_(io) {}
 
-  /// `timeout`: what the client gives the whole stream; nothing: any time.
+  /// `timeout` applies to the whole stream.
   void start(std::optional<Duration> timeout);
   void release() override;
 
   void send(const google::protobuf::Message& message) override;
-  void add_events(std::string& row, EventForms& events) override;
-  void send_events(const etcdserverpb::WatchResponse& rest, std::string_view row) override;
+  void add_events(std::string& batch, EventForms& events) override;
+  void send_events(const etcdserverpb::WatchResponse& rest, std::string_view batch) override;
   void finish() override;
   void fail(const ApiError& why) override;
 

@@ -55,7 +55,7 @@ void KeepAliveStream::on_reply(LeaseId id, const engine::ReplyHeader& header, co
   if (const auto* refused = refused_in(body)) return fail(api_error(*refused));
   const mvcc::Response* response = response_in(body);
   const auto* renewed = response == nullptr ? nullptr : std::get_if<mvcc::LeaseRenewed>(&response->body);
-  if (renewed == nullptr || renewed->rows.empty()) return fail({Code::internal, "conclave: an answer of another kind"});
+  if (renewed == nullptr || renewed->rows.empty()) return fail(unexpected_reply());
   auto answer = answer_of<etcdserverpb::LeaseKeepAliveResponse>(context_.head(header, response->revision));
   answer.set_id(static_cast<std::int64_t>(id.value()));
   answer.set_ttl(std::chrono::duration_cast<seconds>(renewed->rows.front().ttl).count());  // zero: it is gone

@@ -7,17 +7,17 @@ namespace {
 
 constexpr std::int64_t ttl_max = 9'000'000'000;  // seconds, as in etcd
 
-/// Whole seconds that are left for sure.
+/// Rounds down, so that a client never overestimates a TTL.
 std::int64_t whole_seconds(milliseconds time) { return std::chrono::duration_cast<seconds>(time).count(); }
 
 LeaseId lease_id(std::int64_t id) { return LeaseId(static_cast<std::uint64_t>(id)); }
 
-/// All leases, page by page.
+/// Lists all leases, page by page.
 class LeasesJob : public std::enable_shared_from_this<LeasesJob> {
  public:
   LeasesJob(const CallContext& context, CallerPtr caller) : context_(context), caller_(std::move(caller)) {}
 
-  void ask(LeaseId from) {
+  void read_page(LeaseId from) {
     context_.link.ask_patiently(
         caller_->identity(),
         [from] {
@@ -32,69 +32,71 @@ class LeasesJob : public std::enable_shared_from_this<LeasesJob> {
   void on_page(const engine::ReplyHeader& header, const engine::ReplyBody& body) {
     if (const auto* refused = refused_in(body)) return caller_->refuse(api_error(*refused));
     const auto& page = std::get<mvcc::LeaseListPage>(body);
-    for (const mvcc::LeaseInfo& lease : page.leases) answer_.add_leases()->set_id(static_cast<std::int64_t>(lease.id.value()));
-    if (page.next) return ask(*page.next);
-    write(context_.head(header), *answer_.mutable_header());
-    caller_->answer(answer_);
+    for (const mvcc::LeaseInfo& lease : page.leases) response_.add_leases()->set_id(static_cast<std::int64_t>(lease.id.value()));
+    if (page.next) return read_page(*page.next);
+    write(context_.head(header), *response_.mutable_header());
+    caller_->respond(response_);
   }
 
   const CallContext& context_;
   CallerPtr caller_;
-  etcdserverpb::LeaseLeasesResponse answer_;
+  etcdserverpb::LeaseLeasesResponse response_;
 };
 
 }  // namespace
 
-/// A shorter TTL than the least is raised to it, as the answer says.
-void lease_grant(const CallContext& context, const Ask<etcdserverpb::LeaseGrantRequest>& ask, const CallerPtr& caller) {
+/// A TTL below the minimum is raised; the response has the granted TTL.
+void lease_grant(const CallContext& context, const RequestPtr<etcdserverpb::LeaseGrantRequest>& request, const CallerPtr& caller) {
   const mvcc::Limits& limits = context.settings.limits;
-  if (ask->id() < 0)
-    return caller->refuse({Code::invalid_argument, "invalid value for field ID: a lease's number is not negative"});
-  if (ask->ttl() > ttl_max) return caller->refuse({Code::out_of_range, "etcdserver: too large lease TTL"});
+  if (request->id() < 0)
+    return caller->refuse({Code::invalid_argument, "invalid value for field ID: a lease ID must not be negative"});
+  if (request->ttl() > ttl_max) return caller->refuse({Code::out_of_range, "etcdserver: too large lease TTL"});
   mvcc::LeaseGrant grant;
-  grant.id = lease_id(ask->id());
-  grant.ttl = std::max<milliseconds>(seconds(std::max<std::int64_t>(ask->ttl(), 0)), limits.lease_ttl_min);
+  grant.id = lease_id(request->id());
+  grant.ttl = std::max<milliseconds>(seconds(std::max<std::int64_t>(request->ttl(), 0)), limits.lease_ttl_min);
   carry_out(context, caller->identity(), grant, [caller](const Outcome& outcome) {
     if (!outcome.has_value()) return caller->refuse(outcome.error());
     const auto& granted = std::get<mvcc::LeaseGranted>(outcome->body);
-    auto answer = answer_of<etcdserverpb::LeaseGrantResponse>(outcome->head);
-    answer.set_id(static_cast<std::int64_t>(granted.id.value()));
-    answer.set_ttl(whole_seconds(granted.ttl));
-    caller->answer(answer);
+    auto response = answer_of<etcdserverpb::LeaseGrantResponse>(outcome->head);
+    response.set_id(static_cast<std::int64_t>(granted.id.value()));
+    response.set_ttl(whole_seconds(granted.ttl));
+    caller->respond(response);
   });
 }
 
-void lease_revoke(const CallContext& context, const Ask<etcdserverpb::LeaseRevokeRequest>& ask, const CallerPtr& caller) {
-  carry_out(context, caller->identity(), mvcc::LeaseRevoke{lease_id(ask->id())}, [caller](const Outcome& outcome) {
+void lease_revoke(const CallContext& context, const RequestPtr<etcdserverpb::LeaseRevokeRequest>& request,
+                  const CallerPtr& caller) {
+  carry_out(context, caller->identity(), mvcc::LeaseRevoke{lease_id(request->id())}, [caller](const Outcome& outcome) {
     if (!outcome.has_value()) return caller->refuse(outcome.error());
-    caller->answer(answer_of<etcdserverpb::LeaseRevokeResponse>(outcome->head));
+    caller->respond(answer_of<etcdserverpb::LeaseRevokeResponse>(outcome->head));
   });
 }
 
-void lease_time_to_live(const CallContext& context, const Ask<etcdserverpb::LeaseTimeToLiveRequest>& ask, const CallerPtr& caller) {
+void lease_time_to_live(const CallContext& context, const RequestPtr<etcdserverpb::LeaseTimeToLiveRequest>& request,
+                        const CallerPtr& caller) {
   context.link.ask_patiently(
       caller->identity(),
-      [ask] {
-        return read_of(nullptr, engine::LeaseTimeToLive{lease_id(ask->id()), ask->keys()});
+      [request] {
+        return read_of(nullptr, engine::LeaseTimeToLive{lease_id(request->id()), request->keys()});
       },
-      [&context, ask, caller](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
+      [&context, request, caller](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
         const auto* refused = refused_in(body);
         if (refused != nullptr && refused->code != Errc::lease_not_found) return caller->refuse(api_error(*refused));
-        auto answer = answer_of<etcdserverpb::LeaseTimeToLiveResponse>(context.head(header));
-        answer.set_id(ask->id());
-        answer.set_ttl(-1);  // gone
+        auto response = answer_of<etcdserverpb::LeaseTimeToLiveResponse>(context.head(header));
+        response.set_id(request->id());
+        response.set_ttl(-1);  // the lease does not exist
         const auto* info = std::get_if<mvcc::LeaseInfo>(&body);
         if (info != nullptr && info->remaining.count() != 0) {
-          answer.set_ttl(whole_seconds(info->remaining));
-          answer.set_grantedttl(whole_seconds(info->granted));
-          for (const std::string& key : info->keys) answer.add_keys(key);
+          response.set_ttl(whole_seconds(info->remaining));
+          response.set_grantedttl(whole_seconds(info->granted));
+          for (const std::string& key : info->keys) response.add_keys(key);
         }
-        caller->answer(answer);
+        caller->respond(response);
       });
 }
 
-void leases(const CallContext& context, const Ask<etcdserverpb::LeaseLeasesRequest>&, const CallerPtr& caller) {
-  std::make_shared<LeasesJob>(context, caller)->ask(LeaseId());
+void leases(const CallContext& context, const RequestPtr<etcdserverpb::LeaseLeasesRequest>&, const CallerPtr& caller) {
+  std::make_shared<LeasesJob>(context, caller)->read_page(LeaseId());
 }
 
 }  // namespace conclave::gateway

@@ -3,26 +3,23 @@
 #include "conclave/base/crc32c.hpp"
 #include "services.hpp"
 #include "state_reader.hpp"
-#include "version.hpp"
 
 namespace conclave::gateway {
 namespace {
 
-constexpr std::uint8_t learner_role = 4;  // raft::Role
-
-/// In etcd's words.
+/// True for the alarms that etcd calls NOSPACE.
 bool is_space_alarm(const std::string& alarm) {
   return alarm == "disk-low" || alarm == "disk-full" || alarm == "memory-low" || alarm == "quota";
 }
 
-/// What the data takes, in whole pages as a database has them. Room that was given back is used again by itself, so nothing is
-/// allocated beyond what is in use, and no program finds a reason to defragment.
+/// The size of the data, rounded up to whole pages. Free space is reused automatically, so dbSize equals dbSizeInUse and no tool
+/// sees a reason to defragment.
 std::int64_t size_of_data(const engine::StatusReply& status) {
   constexpr std::uint64_t page_bytes = 4096;
   return static_cast<std::int64_t>((status.data_bytes / page_bytes + 1) * page_bytes);
 }
 
-/// Two or three numbers: "3.4", "3.4.0".
+/// True for two or three numbers with dots: "3.4", "3.4.0".
 bool is_version(std::string_view text) {
   std::size_t numbers = 1;
   bool digit = false;
@@ -35,8 +32,8 @@ bool is_version(std::string_view text) {
   return digit && (numbers == 2 || numbers == 3);
 }
 
-/// Asks this member for its status; `then` gets that, unless the caller was refused. The engine tells it to everybody, and etcd
-/// only to who is known, so that is asked first.
+/// Reads this member's status and passes it to `then`. The engine gives its status to anyone, but etcd requires authentication, so
+/// the login is checked first.
 template <class Then>
 void with_status(const CallContext& context, const CallerPtr& caller, Then then) {
   context.link.ask(caller->identity(), engine::LoginRequest{},
@@ -50,17 +47,17 @@ void with_status(const CallContext& context, const CallerPtr& caller, Then then)
                    });
 }
 
-/// Answers a call that has nothing to do here and that etcd allows to root alone. The engine has the same rule for its hash.
-template <class Answer>
-void answer_root(const CallContext& context, const CallerPtr& caller) {
+/// Responds to a call that does nothing here but requires the root role in etcd. The engine's hash request checks that role.
+template <class Response>
+void respond_if_root(const CallContext& context, const CallerPtr& caller) {
   context.link.ask(caller->identity(), engine::HashRequest{},
                    [&context, caller](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
                      if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
-                     caller->answer(answer_of<Answer>(context.head(header)));
+                     caller->respond(answer_of<Response>(context.head(header)));
                    });
 }
 
-/// The checksum of all keys as they were at one revision: the same on every member that is asked.
+/// Computes a checksum of all keys at one revision. It is the same on every member.
 class HashJob : public std::enable_shared_from_this<HashJob> {
  public:
   using Done = std::function<void(const Head& head, std::uint32_t hash)>;
@@ -69,12 +66,12 @@ class HashJob : public std::enable_shared_from_this<HashJob> {
         reader_(std::make_shared<StateReader>(context, caller_->identity(), at)),
         done_(std::move(done)) {}
 
-  void go_on() {
-    reader_->next([self = shared_from_this()](const StateReader::Page* page, const ApiError& why) {
-      if (page == nullptr) return self->caller_->refuse(why);
+  void read_next() {
+    reader_->next([self = shared_from_this()](const tl::expected<StateReader::Page, ApiError>& page) {
+      if (!page.has_value()) return self->caller_->refuse(page.error());
       self->add(page->rows);
       if (page->last) return self->done_(page->head, self->hash_);
-      self->go_on();
+      self->read_next();
     });
   }
 
@@ -90,92 +87,91 @@ class HashJob : public std::enable_shared_from_this<HashJob> {
   CallerPtr caller_;
   std::shared_ptr<StateReader> reader_;
   Done done_;
-  std::uint32_t hash_ = 1;  // an empty store has one, too: clients take zero for none
+  std::uint32_t hash_ = 1;  // nonzero even for an empty store, because clients treat zero as unset
 };
 
 }  // namespace
 
-void status(const CallContext& context, const Ask<etcdserverpb::StatusRequest>&, const CallerPtr& caller) {
+void status(const CallContext& context, const RequestPtr<etcdserverpb::StatusRequest>&, const CallerPtr& caller) {
   with_status(context, caller, [&context, caller](const engine::ReplyHeader& header, const engine::StatusReply& status) {
-    auto answer = answer_of<etcdserverpb::StatusResponse>(context.head(header));
-    answer.set_version(std::string(etcd_version));
-    answer.set_dbsize(size_of_data(status));
-    answer.set_dbsizeinuse(size_of_data(status));
-    answer.set_leader(status.leader.value());
-    answer.set_raftindex(status.committed.value());
-    answer.set_raftterm(status.term.value());
-    answer.set_raftappliedindex(status.applied.value());
-    answer.set_islearner(status.role == learner_role);
-    if (status.leader.is_zero()) answer.add_errors("etcdserver: no leader");
-    for (const std::string& alarm : status.alarms) answer.add_errors(alarm);
-    caller->answer(answer);
+    auto response = answer_of<etcdserverpb::StatusResponse>(context.head(header));
+    response.set_version(std::string(etcd_version));
+    response.set_dbsize(size_of_data(status));
+    response.set_dbsizeinuse(size_of_data(status));
+    response.set_leader(status.leader.value());
+    response.set_raftindex(status.committed.value());
+    response.set_raftterm(status.term.value());
+    response.set_raftappliedindex(status.applied.value());
+    response.set_islearner(static_cast<raft::Role>(status.role) == raft::Role::learner);
+    if (status.leader.is_zero()) response.add_errors("etcdserver: no leader");
+    for (const std::string& alarm : status.alarms) response.add_errors(alarm);
+    caller->respond(response);
   });
 }
 
-/// Tells of the member that is asked; each lack of room is NOSPACE. An alarm ends with what it tells of, so who wants to disarm one
-/// is told that none was.
-void alarm(const CallContext& context, const Ask<etcdserverpb::AlarmRequest>& ask, const CallerPtr& caller) {
+/// Reports this member's alarms; low disk, memory or quota is NOSPACE. Alarms clear by themselves, so DEACTIVATE disarms none.
+void alarm(const CallContext& context, const RequestPtr<etcdserverpb::AlarmRequest>& request, const CallerPtr& caller) {
   using etcdserverpb::AlarmRequest;
-  if (ask->action() == AlarmRequest::ACTIVATE)
-    return caller->refuse({Code::unimplemented, "conclave: an alarm is raised by what it tells of, not by request"});
-  if (ask->action() != AlarmRequest::GET) return answer_root<etcdserverpb::AlarmResponse>(context, caller);
-  with_status(context, caller, [&context, ask, caller](const engine::ReplyHeader& header, const engine::StatusReply& status) {
-    auto answer = answer_of<etcdserverpb::AlarmResponse>(context.head(header));
-    const bool asked = ask->alarm() == etcdserverpb::NONE || ask->alarm() == etcdserverpb::NOSPACE;
-    if (asked && std::ranges::any_of(status.alarms, is_space_alarm)) {
-      etcdserverpb::AlarmMember& alarm = *answer.add_alarms();
+  if (request->action() == AlarmRequest::ACTIVATE)
+    return caller->refuse(
+        {Code::unimplemented, "conclave: alarms cannot be activated by request; members raise and clear them automatically"});
+  if (request->action() != AlarmRequest::GET) return respond_if_root<etcdserverpb::AlarmResponse>(context, caller);
+  with_status(context, caller, [&context, request, caller](const engine::ReplyHeader& header, const engine::StatusReply& status) {
+    auto response = answer_of<etcdserverpb::AlarmResponse>(context.head(header));
+    const bool matches = request->alarm() == etcdserverpb::NONE || request->alarm() == etcdserverpb::NOSPACE;
+    if (matches && std::ranges::any_of(status.alarms, is_space_alarm)) {
+      etcdserverpb::AlarmMember& alarm = *response.add_alarms();
       alarm.set_memberid(status.member.value());
       alarm.set_alarm(etcdserverpb::NOSPACE);
     }
-    caller->answer(answer);
+    caller->respond(response);
   });
 }
 
-/// There is nothing to do: room that was given back is used again by itself.
-void defragment(const CallContext& context, const Ask<etcdserverpb::DefragmentRequest>&, const CallerPtr& caller) {
-  answer_root<etcdserverpb::DefragmentResponse>(context, caller);
+/// Does nothing, because free space is reused automatically.
+void defragment(const CallContext& context, const RequestPtr<etcdserverpb::DefragmentRequest>&, const CallerPtr& caller) {
+  respond_if_root<etcdserverpb::DefragmentResponse>(context, caller);
 }
 
-void hash(const CallContext& context, const Ask<etcdserverpb::HashRequest>&, const CallerPtr& caller) {
+void hash(const CallContext& context, const RequestPtr<etcdserverpb::HashRequest>&, const CallerPtr& caller) {
   const auto done = [caller](const Head& head, std::uint32_t hash) {
-    auto answer = answer_of<etcdserverpb::HashResponse>(head);
-    answer.set_hash(hash);
-    caller->answer(answer);
+    auto response = answer_of<etcdserverpb::HashResponse>(head);
+    response.set_hash(hash);
+    caller->respond(response);
   };
-  std::make_shared<HashJob>(context, caller, Revision(), done)->go_on();
+  std::make_shared<HashJob>(context, caller, Revision(), done)->read_next();
 }
 
-void hash_kv(const CallContext& context, const Ask<etcdserverpb::HashKVRequest>& ask, const CallerPtr& caller) {
-  const Revision at(ask->revision() < 0 ? 0 : static_cast<std::uint64_t>(ask->revision()));
+void hash_kv(const CallContext& context, const RequestPtr<etcdserverpb::HashKVRequest>& request, const CallerPtr& caller) {
+  const Revision at(request->revision() < 0 ? 0 : static_cast<std::uint64_t>(request->revision()));
   const auto done = [&context, caller](const Head& head, std::uint32_t hash) {
     with_status(context, caller, [&context, caller, head, hash](const engine::ReplyHeader& header, const engine::StatusReply&) {
-      auto answer = answer_of<etcdserverpb::HashKVResponse>(context.head(header));
-      answer.set_hash(hash);
-      answer.set_hash_revision(static_cast<std::int64_t>(head.revision.value()));
-      caller->answer(answer);
+      auto response = answer_of<etcdserverpb::HashKVResponse>(context.head(header));
+      response.set_hash(hash);
+      response.set_hash_revision(static_cast<std::int64_t>(head.revision.value()));
+      caller->respond(response);
     });
   };
-  std::make_shared<HashJob>(context, caller, at, done)->go_on();
+  std::make_shared<HashJob>(context, caller, at, done)->read_next();
 }
 
-void move_leader(const CallContext& context, const Ask<etcdserverpb::MoveLeaderRequest>& ask, const CallerPtr& caller) {
+void move_leader(const CallContext& context, const RequestPtr<etcdserverpb::MoveLeaderRequest>& request, const CallerPtr& caller) {
   const ApiError bad{Code::failed_precondition, "etcdserver: bad leader transferee"};
-  if (ask->targetid() == 0) return caller->refuse(bad);
-  context.link.ask(caller->identity(), engine::MoveLeaderRequest{MemberId(ask->targetid())},
+  if (request->targetid() == 0) return caller->refuse(bad);
+  context.link.ask(caller->identity(), engine::MoveLeaderRequest{MemberId(request->targetid())},
                    [&context, bad, caller](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
                      const auto* refused = refused_in(body);
                      if (refused != nullptr && refused->code == Errc::invalid_argument) return caller->refuse(bad);
                      if (refused != nullptr) return caller->refuse(api_error(*refused));
-                     caller->answer(answer_of<etcdserverpb::MoveLeaderResponse>(context.head(header)));
+                     caller->respond(answer_of<etcdserverpb::MoveLeaderResponse>(context.head(header)));
                    });
 }
 
-/// Members of different versions work together without being told to. So there is nothing to prepare, and no version of etcd that a
-/// member could become.
-void downgrade(const CallContext&, const Ask<etcdserverpb::DowngradeRequest>& ask, const CallerPtr& caller) {
-  if (ask->action() == etcdserverpb::DowngradeRequest::CANCEL)
+/// Mixed versions need no preparation, and a member cannot become any version of etcd, so every downgrade request fails.
+void downgrade(const CallContext&, const RequestPtr<etcdserverpb::DowngradeRequest>& request, const CallerPtr& caller) {
+  if (request->action() == etcdserverpb::DowngradeRequest::CANCEL)
     return caller->refuse({Code::failed_precondition, "etcdserver: no inflight downgrade job"});
-  if (!is_version(ask->version()))
+  if (!is_version(request->version()))
     return caller->refuse({Code::invalid_argument, "etcdserver: wrong downgrade target version format"});
   caller->refuse({Code::invalid_argument, "etcdserver: invalid downgrade target version"});
 }

@@ -1,8 +1,15 @@
 #include "methods.hpp"
 
+#include <algorithm>
+#include <array>
 #include <unordered_map>
 
+#include "election_observer.hpp"
+#include "grpc_stream.hpp"
+#include "keep_alive.hpp"
 #include "services.hpp"
+#include "snapshot_task.hpp"
+#include "watch_stream.hpp"
 
 namespace conclave::gateway {
 namespace {
@@ -11,10 +18,10 @@ using google::protobuf::Message;
 using Paths = std::vector<std::string_view>;
 
 template <class Request>
-Method method(std::string_view name, Paths paths, void (*serve)(const CallContext&, const Ask<Request>&, const CallerPtr&)) {
+Method method(std::string_view name, Paths paths, void (*serve)(const CallContext&, const RequestPtr<Request>&, const CallerPtr&)) {
   return {name, std::move(paths), [] { return std::make_shared<Request>(); },
-          [serve](const CallContext& context, const std::shared_ptr<Message>& ask, const CallerPtr& caller) {
-            serve(context, std::static_pointer_cast<const Request>(ask), caller);
+          [serve](const CallContext& context, const std::shared_ptr<Message>& request, const CallerPtr& caller) {
+            serve(context, std::static_pointer_cast<const Request>(request), caller);
           }};
 }
 
@@ -74,6 +81,42 @@ void add_auth(std::vector<Method>& to) {
   to.push_back(method("/etcdserverpb.Auth/RoleRevokePermission", {"/auth/role/revoke"}, role_revoke_permission));
 }
 
+template <class Request>
+std::unique_ptr<google::protobuf::Message> make_request() {
+  return std::make_unique<Request>();
+}
+
+template <class Task>
+std::shared_ptr<StreamTask> open_task(const CallContext& context, const StreamOpening& opening, MessageSink& out) {
+  return std::make_shared<Task>(context, opening, out);
+}
+
+/// The client of a unary gRPC call.
+class GrpcCaller final : public Caller {
+ public:
+  explicit GrpcCaller(grpc::CallPtr call) : identity_(identity_of(*call)), call_(std::move(call)) {}
+
+  [[nodiscard]] const Identity& identity() const override { return identity_; }
+  void respond(const google::protobuf::Message& response) override { call_->reply(response.SerializeAsString()); }
+  void refuse(const ApiError& why) override { call_->finish(why); }
+  void on_gone(std::function<void()> then) override { call_->on_gone(std::move(then)); }
+
+ private:
+  Identity identity_;
+  grpc::CallPtr call_;
+};
+
+void add_stream(grpc::Services& services, const StreamMethod& method, const CallContext& context, StreamSessions& sessions) {
+  if (method.many_requests) {
+    services.bidi_stream(
+        method.name, [&](const grpc::CallPtr& call) { std::make_shared<GrpcStream>(context, method, sessions, call)->start(); });
+  } else {
+    services.server_stream(method.name, [&](const grpc::CallPtr& call, const std::string& request) {
+      std::make_shared<GrpcStream>(context, method, sessions, call)->start(request);
+    });
+  }
+}
+
 }  // namespace
 
 const std::vector<Method>& methods() {
@@ -97,6 +140,36 @@ const Method* method_at(std::string_view path) {
   }();
   const auto found = by_path.find(path);
   return found == by_path.end() ? nullptr : found->second;
+}
+
+std::span<const StreamMethod> stream_methods() {
+  static const auto all = std::to_array<StreamMethod>({
+      {"/etcdserverpb.Watch/Watch", "/watch", true, make_request<etcdserverpb::WatchRequest>, open_task<WatchStream>},
+      {"/etcdserverpb.Lease/LeaseKeepAlive", "/lease/keepalive", true, make_request<etcdserverpb::LeaseKeepAliveRequest>,
+       open_task<KeepAliveStream>},
+      {"/v3electionpb.Election/Observe", "/election/observe", false, make_request<v3electionpb::LeaderRequest>,
+       open_task<ElectionObserver>},
+      {"/etcdserverpb.Maintenance/Snapshot", "/maintenance/snapshot", false, make_request<etcdserverpb::SnapshotRequest>,
+       open_task<SnapshotTask>},
+  });
+  return all;
+}
+
+const StreamMethod* stream_method_at(std::string_view path) {
+  const auto found = std::ranges::find(stream_methods(), path, &StreamMethod::path);
+  return found == stream_methods().end() ? nullptr : &*found;
+}
+
+void add_methods(grpc::Services& services, const CallContext& context, StreamSessions& sessions) {
+  for (const Method& method : methods()) {
+    services.unary(method.name, [&method, &context](const grpc::CallPtr& call, const std::string& request) {
+      const auto message = method.make();
+      if (!message->ParseFromString(request))
+        return call->finish({Code::internal, "grpc: failed to unmarshal the received message"});  // grpc-go's text
+      method.serve(context, message, std::make_shared<GrpcCaller>(call));
+    });
+  }
+  for (const StreamMethod& method : stream_methods()) add_stream(services, method, context, sessions);
 }
 
 }  // namespace conclave::gateway

@@ -8,21 +8,26 @@
 
 #include "caller.hpp"
 #include "calls.hpp"
+#include "conclave/grpc/services.hpp"
+#include "stream_session.hpp"
 
 namespace conclave::gateway {
 
-/// A method with one request and one answer.
+/// A unary method.
 struct Method {
   std::string_view name;                ///< in gRPC: "/etcdserverpb.KV/Range"
-  std::vector<std::string_view> paths;  ///< in JSON, behind the version: "/kv/range"
-  /// An empty request to read into.
+  std::vector<std::string_view> paths;  ///< in JSON, after the version: "/kv/range"
+  /// Creates an empty request message.
   std::function<std::shared_ptr<google::protobuf::Message>()> make;
-  /// Gets what `make` gave, filled.
+  /// Handles a request that `make` created.
   std::function<void(const CallContext&, const std::shared_ptr<google::protobuf::Message>&, const CallerPtr&)> serve;
 };
 
 [[nodiscard]] const std::vector<Method>& methods();
-/// By its JSON path; null if there is none.
+/// Finds a method by its JSON path; null if there is none.
 [[nodiscard]] const Method* method_at(std::string_view path);
+
+/// Registers all methods of etcd's services. `context` and `sessions` must outlive the calls.
+void add_methods(grpc::Services& services, const CallContext& context, StreamSessions& sessions);
 
 }  // namespace conclave::gateway

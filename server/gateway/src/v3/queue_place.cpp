@@ -58,7 +58,7 @@ void QueuePlace::choose_name() {
 /// Makes a place unless the lease has one, under either kind of name: clients of etcd name keys themselves.
 void QueuePlace::enter() {
   place_ = {wish_.name, wish_.lease, queue_key(wish_.name, wish_.lease), {}};
-  const std::string own = place_prefix(wish_.name, wish_.lease);
+  const std::string own = waiter_prefix(wish_.name, wish_.lease);
   const mvcc::KeySelector as_etcd{SelectorKind::single, place_.key, {}};
   const mvcc::KeySelector as_lock{SelectorKind::prefix, own, {}};
   const std::array<mvcc::Compare, 2> compares{created_at(as_etcd, Revision()), created_at(as_lock, Revision())};

@@ -12,35 +12,34 @@
 
 namespace conclave::gateway {
 
-/// Rows that leave in another order than they come in, kept on disk meanwhile: in a file that has no name, so nothing is left of
-/// it. In memory each costs 24 bytes.
+/// Sorts rows by revision while their bytes stay in an unlinked temporary file. Each row takes 24 bytes of memory.
 class RowFile {
  public:
-  /// Fails with a sentence for the client.
+  /// The error texts of this class are sent to the client.
   [[nodiscard]] static Result<std::unique_ptr<RowFile>> open(const std::string& directory);
   ~RowFile();
   RowFile(const RowFile&) = delete;
   RowFile& operator=(const RowFile&) = delete;
 
   void add(Revision revision, std::string_view row);
-  /// Writes and sorts what was added since the last call: called now and then, so that no call takes long, and with `all` after the
-  /// last row. Fails with a sentence for the client.
-  [[nodiscard]] Result<void> settle(bool all);
+  /// Writes and sorts the rows added since the last call. Call it regularly, so that no call takes long, and with `all` after the
+  /// last row.
+  [[nodiscard]] Result<void> flush(bool all);
 
-  // By revision, when all are settled.
-  [[nodiscard]] std::size_t count() const { return places_.size(); }
-  [[nodiscard]] std::size_t bytes(std::size_t row) const { return places_[row].bytes; }
-  [[nodiscard]] Revision revision(std::size_t row) const { return Revision(places_[row].revision); }
-  /// Appends the row. What cannot be read is filled with zeros, and failed() tells.
+  // Rows are numbered in order of revision after flush(true).
+  [[nodiscard]] std::size_t count() const { return locations_.size(); }
+  [[nodiscard]] std::size_t bytes(std::size_t row) const { return locations_[row].bytes; }
+  [[nodiscard]] Revision revision(std::size_t row) const { return Revision(locations_[row].revision); }
+  /// Appends the row to `to`. After a read error the rest is zeros, and failed() is true.
   void read(std::size_t row, std::string& to);
   [[nodiscard]] bool failed() const { return failed_; }
 
  private:
-  struct Place {
+  struct Location {
     std::uint64_t revision = 0;
     std::uint64_t offset = 0;
     std::uint32_t bytes = 0;
-    bool operator<(const Place& other) const { return revision < other.revision; }
+    bool operator<(const Location& other) const { return revision < other.revision; }
   };
 
   explicit RowFile(int file) : file_(file) {}
@@ -48,11 +47,11 @@ class RowFile {
   void sort(bool all);
 
   int file_;
-  std::string waiting_;  // to be written
+  std::string unwritten_;
   std::uint64_t end_ = 0;
-  std::vector<Place> places_;
-  std::size_t sorted_ = 0;         // so many stand in runs
-  std::vector<std::size_t> runs_;  // where each begins
+  std::vector<Location> locations_;
+  std::size_t sorted_ = 0;         // the number of rows in sorted runs
+  std::vector<std::size_t> runs_;  // the first row of each run
   bool failed_ = false;
 };
 

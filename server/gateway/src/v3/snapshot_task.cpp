@@ -16,11 +16,11 @@ void put_big_endian(std::string& out, std::uint64_t number) {
   for (int shift = 56; shift >= 0; shift -= 8) out.push_back(static_cast<char>((number >> shift) & 0xffU));
 }
 
-/// How etcd names what happened: the revision, and the place within it.
-void put_revision(std::string& out, std::uint64_t revision, std::uint64_t place) {
+/// etcd's key for a change: the revision, and the sub-revision within it.
+void put_revision(std::string& out, std::uint64_t revision, std::uint64_t sub_revision) {
   put_big_endian(out, revision);
   out.push_back('_');
-  put_big_endian(out, place);
+  put_big_endian(out, sub_revision);
 }
 constexpr std::size_t revision_bytes = 17;
 
@@ -57,7 +57,8 @@ void SnapshotTask::take(const google::protobuf::Message&) {
   read_leases(LeaseId(), &SnapshotTask::read_keys);
 }
 
-/// Before the keys and after them: whatever lease a key has is there in one of the two, unless it came and went in between.
+/// Leases are read before and after the keys. Every key's lease is in one of the two lists, unless it was both granted and revoked
+/// in between.
 void SnapshotTask::read_leases(LeaseId from, void (SnapshotTask::*then)()) {
   context_.link.ask_patiently(
       identity_,
@@ -76,9 +77,9 @@ void SnapshotTask::read_leases(LeaseId from, void (SnapshotTask::*then)()) {
 }
 
 void SnapshotTask::read_keys() {
-  reader_->next([self = shared_from_this()](const StateReader::Page* page, const ApiError& why) {
+  reader_->next([self = shared_from_this()](const tl::expected<StateReader::Page, ApiError>& page) {
     if (self->out_ == nullptr) return;
-    if (page == nullptr) return self->fail(why);
+    if (!page.has_value()) return self->fail(page.error());
     if (auto kept = self->keep(*page); !kept.has_value()) {
       return self->fail({Code::resource_exhausted, "conclave: " + kept.error().context});
     }
@@ -94,16 +95,16 @@ Result<void> SnapshotTask::keep(const StateReader::Page& page) {
   for (const mvccpb::KeyValue& row : rows.kvs())
     rows_->add(Revision(static_cast<std::uint64_t>(row.mod_revision())), row.SerializeAsString());
   if (rows.kvs_size() > 0) last_key_ = rows.kvs(rows.kvs_size() - 1).key();
-  return rows_->settle(page.last);
+  return rows_->flush(page.last);
 }
 
 // --- Sending
 
-/// Keys that were changed at one revision are counted in the order of their names.
+/// Keys that changed at the same revision get sub-revisions in key order.
 BoltBucket SnapshotTask::keys_bucket() {
   const std::size_t rows = rows_->count();
-  // What happened last may have been a delete. Something must stand at that revision, or an etcd would give it out again: the end
-  // of a key that is not there.
+  // If the last change was a delete, no key has the newest revision, and etcd would use that revision again. A tombstone for a key
+  // that does not exist prevents that.
   const bool ended_later = rows == 0 ? revision_ > Revision(1) : rows_->revision(rows - 1) < revision_;
   mvccpb::KeyValue end;
   end.set_key(last_key_ + '\0');
@@ -111,15 +112,15 @@ BoltBucket SnapshotTask::keys_bucket() {
   bucket.bytes = [this, rows, end_bytes = end.ByteSizeLong()](std::size_t item) {
     return item < rows ? revision_bytes + rows_->bytes(item) : revision_bytes + 1 + end_bytes;
   };
-  bucket.read = [this, rows, end, place = std::uint64_t{0}](std::size_t item, std::string& key, std::string& value) mutable {
+  bucket.read = [this, rows, end, sub_revision = std::uint64_t{0}](std::size_t item, std::string& key, std::string& value) mutable {
     if (item == rows) {
       put_revision(key, revision_.value(), 0);
       key.push_back('t');
       value = end.SerializeAsString();
       return;
     }
-    place = item > 0 && rows_->revision(item - 1) == rows_->revision(item) ? place + 1 : 0;
-    put_revision(key, rows_->revision(item).value(), place);
+    sub_revision = item > 0 && rows_->revision(item - 1) == rows_->revision(item) ? sub_revision + 1 : 0;
+    put_revision(key, rows_->revision(item).value(), sub_revision);
     rows_->read(item, value);
   };
   return bucket;
@@ -157,7 +158,7 @@ void SnapshotTask::begin_file() {
   send_next();
 }
 
-/// One piece is under way at a time: a slow client costs no more than that.
+/// Only one chunk is in flight, which limits the memory that a slow client holds.
 void SnapshotTask::written(std::size_t credit) {
   owed_ -= std::min(owed_, credit);
   if (owed_ == 0 && file_ && out_ != nullptr) send_next();
@@ -166,7 +167,7 @@ void SnapshotTask::written(std::size_t credit) {
 void SnapshotTask::send_next() {
   std::string piece;
   if (!file_->next(piece)) return send_sum();
-  if (rows_->failed()) return fail({Code::internal, "conclave: the member cannot read what it had put together for the snapshot"});
+  if (rows_->failed()) return fail({Code::internal, "conclave: cannot read the temporary snapshot file; check the member's disk"});
   EVP_DigestUpdate(digest_.get(), piece.data(), piece.size());
   sent_bytes_ += piece.size();
   send(piece, file_->bytes() - sent_bytes_);
@@ -174,7 +175,7 @@ void SnapshotTask::send_next() {
   out_->owe(piece.size());
 }
 
-/// `remaining`: behind these bytes.
+/// `remaining` is the number of bytes that follow these.
 void SnapshotTask::send(std::string_view bytes, std::uint64_t remaining) {
   etcdserverpb::SnapshotResponse message;
   for (; !bytes.empty(); bytes.remove_prefix(std::min(bytes.size(), blob_bytes_max))) {

@@ -14,17 +14,17 @@
 
 namespace conclave::gateway {
 
-/// Everything as it was at one revision, as a file of etcd: its tools show and restore it, and an etcd goes on from there with the
-/// same revisions and leases. Behind it stands its SHA-256.
+/// Streams the store at one revision as an etcd snapshot file, followed by its SHA-256. etcd can restore the file and continue with
+/// the same revisions and leases.
 ///
-/// The file has keys by their revisions, and members have them by their names. So they are read first, page by page, into a file on
-/// the member's disk, and sent from there as fast as the client takes them.
+/// The file is ordered by revision, but the store by key. So all keys are first read into a temporary file, and then sent from
+/// there as fast as the client reads.
 class SnapshotTask final : public StreamTask, public std::enable_shared_from_this<SnapshotTask> {
  public:
   /// `context` outlives it.
   SnapshotTask(const CallContext& context, const StreamOpening& opening, MessageSink& out);
 
-  void take(const google::protobuf::Message& ask) override;
+  void take(const google::protobuf::Message& request) override;
   void written(std::size_t credit) override;
   void stop() override { out_ = nullptr; }
 
@@ -48,16 +48,16 @@ class SnapshotTask final : public StreamTask, public std::enable_shared_from_thi
   Identity identity_;
   std::shared_ptr<StateReader> reader_;
   MessageSink* out_;
-  // What is read.
+  // State of the reading phase.
   std::unique_ptr<RowFile> rows_;
   Revision revision_;
   std::string last_key_;
   std::map<LeaseId, seconds> leases_;
-  // What is sent.
+  // State of the sending phase.
   std::optional<BoltFile> file_;
   std::unique_ptr<EVP_MD_CTX, FreeDigest> digest_;
   std::uint64_t sent_bytes_ = 0;
-  std::size_t owed_ = 0;  // of messages that have not left
+  std::size_t owed_ = 0;  // bytes that are still queued for the client
 };
 
 }  // namespace conclave::gateway

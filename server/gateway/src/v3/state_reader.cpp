@@ -9,10 +9,10 @@ constexpr std::uint64_t bytes_at_a_time = 256 * 1024;
 
 void StateReader::next(Done done) {
   if (begun_) return read_page(std::move(done));
-  // To the engine the pages are ordinary ranges. Its hash has the rule that is wanted here: only root reads the whole state.
+  // The pages are ordinary range reads, which need no special role. A hash request checks for the root role first.
   context_.link.ask(identity_, engine::HashRequest{},
                     [self = shared_from_this(), done = std::move(done)](const engine::ReplyHeader&, const engine::ReplyBody& body) {
-                      if (const auto* refused = refused_in(body)) return done(nullptr, api_error(*refused));
+                      if (const auto* refused = refused_in(body)) return done(tl::make_unexpected(api_error(*refused)));
                       self->read_page(done);
                     });
 }
@@ -23,18 +23,17 @@ void StateReader::read_page(Done done) {
   op.keys = {mvcc::KeySelector::Kind::from, *keep, {}};
   op.at = at_;
   op.limit_bytes = bytes_at_a_time;
-  // Once the first page is here, this member has reached the revision.
+  // After the first page this member has reached the revision, so later pages need no quorum read.
   context_.link.ask_patiently(
       identity_, [keep, op, serializable = begun_] { return read_of(keep, op, serializable); },
       [self = shared_from_this(), done = std::move(done)](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
-        if (const auto* refused = refused_in(body)) return done(nullptr, api_error(*refused));
+        if (const auto* refused = refused_in(body)) return done(tl::make_unexpected(api_error(*refused)));
         const mvcc::Response* response = response_in(body);
         const auto& rows = std::get<mvcc::RangeResult>(response->body);
         if (self->at_.is_zero()) self->at_ = response->revision;
         self->begun_ = true;
         self->from_ = rows.next_key;
-        const Page page{self->context_.head(header, self->at_), rows, !rows.more};
-        done(&page, {});
+        done(Page{self->context_.head(header, self->at_), rows, !rows.more});
       });
 }
 

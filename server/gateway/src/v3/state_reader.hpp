@@ -8,22 +8,23 @@
 
 namespace conclave::gateway {
 
-/// Reads everything as it was at one revision, in pages that hold up nobody. It needs the role root, and ignores the user's home.
+/// Reads all keys at one revision, in pages small enough not to delay other requests. It requires the root role and ignores the
+/// user's namespace.
 class StateReader : public std::enable_shared_from_this<StateReader> {
  public:
-  /// `at` zero: as it is. `context` outlives it.
+  /// If `at` is zero, it reads the current revision. `context` must outlive it.
   StateReader(const CallContext& context, Identity identity, Revision at)
       : context_(context), identity_(std::move(identity)), at_(at) {
     identity_.whole_store = true;
   }
 
-  /// The next page, for which `last` tells whether it is the last one, or why there is none. One at a time.
   struct Page {
     Head head;  ///< with the revision that is read
     const mvcc::RangeResult& rows;
     bool last = false;
   };
-  using Done = std::function<void(const Page* page, const ApiError& why)>;
+  using Done = std::function<void(const tl::expected<Page, ApiError>& page)>;
+  /// Reads the next page. Only one read may be pending.
   void next(Done done);
 
  private:

@@ -70,11 +70,12 @@ void WatchStream::create(const etcdserverpb::WatchCreateRequest& ask_in) {
   const std::string key = ask_in.key().empty() ? std::string(1, '\0') : ask_in.key();  // no key is the first there can be
   mvcc::WatchSpec spec = spec_of(ask_in, key);
   if (ask_in.watch_id() < 0)
-    return fail({Code::invalid_argument, "invalid value for field create_request.watch_id: it is negative"});
+    return fail({Code::invalid_argument, "invalid value for field create_request.watch_id: a watch ID must not be negative"});
   if (spec.kind == mvcc::KeySelector::Kind::range && spec.begin >= spec.end) return decline("mvcc: watcher range is empty");
   if (ask_in.watch_id() != 0 && watches_.contains(ask_in.watch_id()))
     return decline("mvcc: duplicate watch ID provided on the WatchStream");
-  if (watches_.size() >= watches_max) return decline("conclave: too many watches on one stream");
+  if (watches_.size() >= watches_max)
+    return decline("conclave: too many watches on one stream (the limit is 10000); open another stream");
   const std::int64_t id = take_id(ask_in.watch_id());
   if (ask_in.start_revision() < 0) return ask(TooOld{id}, engine::StatusRequest{});
   watches_[id] = {ask_in.fragment(), ask_in.progress_notify()};
@@ -170,7 +171,7 @@ void WatchStream::push(Watch& watch, std::int64_t id, const PushedEvents& pushed
   out_.add_events(watch.partial, context_.events);
   if (pushed.more && !watch.fragment) {
     if (watch.partial.size() > partial_bytes_max)
-      fail({Code::resource_exhausted, "conclave: one revision changed more than a message may hold; watch with fragment"});
+      fail({Code::resource_exhausted, "conclave: the events of one revision exceed 64 MiB; create the watch with fragment=true"});
     return;
   }
   auto rest = message_to(id, pushed.revision);
@@ -181,7 +182,7 @@ void WatchStream::push(Watch& watch, std::int64_t id, const PushedEvents& pushed
 
 void WatchStream::on_events(const PushedEvents& pushed) {
   if (ended_) return;
-  if (!context_.events.take(pushed.events)) return fail({Code::internal, "conclave: events that cannot be read"});
+  if (!context_.events.take(pushed.events)) return fail({Code::internal, "conclave: internal error: cannot decode watch events"});
   revision_ = std::max(revision_, pushed.revision);
   for (const engine::WatchId watch_id : pushed.watches) {
     const auto found = watches_.find(id_of(watch_id));

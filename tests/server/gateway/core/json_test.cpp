@@ -70,7 +70,7 @@ TEST_CASE("what does not fit is said with the path to it") {
   for (const char* bad : {R"({"n":"9223372036854775808"})", R"({"n":9223372036854775808})", R"({"n":""})", R"({"n":"1x"})",
                           R"({"n":1.5})", R"({"n":true})", R"({"n":{}})", R"({"n":1e300})"}) {
     CAPTURE(bad);
-    CHECK(problem_of(bad, number) == "invalid value for field n: a whole number of 64 bits, or one in a string, is wanted");
+    CHECK(problem_of(bad, number) == "invalid value for field n: expected a 64-bit integer, as a number or a string");
   }
   CHECK(problem_of(R"({"n":-1})", [](const JsonObject& json) { (void)json.uint64("n"); }).find("from 0 to 2^64-1") !=
         std::string::npos);
@@ -78,12 +78,12 @@ TEST_CASE("what does not fit is said with the path to it") {
     json.for_each_object("list", [](const JsonObject& item) { (void)item.object("inner").bytes("key"); });
   };
   CHECK(problem_of(R"({"list":[{},{"inner":{"key":"%"}}]})", nested) ==
-        "invalid value for field list[1].inner.key: a string in base64 is wanted");
-  CHECK(problem_of(R"({"list":[1]})", nested) == "invalid value for field list[0]: an object is wanted");
-  CHECK(problem_of(R"({"list":{}})", nested) == "invalid value for field list: an array is wanted");
-  CHECK(problem_of(R"({"list":[{"inner":[]}]})", nested) == "invalid value for field list[0].inner: an object is wanted");
+        "invalid value for field list[1].inner.key: expected a base64 string");
+  CHECK(problem_of(R"({"list":[1]})", nested) == "invalid value for field list[0]: expected an object");
+  CHECK(problem_of(R"({"list":{}})", nested) == "invalid value for field list: expected an array");
+  CHECK(problem_of(R"({"list":[{"inner":[]}]})", nested) == "invalid value for field list[0].inner: expected an object");
   CHECK(problem_of(R"({"b":"true"})", [](const JsonObject& json) { (void)json.boolean("b"); }) ==
-        "invalid value for field b: true or false is wanted");
+        "invalid value for field b: expected true or false");
 }
 
 TEST_CASE("an enumeration is named or numbered") {
@@ -97,18 +97,18 @@ TEST_CASE("an enumeration is named or numbered") {
   CHECK(read(R"({"e":1})") == "1");
   CHECK(read(R"({"e":null})") == "0");
   CHECK(read("{}") == "0");
-  CHECK(read(R"({"e":"yes"})") == "invalid value for field e: one of NO YES is wanted");
-  CHECK(read(R"({"e":2})") == "invalid value for field e: one of NO YES is wanted");
-  CHECK(read(R"({"e":-1})") == "invalid value for field e: one of NO YES is wanted");
+  CHECK(read(R"({"e":"yes"})") == "invalid value for field e: expected one of NO YES");
+  CHECK(read(R"({"e":2})") == "invalid value for field e: expected one of NO YES");
+  CHECK(read(R"({"e":-1})") == "invalid value for field e: expected one of NO YES");
 }
 
 TEST_CASE("what is no JSON object is refused with a reason") {
   const auto nothing = [](const JsonObject&) {};
-  CHECK(problem_of("[]", nothing) == "invalid JSON: a request is an object; byte 0 begins none");
-  CHECK(problem_of("  null", nothing) == "invalid JSON: a request is an object; byte 2 begins none");
+  CHECK(problem_of("[]", nothing) == "invalid JSON: expected an object at byte 0");
+  CHECK(problem_of("  null", nothing) == "invalid JSON: expected an object at byte 2");
   CHECK(problem_of("{}{}", nothing) == "invalid JSON: more than one object");
-  CHECK(problem_of("{", nothing) == "invalid JSON: the object does not end");
-  CHECK(problem_of(R"({"a":"})", nothing) == "invalid JSON: the object does not end");
+  CHECK(problem_of("{", nothing) == "invalid JSON: the body ends in the middle of an object");
+  CHECK(problem_of(R"({"a":"})", nothing) == "invalid JSON: the body ends in the middle of an object");
   CHECK(problem_of("{]", nothing).starts_with("invalid JSON: parse error"));
   CHECK(problem_of(R"({"a":01})", nothing).starts_with("invalid JSON: parse error"));
   CHECK(problem_of("{\"a\":\"\xff\"}", nothing).starts_with("invalid JSON: parse error"));
@@ -128,5 +128,5 @@ TEST_CASE("a body of several objects is cut into them, however it arrives") {
   CHECK_FALSE(problem.has_value());
   CHECK(split({R"({"a":1},{"b":2})"}, problem).size() <= 1);
   REQUIRE(problem.has_value());
-  CHECK(problem->text == "invalid JSON: a request is an object; byte 7 begins none");
+  CHECK(problem->text == "invalid JSON: expected an object at byte 7");
 }

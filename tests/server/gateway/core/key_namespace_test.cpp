@@ -1,4 +1,4 @@
-#include "conclave/gateway_core/home.hpp"
+#include "conclave/gateway_core/key_namespace.hpp"
 
 #include "conclave/gateway_core/api_error.hpp"
 #include "conclave/mvcc/access.hpp"
@@ -11,14 +11,14 @@ namespace {
 
 using Keys = mvcc::KeySelector;
 
-const Home ann("ann/");
+const KeyNamespace ann("ann/");
 
 /// Where a selector of a user points to in the store: its kind, begin and end.
-std::string brought_in(const Home& home, const Keys& keys) {
+std::string prefixed(const KeyNamespace& space, const Keys& keys) {
   Keep keep;
   mvcc::DeleteOp erase;
   erase.keys = keys;
-  const mvcc::Op op = home.bring_in(mvcc::Op{erase}, keep);
+  const mvcc::Op op = space.add_prefix(mvcc::Op{erase}, keep);
   const Keys& out = std::get<mvcc::DeleteOp>(op.body).keys;
   return std::to_string(static_cast<int>(out.kind)) + " " + std::string(out.begin) + " " + std::string(out.end);
 }
@@ -30,7 +30,7 @@ mvcc::KeyValuePtr stored(std::string_view key, std::string_view value) {
 template <class Result>
 Result brought_out(Result result) {
   const engine::ReplyBody in = std::make_shared<const mvcc::Response>(mvcc::Response{Revision(9), std::move(result)});
-  const engine::ReplyBody out = ann.bring_out(in);
+  const engine::ReplyBody out = ann.strip_prefix(in);
   const auto& response = *std::get<mvcc::ResponsePtr>(out);
   CHECK(response.revision == Revision(9));
   return std::get<Result>(response.body);
@@ -38,16 +38,16 @@ Result brought_out(Result result) {
 
 }  // namespace
 
-TEST_CASE("no range of a user reaches beyond the home") {
-  CHECK(brought_in(ann, {Keys::Kind::single, "k", {}}) == "0 ann/k ");
-  CHECK(brought_in(ann, {Keys::Kind::range, "a", "b"}) == "1 ann/a ann/b");
-  CHECK(brought_in(ann, {Keys::Kind::prefix, "", {}}) == "2 ann/ ");
-  CHECK(brought_in(ann, {Keys::Kind::from, "k", {}}) == "1 ann/k ann0");
-  CHECK(brought_in(Home("a\xff"), {Keys::Kind::from, "", {}}) == "1 a\xff b");
-  CHECK(brought_in(Home("\xff"), {Keys::Kind::from, "k", {}}) == "3 \xffk ");
+TEST_CASE("no range of a user reaches beyond the namespace") {
+  CHECK(prefixed(ann, {Keys::Kind::single, "k", {}}) == "0 ann/k ");
+  CHECK(prefixed(ann, {Keys::Kind::range, "a", "b"}) == "1 ann/a ann/b");
+  CHECK(prefixed(ann, {Keys::Kind::prefix, "", {}}) == "2 ann/ ");
+  CHECK(prefixed(ann, {Keys::Kind::from, "k", {}}) == "1 ann/k ann0");
+  CHECK(prefixed(KeyNamespace("a\xff"), {Keys::Kind::from, "", {}}) == "1 a\xff b");
+  CHECK(prefixed(KeyNamespace("\xff"), {Keys::Kind::from, "k", {}}) == "3 \xffk ");
 }
 
-TEST_CASE("every key of a nested transaction is brought into the home") {
+TEST_CASE("every key of a nested transaction gets the namespace's prefix") {
   const std::array<mvcc::Compare, 1> compares{
       mvcc::Compare{{Keys::Kind::single, "c", {}}, mvcc::CompareTarget::value, mvcc::CompareRelation::equal, 0, "unchanged"}};
   mvcc::PutOp put;
@@ -57,7 +57,7 @@ TEST_CASE("every key of a nested transaction is brought into the home") {
   const std::array<mvcc::Op, 1> nested{mvcc::Op{mvcc::TxnOp{compares, {}, puts}}};
   engine::ReadRequest read;
   read.query = mvcc::TxnOp{{}, nested, {}};
-  const engine::ClientBody body = ann.bring_in(engine::ClientBody(std::move(read)));
+  const engine::ClientBody body = ann.add_prefix(engine::ClientBody(std::move(read)));
   const auto& outer = std::get<mvcc::TxnOp>(std::get<engine::ReadRequest>(body).query);
   const auto& inner = std::get<mvcc::TxnOp>(outer.success.front().body);
   CHECK(inner.compares.front().keys.begin == "ann/c");
@@ -66,20 +66,20 @@ TEST_CASE("every key of a nested transaction is brought into the home") {
   CHECK(std::get<mvcc::PutOp>(inner.failure.front().body).value == "unchanged");
 }
 
-TEST_CASE("watches and places in queues are brought into the home") {
+TEST_CASE("watches and lock waiters get the namespace's prefix") {
   engine::WatchCreate watch;
   watch.spec.kind = Keys::Kind::from;
-  const engine::ClientBody everything = ann.bring_in(engine::ClientBody(watch));
+  const engine::ClientBody everything = ann.add_prefix(engine::ClientBody(watch));
   const auto& spec = std::get<engine::WatchCreate>(everything).spec;
   CHECK(spec.kind == Keys::Kind::range);
   CHECK(spec.begin == "ann/");
   CHECK(spec.end == "ann0");
-  const engine::ClientBody turn = ann.bring_in(engine::ClientBody(engine::TurnWatch{engine::WatchId(1), {"q/", "q/1", 1}}));
+  const engine::ClientBody turn = ann.add_prefix(engine::ClientBody(engine::TurnWatch{engine::WatchId(1), {"q/", "q/1", 1}}));
   CHECK(std::get<engine::TurnWatch>(turn).spec.prefix == "ann/q/");
   CHECK(std::get<engine::TurnWatch>(turn).spec.own_key == "ann/q/1");
 }
 
-TEST_CASE("answers show no home, and keep all else") {
+TEST_CASE("responses lose the prefix and keep everything else") {
   mvcc::RangeResult range;
   range.kvs = {stored("ann/k", "v")};
   range.next_key = "ann/l";
@@ -97,10 +97,10 @@ TEST_CASE("answers show no home, and keep all else") {
   CHECK(std::get<mvcc::DeleteResult>(parts[1].body).prev.front()->key() == "gone");
 }
 
-TEST_CASE("a lease tells a user of no keys but those of the home") {
+TEST_CASE("a lease shows a user only the keys in the namespace") {
   mvcc::LeaseInfo lease;
   lease.keys = {"ann/k", "bob/secret"};
-  const engine::ReplyBody out = ann.bring_out(engine::ReplyBody(lease));
+  const engine::ReplyBody out = ann.strip_prefix(engine::ReplyBody(lease));
   CHECK(std::get<mvcc::LeaseInfo>(out).keys == std::vector<std::string>{"k"});
 }
 

@@ -205,7 +205,7 @@ TEST_CASE("what no transaction may be is refused before it is carried out") {
   for (int i = 0; i < 3; ++i) nested = R"({"success":[{"request_txn":)" + nested + "}]}";
   CHECK_FALSE(Planned(nested).problem.has_value());
   nested = R"({"success":[{"request_txn":)" + nested + "}]}";
-  CHECK(told(Planned(nested).problem) == "3 conclave: transactions are nested deeper than 4");
+  CHECK(told(Planned(nested).problem) == "3 conclave: transactions are nested more than 4 levels deep");
   CHECK(told(Planned(R"({"success":[{}]})").problem) == "3 etcdserver: key not found");
   const Planned old(R"({"success":[{"request_range":{"key":"YQ==","revision":3}},{"request_range":{"key":"YQ==","revision":5}}]})");
   CHECK(old.plan.oldest_at == Revision(3));

@@ -21,7 +21,7 @@ TEST_CASE("a place in a queue is a key below the name, called after its lease in
   CHECK(queue_prefix("door") == "door/");
   CHECK(queue_key("door", LeaseId(0x1ffe)) == "door/1ffe");
   CHECK(queue_key("", LeaseId()) == "/0");
-  CHECK(place_prefix("door", LeaseId(0x1ffe)) == "door/1ffe/");
+  CHECK(waiter_prefix("door", LeaseId(0x1ffe)) == "door/1ffe/");
 }
 
 TEST_CASE("what a request of the keys API asks for follows from its method and conditions") {

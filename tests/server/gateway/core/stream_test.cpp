@@ -43,15 +43,15 @@ TEST_CASE("fields that are absent, null or unknown leave a message as it is") {
 
 TEST_CASE("what does not fit a message is told with the path to it") {
   CHECK(read_back<etcdserverpb::WatchRequest>(R"({"create_request":[]})") ==
-        "invalid value for field create_request: an object is wanted");
+        "invalid value for field create_request: expected an object");
   CHECK(read_back<etcdserverpb::WatchRequest>(R"({"create_request":{"filters":["NO"]}})") ==
-        "invalid value for field create_request.filters[0]: one of NOPUT NODELETE is wanted");
+        "invalid value for field create_request.filters[0]: expected one of NOPUT NODELETE");
   CHECK(read_back<etcdserverpb::MemberAddRequest>(R"({"peerURLs":["a",1]})") ==
-        "invalid value for field peerURLs[1]: a string is wanted");
+        "invalid value for field peerURLs[1]: expected a string");
   CHECK(read_back<v3electionpb::ProclaimRequest>(R"({"leader":{"key":"%"}})") ==
-        "invalid value for field leader.key: a string in base64 is wanted");
+        "invalid value for field leader.key: expected a base64 string");
   CHECK(read_back<etcdserverpb::HashResponse>(R"({"hash":4294967296})") ==
-        "invalid value for field hash: a whole number of 32 bits is wanted");
+        "invalid value for field hash: expected an integer from 0 to 2^32-1");
 }
 
 TEST_CASE("error bodies carry what clients of every version read") {

@@ -8,35 +8,35 @@
 
 namespace conclave::gateway {
 
-/// One bucket of a BoltFile: keys in the order of their bytes, each with a value.
+/// One bucket of a BoltFile: key-value pairs, sorted by key.
 struct BoltBucket {
   std::string name;
   std::size_t count = 0;
-  /// Bytes of a key and its value together. Asked once for each, in order, before anything is read.
+  /// The size of an item's key and value. Called once for each item, in order, before the first `read`.
   std::function<std::size_t(std::size_t item)> bytes;
-  /// Called once for each, in order.
+  /// Called once for each item, in order.
   std::function<void(std::size_t item, std::string& key, std::string& value)> read;
 };
 
-/// A file as bbolt writes it, the store of etcd, made from front to back: what stands where follows from the sizes, so that only
-/// one page after the other is in memory. It is a tree of pages for each bucket, and one of buckets.
+/// Generates a database file in the format of bbolt, etcd's store: a B+tree for each bucket, and a root bucket that lists them. The
+/// layout is computed from the item sizes first, so the file can be streamed a few pages at a time.
 class BoltFile {
  public:
-  /// In the order of their names. Keys have at most 64 bytes.
+  /// `buckets` must be sorted by name. Keys may have at most 64 bytes.
   explicit BoltFile(std::vector<BoltBucket> buckets);
 
   [[nodiscard]] std::uint64_t bytes() const;
-  /// Appends the next pages, some ten kilobytes unless a value is larger. False when there are none left.
+  /// Appends the next pages: about 64 KiB, or more for a large value. Returns false if no page is left.
   bool next(std::string& out);
 
  private:
   using PageId = std::uint64_t;
   struct Leaf {
     std::size_t items = 0;
-    std::size_t pages = 1;  // a value that does not fit in one takes those behind it, too
+    std::size_t pages = 1;  // more than one for a value that needs overflow pages
   };
   struct Child {
-    std::string key;  // the first below it
+    std::string key;  // the first key of the subtree
     PageId page = 0;
   };
   struct Tree {
@@ -52,9 +52,9 @@ class BoltFile {
   void put_root(std::string& out) const;
 
   std::vector<Tree> trees_;
-  PageId end_ = 0;  // of all pages
+  PageId end_ = 0;  // the number of pages in the file
   bool begun_ = false;
-  // Where next() is.
+  // The position of next().
   PageId page_ = 0;
   std::size_t tree_ = 0;
   std::size_t leaf_ = 0;

@@ -9,7 +9,7 @@
 
 namespace conclave::gateway {
 
-/// Keeps alive what the flat views of a request point into.
+/// Owns the memory that the views of a request point into.
 struct Keep {
   std::deque<std::string> strings;
   Arena arena;

@@ -7,20 +7,20 @@
 
 namespace conclave::gateway {
 
-/// A user's home: a prefix that stands before all keys of the user in the store and that the user's clients do not see. What they
-/// ask is brought in on its way to the engine; what the engine answers is brought out again. Pure.
-class Home {
+/// A user's namespace (the setting `home`): a prefix that all of the user's keys have in the store and that the user's clients
+/// never see. It is added to requests and stripped from responses.
+class KeyNamespace {
  public:
-  /// `prefix` is not empty.
-  explicit Home(std::string prefix) : prefix_(std::move(prefix)) {}
+  /// `prefix` must not be empty.
+  explicit KeyNamespace(std::string prefix) : prefix_(std::move(prefix)) {}
 
-  /// `keep` keeps the keys of what is returned.
-  [[nodiscard]] mvcc::Op bring_in(const mvcc::Op& op, Keep& keep) const;
-  /// Reads and watches; all else, writes among it, comes back as it was.
-  [[nodiscard]] engine::ClientBody bring_in(engine::ClientBody body) const;
+  /// The keys of the result are stored in `keep`.
+  [[nodiscard]] mvcc::Op add_prefix(const mvcc::Op& op, Keep& keep) const;
+  /// Prefixes reads and watches. Other requests, including writes, are returned unchanged.
+  [[nodiscard]] engine::ClientBody add_prefix(engine::ClientBody body) const;
 
-  [[nodiscard]] engine::ReplyBody bring_out(const engine::ReplyBody& body) const;
-  [[nodiscard]] mvcc::KeyValuePtr bring_out(ByteView key, ByteView value, const mvcc::KeyValue::Versions& versions) const;
+  [[nodiscard]] engine::ReplyBody strip_prefix(const engine::ReplyBody& body) const;
+  [[nodiscard]] mvcc::KeyValuePtr strip_prefix(ByteView key, ByteView value, const mvcc::KeyValue::Versions& versions) const;
 
  private:
   [[nodiscard]] ByteView key_in(ByteView key, Keep& keep) const { return keep.text(prefix_ + std::string(key)); }
@@ -36,7 +36,7 @@ class Home {
   void result_out(mvcc::DeleteResult& result) const;
   void result_out(mvcc::TxnResult& result) const;
   template <class Other>
-  void result_out(Other&) const {}  // has no keys
+  void result_out(Other&) const {}  // other results have no keys
   void lease_out(mvcc::LeaseInfo& lease) const;
 
   std::string prefix_;

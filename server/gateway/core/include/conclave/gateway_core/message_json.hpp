@@ -10,14 +10,13 @@ class Message;
 
 namespace conclave::gateway {
 
-/// Reads the fields of an empty message by their names in its description. Protobuf's own reader is not used: it takes an unknown
-/// name of an enumeration for the first one, and it refuses base64 without padding, which clients of this interface send. Errors
-/// are noted in the problem of `json`, with the path to the field.
+/// Fills an empty message from JSON, using its descriptor. Errors go to the Problem of `json`, with the path to the field.
+/// Protobuf's own parser does not fit: it maps an unknown enum name to the first value, and rejects unpadded base64, which etcd's
+/// clients send.
 void read_message(const JsonObject& json, google::protobuf::Message& message);
 
-/// A message as protobuf writes it in JSON, with the names of its description: 64-bit numbers are strings, bytes are base64,
-/// enumerations are names, and what is zero or empty is left out, but for the
-/// revision in the header of an answer.
+/// Protobuf's JSON mapping with the original field names: 64-bit numbers are strings, bytes are base64, enums are names. Zero and
+/// empty fields are omitted, except the revision in a response header.
 [[nodiscard]] std::string to_json(const google::protobuf::Message& message);
 
 }  // namespace conclave::gateway
