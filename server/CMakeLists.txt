@@ -33,8 +33,8 @@ conclave_layer(transport PUBLIC_LIBS OpenSSL::SSL OpenSSL::Crypto Threads::Threa
   PRIVATE_LIBS conclave_asio absl::flat_hash_map absl::flat_hash_set)
 
 # Health, metrics and the dashboard.
-conclave_layer(monitoring OPTIMISE -O1)
-conclave_embed_page(monitoring conclave::dashboard)
+conclave_layer(monitoring ONE_BATCH OPTIMISE -O1 PRIVATE_LIBS nlohmann_json::nlohmann_json)
+conclave_embed_page(monitoring conclave::monitoring)
 
 # Backup formats and files, and rollback of keys; continuous backup to a directory or bucket; data directories from either.
 conclave_layer(backup OPTIMISE -O2 PRIVATE_LIBS OpenSSL::Crypto absl::strings absl::time)

@@ -12,7 +12,6 @@
 #include "conclave/app/password_worker.hpp"
 #include "conclave/codec/batch_codec.hpp"
 #include "conclave/codec/event_codec.hpp"
-#include "conclave/monitoring/dashboard.hpp"
 #include "conclave/gateway/gateway.hpp"
 #include "conclave/protocol/version.hpp"
 #include "conclave/storage/check.hpp"
@@ -145,7 +144,7 @@ class Member {
   codec::BatchCodec batches_;
   codec::EventEncoder events_;
   Incarnation incarnation_;
-  telemetry::Meter meter_{transport::Transport::clock};
+  monitoring::Meter meter_{transport::Transport::clock};
   std::unique_ptr<storage::Storage> storage_;
   std::unique_ptr<transport::Transport> transport_;
   std::unique_ptr<gateway::Gateway> gateway_;  // null: without HTTP
@@ -234,12 +233,12 @@ Result<void> Member::open_http() {
 
 /// Health, metrics and the dashboard.
 void Member::add_pages() {
-  telemetry::add_pages(gateway_->router(), {*engine_, transport_->counters(), meter_,
-                                            [this](std::function<void(Result<void>)> done) { gateway_->probe(std::move(done)); },
-                                            [this] { return &gateway_->counters(); },
-                                            [this](std::function<void()> work) { gateway_->run_aside(std::move(work)); },
-                                            [this] { return &gateway_->grpc_counters(); }});
-  dashboard::add_dashboard(gateway_->router(), {*engine_, meter_, !options_.client_tls.cert_file.empty(), options_.cors});
+  monitoring::add_pages(gateway_->router(), {*engine_, transport_->counters(), meter_,
+                                             [this](std::function<void(Result<void>)> done) { gateway_->probe(std::move(done)); },
+                                             [this] { return &gateway_->counters(); },
+                                             [this](std::function<void()> work) { gateway_->run_aside(std::move(work)); },
+                                             [this] { return &gateway_->grpc_counters(); },
+                                             !options_.client_tls.cert_file.empty(), options_.cors});
 }
 
 Error Member::run() {

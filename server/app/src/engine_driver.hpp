@@ -20,8 +20,8 @@ namespace conclave::app {
 class EngineDriver final : public transport::Driven {
  public:
   /// `started` is called once, when the loop has begun.
-  EngineDriver(engine::Engine& engine, storage::Storage& storage, LoopThreads& threads, telemetry::Meter& meter, MemoryGuard memory,
-               std::function<void()> started)
+  EngineDriver(engine::Engine& engine, storage::Storage& storage, LoopThreads& threads, monitoring::Meter& meter,
+               MemoryGuard memory, std::function<void()> started)
       : engine_(engine),
         storage_(storage),
         threads_(threads),
@@ -92,7 +92,7 @@ class EngineDriver final : public transport::Driven {
   storage::Storage& storage_;
   LoopThreads& threads_;
   AuditTap* audit_ = nullptr;  // null: there is no audit log
-  telemetry::Meter& meter_;
+  monitoring::Meter& meter_;
   MemoryGuard memory_;
   std::function<void()> started_;
   BackupFeed* backup_ = nullptr;  // null: without backup

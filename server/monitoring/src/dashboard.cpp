@@ -1,22 +1,85 @@
-#include "conclave/monitoring/dashboard.hpp"
-
 #include <algorithm>
+#include <nlohmann/json.hpp>
+#include <numeric>
 
 #include "files.hpp"
+#include "health.hpp"
 #include "origins.hpp"
-#include "state.hpp"
 
-namespace conclave::dashboard {
+namespace conclave::monitoring {
 namespace {
 
 using http::ExchangePtr;
+using Json = nlohmann::ordered_json;
+
+std::uint64_t answered(const Meter& meter, RequestKind kind) {
+  std::uint64_t count = 0;
+  for (std::size_t outcome = 0; outcome < Meter::outcomes; ++outcome) count += meter.answered(kind, outcome);
+  return count;
+}
+
+Json counters_json(const Sources& sources) {
+  const Meter& meter = sources.meter;
+  std::uint64_t requests = 0;
+  for (std::size_t kind = 0; kind < request_kinds; ++kind) requests += answered(meter, static_cast<RequestKind>(kind));
+  const auto& flushes = meter.disk_flush().counts();
+  return {{"requests", requests},
+          {"writes", answered(meter, RequestKind::write)},
+          {"reads", answered(meter, RequestKind::read)},
+          {"flushes", std::accumulate(flushes.begin(), flushes.end(), std::uint64_t{0})},
+          {"flush_micros", std::chrono::duration_cast<microseconds>(meter.disk_flush().sum()).count()},
+          {"leader_changes", sources.engine.counters().leader_changes}};
+}
+
+Json members_json(const Sources& sources) {
+  const raft::Membership& membership = sources.engine.core().membership();
+  const raft::Status raft = sources.engine.core().status();
+  Json members = Json::array();
+  for (const raft::Member& member : membership.members) {
+    Json json = {{"id", to_string(member.id)}, {"name", member.name}};
+    if (!member.http_address.empty()) json["http"] = origin_of(member.http_address, sources.tls);
+    if (std::ranges::binary_search(membership.voters, member.id)) json["voter"] = true;
+    const auto peer = std::ranges::find(raft.peers, member.id, &raft::PeerStatus::id);
+    if (peer != raft.peers.end()) {
+      if (peer->active) json["heard"] = true;
+      json["match"] = peer->match.value();
+    }
+    members.push_back(std::move(json));
+  }
+  return members;
+}
+
+/// A JSON object: what the member is, its counters, and the members it knows. Numbers are plain; ids are text.
+std::string state_of(const Sources& sources) {
+  const engine::StatusReply status = sources.engine.status();
+  const Json json = {{"id", to_string(status.member)},
+                     {"name", status.name},
+                     {"version", status.version},
+                     {"role", name_of(static_cast<raft::Role>(status.role))},
+                     {"leader", status.leader.is_zero() ? std::string() : to_string(status.leader)},
+                     {"term", status.term.value()},
+                     {"last", status.index.value()},
+                     {"durable", status.durable.value()},
+                     {"committed", status.committed.value()},
+                     {"applied", status.applied.value()},
+                     {"revision", status.revision.value()},
+                     {"keys", status.key_count},
+                     {"data_bytes", status.data_bytes},
+                     {"leases", status.lease_count},
+                     {"watches", status.watch_count},
+                     {"connections", status.connection_count},
+                     {"alarms", status.alarms},
+                     {"counters", counters_json(sources)},
+                     {"members", members_json(sources)}};
+  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
 
 std::vector<std::string> origins(const Sources& sources) { return origins_of(sources.engine.core().membership(), sources.tls); }
 
 void give_file(const Sources& sources, const ExchangePtr& exchange, std::string_view name) {
   const auto all = files();
   const auto file = std::ranges::find(all, name, &File::name);
-  if (file == all.end()) return exchange->refuse({404, "not_found", "the dashboard has no file " + std::string(name)});
+  if (file == all.end()) return exchange->refuse({404, "not_found", "no such dashboard file: " + std::string(name)});
   exchange->reply({200, std::string(file->text), std::string(file->content_type), page_fields(origins(sources))});
 }
 
@@ -37,7 +100,7 @@ void allow_login(const Sources& sources, const ExchangePtr& exchange) {
 
 }  // namespace
 
-void add_dashboard(http::Router& router, Sources sources) {
+void add_dashboard(http::Router& router, const Sources& sources) {
   router.add("GET", "/ui", [sources](const ExchangePtr& exchange) { give_file(sources, exchange, "index.html"); });
   // The page names its files from where it lies.
   router.add("GET", "/ui/", [](const ExchangePtr& exchange) { exchange->reply({308, "", "", {{"Location", "../ui"}}}); });
@@ -47,4 +110,4 @@ void add_dashboard(http::Router& router, Sources sources) {
   router.add("OPTIONS", "/ui/state", [sources](const ExchangePtr& exchange) { allow_login(sources, exchange); });
 }
 
-}  // namespace conclave::dashboard
+}  // namespace conclave::monitoring

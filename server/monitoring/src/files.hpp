@@ -3,7 +3,7 @@
 #include <span>
 #include <string_view>
 
-namespace conclave::dashboard {
+namespace conclave::monitoring {
 
 /// A file of the page, as it was when the program was built.
 struct File {
@@ -13,4 +13,4 @@ struct File {
 };
 [[nodiscard]] std::span<const File> files();
 
-}  // namespace conclave::dashboard
+}  // namespace conclave::monitoring

@@ -1,20 +1,15 @@
 #include "health.hpp"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
-#include "conclave/http_core/response.hpp"
-
-namespace conclave::telemetry {
+namespace conclave::monitoring {
 namespace {
 
 using http::ExchangePtr;
 using Checks = std::vector<Check>;
 
 constexpr int status_unavailable = 503;
-
-bool has_alarm(const engine::StatusReply& status, std::string_view alarm) {
-  return std::find(status.alarms.begin(), status.alarms.end(), alarm) != status.alarms.end();
-}
 
 /// What can be seen without asking anybody.
 Checks local_checks(const engine::Engine& engine) {
@@ -59,7 +54,7 @@ class Examination : public std::enable_shared_from_this<Examination> {
 
   void finish() {
     std::erase_if(checks_, [this](const Check& check) { return !wanted(check.name); });
-    if (!only_.empty() && checks_.empty()) return exchange_->refuse({404, "not_found", "there is no check " + only_});
+    if (!only_.empty() && checks_.empty()) return exchange_->refuse({404, "not_found", "no such health check: " + only_});
     exchange_->reply(health_reply(checks_, page_, exchange_->request().head.parameters.has("verbose")));
   }
 
@@ -101,6 +96,10 @@ void etcd_health(const Sources& sources, const ExchangePtr& exchange) {
 
 }  // namespace
 
+bool has_alarm(const engine::StatusReply& status, std::string_view alarm) {
+  return std::find(status.alarms.begin(), status.alarms.end(), alarm) != status.alarms.end();
+}
+
 http::Reply health_reply(const std::vector<Check>& checks, std::string_view page, bool verbose) {
   const bool healthy = std::none_of(checks.begin(), checks.end(), [](const Check& check) { return check.trouble.has_value(); });
   http::Reply reply{.status = healthy ? 200 : status_unavailable, .body = {}, .content_type = "text/plain; charset=utf-8"};
@@ -115,9 +114,9 @@ http::Reply health_reply(const std::vector<Check>& checks, std::string_view page
 }
 
 http::Reply etcd_health_reply(const std::optional<std::string>& trouble) {
-  const std::string body = std::string("{\"health\":\"") + (trouble ? "false" : "true") +
-                           "\",\"reason\":" + http::json_quote(trouble.value_or("")) + "}";
-  return {.status = trouble ? status_unavailable : 200, .body = body};
+  const nlohmann::ordered_json body = {{"health", trouble ? "false" : "true"}, {"reason", trouble.value_or("")}};
+  return {.status = trouble ? status_unavailable : 200,
+          .body = body.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace)};
 }
 
 void add_health(http::Router& router, const Sources& sources) {
@@ -130,4 +129,4 @@ void add_health(http::Router& router, const Sources& sources) {
   router.add("GET", "/health", [sources](const ExchangePtr& exchange) { etcd_health(sources, exchange); });
 }
 
-}  // namespace conclave::telemetry
+}  // namespace conclave::monitoring

@@ -9,7 +9,7 @@
 #include "conclave/http/exchange.hpp"
 #include "conclave/monitoring/pages.hpp"
 
-namespace conclave::telemetry {
+namespace conclave::monitoring {
 
 /// One thing that must hold; why it does not, or nothing.
 struct Check {
@@ -22,6 +22,10 @@ struct Check {
 /// {"health":"true","reason":""}, as etcd has it.
 [[nodiscard]] http::Reply etcd_health_reply(const std::optional<std::string>& trouble);
 
-void add_health(http::Router& router, const Sources& sources);
+[[nodiscard]] bool has_alarm(const engine::StatusReply& status, std::string_view alarm);
 
-}  // namespace conclave::telemetry
+/// The parts of add_pages().
+void add_health(http::Router& router, const Sources& sources);
+void add_dashboard(http::Router& router, const Sources& sources);
+
+}  // namespace conclave::monitoring

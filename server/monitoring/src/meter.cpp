@@ -1,10 +1,11 @@
 #include "conclave/monitoring/meter.hpp"
 
 #include <algorithm>
+#include <utility>
 
-#include "metered_ports.hpp"
+#include "conclave/engine/forwarding_links.hpp"
 
-namespace conclave::telemetry {
+namespace conclave::monitoring {
 namespace {
 
 constexpr unsigned replies_per_look = 16;  // at the clock
@@ -44,6 +45,34 @@ std::size_t outcome_of(const engine::ReplyBody& body) {
 }
 
 }  // namespace
+
+class Meter::MeteredLog final : public engine::LogStore {
+ public:
+  MeteredLog(Meter& meter, engine::LogStore& port) : meter_(meter), port_(port) {}
+  void submit(raft::Write write) override {
+    meter_.submitted(write);
+    port_.submit(std::move(write));
+  }
+  void read(MemberId peer, Index from, std::size_t bytes_max) override { port_.read(peer, from, bytes_max); }
+  void cut(raft::EntryId to) override { port_.cut(to); }
+
+ private:
+  Meter& meter_;
+  engine::LogStore& port_;
+};
+
+class Meter::MeteredClients final : public engine::ForwardingLinks {
+ public:
+  MeteredClients(Meter& meter, engine::ClientLinks& port) : ForwardingLinks(port), meter_(meter) {}
+  void reply(engine::ConnectionId connection, engine::RequestId request, const engine::ReplyHeader& header,
+             const engine::ReplyBody& body) override {
+    meter_.replied(connection, request, body);
+    ForwardingLinks::reply(connection, request, header, body);
+  }
+
+ private:
+  Meter& meter_;
+};
 
 std::string_view name_of(RequestKind kind) {
   constexpr std::array<std::string_view, request_kinds> names = {
@@ -109,4 +138,4 @@ void Meter::pass_ended(Index applied) {
     commit_.observe(now_ - entries_.front().second);
 }
 
-}  // namespace conclave::telemetry
+}  // namespace conclave::monitoring

@@ -6,7 +6,9 @@
 #include <array>
 #include <set>
 
-namespace conclave::dashboard {
+#include "conclave/http_core/origin.hpp"
+
+namespace conclave::monitoring {
 namespace {
 
 bool is_plain(char byte) {
@@ -60,7 +62,7 @@ http::Fields page_fields(const std::vector<std::string>& members) {
 
 http::Fields reader_fields(std::string_view origin, const std::vector<std::string>& members, const std::vector<std::string>& cors) {
   const bool member = std::ranges::find(members, origin) != members.end();
-  const bool allowed = std::ranges::any_of(cors, [&](const std::string& each) { return each == "*" || each == origin; });
+  const bool allowed = http::is_listed(cors, origin);
   if (origin.empty() || (!member && !allowed)) return {};
   http::Fields fields = {{"Access-Control-Allow-Origin", std::string(origin)}, {"Vary", "Origin"}};
   // Members that ask for certificates are shown the one the browser has; pages of strangers are not given that.
@@ -68,4 +70,4 @@ http::Fields reader_fields(std::string_view origin, const std::vector<std::strin
   return fields;
 }
 
-}  // namespace conclave::dashboard
+}  // namespace conclave::monitoring

@@ -7,7 +7,7 @@
 #include "conclave/http_core/message.hpp"
 #include "conclave/raft/types.hpp"
 
-namespace conclave::dashboard {
+namespace conclave::monitoring {
 
 /// The address as browsers write an origin: in small letters, an IPv6 address in its short form, without the scheme's own port.
 [[nodiscard]] std::string origin_of(std::string_view address, bool tls);
@@ -24,4 +24,4 @@ namespace conclave::dashboard {
 [[nodiscard]] http::Fields reader_fields(std::string_view origin, const std::vector<std::string>& members,
                                          const std::vector<std::string>& cors);
 
-}  // namespace conclave::dashboard
+}  // namespace conclave::monitoring

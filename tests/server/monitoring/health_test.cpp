@@ -2,7 +2,7 @@
 
 #include "conclave/test/catch.hpp"
 
-namespace conclave::telemetry {
+namespace conclave::monitoring {
 
 TEST_CASE("a healthy member says ok, and lists its checks when asked") {
   const std::vector<Check> checks = {{"leader", {}}, {"disk", {}}};
@@ -23,4 +23,4 @@ TEST_CASE("etcd's health page has its two fields as texts") {
   CHECK(etcd_health_reply("RAFT NO LEADER").status == 503);
 }
 
-}  // namespace conclave::telemetry
+}  // namespace conclave::monitoring

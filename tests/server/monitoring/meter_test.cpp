@@ -4,7 +4,7 @@
 
 #include "conclave/test/catch.hpp"
 
-namespace conclave::telemetry {
+namespace conclave::monitoring {
 namespace {
 
 Instant the_time{};
@@ -129,4 +129,4 @@ TEST_CASE("every kind of request has a name of its own") {
   CHECK(names.size() == request_kinds);
 }
 
-}  // namespace conclave::telemetry
+}  // namespace conclave::monitoring

@@ -2,7 +2,7 @@
 
 #include "conclave/test/catch.hpp"
 
-namespace conclave::dashboard {
+namespace conclave::monitoring {
 namespace {
 
 raft::Membership members_at(const std::vector<std::string>& addresses) {
@@ -57,4 +57,4 @@ TEST_CASE("pages of members read the state with the browser's certificate, pages
   }
 }
 
-}  // namespace conclave::dashboard
+}  // namespace conclave::monitoring

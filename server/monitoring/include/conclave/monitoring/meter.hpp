@@ -13,7 +13,7 @@
 #include "conclave/engine/ports.hpp"
 #include "conclave/http/metrics.hpp"
 
-namespace conclave::telemetry {
+namespace conclave::monitoring {
 
 /// What requests are counted as.
 enum class RequestKind : std::uint8_t {
@@ -107,4 +107,4 @@ class Meter {
   std::unique_ptr<MeteredClients> clients_;
 };
 
-}  // namespace conclave::telemetry
+}  // namespace conclave::monitoring
