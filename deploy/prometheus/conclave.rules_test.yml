@@ -18,7 +18,7 @@ tests:
         alertname: ConclaveMemberDown
         exp_alerts:
           - exp_labels: {"severity": "warning", "job": "conclave", "instance": "a"}
-            exp_annotations: {"summary": "a does not answer", "description": "The cluster goes on while a majority of its members does. Look at the member's log; start it again with its old data directory."}
+            exp_annotations: {"summary": "Member a is unreachable", "description": "The cluster keeps working while it has a quorum. Check the member's log, and restart the member with its existing data directory."}
   - name: ConclaveMajorityAtRisk
     interval: 15s
     input_series:
@@ -33,7 +33,7 @@ tests:
         alertname: ConclaveMajorityAtRisk
         exp_alerts:
           - exp_labels: {"severity": "critical", "job": "conclave"}
-            exp_annotations: {"summary": "one more member down, and the cluster stops", "description": "No write and no linearizable read is answered without a majority."}
+            exp_annotations: {"summary": "The cluster has lost quorum or cannot tolerate another failure", "description": "Writes and linearizable reads need a majority of the members. Restart the members that are down."}
   - name: ConclaveMajorityAtRisk, one of five
     interval: 15s
     input_series:
@@ -58,7 +58,7 @@ tests:
         alertname: ConclaveMajorityAtRisk
         exp_alerts:
           - exp_labels: {"severity": "critical", "job": "conclave"}
-            exp_annotations: {"summary": "one more member down, and the cluster stops", "description": "No write and no linearizable read is answered without a majority."}
+            exp_annotations: {"summary": "The cluster has lost quorum or cannot tolerate another failure", "description": "Writes and linearizable reads need a majority of the members. Restart the members that are down."}
   - name: ConclaveMajorityAtRisk, one of six
     interval: 15s
     input_series:
@@ -86,7 +86,7 @@ tests:
         alertname: ConclaveMajorityAtRisk
         exp_alerts:
           - exp_labels: {"severity": "critical", "job": "conclave"}
-            exp_annotations: {"summary": "one more member down, and the cluster stops", "description": "No write and no linearizable read is answered without a majority."}
+            exp_annotations: {"summary": "The cluster has lost quorum or cannot tolerate another failure", "description": "Writes and linearizable reads need a majority of the members. Restart the members that are down."}
   - name: ConclaveMajorityAtRisk, two of five
     interval: 15s
     input_series:
@@ -100,7 +100,7 @@ tests:
         alertname: ConclaveMajorityAtRisk
         exp_alerts:
           - exp_labels: {"severity": "critical", "job": "conclave"}
-            exp_annotations: {"summary": "one more member down, and the cluster stops", "description": "No write and no linearizable read is answered without a majority."}
+            exp_annotations: {"summary": "The cluster has lost quorum or cannot tolerate another failure", "description": "Writes and linearizable reads need a majority of the members. Restart the members that are down."}
   - name: ConclaveNoLeader
     interval: 15s
     input_series:
@@ -118,7 +118,7 @@ tests:
         alertname: ConclaveNoLeader
         exp_alerts:
           - exp_labels: {"severity": "critical", "instance": "a"}
-            exp_annotations: {"summary": "a knows no leader", "description": "It answers serializable reads only. Members may be down, or cut off from each other."}
+            exp_annotations: {"summary": "Member a has no leader", "description": "The member serves only serializable reads. Check whether other members are down or the network is partitioned."}
   - name: ConclaveLeaderChanges
     interval: 1m
     input_series:
@@ -132,7 +132,7 @@ tests:
         alertname: ConclaveLeaderChanges
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a"}
-            exp_annotations: {"summary": "a saw 11 leaders in a quarter of an hour", "description": "Usual causes: disks that stall, processors that are taken away, a network that loses packets. Compare conclave_disk_flush_seconds and conclave_loop_pass_seconds."}
+            exp_annotations: {"summary": "Member a saw 11 leader changes in 15 minutes", "description": "Common causes are stalling disks, CPU starvation and packet loss. Check conclave_disk_flush_seconds and conclave_loop_pass_seconds."}
   - name: ConclaveSlowDisk
     interval: 15s
     input_series:
@@ -150,7 +150,7 @@ tests:
         alertname: ConclaveSlowDisk
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a"}
-            exp_annotations: {"summary": "the disk of a is slow: 254.7ms for a flush in the 99th percentile", "description": "Every write waits for the disks of a majority."}
+            exp_annotations: {"summary": "The 99th percentile of disk flush latency on a is 254.7ms", "description": "Every write waits for a flush on a majority of the members. Check for a shared or failing disk."}
   - name: ConclaveSlowRequests
     interval: 15s
     input_series:
@@ -171,7 +171,7 @@ tests:
         alertname: ConclaveSlowRequests
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a", "kind": "write"}
-            exp_annotations: {"summary": "write requests to a take 995.1ms in the 99th percentile"}
+            exp_annotations: {"summary": "The 99th percentile latency of write requests on a is 995.1ms", "description": "Compare conclave_disk_flush_seconds, conclave_commit_seconds and conclave_loop_pass_seconds to find the slow step."}
   - name: ConclaveOverloaded
     interval: 15s
     input_series:
@@ -185,7 +185,7 @@ tests:
         alertname: ConclaveOverloaded
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a"}
-            exp_annotations: {"summary": "a refuses writes because too many wait"}
+            exp_annotations: {"summary": "Member a is rejecting writes because too many are pending", "description": "Reduce the write load, or give the leader a faster disk or CPU."}
   - name: ConclaveDiskLow
     interval: 15s
     input_series:
@@ -200,7 +200,7 @@ tests:
         alertname: ConclaveDiskLow
         exp_alerts:
           - exp_labels: {"severity": "critical", "instance": "a", "alarm": "disk-low"}
-            exp_annotations: {"summary": "a has little room on its disk (disk-low)", "description": "Growth is refused; deletes and compaction are not. It clears by itself when there is room."}
+            exp_annotations: {"summary": "Member a is low on disk space (disk-low)", "description": "Writes that add data may be rejected. Free disk space or run conclavectl compact; the alarm clears automatically."}
   - name: ConclaveMemoryLow
     interval: 15s
     input_series:
@@ -214,7 +214,7 @@ tests:
         alertname: ConclaveMemoryLow
         exp_alerts:
           - exp_labels: {"severity": "critical", "instance": "a", "alarm": "memory-low"}
-            exp_annotations: {"summary": "a is about to outgrow its memory", "description": "The cluster refuses growth; deletes go on. It clears by itself when there is room."}
+            exp_annotations: {"summary": "Member a is close to its memory limit", "description": "The cluster rejects writes that add data. Delete keys or give the member more memory; the alarm clears automatically."}
   - name: ConclaveQuota
     interval: 15s
     input_series:
@@ -229,7 +229,7 @@ tests:
         alertname: ConclaveQuota
         exp_alerts:
           - exp_labels: {"severity": "critical", "instance": "a", "alarm": "quota"}
-            exp_annotations: {"summary": "the data of a has reached its quota", "description": "Writes that add are refused until keys are deleted."}
+            exp_annotations: {"summary": "The data on a has reached the quota", "description": "Writes that add data are rejected. Delete keys or raise --quota-bytes."}
   - name: ConclaveBackupFailing
     interval: 15s
     input_series:
@@ -243,7 +243,7 @@ tests:
         alertname: ConclaveBackupFailing
         exp_alerts:
           - exp_labels: {"severity": "critical", "instance": "a", "alarm": "backup-behind"}
-            exp_annotations: {"summary": "the backup that a keeps lacks writes or cannot be restored", "description": "conclavectl backup status gives the reason."}
+            exp_annotations: {"summary": "The continuous backup of a is behind or cannot be restored", "description": "Run conclavectl backup status to see the reason."}
   - name: ConclaveBackupWarning
     interval: 15s
     input_series:
@@ -256,7 +256,7 @@ tests:
         alertname: ConclaveBackupWarning
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a"}
-            exp_annotations: {"summary": "a found its backup empty, stale or damaged", "description": "The backup works again, but the cause may remain. conclavectl backup status says what to check."}
+            exp_annotations: {"summary": "Member a found its backup empty, stale or damaged", "description": "The backup works again, but the cause may remain. Run conclavectl backup status to see what to check."}
   - name: ConclaveDiskStalled
     interval: 15s
     input_series:
@@ -271,7 +271,7 @@ tests:
         alertname: ConclaveDiskStalled
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a", "alarm": "disk-stalled"}
-            exp_annotations: {"summary": "a write of a to its disk has been under way for long"}
+            exp_annotations: {"summary": "A disk write on a is stalled", "description": "A write to the Raft log has taken longer than half an election timeout. Check the disk."}
   - name: ConclaveFollowerBehind
     interval: 15s
     input_series:
@@ -285,7 +285,7 @@ tests:
         alertname: ConclaveFollowerBehind
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a", "peer": "7"}
-            exp_annotations: {"summary": "member 7 is 20k entries behind"}
+            exp_annotations: {"summary": "Member 7 is 20k log entries behind the leader", "description": "Check the member's disk and network. If it falls further behind, it will need a snapshot."}
   - name: ConclaveSlowWatchers
     interval: 15s
     input_series:
@@ -299,7 +299,7 @@ tests:
         alertname: ConclaveSlowWatchers
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a"}
-            exp_annotations: {"summary": "watches on a keep falling behind", "description": "Their clients read more slowly than keys change; they are fed from history and miss nothing, unless it is compacted first."}
+            exp_annotations: {"summary": "Watches on a keep falling behind", "description": "Clients read events more slowly than keys change. They catch up from history, unless it is compacted first."}
   - name: ConclaveManyExpiries
     interval: 15s
     input_series:
@@ -316,7 +316,7 @@ tests:
         alertname: ConclaveManyExpiries
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a"}
-            exp_annotations: {"summary": "300 leases ended in five minutes because nobody renewed them", "description": "Programs died, or could not reach the cluster: their locks and registrations are gone."}
+            exp_annotations: {"summary": "300 leases expired in 5 minutes", "description": "Clients crashed or could not reach the cluster, and have lost their locks and registrations."}
   - name: ConclaveDescriptors
     interval: 15s
     input_series:
@@ -334,7 +334,7 @@ tests:
         alertname: ConclaveDescriptors
         exp_alerts:
           - exp_labels: {"severity": "warning", "job": "conclave", "instance": "a"}
-            exp_annotations: {"summary": "a is running out of file descriptors"}
+            exp_annotations: {"summary": "Member a is running out of file descriptors", "description": "Raise the limit of open files (LimitNOFILE= under systemd)."}
   - name: ConclaveCertificates
     interval: 1m
     input_series:
@@ -351,4 +351,4 @@ tests:
         alertname: ConclaveCertificates
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a"}
-            exp_annotations: {"summary": "a could not load changed certificate files; the old ones stay in force"}
+            exp_annotations: {"summary": "Member a failed to reload its certificates", "description": "The member keeps using the old certificates. Its log says what is wrong with the new files."}

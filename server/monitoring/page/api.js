@@ -55,7 +55,7 @@ export async function watch(requests, { signal, events, created = () => {}, part
     const { result, error } = JSON.parse(line);
     if (error) throw new Error(error.message);
     const declined = result.created && result.canceled && partly;
-    if (result.canceled && !declined) throw new Error(result.cancel_reason ?? "the watch was ended");
+    if (result.canceled && !declined) throw new Error(result.cancel_reason ?? "the watch was canceled");
     if (result.created && --missing === 0) created();
     if (result.events) events(result.events);
   }

@@ -23,11 +23,11 @@ function happened(text) {
 function noteChanges() {
   for (const { id, name, answers } of inOrder()) {
     const was = before.answers.get(id);
-    if (was !== undefined && was !== answers) happened(answers ? `${name} answers again` : `${name} does not answer any more`);
+    if (was !== undefined && was !== answers) happened(answers ? `${name} is reachable again` : `${name} became unreachable`);
     before.answers.set(id, answers);
   }
   const leader = leaderNow();
-  const text = leader ? `${leader.name} leads in term ${leader.term}` : "nobody leads";
+  const text = leader ? `${leader.name} is the leader in term ${leader.term}` : "no leader";
   if (text !== before.leader) happened(text);
   before.leader = text;
 }
@@ -37,8 +37,8 @@ function sayLink(answered) {
   const name = members.get(own)?.name ?? "this member";
   link.className = answered ? "" : "down";
   const others = inOrder().some((member) => member.answers);
-  say(link, answered ? "" : `${name} does not answer; trying again every second. ${others
-    ? "The other members are asked directly; keys, leases and holders are as they were." : "What is shown is as it was."}`);
+  say(link, answered ? "" : `${name} is unreachable; retrying every second. ${others
+    ? "The other members are polled directly; keys, leases and locks may be out of date." : "This page may be out of date."}`);
   const state = members.get(own)?.state;
   if (state) say(byId("whose"), `served by ${state.name}, conclave ${state.version}`);
 }

@@ -10,10 +10,10 @@ const COLOURS = 5;
 
 const rate = (name) => (a, b, seconds) => (b[name] - a[name]) / seconds;
 const CHARTS = [
-  { title: "requests a second", unit: "", value: rate("requests") },
-  { title: "writes a second", unit: "", value: rate("writes") },
-  { title: "disk flushes a second", unit: "", value: rate("flushes") },
-  { title: "ms a flush", unit: "", value: (a, b) => {
+  { title: "Requests/s", unit: "", value: rate("requests") },
+  { title: "Writes/s", unit: "", value: rate("writes") },
+  { title: "Disk flushes/s", unit: "", value: rate("flushes") },
+  { title: "Flush latency, ms", unit: "", value: (a, b) => {
     const flushes = b.flushes - a.flushes;
     return flushes > 0 ? (b.flush_micros - a.flush_micros) / flushes / 1000 : 0;
   } },
@@ -62,7 +62,7 @@ function draw(chart) {
     const value = member.answers && points.length > 0 ? short(points.at(-1).value) + chart.unit : "–";
     return el("span", { class: colour }, `${member.name} ${value}`);
   }));
-  say(chart.peak, `${chart.title}, at most ${short(top)}${chart.unit}`);
+  say(chart.peak, `${chart.title} (up to ${short(top)}${chart.unit})`);
 }
 
 export function showCharts() {

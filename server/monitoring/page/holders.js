@@ -58,7 +58,7 @@ function holdersOf(kind, { places, record }) {
 export const textOf = (field) => visible(typeof field === "string" ? field : JSON.stringify(field)).slice(0, FIELD_SHOWN);
 
 function sayPlace({ fields }) {
-  const who = textOf(fields.owner ?? fields.host ?? fields.machine ?? "somebody");
+  const who = textOf(fields.owner ?? fields.host ?? fields.machine ?? "unknown owner");
   const why = fields.note ?? fields.reason ?? fields.value;
   return why ? `${who} (${textOf(why)})` : who;
 }
@@ -69,10 +69,10 @@ function rows() {
     const queued = thing.places.filter((place) => kind !== "reboot" || place.part.startsWith("queue/"));
     const waiting = queued.filter((place) => !holders.includes(place)).length;
     const stuck = thing.places.filter(({ part, fields }) => kind === "reboot" && part.startsWith("alive/") && fields.needs_person === true).length;
-    const news = [waiting > 0 ? `${waiting} waiting` : "", stuck > 0 ? `${stuck} ${stuck === 1 ? "needs" : "need"} a person` : ""];
+    const news = [waiting > 0 ? `${waiting} waiting` : "", stuck > 0 ? `${stuck} ${stuck === 1 ? "needs" : "need"} operator attention` : ""];
     return el("li", { "data-kind": kind },
       el("span", { class: "quiet" }, kind), el("code", {}, thing.name),
-      el("span", { class: "holder" }, holders.length > 0 ? holders.map(sayPlace).join(", ") : "nobody"),
+      el("span", { class: "holder" }, holders.length > 0 ? holders.map(sayPlace).join(", ") : "not held"),
       el("span", { class: "quiet" }, news.filter((one) => one !== "").join(", ")));
   }));
 }

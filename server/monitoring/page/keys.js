@@ -61,14 +61,14 @@ async function showDetail() {
     const { kvs = [] } = await call("kv/range", { key: toBase64(asked) });
     if (asked !== chosen) return;
     const title = el("p", { class: "mono" }, readable(asked));
-    if (kvs.length === 0) return detail.replaceChildren(title, el("p", { class: "quiet" }, "was deleted"));
+    if (kvs.length === 0) return detail.replaceChildren(title, el("p", { class: "quiet" }, "This key was deleted."));
     const [kv] = kvs;
     const value = fromBase64(kv.value);
-    const lease = kv.lease ? `, on lease ${BigInt(kv.lease).toString(16).padStart(16, "0")}` : "";
+    const lease = kv.lease ? `, lease ${BigInt(kv.lease).toString(16).padStart(16, "0")}` : "";
     detail.replaceChildren(title,
-      el("p", { class: "quiet" }, `created at revision ${kv.create_revision}, changed at ${kv.mod_revision}, version ${kv.version}${lease}, ${value.length} bytes`),
+      el("p", { class: "quiet" }, `created at revision ${kv.create_revision}, modified at revision ${kv.mod_revision}, version ${kv.version}${lease}, ${value.length} bytes`),
       el("pre", { tabindex: "0", "aria-label": "value" }, readable(value.slice(0, VALUE_SHOWN), true)),
-      el("p", { class: "quiet" }, value.length > VALUE_SHOWN ? `the first ${VALUE_SHOWN} bytes` : ""));
+      el("p", { class: "quiet" }, value.length > VALUE_SHOWN ? `Only the first ${VALUE_SHOWN} bytes are shown.` : ""));
   } catch (problem) {
     if (asked === chosen) detail.replaceChildren(el("p", { class: "alarm" }, problem.message));
   }
@@ -92,8 +92,8 @@ function apply(events) {
 }
 
 function sayState(live) {
-  const count = more ? `the first ${LISTED_MAX} keys` : keys.size === 1 ? "1 key" : `${keys.size} keys`;
-  say(byId("keys-state"), live ? `${count}, live` : "not live; trying again");
+  const count = more ? `first ${LISTED_MAX} keys` : keys.size === 1 ? "1 key" : `${keys.size} keys`;
+  say(byId("keys-state"), live ? `${count}, live` : "disconnected; retrying");
 }
 
 /** What is listed stays where the member is not reached, and goes where the user may not see it. */
@@ -101,7 +101,7 @@ function stopped(problem) {
   if (!isDenied(problem)) return sayState(false);
   keys = new Map();
   show();
-  say(byId("keys-state"), "you may not read all of these keys");
+  say(byId("keys-state"), "permission denied for this prefix; enter one that your roles can read");
 }
 
 async function follow(signal) {
@@ -141,7 +141,7 @@ export function startKeys() {
   byId("browse").addEventListener("submit", (event) => {
     event.preventDefault();
     prefix = encode(byId("prefix").value);
-    say(byId("keys-state"), "reading");
+    say(byId("keys-state"), "loading…");
     job.restart();
   });
   list.addEventListener("keydown", onKey);

@@ -35,6 +35,6 @@ async function round(signal) {
 
 export function startLeases() {
   keep(round, (problem) => {
-    if (isDenied(problem)) byId("leases").replaceChildren(el("li", { class: "quiet" }, "you may not see the leases"));
+    if (isDenied(problem)) byId("leases").replaceChildren(el("li", { class: "quiet" }, "permission denied: cannot list leases"));
   });
 }

@@ -1,25 +1,25 @@
-// Who is logged in. The token stays with this tab and goes along with each question, also to the other members. It is no cookie, which the browser
-// would add to what other pages send.
+// The login. The token is kept in this tab and sent with every request, also to the other members. It is not a cookie, because the browser
+// would add a cookie to the requests of other sites too.
 
 import { byId, say } from "./dom.js";
 
-const PLACE = "conclave-login";
+const STORAGE_KEY = "conclave-login";
 const WANTS_LOGIN = ["etcdserver: user name is empty", "etcdserver: invalid auth token"];
-let login = JSON.parse(sessionStorage.getItem(PLACE) ?? "null");  // {user, token}
+let login = JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? "null");  // {user, token}
 let wanted = false;
 
-/** What goes along with each question. */
+/** The headers that authenticate a request. */
 export const credentials = () => (login === null ? {} : { Authorization: login.token });
 
-/** Nothing is asked any more until somebody has logged in. */
+/** True while polling is suspended until the user logs in. */
 export const loginWanted = () => wanted;
 
 export const isDenied = (problem) => String(problem.message).includes("permission denied");
 
 function keepLogin(now) {
   login = now;
-  if (now === null) sessionStorage.removeItem(PLACE);
-  else sessionStorage.setItem(PLACE, JSON.stringify(now));
+  if (now === null) sessionStorage.removeItem(STORAGE_KEY);
+  else sessionStorage.setItem(STORAGE_KEY, JSON.stringify(now));
 }
 
 function show() {
@@ -28,10 +28,10 @@ function show() {
   if (login !== null) say(byId("user-shown"), `logged in as ${login.user}`);
 }
 
-/** Told of each refusal: some mean that the member does not know who asks. */
+/** Called with every error message; shows the login form if the error means that the user is not authenticated. */
 export function noteRefusal(message) {
   if (wanted || !WANTS_LOGIN.includes(message)) return;
-  say(byId("login-state"), login === null ? "" : "You were logged out: the login has ended.");
+  say(byId("login-state"), login === null ? "" : "Your session has expired. Log in again.");
   keepLogin(null);
   wanted = true;
   show();
@@ -41,11 +41,11 @@ export function noteRefusal(message) {
 async function logIn(event) {
   event.preventDefault();
   const name = byId("user").value;
-  say(byId("login-state"), "checking");
+  say(byId("login-state"), "logging in…");
   try {
-    const answer = await fetch("v3/auth/authenticate", { method: "POST", body: JSON.stringify({ name, password: byId("password").value }) });
-    const { token, message } = await answer.json();
-    if (!answer.ok) throw new Error(message.replace("etcdserver: ", ""));
+    const response = await fetch("v3/auth/authenticate", { method: "POST", body: JSON.stringify({ name, password: byId("password").value }) });
+    const { token, message } = await response.json();
+    if (!response.ok) throw new Error(message.replace("etcdserver: ", ""));
     keepLogin({ user: name, token });
     wanted = false;
     byId("password").value = "";
@@ -60,7 +60,7 @@ export function startLogin() {
   byId("login").addEventListener("submit", logIn);
   byId("log-out").addEventListener("click", () => {
     keepLogin(null);
-    location.reload();  // forgets what it shows
+    location.reload();  // clears the data of the previous user
   });
   show();
 }

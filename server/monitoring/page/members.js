@@ -3,7 +3,7 @@
 import { byId, el, say } from "./dom.js";
 import { stateOf } from "./api.js";
 
-const ROLES = { pre_candidate: "asks for an election", candidate: "candidate", leader: "leader", follower: "follower", learner: "learner" };
+const ROLES = { pre_candidate: "pre-candidate", candidate: "candidate", leader: "leader", follower: "follower", learner: "learner" };
 
 /** Everything known: by id, {name, http, voter, state, since, blocked}; `since` is when it last answered. */
 export const members = new Map();
@@ -22,7 +22,7 @@ function learn(state) {
 async function ask(member) {
   try {
     member.state = await stateOf(member.id === own ? "" : member.http);
-    if (member.state.id !== member.id) throw new Error("another member answers there");
+    if (member.state.id !== member.id) throw new Error("a different member responded at this address");
     member.since = Date.now();
     member.answers = true;
   } catch {
@@ -77,13 +77,13 @@ const isStranger = () => ![...members.values()].some((member) => member.http ===
 
 function roleOf(member) {
   if (member.answers) return ROLES[member.state.role] ?? member.state.role;
-  if (!member.http) return "serves no HTTP";
+  if (!member.http) return "unknown (no HTTP address)";
   const teller = heardBy(member);
-  if (teller) return `not reached from here; ${teller.name} hears it`;
-  if (!member.since && member.foreign) return "new since this page was loaded";
-  if (!member.since && isStranger()) return "not asked from here";
-  if (!member.since) return "does not answer";
-  return `does not answer for ${Math.round((Date.now() - member.since) / 1000)} s`;
+  if (teller) return `unreachable from this browser, but connected to ${teller.name}`;
+  if (!member.since && member.foreign) return "new member; reload the page";
+  if (!member.since && isStranger()) return "unknown (cross-origin request blocked)";
+  if (!member.since) return "unreachable";
+  return `unreachable for ${Math.round((Date.now() - member.since) / 1000)} s`;
 }
 
 const NUMBERS = { term: "term", committed: "committed", applied: "applied", durable: "on disk", revision: "revision", keys: "keys", leases: "leases",
@@ -94,10 +94,10 @@ function cells(member, leader) {
   // In a narrow window there are no columns, and each number stands under its name.
   const number = ([field, name]) => el("td", { class: "n", "data-name": name }, state ? state[field] : "–");
   const name = member.http && member.id !== own ? el("a", { href: member.http + "/ui", rel: "noreferrer" }, member.name) : member.name;
-  const told = !member.answers && leader?.id === member.id ? "leads, by the others" : roleOf(member);
+  const told = !member.answers && leader?.id === member.id ? "leader, according to other members" : roleOf(member);
   const alarms = (state?.alarms ?? []).join(", ");
   return [
-    el("th", { scope: "row" }, name, member.id === own ? " (this page's)" : ""), el("td", { class: "role" }, told),
+    el("th", { scope: "row" }, name, member.id === own ? " (serves this page)" : ""), el("td", { class: "role" }, told),
     ...Object.entries(NUMBERS).map(number),
     el("td", { class: alarms ? "alarm" : "quiet", "data-name": "alarms" }, alarms || "none"),
   ];
@@ -106,9 +106,9 @@ function cells(member, leader) {
 function hint() {
   const unreached = inOrder().filter((member) => !member.answers && !member.since && member.http);
   const here = members.get(own)?.http;
-  if (unreached.some((member) => member.foreign)) return "Load the page again to ask the new members.";
+  if (unreached.some((member) => member.foreign)) return "Reload the page to see the state of the new members.";
   if (unreached.length === 0 || !isStranger() || !here) return "";
-  return `This page may not ask the other members from ${location.origin}: open ${here}/ui, or start them with --cors ${location.origin}.`;
+  return `The other members reject requests from ${location.origin}: open ${here}/ui, or start them with --cors ${location.origin}.`;
 }
 
 export function showMembers() {
@@ -120,6 +120,6 @@ export function showMembers() {
     if (focused === member.name) queueMicrotask(() => row.querySelector("a")?.focus());
     return row;
   }));
-  say(byId("leader-line"), leader ? `${leader.name} leads in term ${leader.term}` : "nobody leads at the moment");
+  say(byId("leader-line"), leader ? `${leader.name} is the leader in term ${leader.term}` : "The cluster has no leader");
   say(byId("hint"), hint());
 }

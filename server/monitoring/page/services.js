@@ -1,4 +1,4 @@
-// Registered services with their instances, what is checked, and what fails or failed last (examples/discovery).
+// Registered services with their instances, health checks and failures (examples/discovery).
 
 import { byId, el, gathered } from "./dom.js";
 import { encode, fromBase64, rangeOf, readable } from "./bytes.js";
@@ -13,14 +13,14 @@ const SERVICES_SHOWN = 100;
 const INSTANCES_SHOWN = 50;
 const SHOW_MS = 250;
 const STATES = ["up", "draining", "unhealthy"];
-const opened = new Set();  // names of services whose instances are looked at
+const opened = new Set();  // names of the services that are expanded
 let instances = new Map();  // bytes of the key -> fields of the record
 let more = false;
 
 const stateOf = (fields) => (STATES.includes(fields.state) ? fields.state : "up");
 const listOf = (field) => (Array.isArray(field) ? field.map(textOf).join(", ") : "");
 
-/** [name, [[id, fields]]] of each service, those with trouble first. */
+/** [name, [[id, fields]]] of each service, sorted by the number of unhealthy instances. */
 function services() {
   const all = new Map();
   for (const [key, fields] of instances) {
@@ -30,19 +30,19 @@ function services() {
     if (!all.has(name)) all.set(name, []);
     all.get(name).push([readable(key.slice(cut + 2)), fields]);
   }
-  const trouble = ([, list]) => list.filter(([, fields]) => stateOf(fields) === "unhealthy").length;
-  return [...all].sort((a, b) => trouble(b) - trouble(a) || (a[0] < b[0] ? -1 : 1));
+  const unhealthy = ([, list]) => list.filter(([, fields]) => stateOf(fields) === "unhealthy").length;
+  return [...all].sort((a, b) => unhealthy(b) - unhealthy(a) || (a[0] < b[0] ? -1 : 1));
 }
 
 function instanceRow([id, fields]) {
   const { failing, failed, checks } = fields.meta ?? {};
   const state = stateOf(fields);
-  const known = [["tags", listOf(fields.tags)], ["checks", checks], failing === undefined ? ["failed last", failed] : ["fails", failing]];
+  const known = [["tags", listOf(fields.tags)], ["checks", checks], failing === undefined ? ["last failure", failed] : ["failing", failing]];
   return el("li", {},
     el("code", {}, id), el("span", { class: "mono" }, `${textOf(fields.address ?? "?")}:${textOf(fields.port ?? "?")}`),
     el("span", { class: state === "unhealthy" ? "alarm" : "" }, state),
     ...known.filter(([, what]) => what !== undefined && what !== "").map(([title, what]) =>
-      el("span", { class: title === "fails" ? "alarm" : "quiet" }, `${title}: ${textOf(what)}`)));
+      el("span", { class: title === "failing" ? "alarm" : "quiet" }, `${title}: ${textOf(what)}`)));
 }
 
 function serviceBox([name, list]) {
@@ -70,7 +70,7 @@ function serviceBox([name, list]) {
 function show() {
   const all = services();
   const left = all.length - SERVICES_SHOWN;
-  const words = all.length === 0 ? "no services" : left > 0 ? `and ${left} more` : more ? `of the first ${READ_MAX} instances` : "";
+  const words = all.length === 0 ? "no registered services" : left > 0 ? `and ${left} more` : more ? `only the first ${READ_MAX} instances are shown` : "";
   byId("services").replaceChildren(...all.slice(0, SERVICES_SHOWN).map(serviceBox), ...(words ? [el("p", { class: "quiet" }, words)] : []));
 }
 const showSoon = gathered(show, SHOW_MS);
@@ -97,6 +97,6 @@ export function startServices() {
       },
     });
   }, (problem) => {
-    if (isDenied(problem)) byId("services").replaceChildren(el("p", { class: "quiet" }, "you may not see the services"));
+    if (isDenied(problem)) byId("services").replaceChildren(el("p", { class: "quiet" }, "permission denied: cannot list services"));
   });
 }

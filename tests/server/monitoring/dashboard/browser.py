@@ -76,11 +76,11 @@ def see_services(browser, cluster, writer):
     browser.until("the services", lambda: browser.text("#services").count("1 up") == 2)
     assert browser.text("#services details code") == NASTY, "what is unhealthy does not come first"
     browser.run("document.querySelectorAll('#services summary').forEach((each) => each.click())")
-    browser.until("the instances", lambda: f"fails: {NASTY}" in browser.text("#services") and "checks: tcp 10.0.0.1:80" in browser.text("#services"))
+    browser.until("the instances", lambda: f"failing: {NASTY}" in browser.text("#services") and "checks: tcp 10.0.0.1:80" in browser.text("#services"))
     register(cluster, writer, "api", "a1", address="10.0.0.1", port=80, state="unhealthy", meta={"failing": "tcp 10.0.0.1:80: Connection refused"})
     browser.until("the failure", lambda: "Connection refused" in browser.text("#services"))
     register(cluster, writer, "api", "a1", address="10.0.0.1", port=80, meta={"failed": "10:00 tcp 10.0.0.1:80: Connection refused"})
-    browser.until("that it is over", lambda: "failed last: 10:00 tcp" in browser.text("#services"))
+    browser.until("that it is over", lambda: "last failure: 10:00 tcp" in browser.text("#services"))
     cluster.call(writer, "/v3/kv/deleterange", {"key": encode(f"/conclave/service/{NASTY}//{NASTY}")})
     browser.until("that one is gone", lambda: NASTY not in browser.text("#services"))
     assert browser.run("return document.title") == "conclave" and browser.run("return document.querySelectorAll('img').length") == 0
@@ -97,7 +97,7 @@ def see_leader(browser, cluster):
     def shown():
         leader = cluster.leader()
         return leader is not None and browser.text("#members tr.leader th").startswith(cluster.names[leader]) and \
-            f"{cluster.names[leader]} leads in term" in browser.text("#leader-line")
+            f"{cluster.names[leader]} is the leader in term" in browser.text("#leader-line")
 
     browser.until("who leads", shown)
 
@@ -106,7 +106,7 @@ def see_members(browser, cluster):
     browser.until("all members", lambda: browser.run("return document.querySelectorAll('#members tr').length") == 3)
     browser.until("every member's role", lambda: browser.text("#members").count("follower") == 2)
     see_leader(browser, cluster)
-    for text in ("web1:4711 (the nightly report)", "reports/nightly", "1 waiting", "web3:90 (10.0.0.3:8080)", '{"toString":1}', "somebody"):
+    for text in ("web1:4711 (the nightly report)", "reports/nightly", "1 waiting", "web3:90 (10.0.0.3:8080)", '{"toString":1}', "unknown owner"):
         browser.until(text, lambda: text in browser.text("#holders"))
     browser.until("the lease", lambda: "of 600 s left" in browser.text("#leases"))
     browser.until("charts", lambda: browser.run("return [...document.querySelectorAll('#charts path')].filter(p => p.getAttribute('d')).length") == 12)
@@ -120,7 +120,7 @@ def see_rates(browser, cluster, writer):
         put(cluster, writer, "app/rate", "1")
         return re.search(rf"{cluster.names[writer]} (0\.[1-9]|[1-9])", browser.run(caption, title))
 
-    for title in ("requests a second", "writes a second", "disk flushes a second", "ms a flush"):
+    for title in ("Requests/s", "Writes/s", "Disk flushes/s", "Flush latency, ms"):
         browser.until(title, lambda: shows(title))
     cluster.call(writer, "/v3/kv/deleterange", {"key": encode("app/rate")})
 
@@ -156,16 +156,16 @@ def kill_leader(browser, cluster, own):
         cluster.move_leader(leader := (own + 1) % 3)
     cluster.kill(leader)
     cluster.await_leader()
-    browser.until("that the old one is gone", lambda: "does not answer" in browser.text(f"#members tr[data-member={cluster.names[leader]}] .role"))
+    browser.until("that the old one is gone", lambda: "unreachable" in browser.text(f"#members tr[data-member={cluster.names[leader]}] .role"))
     see_leader(browser, cluster)
-    browser.until("what happened", lambda: f"{cluster.names[leader]} does not answer any more" in browser.text("#events"))
+    browser.until("what happened", lambda: f"{cluster.names[leader]} became unreachable" in browser.text("#events"))
     return leader
 
 
 def lose_own_member(browser, cluster, own):
     """It says so, goes on asking the others, and takes up everything again when the member is back."""
     cluster.kill(own)
-    browser.until("that it says so", lambda: f"{cluster.names[own]} does not answer" in browser.text("#link.down"))
+    browser.until("that it says so", lambda: f"{cluster.names[own]} is unreachable" in browser.text("#link.down"))
     leader = cluster.await_leader()
     see_leader(browser, cluster)
     put(cluster, leader, "app/meanwhile", "1")
@@ -176,8 +176,8 @@ def lose_own_member(browser, cluster, own):
 
 def hang_own_member(browser, cluster, own):
     cluster[own].pause()
-    browser.until("that it says so", lambda: f"{cluster.names[own]} does not answer" in browser.text("#link.down"))
-    browser.until("that the keys are stale", lambda: "not live" in browser.text("#keys-state"))
+    browser.until("that it says so", lambda: f"{cluster.names[own]} is unreachable" in browser.text("#link.down"))
+    browser.until("that the keys are stale", lambda: "disconnected" in browser.text("#keys-state"))
     cluster[own].resume()
     browser.until("that it is back", lambda: browser.text("#link") == "" and "live" in browser.text("#keys-state"))
 
@@ -185,7 +185,7 @@ def hang_own_member(browser, cluster, own):
 def check_other_address(browser, cluster, own):
     """Opened by an address that is not advertised, the page shows what its member knows, and tells how to see more."""
     browser.open(f"http://localhost:{cluster.http_ports[own]}/ui")
-    browser.until("who leads", lambda: f"{cluster.names[cluster.await_leader()]} leads in term" in browser.text("#leader-line"))
+    browser.until("who leads", lambda: f"{cluster.names[cluster.await_leader()]} is the leader in term" in browser.text("#leader-line"))
     browser.until("the way out", lambda: f"open http://127.0.0.1:{cluster.http_ports[own]}/ui" in browser.text("#hint"))
 
 
@@ -276,7 +276,7 @@ def check_login(browser, cluster, own):
     browser.until("a refusal", lambda: "authentication failed" in browser.text("#login-state"))
     log_in("ann", "hers")
     browser.until("the members", lambda: not browser.run(shown, "login") and "logged in as ann" in browser.text("#logged-in"))
-    browser.until("that ann may read nothing", lambda: "may not read" in browser.text("#keys-state") and browser.text("#key-list") == "")
+    browser.until("that ann may read nothing", lambda: "permission denied" in browser.text("#keys-state") and browser.text("#key-list") == "")
     browser.run("document.getElementById('log-out').click()")
     browser.until("the form again", lambda: browser.run(shown, "login"))
     log_in("root", "secret")

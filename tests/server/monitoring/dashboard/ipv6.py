@@ -12,7 +12,7 @@ def main(conclaved):
     with Cluster(conclaved, http_host="[::1]") as cluster, Browser() as browser:
         browser.open(f"http://[::1]:{cluster.http_ports[0]}/ui")
         browser.until("every member's role", lambda: browser.text("#members").count("follower") == 2)
-        browser.until("that every member is reached", lambda: "not reached" not in browser.text("#members") and browser.text("#hint") == "")
+        browser.until("that every member is reached", lambda: "unreachable" not in browser.text("#members") and browser.text("#hint") == "")
         assert not browser.complaints()
 
 
