@@ -1,6 +1,8 @@
-"""What access control costs: puts of a user with a role, on one cluster of three members, with access control on and off in turn.
+"""Measure the cost of access control: puts by a user with a role, on three members, with
+authentication alternately on and off.
 
-The median of the ratios of neighbours is what counts: rates of a shared machine change from minute to minute.
+The result is the median ratio of neighbouring measurements, because throughput on a shared machine
+drifts from minute to minute.
 """
 import argparse
 import json
@@ -50,10 +52,10 @@ def puts(members: Any, admin: Admin, options: argparse.Namespace) -> float:
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench access", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--clients", type=int, default=256)
-    parser.add_argument("--rounds", type=int, default=10)
-    parser.add_argument("--seconds", type=float, default=1.5, help="of each measure")
-    parser.add_argument("--programs", default="build/bin", help="where conclave's programs are")
+    parser.add_argument("--clients", type=int, default=256, help="Number of concurrent clients (default: %(default)s)")
+    parser.add_argument("--rounds", type=int, default=10, help="Number of rounds (default: %(default)s)")
+    parser.add_argument("--seconds", type=float, default=1.5, help="Length of each measurement, in seconds (default: %(default)s)")
+    parser.add_argument("--programs", default="build/bin", help="Directory of conclave's programs (default: %(default)s)")
     options = parser.parse_args()
     ratios = []
     with tempfile.TemporaryDirectory(prefix="conclave-bench-") as name, conclave.Conclave(name, options.programs) as members:

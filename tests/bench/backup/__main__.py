@@ -1,8 +1,9 @@
-"""What a copy of the state costs those who write meanwhile, and how long it takes to restore it. Three members on this machine.
+"""Measure how a snapshot affects concurrent writes, and how long a restore takes, on three local
+members.
 
-Puts come at a fixed rate for as long as a `snapshot save` takes, in turns without and with one. A disk that stalls by itself decides their p99;
-TMPDIR names another one. The restore of one member's directory is compared with reading the copy, writing it, and flushing that;
-neither finds the copy in the page cache.
+Puts run at a fixed rate, alternately without and with `snapshot save`. A disk that stalls dominates
+their p99; set TMPDIR to use another one. The restore of one data directory is compared with
+reading, writing and flushing the snapshot file. Neither finds the file in the page cache.
 """
 import argparse
 import json
@@ -97,11 +98,11 @@ def compare_restores(program: str, copy: pathlib.Path, rounds: int) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench backup", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--mib", type=int, default=1024, help="of values in the store")
-    parser.add_argument("--value-size", type=int, default=16384, help="bytes of each")
-    parser.add_argument("--rate", type=int, default=2000, help="puts a second; 0: as many as 64 callers manage")
-    parser.add_argument("--rounds", type=int, default=5, help="of saves and of restores")
-    parser.add_argument("--programs", default="build/bin", help="where conclave's programs are")
+    parser.add_argument("--mib", type=int, default=1024, help="Total size of the values, in MiB (default: %(default)s)")
+    parser.add_argument("--value-size", type=int, default=16384, help="Value size in bytes (default: %(default)s)")
+    parser.add_argument("--rate", type=int, default=2000, help="Puts per second; 0 means as fast as 64 clients can (default: %(default)s)")
+    parser.add_argument("--rounds", type=int, default=5, help="Number of saves and of restores (default: %(default)s)")
+    parser.add_argument("--programs", default="build/bin", help="Directory of conclave's programs (default: %(default)s)")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="conclave-bench-") as name:
         copy = pathlib.Path(name) / "copy"

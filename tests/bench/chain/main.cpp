@@ -25,7 +25,7 @@ pid_t start(const std::function<void()>& member) {
   try {
     member();
   } catch (const std::exception& error) {
-    std::fprintf(stderr, "conclave-least-chain: a member: %s\n", error.what());
+    std::fprintf(stderr, "conclave-least-chain: a member failed: %s\n", error.what());
     ::_exit(1);
   }
   ::_exit(0);
@@ -48,7 +48,7 @@ std::vector<double> ask(const Descriptor& leader, double seconds) {
     const auto begin = Clock::now();
     send_message(leader, number, request_bytes);
     while (answers.newest() != number)
-      if (!answers.receive(leader)) throw std::runtime_error("the leader has ended");
+      if (!answers.receive(leader)) throw std::runtime_error("the leader process exited");
     took.push_back(since(begin));
   }
   return took;
@@ -97,19 +97,18 @@ void run(const std::string& directory, double seconds) {
 
 int main(int argc, char** argv) {
   CLI::App app(
-      "conclave-least-chain measures the least that a replicated write can take on this machine: four processes pass the bytes of "
-      "a put\n"
-      "from a client to a leader and two followers, each of the three writes a block and flushes it, and the leader answers when "
-      "two\n"
-      "have. Nothing is decoded, kept or looked up. It prints a line of JSON: requests per second, one after the other, p50 and "
-      "p99.",
+      "Measure the lowest latency that a replicated write can have on this machine. A client sends the\n"
+      "bytes of a put to a leader and two followers. Each of the three writes and flushes a block, and the\n"
+      "leader responds when two have done so. Prints requests per second, p50 and p99 as JSON.",
       "conclave-least-chain");
   app.set_version_flag("--version", "conclave-least-chain " CONCLAVE_VERSION);
   app.footer("Exit codes: 0 done; 1 failed; 2 wrong usage.");
   std::string directory;
   double seconds = 1;
-  app.add_option("--directory", directory, "on the disk that is to be measured")->required()->check(CLI::ExistingDirectory);
-  app.add_option("--seconds", seconds, "how long")->check(CLI::Range(0.01, 3600.0))->capture_default_str();
+  app.add_option("--directory", directory, "Directory on the disk to measure")->required()->check(CLI::ExistingDirectory);
+  app.add_option("--seconds", seconds, "Length of the measurement, in seconds")
+      ->check(CLI::Range(0.01, 3600.0))
+      ->capture_default_str();
   try {
     conclave::command_line::parse(app, argc, argv);
   } catch (const CLI::ParseError& error) {

@@ -2,7 +2,7 @@
 
     ./dev bench --quick            under five minutes
     ./dev bench                    everything
-    ./dev bench --report           only the table and the chart, of results that are there
+    ./dev bench --report           only the table and chart of existing results
 """
 import argparse
 import os
@@ -19,21 +19,22 @@ ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../.."))
 
 def parse(arguments):
     parser = argparse.ArgumentParser(prog="./dev bench", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--quick", action="store_true", help="few workloads, few keys, short intervals")
-    parser.add_argument("--cases", help="comma-separated, as they are named in the table, and recover")
-    parser.add_argument("--systems", default=",".join(plans.SYSTEMS), help="comma-separated (default: %(default)s)")
-    parser.add_argument("--rounds", type=int, help="how often everything is repeated")
-    parser.add_argument("--keys", type=int, help="keys that are there before the first workload")
-    parser.add_argument("--seconds", type=float, help="length of a measured interval")
-    parser.add_argument("--warm-up", type=float, help="seconds before it")
-    parser.add_argument("--long", help="the longer measures, comma-separated, or none: " + ", ".join(longer.MEASURES))
-    parser.add_argument("--append", action="store_true", help="add to the results that are there")
-    parser.add_argument("--report", action="store_true", help="measure nothing")
-    parser.add_argument("--programs", default=os.path.join(ROOT, "build", "bin"), help="where conclave's programs are")
-    parser.add_argument("--etcd", default="etcd", help="another etcd than the one on the path")
-    parser.add_argument("--build", default=os.path.join(ROOT, "build", "bench"), help="where the other load programs are built")
-    parser.add_argument("--data", help="directory of the members' data, on the disk to be measured (default: in the one of --build)")
-    parser.add_argument("--out", help="directory of results.json, table.md and chart.svg (default: in the one of --build)")
+    parser.add_argument("--quick", action="store_true", help="Run fewer workloads, with fewer keys and shorter measurements")
+    parser.add_argument("--cases", help="Cases to run, comma-separated: names from the table, or recover")
+    parser.add_argument("--systems", default=",".join(plans.SYSTEMS), help="Systems to measure, comma-separated (default: %(default)s)")
+    parser.add_argument("--rounds", type=int, help="Number of rounds")
+    parser.add_argument("--keys", type=int, help="Number of keys to write before the first workload")
+    parser.add_argument("--seconds", type=float, help="Length of each measurement, in seconds")
+    parser.add_argument("--warm-up", type=float, help="Length of the warm-up before each measurement, in seconds")
+    parser.add_argument("--long", help="Long-running measurements, comma-separated, or none: " + ", ".join(longer.MEASURES))
+    parser.add_argument("--append", action="store_true", help="Add to the existing results")
+    parser.add_argument("--report", action="store_true", help="Only print the table and chart of the existing results")
+    parser.add_argument("--programs", default=os.path.join(ROOT, "build", "bin"), help="Directory of conclave's programs (default: build/bin)")
+    parser.add_argument("--etcd", default="etcd", help="The etcd program to run (default: %(default)s)")
+    parser.add_argument("--build", default=os.path.join(ROOT, "build", "bench"),
+                        help="Directory in which the other load generators are built (default: build/bench)")
+    parser.add_argument("--data", help="Directory for the members' data, on the disk to measure (default: below --build)")
+    parser.add_argument("--out", help="Directory for results.json, table.md and chart.svg (default: below --build)")
     options = parser.parse_args(arguments)
     options.data = options.data or os.path.join(options.build, "data")
     options.out = options.out or os.path.join(options.build, "results")
@@ -53,7 +54,7 @@ def long_names(options, plan):
     names = [name for name in options.long.split(",") if name and name != "none"]
     unknown = [name for name in names if name not in longer.MEASURES]
     if unknown:
-        raise ValueError(f"there is no measure {', '.join(unknown)}")
+        raise ValueError(f"unknown measurement: {', '.join(unknown)}")
     return names
 
 

@@ -67,7 +67,7 @@ def choose(plan, names):
     known = {case.name: case for case in FULL + QUICK}
     unknown = [name for name in names if name not in known and name != "recover"]
     if unknown:
-        raise ValueError(f"there is no case {', '.join(unknown)}; there are {', '.join(sorted(known))} and recover")
+        raise ValueError(f"unknown case {', '.join(unknown)}; choose from {', '.join(sorted(known))} and recover")
     cases = tuple(known[name] for name in names if name in known)
     return dataclasses.replace(plan, cases=cases, recover="recover" in names)
 

@@ -1,8 +1,8 @@
-"""How many questions a DNS server answers on one processor, and how fast: conclave-discovery beside dnsmasq, which has the same answers in its
-cache. dnsperf asks from another processor.
+"""Measure DNS throughput and latency on one CPU: conclave-discovery, and dnsmasq with the same answers
+in its cache. dnsperf sends queries from another CPU.
 
-The rate counts answers for each second of processor time that the server took, so that other work on the machine hardly changes it; what was
-answered in a second of the clock stands beside it. The latency is that of single questions at a steady rate that both can take.
+Throughput is given per second of the server's CPU time, which other load hardly changes, and per
+second of wall time. Latency is measured at a steady rate that both servers sustain.
 """
 import argparse
 import json
@@ -31,7 +31,7 @@ def figure(said: str, name: str) -> float:
     """One that dnsperf tells by this name."""
     found = re.search(rf"{name}:\s+([\d.]+)", said)
     if found is None:
-        raise Failure(f"dnsperf tells no '{name}': {said}")
+        raise Failure(f"dnsperf printed no '{name}': {said}")
     return float(found[1])
 
 
@@ -116,15 +116,15 @@ def print_speed(directory: str, options: argparse.Namespace) -> None:
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="bench discovery", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=3, help="of each measurement")
-    parser.add_argument("--services", type=int, default=200)
-    parser.add_argument("--instances", type=int, default=3, help="of each service")
-    parser.add_argument("--steady", type=int, default=5000, help="questions a second while latency is measured")
-    parser.add_argument("--churn", type=float, default=200, help="changes a second, for the second table")
-    parser.add_argument("--churn-instances", type=int, default=10000)
-    parser.add_argument("--churn-seconds", type=float, default=20)
-    parser.add_argument("--programs", default="build/bin")
+    parser.add_argument("--rounds", type=int, default=5, help="Number of rounds (default: %(default)s)")
+    parser.add_argument("--seconds", type=float, default=3, help="Length of each measurement, in seconds (default: %(default)s)")
+    parser.add_argument("--services", type=int, default=200, help="Number of services (default: %(default)s)")
+    parser.add_argument("--instances", type=int, default=3, help="Instances per service (default: %(default)s)")
+    parser.add_argument("--steady", type=int, default=5000, help="Queries per second while latency is measured (default: %(default)s)")
+    parser.add_argument("--churn", type=float, default=200, help="Changes per second in the churn test (default: %(default)s)")
+    parser.add_argument("--churn-instances", type=int, default=10000, help="Number of instances in the churn test (default: %(default)s)")
+    parser.add_argument("--churn-seconds", type=float, default=20, help="Length of the churn test, in seconds (default: %(default)s)")
+    parser.add_argument("--programs", default="build/bin", help="Directory of conclave's programs (default: %(default)s)")
     options = parser.parse_args()
     options.programs = os.path.abspath(options.programs)
     processes.end_on_signals(options.rounds * options.seconds * 10 + options.churn_seconds + 480)

@@ -105,7 +105,7 @@ class Questions:
             if self.ask(services) == wanted:
                 return time.monotonic() - begin
             if time.monotonic() > begin + PATIENCE:
-                raise Failure(f"DNS is not right after {PATIENCE} s")
+                raise Failure(f"DNS answers are still wrong after {PATIENCE} s")
 
 
 def measure(directory: str, options: argparse.Namespace) -> None:

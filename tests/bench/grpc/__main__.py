@@ -1,7 +1,8 @@
-"""conclave and etcd as a program written for etcd sees them: one load program with etcd's own Go client, against three members of each on this
-machine, one system after the other in every round. Prints one table of medians.
+"""Compare conclave and etcd through etcd's own Go client, with three local members of each. Prints a
+table of medians.
 
-The members and the load program share the processors, and the client takes much of them: what a member needs for a put says more than the rate.
+The members share the CPUs with the load generator, which uses much of them, so the members' CPU
+time per put says more than the throughput.
 """
 import argparse
 import json
@@ -63,13 +64,13 @@ def table(found: Found, cases: list[Case]) -> str:
 
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="./dev bench grpc", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--seconds", type=int, default=8, help="that are measured of each case")
-    parser.add_argument("--only", default="", help="cases whose name begins so")
-    parser.add_argument("--systems", default="conclave,etcd")
-    parser.add_argument("--programs", default="build/bin", help="where conclave's programs are")
-    parser.add_argument("--directory", default=None, help="where the data goes; default: a new directory of the system's")
-    parser.add_argument("--json", help="a file for every single result")
+    parser.add_argument("--rounds", type=int, default=3, help="Number of rounds (default: %(default)s)")
+    parser.add_argument("--seconds", type=int, default=8, help="Length of each measurement, in seconds (default: %(default)s)")
+    parser.add_argument("--only", default="", help="Run only the cases whose name starts with this (default: all)")
+    parser.add_argument("--systems", default="conclave,etcd", help="Systems to measure, comma-separated (default: %(default)s)")
+    parser.add_argument("--programs", default="build/bin", help="Directory of conclave's programs (default: %(default)s)")
+    parser.add_argument("--directory", default=None, help="Directory for the members' data (default: a temporary one)")
+    parser.add_argument("--json", help="Also write every single result to this file")
     return parser.parse_args()
 
 

@@ -1,11 +1,13 @@
-"""What a crowd of HTTP clients costs the clients of the binary protocol: three members on this machine, puts at a fixed rate measured in turns
-without and with a thousand long polls and two hundred streams that wait for a key which is written meanwhile. Prints one table.
+"""Measure how waiting HTTP clients affect clients of the binary protocol, on three local members. Puts
+run at a fixed rate, alternately without and with 1,000 long polls and 200 streams that watch a
+changing key.
 
-The p99 of the puts with the crowd, divided by the one just before without, is one ratio; the median over the rounds is what counts.
+Each round gives the ratio of the puts' p99 with and without the HTTP clients; the result is the
+median.
 
-Three members, the binary clients and the crowd share the processors of one machine, as they would not in earnest. So that what members do is
-measured and not how a kernel divides two processors among five programs, the members run with --realtime, the binary clients with a real-time
-priority too, and the crowd takes what is left. `--shared` leaves all of that out.
+All processes share one machine's CPUs. To measure the members rather than the kernel's scheduler,
+the members and the binary clients run with real-time priority, and the HTTP clients get the
+remaining CPU time. --shared turns this off.
 """
 import argparse
 import contextlib
@@ -80,16 +82,17 @@ def millis(outcome, percentile):
 
 def main():
     parser = argparse.ArgumentParser(prog="bench http", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=5, help="of each measurement")
-    parser.add_argument("--polls", type=int, default=1000)
-    parser.add_argument("--streams", type=int, default=200, help="half of them of v2, half of v3")
-    parser.add_argument("--rate", type=float, default=10, help="writes in a second of the key that everybody waits for")
-    parser.add_argument("--clients", type=int, default=16, help="of the binary protocol")
-    parser.add_argument("--put-rate", type=float, default=1000, help="puts in a second, each of another key that nobody watches; 0: as many as can be")
-    parser.add_argument("--at", choices=("leader", "follower", "all"), default="all", help="where the crowd is")
-    parser.add_argument("--shared", action="store_true", help="everybody competes for the processors with the same priority")
-    parser.add_argument("--programs", default="build/bin")
+    parser.add_argument("--rounds", type=int, default=5, help="Number of rounds (default: %(default)s)")
+    parser.add_argument("--seconds", type=float, default=5, help="Length of each measurement, in seconds (default: %(default)s)")
+    parser.add_argument("--polls", type=int, default=1000, help="Number of v2 long polls (default: %(default)s)")
+    parser.add_argument("--streams", type=int, default=200, help="Number of watch streams, half v2 and half v3 (default: %(default)s)")
+    parser.add_argument("--rate", type=float, default=10, help="Writes per second to the watched key (default: %(default)s)")
+    parser.add_argument("--clients", type=int, default=16, help="Number of clients of the binary protocol (default: %(default)s)")
+    parser.add_argument("--put-rate", type=float, default=1000, help="Puts per second to unwatched keys; 0 means unlimited (default: %(default)s)")
+    parser.add_argument("--at", choices=("leader", "follower", "all"), default="all",
+                        help="Members that the HTTP clients connect to (default: %(default)s)")
+    parser.add_argument("--shared", action="store_true", help="Run all processes with the same priority")
+    parser.add_argument("--programs", default="build/bin", help="Directory of conclave's programs (default: %(default)s)")
     options = parser.parse_args()
     processes.end_on_signals(options.rounds * (2 * options.seconds + 30) + 60)
     if not options.shared:

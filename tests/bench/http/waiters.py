@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
-"""A crowd of HTTP clients that wait for one key, and one that writes it at a fixed rate: long polls of v2 that ask again as soon as they are answered,
-streams of v2 and v3. It checks that each hears of every change, once and in order, prints "ready" when all stand and one JSON object at the end.
+"""Simulate many HTTP clients that watch one key (v2 long polls, v2 and v3 streams), and one that
+writes it at a fixed rate. Checks that every client sees every change once and in order. Prints
+"ready" when all are connected, and a JSON result at the end.
 
-One process with one thread; it gives way to everybody else on the machine, because it stands for clients that run elsewhere.
+It uses one thread, and can yield the CPU to other processes, because it stands in for remote
+clients.
 """
 import argparse
 import base64
@@ -169,14 +171,14 @@ class Crowd:
         self.writer = self.add(Writer(self, self.endpoints[0], 0))
         self.writer.write()  # number zero: the key is there, and its index known
         if not self.until(lambda: not self.writer.waits, STAND_SECONDS):
-            raise Failed("the first write was not answered")
+            raise Failed("the first write got no response")
         for kind, count in ((Watch, self.options.v3_streams), (Stream, self.options.v2_streams), (Poll, self.options.polls)):
             for number in range(count):
                 self.add(kind(self, self.endpoints[number % len(self.endpoints)], self.writer.index)).ask()
                 if number % 64 == 63:
                     self.pump(0.001)
         if not self.until(lambda: all(client.stands for client in self.waiters()), STAND_SECONDS):
-            raise Failed("not everybody was let in")
+            raise Failed("some clients could not connect")
 
     def run(self):
         began, due = time.monotonic(), 0
@@ -212,14 +214,14 @@ def give_way(idle):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--endpoints", required=True, help="HOST:PORT of members' HTTP, comma-separated; the clients are spread over them")
-    parser.add_argument("--polls", type=int, default=1000)
-    parser.add_argument("--v2-streams", type=int, default=100)
-    parser.add_argument("--v3-streams", type=int, default=100)
-    parser.add_argument("--rate", type=float, default=10, help="writes in a second, through the first endpoint, each of which concerns everybody")
-    parser.add_argument("--duration", type=float, default=10)
-    parser.add_argument("--key", default="bench/watched")
-    parser.add_argument("--idle", action="store_true", help="take only processor time that nobody else wants")
+    parser.add_argument("--endpoints", required=True, help="HTTP endpoints of the members (HOST:PORT, comma-separated)")
+    parser.add_argument("--polls", type=int, default=1000, help="Number of v2 long polls (default: %(default)s)")
+    parser.add_argument("--v2-streams", type=int, default=100, help="Number of v2 watch streams (default: %(default)s)")
+    parser.add_argument("--v3-streams", type=int, default=100, help="Number of v3 watch streams (default: %(default)s)")
+    parser.add_argument("--rate", type=float, default=10, help="Writes per second to the watched key, through the first endpoint (default: %(default)s)")
+    parser.add_argument("--duration", type=float, default=10, help="Length of the run, in seconds (default: %(default)s)")
+    parser.add_argument("--key", default="bench/watched", help="The watched key (default: %(default)s)")
+    parser.add_argument("--idle", action="store_true", help="Run with idle CPU priority")
     options = parser.parse_args()
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     give_way(options.idle)

@@ -1,7 +1,8 @@
-"""What a member takes for its keys: memory while it runs, memory and time while it starts again after kill -9. Prints one table.
+"""Measure a member's memory use, and its memory and time for a restart after kill -9.
 
-One member with values of 256 bytes and keys of 24, under a bound for its memory. It is killed some seconds after the last put: what the last
-checkpoint does not hold comes from the log. Processor time is given beside the time to start, because a busy machine changes it less.
+One member runs under a memory limit, with keys of 24 bytes and values of 256. It is killed a few
+seconds after the last put, so it replays the log since its last checkpoint. CPU time is shown
+beside the start time, because other load changes it less.
 """
 import argparse
 import pathlib
@@ -77,11 +78,11 @@ def measure(options: argparse.Namespace, keys: int) -> tuple[Figures, str]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench memory", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--large", action="store_true", help="10,000,000 keys as well: some minutes, 5 GiB of memory and 20 GiB of disk")
-    parser.add_argument("--keys", type=int, nargs="+", help="other numbers of keys")
-    parser.add_argument("--directory", help="for the data; default: where temporary files go")
-    parser.add_argument("--programs", type=pathlib.Path, default=pathlib.Path("build/bin"), help="where conclaved is")
-    parser.add_argument("--load", type=pathlib.Path, default=pathlib.Path("build/bin/conclave-bench"), help="the load program")
+    parser.add_argument("--large", action="store_true", help="Also measure 10,000,000 keys; needs some minutes, 5 GiB of memory and 20 GiB of disk")
+    parser.add_argument("--keys", type=int, nargs="+", help="Numbers of keys to measure")
+    parser.add_argument("--directory", help="Directory for the data (default: a temporary one)")
+    parser.add_argument("--programs", type=pathlib.Path, default=pathlib.Path("build/bin"), help="Directory of conclaved (default: %(default)s)")
+    parser.add_argument("--load", type=pathlib.Path, default=pathlib.Path("build/bin/conclave-bench"), help="The load generator (default: %(default)s)")
     options = parser.parse_args()
     bound = ""
     print("| keys | MiB while they come | MiB running | MiB while starting | MiB after it | seconds to start | of a processor |")

@@ -14,7 +14,7 @@ def own_group(controller: str) -> str:
         _, controllers, path = line.split(":", 2)
         if controller in controllers.split(","):
             return path.lstrip("/")
-    raise OSError(f"no control group of {controller or 'version 2'}")
+    raise OSError(f"cannot find the cgroup for {controller or 'version 2'}")
 
 
 def make_group(limit: int) -> pathlib.Path:

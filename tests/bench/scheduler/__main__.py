@@ -1,9 +1,9 @@
-"""How fast a scheduler gives work away, and what an agent costs the store: three members on this machine, a scheduler and agents with clients,
-leases and watches of their own, whose runs only let time pass. Prints two tables.
+"""Measure how fast the scheduler assigns jobs, and the load that each agent puts on the store. Uses
+three local members, and agents whose jobs only sleep.
 
-Assign: from the change that made an assignment possible (a submission, a report) to the store's answer to the assignment. Turnaround: from the
-end of a run to the start of the next one in its place: report, assignment and acceptance, one after the other. The cost of an agent is the
-difference of the members' own counters over a time without work and over the work.
+Assign is the time from a submission or report until the store confirms the assignment that it made
+possible. Turnaround is the time from the end of a run until the next run starts in its slot. The
+cost of an agent comes from the members' counters, idle and under load.
 """
 import argparse
 import contextlib
@@ -97,16 +97,17 @@ def cost(options):
 
 def main():
     parser = argparse.ArgumentParser(prog="bench scheduler", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--jobs", type=int, default=1000)
-    parser.add_argument("--agents", type=int, default=50)
-    parser.add_argument("--slots", type=int, default=4, help="of each agent")
-    parser.add_argument("--work-ms", type=float, default=50, help="how long a run lasts")
-    parser.add_argument("--ttl", type=float, default=10, help="seconds of the agents' leases")
-    parser.add_argument("--fleets", type=int, nargs="*", default=[10, 50, 100], help="agents, to see what one more costs")
-    parser.add_argument("--rest", type=float, default=20, help="seconds without work")
-    parser.add_argument("--cost-jobs", type=int, default=500)
-    parser.add_argument("--programs", default="build/bin")
+    parser.add_argument("--rounds", type=int, default=5, help="Number of rounds (default: %(default)s)")
+    parser.add_argument("--jobs", type=int, default=1000, help="Number of jobs in each round (default: %(default)s)")
+    parser.add_argument("--agents", type=int, default=50, help="Number of agents (default: %(default)s)")
+    parser.add_argument("--slots", type=int, default=4, help="Number of slots on each agent (default: %(default)s)")
+    parser.add_argument("--work-ms", type=float, default=50, help="Duration of each job, in milliseconds (default: %(default)s)")
+    parser.add_argument("--ttl", type=float, default=10, help="TTL of the agents' leases, in seconds (default: %(default)s)")
+    parser.add_argument("--fleets", type=int, nargs="*", default=[10, 50, 100],
+                        help="Numbers of agents for measuring the cost per agent (default: %(default)s)")
+    parser.add_argument("--rest", type=float, default=20, help="Length of the idle measurement, in seconds (default: %(default)s)")
+    parser.add_argument("--cost-jobs", type=int, default=500, help="Number of jobs for measuring the cost per agent (default: %(default)s)")
+    parser.add_argument("--programs", default="build/bin", help="Directory of conclave's programs (default: %(default)s)")
     options = parser.parse_args()
     processes.end_on_signals(options.rounds * 150 + len(options.fleets) * (options.rest + 150) + 60)
     if options.rounds > 0:

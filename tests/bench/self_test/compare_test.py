@@ -42,7 +42,7 @@ class Plans(unittest.TestCase):
         self.assertLessEqual({case.name for case in plans.QUICK}, {case.name for case in plans.FULL})
 
     def test_an_unknown_case_is_refused_by_name(self):
-        with self.assertRaisesRegex(ValueError, "no case putt-1"):
+        with self.assertRaisesRegex(ValueError, "unknown case putt-1"):
             plans.choose(plans.quick(), ["putt-1"])
 
     def test_chosen_cases_replace_those_of_the_plan(self):

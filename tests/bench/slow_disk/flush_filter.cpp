@@ -80,7 +80,7 @@ int receive_descriptor(int socket) {
   Parcel parcel;
   check(::recvmsg(socket, &parcel.message, MSG_CMSG_CLOEXEC), "recvmsg");
   const cmsghdr* const header = CMSG_FIRSTHDR(&parcel.message);
-  if (header == nullptr) throw std::system_error(ECONNRESET, std::generic_category(), "the program that was to be started");
+  if (header == nullptr) throw std::system_error(ECONNRESET, std::generic_category(), "the child process exited during setup");
   int descriptor = -1;
   std::memcpy(&descriptor, CMSG_DATA(header), sizeof descriptor);
   return descriptor;

@@ -63,19 +63,19 @@ void become(std::vector<std::string> command, std::chrono::microseconds delay) {
 
 int main(int argc, char** argv) {
   CLI::App app(
-      "conclave-slow-disk runs a command for which the disk flushes more slowly than it does: each fsync and fdatasync of the\n"
-      "command, and of all that it starts, begins so much later. Nothing else changes; other programs are not concerned.",
+      "Run a command with slower disk flushes: delay every fsync and fdatasync of the command\n"
+      "and its children. Other processes are not affected.",
       "conclave-slow-disk");
   app.set_version_flag("--version", "conclave-slow-disk " CONCLAVE_VERSION);
   app.footer(
       "Example: conclave-slow-disk 150 ./dev bench --quick\n"
-      "Exit codes: those of the command; 126 it could not be started; 2 wrong usage.");
+      "Exit codes: the command's own; 126 the command could not be started; 2 wrong usage.");
   unsigned microseconds = 0;
-  app.add_option("MICROSECONDS", microseconds, "by which a flush is later, up to a second")
+  app.add_option("MICROSECONDS", microseconds, "Delay of each flush, at most one second")
       ->required()
       ->check(CLI::Range(1U, 1'000'000U));
   std::vector<std::string> command;
-  app.add_option("COMMAND", command, "with its arguments")->required();
+  app.add_option("COMMAND", command, "Command to run, with its arguments")->required();
   app.positionals_at_end();  // so that the command's options are its own
   try {
     conclave::command_line::parse(app, argc, argv);

@@ -25,7 +25,7 @@ func put(l *Load) (Report, error) {
 func (l *Load) read(ctx context.Context, w *Worker, options ...clientv3.OpOption) error {
 	answer, err := l.client(w).Get(ctx, l.anyKey(w), options...)
 	if err == nil && answer.Count != 1 {
-		return errors.New("a key is missing: fill first")
+		return errors.New("a key is missing; run the fill workload first")
 	}
 	return err
 }

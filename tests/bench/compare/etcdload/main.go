@@ -71,7 +71,7 @@ func start(arguments []string) error {
 	}
 	workload, known := workloads[o.workload]
 	if !known {
-		return fmt.Errorf("there is no workload %q", o.workload)
+		return fmt.Errorf("unknown workload %q", o.workload)
 	}
 	load, err := open(o)
 	if err != nil {

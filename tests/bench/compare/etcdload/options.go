@@ -38,20 +38,20 @@ const largeValue = 16384
 func seconds(value float64) time.Duration { return time.Duration(value * float64(time.Second)) }
 
 func declare(set *flag.FlagSet, o *Options) {
-	set.StringVar(&o.workload, "workload", "put", "what to do: "+strings.Join(workloadNames(), ", "))
-	set.IntVar(&o.clients, "clients", 64, "concurrent callers (contenders, watchers); each waits for its answer")
-	set.IntVar(&o.connections, "connections", 8, "connections that the callers share")
-	set.IntVar(&o.keys, "keys", 100000, "number of different keys")
-	set.IntVar(&o.keySize, "key-size", 24, "bytes of a key")
-	set.IntVar(&o.valueSize, "value-size", 0, "bytes of a value; 0: 256, for put-large 16384")
-	set.Float64Var(&o.rate, "rate", 0, "open loop: operations that are meant to start in a second; 0: closed loop")
-	set.IntVar(&o.ahead, "ahead", 16, "watch: writes that the slowest watcher may be behind before the writer waits; 0: never waits")
-	set.IntVar(&o.inFlight, "in-flight", 1, "watch: writes that the writer keeps under way")
-	set.IntVar(&o.idleWatches, "idle-watches", 0, "watches on keys that nobody writes, opened before the workload begins")
-	set.IntVar(&o.leases, "leases", 100000, "lease-renew: number of leases")
-	set.IntVar(&o.page, "page", 1000, "range: keys in a page")
-	set.Int64Var(&o.seed, "seed", 1, "of the random choices")
-	set.StringVar(&o.prefix, "prefix", "bench/", "of all keys that are written")
+	set.StringVar(&o.workload, "workload", "put", "Workload to run: "+strings.Join(workloadNames(), ", "))
+	set.IntVar(&o.clients, "clients", 64, "Number of concurrent clients, each with one request in flight")
+	set.IntVar(&o.connections, "connections", 8, "Number of connections, shared by the clients")
+	set.IntVar(&o.keys, "keys", 100000, "Number of distinct keys")
+	set.IntVar(&o.keySize, "key-size", 24, "Key size in bytes")
+	set.IntVar(&o.valueSize, "value-size", 0, "Value size in bytes; 0 means 256, or 16384 for put-large")
+	set.Float64Var(&o.rate, "rate", 0, "Operations to start per second (open loop); 0 means closed loop")
+	set.IntVar(&o.ahead, "ahead", 16, "Pause the writer when a watcher lags by this many writes; 0 means never (watch)")
+	set.IntVar(&o.inFlight, "in-flight", 1, "Number of concurrent writes (watch)")
+	set.IntVar(&o.idleWatches, "idle-watches", 0, "Number of extra watches on keys that never change")
+	set.IntVar(&o.leases, "leases", 100000, "Number of leases (lease-renew)")
+	set.IntVar(&o.page, "page", 1000, "Keys per page (range)")
+	set.Int64Var(&o.seed, "seed", 1, "Seed of the random number generator")
+	set.StringVar(&o.prefix, "prefix", "bench/", "Prefix of all keys that the benchmark writes")
 }
 
 func parsePids(text string) ([]int, error) {
@@ -59,7 +59,7 @@ func parsePids(text string) ([]int, error) {
 	for _, word := range strings.Split(text, ",") {
 		pid, err := strconv.Atoi(word)
 		if err != nil || pid <= 1 {
-			return nil, fmt.Errorf("%q is no process id", word)
+			return nil, fmt.Errorf("invalid process ID %q", word)
 		}
 		pids = append(pids, pid)
 	}
@@ -70,12 +70,12 @@ func parseOptions(arguments []string) (Options, error) {
 	var o Options
 	set := flag.NewFlagSet("etcdload", flag.ContinueOnError)
 	declare(set, &o)
-	endpoints := set.String("endpoints", "127.0.0.1:2379", "HOST:PORT of members, comma-separated")
-	duration := set.Float64("duration", 10, "seconds that are measured")
-	warmUp := set.Float64("warm-up", 1, "seconds before that are not")
-	timeout := set.Float64("timeout", 10, "seconds that an operation may take")
-	pids := set.String("pids", "", "recover: process ids of the members, in the order of --endpoints")
-	noFill := set.Bool("no-fill", false, "do not put the keys that the workload reads: they are there")
+	endpoints := set.String("endpoints", "127.0.0.1:2379", "Client endpoints of the members (HOST:PORT, comma-separated)")
+	duration := set.Float64("duration", 10, "Length of the measurement, in seconds")
+	warmUp := set.Float64("warm-up", 1, "Length of the warm-up before the measurement, in seconds")
+	timeout := set.Float64("timeout", 10, "Timeout of one operation, in seconds")
+	pids := set.String("pids", "", "Process IDs of the members, in the order of --endpoints (recover)")
+	noFill := set.Bool("no-fill", false, "Do not write the keys first; they already exist")
 	set.Bool("json", true, "there is no other output")
 	if err := set.Parse(arguments); err != nil {
 		return o, err
@@ -88,7 +88,7 @@ func parseOptions(arguments []string) (Options, error) {
 // finish fills in what depends on the workload and refuses what makes no sense.
 func finish(o Options, pids string) (Options, error) {
 	if o.clients < 1 || o.connections < 1 || o.keys < 1 || o.page < 1 || o.leases < 1 || o.inFlight < 1 || o.duration <= 0 {
-		return o, fmt.Errorf("clients, connections, keys, page, leases, in-flight and duration are positive")
+		return o, fmt.Errorf("clients, connections, keys, page, leases, in-flight and duration must be positive")
 	}
 	if o.valueSize == 0 {
 		o.valueSize = 256

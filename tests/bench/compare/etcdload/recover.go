@@ -23,7 +23,7 @@ func (l *Load) leaderPid() (int, error) {
 			return l.options.pids[i], nil
 		}
 	}
-	return 0, errors.New("no member leads")
+	return 0, errors.New("no member is the leader")
 }
 
 // recoverWrites kills the leader while everybody writes. Its one latency is from the kill to the first acknowledgement of a write that was

@@ -73,7 +73,7 @@ final class Load {
 
   private Report run() throws Exception {
     Workload workload = WORKLOADS.get(options.workload);
-    if (workload == null) throw new IllegalArgumentException("there is no workload " + options.workload + " but " + WORKLOADS.keySet());
+    if (workload == null) throw new IllegalArgumentException("unknown workload " + options.workload + "; choose from " + WORKLOADS.keySet());
     ensure(options.parent, new byte[0]);
     if (options.fill && !options.workload.equals("fill") && !options.workload.equals("watch")) Keys.fill(this);
     Watches.openIdle(this);

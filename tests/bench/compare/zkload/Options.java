@@ -64,7 +64,7 @@ final class Options {
       } else if (DEFAULTS.containsKey(name) && i + 1 < arguments.length) {
         given.put(name, arguments[++i]);
       } else {
-        throw new IllegalArgumentException("there is no option " + arguments[i] + ", or it lacks its value");
+        throw new IllegalArgumentException("unknown option or missing value: " + arguments[i]);
       }
     }
     return noFill;
@@ -72,7 +72,7 @@ final class Options {
 
   private int number(String name, int least) {
     int value = Integer.parseInt(given.get(name));
-    if (value < least) throw new IllegalArgumentException("--" + name + " is at least " + least);
+    if (value < least) throw new IllegalArgumentException("--" + name + " must be at least " + least);
     return value;
   }
 

@@ -30,7 +30,7 @@ final class Recover {
     for (int i = 0; i < endpoints.length; i++) {
       if (leads(endpoints[i])) return Long.parseLong(pids[i]);
     }
-    throw new IllegalStateException("no member leads");
+    throw new IllegalStateException("no member is the leader");
   }
 
   private static void killAfter(double seconds, long pid, AtomicLong killed) {

@@ -32,7 +32,7 @@ Result<std::vector<Watch>> open_idle_watches(Fleet& fleet, const Options& option
     }));
   }
   if (all.wait_for(timeout_of(options)) != std::future_status::ready)
-    return fail(Errc::timeout, "the watches were not confirmed in time");
+    return fail(Errc::timeout, "timed out while creating the watches");
   return watches;
 }
 

@@ -9,8 +9,8 @@ using namespace conclave::bench;
 int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   CLI::App app(
-      "conclave-bench puts a load on a conclave cluster and says how many operations were done and how long they took.\n"
-      "Only run it against a cluster whose data you can lose: it writes keys below --prefix and does not clean up.",
+      "Generate load on a conclave cluster and report throughput and latency.\n"
+      "Use a test cluster: the benchmark writes keys under --prefix and does not delete them.",
       "conclave-bench");
   app.set_version_flag("--version", "conclave-bench " CONCLAVE_VERSION);
   app.footer("Workloads:\n" + describe_workloads() +

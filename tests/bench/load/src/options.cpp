@@ -17,29 +17,29 @@ struct Row {
 };
 
 constexpr std::array rows = {
-    Row{Workload::fill, "fill", "puts the keys of the other workloads once, and nothing else"},
-    Row{Workload::put, "put", "puts of random keys"},
-    Row{Workload::put_large, "put-large", "the same with values of 16 KiB"},
-    Row{Workload::get, "get", "linearizable reads of random keys"},
-    Row{Workload::get_serializable, "get-serializable", "reads of the member's own state"},
-    Row{Workload::mixed, "mixed", "nine linearizable reads to one put"},
-    Row{Workload::cas, "cas", "compare-and-swap, each caller on its own key"},
-    Row{Workload::cas_contended, "cas-contended", "compare-and-swap, all callers on one key; `swapped` counts those that held"},
-    Row{Workload::txn, "txn", "transactions of eight operations: four puts, four reads"},
-    Row{Workload::lease_grant, "lease-grant", "grants of leases"},
-    Row{Workload::lease_renew, "lease-renew", "renewals, one lease each, of --leases leases"},
+    Row{Workload::fill, "fill", "Write the keys that the other workloads read"},
+    Row{Workload::put, "put", "Put random keys"},
+    Row{Workload::put_large, "put-large", "Put random keys with values of 16 KiB"},
+    Row{Workload::get, "get", "Read random keys (linearizable)"},
+    Row{Workload::get_serializable, "get-serializable", "Read random keys from the member's local state"},
+    Row{Workload::mixed, "mixed", "90% linearizable reads, 10% puts"},
+    Row{Workload::cas, "cas", "Compare-and-swap, with one key for each client"},
+    Row{Workload::cas_contended, "cas-contended", "Compare-and-swap on one shared key; `swapped` counts the successes"},
+    Row{Workload::txn, "txn", "Transactions of four puts and four reads"},
+    Row{Workload::lease_grant, "lease-grant", "Grant leases"},
+    Row{Workload::lease_renew, "lease-renew", "Renew --leases leases, one per request"},
     Row{Workload::lock, "lock",
-        "one mutex handed from contender to contender; latency: from the release to the next holder's knowing"},
+        "Contend for one mutex; latency is from unlock to the next lock"},
     Row{Workload::watch, "watch",
-        "one writer, --clients watchers of what it writes; latency: from the write's start to the watcher's call"},
-    Row{Workload::range, "range", "reads of all keys in pages; an operation is a page"},
-    Row{Workload::recover, "recover", "kills the leader with SIGKILL; latency: from then to the next acknowledged write"},
-    Row{Workload::start, "start", "runs --command; latency: from then to the first linearizable read"},
+        "One writer and --clients watchers; latency is from write to event"},
+    Row{Workload::range, "range", "Read all keys in pages; each page is one operation"},
+    Row{Workload::recover, "recover", "Kill the leader; latency is until the next acknowledged write"},
+    Row{Workload::start, "start", "Run --command; latency is until the first linearizable read"},
 };
 
 Result<void> check_counts(const Options& options) {
   const auto between = [](auto value, auto low, auto high) { return value >= low && value <= high; };
-  if (options.endpoints.empty()) return fail(Errc::invalid_argument, "--endpoints names no endpoint");
+  if (options.endpoints.empty()) return fail(Errc::invalid_argument, "--endpoints must list at least one endpoint");
   if (!between(options.connections, 1U, 10'000U)) return fail(Errc::invalid_argument, "--connections must be 1 to 10000");
   if (!between(options.clients, 1U, 1'000'000U)) return fail(Errc::invalid_argument, "--clients must be 1 to 1000000");
   if (!between(options.threads, 1U, 256U)) return fail(Errc::invalid_argument, "--threads must be 1 to 256");
@@ -81,44 +81,45 @@ std::string describe_workloads() {
 void add_options(CLI::App& app, Options& options) {
   const auto parse = [&options](const std::string& name) {
     const auto found = workload_of(name);
-    if (!found) throw CLI::ValidationError("workload", "'" + name + "' is none; --help lists them");
+    if (!found) throw CLI::ValidationError("workload", "unknown workload '" + name + "'; see --help for the list");
     options.workload = *found;
   };
-  app.add_option_function<std::string>("workload,-w,--workload", parse, "what to do; see below")->required();
-  app.add_option("--endpoints", options.endpoints, "HOST:PORT of members, comma-separated")
+  app.add_option_function<std::string>("workload,-w,--workload", parse, "Workload to run (listed below)")->required();
+  app.add_option("--endpoints", options.endpoints, "Client endpoints of the members (HOST:PORT, comma-separated)")
       ->delimiter(',')
       ->envname("CONCLAVECTL_ENDPOINTS")
       ->capture_default_str();
-  app.add_option("--user", options.user, "whose requests these are, where access control is on");
-  app.add_option("--password-file", options.password_file, "the user's password, in one line");
-  app.add_option("-c,--clients", options.clients, "concurrent callers (contenders, watchers); each waits for its answer")
+  app.add_option("--user", options.user, "User name for authentication");
+  app.add_option("--password-file", options.password_file, "File that contains the user's password");
+  app.add_option("-c,--clients", options.clients, "Number of concurrent clients, each with one request in flight")
       ->capture_default_str();
-  app.add_option("--connections", options.connections, "connections that the callers share")->capture_default_str();
-  app.add_option("--threads", options.threads, "threads that do the network work of all connections")->capture_default_str();
-  app.add_option("-d,--duration", options.seconds, "seconds that are measured")->capture_default_str();
-  app.add_option("--warm-up", options.warmup, "seconds before that are not")->capture_default_str();
-  app.add_option("--keys", options.keys, "number of different keys")->capture_default_str();
-  app.add_option("--key-size", options.key_size, "bytes of a key")->capture_default_str();
-  app.add_option("--value-size", options.value_size, "bytes of a value; 0: 256, for put-large 16384")->capture_default_str();
+  app.add_option("--connections", options.connections, "Number of connections, shared by the clients")->capture_default_str();
+  app.add_option("--threads", options.threads, "Number of network threads")->capture_default_str();
+  app.add_option("-d,--duration", options.seconds, "Length of the measurement, in seconds")->capture_default_str();
+  app.add_option("--warm-up", options.warmup, "Length of the warm-up before the measurement, in seconds")->capture_default_str();
+  app.add_option("--keys", options.keys, "Number of distinct keys")->capture_default_str();
+  app.add_option("--key-size", options.key_size, "Key size in bytes")->capture_default_str();
+  app.add_option("--value-size", options.value_size, "Value size in bytes; 0 means 256, or 16384 for put-large")
+      ->capture_default_str();
   app.add_option("--rate", options.rate,
-                 "open loop: so many operations are meant to start in a second, whether or not there is an answer yet, and latency "
-                 "counts from the intended start; 0: closed loop")
+                 "Start this many operations per second without waiting for responses (open loop), and measure latency "
+                 "from the scheduled start; 0 means closed loop")
       ->capture_default_str();
-  app.add_option("--seed", options.seed, "of the random choices")->capture_default_str();
-  app.add_option("--leases", options.leases, "lease-renew: number of leases")->capture_default_str();
-  app.add_option("--page", options.page, "range: keys in a page")->capture_default_str();
-  app.add_option("--idle-watches", options.idle_watches, "watches on keys that nobody writes, open meanwhile")
+  app.add_option("--seed", options.seed, "Seed of the random number generator")->capture_default_str();
+  app.add_option("--leases", options.leases, "Number of leases (lease-renew)")->capture_default_str();
+  app.add_option("--page", options.page, "Keys per page (range)")->capture_default_str();
+  app.add_option("--idle-watches", options.idle_watches, "Number of extra watches on keys that never change")
       ->capture_default_str();
-  app.add_option("--in-flight", options.in_flight, "watch: writes that the writer keeps under way")->capture_default_str();
+  app.add_option("--in-flight", options.in_flight, "Number of concurrent writes (watch)")->capture_default_str();
   app.add_option("--ahead", options.ahead,
-                 "watch: writes that the watchers may be behind on average before the writer waits; 0: never waits")
+                 "Pause the writer when the watchers lag by this many writes on average; 0 means never (watch)")
       ->capture_default_str();
-  app.add_option("--prefix", options.prefix, "of all keys that are written")->capture_default_str();
-  app.add_option("--timeout", options.timeout, "seconds that an operation may take")->capture_default_str();
-  app.add_option("--pids", options.pids, "recover: process ids of the members, in the order of --endpoints")->delimiter(',');
-  app.add_option("--command", options.command, "start: a command for the shell that starts the members");
-  app.add_flag("!--no-fill", options.fill, "do not put the keys that the workload reads: they are there");
-  app.add_flag("--json", options.json, "print one JSON object instead of a text");
+  app.add_option("--prefix", options.prefix, "Prefix of all keys that the benchmark writes")->capture_default_str();
+  app.add_option("--timeout", options.timeout, "Timeout of one operation, in seconds")->capture_default_str();
+  app.add_option("--pids", options.pids, "Process IDs of the members, in the order of --endpoints (recover)")->delimiter(',');
+  app.add_option("--command", options.command, "Shell command that starts the members (start)");
+  app.add_flag("!--no-fill", options.fill, "Do not write the keys first; they already exist");
+  app.add_flag("--json", options.json, "Print the result as JSON");
 }
 
 Result<void> finish(Options& options) {
@@ -129,7 +130,7 @@ Result<void> finish(Options& options) {
   const bool paced = options.workload != Workload::lock && options.workload != Workload::watch &&
                      options.workload != Workload::recover && options.workload != Workload::start &&
                      options.workload != Workload::fill;
-  if (options.rate > 0 && !paced) return fail(Errc::invalid_argument, name_of(options.workload) + " has no open loop (--rate)");
+  if (options.rate > 0 && !paced) return fail(Errc::invalid_argument, "--rate does not apply to " + name_of(options.workload));
   if (options.workload == Workload::recover && options.pids.size() != options.endpoints.size())
     return fail(Errc::invalid_argument, "recover needs --pids, one for each endpoint");
   if (options.workload == Workload::start && options.command.empty()) return fail(Errc::invalid_argument, "start needs --command");

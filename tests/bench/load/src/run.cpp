@@ -21,7 +21,7 @@ Result<Outcome> run(const Options& options) {
     case Workload::lease_renew:
     case Workload::range: return run_requests(options);
   }
-  return fail(Errc::internal, "an unknown workload");
+  return fail(Errc::internal, "unknown workload");
 }
 
 }  // namespace conclave::bench

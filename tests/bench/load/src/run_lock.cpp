@@ -67,7 +67,7 @@ class Mutex {
     put.sequence = true;
     const auto taken = [this, &who](const Result<Reply>& reply) {
       const auto* result = reply ? std::get_if<PutResult>(&reply->body) : nullptr;
-      if (result == nullptr) return fail_with(who, reply ? "an answer of another kind" : reply.error().message());
+      if (result == nullptr) return fail_with(who, reply ? "unexpected response type" : reply.error().message());
       who.key = result->key;
     };
     who.turn = who.client.queue_up(Write{std::move(put), {}}, {prefix_, {}, 1}, timeout_of(options_), taken,
@@ -79,12 +79,12 @@ class Mutex {
     const auto* fired = std::get_if<TurnFired>(&notice);
     if (fired != nullptr && !fired->gone) return hold_and_release(who);
     if (const auto* ended = std::get_if<WatchEnded>(&notice)) fail_with(who, ended->reason.message());
-    if (fired != nullptr) fail_with(who, "the contender's key is gone");
+    if (fired != nullptr) fail_with(who, "the waiter's key was deleted");
   }
 
   void hold_and_release(Contender& who) {
     const auto now = Clock::now();
-    if (holders_.fetch_add(1) != 0) fail_with(who, "two hold the mutex");
+    if (holders_.fetch_add(1) != 0) fail_with(who, "two clients hold the mutex at once");
     if (window_.contains(now)) {
       ++who.tally.handoffs;
       if (const std::int64_t released = released_.load(); released != 0)

@@ -24,7 +24,7 @@ Result<Client> client_of(const Options& options, const std::string& endpoint) {
 
 /// The number of the endpoint whose member leads.
 Result<std::size_t> find_leader(const Options& options) {
-  Error last{Errc::no_leader, "no member says that it leads"};
+  Error last{Errc::no_leader, "no member is the leader"};
   for (std::size_t i = 0; i < options.endpoints.size(); ++i) {
     auto client = client_of(options, options.endpoints[i]);
     if (!client) return fail(client.error());
@@ -98,7 +98,7 @@ Result<Outcome> run_start(const Options& options) {
   Outcome outcome = outcome_of(start);
   int status = 0;
   if (::waitpid(child, &status, WNOHANG) == child && (!WIFEXITED(status) || WEXITSTATUS(status) != 0))
-    outcome.first_error = "the command ended with status " + std::to_string(status);
+    outcome.first_error = "the command exited with status " + std::to_string(status);
   return outcome;
 }
 

@@ -36,21 +36,26 @@ int failed(const std::string& why) {
 
 int main(int argc, char** argv) {
   CLI::App app(
-      "conclave-scheduler-bench is a scheduler, agents whose runs only let time pass, and a user who submits jobs, all with "
-      "clients of\n"
-      "their own. It prints ready, rested, and done, waits for a line after each, and then prints one JSON object.",
+      "Run a scheduler, agents whose jobs only sleep, and a client that submits jobs. Prints \"ready\",\n"
+      "\"rested\" and \"done\", waits for a line of input after each, and then prints the result as JSON.",
       "conclave-scheduler-bench");
   FleetOptions options;
   std::uint64_t jobs = 1000;
   double rest = 0;
-  app.add_option("--endpoints", options.endpoints, "HOST:PORT of members, comma-separated")->delimiter(',');
-  app.add_option("--name", options.name, "of the scheduler")->capture_default_str();
-  app.add_option("--agents", options.agents)->check(CLI::Range(1, 1000))->capture_default_str();
-  app.add_option("--slots", options.slots, "of each agent")->check(CLI::Range(1, 1000))->capture_default_str();
-  app.add_option("--work-ms", options.work_ms, "how long a run lasts")->check(CLI::Range(0.0, 60'000.0))->capture_default_str();
-  app.add_option("--ttl", options.ttl, "seconds of the agents' leases")->check(CLI::Range(2.0, 600.0))->capture_default_str();
-  app.add_option("--jobs", jobs, "a multiple of 100")->check(CLI::Range(0, 100'000))->capture_default_str();
-  app.add_option("--rest", rest, "seconds without work before it")->check(CLI::Range(0.0, 600.0))->capture_default_str();
+  app.add_option("--endpoints", options.endpoints, "Client endpoints of the members (HOST:PORT, comma-separated)")->delimiter(',');
+  app.add_option("--name", options.name, "Name of the scheduler")->capture_default_str();
+  app.add_option("--agents", options.agents, "Number of agents")->check(CLI::Range(1, 1000))->capture_default_str();
+  app.add_option("--slots", options.slots, "Number of slots on each agent")->check(CLI::Range(1, 1000))->capture_default_str();
+  app.add_option("--work-ms", options.work_ms, "Duration of each job, in milliseconds")
+      ->check(CLI::Range(0.0, 60'000.0))
+      ->capture_default_str();
+  app.add_option("--ttl", options.ttl, "TTL of the agents' leases, in seconds")
+      ->check(CLI::Range(2.0, 600.0))
+      ->capture_default_str();
+  app.add_option("--jobs", jobs, "Number of jobs, a multiple of 100")->check(CLI::Range(0, 100'000))->capture_default_str();
+  app.add_option("--rest", rest, "Idle time before the jobs are submitted, in seconds")
+      ->check(CLI::Range(0.0, 600.0))
+      ->capture_default_str();
   try {
     command_line::parse(app, argc, argv);
   } catch (const CLI::ParseError& error) {
@@ -63,14 +68,14 @@ int main(int argc, char** argv) {
   }
   auto fleet = Fleet::open(options);
   if (!fleet) return failed(fleet.error().message());
-  if (!(*fleet)->await_ready(seconds(60))) return failed("the agents do not come up");
+  if (!(*fleet)->await_ready(seconds(60))) return failed("timed out waiting for the agents to start");
   tell("ready");
   std::this_thread::sleep_for(std::chrono::duration<double>(rest));
   tell("rested");
   const auto begun = std::chrono::steady_clock::now();
   if (const auto submitted = (*fleet)->submit(jobs); !submitted) return failed(submitted.error().message());
   const auto queued = std::chrono::steady_clock::now();
-  if (!(*fleet)->await_succeeded(jobs, seconds(120))) return failed("the jobs do not end");
+  if (!(*fleet)->await_succeeded(jobs, seconds(120))) return failed("timed out waiting for the jobs to finish");
   const std::chrono::duration<double> took = std::chrono::steady_clock::now() - begun;
   tell("done");
   const auto latencies = (*fleet)->assign_latencies();
