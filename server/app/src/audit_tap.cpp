@@ -58,7 +58,7 @@ void AuditTap::reply(engine::ConnectionId connection, engine::RequestId request,
       log_.add(std::move(record));
     }
   }
-  clients_.reply(connection, request, header, body);
+  ForwardingLinks::reply(connection, request, header, body);
 }
 
 void AuditTap::push_watch_ended(engine::ConnectionId connection, engine::WatchId watch, const engine::WatchEnded& why) {
@@ -67,7 +67,7 @@ void AuditTap::push_watch_ended(engine::ConnectionId connection, engine::WatchId
     record.refused = Error{why.reason, "the user's permissions have changed"}.message();
     log_.add(std::move(record));
   }
-  clients_.push_watch_ended(connection, watch, why);
+  ForwardingLinks::push_watch_ended(connection, watch, why);
 }
 
 }  // namespace conclave::app
