@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <concepts>
 #include <span>
 
 #include "conclave/gateway_core/json_writer.hpp"
@@ -13,47 +12,28 @@
 namespace conclave::gateway::v2 {
 namespace {
 
-/// Writes nodes straight into a string. A listing can have tens of thousands of them, and a tree of JSON values would take several
-/// times the memory and time. Keys are literals that need no escaping.
-class JsonWriter {
- public:
-  explicit JsonWriter(std::string& out) : out_(out) {}
-
-  void begin_object() { next().push_back('{'); }
-  void begin_object(std::string_view name) { key(name).push_back('{'); }
-  void end_object() { out_.push_back('}'); }
-  void begin_array(std::string_view name) { key(name).push_back('['); }
-  void end_array() { out_.push_back(']'); }
-  void text(std::string_view name, std::string_view value) { key(name).append(dump(value)); }
-  void number(std::string_view name, std::integral auto value) { key(name).append(std::to_string(value)); }
-  void flag(std::string_view name) { key(name).append("true"); }
-
- private:
-  std::string& next() { return out_.empty() || out_.back() == '{' || out_.back() == '[' ? out_ : out_ += ','; }
-  std::string& key(std::string_view name) { return next().append("\"").append(name).append("\":"); }
-
-  std::string& out_;
-};
-
 std::int64_t seconds_left(std::int64_t expires_ms, std::int64_t now_ms) {
   const std::int64_t left = expires_ms - now_ms;
   return left > 0 ? (left + 999) / 1000 : left / 1000;
 }
 
-/// The fields of a node before and after its children.
-void write_front(JsonWriter& json, const Node& node, bool with_value, std::int64_t now_ms) {
-  if (node.path != "/") json.text("key", node.path);
-  if (with_value && !node.dir) json.text("value", node.value);
-  if (node.dir) json.flag("dir");
-  if (!node.expires_ms) return;
-  json.text("expiration", time_text(*node.expires_ms));
-  const std::int64_t left = seconds_left(*node.expires_ms, now_ms);
-  if (left != 0) json.number("ttl", left);
-}
-
-void write_back(JsonWriter& json, const Node& node) {
-  if (node.modified != 0) json.number("modifiedIndex", node.modified);
-  if (node.created != 0) json.number("createdIndex", node.created);
+/// `children` is an array; an empty one is left out.
+OrderedJson node_json(const Node& node, bool with_value, std::int64_t now_ms, OrderedJson children = {}) {
+  OrderedJson json = OrderedJson::object();
+  if (node.path != "/") json["key"] = node.path;
+  if (with_value && !node.dir) json["value"] = node.value;
+  if (node.dir) json["dir"] = true;
+  if (node.expires_ms) {
+    json["expiration"] = time_text(*node.expires_ms);
+    const std::int64_t left = seconds_left(*node.expires_ms, now_ms);
+    if (left != 0) json["ttl"] = left;
+  }
+  // An ordered object copies its values when it grows, so the children are moved into their slot last.
+  if (!children.empty()) json["nodes"] = nullptr;
+  if (node.modified != 0) json["modifiedIndex"] = node.modified;
+  if (node.created != 0) json["createdIndex"] = node.created;
+  if (!children.empty()) json["nodes"] = std::move(children);
+  return json;
 }
 
 std::string_view directory_of(std::string_view path) {
@@ -69,20 +49,15 @@ std::span<const Node> part_below(std::span<const Node> nodes, const std::string&
 }
 
 /// The children of one directory out of everything below it.
-void write_children(JsonWriter& json, std::string_view dir, std::span<const Node> all, bool recursive, std::int64_t now_ms) {
-  bool any = false;
+OrderedJson children_json(std::string_view dir, std::span<const Node> all, bool recursive, std::int64_t now_ms) {
+  OrderedJson children = OrderedJson::array();
   for (const Node& node : all) {
     const std::string_view path = node.path;
     if (directory_of(path) != dir || path[path.rfind('/') + 1] == '_') continue;
-    if (!any) json.begin_array("nodes");
-    any = true;
-    json.begin_object();
-    write_front(json, node, true, now_ms);
-    if (node.dir && recursive) write_children(json, path, part_below(all, node.path), true, now_ms);
-    write_back(json, node);
-    json.end_object();
+    OrderedJson below = node.dir && recursive ? children_json(path, part_below(all, node.path), true, now_ms) : OrderedJson();
+    children.push_back(node_json(node, true, now_ms, std::move(below)));
   }
-  if (any) json.end_array();
+  return children;
 }
 
 bool shows_value(Action action) {
@@ -118,22 +93,10 @@ Event settled(Event event, std::uint64_t index) {
 }
 
 std::string event_json(const Event& event, std::int64_t now_ms) {
-  std::string out;
-  JsonWriter json(out);
-  json.begin_object();
-  json.text("action", name_of(event.action));
-  json.begin_object("node");
-  write_front(json, event.node, shows_value(event.action), now_ms);
-  write_back(json, event.node);
-  json.end_object();
-  if (event.prev) {
-    json.begin_object("prevNode");
-    write_front(json, *event.prev, true, now_ms);
-    write_back(json, *event.prev);
-    json.end_object();
-  }
-  json.end_object();
-  return out + "\n";
+  OrderedJson json = {{"action", name_of(event.action)}};
+  json["node"] = node_json(event.node, shows_value(event.action), now_ms);
+  if (event.prev) json["prevNode"] = node_json(*event.prev, true, now_ms);
+  return dump(json) + '\n';
 }
 
 unsigned http_status(const Event& event) {
@@ -142,17 +105,10 @@ unsigned http_status(const Event& event) {
 }
 
 std::string listing_json(const Listing& listing, bool recursive, std::int64_t now_ms) {
-  std::string out;
-  JsonWriter json(out);
-  json.begin_object();
-  json.text("action", "get");
-  json.begin_object("node");
-  write_front(json, listing.node, true, now_ms);
-  if (listing.node.dir) write_children(json, listing.node.path, listing.below, recursive, now_ms);
-  write_back(json, listing.node);
-  json.end_object();
-  json.end_object();
-  return out + "\n";
+  OrderedJson children = listing.node.dir ? children_json(listing.node.path, listing.below, recursive, now_ms) : OrderedJson();
+  OrderedJson json = {{"action", "get"}};
+  json["node"] = node_json(listing.node, true, now_ms, std::move(children));
+  return dump(json) + '\n';
 }
 
 }  // namespace conclave::gateway::v2
