@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "conclave/base/overload.hpp"
 #include "conclave/engine/forwarding_links.hpp"
 
 namespace conclave::monitoring {
@@ -10,31 +11,26 @@ namespace {
 
 constexpr unsigned replies_per_look = 16;  // at the clock
 
-template <class... Cases>
-struct Overloaded : Cases... {
-  using Cases::operator()...;
-};
-
 RequestKind kind_of(const engine::ClientBody& body) {
   return std::visit(
-      Overloaded{[](const engine::WriteRequest& write) { return write.is_renewal ? RequestKind::renewal : RequestKind::write; },
-                 [](const engine::ReadRequest&) { return RequestKind::read; },
-                 [](const engine::WatchCreate&) { return RequestKind::watch; },
-                 [](const engine::WatchCancel&) { return RequestKind::watch_cancel; },
-                 [](const engine::WatchProgressRequest&) { return RequestKind::progress; },
-                 [](const engine::TurnWatch&) { return RequestKind::turn; },
-                 [](const engine::StatusRequest&) { return RequestKind::status; },
-                 [](const engine::MemberListRequest&) { return RequestKind::members; },
-                 [](const engine::MemberAddRequest&) { return RequestKind::members; },
-                 [](const engine::MemberUpdateRequest&) { return RequestKind::members; },
-                 [](const engine::ClusterApplyRequest&) { return RequestKind::members; },
-                 [](const engine::MemberRemoveRequest&) { return RequestKind::members; },
-                 [](const engine::MoveLeaderRequest&) { return RequestKind::move_leader; },
-                 [](const engine::HashRequest&) { return RequestKind::hash; },
-                 [](const engine::CopyRequest&) { return RequestKind::other; },
-                 [](const engine::TimesRequest&) { return RequestKind::other; },
-                 [](const engine::LoginRequest&) { return RequestKind::other; },
-                 [](const engine::AccessRequest&) { return RequestKind::other; }},
+      Overload{[](const engine::WriteRequest& write) { return write.is_renewal ? RequestKind::renewal : RequestKind::write; },
+               [](const engine::ReadRequest&) { return RequestKind::read; },
+               [](const engine::WatchCreate&) { return RequestKind::watch; },
+               [](const engine::WatchCancel&) { return RequestKind::watch_cancel; },
+               [](const engine::WatchProgressRequest&) { return RequestKind::progress; },
+               [](const engine::TurnWatch&) { return RequestKind::turn; },
+               [](const engine::StatusRequest&) { return RequestKind::status; },
+               [](const engine::MemberListRequest&) { return RequestKind::members; },
+               [](const engine::MemberAddRequest&) { return RequestKind::members; },
+               [](const engine::MemberUpdateRequest&) { return RequestKind::members; },
+               [](const engine::ClusterApplyRequest&) { return RequestKind::members; },
+               [](const engine::MemberRemoveRequest&) { return RequestKind::members; },
+               [](const engine::MoveLeaderRequest&) { return RequestKind::move_leader; },
+               [](const engine::HashRequest&) { return RequestKind::hash; },
+               [](const engine::CopyRequest&) { return RequestKind::other; },
+               [](const engine::TimesRequest&) { return RequestKind::other; },
+               [](const engine::LoginRequest&) { return RequestKind::other; },
+               [](const engine::AccessRequest&) { return RequestKind::other; }},
       body);
 }
 
