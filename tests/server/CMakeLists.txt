@@ -53,7 +53,7 @@ conclave_script_test(deploy_live monitoring/deploy/live.py ARGS "${conclaved}" "
 conclave_script_test(deploy_values monitoring/deploy/values.py ALONE ARGS "${conclaved}")
 
 # Backup formats, then backups of real members and the clusters that are restored from them.
-conclave_test(backup_core backup IDLE FILES sealed_test.cpp segment_test.cpp LAYERS backup)
+conclave_test(backup_core backup IDLE FILES checksummed_test.cpp segment_test.cpp LAYERS backup)
 conclave_test(backup backup LAYERS backup)
 conclave_test(archive archive IDLE LAYERS archive INTERNALS archive)
 conclave_test_program(archive_probe archive/probe/main.cpp LIBS conclave_archive)

@@ -6,10 +6,9 @@
 #include <thread>
 
 #include "commands.hpp"
-#include "conclave/backup/copy_check.hpp"
-#include "conclave/backup/copy_file.hpp"
-#include "conclave/backup/key_file.hpp"
+#include "conclave/backup/key.hpp"
 #include "conclave/backup/origin.hpp"
+#include "conclave/backup/snapshot_file.hpp"
 #include "conclave/backup/times.hpp"
 #include "conclave/program/atomic_file.hpp"
 #include "print.hpp"
@@ -36,7 +35,7 @@ class SnapshotDownload {
                    program::AtomicFile& file)
       : member_(member), timeout_(timeout), revision_(revision), key_(key), file_(file) {}
 
-  Result<backup::CopyTotals> run() {
+  Result<backup::SnapshotTotals> run() {
     while (!chunk_.total || offset_ < chunk_.total) {
       auto chunk = next_chunk();
       if (!chunk) return fail(chunk.error());
@@ -85,7 +84,7 @@ class SnapshotDownload {
     return file_.append(out);
   }
 
-  Result<backup::CopyTotals> finish() {
+  Result<backup::SnapshotTotals> finish() {
     const auto totals = check_.finish();
     if (!totals) return totals;
     labels_.merge(backup::labels_of(*totals));
@@ -104,15 +103,15 @@ class SnapshotDownload {
   std::uint64_t number_ = random_number();
   std::uint64_t offset_ = 0;
   SnapshotChunk chunk_;  // the latest chunk
-  backup::SealedWriter writer_;
-  backup::CopyCheck check_;
+  backup::ChecksummedWriter writer_;
+  backup::SnapshotCheck check_;
   backup::Labels labels_;
 };
 
 /// Downloads a snapshot that includes `revision` into `path`, which appears only once it is complete. Resumes after a lost
 /// connection, and restarts at the next endpoint when a member is gone.
-Result<backup::CopyTotals> download_snapshot(const Session& session, const std::vector<std::string>& endpoints, Revision revision,
-                                             const backup::Key* key, const std::filesystem::path& path) {
+Result<backup::SnapshotTotals> download_snapshot(const Session& session, const std::vector<std::string>& endpoints,
+                                                 Revision revision, const backup::Key* key, const std::filesystem::path& path) {
   auto file = program::AtomicFile::create(path, {.suffix = ".part", .mode = 0600});
   if (!file) return fail(file.error());
   Error last{Errc::invalid_argument, "no endpoints to download the snapshot from; set --endpoints"};
@@ -153,7 +152,8 @@ std::vector<std::string> download_order(Session& session) {
   return followers;
 }
 
-void print_totals(const Session& session, const std::string& file, const backup::CopyTotals& totals, const backup::Labels& labels) {
+void print_totals(const Session& session, const std::string& file, const backup::SnapshotTotals& totals,
+                  const backup::Labels& labels) {
   const auto made = static_cast<std::int64_t>(backup::number_in(labels, "made"));
   const std::string time = backup::text_of_time(std::chrono::sys_time<std::chrono::milliseconds>(std::chrono::milliseconds(made)));
   if (session.json())
@@ -222,7 +222,7 @@ int run_save(Session& session, const SaveFlags& flags) {
 int run_verify(const Session& session, const std::string& file, const std::string& key_file) {
   const auto key = key_in(key_file);
   if (!key) return report(key.error());
-  const auto totals = backup::verify_copy(file, key->get());
+  const auto totals = backup::verify_snapshot(file, key->get());
   if (!totals) return report(totals.error());
   return print_summary(session, file);
 }

@@ -15,7 +15,7 @@ constexpr int tries_max = 20;
 constexpr auto retry_pause = milliseconds(50);
 /// How long a member that is asked to stop waits for its last writes to reach the backup.
 constexpr Duration drain_timeout = seconds(5);
-/// The shipper reports at least every two seconds, unless it waits for the backup location.
+/// The uploader reports at least every two seconds, unless it waits for the backup location.
 constexpr Duration report_timeout = seconds(5);
 
 /// Stands in for a peer's id in requests to the stores.
@@ -23,7 +23,7 @@ const MemberId backup_reader(NameHash().add("backup").value());
 
 }  // namespace
 
-shipper::Plan plan_with(const raft::ClusterSettings& settings, shipper::Plan own) {
+uploader::Plan plan_with(const raft::ClusterSettings& settings, uploader::Plan own) {
   if (!settings.backup_to.empty()) own.to = settings.backup_to == "off" ? "" : settings.backup_to;
   if (!settings.backup_endpoint.empty()) own.endpoint = settings.backup_endpoint;
   if (!settings.backup_key_file.empty()) own.key_file = settings.backup_key_file;
@@ -32,7 +32,7 @@ shipper::Plan plan_with(const raft::ClusterSettings& settings, shipper::Plan own
   return own;
 }
 
-BackupFeed::BackupFeed(const engine::Engine& engine, engine::LogStore& log, engine::SnapshotStore& snapshots, shipper::Plan own,
+BackupFeed::BackupFeed(const engine::Engine& engine, engine::LogStore& log, engine::SnapshotStore& snapshots, uploader::Plan own,
                        LogSink& sink, std::function<void(engine::Event)> wake)
     : engine_(engine),
       log_(log),
@@ -66,7 +66,7 @@ void BackupFeed::check_settings() {
   settings_ = settings;
   {
     const std::scoped_lock lock(mutex_);
-    const shipper::Plan before = std::exchange(plan_, plan_with(settings, own_));
+    const uploader::Plan before = std::exchange(plan_, plan_with(settings, own_));
     if (before.to != plan_.to || before.endpoint != plan_.endpoint) first_use_term_ = engine_.core().term();
   }
   changed_.notify_all();
@@ -84,7 +84,7 @@ void BackupFeed::check_shutdown(Instant now) {
   if (!draining_) sink_.warning("stopping before the backup has the last writes", {{"to", plan_.to}});
 }
 
-/// Needs the lock. A shipper whose request hangs cannot say so itself.
+/// Needs the lock. An uploader whose request hangs cannot say so itself.
 void BackupFeed::check_for_hang() {
   if (!reported_.status || reported_.status->failing || std::chrono::steady_clock::now() - reported_at_ < report_timeout) return;
   BackupStatus status = *reported_.status;
@@ -137,7 +137,7 @@ Result<void> BackupFeed::run_on_loop(std::function<void()> request, const std::f
 }
 
 /// Without the plan, which needs the lock.
-shipper::Member::Now BackupFeed::current_state() const {
+uploader::Member::Now BackupFeed::current_state() const {
   const engine::StatusReply status = engine_.status();
   const mvcc::MetaRow& state = engine_.machine().meta();
   Now now;
@@ -155,7 +155,7 @@ shipper::Member::Now BackupFeed::current_state() const {
   return now;
 }
 
-Result<shipper::Member::Now> BackupFeed::now() {
+Result<uploader::Member::Now> BackupFeed::now() {
   now_.reset();
   const auto request = [this] {
     Now now = current_state();
@@ -191,7 +191,7 @@ Result<void> BackupFeed::read_piece(std::uint64_t offset) {
   return run_on_loop(request, [this] { return chunk_.has_value(); });
 }
 
-Result<std::optional<shipper::Member::Piece>> BackupFeed::copy(std::uint64_t offset) {
+Result<std::optional<uploader::Member::Piece>> BackupFeed::read_snapshot(std::uint64_t offset) {
   if (offset == 0) copying_.reset();
   // The store makes no image of a state that is not on its disk yet.
   for (int tries = 0; tries == 0 || (!*chunk_ && offset == 0 && tries < tries_max); ++tries) {
@@ -203,14 +203,14 @@ Result<std::optional<shipper::Member::Piece>> BackupFeed::copy(std::uint64_t off
   return std::optional<Piece>(Piece{copying_->last, copying_->total_bytes, (*chunk_)->bytes, copying_->membership.settings});
 }
 
-void BackupFeed::end_copy() {
+void BackupFeed::end_snapshot() {
   copying_.reset();
   static_cast<void>(run_on_loop([this] { snapshots_.release(backup_reader); }, [] { return true; }));
 }
 
 void BackupFeed::report(std::optional<Report> report) {
   engine::BackupNews event;
-  if (report) event = {report->behind, report->shipped, std::make_shared<const BackupStatus>(std::move(report->status))};
+  if (report) event = {report->behind, report->uploaded, std::make_shared<const BackupStatus>(std::move(report->status))};
   const std::scoped_lock lock(mutex_);
   reported_ = event;
   reported_at_ = std::chrono::steady_clock::now();

@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "conclave/archive/shipper.hpp"
+#include "conclave/archive/uploader.hpp"
 #include "conclave/engine/engine.hpp"
 #include "conclave/engine/ports.hpp"
 
@@ -17,10 +17,10 @@ namespace conclave::app {
 
 /// Serves the requests of the continuous backup's threads. Each runs on the loop, between two passes of the engine. The storage
 /// threads read log and state for it, under an id that no member has.
-class BackupFeed final : public shipper::Member {
+class BackupFeed final : public uploader::Member {
  public:
   /// `own` applies where the cluster settings are unset. `wake` makes the loop run a pass soon; any thread may call it.
-  BackupFeed(const engine::Engine& engine, engine::LogStore& log, engine::SnapshotStore& snapshots, shipper::Plan own,
+  BackupFeed(const engine::Engine& engine, engine::LogStore& log, engine::SnapshotStore& snapshots, uploader::Plan own,
              LogSink& sink, std::function<void(engine::Event)> wake);
 
   // --- On the loop ---
@@ -33,14 +33,14 @@ class BackupFeed final : public shipper::Member {
   /// Call when the loop has ended. All requests fail from then on.
   void close();
 
-  // --- On the shipper's threads ---
+  // --- On the uploader's threads ---
   [[nodiscard]] Result<Now> now() override;
   void await_plan() override;
   [[nodiscard]] Result<std::vector<raft::EntryPtr>> log(Index from, std::size_t bytes) override;
   void report(std::optional<Report> report) override;
   void drained() override;
-  [[nodiscard]] Result<std::optional<Piece>> copy(std::uint64_t offset) override;
-  void end_copy() override;
+  [[nodiscard]] Result<std::optional<Piece>> read_snapshot(std::uint64_t offset) override;
+  void end_snapshot() override;
 
  private:
   /// Runs `request` on the loop and waits until `is_done`, which is checked after each change. Error: shutting_down.
@@ -55,7 +55,7 @@ class BackupFeed final : public shipper::Member {
   const engine::Engine& engine_;
   engine::LogStore& log_;
   engine::SnapshotStore& snapshots_;
-  const shipper::Plan own_;
+  const uploader::Plan own_;
   std::function<void(engine::Event)> wake_;
   LogSink& sink_;
 
@@ -69,7 +69,7 @@ class BackupFeed final : public shipper::Member {
   std::mutex mutex_;  // for all below
   std::condition_variable changed_;
   bool closed_ = false;
-  shipper::Plan plan_;
+  uploader::Plan plan_;
   std::vector<std::function<void()>> requests_;
   std::optional<Now> now_;
   std::optional<std::vector<raft::EntryPtr>> entries_;
@@ -81,6 +81,6 @@ class BackupFeed final : public shipper::Member {
 };
 
 /// A member's own plan, overridden by the cluster settings.
-[[nodiscard]] shipper::Plan plan_with(const raft::ClusterSettings& settings, shipper::Plan own);
+[[nodiscard]] uploader::Plan plan_with(const raft::ClusterSettings& settings, uploader::Plan own);
 
 }  // namespace conclave::app

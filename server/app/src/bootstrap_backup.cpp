@@ -4,8 +4,8 @@
 #include "bootstrap.hpp"
 #include "conclave/archive/archive.hpp"
 #include "conclave/backup/archive_names.hpp"
-#include "conclave/backup/copy_file.hpp"
-#include "conclave/backup/key_file.hpp"
+#include "conclave/backup/key.hpp"
+#include "conclave/backup/snapshot_file.hpp"
 #include "conclave/backup/times.hpp"
 #include "conclave/restore/archive_source.hpp"
 #include "conclave/restore/new_cluster.hpp"
@@ -37,7 +37,7 @@ Result<std::optional<Index>> newest_index_in(const std::string& location, const 
   const backup::ArchiveFiles files(*names);
   if (files.segments.empty() && files.parts.empty()) return std::nullopt;
   Index newest = files.segments.empty() ? Index() : std::max(files.segments.back().first, files.segments.back().last);
-  for (const backup::CopyPartName& part : files.parts)
+  for (const backup::SnapshotPartName& part : files.parts)
     if (part.end) newest = std::max(newest, part.index);
   return newest;
 }
@@ -52,7 +52,7 @@ Index restorable_index(const Options& options) {
 }
 
 Result<restore::RestoredState> read_backup(const Options& options, const backup::Key* key) {
-  if (is_snapshot_file(options.restore_from)) return restore::state_of_copy(options.restore_from, key);
+  if (is_snapshot_file(options.restore_from)) return restore::state_of_snapshot(options.restore_from, key);
   const auto archive = archive::open_archive(options.restore_from, options.backup_endpoint);
   if (!archive) return fail(archive.error());
   // Nobody reads a warning of an unattended start.

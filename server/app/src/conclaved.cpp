@@ -155,7 +155,7 @@ class Member {
   LoopThreads threads_;
   std::unique_ptr<EngineDriver> driver_;
   std::unique_ptr<BackupFeed> feed_;
-  std::unique_ptr<shipper::Shipper> backup_;
+  std::unique_ptr<uploader::Uploader> backup_;
   bool shutting_down_ = false;
 };
 
@@ -209,15 +209,15 @@ Result<void> Member::open(const FirstStart& first) {
 }
 
 Result<void> Member::open_backup() {
-  const shipper::Plan own{options_.backup_to, options_.backup_endpoint, options_.backup_key_file, options_.backup_copy_every,
+  const uploader::Plan own{options_.backup_to, options_.backup_endpoint, options_.backup_key_file, options_.backup_copy_every,
                           options_.backup_keep};
   if (!own.to.empty()) {
-    if (auto possible = shipper::check(own); !possible.has_value()) return possible;
+    if (auto possible = uploader::check(own); !possible.has_value()) return possible;
   }
   feed_ = std::make_unique<BackupFeed>(*engine_, storage_->log(), storage_->snapshots(), own, log_,
                                        [this](engine::Event event) { transport_->post(std::move(event)); });
   driver_->feed(*feed_);
-  backup_ = std::make_unique<shipper::Shipper>(cluster_id(options_), *feed_, log_);
+  backup_ = std::make_unique<uploader::Uploader>(cluster_id(options_), *feed_, log_);
   return {};
 }
 

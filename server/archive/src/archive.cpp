@@ -8,7 +8,8 @@
 #include <filesystem>
 #include <utility>
 
-#include "conclave/backup/whole_file.hpp"
+#include "conclave/backup/read_file.hpp"
+#include "conclave/program/atomic_file.hpp"
 
 namespace conclave::archive {
 namespace {
@@ -55,10 +56,7 @@ class DirectoryArchive final : public Archive {
     std::error_code code;
     std::filesystem::create_directories(path_, code);
     if (code) return directory_error("create the directory", path_, code.value());
-    auto file = backup::WholeFile::begin(path_of(name));
-    if (!file) return fail(file.error());
-    if (auto written = file->append(bytes); !written) return written;
-    return file->finish();
+    return program::write_atomically(path_of(name), bytes, {.suffix = ".part", .mode = 0600});
   }
   Result<std::string> get(const std::string& name) override {
     const std::filesystem::path path = path_of(name);
@@ -78,7 +76,7 @@ class DirectoryArchive final : public Archive {
     if (code) return directory_error("remove", path_of(name), code.value());
     return {};
   }
-  const std::string& place() const override { return path_; }
+  const std::string& location() const override { return path_; }
 
  private:
   [[nodiscard]] std::filesystem::path path_of(std::string_view name) const { return std::filesystem::path(path_) / name; }
@@ -99,12 +97,12 @@ Result<std::vector<std::string>> Archive::list() {
   return names;
 }
 
-Result<std::unique_ptr<Archive>> open_archive(const std::string& place, const std::string& endpoint,
+Result<std::unique_ptr<Archive>> open_archive(const std::string& location, const std::string& endpoint,
                                               const std::atomic<bool>* over) {
-  if (place.starts_with("s3://")) return in_bucket(place, endpoint, over);
-  if (place.empty() || place.find("://") != std::string::npos)
-    return fail(Errc::invalid_argument, "invalid backup location '" + place + "': expected a directory or s3://BUCKET/PREFIX");
-  return in_directory(place);
+  if (location.starts_with("s3://")) return in_bucket(location, endpoint, over);
+  if (location.empty() || location.find("://") != std::string::npos)
+    return fail(Errc::invalid_argument, "invalid backup location '" + location + "': expected a directory or s3://BUCKET/PREFIX");
+  return in_directory(location);
 }
 
 }  // namespace conclave::archive

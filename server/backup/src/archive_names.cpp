@@ -17,7 +17,7 @@ std::string hexadecimal(std::uint64_t number) {
   return text;
 }
 
-/// Takes `word` from the front; false if something else is there.
+/// Removes `word` from the front. Returns false if the text does not start with it.
 bool take_word(std::string_view& text, std::string_view word) {
   if (!text.starts_with(word)) return false;
   text.remove_prefix(word.size());
@@ -37,22 +37,22 @@ bool take_hexadecimal(std::string_view& text, std::uint64_t& number) {
 std::string text_of(const SegmentName& name) {
   const std::uint64_t second =
       name.has_range() ? range_bit | (name.merged ? merged_bit : 0) | name.last.value() : name.term.value();
-  return prefix_of_segments(name.first) + "-" + hexadecimal(second) + (name.anew ? "-anew" : "");
+  return prefix_of_segments(name.first) + "-" + hexadecimal(second) + (name.starts_chain ? "-anew" : "");
 }
 
 std::string prefix_of_segments(Index first) { return std::string(segment_prefix) + hexadecimal(first.value()); }
-std::string prefix_of_copy(Index index) { return std::string(copy_prefix) + hexadecimal(index.value()); }
+std::string prefix_of_snapshot(Index index) { return std::string(snapshot_prefix) + hexadecimal(index.value()); }
 
 std::string claim_name(const History& history) {
   return std::string(claim_prefix) + hexadecimal(history.cluster.value()) + "-" + hexadecimal(history.timeline.value());
 }
 
-CopyPartName part_of(const CopyPartName& last, std::uint64_t number) {
-  return number == last.part ? last : CopyPartName{last.index, number};
+SnapshotPartName part_of(const SnapshotPartName& last, std::uint64_t number) {
+  return number == last.part ? last : SnapshotPartName{last.index, number};
 }
 
-std::string text_of(const CopyPartName& name) {
-  std::string text = prefix_of_copy(name.index) + "-" + hexadecimal(name.part);
+std::string text_of(const SnapshotPartName& name) {
+  std::string text = prefix_of_snapshot(name.index) + "-" + hexadecimal(name.part);
   if (name.end)
     text += "-end-" + hexadecimal(name.end->revision.value()) + "-" + hexadecimal(static_cast<std::uint64_t>(name.end->made));
   return text;
@@ -62,12 +62,12 @@ std::optional<SegmentName> parse_segment_name(std::string_view text) {
   std::uint64_t first = 0, term = 0;
   const bool good =
       take_word(text, segment_prefix) && take_hexadecimal(text, first) && take_word(text, "-") && take_hexadecimal(text, term);
-  const bool anew = take_word(text, "-anew");
+  const bool starts_chain = take_word(text, "-anew");
   if (!good || !text.empty()) return std::nullopt;
-  if ((term & range_bit) == 0) return SegmentName{Index(first), Term(term), anew};
+  if ((term & range_bit) == 0) return SegmentName{Index(first), Term(term), starts_chain};
   const Index last(term & ~(range_bit | merged_bit));
   if (first == 0 || last < Index(first)) return std::nullopt;
-  return SegmentName{Index(first), Term(), anew, last, (term & merged_bit) != 0};
+  return SegmentName{Index(first), Term(), starts_chain, last, (term & merged_bit) != 0};
 }
 
 std::optional<History> parse_claim_name(std::string_view text) {
@@ -78,23 +78,23 @@ std::optional<History> parse_claim_name(std::string_view text) {
   return History{ClusterId(cluster), TimelineId(timeline)};
 }
 
-std::optional<CopyPartName> parse_copy_part_name(std::string_view text) {
+std::optional<SnapshotPartName> parse_snapshot_part_name(std::string_view text) {
   std::uint64_t index = 0, part = 0, revision = 0, made = 0;
-  if (!take_word(text, copy_prefix) || !take_hexadecimal(text, index) || !take_word(text, "-") || !take_hexadecimal(text, part))
+  if (!take_word(text, snapshot_prefix) || !take_hexadecimal(text, index) || !take_word(text, "-") || !take_hexadecimal(text, part))
     return std::nullopt;
-  CopyPartName name{Index(index), part};
+  SnapshotPartName name{Index(index), part};
   if (text.empty()) return name;
   if (!take_word(text, "-end-") || !take_hexadecimal(text, revision) || !take_word(text, "-") || !take_hexadecimal(text, made) ||
       !text.empty())
     return std::nullopt;
-  name.end = CopyPartName::End{Revision(revision), static_cast<std::int64_t>(made)};
+  name.end = SnapshotPartName::End{Revision(revision), static_cast<std::int64_t>(made)};
   return name;
 }
 
 ArchiveFiles::ArchiveFiles(const std::vector<std::string>& names) {
   for (const std::string& name : names) {
     if (const auto segment = parse_segment_name(name)) segments.push_back(*segment);
-    if (const auto part = parse_copy_part_name(name)) parts.push_back(*part);
+    if (const auto part = parse_snapshot_part_name(name)) parts.push_back(*part);
     if (const auto claim = parse_claim_name(name)) claims.push_back(*claim);
   }
   std::ranges::sort(segments);
@@ -102,15 +102,15 @@ ArchiveFiles::ArchiveFiles(const std::vector<std::string>& names) {
   std::ranges::sort(claims);
 }
 
-std::vector<CopyPartName> ArchiveFiles::copies() const {
-  std::vector<CopyPartName> found;
-  for (const CopyPartName& part : parts)
+std::vector<SnapshotPartName> ArchiveFiles::snapshots() const {
+  std::vector<SnapshotPartName> found;
+  for (const SnapshotPartName& part : parts)
     if (part.end) found.push_back(part);
   return found;
 }
 
-std::optional<CopyPartName> ArchiveFiles::missing_part(const CopyPartName& last) const {
-  for (CopyPartName part{last.index}; part.part < last.part; ++part.part)
+std::optional<SnapshotPartName> ArchiveFiles::missing_part(const SnapshotPartName& last) const {
+  for (SnapshotPartName part{last.index}; part.part < last.part; ++part.part)
     if (!std::ranges::binary_search(parts, part)) return part;
   return std::nullopt;
 }

@@ -5,7 +5,7 @@
 namespace conclave::backup {
 namespace {
 
-/// Among the newest segments without a range, two leaders may both have shipped the end of the log.
+/// Among the newest segments without a range, two leaders may both have uploaded the end of the log.
 constexpr std::size_t overlapping_max = 4;
 
 }  // namespace
@@ -14,7 +14,7 @@ SegmentCursor::SegmentCursor(std::span<const SegmentName> segments, Index start)
   Index restarted_at;
   for (std::size_t i = 0; i < segments.size() && segments[i].first <= start.next(); ++i) {
     // Two older leaders may have started at the same entry, and either file may be the longer one.
-    if (!segments[i].anew || (segments[i].first == restarted_at && !segments[i].has_range())) continue;
+    if (!segments[i].starts_chain || (segments[i].first == restarted_at && !segments[i].has_range())) continue;
     restart_ = i;
     restarted_at = segments[i].first;
   }
@@ -34,7 +34,7 @@ std::optional<SegmentCursor::Step> SegmentCursor::next(Index reached) {
   while (position_ < segments_.size()) {
     const std::size_t position = position_++;
     if (is_needed(position, reached)) return Step{segments_[position], chained};
-    chained = chained && !segments_[position].anew;
+    chained = chained && !segments_[position].starts_chain;
   }
   return std::nullopt;
 }
@@ -43,7 +43,7 @@ std::optional<Index> SegmentCursor::following() const {
   return position_ < segments_.size() ? std::optional(segments_[position_].first) : std::nullopt;
 }
 
-CopyPartName oldest_connected_copy(const ArchiveFiles& files, const CopyPartName& newest) {
+SnapshotPartName oldest_connected_snapshot(const ArchiveFiles& files, const SnapshotPartName& newest) {
   Index run_start(1), reached;
   for (std::size_t i = 0; i < files.segments.size() && files.segments[i].first <= newest.index; ++i) {
     const SegmentName& segment = files.segments[i];
@@ -51,13 +51,13 @@ CopyPartName oldest_connected_copy(const ArchiveFiles& files, const CopyPartName
     Index last = segment.last;
     if (!segment.has_range()) {
       const SegmentName* const next = i + 1 < files.segments.size() ? &files.segments[i + 1] : nullptr;
-      last = next == nullptr ? newest.index : next->anew ? segment.first : next->first.prev();
+      last = next == nullptr ? newest.index : next->starts_chain ? segment.first : next->first.prev();
     }
     reached = std::max(reached, last);
   }
   if (reached < newest.index) return newest;
-  for (const CopyPartName& copy : files.copies())
-    if (copy.index < newest.index && copy.index.next() >= run_start && !files.missing_part(copy)) return copy;
+  for (const SnapshotPartName& snapshot : files.snapshots())
+    if (snapshot.index < newest.index && snapshot.index.next() >= run_start && !files.missing_part(snapshot)) return snapshot;
   return newest;
 }
 

@@ -1,4 +1,4 @@
-#include "conclave/backup/sealed.hpp"
+#include "conclave/backup/checksummed.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -18,15 +18,15 @@ constexpr std::string_view proof_label = "proof ";
 enum BlockKind : std::uint32_t { head_block = 1, data_block = 2, end_block = 3 };
 
 Unexpected wrong(const std::string& what) { return fail(Errc::corruption, what); }
-/// Damage, with its place; other errors have none.
-Error placed(std::uint64_t offset, Error why) {
+/// Adds the offset to a corruption error.
+Error with_offset(std::uint64_t offset, Error why) {
   if (why.code == Errc::corruption) why.context = "at byte " + std::to_string(offset) + ": " + why.context;
   return why;
 }
-Unexpected wrong_at(std::uint64_t offset, const std::string& what) { return fail(placed(offset, {Errc::corruption, what})); }
+Unexpected wrong_at(std::uint64_t offset, const std::string& what) { return fail(with_offset(offset, {Errc::corruption, what})); }
 
 std::string label_text(const Labels& labels) {
-  std::string text = "format " + std::to_string(sealed_format) + "\n";
+  std::string text = "format " + std::to_string(checksummed_format) + "\n";
   for (const auto& [name, value] : labels) text += name + " " + value + "\n";
   return text;
 }
@@ -50,20 +50,20 @@ struct Block {
   ByteView payload;
 };
 
-/// The block at the front; nothing: more bytes are needed.
+/// Parses the first block. Returns nothing if more bytes are needed.
 Result<std::optional<Block>> block_at(ByteView bytes, std::uint64_t offset) {
-  if (bytes.size() < sealed_header_bytes) return std::nullopt;
+  if (bytes.size() < checksummed_header_bytes) return std::nullopt;
   if (get_little_endian<std::uint32_t>(bytes, 0) != block_magic) return wrong("invalid block header");
   const std::size_t size = get_little_endian<std::uint32_t>(bytes, 12);
-  if (size > sealed_block_bytes) return wrong("block length exceeds the limit");
-  if (bytes.size() - sealed_header_bytes < size) return std::nullopt;
+  if (size > checksummed_block_bytes) return wrong("block length exceeds the limit");
+  if (bytes.size() - checksummed_header_bytes < size) return std::nullopt;
   Block block;
-  block.checksum = crc32c(bytes.substr(8, sealed_header_bytes - 8 + size));
+  block.checksum = crc32c(bytes.substr(8, checksummed_header_bytes - 8 + size));
   if (block.checksum != get_little_endian<std::uint32_t>(bytes, 4)) return wrong("block checksum mismatch");
   if (get_little_endian<std::uint64_t>(bytes, 16) != offset) return wrong("block is at the wrong offset");
   block.kind = get_little_endian<std::uint32_t>(bytes, 8);
   block.previous = get_little_endian<std::uint32_t>(bytes, 24);
-  block.payload = bytes.substr(sealed_header_bytes, size);
+  block.payload = bytes.substr(checksummed_header_bytes, size);
   return block;
 }
 
@@ -81,8 +81,8 @@ std::uint64_t number_in(const Labels& labels, std::string_view name) {
   return number;
 }
 
-void SealedWriter::block(std::uint32_t kind, ByteView payload, std::string& out) {
-  CONCLAVE_ASSERT(payload.size() <= sealed_block_bytes);
+void ChecksummedWriter::block(std::uint32_t kind, ByteView payload, std::string& out) {
+  CONCLAVE_ASSERT(payload.size() <= checksummed_block_bytes);
   std::string checked;
   put_little_endian(checked, kind);
   put_little_endian(checked, static_cast<std::uint32_t>(payload.size()));
@@ -93,11 +93,11 @@ void SealedWriter::block(std::uint32_t kind, ByteView payload, std::string& out)
   put_little_endian(out, block_magic);
   put_little_endian(out, previous_);
   out.append(checked).append(payload);
-  offset_ += sealed_header_bytes + payload.size();
+  offset_ += checksummed_header_bytes + payload.size();
 }
 
-void SealedWriter::begin(const Labels& labels, std::string& out, const Key* key) {
-  *this = SealedWriter();
+void ChecksummedWriter::begin(const Labels& labels, std::string& out, const Key* key) {
+  *this = ChecksummedWriter();
   Labels all = labels;
   if (key != nullptr) all.insert({{"cipher", std::string(cipher_name)}, {"key", key->name()}, {"salt", key->salt()}});
   const std::string head = label_text(all);
@@ -105,13 +105,13 @@ void SealedWriter::begin(const Labels& labels, std::string& out, const Key* key)
   block(head_block, head, out);
 }
 
-void SealedWriter::data(std::string& out) {
-  block(data_block, cipher_ ? cipher_->seal(offset_, waiting_, {}) : waiting_, out);
+void ChecksummedWriter::data(std::string& out) {
+  block(data_block, cipher_ ? cipher_->encrypt(offset_, waiting_, {}) : waiting_, out);
   waiting_.clear();
 }
 
-void SealedWriter::add(ByteView data_in, std::string& out) {
-  const std::size_t full = sealed_block_bytes - (cipher_ ? FileCipher::added_bytes : 0);
+void ChecksummedWriter::add(ByteView data_in, std::string& out) {
+  const std::size_t full = checksummed_block_bytes - (cipher_ ? FileCipher::added_bytes : 0);
   while (waiting_.size() + data_in.size() >= full) {
     const std::size_t count = full - waiting_.size();
     waiting_.append(data_in.substr(0, count));
@@ -121,19 +121,19 @@ void SealedWriter::add(ByteView data_in, std::string& out) {
   waiting_.append(data_in);
 }
 
-void SealedWriter::finish(const Labels& labels, std::string& out) {
+void ChecksummedWriter::finish(const Labels& labels, std::string& out) {
   if (!waiting_.empty()) data(out);
   std::string payload = label_text(labels);
-  if (cipher_) payload += std::string(proof_label) + to_hex(cipher_->seal(offset_, {}, payload)) + "\n";
+  if (cipher_) payload += std::string(proof_label) + to_hex(cipher_->encrypt(offset_, {}, payload)) + "\n";
   put_little_endian(payload, offset_);
   block(end_block, payload, out);
 }
 
-Result<void> SealedReader::take_head(ByteView payload) {
+Result<void> ChecksummedReader::take_head(ByteView payload) {
   head_ = parse_labels(payload);
-  if (number_in(*head_, "format") > sealed_format)
+  if (number_in(*head_, "format") > checksummed_format)
     return fail(Errc::version_mismatch, "unsupported file format " + (*head_)["format"] + " (newest supported: " +
-                                            std::to_string(sealed_format) + "); use a newer version of conclave");
+                                            std::to_string(checksummed_format) + "); use a newer version of conclave");
   const auto cipher = head_->find("cipher");
   if (cipher == head_->end()) {
     // Anybody who can write to the backup can make a file that is not encrypted.
@@ -152,19 +152,19 @@ Result<void> SealedReader::take_head(ByteView payload) {
   return {};
 }
 
-Result<void> SealedReader::take_data(ByteView payload, const OnData& on_data) const {
+Result<void> ChecksummedReader::take_data(ByteView payload, const OnData& on_data) const {
   if (!cipher_) return on_data(payload);
-  const auto plain = cipher_->open(offset_, payload, {});
+  const auto plain = cipher_->decrypt(offset_, payload, {});
   if (!plain) return fail(plain.error());
   return on_data(*plain);
 }
 
-Result<void> SealedReader::take_end(ByteView payload) {
+Result<void> ChecksummedReader::take_end(ByteView payload) {
   auto labels = end_labels(payload);
   if (!labels) return fail(labels.error());
   if (cipher_) {
     const std::size_t proof = std::min(payload.rfind(proof_label), payload.size());
-    const auto good = cipher_->open(offset_, from_hex((*labels)["proof"]).value_or(""), payload.substr(0, proof));
+    const auto good = cipher_->decrypt(offset_, from_hex((*labels)["proof"]).value_or(""), payload.substr(0, proof));
     if (!good) return fail(good.error());
     // The proof covers only what stands before it.
     if (payload.size() - proof != proof_label.size() + 2 * FileCipher::added_bytes + 1 + pointer_bytes)
@@ -174,7 +174,7 @@ Result<void> SealedReader::take_end(ByteView payload) {
   return {};
 }
 
-Result<std::size_t> SealedReader::take(ByteView bytes, const OnData& on_data) {
+Result<std::size_t> ChecksummedReader::take(ByteView bytes, const OnData& on_data) {
   if (end_) return wrong("unexpected data after the trailer");
   const auto block = block_at(bytes, offset_);
   if (!block) return fail(block.error());
@@ -191,29 +191,29 @@ Result<std::size_t> SealedReader::take(ByteView bytes, const OnData& on_data) {
   }
   if (!taken) return fail(taken.error());
   previous_ = checksum;
-  offset_ += sealed_header_bytes + payload.size();
-  return sealed_header_bytes + payload.size();
+  offset_ += checksummed_header_bytes + payload.size();
+  return checksummed_header_bytes + payload.size();
 }
 
-Result<void> SealedReader::feed(ByteView piece, const OnData& on_data) {
+Result<void> ChecksummedReader::feed(ByteView piece, const OnData& on_data) {
   if (broken_) return fail(*broken_);
   const auto fed = pieces_.feed(piece, [&](ByteView bytes) { return take(bytes, on_data); });
   if (fed) return fed;
-  broken_ = placed(offset_ - file_at_, fed.error());
+  broken_ = with_offset(offset_ - file_at_, fed.error());
   return fail(*broken_);
 }
 
-Result<void> SealedReader::next_file() {
+Result<void> ChecksummedReader::next_file() {
   if (broken_) return fail(*broken_);
   if (pieces_.within_part()) {
-    broken_ = placed(offset_ - file_at_, {Errc::corruption, "the last block is truncated"});
+    broken_ = with_offset(offset_ - file_at_, {Errc::corruption, "the last block is truncated"});
     return fail(*broken_);
   }
   file_at_ = offset_;
   return {};
 }
 
-Result<void> SealedReader::finish() const {
+Result<void> ChecksummedReader::finish() const {
   if (broken_) return fail(*broken_);
   if (!end_) return wrong_at(offset_ - file_at_, "the file is truncated");
   return {};
@@ -221,19 +221,19 @@ Result<void> SealedReader::finish() const {
 
 Result<Labels> read_head(ByteView start) {
   const auto block = block_at(start, 0);
-  if (!block) return fail(placed(0, block.error()));
+  if (!block) return fail(with_offset(0, block.error()));
   if (!*block || (*block)->kind != head_block) return wrong_at(0, "the file header is missing");
   return parse_labels((*block)->payload);
 }
 
 Result<Labels> read_end(ByteView tail, std::uint64_t size) {
   const std::uint64_t tail_at = size - tail.size();
-  if (tail.size() < sealed_header_bytes + pointer_bytes) return wrong_at(size, "the file is truncated");
+  if (tail.size() < checksummed_header_bytes + pointer_bytes) return wrong_at(size, "the file is truncated");
   const auto end_at = get_little_endian<std::uint64_t>(tail, tail.size() - pointer_bytes);
-  if (end_at < tail_at || end_at > size - sealed_header_bytes) return wrong_at(size, "the file is truncated");
+  if (end_at < tail_at || end_at > size - checksummed_header_bytes) return wrong_at(size, "the file is truncated");
   const auto block = block_at(tail.substr(end_at - tail_at), end_at);
-  if (!block) return fail(placed(end_at, block.error()));
-  if (!*block || (*block)->kind != end_block || end_at + sealed_header_bytes + (*block)->payload.size() != size)
+  if (!block) return fail(with_offset(end_at, block.error()));
+  if (!*block || (*block)->kind != end_block || end_at + checksummed_header_bytes + (*block)->payload.size() != size)
     return wrong_at(end_at, "the trailer is missing");
   return end_labels((*block)->payload);
 }

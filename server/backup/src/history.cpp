@@ -1,6 +1,6 @@
 #include "conclave/backup/history.hpp"
 
-#include "conclave/backup/sealed.hpp"
+#include "conclave/backup/checksummed.hpp"
 
 namespace conclave::backup {
 

@@ -1,5 +1,3 @@
-#include "conclave/backup/key_file.hpp"
-
 #include <absl/strings/ascii.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
@@ -9,7 +7,8 @@
 #include <array>
 #include <cctype>
 
-#include "conclave/backup/whole_file.hpp"
+#include "conclave/backup/key.hpp"
+#include "conclave/backup/read_file.hpp"
 #include "conclave/base/assert.hpp"
 #include "conclave/base/hex.hpp"
 #include "conclave/base/little_endian.hpp"
@@ -31,7 +30,7 @@ std::string digits_of(const unsigned char* bytes, std::size_t count) {
   return to_hex({reinterpret_cast<const char*>(bytes), count});
 }
 
-/// HMAC-SHA-256: what comes out for different purposes and texts tells nothing of the key, or of each other.
+/// Derives a secret with HMAC-SHA-256. Results for different purposes and texts reveal nothing about the key or each other.
 Secret derived(const Secret& from, std::string_view purpose, ByteView text) {
   Secret secret{};
   unsigned size = 0;
@@ -42,34 +41,34 @@ Secret derived(const Secret& from, std::string_view purpose, ByteView text) {
   return secret;
 }
 
-/// No nonce comes twice under one key: each file has its own key, and each part its own place.
+/// No nonce repeats under one key: each file has its own key, and each block its own offset.
 class AesGcm final : public FileCipher {
  public:
   explicit AesGcm(const Secret& key) : key_(key) {}
 
-  std::string seal(std::uint64_t place, ByteView plain, ByteView shown) const override {
-    const Context context = begin(place, true);
-    std::string sealed(plain.size() + added_bytes, '\0');
+  std::string encrypt(std::uint64_t offset, ByteView plain, ByteView shown) const override {
+    const Context context = begin(offset, true);
+    std::string encrypted(plain.size() + added_bytes, '\0');
     int size = 0, rest = 0;
     const bool done =
         add_shown(context, shown, true) &&
-        ::EVP_EncryptUpdate(context.get(), octets(sealed), &size, octets(plain), static_cast<int>(plain.size())) == 1 &&
-        ::EVP_EncryptFinal_ex(context.get(), octets(sealed) + size, &rest) == 1 &&
-        ::EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_GCM_GET_TAG, added_bytes, octets(sealed) + plain.size()) == 1;
+        ::EVP_EncryptUpdate(context.get(), octets(encrypted), &size, octets(plain), static_cast<int>(plain.size())) == 1 &&
+        ::EVP_EncryptFinal_ex(context.get(), octets(encrypted) + size, &rest) == 1 &&
+        ::EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_GCM_GET_TAG, added_bytes, octets(encrypted) + plain.size()) == 1;
     CONCLAVE_ASSERT(done);
-    return sealed;
+    return encrypted;
   }
 
-  Result<std::string> open(std::uint64_t place, ByteView sealed, ByteView shown) const override {
-    if (sealed.size() < added_bytes) return fail(Errc::corruption, "an encrypted block is truncated");
-    const Context context = begin(place, false);
-    std::string tag(sealed.substr(sealed.size() - added_bytes));
-    sealed.remove_suffix(added_bytes);
-    std::string plain(sealed.size(), '\0');
+  Result<std::string> decrypt(std::uint64_t offset, ByteView encrypted, ByteView shown) const override {
+    if (encrypted.size() < added_bytes) return fail(Errc::corruption, "an encrypted block is truncated");
+    const Context context = begin(offset, false);
+    std::string tag(encrypted.substr(encrypted.size() - added_bytes));
+    encrypted.remove_suffix(added_bytes);
+    std::string plain(encrypted.size(), '\0');
     int size = 0, rest = 0;
     const bool done =
         add_shown(context, shown, false) &&
-        ::EVP_DecryptUpdate(context.get(), octets(plain), &size, octets(sealed), static_cast<int>(sealed.size())) == 1 &&
+        ::EVP_DecryptUpdate(context.get(), octets(plain), &size, octets(encrypted), static_cast<int>(encrypted.size())) == 1 &&
         ::EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_GCM_SET_TAG, added_bytes, octets(tag)) == 1 &&
         ::EVP_DecryptFinal_ex(context.get(), octets(plain) + size, &rest) == 1;
     if (!done) return fail(Errc::corruption, "an encrypted block failed authentication: the file was modified");
@@ -82,9 +81,9 @@ class AesGcm final : public FileCipher {
   };
   using Context = std::unique_ptr<EVP_CIPHER_CTX, Freed>;
 
-  [[nodiscard]] Context begin(std::uint64_t place, bool encrypts) const {
+  [[nodiscard]] Context begin(std::uint64_t offset, bool encrypts) const {
     std::array<unsigned char, nonce_bytes> nonce{};
-    store_little_endian(reinterpret_cast<char*>(nonce.data()), place);
+    store_little_endian(reinterpret_cast<char*>(nonce.data()), offset);
     Context context(::EVP_CIPHER_CTX_new());
     CONCLAVE_ASSERT(context != nullptr);
     CONCLAVE_ASSERT(::EVP_CipherInit_ex(context.get(), ::EVP_aes_256_gcm(), nullptr, key_.data(), nonce.data(), encrypts ? 1 : 0) ==

@@ -1,6 +1,6 @@
 #include "conclave/backup/origin.hpp"
 
-#include "conclave/backup/sealed.hpp"
+#include "conclave/backup/checksummed.hpp"
 #include "conclave/base/hex.hpp"
 #include "conclave/codec/settings_codec.hpp"
 

@@ -1,4 +1,4 @@
-#include "conclave/backup/whole_file.hpp"
+#include "conclave/backup/read_file.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -18,7 +18,7 @@ Unexpected file_error(const char* action, const std::filesystem::path& path, int
   return fail(Errc::io_error, std::string("cannot ") + action + " " + path.string() + ": " + std::generic_category().message(code));
 }
 
-/// Closed when it goes.
+/// Closes the descriptor on destruction.
 struct OpenFile {
   explicit OpenFile(const std::filesystem::path& path, int flags) : fd(::open(path.c_str(), flags | O_CLOEXEC)) {}
   ~OpenFile() {
@@ -29,7 +29,7 @@ struct OpenFile {
   int fd;
 };
 
-/// Fills `to` as far as the file goes.
+/// Fills `to`, or reads to the end of the file.
 Result<std::size_t> read_some(const OpenFile& file, const std::filesystem::path& path, std::uint64_t offset, std::string& to) {
   std::size_t got = 0;
   while (got < to.size()) {
@@ -56,63 +56,6 @@ Result<std::uint64_t> size_of_regular(const OpenFile& file, const std::filesyste
 }
 
 }  // namespace
-
-std::filesystem::path WholeFile::part() const {
-  auto part = path_;
-  part += ".part";
-  return part;
-}
-
-Result<WholeFile> WholeFile::begin(const std::filesystem::path& path) {
-  WholeFile file(path, -1);
-  const int fd = ::open(file.part().c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (fd < 0) return file_error("create", file.part(), errno);
-  file.fd_ = fd;
-  return file;
-}
-
-WholeFile::WholeFile(WholeFile&& other) noexcept : path_(std::move(other.path_)), fd_(std::exchange(other.fd_, -1)) {}
-WholeFile& WholeFile::operator=(WholeFile&& other) noexcept {
-  std::swap(path_, other.path_);
-  std::swap(fd_, other.fd_);
-  return *this;
-}
-WholeFile::~WholeFile() {
-  if (fd_ < 0) return;
-  ::close(fd_);
-  ::unlink(part().c_str());
-}
-
-Result<void> WholeFile::append(ByteView bytes) {
-  while (!bytes.empty()) {
-    const ::ssize_t count = ::write(fd_, bytes.data(), bytes.size());
-    if (count < 0 && errno == EINTR) continue;
-    if (count < 0) return file_error("write", part(), errno);
-    bytes.remove_prefix(static_cast<std::size_t>(count));
-  }
-  // The disk begins at once: what gathered until finish() would keep others' flushes waiting. Nothing depends on it.
-  static_cast<void>(::sync_file_range(fd_, 0, 0, SYNC_FILE_RANGE_WRITE));
-  // Nobody reads it soon, and reclaiming gigabytes of page cache can stall a machine. The newest pages are still being written.
-  const ::off_t settled = ::lseek(fd_, 0, SEEK_CUR) - (8 << 20);
-  if (settled > 0) static_cast<void>(::posix_fadvise(fd_, 0, settled, POSIX_FADV_DONTNEED));
-  return {};
-}
-
-Result<void> WholeFile::restart() {
-  if (::ftruncate(fd_, 0) != 0 || ::lseek(fd_, 0, SEEK_SET) != 0) return file_error("write", part(), errno);
-  return {};
-}
-
-/// Crash argument: the bytes are flushed before the name changes, so whoever finds the name finds all of them.
-Result<void> WholeFile::finish() {
-  if (::fsync(fd_) != 0) return file_error("flush", part(), errno);
-  if (::rename(part().c_str(), path_.c_str()) != 0) return file_error("rename", part(), errno);
-  ::close(std::exchange(fd_, -1));
-  const auto parent = path_.has_parent_path() ? path_.parent_path() : std::filesystem::path(".");
-  const OpenFile directory(parent, O_RDONLY | O_DIRECTORY);
-  if (directory.fd < 0 || ::fsync(directory.fd) != 0) return file_error("flush", parent, errno);
-  return {};
-}
 
 Result<void> read_pieces(const std::filesystem::path& path, const std::function<Result<void>(ByteView)>& on_piece) {
   const OpenFile file(path, read_regular);

@@ -91,7 +91,7 @@ std::int64_t SegmentTime::committed(Index index, ClusterTime batch_stamp) const 
 
 std::string make_segment(const History& history, std::span<const raft::EntryPtr> entries, const SegmentTime& time, LogEnd& end,
                          const Key* key) {
-  SealedWriter writer;
+  ChecksummedWriter writer;
   std::string file;
   Labels head = labels_of(history);
   head["kind"] = "log";
@@ -109,7 +109,7 @@ std::string make_segment(const History& history, std::span<const raft::EntryPtr>
 }
 
 Result<Segment> read_segment(ByteView file, const Key* key, bool allow_unencrypted) {
-  SealedReader reader(key, allow_unencrypted);
+  ChecksummedReader reader(key, allow_unencrypted);
   std::string rows;
   const auto fed = reader.feed(file, [&](ByteView data) -> Result<void> {
     rows += data;

@@ -1,17 +1,17 @@
-#include "conclave/backup/copy_check.hpp"
-
 #include <variant>
 
+#include "conclave/backup/read_file.hpp"
+#include "conclave/backup/snapshot_file.hpp"
 #include "conclave/codec/snapshot_codec.hpp"
 
 namespace conclave::backup {
 
-/// As a member bounds it that receives a snapshot.
-constexpr std::uint64_t copied_row_bytes_max = 64 << 20;
+/// The limit that a member applies when it receives a snapshot.
+constexpr std::uint64_t snapshot_row_bytes_max = 64 << 20;
 
-struct CopyCheck::Parts {
-  codec::SnapshotReader reader{copied_row_bytes_max};
-  CopyTotals totals;
+struct SnapshotCheck::Parts {
+  codec::SnapshotReader reader{snapshot_row_bytes_max};
+  SnapshotTotals totals;
   bool has_meta = false;
 
   Result<void> count(codec::Table table, ByteView key, ByteView value) {
@@ -33,30 +33,30 @@ struct CopyCheck::Parts {
   }
 };
 
-CopyCheck::CopyCheck() : parts_(std::make_unique<Parts>()) {}
-CopyCheck::~CopyCheck() = default;
-CopyCheck::CopyCheck(CopyCheck&&) noexcept = default;
-CopyCheck& CopyCheck::operator=(CopyCheck&&) noexcept = default;
+SnapshotCheck::SnapshotCheck() : parts_(std::make_unique<Parts>()) {}
+SnapshotCheck::~SnapshotCheck() = default;
+SnapshotCheck::SnapshotCheck(SnapshotCheck&&) noexcept = default;
+SnapshotCheck& SnapshotCheck::operator=(SnapshotCheck&&) noexcept = default;
 
-Result<void> CopyCheck::feed(ByteView data) {
+Result<void> SnapshotCheck::feed(ByteView data) {
   return parts_->reader.feed(data,
                              [this](codec::Table table, ByteView key, ByteView value) { return parts_->count(table, key, value); });
 }
 
-Result<CopyTotals> CopyCheck::finish() const {
+Result<SnapshotTotals> SnapshotCheck::finish() const {
   if (!parts_->reader.complete() || !parts_->has_meta) return fail(Errc::corruption, "the snapshot data is truncated");
   return parts_->totals;
 }
 
-Labels labels_of(const CopyTotals& totals) {
+Labels labels_of(const SnapshotTotals& totals) {
   return {{"revision", to_string(totals.revision)},  {"compacted", to_string(totals.compacted)},
           {"index", to_string(totals.index)},        {"term", to_string(totals.term)},
           {"keys", std::to_string(totals.keys)},     {"data_bytes", std::to_string(totals.data_bytes)},
           {"leases", std::to_string(totals.leases)}, {"sessions", std::to_string(totals.sessions)}};
 }
 
-CopyTotals totals_in(const Labels& labels) {
-  CopyTotals totals;
+SnapshotTotals totals_in(const Labels& labels) {
+  SnapshotTotals totals;
   totals.revision = Revision(number_in(labels, "revision"));
   totals.compacted = Revision(number_in(labels, "compacted"));
   totals.index = Index(number_in(labels, "index"));
@@ -65,6 +65,35 @@ CopyTotals totals_in(const Labels& labels) {
   totals.data_bytes = number_in(labels, "data_bytes");
   totals.leases = number_in(labels, "leases");
   totals.sessions = number_in(labels, "sessions");
+  return totals;
+}
+
+namespace {
+
+Unexpected in_file(const std::filesystem::path& path, const Error& why) {
+  const std::string name = path.string();
+  return fail(why.code, why.context.find(name) == std::string::npos ? name + ": " + why.context : why.context);
+}
+
+}  // namespace
+
+Result<Labels> read_labels(const std::filesystem::path& path) {
+  const auto tail = read_tail(path, checksummed_header_bytes + checksummed_block_bytes);
+  if (!tail) return fail(tail.error());
+  auto labels = read_end(tail->bytes, tail->size);
+  if (!labels) return in_file(path, labels.error());
+  return labels;
+}
+
+Result<SnapshotTotals> verify_snapshot(const std::filesystem::path& path, const Key* key) {
+  ChecksummedReader reader(key);
+  SnapshotCheck check;
+  const auto on_data = [&](ByteView data) { return check.feed(data); };
+  if (auto read = read_pieces(path, [&](ByteView piece) { return reader.feed(piece, on_data); }); !read)
+    return in_file(path, read.error());
+  if (auto whole = reader.finish(); !whole) return in_file(path, whole.error());
+  auto totals = check.finish();
+  if (!totals) return in_file(path, totals.error());
   return totals;
 }
 

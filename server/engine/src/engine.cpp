@@ -248,7 +248,7 @@ StatusReply Engine::Parts::status() const {
   reply.step = reconciler.step();
   reply.timeline = context.timeline.id;
   if (context.backup_status) reply.backup = *context.backup_status;
-  // The lag grows by itself, because a shipper that waits for a hanging request sends no news.
+  // The lag grows by itself, because an uploader that waits for a hanging request sends no news.
   if (context.backup_complete) reply.backup_behind = context.now - *context.backup_complete;
   if (reply.backup_behind > backup_behind_max || (reply.backup && reply.backup->failing)) reply.alarms.emplace_back("backup-behind");
   return reply;

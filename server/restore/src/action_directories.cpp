@@ -145,28 +145,29 @@ std::string start_command(const Flags& flags, const NewCluster& cluster, const D
 
 int write_directories(const Flags& flags, const Source& source, LogSink& log) {
   const auto founders = parse_member_list(flags.members.empty() ? own_name(flags, source) + "=127.0.0.1:7401" : flags.members);
-  if (!founders) return complain(founders.error());
+  if (!founders) return report_error(founders.error());
   const auto destinations = destinations_of(flags, source, *founders);
-  if (!destinations) return complain(destinations.error());
+  if (!destinations) return report_error(destinations.error());
   std::vector<Ownership> owners;
   for (const Destination& destination : *destinations) {
-    if (const auto good = check_destination(flags, source, destination.directory); !good) return complain(good.error());
+    if (const auto good = check_destination(flags, source, destination.directory); !good) return report_error(good.error());
     owners.emplace_back(destination.directory, source.survivor ? std::optional<std::filesystem::path>(flags.from) : std::nullopt);
   }
   const std::string token = !flags.token.empty() ? flags.token : source.survivor ? source.survivor->token : "conclave";
   const auto cluster = plan_cluster(token, *founders, source.state, flags.margin);
-  if (!cluster) return complain(cluster.error());
+  if (!cluster) return report_error(cluster.error());
   command_line::write_output("The new cluster " + to_string(cluster->id) + " begins at revision " +
                              to_string(cluster->state.meta.revision) + ". Start its members with:\n");
   for (std::size_t i = 0; i < destinations->size(); ++i) {
     const Destination& destination = (*destinations)[i];
     if (auto written = write_member(*cluster, destination.name, destination.directory, log); !written)
-      return complain(written.error());
+      return report_error(written.error());
     command_line::write_output(start_command(flags, *cluster, destination) + "\n");
-    if (const auto advice = owners[i].hand_over()) tell(*advice);
+    if (const auto advice = owners[i].hand_over()) print_note(*advice);
   }
   if (destinations->size() < founders->size())
-    tell("restore the other members from the same state: each run must print the same new cluster id, " + to_string(cluster->id));
+    print_note("restore the other members from the same state: each run must print the same new cluster id, " +
+               to_string(cluster->id));
   return 0;
 }
 

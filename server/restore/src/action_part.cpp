@@ -19,18 +19,20 @@ Result<std::string> home_of(const std::string& user, Client& client) {
 int apply_part(const Flags& flags, const RestoredState& state, PartPlan plan, Client& client) {
   rollback::Options options{.skip_changed = flags.skip_changed};
   options.on_split = [count = plan.changes.size()] {
-    tell(std::to_string(count) + " keys do not fit one transaction: they are written in batches, which is not atomic");
+    print_note(std::to_string(count) + " keys do not fit one transaction: they are written in batches, which is not atomic");
   };
-  options.on_skipped = [](const rollback::Change& change) { tell("skipped: '" + change.key + "' was modified concurrently"); };
+  options.on_skipped = [](const rollback::Change& change) {
+    print_note("skipped: '" + change.key + "' was modified concurrently");
+  };
   const rollback::Outcome outcome = rollback::apply(client, std::move(plan.changes), options);
   if (outcome.error) {
     // A continuous backup grows, and --to-time 10m moves, so the same words may mean another state the next time.
     const bool may_move = state.span && !flags.to_revision;
-    tell(rollback::explain_failure(outcome) +
-         (may_move ? "; --to-revision " + to_string(state.meta.revision) + " selects the same state again" : ""));
+    print_note(rollback::explain_failure(outcome) +
+               (may_move ? "; --to-revision " + to_string(state.meta.revision) + " selects the same state again" : ""));
     return exit_failed;
   }
-  if (outcome.transactions > 0) tell("wrote " + rollback::describe_writes(outcome));
+  if (outcome.transactions > 0) print_note("wrote " + rollback::describe_writes(outcome));
   command_line::write_output(outcome.skipped == 0 ? "Done.\n"
                                                   : "Done, except for " + std::to_string(outcome.skipped) + " skipped.\n");
   return 0;
@@ -40,19 +42,19 @@ int apply_part(const Flags& flags, const RestoredState& state, PartPlan plan, Cl
 
 int restore_part(const Flags& flags, const RestoredState& state) {
   auto client = program::open_client(flags.connection, program_name);
-  if (!client) return complain(client.error());
+  if (!client) return report_error(client.error());
   const auto home = home_of(flags.connection.user, *client);
-  if (!home) return complain(home.error());
+  if (!home) return report_error(home.error());
   if (!home->empty())
-    tell("the prefix and the keys are relative to '" + *home + "', the namespace of user " + flags.connection.user);
+    print_note("the prefix and the keys are relative to '" + *home + "', the namespace of user " + flags.connection.user);
   auto plan = plan_part(state, {*flags.prefix, *home, flags.with_leases, flags.apply}, *client);
-  if (!plan) return complain(plan.error());
-  if (plan->keys_in_backup == 0) tell("warning: the backup has no key under '" + *home + *flags.prefix + "'");
+  if (!plan) return report_error(plan.error());
+  if (plan->keys_in_backup == 0) print_note("warning: the backup has no key under '" + *home + *flags.prefix + "'");
   const char* const why = flags.with_leases ? ", whose lease has ended\n" : ", which was attached to a lease\n";
   for (const std::string& key : plan->leased) command_line::write_output("leave out " + key + why);
   for (const auto& change : plan->changes) command_line::write_output((change.value ? "put " : "delete ") + change.key + "\n");
   if (plan->changes.empty()) command_line::write_output(plan->leased.empty() ? "Nothing differs.\n" : "Nothing else differs.\n");
-  if (!plan->leased.empty() && !flags.with_leases) tell("--with-leases also restores the keys whose lease is still alive");
+  if (!plan->leased.empty() && !flags.with_leases) print_note("--with-leases also restores the keys whose lease is still alive");
   if (plan->changes.empty() || !flags.apply) return 0;
   static_cast<void>(command_line::flush_output());  // main reports a failure
   return apply_part(flags, state, std::move(*plan), *client);

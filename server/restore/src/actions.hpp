@@ -7,18 +7,18 @@
 #include "conclave/restore/state_rows.hpp"
 #include "flags.hpp"
 
-/// What conclave-restore does with a state. Each action prints its result and gives the exit code.
+/// The actions of conclave-restore. Each prints its result and returns the exit code.
 namespace conclave::restore {
 
 inline constexpr int exit_failed = 1;
 inline constexpr int exit_usage = 2;
 
 /// One line on standard error, after everything that was printed before.
-void tell(const std::string& line);
+void print_note(const std::string& line);
 /// Prints the error and gives its exit code.
-int complain(const Error& why);
+int report_error(const Error& why);
 
-/// What was read from --from.
+/// The state read from --from.
 struct Source {
   struct Member {
     std::string name;

@@ -9,8 +9,8 @@
 namespace conclave::restore {
 namespace {
 
-/// The oldest copy and so many of the newest are compared; each costs a download of up to 4 MiB.
-constexpr std::size_t compared_copies_max = 16;
+/// The oldest snapshot and so many of the newest are compared; each costs a download of up to 4 MiB.
+constexpr std::size_t compared_snapshots_max = 16;
 
 }  // namespace
 
@@ -33,7 +33,7 @@ Result<std::optional<backup::Labels>> ArchiveReader::head_of(const std::string& 
 }
 
 Unexpected ArchiveReader::two_histories(const Witness& one, const Witness& other, const std::string& evidence) const {
-  return fail(Errc::wrong_cluster, archive_.place() + " contains files of two histories: " + one.file + " belongs to " +
+  return fail(Errc::wrong_cluster, archive_.location() + " contains files of two histories: " + one.file + " belongs to " +
                                        describe(one.history) + ", and " + other.file + " belongs to " + describe(other.history) +
                                        evidence + "; move the files of one history away, or exclude them with --skip");
 }
@@ -41,15 +41,15 @@ Unexpected ArchiveReader::two_histories(const Witness& one, const Witness& other
 Unexpected ArchiveReader::bad_file(const std::string& name, const Error& why) const {
   const char* const advice =
       why.code == Errc::unauthenticated ? "; if it was written before encryption was turned on, use --allow-unencrypted" : "";
-  return fail(why.code, archive_.place() + "/" + name + ": " + why.context + advice);
+  return fail(why.code, archive_.location() + "/" + name + ": " + why.context + advice);
 }
 
 Result<void> ArchiveReader::check_one_history() {
   std::vector<std::string> names;
-  const auto copies = files_.copies();
-  for (std::size_t i = 0; i < copies.size(); ++i)
-    if (i == 0 || i + compared_copies_max >= copies.size()) names.push_back(text_of(part_of(copies[i], 0)));
-  const std::size_t copy_count = names.size();
+  const auto snapshots = files_.snapshots();
+  for (std::size_t i = 0; i < snapshots.size(); ++i)
+    if (i == 0 || i + compared_snapshots_max >= snapshots.size()) names.push_back(text_of(part_of(snapshots[i], 0)));
+  const std::size_t snapshot_count = names.size();
   if (!files_.segments.empty()) names.insert(names.end(), {text_of(files_.segments.front()), text_of(files_.segments.back())});
 
   std::optional<Witness> known;  // one with a timeline, once there is any
@@ -65,7 +65,7 @@ Result<void> ArchiveReader::check_one_history() {
     const auto head = head_of(names[i]);
     if (!head) return fail(head.error());
     if (!*head) continue;
-    if (auto same = compare({names[i], backup::history_in(**head)}, i < copy_count); !same) return same;
+    if (auto same = compare({names[i], backup::history_in(**head)}, i < snapshot_count); !same) return same;
   }
   for (const backup::History& claim : files_.claims)
     if (auto same = compare({backup::claim_name(claim), claim}, true); !same) return same;
@@ -73,13 +73,13 @@ Result<void> ArchiveReader::check_one_history() {
 }
 
 Result<BackupSpan> ArchiveReader::span() {
-  const backup::CopyPartName newest = files_.copies().back();
-  backup::CopyPartName oldest = backup::oldest_connected_copy(files_, newest);
+  const backup::SnapshotPartName newest = files_.snapshots().back();
+  backup::SnapshotPartName oldest = backup::oldest_connected_snapshot(files_, newest);
   if (reading_.key != nullptr && !reading_.allow_unencrypted) {
-    for (const backup::CopyPartName& copy : files_.copies()) {
-      if (copy < oldest) continue;
-      oldest = copy;
-      const auto head = head_of(text_of(part_of(copy, 0)));
+    for (const backup::SnapshotPartName& snapshot : files_.snapshots()) {
+      if (snapshot < oldest) continue;
+      oldest = snapshot;
+      const auto head = head_of(text_of(part_of(snapshot, 0)));
       if (!head) return fail(head.error());
       if (*head && (*head)->contains("cipher")) break;
     }

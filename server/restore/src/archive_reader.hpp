@@ -21,10 +21,10 @@ class ArchiveReader {
   [[nodiscard]] archive::Archive& archive() const { return archive_; }
   [[nodiscard]] const Reading& reading() const { return reading_; }
 
-  /// wrong_cluster if the claims, the copies or the two ends of the log are not of one history. A restore reads only one copy and
-  /// the log after it, so it would not meet the other history by itself.
+  /// wrong_cluster if the claims, the snapshots or the two ends of the log are not of one history. A restore reads only one
+  /// snapshot and the log after it, so it would not meet the other history by itself.
   [[nodiscard]] Result<void> check_one_history();
-  /// Needs a complete copy.
+  /// Needs a complete snapshot.
   [[nodiscard]] Result<BackupSpan> span();
 
   struct Witness {

@@ -13,27 +13,27 @@ namespace {
 
 std::string moment_text(std::int64_t millis) { return backup::text_of_time(backup::TimeOfDay(milliseconds(millis))); }
 
-/// The newest copy that holds nothing beyond the wanted moment.
-Result<backup::CopyPartName> choose_copy(const ArchiveReader& reader, const Until& until) {
-  const std::string& place = reader.archive().place();
+/// The newest snapshot that holds nothing beyond the wanted moment.
+Result<backup::SnapshotPartName> choose_snapshot(const ArchiveReader& reader, const Until& until) {
+  const std::string& location = reader.archive().location();
   if (!reader.files().has_data())
-    return fail(Errc::invalid_argument, place + ": no backup found; check the path or the bucket's prefix");
-  const auto copies = reader.files().copies();
-  if (copies.empty())
-    return fail(Errc::invalid_argument, place + ": the backup has no complete snapshot, and the log alone cannot be restored");
-  for (auto copy = copies.rbegin(); copy != copies.rend(); ++copy) {
-    if ((!until.revision || copy->end->revision <= *until.revision) && (!until.millis || copy->end->made <= *until.millis))
-      return *copy;
+    return fail(Errc::invalid_argument, location + ": no backup found; check the path or the bucket's prefix");
+  const auto snapshots = reader.files().snapshots();
+  if (snapshots.empty())
+    return fail(Errc::invalid_argument, location + ": the backup has no complete snapshot, and the log alone cannot be restored");
+  for (auto snapshot = snapshots.rbegin(); snapshot != snapshots.rend(); ++snapshot) {
+    if ((!until.revision || snapshot->end->revision <= *until.revision) && (!until.millis || snapshot->end->made <= *until.millis))
+      return *snapshot;
   }
-  return fail(Errc::invalid_argument, place + ": no snapshot is old enough; the oldest has revision " +
-                                          to_string(copies.front().end->revision) + ", from " +
-                                          moment_text(copies.front().end->made));
+  return fail(Errc::invalid_argument, location + ": no snapshot is old enough; the oldest has revision " +
+                                          to_string(snapshots.front().end->revision) + ", from " +
+                                          moment_text(snapshots.front().end->made));
 }
 
-/// Says what is possible without a copy that is damaged, by trying it.
-Unexpected without_copy(const ArchiveReader& reader, const Until& until, Index index, const Error& why) {
+/// Tries the restore without a damaged snapshot, and adds the result to the error.
+Unexpected without_snapshot(const ArchiveReader& reader, const Until& until, Index index, const Error& why) {
   Reading reading = reader.reading();
-  reading.skip.push_back(backup::prefix_of_copy(index));
+  reading.skip.push_back(backup::prefix_of_snapshot(index));
   const auto rest = state_of_archive(reader.archive(), until, reading);
   const std::string flag = "; with --skip " + reading.skip.back() + " ";
   if (rest) return fail(why.code, why.context + flag + "revision " + to_string(rest->meta.revision) + " can be restored");
@@ -43,14 +43,14 @@ Unexpected without_copy(const ArchiveReader& reader, const Until& until, Index i
 /// The log ended before the wanted moment: either the backup ends there, or it goes on after a gap.
 Result<void> explain_early_end(const ArchiveReader& reader, const Until& until, RestoredState& state) {
   const backup::ArchiveFiles& files = reader.files();
-  std::optional<backup::CopyPartName::End> resumes;
-  for (const backup::CopyPartName& copy : files.copies())
-    if (!resumes && copy.index > state.meta.applied) resumes = copy.end;
+  std::optional<backup::SnapshotPartName::End> resumes;
+  for (const backup::SnapshotPartName& snapshot : files.snapshots())
+    if (!resumes && snapshot.index > state.meta.applied) resumes = snapshot.end;
   const bool gap = resumes || (!files.segments.empty() && files.segments.back().first > state.meta.applied);
   const std::string next =
       resumes ? "; it resumes at revision " + to_string(resumes->revision) + ", from " + moment_text(resumes->made) : "";
   if (until.revision && state.meta.revision < *until.revision) {
-    return fail(Errc::invalid_argument, reader.archive().place() + (gap ? " has a gap after revision " : " ends at revision ") +
+    return fail(Errc::invalid_argument, reader.archive().location() + (gap ? " has a gap after revision " : " ends at revision ") +
                                             to_string(state.meta.revision) + next);
   }
   if (!until.millis) return {};
@@ -68,12 +68,12 @@ Result<void> explain_early_end(const ArchiveReader& reader, const Until& until, 
 }  // namespace
 
 Result<std::string> discontinuation_of(archive::Archive& archive) {
-  constexpr std::size_t place_bytes_max = 1024;
+  constexpr std::size_t location_bytes_max = 1024;
   const auto mark = archive.get(std::string(backup::discontinued_name));
   if (!mark) return mark.error().code == Errc::key_not_found ? Result<std::string>() : fail(mark.error());
-  std::string next = mark->substr(0, place_bytes_max);
-  std::erase_if(next, [](unsigned char byte) { return byte < 0x20 || byte == 0x7f; });  // no key vouches for this file
-  return archive.place() +
+  std::string next = mark->substr(0, location_bytes_max);
+  std::erase_if(next, [](unsigned char byte) { return byte < 0x20 || byte == 0x7f; });  // this file is not authenticated
+  return archive.location() +
          " lacks the cluster's later writes: " + (next.empty() ? "its backup was turned off" : "its backup was moved to " + next);
 }
 
@@ -81,17 +81,17 @@ Result<RestoredState> state_of_archive(archive::Archive& archive, const Until& u
   ArchiveReader reader(archive, reading);
   if (auto listed = reader.list(); !listed) return fail(listed.error());
   if (auto one = reader.check_one_history(); !one) return fail(one.error());
-  const auto copy = choose_copy(reader, until);
-  if (!copy) return fail(copy.error());
+  const auto snapshot = choose_snapshot(reader, until);
+  if (!snapshot) return fail(snapshot.error());
   const auto span = reader.span();
   if (!span) return fail(span.error());
   // An entry has the commands of many clients. Which of them made the revision that is wanted is known when all are applied, and
   // there is no way back: then the state is made again up to there.
   for (std::optional<Replay::StopWithin> stop;;) {
     auto replay = std::make_unique<Replay>(reader, until, stop);
-    if (const auto loaded = replay->load_copy(*copy); !loaded) {
+    if (const auto loaded = replay->load_snapshot(*snapshot); !loaded) {
       replay.reset();  // another try needs its memory
-      return loaded.error().code == Errc::corruption ? without_copy(reader, until, copy->index, loaded.error())
+      return loaded.error().code == Errc::corruption ? without_snapshot(reader, until, snapshot->index, loaded.error())
                                                      : fail(loaded.error());
     }
     if (auto applied = replay->apply_log(); !applied) return fail(applied.error());

@@ -8,7 +8,7 @@
 
 #include "actions.hpp"
 #include "conclave/archive/archive.hpp"
-#include "conclave/backup/key_file.hpp"
+#include "conclave/backup/key.hpp"
 #include "conclave/backup/times.hpp"
 #include "conclave/command_line/output.hpp"
 #include "conclave/command_line/parse.hpp"
@@ -40,7 +40,7 @@ void show_member(const std::string& name, const std::string& index, const std::s
   std::printf("%-20s %-12s %s\n", name.c_str(), index.c_str(), what.c_str());
 }
 
-/// Shows what the survivor and the others have. Refuses where the old cluster may go on, or another member has more.
+/// Prints each member's last log index. Fails if the old cluster may still have a quorum, or another member has a longer log.
 Result<Source> read_survivor(const Flags& flags, LogSink& log) {
   auto survivor = open_survivor(flags.from, log);
   if (!survivor) return fail(survivor.error());
@@ -82,25 +82,25 @@ Result<Source> read_source(const Flags& flags, const backup::Key* key, LogSink& 
   if (!is_archive && (flags.to_revision || !flags.to_time.empty()))
     return fail(Errc::invalid_argument, "--to-revision and --to-time need a continuous backup, and " + flags.from + " is not one");
   if (is_member) return read_survivor(flags, log);
-  auto state = is_archive ? read_archive(flags, key) : state_of_copy(flags.from, key, flags.allow_unencrypted);
+  auto state = is_archive ? read_archive(flags, key) : state_of_snapshot(flags.from, key, flags.allow_unencrypted);
   if (!state) return fail(state.error());
   return Source{std::move(*state)};
 }
 
 int run_restore(const Flags& flags) {
-  if (const auto good = check_flags(flags); !good) return complain(good.error());
+  if (const auto good = check_flags(flags); !good) return report_error(good.error());
   WarningPrinter log;
   const auto key = flags.key_file.empty() ? std::unique_ptr<backup::Key>() : backup::read_key_file(flags.key_file);
-  if (!key) return complain(key.error());
+  if (!key) return report_error(key.error());
   const auto source = read_source(flags, key->get(), log);
-  if (!source) return complain(source.error());
+  if (!source) return report_error(source.error());
   const auto summary = summary_of(source->state);
-  if (!summary) return complain(summary.error());
+  if (!summary) return report_error(summary.error());
   command_line::write_output("The state is that of revision " + to_string(source->state.meta.revision) + ".\n");
   static_cast<void>(command_line::flush_output());
   // Scripts read the differences of a partial restore from standard output, from its second line on.
   std::fputs(summary->c_str(), flags.prefix ? stderr : stdout);
-  for (const std::string& warning : source->state.warnings) tell("warning: " + warning);
+  for (const std::string& warning : source->state.warnings) print_note("warning: " + warning);
   if (flags.prefix) return restore_part(flags, source->state);
   return flags.writes_directories() ? write_directories(flags, *source, log) : 0;
 }
@@ -117,13 +117,13 @@ int run_words(const std::vector<std::string>& words) {
 
 }  // namespace
 
-void tell(const std::string& line) {
+void print_note(const std::string& line) {
   static_cast<void>(command_line::flush_output());
   program::print_error(program_name, line);
 }
 
-int complain(const Error& why) {
-  tell(why.message());
+int report_error(const Error& why) {
+  print_note(why.message());
   return why.code == Errc::invalid_argument ? exit_usage : exit_failed;
 }
 

@@ -9,18 +9,18 @@
 
 namespace conclave::restore {
 
-/// No key vouches for a name, and the name decided that this copy is old enough.
-Result<void> Replay::check_copy_name(const backup::CopyPartName& last, const backup::Labels& labels) const {
+/// File names are not authenticated, and the name decided that this snapshot is old enough.
+Result<void> Replay::check_snapshot_name(const backup::SnapshotPartName& last, const backup::Labels& labels) const {
   const bool same_time = !labels.contains("made") || static_cast<std::int64_t>(backup::number_in(labels, "made")) == last.end->made;
   if (same_time && machine_->applied() == last.index && machine_->revision() == last.end->revision) return {};
   return reader_.bad_file(text_of(last), {Errc::corruption, "the file's content does not match its name"});
 }
 
-Result<void> Replay::load_copy(const backup::CopyPartName& last) {
+Result<void> Replay::load_snapshot(const backup::SnapshotPartName& last) {
   if (const auto missing = reader_.files().missing_part(last))
     return reader_.bad_file(text_of(*missing), {Errc::corruption, "the file is missing"});
   machine_ = std::make_unique<mvcc::Machine>();
-  backup::SealedReader sealed(reader_.reading().key, reader_.reading().allow_unencrypted);
+  backup::ChecksummedReader checksummed(reader_.reading().key, reader_.reading().allow_unencrypted);
   codec::SnapshotReader rows;
   const auto on_row = [&](codec::Table table, ByteView key, ByteView value) -> Result<void> {
     if (table == codec::Table::history) return {};
@@ -31,16 +31,16 @@ Result<void> Replay::load_copy(const backup::CopyPartName& last) {
     const std::string name = text_of(part_of(last, part));
     const auto file = reader_.archive().get(name);
     if (!file) return fail(file.error());
-    auto fed = sealed.feed(*file, [&](ByteView data) { return rows.feed(data, on_row); });
-    if (fed && part != last.part) fed = sealed.next_file();
+    auto fed = checksummed.feed(*file, [&](ByteView data) { return rows.feed(data, on_row); });
+    if (fed && part != last.part) fed = checksummed.next_file();
     if (!fed) return reader_.bad_file(name, fed.error());
   }
-  if (auto whole = sealed.finish(); !whole) return reader_.bad_file(text_of(last), whole.error());
+  if (auto whole = checksummed.finish(); !whole) return reader_.bad_file(text_of(last), whole.error());
   if (auto finished = machine_->finish_restore(); !finished) return reader_.bad_file(text_of(last), finished.error());
-  witness_ = {text_of(last), backup::history_in(*sealed.head())};
-  settings_ = backup::origin_in(*sealed.end()).settings;
+  witness_ = {text_of(last), backup::history_in(*checksummed.head())};
+  settings_ = backup::origin_in(*checksummed.end()).settings;
   millis_ = last.end->made;
-  return check_copy_name(last, *sealed.end());
+  return check_snapshot_name(last, *checksummed.end());
 }
 
 Result<void> Replay::apply_log() {
@@ -59,7 +59,7 @@ Result<void> Replay::apply_log() {
       continue;
     }
     // The leader recorded this gap itself, so a time within it gets the state before it, with a warning.
-    if (until_.millis && step->name.anew && gap) break;
+    if (until_.millis && step->name.starts_chain && gap) break;
     const auto found = apply_segment(*step);
     if (!found) return fail(found.error());
     if (*found) continue;

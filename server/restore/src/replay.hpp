@@ -15,7 +15,7 @@
 
 namespace conclave::restore {
 
-/// One pass through a continuous backup: loads a copy and applies the log after it, up to the wanted moment.
+/// One pass through a continuous backup: loads a snapshot and applies the log after it, up to the wanted moment.
 class Replay {
  public:
   /// The last thing that is applied, if it lies within an entry: so many of its commands.
@@ -26,7 +26,7 @@ class Replay {
   Replay(ArchiveReader& reader, const Until& until, std::optional<StopWithin> stop) : reader_(reader), until_(until), stop_(stop) {}
 
   /// Errors name the file; after a damaged segment they say what can be restored without it.
-  [[nodiscard]] Result<void> load_copy(const backup::CopyPartName& last);
+  [[nodiscard]] Result<void> load_snapshot(const backup::SnapshotPartName& last);
   [[nodiscard]] Result<void> apply_log();
 
   /// Where the next pass must stop, if the wanted revision turned out to lie within an entry.
@@ -37,7 +37,7 @@ class Replay {
   [[nodiscard]] RestoredState take_state();
 
  private:
-  [[nodiscard]] Result<void> check_copy_name(const backup::CopyPartName& last, const backup::Labels& labels) const;
+  [[nodiscard]] Result<void> check_snapshot_name(const backup::SnapshotPartName& last, const backup::Labels& labels) const;
   /// False: the file is gone.
   [[nodiscard]] Result<bool> apply_segment(const backup::SegmentCursor::Step& step);
   [[nodiscard]] Result<void> check_history(const std::string& name, const backup::Segment& segment);
@@ -52,7 +52,7 @@ class Replay {
   std::unique_ptr<mvcc::Machine> machine_;
   ArchiveReader::Witness witness_;  // the newest file that went into the state
   std::optional<raft::ClusterSettings> settings_;
-  std::optional<raft::ClusterSettings> undated_settings_;  // changed at a time that only a later batch will tell
+  std::optional<raft::ClusterSettings> undated_settings_;  // changed at a time that only a later batch will print_note
   std::int64_t millis_ = 0;
   std::map<MemberId, Incarnation> origins_;  // of the commands since the last membership entry
   codec::BatchCodec batches_;

@@ -1,43 +1,43 @@
 #include <optional>
 #include <variant>
 
+#include "conclave/backup/checksummed.hpp"
 #include "conclave/backup/origin.hpp"
-#include "conclave/backup/sealed.hpp"
-#include "conclave/backup/whole_file.hpp"
+#include "conclave/backup/read_file.hpp"
 #include "conclave/restore/sources.hpp"
 
 namespace conclave::restore {
 namespace {
 
-Unexpected in_copy(const std::filesystem::path& file, const Error& why) {
+Unexpected in_snapshot(const std::filesystem::path& file, const Error& why) {
   if (why.code == Errc::unauthenticated)
     return fail(why.code, file.string() + ": " + why.context + "; if you trust it, use conclave-restore --allow-unencrypted");
   return fail(why.code, why.code == Errc::io_error ? why.context : file.string() + ": " + why.context);
 }
 
-/// Gives the labels of its end.
-Result<backup::Labels> read_copy(const std::filesystem::path& file, const backup::Key* key, bool allow_unencrypted,
-                                 const codec::SnapshotReader::OnRow& on_row) {
-  backup::SealedReader sealed(key, allow_unencrypted);
+/// Returns the trailer's labels.
+Result<backup::Labels> read_snapshot(const std::filesystem::path& file, const backup::Key* key, bool allow_unencrypted,
+                                     const codec::SnapshotReader::OnRow& on_row) {
+  backup::ChecksummedReader checksummed(key, allow_unencrypted);
   codec::SnapshotReader rows;
   const auto on_data = [&](ByteView data) { return rows.feed(data, on_row); };
-  if (auto read = backup::read_pieces(file, [&](ByteView piece) { return sealed.feed(piece, on_data); }); !read)
-    return in_copy(file, read.error());
-  if (auto whole = sealed.finish(); !whole) return in_copy(file, whole.error());
+  if (auto read = backup::read_pieces(file, [&](ByteView piece) { return checksummed.feed(piece, on_data); }); !read)
+    return in_snapshot(file, read.error());
+  if (auto whole = checksummed.finish(); !whole) return in_snapshot(file, whole.error());
   if (!rows.complete()) return fail(Errc::corruption, file.string() + ": the snapshot data is truncated");
-  return *sealed.end();
+  return *checksummed.end();
 }
 
 }  // namespace
 
-Result<RestoredState> state_of_copy(const std::filesystem::path& file, const backup::Key* key, bool allow_unencrypted) {
+Result<RestoredState> state_of_snapshot(const std::filesystem::path& file, const backup::Key* key, bool allow_unencrypted) {
   RestoredState state;
   std::optional<mvcc::MetaRow> meta;
   StateDigest digest;
   const auto labels =
-      read_copy(file, key, allow_unencrypted, [&](codec::Table table, ByteView row_key, ByteView value) -> Result<void> {
+      read_snapshot(file, key, allow_unencrypted, [&](codec::Table table, ByteView row_key, ByteView value) -> Result<void> {
         digest.add(table, row_key, value);
-        // Any bytes may follow the numbers of a key, and checksums cover them. Decoding would only copy and hash them.
+        // Any bytes may follow the numbers of a key, and checksums cover them. Decoding would only duplicate and hash them.
         constexpr std::size_t numbers_bytes_max = 64;
         const auto row =
             codec::decode_row(table, row_key, table == codec::Table::keys ? value.substr(0, numbers_bytes_max) : value);
@@ -55,7 +55,7 @@ Result<RestoredState> state_of_copy(const std::filesystem::path& file, const bac
   state.millis = static_cast<std::int64_t>(backup::number_in(*labels, "made"));
   state.digest = digest.value();
   state.rows = [file, key, allow_unencrypted](const codec::SnapshotReader::OnRow& on_row) -> Result<void> {
-    const auto read = read_copy(file, key, allow_unencrypted, on_row);
+    const auto read = read_snapshot(file, key, allow_unencrypted, on_row);
     if (!read) return fail(read.error());
     return {};
   };

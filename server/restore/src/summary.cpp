@@ -11,28 +11,28 @@
 namespace conclave::restore {
 namespace {
 
-struct Census {
+struct Counts {
   std::uint64_t keys = 0, leases = 0, users = 0, roles = 0, quotas = 0;
   bool access_control = false;
 };
 
-Result<Census> take_census(const RestoredState& state) {
-  Census census;
+Result<Counts> count_rows(const RestoredState& state) {
+  Counts counts;
   const auto read = state.rows([&](codec::Table table, ByteView key, ByteView value) -> Result<void> {
-    if (table == codec::Table::keys) ++census.keys;
-    if (table == codec::Table::leases) ++census.leases;
+    if (table == codec::Table::keys) ++counts.keys;
+    if (table == codec::Table::leases) ++counts.leases;
     if (table != codec::Table::access) return {};
     const auto row = codec::decode_row(table, key, value);
     if (!row) return fail(row.error());
     const auto& item = std::get<mvcc::AccessRow>(*row).item;
-    if (const auto* settings = std::get_if<mvcc::AccessSettings>(&item)) census.access_control = settings->enabled;
-    if (std::holds_alternative<mvcc::UserRow>(item)) ++census.users;
-    if (std::holds_alternative<mvcc::RoleRow>(item)) ++census.roles;
-    if (std::holds_alternative<mvcc::QuotaRow>(item)) ++census.quotas;
+    if (const auto* settings = std::get_if<mvcc::AccessSettings>(&item)) counts.access_control = settings->enabled;
+    if (std::holds_alternative<mvcc::UserRow>(item)) ++counts.users;
+    if (std::holds_alternative<mvcc::RoleRow>(item)) ++counts.roles;
+    if (std::holds_alternative<mvcc::QuotaRow>(item)) ++counts.quotas;
     return {};
   });
   if (!read) return fail(read.error());
-  return census;
+  return counts;
 }
 
 backup::TimeOfDay time_at(std::int64_t millis) { return backup::TimeOfDay(std::chrono::milliseconds(millis)); }
@@ -74,18 +74,18 @@ std::string settings_line(const std::optional<raft::ClusterSettings>& found) {
 }  // namespace
 
 Result<std::string> summary_of(const RestoredState& state) {
-  const auto census = take_census(state);
-  if (!census) return fail(census.error());
+  const auto counts = count_rows(state);
+  if (!counts) return fail(counts.error());
   std::string text = "  time:      " + time_line(state.millis) + "\n";
   if (state.span)
     text += "  backup:    covers " + backup::text_of_time(time_at(state.span->first_millis)) + " (revision " +
             to_string(state.span->first_revision) + ") to " + backup::text_of_time(time_at(state.span->last_millis)) + "\n";
   text += "  origin:    cluster " + to_string(state.cluster) + ", timeline " +
           (state.timeline.is_zero() ? "unknown" : to_string(state.timeline)) + "\n";
-  text += "  data:      " + terminal::count_text(census->keys, "key") + ", " + terminal::count_text(census->leases, "lease") + "\n";
-  text += std::string("  access:    access control is ") + (census->access_control ? "on" : "off") + "; " +
-          terminal::count_text(census->users, "user") + ", " + terminal::count_text(census->roles, "role") + ", " +
-          terminal::count_text(census->quotas, "quota") + "\n";
+  text += "  data:      " + terminal::count_text(counts->keys, "key") + ", " + terminal::count_text(counts->leases, "lease") + "\n";
+  text += std::string("  access:    access control is ") + (counts->access_control ? "on" : "off") + "; " +
+          terminal::count_text(counts->users, "user") + ", " + terminal::count_text(counts->roles, "role") + ", " +
+          terminal::count_text(counts->quotas, "quota") + "\n";
   return text + "  settings:  " + settings_line(state.settings) + "\n";
 }
 

@@ -1,5 +1,5 @@
-/// Sealed files: whatever happens to their bytes is found, with its place.
-#include "conclave/backup/sealed.hpp"
+/// Checksummed files: any damage is detected, with its offset.
+#include "conclave/backup/checksummed.hpp"
 
 #include "conclave/base/prng.hpp"
 #include "conclave/test/catch.hpp"
@@ -17,7 +17,7 @@ std::string data_of(std::size_t size, std::uint64_t seed) {
 }
 
 std::string sealed(ByteView data) {
-  SealedWriter writer;
+  ChecksummedWriter writer;
   std::string out;
   writer.begin({{"kind", "test"}, {"cluster", "7"}}, out);
   writer.add(data.substr(0, data.size() / 3), out);
@@ -29,7 +29,7 @@ std::string sealed(ByteView data) {
 
 /// What is read from a file that comes in pieces of this size.
 Result<std::string> unsealed(ByteView file, std::size_t piece = 100'000) {
-  SealedReader reader;
+  ChecksummedReader reader;
   std::string data;
   for (std::size_t at = 0; at < file.size(); at += piece) {
     const auto fed = reader.feed(file.substr(at, piece), [&](ByteView more) -> Result<void> {
@@ -47,7 +47,7 @@ Result<std::string> unsealed(ByteView file, std::size_t piece = 100'000) {
 }  // namespace
 
 TEST_CASE("what was sealed is read again, in whatever pieces") {
-  for (const std::size_t size : {std::size_t{0}, std::size_t{1}, sealed_block_bytes, 3 * sealed_block_bytes + 5}) {
+  for (const std::size_t size : {std::size_t{0}, std::size_t{1}, checksummed_block_bytes, 3 * checksummed_block_bytes + 5}) {
     const std::string data = data_of(size, size + 1);
     const std::string file = sealed(data);
     CHECK(unsealed(file) == data);
@@ -93,10 +93,10 @@ TEST_CASE("the end of a file is read without the rest") {
 }
 
 TEST_CASE("a file of a later format is refused by its number, not as damage") {
-  SealedWriter future;
+  ChecksummedWriter future;
   std::string head;
   future.begin({{"format", "9"}}, head);  // of two lines with one name the last counts
-  SealedReader reader;
+  ChecksummedReader reader;
   const auto read = reader.feed(head, [](ByteView) -> Result<void> { return {}; });
   REQUIRE_FALSE(read.has_value());
   CHECK(read.error().code == Errc::version_mismatch);

@@ -1,9 +1,9 @@
 /// Encrypted files: what they show, and who can read them.
-#include "conclave/backup/key_file.hpp"
+#include "conclave/backup/key.hpp"
 
 #include <fstream>
 
-#include "conclave/backup/sealed.hpp"
+#include "conclave/backup/checksummed.hpp"
 #include "conclave/base/crc32c.hpp"
 #include "conclave/base/little_endian.hpp"
 #include "conclave/test/catch.hpp"
@@ -24,7 +24,7 @@ Result<std::unique_ptr<Key>> key_of(const std::string& text) {
 }
 
 std::string encrypted(const std::string& data, const Key& key) {
-  SealedWriter writer;
+  ChecksummedWriter writer;
   std::string file;
   writer.begin({{"kind", "test"}}, file, &key);
   writer.add(data, file);
@@ -33,7 +33,7 @@ std::string encrypted(const std::string& data, const Key& key) {
 }
 
 Result<std::string> decrypted(ByteView file, const Key* key) {
-  SealedReader reader(key);
+  ChecksummedReader reader(key);
   std::string data;
   const auto fed = reader.feed(file, [&](ByteView more) -> Result<void> {
     data += more;
@@ -70,7 +70,7 @@ TEST_CASE("an encrypted file gives its data only to its key, and each other one 
   const auto other = key_of(std::string(64, '1'));
   REQUIRE(key.has_value());
   REQUIRE(other.has_value());
-  for (const std::size_t size : {std::size_t{0}, std::size_t{11}, sealed_block_bytes, 2 * sealed_block_bytes + 5}) {
+  for (const std::size_t size : {std::size_t{0}, std::size_t{11}, checksummed_block_bytes, 2 * checksummed_block_bytes + 5}) {
     const std::string data(size, 'x');
     CHECK(decrypted(encrypted(data, **key), key->get()) == data);
   }
@@ -101,10 +101,10 @@ TEST_CASE("an encrypted file cannot be changed by who makes its checksums fit") 
 
    private:
     class Plain final : public FileCipher {
-      std::string seal(std::uint64_t, ByteView plain, ByteView) const override {
+      std::string encrypt(std::uint64_t, ByteView plain, ByteView) const override {
         return std::string(plain) + std::string(added_bytes, '0');
       }
-      Result<std::string> open(std::uint64_t, ByteView sealed, ByteView) const override { return std::string(sealed); }
+      Result<std::string> decrypt(std::uint64_t, ByteView sealed, ByteView) const override { return std::string(sealed); }
     };
     std::string name_;
   };
@@ -116,12 +116,12 @@ TEST_CASE("an encrypted file cannot be changed by who makes its checksums fit") 
 
 TEST_CASE("a reader with a key refuses a file that is not encrypted, unless that is allowed") {
   const auto key = key_of(digits);
-  SealedWriter writer;
+  ChecksummedWriter writer;
   std::string file;
   writer.begin({}, file);
   writer.finish({}, file);
   CHECK(decrypted(file, key.value().get()).error().code == Errc::unauthenticated);
-  CHECK(SealedReader(key->get(), true).feed(file, [](ByteView) { return Result<void>(); }).has_value());
+  CHECK(ChecksummedReader(key->get(), true).feed(file, [](ByteView) { return Result<void>(); }).has_value());
 }
 
 TEST_CASE("a label behind the proof is refused") {
@@ -130,7 +130,7 @@ TEST_CASE("a label behind the proof is refused") {
   const std::string label = "revision 99\n";
   const auto end_at = static_cast<std::size_t>(get_little_endian<std::uint64_t>(file, file.size() - 8));
   file.insert(file.size() - 8, label);
-  store_little_endian(file.data() + end_at + 12, static_cast<std::uint32_t>(file.size() - end_at - sealed_header_bytes));
+  store_little_endian(file.data() + end_at + 12, static_cast<std::uint32_t>(file.size() - end_at - checksummed_header_bytes));
   store_little_endian(file.data() + end_at + 4, crc32c(ByteView(file).substr(end_at + 8)));
   REQUIRE(number_in(read_end(file, file.size()).value(), "revision") == 99);
   CHECK(decrypted(file, key->get()).error().code == Errc::corruption);

@@ -63,15 +63,15 @@ TEST_CASE("names of files say what is in them, and sort as that does") {
   const SegmentName segment{Index(0x1234), Term(9)};
   CHECK(text_of(segment) == "log-0000000000001234-0000000000000009");
   CHECK(parse_segment_name(text_of(segment)) == segment);
-  const CopyPartName part{Index(10), 3};
-  CHECK(parse_copy_part_name(text_of(part)) == part);
-  const CopyPartName last{Index(10), 4, CopyPartName::End{Revision(99), 1'700'000'000'000}};
-  CHECK(parse_copy_part_name(text_of(last)) == last);
+  const SnapshotPartName part{Index(10), 3};
+  CHECK(parse_snapshot_part_name(text_of(part)) == part);
+  const SnapshotPartName last{Index(10), 4, SnapshotPartName::End{Revision(99), 1'700'000'000'000}};
+  CHECK(parse_snapshot_part_name(text_of(last)) == last);
   CHECK(text_of(part) < text_of(last));
   for (const char* const other : {"", "log-", "log-12", "copy-0000000000000001", "log-0000000000001234-0000000000000009x",
                                   ".DS_Store", "log-000000000000123g-0000000000000009"}) {
     CHECK_FALSE(parse_segment_name(other).has_value());
-    CHECK_FALSE(parse_copy_part_name(other).has_value());
+    CHECK_FALSE(parse_snapshot_part_name(other).has_value());
   }
 }
 

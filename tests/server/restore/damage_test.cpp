@@ -44,7 +44,7 @@ class MemoryArchive final : public archive::Archive {
     files.erase(name);
     return {};
   }
-  const std::string& place() const override { return place_; }
+  const std::string& location() const override { return place_; }
 
   std::map<std::string, std::string> files;
   std::function<void(const std::string&)> before_get;
@@ -77,13 +77,14 @@ class BackedUp {
  private:
   void add_copy(Index index) {
     const WrittenLog::Copy copy = log_.copy(index);
-    backup::SealedWriter sealed;
+    backup::ChecksummedWriter sealed;
     std::string part;
     sealed.begin({{"cluster", to_string(cluster)}}, part);
-    archive.files[text_of(backup::CopyPartName{index, 0})] = std::exchange(part, {});
+    archive.files[text_of(backup::SnapshotPartName{index, 0})] = std::exchange(part, {});
     sealed.add(copy.bytes, part);
     sealed.finish({{"cluster", to_string(cluster)}}, part);
-    archive.files[text_of(backup::CopyPartName{index, 1, backup::CopyPartName::End{copy.revision, millis_of(index)}})] = part;
+    archive.files[text_of(backup::SnapshotPartName{index, 1, backup::SnapshotPartName::End{copy.revision, millis_of(index)}})] =
+        part;
   }
 
   WrittenLog log_;
@@ -222,7 +223,7 @@ TEST_CASE("a restore goes on when the leader merges segments that it has listed"
 
 TEST_CASE("a copy under the name of another one is refused") {
   BackedUp backed(7, 40, true);
-  backup::CopyPartName name = backup::ArchiveFiles(backed.archive.list().value()).copies().back();
+  backup::SnapshotPartName name = backup::ArchiveFiles(backed.archive.list().value()).snapshots().back();
   const std::string bytes = backed.archive.files.extract(text_of(name)).mapped();
   name.end->revision = Revision(5);
   backed.archive.files[text_of(name)] = bytes;

@@ -3,7 +3,7 @@
 #include <fstream>
 
 #include "conclave/archive/archive.hpp"
-#include "conclave/backup/key_file.hpp"
+#include "conclave/backup/key.hpp"
 #include "conclave/backup/times.hpp"
 #include "conclave/restore/archive_source.hpp"
 #include "conclave/test/catch.hpp"
@@ -76,14 +76,14 @@ void FakeLeader::write_and_drain(std::uint64_t entries) {
   await_locked([this] { return drained_; });
 }
 
-shipper::Member::Report FakeLeader::await(const std::function<bool(const Report&)>& holds) {
+uploader::Member::Report FakeLeader::await(const std::function<bool(const Report&)>& holds) {
   Report found;
   await_locked([&] { return report_ && holds(found = *report_); });
   return found;
 }
 
 void FakeLeader::await_shipped() {
-  await([this](const Report& report) { return report.shipped >= log_.entries().back()->id.index; });
+  await([this](const Report& report) { return report.uploaded >= log_.entries().back()->id.index; });
 }
 
 void FakeLeader::await_checks() {
@@ -93,11 +93,11 @@ void FakeLeader::await_checks() {
     after = await([after](const Report& report) { return report.status.checked_millis > after; }).status.checked_millis;
 }
 
-shipper::Member::Report FakeLeader::await_healthy() {
+uploader::Member::Report FakeLeader::await_healthy() {
   await_checks();
   return await([this](const Report& report) {
     return !report.status.failing && report.status.first_millis != 0 && report.status.last_revision == log_.at.rbegin()->first &&
-           report.shipped >= log_.entries().back()->id.index;
+           report.uploaded >= log_.entries().back()->id.index;
   });
 }
 
@@ -110,7 +110,7 @@ std::string FakeLeader::warnings() {
   return warnings_;
 }
 
-Result<shipper::Member::Now> FakeLeader::now() {
+Result<uploader::Member::Now> FakeLeader::now() {
   const std::scoped_lock lock(mutex_);
   if (over_) return fail(Errc::shutting_down);
   look.applied = log_.entries().back()->id;
@@ -134,7 +134,7 @@ void FakeLeader::drained() {
   change([this] { drained_ = true; });
 }
 
-Result<std::optional<shipper::Member::Piece>> FakeLeader::copy(std::uint64_t) {
+Result<std::optional<uploader::Member::Piece>> FakeLeader::read_snapshot(std::uint64_t) {
   std::unique_lock lock(mutex_);
   changed_.wait(lock, [this] { return over_ || !holds_copies; });
   if (over_) return fail(Errc::shutting_down);

@@ -6,24 +6,24 @@
 #include <mutex>
 #include <optional>
 
+#include "conclave/archive/uploader.hpp"
 #include "conclave/backup/archive_names.hpp"
 #include "conclave/backup/key.hpp"
-#include "conclave/archive/shipper.hpp"
 #include "written_log.hpp"
 
 namespace conclave::restore_test {
 
 inline constexpr TimelineId timeline{11};
 
-/// A leader with a real shipper, whose log is written by the test.
-class FakeLeader final : public shipper::Member, private LogSink {
+/// A leader with a real uploader, whose log is written by the test.
+class FakeLeader final : public uploader::Member, private LogSink {
  public:
   FakeLeader(WrittenLog& log, const std::filesystem::path& to);
   ~FakeLeader() override { stop(); }
 
   /// To be set before start(). The tuning is many times faster than the real one.
   Now look;
-  shipper::Tuning tuning;
+  uploader::Tuning tuning;
   Index first_kept;           ///< earlier entries are cut
   bool holds_copies = false;  ///< until allow_copies()
 
@@ -33,9 +33,9 @@ class FakeLeader final : public shipper::Member, private LogSink {
   /// Each entry gets a segment of its own.
   void write_segments(std::uint64_t count);
   void allow_copies();
-  /// Writes the entries, loses the leadership, and waits until the shipper has noticed.
+  /// Writes the entries, loses the leadership, and waits until the uploader has noticed.
   void write_and_step_down(std::uint64_t entries);
-  /// Writes the entries, asks the shipper to drain, and waits until it has.
+  /// Writes the entries, asks the uploader to drain, and waits until it has.
   void write_and_drain(std::uint64_t entries);
 
   /// Waits for a report that `holds`, and returns it.
@@ -45,7 +45,7 @@ class FakeLeader final : public shipper::Member, private LogSink {
   Report await_healthy();
   /// Returns the reason.
   std::string await_failing();
-  /// Waits until the shipper has read the place back once more.
+  /// Waits until the uploader has read the place back once more.
   void await_checks();
   /// The reasons of all warnings so far.
   [[nodiscard]] std::string warnings();
@@ -55,8 +55,8 @@ class FakeLeader final : public shipper::Member, private LogSink {
   Result<std::vector<raft::EntryPtr>> log(Index from, std::size_t bytes) override;
   void report(std::optional<Report> report) override;
   void drained() override;
-  Result<std::optional<Piece>> copy(std::uint64_t offset) override;
-  void end_copy() override {}
+  Result<std::optional<Piece>> read_snapshot(std::uint64_t offset) override;
+  void end_snapshot() override {}
 
  private:
   bool enabled(LogLevel level) const override { return level == LogLevel::warning; }
@@ -71,7 +71,7 @@ class FakeLeader final : public shipper::Member, private LogSink {
   bool drained_ = false;
   std::optional<Report> report_;
   std::string warnings_;
-  std::optional<shipper::Shipper> shipper_;
+  std::optional<uploader::Uploader> shipper_;
 };
 
 [[nodiscard]] backup::ArchiveFiles files_in(const std::filesystem::path& place);

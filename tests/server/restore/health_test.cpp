@@ -76,7 +76,7 @@ TEST_CASE("the loss of an older file shortens the span and is reported") {
   leader.tuning.chain_files_max = 5;
   const Revision first = leader.start().await_healthy().status.first_revision;
   leader.write_segments(7);
-  leader.await([&](const auto&) { return files_in(place.path()).copies().size() == 2; });
+  leader.await([&](const auto&) { return files_in(place.path()).snapshots().size() == 2; });
   CHECK(leader.await_healthy().status.first_revision == first);
   std::filesystem::remove(place.path() / text_of(files_in(place.path()).segments[2]));
   const auto report = leader.await([](const auto& seen) { return !seen.status.warning.empty(); });

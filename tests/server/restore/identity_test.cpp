@@ -19,12 +19,12 @@ constexpr TimelineId other_timeline{22};
 void write_old_backup(WrittenLog& log, const std::filesystem::path& place, bool with_log) {
   const auto archive = archive::in_directory(place.string());
   const WrittenLog::Copy copy = log.copy(Index(2));
-  backup::SealedWriter sealed;
+  backup::ChecksummedWriter sealed;
   std::string file;
   sealed.begin({{"cluster", to_string(cluster)}}, file);
   sealed.add(copy.bytes, file);
   sealed.finish({{"cluster", to_string(cluster)}}, file);
-  REQUIRE(archive->put(text_of(backup::CopyPartName{Index(2), 0, backup::CopyPartName::End{copy.revision, 1000}}), file));
+  REQUIRE(archive->put(text_of(backup::SnapshotPartName{Index(2), 0, backup::SnapshotPartName::End{copy.revision, 1000}}), file));
   if (!with_log) return;
   backup::LogEnd end;
   file = backup::make_segment({cluster}, std::span(log.entries()).subspan(2), {2000, 0}, end);

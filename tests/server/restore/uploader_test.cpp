@@ -36,7 +36,7 @@ TEST_CASE("a copy that a gap in the log needs is made by whoever leads next") {
   FakeLeader third(log, place.path());
   third.start().write(2);
   const BackupStatus status = third.await_healthy().status;
-  CHECK(status.first_revision == files_in(place.path()).copies().back().end->revision);
+  CHECK(status.first_revision == files_in(place.path()).snapshots().back().end->revision);
   check_newest(log, place.path());
 }
 
@@ -63,7 +63,7 @@ TEST_CASE("a new leader continues a whole backup without a new copy") {
   FakeLeader second(log, place.path());
   second.look.first_use = false;
   second.start().await_healthy();
-  CHECK(files_in(place.path()).copies().size() == 1);
+  CHECK(files_in(place.path()).snapshots().size() == 1);
   CHECK(second.warnings().empty());
   check_newest(log, place.path());
 }
@@ -156,7 +156,7 @@ TEST_CASE("small segments are merged, and every revision can still be restored")
     leader.await_healthy();
     CHECK(leader.warnings().empty());
   }
-  CHECK(files_in(place.path()).copies().size() == 1);
+  CHECK(files_in(place.path()).snapshots().size() == 1);
   for (auto at = log.at.find(first); at != log.at.end(); ++at)
     CHECK(keys_of(restore::state_of_archive(*archive, {at->first, {}}).value()) == at->second);
 }
@@ -184,5 +184,5 @@ TEST_CASE("a long log after the newest copy causes a new one") {
   leader.tuning.chain_files_max = 8;
   leader.start().await_healthy();
   leader.write_segments(10);
-  leader.await([&](const auto&) { return files_in(place.path()).copies().size() == 2; });
+  leader.await([&](const auto&) { return files_in(place.path()).snapshots().size() == 2; });
 }

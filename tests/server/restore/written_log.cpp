@@ -68,7 +68,7 @@ void WrittenLog::write_one() {
   for (std::size_t i = 0; i < after.size(); ++i) at[responses[i].revision] = after[i];
 }
 
-/// The threads of a shipper come here, too: Catch bears one at a time.
+/// The threads of an uploader come here, too: Catch bears one at a time.
 mvcc::ApplyResult WrittenLog::apply(const raft::Entry& entry, mvcc::Machine& machine) {
   arena_.clear();
   const auto batch = engine::batch_of(entry, machine, batches_, arena_);

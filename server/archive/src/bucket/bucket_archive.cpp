@@ -9,8 +9,8 @@ namespace {
 
 class BucketArchive final : public Archive {
  public:
-  BucketArchive(BucketLocation location, std::string place, std::string endpoint, const std::atomic<bool>* over)
-      : location_(std::move(location)), place_(std::move(place)), client_(location_.bucket, std::move(endpoint), over) {
+  BucketArchive(BucketLocation location, std::string s3_url, std::string endpoint, const std::atomic<bool>* over)
+      : location_(std::move(location)), s3_url_(std::move(s3_url)), client_(location_.bucket, std::move(endpoint), over) {
     if (location_.prefix == location_.literal_prefix) prefix_ = location_.prefix;
   }
 
@@ -40,7 +40,7 @@ class BucketArchive final : public Archive {
     const Result<void> done = base ? client_.remove(*base + name) : fail(base.error());
     return done ? done : failed("remove", name, done.error());
   }
-  const std::string& place() const override { return place_; }
+  const std::string& location() const override { return s3_url_; }
 
  private:
   /// AWS keeps repeated slashes in a key, while other servers drop or refuse them. So they are dropped here, unless a backup
@@ -55,24 +55,24 @@ class BucketArchive final : public Archive {
 
   [[nodiscard]] Unexpected failed(const char* action, const std::string& name, const Error& why) const {
     if (why.code == Errc::shutting_down) return fail(why);
-    const std::string path = name.empty() || place_.ends_with('/') ? place_ + name : place_ + "/" + name;
+    const std::string path = name.empty() || s3_url_.ends_with('/') ? s3_url_ + name : s3_url_ + "/" + name;
     return fail(why.code, std::string("cannot ") + action + " " + path + ": " + why.context);
   }
 
   BucketLocation location_;
-  std::string place_;
+  std::string s3_url_;
   S3Client client_;
   std::optional<std::string> prefix_;  ///< of all keys; none until key_prefix() has decided
 };
 
 }  // namespace
 
-Result<std::unique_ptr<Archive>> in_bucket(const std::string& place, const std::string& endpoint, const std::atomic<bool>* over) {
-  auto location = parse_bucket_location(place);
+Result<std::unique_ptr<Archive>> in_bucket(const std::string& s3_url, const std::string& endpoint, const std::atomic<bool>* over) {
+  auto location = parse_bucket_location(s3_url);
   if (!location) return fail(location.error());
   auto url = endpoint.empty() ? endpoint : checked_endpoint(endpoint, "the backup endpoint");
   if (!url) return fail(url.error());
-  return std::make_unique<BucketArchive>(std::move(*location), place, std::move(*url), over);
+  return std::make_unique<BucketArchive>(std::move(*location), s3_url, std::move(*url), over);
 }
 
 }  // namespace conclave::archive

@@ -31,9 +31,9 @@ bool is_plain_utf8(std::string_view text) {
 
 }  // namespace
 
-Result<BucketLocation> parse_bucket_location(const std::string& place) {
-  const auto refuse = [&](const std::string& why) { return fail(Errc::invalid_argument, "'" + printable(place) + "' " + why); };
-  const std::string path = place.substr(std::string_view("s3://").size());
+Result<BucketLocation> parse_bucket_location(const std::string& s3_url) {
+  const auto refuse = [&](const std::string& why) { return fail(Errc::invalid_argument, "'" + printable(s3_url) + "' " + why); };
+  const std::string path = s3_url.substr(std::string_view("s3://").size());
   const std::size_t slash = std::min(path.find('/'), path.size());
   BucketLocation location{path.substr(0, slash), {}, path.substr(std::min(slash + 1, path.size()))};
   if (location.bucket.empty()) return refuse("names no bucket");

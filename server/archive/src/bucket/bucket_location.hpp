@@ -12,8 +12,8 @@ struct BucketLocation {
   std::string literal_prefix;  ///< as it was written, with a slash at the end; differs from `prefix` only by repeated slashes
 };
 
-/// `place` starts with s3://. invalid_argument: the bucket or the prefix cannot be used.
-[[nodiscard]] Result<BucketLocation> parse_bucket_location(const std::string& place);
+/// `s3_url` starts with s3://. invalid_argument: the bucket or the prefix cannot be used.
+[[nodiscard]] Result<BucketLocation> parse_bucket_location(const std::string& s3_url);
 
 /// The URL to which an encoded key is appended. `endpoint` is empty for AWS.
 [[nodiscard]] std::string bucket_url(const std::string& bucket, const std::string& endpoint, const std::string& region);

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "survey.hpp"
+#include "inspection.hpp"
 
-namespace conclave::shipper {
+namespace conclave::uploader {
 namespace {
 
 constexpr Duration audit_retry = seconds(1);
@@ -49,9 +49,9 @@ Auditor::Findings Auditor::findings() const {
   return published_;
 }
 
-void Auditor::expect(Index shipped) {
+void Auditor::expect(Index uploaded) {
   const std::scoped_lock lock(mutex_);
-  shipped_ = shipped;
+  uploaded_ = uploaded;
 }
 
 std::uint64_t Auditor::check_now() {
@@ -72,9 +72,9 @@ Result<void> Auditor::list(bool whole) {
   std::vector<std::pair<std::string_view, std::string>> ranges{{"", ""}};
   const Index merged_from = housekeeping_.take_merged_from();
   if (!whole) {
-    Index first = chain_.segments.empty() ? chain_.copy->index : chain_.segments.front().first;
+    Index first = chain_.segments.empty() ? chain_.snapshot->index : chain_.segments.front().first;
     if (!merged_from.is_zero()) first = std::min(first, merged_from);
-    ranges = {{backup::copy_prefix, backup::prefix_of_copy(chain_.copy->index)},
+    ranges = {{backup::snapshot_prefix, backup::prefix_of_snapshot(chain_.snapshot->index)},
               {backup::segment_prefix, backup::prefix_of_segments(first)},
               {backup::claim_prefix, ""}};
   }
@@ -106,7 +106,7 @@ Result<void> Auditor::check_claims() {
 
 void Auditor::assess() {
   inventory_.index();
-  chain_ = inventory_.chain(listed_shipped_);
+  chain_ = inventory_.chain(listed_uploaded_);
   current_.fault = chain_.fault;
   current_.verified = chain_.verified;
   current_.bytes = inventory_.bytes();
@@ -114,34 +114,34 @@ void Auditor::assess() {
   const auto before = std::exchange(current_.span_start, std::nullopt);
   const std::string lost = std::exchange(lost_file_, {});
   if (!chain_.fault.empty()) return housekeeping_.cancel();
-  current_.span_start = inventory_.span_start(*chain_.copy);
+  current_.span_start = inventory_.span_start(*chain_.snapshot);
   if (before && !lost.empty() && current_.span_start->index > before->index) current_.loss = lost;
-  if (chain_.segments.size() > order_.tuning.chain_files_max && chain_.log_bytes > inventory_.bytes_of_copy(*chain_.copy))
-    current_.overlong_after = chain_.copy->index;
+  if (chain_.segments.size() > order_.tuning.chain_files_max && chain_.log_bytes > inventory_.bytes_of_snapshot(*chain_.snapshot))
+    current_.overlong_after = chain_.snapshot->index;
 }
 
 Result<void> Auditor::check() {
   std::uint64_t round = 0;
-  Index shipped;
+  Index uploaded;
   {
     const std::scoped_lock lock(mutex_);
     round = ++rounds_begun_;
-    shipped = shipped_;
+    uploaded = uploaded_;
   }
-  const bool whole = inventory_.size() <= order_.tuning.full_listing_files_max || !chain_.copy || !chain_.fault.empty() ||
+  const bool whole = inventory_.size() <= order_.tuning.full_listing_files_max || !chain_.snapshot || !chain_.fault.empty() ||
                      listed_whole_at_ == SteadyTime() || SteadyClock::now() - listed_whole_at_ >= whole_listing_every;
   if (auto listed = list(whole); !listed) return listed;
   // What seems to be missing may be in a file outside the part that was listed.
-  if (!whole && !inventory_.chain(shipped).fault.empty()) {
+  if (!whole && !inventory_.chain(uploaded).fault.empty()) {
     if (auto listed = list(true); !listed) return listed;
   }
-  listed_shipped_ = shipped;
+  listed_uploaded_ = uploaded;
   current_.round = round;
   current_.listed_at = SteadyClock::now();
   current_.checked_millis = wall_clock();
   assess();
   if (auto claimed = check_claims(); !claimed) return claimed;
-  if (chain_.fault.empty() && inventory_.state_of(text_of(*chain_.copy)) != Inventory::File::State::inherited) {
+  if (chain_.fault.empty() && inventory_.state_of(text_of(*chain_.snapshot)) != Inventory::File::State::inherited) {
     housekeeping_.plan(wall_clock() - std::chrono::duration_cast<milliseconds>(order_.plan.keep).count());
     if (housekeeping_.idle()) current_.housekeeping_error.reset();
   }
@@ -185,4 +185,4 @@ void Auditor::run() {
   }
 }
 
-}  // namespace conclave::shipper
+}  // namespace conclave::uploader

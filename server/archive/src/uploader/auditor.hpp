@@ -11,9 +11,9 @@
 #include "housekeeping.hpp"
 #include "read_back.hpp"
 
-namespace conclave::shipper {
+namespace conclave::uploader {
 
-/// Finds out, on a thread of its own, whether the backup can be restored: it lists the place at regular times and reads back every
+/// Checks on its own thread whether the backup can be restored: it lists the location at regular times and reads back every
 /// file that is new or has changed. While the backup is healthy it also does the housekeeping. It stops for good at a conflict.
 class Auditor {
  public:
@@ -34,20 +34,20 @@ class Auditor {
     SteadyTime listed_at{};   ///< or when the auditor started
     std::int64_t checked_millis = 0;
     std::optional<Conflict> conflict{};
-    std::optional<Error> error{};               ///< the place cannot be listed or read
+    std::optional<Error> error{};               ///< the location cannot be listed or read
     std::optional<Error> housekeeping_error{};  ///< files pile up, but the backup is not harmed
     std::string fault{};                        ///< why the newest state cannot be restored
     bool verified = false;                      ///< all files of the newest state were read back
     std::string loss{};                         ///< the last older file whose loss shortened the span
-    std::optional<backup::CopyPartName> span_start{};
-    Index overlong_after{};  ///< the newest copy, if too many segments follow it
+    std::optional<backup::SnapshotPartName> span_start{};
+    Index overlong_after{};  ///< the newest snapshot, if too many segments follow it
     std::uint64_t bytes = 0;
     std::uint64_t files = 0;
   };
   [[nodiscard]] Findings findings() const;
   /// From now on the backup must reach this entry.
-  void expect(Index shipped);
-  /// Lists the place at once. Returns the first round that will reflect everything written so far.
+  void expect(Index uploaded);
+  /// Lists the location at once. Returns the first round that will reflect everything written so far.
   std::uint64_t check_now();
 
  private:
@@ -71,7 +71,7 @@ class Auditor {
   Housekeeping housekeeping_;
   Inventory::Chain chain_;
   Findings current_;
-  Index listed_shipped_;  // what was expected when the last listing began
+  Index listed_uploaded_;  // what was expected when the last listing began
   SteadyTime listed_whole_at_;
   SteadyTime next_check_;
   SteadyTime next_work_;
@@ -82,10 +82,10 @@ class Auditor {
   mutable std::mutex mutex_;  // for all below
   std::condition_variable changed_;
   Findings published_;
-  Index shipped_;
+  Index uploaded_;
   std::uint64_t rounds_begun_ = 0;
   std::uint64_t round_wanted_ = 0;
   std::thread thread_;
 };
 
-}  // namespace conclave::shipper
+}  // namespace conclave::uploader

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace conclave::shipper {
+namespace conclave::uploader {
 namespace {
 
 /// Larger segments are not merged: uploading them again would cost more than their number does.
@@ -11,7 +11,7 @@ constexpr std::uint64_t small_segment_bytes = 256 << 10;
 constexpr std::uint64_t merged_segment_bytes = 4 << 20;
 
 backup::SegmentName merged_name(const std::vector<backup::SegmentName>& run) {
-  return {run.front().first, Term(), run.front().anew, run.back().last, true};
+  return {run.front().first, Term(), run.front().starts_chain, run.back().last, true};
 }
 
 }  // namespace
@@ -33,14 +33,15 @@ Index Housekeeping::take_merged_from() { return std::exchange(merged_from_, Inde
 
 std::size_t Housekeeping::plan_expiry(std::int64_t keep_from) {
   const backup::ArchiveFiles& files = inventory_.names();
-  // The newest copy that is older than all that is to be kept: it and what follows it stay.
+  // The newest snapshot that is older than all that is to be kept: it and what follows it stay.
   Index base;
-  for (const backup::CopyPartName& copy : files.copies()) {
-    const auto state = inventory_.state_of(text_of(copy));
+  for (const backup::SnapshotPartName& snapshot : files.snapshots()) {
+    const auto state = inventory_.state_of(text_of(snapshot));
     if (state == Inventory::File::State::unread) break;
-    if (copy.end->made <= keep_from && state != Inventory::File::State::bad && !files.missing_part(copy)) base = copy.index;
+    if (snapshot.end->made <= keep_from && state != Inventory::File::State::bad && !files.missing_part(snapshot))
+      base = snapshot.index;
   }
-  // The last part goes first, so that no restore takes the rest for a damaged copy.
+  // The last part goes first, so that no restore takes the rest for a damaged snapshot.
   for (auto part = files.parts.rbegin(); part != files.parts.rend(); ++part)
     if (part->index < base) removals_.push_back(text_of(*part));
   std::size_t count = 0;
@@ -64,7 +65,7 @@ void Housekeeping::plan_removal_of_sources(std::size_t from) {
     Inventory::File* file = nullptr;
     for (std::size_t j = first; j < segments.size() && segments[j].first <= merged.last; ++j) {
       const backup::SegmentName& source = segments[j];
-      const bool restarts_chain = source.anew && !(merged.anew && source.first == merged.first);
+      const bool restarts_chain = source.starts_chain && !(merged.starts_chain && source.first == merged.first);
       if (source.merged || !source.has_range() || source.last > merged.last || restarts_chain) continue;
       if (file == nullptr) file = inventory_.find(text_of(merged));
       if (file->state == Inventory::File::State::inherited) file->state = Inventory::File::State::unread;
@@ -93,7 +94,7 @@ void Housekeeping::plan_merges(std::size_t from) {
     const bool candidate = segment.has_range() && segment.last > merged_to;
     const Inventory::File* const file = candidate ? inventory_.find(text_of(segment)) : nullptr;
     const bool small = file != nullptr && file->bytes < small_segment_bytes && file->state != Inventory::File::State::bad;
-    if (!run.empty() && (!small || segment.anew || segment.first != run.back().last.next())) close_run();
+    if (!run.empty() && (!small || segment.starts_chain || segment.first != run.back().last.next())) close_run();
     if (!small) continue;
     run.push_back(segment);
     bytes += file->bytes;
@@ -140,4 +141,4 @@ Result<void> Housekeeping::step() {
   return done.error().code == Errc::key_not_found ? Result<void>() : done;
 }
 
-}  // namespace conclave::shipper
+}  // namespace conclave::uploader

@@ -7,7 +7,7 @@
 #include "conclave/backup/segment.hpp"
 #include "inventory.hpp"
 
-namespace conclave::shipper {
+namespace conclave::uploader {
 
 /// Keeps the number of files small: merges small segments, once, and removes what is merged or too old. It never removes a file
 /// that appeared under this leader and has not been read back, because that file may belong to another history.
@@ -46,4 +46,4 @@ class Housekeeping {
   Index unmergeable_to_;  // runs up to here were tried and do not form one chain
 };
 
-}  // namespace conclave::shipper
+}  // namespace conclave::uploader

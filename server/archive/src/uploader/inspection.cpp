@@ -1,4 +1,4 @@
-#include "survey.hpp"
+#include "inspection.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -7,11 +7,11 @@
 #include "conclave/base/arena.hpp"
 #include "conclave/codec/batch_codec.hpp"
 
-namespace conclave::shipper {
+namespace conclave::uploader {
 namespace {
 
 /// Bounds the search for an entry that proves the history. Only a leader's first entry and memberships prove nothing.
-constexpr std::size_t surveyed_segments_max = 16;
+constexpr std::size_t inspected_segments_max = 16;
 constexpr std::size_t stale_probe_bytes = 64 << 10;
 constexpr Duration stale_after = seconds(3);
 /// For a term of which the backup has nothing at all.
@@ -45,11 +45,11 @@ std::vector<Incarnation> incarnations_in(const backup::Segment& segment) {
   return found;
 }
 
-class Surveyor {
+class Inspector {
  public:
-  Surveyor(const Target& target, Member& member, const backup::History& self) : target_(target), member_(member), self_(self) {}
+  Inspector(const Target& target, Member& member, const backup::History& self) : target_(target), member_(member), self_(self) {}
 
-  Result<Survey> run() {
+  Result<Inspection> run() {
     const auto names = target_.archive->list();
     if (!names) return fail(names.error());
     files_ = backup::ArchiveFiles(*names);
@@ -58,31 +58,31 @@ class Surveyor {
     if (!now) return fail(now.error());
     if (!now->leads || now->applied.term != now->term) return fail(Errc::not_leader);
     now_ = std::move(*now);
-    survey_.empty = !files_.has_data();
+    inspection_.empty = !files_.has_data();
     if (auto read = check_claims(files_); !read) return fail(read.error());
-    if (!survey_.conflict && !survey_.empty) {
+    if (!inspection_.conflict && !inspection_.empty) {
       if (auto read = check_data(); !read) return fail(read.error());
     }
-    if (!survey_.conflict) {
+    if (!inspection_.conflict) {
       if (auto claimed = claim(); !claimed) return fail(claimed.error());
     }
-    return survey_;
+    return inspection_;
   }
 
  private:
   void refuse(const std::string& file, const backup::History& theirs, std::string evidence = {}) {
-    if (!survey_.conflict) survey_.conflict = Conflict{file, theirs, std::move(evidence)};
+    if (!inspection_.conflict) inspection_.conflict = Conflict{file, theirs, std::move(evidence)};
   }
   [[nodiscard]] bool is_claimed() const { return std::ranges::count(files_.claims, self_) != 0; }
   /// Whether this cluster can have written files without a timeline.
   [[nodiscard]] bool predates_timeline() const { return self_.timeline.is_zero() || now_.adopted; }
 
-  /// Two clusters that start at an empty place together each write a claim and then list the claims, so at least one sees the
+  /// Two clusters that start at an empty location together each write a claim and then list the claims, so at least one sees the
   /// other. That one withdraws its claim and tries again later.
   Result<void> check_claims(const backup::ArchiveFiles& files) {
     for (const backup::History& claim : files.claims)
       if (claim != self_) refuse(backup::claim_name(claim), claim);
-    const bool withdraw = survey_.conflict && survey_.empty && std::ranges::count(files.claims, self_) != 0;
+    const bool withdraw = inspection_.conflict && inspection_.empty && std::ranges::count(files.claims, self_) != 0;
     return withdraw ? target_.archive->remove(backup::claim_name(self_)) : Result<void>();
   }
 
@@ -108,19 +108,19 @@ class Surveyor {
   }
 
   Result<void> check_data() {
-    if (auto read = check_copy(); !read) return read;
+    if (auto read = check_snapshot(); !read) return read;
     if (auto read = check_log(); !read) return read;
     const std::string newest = files_.segments.empty() ? text_of(files_.parts.back()) : text_of(files_.segments.back());
     if (!files_.parts.empty()) check_index(text_of(files_.parts.back()), files_.parts.back().index);
     if (!files_.segments.empty()) check_index(newest, std::max(files_.segments.back().first, files_.segments.back().last));
     const bool labelled = !self_.timeline.is_zero() && (newest_ == self_ || is_claimed());
     if (!labelled && !proven_) {
-      // Only circumstantial evidence is left. A new copy makes sure that the newest state never rests on it.
+      // Only circumstantial evidence is left. A new snapshot makes sure that the newest state never rests on it.
       if (!predates_timeline()) refuse(newest, newest_);
       if (names_strangers_ && !names_members_) refuse(newest, newest_, "whose members did not write that log");
     }
-    survey_.log_continues = log_is_usable_ && survey_.end && (labelled || proven_);
-    survey_.needs_copy = !has_copy_ || !survey_.log_continues;
+    inspection_.log_continues = log_is_usable_ && inspection_.end && (labelled || proven_);
+    inspection_.needs_snapshot = !has_snapshot_ || !inspection_.log_continues;
     return {};
   }
 
@@ -132,36 +132,37 @@ class Surveyor {
     return fail(file.error());
   }
 
-  /// Reads the first part of the newest copy, or of an unfinished one if there is no other.
-  Result<void> check_copy() {
+  /// Reads the first part of the newest snapshot, or of an unfinished one if there is no other.
+  Result<void> check_snapshot() {
     if (files_.parts.empty()) return {};
-    const auto copies = files_.copies();
-    const std::string name = text_of(copies.empty() ? backup::CopyPartName{files_.parts.back().index} : part_of(copies.back(), 0));
+    const auto snapshots = files_.snapshots();
+    const std::string name =
+        text_of(snapshots.empty() ? backup::SnapshotPartName{files_.parts.back().index} : part_of(snapshots.back(), 0));
     const auto file = fetch(name);
     if (!file) return fail(file.error());
     if (!*file) return {};
     const auto head = backup::read_head(**file);
     if (!head) return {};
     check_history(name, backup::history_in(*head));
-    if (survey_.conflict) return {};
-    const auto fed = backup::SealedReader(target_.key.get()).feed(**file, [](ByteView) { return Result<void>(); });
+    if (inspection_.conflict) return {};
+    const auto fed = backup::ChecksummedReader(target_.key.get()).feed(**file, [](ByteView) { return Result<void>(); });
     if (!fed && (fed.error().code == Errc::permission_denied || fed.error().code == Errc::version_mismatch))
       return unreadable(name, fed.error());
-    if (copies.empty()) return {};
-    if (copies.back().end->revision > now_.revision && copies.back().index <= now_.applied.index)
-      refuse(name, newest_, "which has not reached revision " + to_string(copies.back().end->revision));
-    survey_.copied = copies.back().end->made;
+    if (snapshots.empty()) return {};
+    if (snapshots.back().end->revision > now_.revision && snapshots.back().index <= now_.applied.index)
+      refuse(name, newest_, "which has not reached revision " + to_string(snapshots.back().end->revision));
+    inspection_.snapshot_millis = snapshots.back().end->made;
     Index restart;
     for (const backup::SegmentName& segment : files_.segments)
-      if (segment.anew) restart = segment.first;
-    // A copy without the timeline also lacks the cluster settings.
-    has_copy_ = fed && backup::history_in(*head) == self_ && copies.back().index.next() >= restart;
+      if (segment.starts_chain) restart = segment.first;
+    // A snapshot without the timeline also lacks the cluster settings.
+    has_snapshot_ = fed && backup::history_in(*head) == self_ && snapshots.back().index.next() >= restart;
     return {};
   }
 
   [[nodiscard]] Unexpected unreadable(const std::string& name, const Error& why) const {
     const char* const advice = why.code == Errc::permission_denied ? "; use that key, or a new backup location for a new key" : "";
-    return fail(why.code, target_.archive->place() + "/" + name + ": " + why.context + advice);
+    return fail(why.code, target_.archive->location() + "/" + name + ": " + why.context + advice);
   }
 
   /// Reads segments from the end of the log backwards, until an entry decides whose log it is.
@@ -170,10 +171,10 @@ class Surveyor {
     // Where ranges overlap, the segment that starts last need not be the one that ends last.
     std::ranges::stable_sort(order, {}, [](const backup::SegmentName& name) { return std::max(name.first, name.last); });
     std::ranges::reverse(order);
-    order.resize(std::min(order.size(), surveyed_segments_max));
+    order.resize(std::min(order.size(), inspected_segments_max));
     for (const backup::SegmentName& name : order) {
       const bool may_be_end = name == order.front() || (name.first == order.front().first && !name.has_range());
-      if (survey_.conflict || (proven_ && !may_be_end)) break;
+      if (inspection_.conflict || (proven_ && !may_be_end)) break;
       if (auto read = check_segment(name, may_be_end); !read) return read;
     }
     return {};
@@ -185,7 +186,7 @@ class Surveyor {
     if (!file) return fail(file.error());
     const ByteView bytes = *file ? ByteView(**file) : ByteView();
     if (const auto head = backup::read_head(bytes)) check_history(text, backup::history_in(*head));
-    if (survey_.conflict) return {};
+    if (inspection_.conflict) return {};
     // An unencrypted segment can show that the log is ours, since it is compared with our own. It is never built upon.
     const auto segment = backup::read_segment(bytes, target_.key.get(), /*allow_unencrypted=*/true);
     if (!segment && segment.error().code != Errc::corruption) return unreadable(text, segment.error());
@@ -194,8 +195,8 @@ class Surveyor {
     if (!whole) return {};
     const raft::EntryId last = segment->entries.back()->id;
     check_index(text, last.index);
-    if (!survey_.end || last.index > survey_.end->last.index) survey_.end = {last, segment->checksums.back()};
-    return survey_.conflict ? Result<void>() : compare(text, *segment);
+    if (!inspection_.end || last.index > inspection_.end->last.index) inspection_.end = {last, segment->checksums.back()};
+    return inspection_.conflict ? Result<void>() : compare(text, *segment);
   }
 
   /// A batch proves the history: it holds a time in milliseconds and the random numbers of a data directory and a request.
@@ -224,9 +225,9 @@ class Surveyor {
   const backup::History self_;
   Member::Now now_;
   backup::ArchiveFiles files_;
-  Survey survey_;
+  Inspection inspection_;
   backup::History newest_;  // of the files that were read; one with a timeline if there is any
-  bool has_copy_ = false;
+  bool has_snapshot_ = false;
   bool log_is_usable_ = true;
   bool proven_ = false;  // the log there ends with entries of our own log
   bool names_members_ = false;
@@ -235,14 +236,14 @@ class Surveyor {
 
 }  // namespace
 
-Result<Survey> survey_place(const Target& target, Member& member, const backup::History& self) {
-  return Surveyor(target, member, self).run();
+Result<Inspection> inspect_location(const Target& target, Member& member, const backup::History& self) {
+  return Inspector(target, member, self).run();
 }
 
 Result<void> write_claim(const Target& target, const backup::History& self) {
   backup::Labels labels = labels_of(self);
   labels["kind"] = "claim";
-  backup::SealedWriter writer;
+  backup::ChecksummedWriter writer;
   std::string file;
   writer.begin(labels, file, target.key.get());
   writer.finish({}, file);
@@ -263,4 +264,4 @@ Result<bool> is_stale(Member& member, const Member::Now& now, const backup::LogE
   return false;
 }
 
-}  // namespace conclave::shipper
+}  // namespace conclave::uploader

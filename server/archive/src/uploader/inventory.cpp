@@ -4,13 +4,13 @@
 
 #include "conclave/backup/chain.hpp"
 
-namespace conclave::shipper {
+namespace conclave::uploader {
 namespace {
 
 using FileState = Inventory::File::State;
 
 bool is_backup_file(const std::string& name) {
-  return backup::parse_segment_name(name) || backup::parse_copy_part_name(name) || backup::parse_claim_name(name);
+  return backup::parse_segment_name(name) || backup::parse_snapshot_part_name(name) || backup::parse_claim_name(name);
 }
 
 std::string entries_missing(Index after, Index last) {
@@ -34,15 +34,15 @@ std::string Inventory::update(std::span<const archive::FileInfo> listed, std::st
     const File* const before = find(file.name);
     if (before != nullptr ? before->bytes == file.bytes && before->version == file.version : !is_backup_file(file.name)) continue;
     files_[file.name] = File{file.bytes, file.version, indexed_ ? FileState::unread : FileState::inherited};
-    if (indexed_) mark_copy_unread(file.name);
+    if (indexed_) mark_snapshot_unread(file.name);
   }
   return vanished;
 }
 
-void Inventory::mark_copy_unread(const std::string& part_name) {
-  const auto part = backup::parse_copy_part_name(part_name);
+void Inventory::mark_snapshot_unread(const std::string& part_name) {
+  const auto part = backup::parse_snapshot_part_name(part_name);
   if (!part) return;
-  const std::string prefix = backup::prefix_of_copy(part->index);
+  const std::string prefix = backup::prefix_of_snapshot(part->index);
   for (auto file = files_.upper_bound(part_name); file != files_.end() && file->first.starts_with(prefix); ++file)
     file->second.state = FileState::unread;
 }
@@ -76,39 +76,39 @@ std::uint64_t Inventory::bytes() const {
   return sum;
 }
 
-std::uint64_t Inventory::bytes_of_copy(const backup::CopyPartName& last) const {
+std::uint64_t Inventory::bytes_of_snapshot(const backup::SnapshotPartName& last) const {
   std::uint64_t sum = 0;
-  const std::string prefix = backup::prefix_of_copy(last.index);
+  const std::string prefix = backup::prefix_of_snapshot(last.index);
   for (auto file = files_.lower_bound(prefix); file != files_.end() && file->first.starts_with(prefix); ++file)
     sum += file->second.bytes;
   return sum;
 }
 
-Inventory::Chain Inventory::chain(Index shipped) const {
+Inventory::Chain Inventory::chain(Index uploaded) const {
   Chain chain;
-  const auto copies = names_.copies();
-  if (copies.empty()) return {"the backup has no snapshot"};
-  chain.copy = copies.back();
-  const File& copy = *find(text_of(*chain.copy));
-  chain.verified = copy.state == FileState::good;
-  // A listing can miss a file that is written meanwhile. If a copy that is still to be read lacks a part, reading will show it.
-  if (const auto missing = chain.verified ? names_.missing_part(*chain.copy) : std::nullopt) {
+  const auto snapshots = names_.snapshots();
+  if (snapshots.empty()) return {"the backup has no snapshot"};
+  chain.snapshot = snapshots.back();
+  const File& snapshot = *find(text_of(*chain.snapshot));
+  chain.verified = snapshot.state == FileState::good;
+  // A listing can miss a file that is written meanwhile. If a snapshot that is still to be read lacks a part, reading will show it.
+  if (const auto missing = chain.verified ? names_.missing_part(*chain.snapshot) : std::nullopt) {
     chain.fault = text_of(*missing) + " is missing";
-  } else if (copy.state == FileState::bad) {
-    chain.fault = copy.problem;
+  } else if (snapshot.state == FileState::bad) {
+    chain.fault = snapshot.problem;
   } else {
-    follow_log(shipped, chain);
+    follow_log(uploaded, chain);
   }
   chain.verified = chain.verified && chain.fault.empty();
   return chain;
 }
 
-void Inventory::follow_log(Index shipped, Chain& chain) const {
-  Index reached = chain.copy->index;
+void Inventory::follow_log(Index uploaded, Chain& chain) const {
+  Index reached = chain.snapshot->index;
   std::uint32_t checksum = 0;
   backup::SegmentCursor cursor(names_.segments, reached);
   while (const auto step = cursor.next(reached)) {
-    if (reached >= shipped && step->name.first > reached.next()) break;  // what was written during the listing may be incomplete
+    if (reached >= uploaded && step->name.first > reached.next()) break;  // what was written during the listing may be incomplete
     const std::string name = text_of(step->name);
     const File& file = *find(name);
     const bool good = file.state == FileState::good;
@@ -122,21 +122,21 @@ void Inventory::follow_log(Index shipped, Chain& chain) const {
     chain.log_bytes += file.bytes;
     chain.verified = chain.verified && good;
     // Until a segment without a range is read, it is assumed to reach the next one.
-    const Index assumed = step->name.has_range() ? step->name.last : cursor.following().value_or(shipped.next()).prev();
+    const Index assumed = step->name.has_range() ? step->name.last : cursor.following().value_or(uploaded.next()).prev();
     const Index last = good ? file.last : assumed;
     if (last < reached) continue;
     reached = last;
     checksum = good ? file.checksum : 0;
   }
-  if (reached < shipped) chain.fault = entries_missing(reached, shipped);
+  if (reached < uploaded) chain.fault = entries_missing(reached, uploaded);
 }
 
-backup::CopyPartName Inventory::span_start(const backup::CopyPartName& newest) const {
+backup::SnapshotPartName Inventory::span_start(const backup::SnapshotPartName& newest) const {
   backup::ArchiveFiles usable = names_;
   const auto is_bad = [this](const auto& name) { return state_of(text_of(name)) == FileState::bad; };
   std::erase_if(usable.segments, is_bad);
   std::erase_if(usable.parts, is_bad);
-  return backup::oldest_connected_copy(usable, newest);
+  return backup::oldest_connected_snapshot(usable, newest);
 }
 
-}  // namespace conclave::shipper
+}  // namespace conclave::uploader

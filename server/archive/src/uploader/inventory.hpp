@@ -11,7 +11,7 @@
 #include "conclave/backup/archive_names.hpp"
 #include "target.hpp"
 
-namespace conclave::shipper {
+namespace conclave::uploader {
 
 /// The files of the backup as they were last listed, and what reading them back has shown. It makes no requests.
 class Inventory {
@@ -25,7 +25,7 @@ class Inventory {
     };
     std::uint64_t bytes = 0;
     std::string version{};
-    State state = State::unread;  ///< the last part of a copy has the state of the whole copy
+    State state = State::unread;  ///< the last part of a snapshot has the state of the whole snapshot
     std::string problem{};        ///< why it is bad
     SteadyTime read_at{};
     Index last{};  ///< of a good segment: its last entry, and the checksums at its two ends
@@ -46,28 +46,28 @@ class Inventory {
   [[nodiscard]] const backup::ArchiveFiles& names() const { return names_; }
   [[nodiscard]] std::size_t size() const { return files_.size(); }
   [[nodiscard]] std::uint64_t bytes() const;
-  [[nodiscard]] std::uint64_t bytes_of_copy(const backup::CopyPartName& last) const;
+  [[nodiscard]] std::uint64_t bytes_of_snapshot(const backup::SnapshotPartName& last) const;
 
-  /// What a restore of the newest state would read.
+  /// The files that a restore of the newest state would read.
   struct Chain {
     std::string fault{};  ///< why that restore would fail or miss entries; empty: no reason is known
-    std::optional<backup::CopyPartName> copy{};
+    std::optional<backup::SnapshotPartName> snapshot{};
     std::vector<backup::SegmentName> segments{};
     std::uint64_t log_bytes = 0;
     bool verified = false;  ///< all of it was read back
   };
-  /// `shipped` was in the backup before the listing began.
-  [[nodiscard]] Chain chain(Index shipped) const;
-  /// The copy with which the span that can be restored begins.
-  [[nodiscard]] backup::CopyPartName span_start(const backup::CopyPartName& newest) const;
+  /// `uploaded` was in the backup before the listing began.
+  [[nodiscard]] Chain chain(Index uploaded) const;
+  /// The snapshot with which the span that can be restored begins.
+  [[nodiscard]] backup::SnapshotPartName span_start(const backup::SnapshotPartName& newest) const;
 
  private:
-  void follow_log(Index shipped, Chain& chain) const;
-  void mark_copy_unread(const std::string& part_name);
+  void follow_log(Index uploaded, Chain& chain) const;
+  void mark_snapshot_unread(const std::string& part_name);
 
   std::map<std::string, File, std::less<>> files_;
   backup::ArchiveFiles names_;
   bool indexed_ = false;
 };
 
-}  // namespace conclave::shipper
+}  // namespace conclave::uploader

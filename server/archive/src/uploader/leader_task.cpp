@@ -1,4 +1,4 @@
-#include "duty.hpp"
+#include "leader_task.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -7,7 +7,7 @@
 #include "conclave/backup/times.hpp"
 #include "conclave/base/duration_text.hpp"
 
-namespace conclave::shipper {
+namespace conclave::uploader {
 namespace {
 
 constexpr Duration idle_poll = milliseconds(200);
@@ -15,75 +15,75 @@ constexpr Duration start_poll = milliseconds(20);
 constexpr Duration after_failure = seconds(1);
 /// A hanging check raises the alarm within the 30 s of backup-behind.
 constexpr Duration unchecked_max = seconds(15);
-/// Storage that damages every copy gets a new one ever less often, from 2 s up to 17 minutes.
+/// Storage that damages every snapshot gets a new one ever less often, from 2 s up to 17 minutes.
 constexpr Duration repair_pause = seconds(2);
 constexpr int repair_doublings_max = 9;
 constexpr Duration warning_lasts = std::chrono::hours(24);
 
 }  // namespace
 
-Duty::Duty(const Context& context, const Member::Now& now)
+LeaderTask::LeaderTask(const Context& context, const Member::Now& now)
     : context_(context),
       first_(now),
       self_{context.cluster, now.timeline},
       had_all_(SteadyClock::now()),
-      housekeeping_trouble_(context.log, "backup cannot merge or remove files", "backup merges and removes files again") {
+      housekeeping_failures_(context.log, "backup cannot merge or remove files", "backup merges and removes files again") {
   status_.place = now.plan.to;
   report();  // the lag counts from here, also if the first request hangs
 }
 
-Duty::~Duty() { context_.copies.end(); }
+LeaderTask::~LeaderTask() { context_.snapshots.end(); }
 
-bool Duty::applies_to(const Member::Now& now) const {
+bool LeaderTask::applies_to(const Member::Now& now) const {
   return now.leads && now.term == first_.term && now.timeline == first_.timeline && now.plan == first_.plan;
 }
 
-void Duty::mark_if_discontinued(const Member::Now& now) {
-  if (!shipment_ || now.plan.to == first_.plan.to) return;
+void LeaderTask::mark_if_discontinued(const Member::Now& now) {
+  if (!log_upload_ || now.plan.to == first_.plan.to) return;
   const auto marked = target_.archive->put(std::string(backup::discontinued_name), now.plan.to + "\n");
   if (!marked)
     warn("cannot mark the old backup location as discontinued, so do not restore from it by mistake: " + marked.error().context);
 }
 
-Result<void> Duty::remove_discontinued_mark() {
+Result<void> LeaderTask::remove_discontinued_mark() {
   const auto marks = target_.archive->list_files(backup::discontinued_name);
   if (!marks) return fail(marks.error());
   return marks->empty() ? Result<void>() : target_.archive->remove(std::string(backup::discontinued_name));
 }
 
-void Duty::warn(const std::string& text) {
+void LeaderTask::warn(const std::string& text) {
   context_.log.warning("backup needs attention", {{"to", status_.place}, {"why", text}});
   const auto now = std::chrono::floor<seconds>(backup::time_now());
   status_.warning = backup::text_of_time(now) + ": " + text;
   warned_at_ = SteadyClock::now();
 }
 
-Result<void> Duty::warn_if_unexpected(const Survey& survey) {
+Result<void> LeaderTask::warn_if_unexpected(const Inspection& inspection) {
   if (first_.first_use) return {};
   const std::string advice = "check that " + status_.place + " is mounted and that all members see the same files there";
-  if (survey.empty) warn("the backup location was empty when this member became leader; unless the backup is new, " + advice);
-  if (!survey.end) return {};
-  const auto stale = is_stale(context_.member, first_, *survey.end);
+  if (inspection.empty) warn("the backup location was empty when this member became leader; unless the backup is new, " + advice);
+  if (!inspection.end) return {};
+  const auto stale = is_stale(context_.member, first_, *inspection.end);
   if (!stale) return fail(stale.error());
   if (*stale) warn("the backup lacked writes of earlier leaders; unless they could not reach it, " + advice);
   return {};
 }
 
-Unexpected Duty::refuse(const Conflict& conflict) {
+Unexpected LeaderTask::refuse(const Conflict& conflict) {
   conflict_ = conflict;
-  context_.copies.end();
+  context_.snapshots.end();
   auditor_.reset();
-  shipment_.reset();
+  log_upload_.reset();
   findings_ = {};
   return fail(conflict_->error(status_.place, self_));
 }
 
-void Duty::order_copy() {
-  context_.copies.begin({self_, first_.plan, target_.key_name(), false, 0});
-  awaits_copy_ = true;
+void LeaderTask::order_snapshot() {
+  context_.snapshots.begin({self_, first_.plan, target_.key_name(), false, 0});
+  awaits_snapshot_ = true;
 }
 
-Result<void> Duty::begin(const Member::Now& now) {
+Result<void> LeaderTask::begin(const Member::Now& now) {
   auto opened = open_target(first_.plan, &context_.over);
   if (!opened) return fail(opened.error());
   target_ = std::move(*opened);
@@ -96,33 +96,33 @@ Result<void> Duty::begin(const Member::Now& now) {
     if (!still_there->empty()) return fail(conflict_->error(status_.place, self_));
     conflict_.reset();
   }
-  const auto survey = survey_place(target_, context_.member, self_);
-  if (!survey) return fail(survey.error());
-  if (survey->conflict) return refuse(*survey->conflict);
-  if (auto warned = warn_if_unexpected(*survey); !warned) return warned;
+  const auto inspection = inspect_location(target_, context_.member, self_);
+  if (!inspection) return fail(inspection.error());
+  if (inspection->conflict) return refuse(*inspection->conflict);
+  if (auto warned = warn_if_unexpected(*inspection); !warned) return warned;
   if (auto removed = remove_discontinued_mark(); !removed) return removed;
   auto auditor = Auditor::start({self_, now.adopted, first_.plan, target_.key, context_.tuning});
   if (!auditor) return fail(auditor.error());
   auditor_ = std::move(*auditor);
   valid_round_ = 1;
-  shipment_.emplace(self_, context_.member, target_, survey->end, now);
-  awaits_copy_ = survey->needs_copy;
-  if (!survey->log_continues) shipment_->restart_chain(now);
-  context_.copies.begin({self_, first_.plan, target_.key_name(), !survey->needs_copy, survey->copied});
+  log_upload_.emplace(self_, context_.member, target_, inspection->end, now);
+  awaits_snapshot_ = inspection->needs_snapshot;
+  if (!inspection->log_continues) log_upload_->restart_chain(now);
+  context_.snapshots.begin({self_, first_.plan, target_.key_name(), !inspection->needs_snapshot, inspection->snapshot_millis});
   context_.log.info("backup", {{"to", status_.place},
-                               {"continued", survey->end ? "yes" : "no"},
+                               {"continued", inspection->end ? "yes" : "no"},
                                {"encrypted", target_.key ? "with the key " + target_.key->name() : "no"}});
   return {};
 }
 
-void Duty::review(const Member::Now& now) {
-  if (awaits_copy_ && !context_.copies.is_missing()) {
-    awaits_copy_ = false;
+void LeaderTask::review(const Member::Now& now) {
+  if (awaits_snapshot_ && !context_.snapshots.is_missing()) {
+    awaits_snapshot_ = false;
     valid_round_ = auditor_->check_now();
   }
-  if (awaits_copy_ || findings_.round < valid_round_) return;
+  if (awaits_snapshot_ || findings_.round < valid_round_) return;
   if (findings_.loss != loss_) warn("older revisions can no longer be restored: " + (loss_ = findings_.loss));
-  if (findings_.overlong_after > hurried_after_) context_.copies.hurry();
+  if (findings_.overlong_after > hurried_after_) context_.snapshots.hurry();
   hurried_after_ = findings_.overlong_after;
   if (findings_.fault.empty()) {
     if (findings_.verified) repairs_ = 0;
@@ -135,72 +135,72 @@ void Duty::review(const Member::Now& now) {
   next_repair_ = SteadyClock::now() + repair_pause * (1 << std::min(repairs_++, repair_doublings_max));
   warn("the backup could not be restored (" + fault_ +
        "), so a new snapshot is uploaded; check that the location is mounted and that nothing else changes or deletes its files");
-  shipment_->restart_chain(now);
-  order_copy();
+  log_upload_->restart_chain(now);
+  order_snapshot();
 }
 
-Result<Duration> Duty::step(const Member::Now& now) {
+Result<Duration> LeaderTask::step(const Member::Now& now) {
   const SteadyTime asked = SteadyClock::now();  // what came later is not in `now`
-  if (!shipment_) {
+  if (!log_upload_) {
     if (now.applied.term != now.term) return start_poll;
     if (auto begun = begin(now); !begun) return fail(begun.error());
-    return Duration{};  // the survey took time, and segments need a fresh look at the clocks
+    return Duration{};  // the inspection took time, and segments need current clock values
   }
   findings_ = auditor_->findings();
   if (findings_.conflict) return refuse(*findings_.conflict);
   review(now);
-  const auto shipped = shipment_->ship(now);
-  if (!shipped) return fail(shipped.error());
-  if (*shipped == LogShipment::Shipped::gap) {
+  const auto uploaded = log_upload_->upload(now);
+  if (!uploaded) return fail(uploaded.error());
+  if (*uploaded == LogUpload::Progress::gap) {
     context_.log.warning("backup begins anew: log entries that it needs were cut", {{"to", status_.place}});
-    order_copy();
+    order_snapshot();
     return Duration{};
   }
-  auditor_->expect(shipment_->shipped());
-  if (*shipped == LogShipment::Shipped::some) return Duration{};
+  auditor_->expect(log_upload_->uploaded());
+  if (*uploaded == LogUpload::Progress::some) return Duration{};
   if (is_restorable()) {
     had_all_ = asked;
     status_.last_revision = now.revision;
     status_.last_millis = wall_clock() - std::chrono::duration_cast<milliseconds>(SteadyClock::now() - asked).count();
     drained_ = true;
   }
-  const Duration interval = *shipped == LogShipment::Shipped::all ? context_.tuning.upload_every : idle_poll;
+  const Duration interval = *uploaded == LogUpload::Progress::all ? context_.tuning.upload_every : idle_poll;
   return std::max(Duration{}, asked + std::min(interval, context_.tuning.upload_every) - SteadyClock::now());
 }
 
-void Duty::note_problems(const std::optional<Error>& failure) {
+void LeaderTask::note_problems(const std::optional<Error>& failure) {
   std::optional<Error> problem = failure ? failure : findings_.error;
   const Duration unchecked = SteadyClock::now() - findings_.listed_at - context_.tuning.check_every;
   if (!problem && auditor_ && findings_.listed_at != SteadyTime() && unchecked > unchecked_max)
     problem = Error{Errc::timeout, "listing " + status_.place + " has not finished after " + duration_text(unchecked_max)};
   if (problem) {
-    context_.trouble.note(status_.place, *problem);
+    context_.failures.note(status_.place, *problem);
   } else if (findings_.round != 0) {
-    context_.trouble.over(status_.place);
+    context_.failures.recovered(status_.place);
   }
   // These two have log lines of their own.
-  if (!problem) problem = context_.copies.error();
+  if (!problem) problem = context_.snapshots.error();
   if (!problem && !fault_.empty()) problem = Error{Errc::corruption, status_.place + " cannot be restored: " + fault_};
   status_.failing = problem.has_value();
   if (findings_.housekeeping_error) {
-    housekeeping_trouble_.note(status_.place, *findings_.housekeeping_error);
+    housekeeping_failures_.note(status_.place, *findings_.housekeeping_error);
     if (!problem) problem = findings_.housekeeping_error;
   } else {
-    housekeeping_trouble_.over(status_.place);
+    housekeeping_failures_.recovered(status_.place);
   }
   if (!problem) return;
   status_.error = problem->context.empty() ? problem->message() : problem->context;
   status_.error_millis = wall_clock();
 }
 
-void Duty::report() {
+void LeaderTask::report() {
   if (SteadyClock::now() - warned_at_ > warning_lasts) status_.warning.clear();
   BackupStatus status = status_;
   status.bytes = findings_.bytes;
   status.files = findings_.files;
   status.checked_millis = findings_.checked_millis;
   if (is_restorable() && findings_.round >= valid_round_ && findings_.span_start) {
-    const backup::CopyPartName::End& start = *findings_.span_start->end;
+    const backup::SnapshotPartName::End& start = *findings_.span_start->end;
     status.first_millis = start.made;
     status.first_revision = start.revision;
     status.last_millis = std::max(status.last_millis, start.made);
@@ -209,10 +209,10 @@ void Duty::report() {
     status.last_millis = 0;
     status.last_revision = {};
   }
-  context_.member.report(Member::Report{SteadyClock::now() - had_all_, shipment_ ? shipment_->shipped() : Index(), status});
+  context_.member.report(Member::Report{SteadyClock::now() - had_all_, log_upload_ ? log_upload_->uploaded() : Index(), status});
 }
 
-Duration Duty::pass(const Member::Now& now) {
+Duration LeaderTask::pass(const Member::Now& now) {
   drained_ = false;
   const auto wait = step(now);
   if (!wait && wait.error().code == Errc::not_leader) return start_poll;
@@ -226,13 +226,13 @@ Duration Duty::pass(const Member::Now& now) {
   return after_failure + microseconds(self_.timeline.value() % 1'000'000);
 }
 
-void Duty::hand_over(const Member::Now& now) {
+void LeaderTask::hand_over(const Member::Now& now) {
   // A cluster without a timeline may have older members, whose segments must not overlap with ours.
-  if (!shipment_ || self_.timeline.is_zero() || now.plan != first_.plan || (now.leads && now.term == first_.term)) return;
+  if (!log_upload_ || self_.timeline.is_zero() || now.plan != first_.plan || (now.leads && now.term == first_.term)) return;
   if (status_.failing || auditor_->findings().conflict) return;
   auditor_.reset();
-  while (shipment_->ship(now).value_or(LogShipment::Shipped::nothing) == LogShipment::Shipped::some) {
+  while (log_upload_->upload(now).value_or(LogUpload::Progress::nothing) == LogUpload::Progress::some) {
   }
 }
 
-}  // namespace conclave::shipper
+}  // namespace conclave::uploader

@@ -6,65 +6,65 @@
 #include <string>
 
 #include "auditor.hpp"
-#include "copy_thread.hpp"
-#include "log_shipment.hpp"
-#include "survey.hpp"
+#include "inspection.hpp"
+#include "log_upload.hpp"
+#include "snapshot_thread.hpp"
 
-namespace conclave::shipper {
+namespace conclave::uploader {
 
-/// One leader's work on one backup: it lasts while term, timeline and plan stay the same. Ships the log, orders copies, and turns
-/// the auditor's findings into repairs and reports. Only the shipper's main thread uses it.
-class Duty {
+/// One leader's work on one backup: it lasts while term, timeline and plan stay the same. Uploads the log, orders snapshots, and
+/// turns the auditor's findings into repairs and reports. Only the uploader's main thread uses it.
+class LeaderTask {
  public:
-  /// What outlives a duty.
+  /// Shared by successive tasks.
   struct Context {
     ClusterId cluster;
     Member& member;
     LogSink& log;
     Tuning tuning;
     const std::atomic<bool>& over;
-    CopyThread& copies;
-    Trouble& trouble;
+    SnapshotThread& snapshots;
+    FailureLog& failures;
   };
-  Duty(const Context& context, const Member::Now& now);
-  ~Duty();
-  Duty(const Duty&) = delete;
-  Duty& operator=(const Duty&) = delete;
+  LeaderTask(const Context& context, const Member::Now& now);
+  ~LeaderTask();
+  LeaderTask(const LeaderTask&) = delete;
+  LeaderTask& operator=(const LeaderTask&) = delete;
 
   [[nodiscard]] bool applies_to(const Member::Now& now) const;
   /// Does what is due and reports to the member. Returns how long to wait before the next call.
   [[nodiscard]] Duration pass(const Member::Now& now);
-  /// Whether a member that stops has nothing to wait for: the last pass left no write behind, or the place is not ours.
+  /// Whether a member that stops has nothing to wait for: the last pass left no write behind, or the location is not ours.
   [[nodiscard]] bool is_drained() const { return drained_; }
-  /// Ships the rest of this term after the member has lost the leadership: the next leader may be stopping, too.
+  /// Uploads the rest of this term after the member has lost the leadership: the next leader may be stopping, too.
   void hand_over(const Member::Now& now);
-  /// If the cluster has moved or stopped its backup, says so in the old place, which would else pass for the newest state.
+  /// If the cluster has moved or stopped its backup, says so in the old location, which would else pass for the newest state.
   void mark_if_discontinued(const Member::Now& now);
 
  private:
   [[nodiscard]] Result<Duration> step(const Member::Now& now);
   [[nodiscard]] Result<void> begin(const Member::Now& now);
-  [[nodiscard]] Result<void> warn_if_unexpected(const Survey& survey);
+  [[nodiscard]] Result<void> warn_if_unexpected(const Inspection& inspection);
   [[nodiscard]] Unexpected refuse(const Conflict& conflict);
   [[nodiscard]] Result<void> remove_discontinued_mark();
   void review(const Member::Now& now);
-  void order_copy();
+  void order_snapshot();
   void warn(const std::string& text);
-  [[nodiscard]] bool is_restorable() const { return !awaits_copy_ && fault_.empty(); }
+  [[nodiscard]] bool is_restorable() const { return !awaits_snapshot_ && fault_.empty(); }
   void note_problems(const std::optional<Error>& failure);
   void report();
 
   const Context context_;
-  const Member::Now first_;  // the look that began it
+  const Member::Now first_;  // the member's state when the task began
   const backup::History self_;
   Target target_;
   std::optional<Conflict> conflict_;
-  std::optional<LogShipment> shipment_;  // none until the place was surveyed, and during a conflict
+  std::optional<LogUpload> log_upload_;  // none until the location was inspected, and during a conflict
   std::unique_ptr<Auditor> auditor_;     // likewise
   Auditor::Findings findings_;
 
-  bool awaits_copy_ = false;
-  std::uint64_t valid_round_ = 1;  // earlier findings do not know the newest copy that was needed
+  bool awaits_snapshot_ = false;
+  std::uint64_t valid_round_ = 1;  // earlier findings do not know the newest snapshot that was needed
   std::string fault_;              // until a check finds the backup whole again
   int repairs_ = 0;                // since it was last read back completely
   SteadyTime next_repair_;
@@ -74,8 +74,8 @@ class Duty {
   SteadyTime had_all_;
   SteadyTime warned_at_;
   bool drained_ = false;
-  Trouble housekeeping_trouble_;
+  FailureLog housekeeping_failures_;
   BackupStatus status_;
 };
 
-}  // namespace conclave::shipper
+}  // namespace conclave::uploader

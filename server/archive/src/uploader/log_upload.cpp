@@ -1,16 +1,16 @@
-#include "log_shipment.hpp"
+#include "log_upload.hpp"
 
 #include <algorithm>
 
-namespace conclave::shipper {
+namespace conclave::uploader {
 namespace {
 
-constexpr std::size_t shipped_together = std::size_t{4} << 20;
+constexpr std::size_t upload_bytes_max = std::size_t{4} << 20;
 
 }  // namespace
 
-LogShipment::LogShipment(const backup::History& history, Member& member, const Target& target,
-                         const std::optional<backup::LogEnd>& end, const Member::Now& now)
+LogUpload::LogUpload(const backup::History& history, Member& member, const Target& target, const std::optional<backup::LogEnd>& end,
+                     const Member::Now& now)
     : history_(history),
       member_(member),
       target_(target),
@@ -18,33 +18,33 @@ LogShipment::LogShipment(const backup::History& history, Member& member, const T
       end_(end.value_or(backup::LogEnd{{Term(), now.applied.index.prev()}})),
       clock_offset_(wall_clock() - to_millis(now.time)) {}
 
-void LogShipment::restart_chain(const Member::Now& now) { end_ = {{Term(), std::min(shipped(), now.applied.index.prev())}}; }
+void LogUpload::restart_chain(const Member::Now& now) { end_ = {{Term(), std::min(uploaded(), now.applied.index.prev())}}; }
 
-Result<LogShipment::Shipped> LogShipment::ship(const Member::Now& now) {
+Result<LogUpload::Progress> LogUpload::upload(const Member::Now& now) {
   const std::int64_t made = wall_clock();
   const bool leads = now.leads && now.term == term_;
   if (leads) clock_offset_ = made - to_millis(now.time);
-  if (shipped() >= now.applied.index) return Shipped::nothing;
-  auto entries = member_.log(shipped().next(), shipped_together);
+  if (uploaded() >= now.applied.index) return Progress::nothing;
+  auto entries = member_.log(uploaded().next(), upload_bytes_max);
   if (!entries) return fail(entries.error());
-  // What is behind the applied index may still be replaced.
+  // Entries after the applied index may still be replaced.
   std::erase_if(*entries,
                 [&](const raft::EntryPtr& entry) { return entry->id.index > now.applied.index || entry->id.term > term_; });
-  if (entries->empty() || entries->front()->id.index != shipped().next()) {
-    if (!leads) return Shipped::nothing;
-    const bool last_is_cut = shipped().next() == now.applied.index;
+  if (entries->empty() || entries->front()->id.index != uploaded().next()) {
+    if (!leads) return Progress::nothing;
+    const bool last_is_cut = uploaded().next() == now.applied.index;
     end_ = {{Term(), last_is_cut ? now.applied.index : now.applied.index.prev()}};
-    return Shipped::gap;
+    return Progress::gap;
   }
   const Index last = entries->back()->id.index;
   const bool is_all = last == now.applied.index;
   backup::LogEnd end = end_;
   const backup::SegmentTime time{made, made - clock_offset_};
   const std::string file = backup::make_segment(history_, *entries, time, end, target_.key.get());
-  const backup::SegmentName name{shipped().next(), Term(), end_.checksum == 0, last};
+  const backup::SegmentName name{uploaded().next(), Term(), end_.checksum == 0, last};
   if (auto put = target_.archive->put(text_of(name), file); !put) return fail(put.error());
   end_ = end;
-  return is_all ? Shipped::all : Shipped::some;
+  return is_all ? Progress::all : Progress::some;
 }
 
-}  // namespace conclave::shipper
+}  // namespace conclave::uploader

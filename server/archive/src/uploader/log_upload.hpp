@@ -6,27 +6,27 @@
 #include "conclave/backup/segment.hpp"
 #include "target.hpp"
 
-namespace conclave::shipper {
+namespace conclave::uploader {
 
 /// Uploads the log in segments that follow each other, whoever leads. Each segment holds only new entries and is written once.
-class LogShipment {
+class LogUpload {
  public:
   /// Continues after `end`; without one it starts with the entry applied last.
-  LogShipment(const backup::History& history, Member& member, const Target& target, const std::optional<backup::LogEnd>& end,
-              const Member::Now& now);
+  LogUpload(const backup::History& history, Member& member, const Target& target, const std::optional<backup::LogEnd>& end,
+            const Member::Now& now);
 
-  enum class Shipped : std::uint8_t {
+  enum class Progress : std::uint8_t {
     nothing,  ///< there was nothing new
     all,
     some,  ///< more is there
-    gap,   ///< entries were missing: it has begun anew and a copy is needed
+    gap,   ///< entries were missing: a new chain has begun and a snapshot is needed
   };
   /// Uploads at most one segment. If the member no longer leads, it stops before the entries of the next leader.
-  [[nodiscard]] Result<Shipped> ship(const Member::Now& now);
-  /// The next segment depends on no earlier one, so that a new copy and it are enough for a restore. It is written even if there is
-  /// no new entry.
+  [[nodiscard]] Result<Progress> upload(const Member::Now& now);
+  /// The next segment depends on no earlier one, so that a new snapshot and it are enough for a restore. It is written even if
+  /// there is no new entry.
   void restart_chain(const Member::Now& now);
-  [[nodiscard]] Index shipped() const { return end_.last.index; }
+  [[nodiscard]] Index uploaded() const { return end_.last.index; }
 
  private:
   backup::History history_;
@@ -37,4 +37,4 @@ class LogShipment {
   std::int64_t clock_offset_;  // wall clock minus cluster time, which only a leader knows
 };
 
-}  // namespace conclave::shipper
+}  // namespace conclave::uploader

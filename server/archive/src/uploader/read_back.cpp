@@ -4,10 +4,10 @@
 
 #include "conclave/backup/segment.hpp"
 
-namespace conclave::shipper {
+namespace conclave::uploader {
 namespace {
 
-/// What one check may read a second time, on average, and the largest file or copy that is read again at all.
+/// The amount that one check may read again, on average, and the largest file or snapshot that is read again at all.
 constexpr std::size_t scrub_files = 4;
 constexpr std::uint64_t scrub_bytes = 32 << 10;
 constexpr std::uint64_t scrub_credit_max = 8 << 20;
@@ -17,17 +17,17 @@ constexpr std::uint64_t scrub_credit_max = 8 << 20;
 void ReadBack::plan(const Inventory::Chain& chain) {
   using State = Inventory::File::State;
   segments_.clear();
-  copies_.clear();
+  snapshots_.clear();
   const backup::ArchiveFiles& files = inventory_.names();
   for (const backup::SegmentName& segment : files.segments) {
     const State state = inventory_.state_of(text_of(segment));
     if (state == State::unread || (state == State::inherited && std::ranges::binary_search(chain.segments, segment)))
       segments_.push_back(segment);
   }
-  for (const backup::CopyPartName& copy : files.copies()) {
-    const State state = inventory_.state_of(text_of(copy));
-    const bool wanted = state == State::unread || (state == State::inherited && copy == chain.copy);
-    if (wanted && !(copy_ && copy_->last == copy)) copies_.push_front(copy);
+  for (const backup::SnapshotPartName& snapshot : files.snapshots()) {
+    const State state = inventory_.state_of(text_of(snapshot));
+    const bool wanted = state == State::unread || (state == State::inherited && snapshot == chain.snapshot);
+    if (wanted && !(snapshot_ && snapshot_->last == snapshot)) snapshots_.push_front(snapshot);
   }
   if (chain.fault.empty()) plan_scrub(chain);
 }
@@ -37,14 +37,15 @@ void ReadBack::plan_scrub(const Inventory::Chain& chain) {
   const std::size_t count = chain.segments.size() + 1;
   for (std::size_t taken = 0; taken < std::min(scrub_files, count); ++taken, ++scrub_position_) {
     scrub_position_ %= count;
-    const bool is_copy = scrub_position_ == chain.segments.size();
-    const Inventory::File& file = *inventory_.find(is_copy ? text_of(*chain.copy) : text_of(chain.segments[scrub_position_]));
-    const std::uint64_t bytes = is_copy ? inventory_.bytes_of_copy(*chain.copy) : file.bytes;
+    const bool is_snapshot = scrub_position_ == chain.segments.size();
+    const Inventory::File& file =
+        *inventory_.find(is_snapshot ? text_of(*chain.snapshot) : text_of(chain.segments[scrub_position_]));
+    const std::uint64_t bytes = is_snapshot ? inventory_.bytes_of_snapshot(*chain.snapshot) : file.bytes;
     if (file.state != Inventory::File::State::good || bytes > scrub_credit_max) continue;
     if (bytes > scrub_credit_) return;
     scrub_credit_ -= bytes;
-    if (is_copy) {
-      copies_.push_back(*chain.copy);
+    if (is_snapshot) {
+      snapshots_.push_back(*chain.snapshot);
     } else {
       segments_.push_back(chain.segments[scrub_position_]);
     }
@@ -86,30 +87,30 @@ Result<bool> ReadBack::read_segment() {
   return record(text, text, check_name(*segment, name));
 }
 
-Result<void> ReadBack::check_copy_part(ByteView bytes) {
-  if (auto fed = copy_->reader.feed(bytes, [this](ByteView data) { return copy_->rows.feed(data); }); !fed) return fed;
-  if (copy_->part != copy_->last.part) return copy_->reader.next_file();
-  if (auto whole = copy_->reader.finish(); !whole) return whole;
-  const auto totals = copy_->rows.finish();
+Result<void> ReadBack::check_snapshot_part(ByteView bytes) {
+  if (auto fed = snapshot_->reader.feed(bytes, [this](ByteView data) { return snapshot_->rows.feed(data); }); !fed) return fed;
+  if (snapshot_->part != snapshot_->last.part) return snapshot_->reader.next_file();
+  if (auto whole = snapshot_->reader.finish(); !whole) return whole;
+  const auto totals = snapshot_->rows.finish();
   if (!totals) return fail(totals.error());
-  if (totals->index == copy_->last.index && totals->revision == copy_->last.end->revision) return {};
+  if (totals->index == snapshot_->last.index && totals->revision == snapshot_->last.end->revision) return {};
   return fail(Errc::corruption,
               "the snapshot contains revision " + to_string(totals->revision) + ", which does not match its name");
 }
 
-Result<bool> ReadBack::read_copy_part() {
-  if (!copy_) {
-    copy_.emplace(CopyProgress{copies_.front(), backup::SealedReader(target_.key.get())});
-    copies_.pop_front();
+Result<bool> ReadBack::read_snapshot_part() {
+  if (!snapshot_) {
+    snapshot_.emplace(SnapshotProgress{snapshots_.front(), backup::ChecksummedReader(target_.key.get())});
+    snapshots_.pop_front();
   }
-  const std::string part = text_of(part_of(copy_->last, copy_->part));
+  const std::string part = text_of(part_of(snapshot_->last, snapshot_->part));
   const auto bytes = target_.archive->get(part);
   if (!bytes && bytes.error().code != Errc::key_not_found) return fail(bytes.error());
-  if (bytes && copy_->part == 0) check_history(part, *bytes);
-  const Result<void> outcome = bytes ? check_copy_part(*bytes) : Result<void>(fail(Errc::corruption, "the file is missing"));
-  if (outcome && copy_->part++ != copy_->last.part) return false;
-  const std::string name = text_of(copy_->last);
-  copy_.reset();
+  if (bytes && snapshot_->part == 0) check_history(part, *bytes);
+  const Result<void> outcome = bytes ? check_snapshot_part(*bytes) : Result<void>(fail(Errc::corruption, "the file is missing"));
+  if (outcome && snapshot_->part++ != snapshot_->last.part) return false;
+  const std::string name = text_of(snapshot_->last);
+  snapshot_.reset();
   return record(name, part, outcome);
 }
 
@@ -120,12 +121,12 @@ Result<bool> ReadBack::step() {
     if (!bad) return bad;
     found_bad = *bad;
   }
-  if (copy_ || !copies_.empty()) {
-    const auto bad = read_copy_part();
+  if (snapshot_ || !snapshots_.empty()) {
+    const auto bad = read_snapshot_part();
     if (!bad) return bad;
     found_bad = found_bad || *bad;
   }
   return found_bad;
 }
 
-}  // namespace conclave::shipper
+}  // namespace conclave::uploader

@@ -3,11 +3,11 @@
 #include <deque>
 #include <optional>
 
-#include "conclave/backup/copy_check.hpp"
+#include "conclave/backup/snapshot_file.hpp"
 #include "inventory.hpp"
 #include "target.hpp"
 
-namespace conclave::shipper {
+namespace conclave::uploader {
 
 /// Reads files of the backup as a restore would, and records the result in the inventory.
 class ReadBack {
@@ -19,23 +19,23 @@ class ReadBack {
   /// Queues what is new, changed, or in `chain` and not read yet. It also queues a few files of the chain again, in
   /// turn, to find damage that a listing does not show.
   void plan(const Inventory::Chain& chain);
-  [[nodiscard]] bool idle() const { return segments_.empty() && copies_.empty() && !copy_; }
-  /// Reads at most one segment and one part of a copy. True: a file turned out to be bad. After an error the next call tries the
-  /// same files again.
+  [[nodiscard]] bool idle() const { return segments_.empty() && snapshots_.empty() && !snapshot_; }
+  /// Reads at most one segment and one part of a snapshot. True: a file turned out to be bad. After an error the next call tries
+  /// the same files again.
   [[nodiscard]] Result<bool> step();
   [[nodiscard]] const std::optional<Conflict>& conflict() const { return conflict_; }
 
  private:
-  struct CopyProgress {
-    backup::CopyPartName last;
-    backup::SealedReader reader;
-    backup::CopyCheck rows{};
+  struct SnapshotProgress {
+    backup::SnapshotPartName last;
+    backup::ChecksummedReader reader;
+    backup::SnapshotCheck rows{};
     std::uint64_t part = 0;
   };
   void plan_scrub(const Inventory::Chain& chain);
   [[nodiscard]] Result<bool> read_segment();
-  [[nodiscard]] Result<bool> read_copy_part();
-  [[nodiscard]] Result<void> check_copy_part(ByteView bytes);
+  [[nodiscard]] Result<bool> read_snapshot_part();
+  [[nodiscard]] Result<void> check_snapshot_part(ByteView bytes);
   void check_history(const std::string& name, ByteView bytes);
   /// Returns whether it is bad. `part` is the file that was read; `name` keeps the state.
   bool record(const std::string& name, const std::string& part, const Result<void>& outcome);
@@ -45,11 +45,11 @@ class ReadBack {
   const Target& target_;
   Inventory& inventory_;
   std::deque<backup::SegmentName> segments_;
-  std::deque<backup::CopyPartName> copies_;
-  std::optional<CopyProgress> copy_;
+  std::deque<backup::SnapshotPartName> snapshots_;
+  std::optional<SnapshotProgress> snapshot_;
   std::optional<Conflict> conflict_;
   std::size_t scrub_position_ = 0;
   std::uint64_t scrub_credit_ = 0;  // bytes
 };
 
-}  // namespace conclave::shipper
+}  // namespace conclave::uploader

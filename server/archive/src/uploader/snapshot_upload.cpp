@@ -1,30 +1,30 @@
-#include "copy_shipment.hpp"
+#include "snapshot_upload.hpp"
 
 #include <algorithm>
 
 #include "conclave/backup/origin.hpp"
 
-namespace conclave::shipper {
+namespace conclave::uploader {
 namespace {
 
 constexpr std::size_t part_bytes = std::size_t{4} << 20;
 
 }  // namespace
 
-Result<void> CopyShipment::put() {
-  const std::string name = text_of(backup::CopyPartName{last_.index, parts_.size(), end_});
+Result<void> SnapshotUpload::put() {
+  const std::string name = text_of(backup::SnapshotPartName{last_.index, parts_.size(), end_});
   if (auto done = target_.archive->put(name, waiting_); !done) return done;
   parts_.push_back({name, waiting_.size()});
   waiting_.clear();
   return {};
 }
 
-/// Half of a new copy over an old one of the same name would leave none, so a good one is kept and any other is removed first.
-Result<void> CopyShipment::make_room() {
-  const auto listed = target_.archive->list_files(backup::prefix_of_copy(last_.index));
+/// Half of a new snapshot over an old one of the same name would leave none, so a good one is kept and any other is removed first.
+Result<void> SnapshotUpload::make_room() {
+  const auto listed = target_.archive->list_files(backup::prefix_of_snapshot(last_.index));
   if (!listed) return fail(listed.error());
   for (const archive::FileInfo& file : *listed) {
-    const auto part = backup::parse_copy_part_name(file.name);
+    const auto part = backup::parse_snapshot_part_name(file.name);
     if (!part || !part->end) continue;
     done_ = !replace_;
     if (done_) return {};
@@ -34,23 +34,23 @@ Result<void> CopyShipment::make_room() {
 }
 
 /// A server can accept an upload and store nothing.
-Result<void> CopyShipment::check_listed() {
+Result<void> SnapshotUpload::check_listed() {
   lost_ = true;
-  const auto listed = target_.archive->list_files(backup::prefix_of_copy(last_.index));
+  const auto listed = target_.archive->list_files(backup::prefix_of_snapshot(last_.index));
   if (!listed) return fail(listed.error());
   for (const archive::FileInfo& part : parts_) {
     const auto found = std::ranges::lower_bound(*listed, part.name, {}, &archive::FileInfo::name);
     if (found == listed->end() || found->name != part.name || found->bytes != part.bytes)
-      return fail(Errc::io_error, target_.archive->place() + " accepted " + part.name + ", but does not list it with its " +
+      return fail(Errc::io_error, target_.archive->location() + " accepted " + part.name + ", but does not list it with its " +
                                       std::to_string(part.bytes) + " bytes");
   }
   lost_ = false;
   return {};
 }
 
-Result<void> CopyShipment::read() {
+Result<void> SnapshotUpload::read() {
   lost_ = true;
-  auto piece = member_.copy(offset_);
+  auto piece = member_.read_snapshot(offset_);
   if (!piece) return fail(piece.error());
   if (!*piece) return fail(Errc::no_space, "the member cannot create a snapshot now; check its free disk space");
   if (offset_ == 0) {
@@ -65,13 +65,13 @@ Result<void> CopyShipment::read() {
   writer_.add((*piece)->bytes.view(), waiting_);
   offset_ += (*piece)->bytes.size();
   if (offset_ == (*piece)->total) {
-    if (auto sealed = seal(); !sealed) return sealed;
+    if (auto finished = finish_file(); !finished) return finished;
   }
   lost_ = false;
   return {};
 }
 
-Result<void> CopyShipment::seal() {
+Result<void> SnapshotUpload::finish_file() {
   const auto totals = check_.finish();
   if (!totals) return fail(totals.error());
   const std::int64_t made = wall_clock();
@@ -79,11 +79,11 @@ Result<void> CopyShipment::seal() {
   labels.insert(labels_.begin(), labels_.end());
   labels["made"] = std::to_string(made);
   writer_.finish(labels, waiting_);
-  end_ = backup::CopyPartName::End{totals->revision, made};
+  end_ = backup::SnapshotPartName::End{totals->revision, made};
   return {};
 }
 
-Result<bool> CopyShipment::step() {
+Result<bool> SnapshotUpload::step() {
   if (!end_ && waiting_.size() < part_bytes) {
     if (auto got = read(); !got) return fail(got.error());
   }
@@ -95,4 +95,4 @@ Result<bool> CopyShipment::step() {
   return false;
 }
 
-}  // namespace conclave::shipper
+}  // namespace conclave::uploader

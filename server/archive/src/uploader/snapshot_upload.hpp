@@ -6,28 +6,28 @@
 #include <vector>
 
 #include "conclave/backup/archive_names.hpp"
-#include "conclave/backup/copy_check.hpp"
+#include "conclave/backup/snapshot_file.hpp"
 #include "target.hpp"
 
-namespace conclave::shipper {
+namespace conclave::uploader {
 
-/// One copy of the state on its way into the archive, in files of some mebibytes.
-class CopyShipment {
+/// Uploads one snapshot in parts of a few MiB.
+class SnapshotUpload {
  public:
-  /// `replace`: a copy of the same state that is already there is not trusted.
-  CopyShipment(const backup::History& history, Member& member, const Target& target, bool replace)
+  /// `replace`: a snapshot of the same state that is already there is not trusted.
+  SnapshotUpload(const backup::History& history, Member& member, const Target& target, bool replace)
       : history_(history), member_(member), target_(target), replace_(replace) {}
 
-  /// Ships the next piece. False: the copy is whole. After an error of the archive the next call tries the same again.
+  /// Uploads the next piece. False: the snapshot is whole. After an error of the archive the next call tries the same again.
   [[nodiscard]] Result<bool> step();
-  /// The member has no more of it: only a new copy can become whole.
+  /// The member has dropped the snapshot, so the upload must start again.
   [[nodiscard]] bool lost() const { return lost_; }
 
  private:
   [[nodiscard]] Result<void> read();
   [[nodiscard]] Result<void> make_room();
   [[nodiscard]] Result<void> check_listed();
-  [[nodiscard]] Result<void> seal();
+  [[nodiscard]] Result<void> finish_file();
   [[nodiscard]] Result<void> put();
 
   backup::History history_;
@@ -38,12 +38,12 @@ class CopyShipment {
   std::vector<archive::FileInfo> parts_;  // uploaded
   backup::Labels labels_;
   raft::EntryId last_;
-  backup::SealedWriter writer_;
-  backup::CopyCheck check_;
+  backup::ChecksummedWriter writer_;
+  backup::SnapshotCheck check_;
   std::string waiting_;
-  std::optional<backup::CopyPartName::End> end_;  // all of it was read
-  bool done_ = false;                             // the archive has one of the same state
+  std::optional<backup::SnapshotPartName::End> end_;  // all of it was read
+  bool done_ = false;                                 // the archive has one of the same state
   bool lost_ = false;
 };
 
-}  // namespace conclave::shipper
+}  // namespace conclave::uploader

@@ -3,9 +3,9 @@
 #include <chrono>
 #include <utility>
 
-#include "conclave/backup/key_file.hpp"
+#include "conclave/backup/key.hpp"
 
-namespace conclave::shipper {
+namespace conclave::uploader {
 
 Result<Target> open_target(const Plan& plan, const std::atomic<bool>* over) {
   Target target;
@@ -27,17 +27,17 @@ Result<void> check(const Plan& plan) {
 
 std::int64_t wall_clock() { return std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count(); }
 
-void Trouble::note(const std::string& place, const Error& why) {
+void FailureLog::note(const std::string& location, const Error& why) {
   const bool refused = why.code == Errc::wrong_cluster;
   if ((failing_ && refused == refused_) || why.code == Errc::shutting_down) return;
   failing_ = true;
   refused_ = refused;
-  log_.warning(fails_, {{"to", place}, {"why", why.message()}});
+  log_.warning(fails_, {{"to", location}, {"why", why.message()}});
 }
 
-void Trouble::over(const std::string& place) {
-  if (failing_) log_.info(goes_on_, {{"to", place}});
+void FailureLog::recovered(const std::string& location) {
+  if (failing_) log_.info(goes_on_, {{"to", location}});
   failing_ = false;
 }
 
-}  // namespace conclave::shipper
+}  // namespace conclave::uploader

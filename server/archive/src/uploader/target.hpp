@@ -6,14 +6,14 @@
 #include <string>
 
 #include "conclave/archive/archive.hpp"
-#include "conclave/archive/shipper.hpp"
+#include "conclave/archive/uploader.hpp"
 #include "conclave/backup/history.hpp"
 #include "conclave/backup/key.hpp"
 #include "conclave/base/error.hpp"
 
-namespace conclave::shipper {
+namespace conclave::uploader {
 
-/// Where a thread puts its files, and what encrypts them.
+/// One thread's archive and encryption key.
 struct Target {
   std::unique_ptr<archive::Archive> archive;
   std::shared_ptr<const backup::Key> key;  ///< null: they are not encrypted
@@ -28,12 +28,12 @@ using SteadyTime = SteadyClock::time_point;
 /// Milliseconds since 1970.
 [[nodiscard]] std::int64_t wall_clock();
 
-/// One line in the log when something fails, and one when that is over.
-class Trouble {
+/// Logs one line when an operation starts failing, and one when it recovers.
+class FailureLog {
  public:
-  Trouble(LogSink& log, std::string_view fails, std::string_view goes_on) : log_(log), fails_(fails), goes_on_(goes_on) {}
-  void note(const std::string& place, const Error& why);
-  void over(const std::string& place);
+  FailureLog(LogSink& log, std::string_view fails, std::string_view goes_on) : log_(log), fails_(fails), goes_on_(goes_on) {}
+  void note(const std::string& location, const Error& why);
+  void recovered(const std::string& location);
 
  private:
   LogSink& log_;
@@ -43,20 +43,20 @@ class Trouble {
   bool refused_ = false;  // the last line was about another history, which must be logged even if something else failed before
 };
 
-/// Proof that the place holds another history. While `file` exists, this cluster writes and deletes nothing there.
+/// Proof that the location holds another history. While `file` exists, this cluster writes and deletes nothing there.
 struct Conflict {
   std::string file;
   backup::History theirs;
   std::string evidence{};  ///< why it is another history, if the identities do not show it
 
   /// Names both histories and says what to do.
-  [[nodiscard]] Error error(const std::string& place, const backup::History& ours) const {
+  [[nodiscard]] Error error(const std::string& location, const backup::History& ours) const {
     const std::string whose = theirs.cluster.is_zero() ? "cannot be read" : "belongs to " + describe(theirs);
-    return {Errc::wrong_cluster, place + " has the backup of another cluster: " + file + " " + whose + ", and this is " +
+    return {Errc::wrong_cluster, location + " has the backup of another cluster: " + file + " " + whose + ", and this is " +
                                      describe(ours) + (evidence.empty() ? "" : " (" + evidence + ")") +
                                      "; nothing is written there: restore that backup with conclave-restore if you need its "
                                      "data, or set backup-to to an empty location"};
   }
 };
 
-}  // namespace conclave::shipper
+}  // namespace conclave::uploader

@@ -1,4 +1,4 @@
-#include "conclave/archive/shipper.hpp"
+#include "conclave/archive/uploader.hpp"
 
 #include <pthread.h>
 
@@ -7,9 +7,9 @@
 #include <mutex>
 #include <thread>
 
-#include "duty.hpp"
+#include "leader_task.hpp"
 
-namespace conclave::shipper {
+namespace conclave::uploader {
 namespace {
 
 constexpr Duration follower_poll = milliseconds(200);
@@ -17,46 +17,46 @@ constexpr Duration founding_poll = milliseconds(20);
 
 }  // namespace
 
-struct Shipper::Parts {
+struct Uploader::Parts {
   Parts(ClusterId cluster, Member& member_in, LogSink& log, const Tuning& tuning)
       : member(member_in),
-        copies(member_in, over, log),
-        trouble(log, "backup fails, trying on", "backup goes on"),
-        context{cluster, member_in, log, tuning, over, copies, trouble} {}
+        snapshots(member_in, over, log),
+        failures(log, "backup fails, trying on", "backup goes on"),
+        context{cluster, member_in, log, tuning, over, snapshots, failures} {}
 
-  /// One look at the member. Returns how long to wait before the next.
+  /// Polls the member once. Returns how long to wait before the next.
   [[nodiscard]] Duration pass();
   bool wait(Duration time);
 
   Member& member;
   std::atomic<bool> over = false;
-  CopyThread copies;
+  SnapshotThread snapshots;
 
   // Of the thread.
-  Trouble trouble;
-  const Duty::Context context;
-  std::optional<Duty> duty;  ///< none while this member keeps no backup
+  FailureLog failures;
+  const LeaderTask::Context context;
+  std::optional<LeaderTask> task;  ///< none while this member keeps no backup
 
   std::mutex mutex;
   std::condition_variable wake;
   std::thread thread;
 };
 
-Duration Shipper::Parts::pass() {
+Duration Uploader::Parts::pass() {
   const auto now = member.now();
   if (!now) return follower_poll;
-  if (duty && !duty->applies_to(*now)) {
-    duty->hand_over(*now);
-    duty->mark_if_discontinued(*now);
-    duty.reset();
+  if (task && !task->applies_to(*now)) {
+    task->hand_over(*now);
+    task->mark_if_discontinued(*now);
+    task.reset();
     member.report(std::nullopt);
     return Duration{};
   }
   // A new cluster waits for its timeline, so that every file names it.
-  if (!duty && now->leads && !now->founding && !now->plan.to.empty()) duty.emplace(context, *now);
-  if (duty) {
-    const Duration wait = duty->pass(*now);
-    if (now->stopping && duty->is_drained()) member.drained();
+  if (!task && now->leads && !now->founding && !now->plan.to.empty()) task.emplace(context, *now);
+  if (task) {
+    const Duration wait = task->pass(*now);
+    if (now->stopping && task->is_drained()) member.drained();
     return wait;
   }
   if (now->stopping) member.drained();
@@ -65,23 +65,23 @@ Duration Shipper::Parts::pass() {
   return Duration{};
 }
 
-bool Shipper::Parts::wait(Duration time) {
+bool Uploader::Parts::wait(Duration time) {
   std::unique_lock lock(mutex);
   wake.wait_for(lock, time, [this] { return over.load(); });
   return !over;
 }
 
-Shipper::Shipper(ClusterId cluster, Member& member, LogSink& log, const Tuning& tuning)
+Uploader::Uploader(ClusterId cluster, Member& member, LogSink& log, const Tuning& tuning)
     : parts_(std::make_unique<Parts>(cluster, member, log, tuning)) {
   parts_->thread = std::thread([parts = parts_.get()] {
     ::pthread_setname_np(::pthread_self(), "backup");
     while (parts->wait(parts->pass())) {
     }
-    parts->duty.reset();
+    parts->task.reset();
   });
 }
 
-Shipper::~Shipper() {
+Uploader::~Uploader() {
   {
     const std::scoped_lock lock(parts_->mutex);
     parts_->over = true;
@@ -90,4 +90,4 @@ Shipper::~Shipper() {
   parts_->thread.join();
 }
 
-}  // namespace conclave::shipper
+}  // namespace conclave::uploader

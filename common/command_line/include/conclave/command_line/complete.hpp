@@ -8,18 +8,18 @@
 
 namespace conclave::command_line {
 
-/// Values that only a running cluster knows. `what` is the name of a positional option ("KEY") or of a flag ("--group"), `verbs`
-/// those that it belongs to, such as "member remove"; `begun` is what was typed of the value. Flags before it are set.
+/// Supplies completions that only a running cluster knows. `what` names a positional option ("KEY") or a flag ("--group") of the
+/// command `verbs`, such as "member remove"; `begun` is the prefix typed so far. Earlier flags have been applied.
 using KnownValues =
     std::function<std::vector<std::string>(const std::string& verbs, const std::string& what, const std::string& begun)>;
 
-/// For the completions of shells (completions/): if the first word is "__complete", gives what may stand in place of the last one,
-/// a line for each, with a tab and its meaning after it where the help has one. It comes from the same description as the help.
-/// parse() answers such words by itself; call this before it only to offer `values` as well.
+/// Serves the shell completions (completions/). If the first argument is "__complete", returns the candidates for the last one,
+/// one per line, each followed by a tab and its help text if it has one. parse() handles such a request too; call this before it
+/// only to offer `values` as well.
 [[nodiscard]] std::optional<std::string> completions(CLI::App& app, const std::vector<std::string>& words,
                                                      const KnownValues& values = {});
 
-/// The same, printed. False if the words do not ask for it.
+/// Prints the completions. Returns false if the arguments are not a completion request.
 [[nodiscard]] bool complete(CLI::App& app, const std::vector<std::string>& words, const KnownValues& values = {});
 
 }  // namespace conclave::command_line

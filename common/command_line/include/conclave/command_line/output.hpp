@@ -3,16 +3,15 @@
 #include <string>
 #include <string_view>
 
-/// Standard output, where it is an error if something cannot be written: a full disk must not look like success.
+/// Standard output with checked writes: a full disk must not look like success.
 namespace conclave::command_line {
 
 /// As fwrite() to standard output.
 void write_output(std::string_view bytes);
-/// Writes out what was printed so far, by whatever function. False if something could not be written, now or before: who goes on
-/// printing ends then.
+/// Flushes standard output. Returns false if any write has failed, now or before; a command that streams output should stop then.
 [[nodiscard]] bool flush_output();
-/// For the end of main(), which must ignore SIGPIPE: gives `code`, or 1 with a line on standard error if something could not be
-/// written. Does not come back when the reader of the output has gone: that ends this program as it does others, by SIGPIPE.
+/// Call it at the end of main(), which must ignore SIGPIPE. Returns `code`, or 1 with a message if a write has failed. If the
+/// reader has closed the pipe, it ends the process by SIGPIPE, as other programs do.
 [[nodiscard]] int finish_output(const std::string& program, int code);
 
 /// `text` as one word of a printed command: in quotes, if a POSIX shell would otherwise change it.

@@ -9,17 +9,17 @@
 
 #include "conclave/base/result.hpp"
 
-/// How all our programs read settings from files: each line is read or refused, none is passed over because of how it was saved.
+/// Settings files of all programs. Each line is either read or rejected; none is skipped because of its encoding or line ending.
 namespace conclave::command_line {
 
 struct Setting {
   std::vector<std::string> values;
   std::string place;  ///< "FILE:LINE: NAME", for messages
 };
-/// By the flag that each sets, without its dashes.
+/// Keyed by flag name, without dashes.
 using Settings = std::map<std::string, Setting>;
 
-/// What a program can be told. Letter case does not matter in the names of a file, nor whether words are joined by "-" or "_".
+/// The settings that a program accepts. Names in a file are case-insensitive, and "-" equals "_".
 struct KnownSettings {
   std::vector<std::string> flags = {};                         ///< without their dashes
   std::string prefix = {};                                     ///< of their variables in the environment, such as "LOCKSMITHD_"
@@ -30,7 +30,7 @@ struct KnownSettings {
 
 enum class FileKind : std::uint8_t {
   toml,
-  variables,  ///< lines of NAME=VALUE, as of the environment; names of other programs are passed over
+  variables,  ///< lines of NAME=VALUE, as of the environment; variables of other programs are ignored
   by_name,    ///< TOML if the file's name ends in .toml
 };
 
@@ -39,11 +39,11 @@ enum class FileKind : std::uint8_t {
 
 /// Errors: io_error if the file cannot be read; malformed and invalid_argument with file, line and cause.
 [[nodiscard]] Result<Settings> read_settings(const std::string& path, FileKind kind, const KnownSettings& known);
-/// The same of a text that was read already.
+/// The same for a file's content.
 [[nodiscard]] Result<Settings> parse_settings(std::string_view bytes, const std::string& path, FileKind kind,
                                               const KnownSettings& known);
 
-/// A message about a flag that a file has set, with its place: "--zone: ..." becomes "FILE:LINE: --zone: ...".
+/// Adds the origin to a message about a flag that one of `settings` has set: "--zone: ..." becomes "FILE:LINE: --zone: ...".
 [[nodiscard]] std::string with_place(const Settings& settings, std::string message);
 
 }  // namespace conclave::command_line

@@ -15,11 +15,11 @@ namespace conclave::archive {
 struct FileInfo {
   std::string name;
   std::uint64_t bytes = 0;
-  std::string version{};  ///< opaque; changes when the file is written again. Empty if the server does not tell
+  std::string version{};  ///< opaque; changes when the file is written again. Empty if the server sends none
   bool operator==(const FileInfo& other) const { return name == other.name && bytes == other.bytes; }
 };
 
-/// Where a continuous backup lives: a flat set of named files, none larger than some mebibytes. Calls block, and one thread at a
+/// The storage of a continuous backup: a flat set of named files, none larger than some mebibytes. Calls block, and one thread at a
 /// time makes them. Errors name the file and say what the system or the server said. A bucket has already retried what is
 /// transient, so a failing call can take about 6 s, and 20 s if the server hangs.
 class Archive {
@@ -30,27 +30,27 @@ class Archive {
   [[nodiscard]] virtual Result<std::vector<FileInfo>> list_files(std::string_view prefix = {}, std::string_view after = {}) = 0;
   /// The names of all files, ascending.
   [[nodiscard]] Result<std::vector<std::string>> list();
-  /// The whole file is there, in place of an earlier one of the name, or nothing of it. After an error it may be either. A
+  /// Creates or replaces the file atomically. After an error either version may be stored. A
   /// bucket waits until a second has passed since the last put of the same name.
   [[nodiscard]] virtual Result<void> put(const std::string& name, ByteView bytes) = 0;
   /// key_not_found: there is no such file.
   [[nodiscard]] virtual Result<std::string> get(const std::string& name) = 0;
-  /// That there is none is no error.
+  /// A missing file is not an error.
   [[nodiscard]] virtual Result<void> remove(const std::string& name) = 0;
-  /// For people.
-  [[nodiscard]] virtual const std::string& place() const = 0;
+  /// For messages.
+  [[nodiscard]] virtual const std::string& location() const = 0;
 };
 
-/// `place` is a directory, or s3://BUCKET/PREFIX: then `endpoint` is the URL of the server, empty for AWS's settings.
+/// `location` is a directory, or s3://BUCKET/PREFIX: then `endpoint` is the URL of the server, empty for AWS's settings.
 /// invalid_argument: it is neither. Requests under way end with shutting_down soon after `over`, which outlives the archive, if
 /// there is one.
-[[nodiscard]] Result<std::unique_ptr<Archive>> open_archive(const std::string& place, const std::string& endpoint,
+[[nodiscard]] Result<std::unique_ptr<Archive>> open_archive(const std::string& location, const std::string& endpoint,
                                                             const std::atomic<bool>* over = nullptr);
 
-/// A directory, which is made when the first file is.
+/// The directory is created with the first file.
 [[nodiscard]] std::unique_ptr<Archive> in_directory(const std::string& path);
-/// open_archive() for a `place` that starts with s3://. It sends no request.
-[[nodiscard]] Result<std::unique_ptr<Archive>> in_bucket(const std::string& place, const std::string& endpoint,
+/// open_archive() for a `location` that starts with s3://. It sends no request.
+[[nodiscard]] Result<std::unique_ptr<Archive>> in_bucket(const std::string& location, const std::string& endpoint,
                                                          const std::atomic<bool>* over);
 
 }  // namespace conclave::archive

@@ -10,8 +10,8 @@
 /// healthy backup exactly when a restore would succeed.
 namespace conclave::backup {
 
-/// Walks through the segments that follow a copy. Segments may overlap: two leaders can ship the same entries, and merged segments
-/// exist beside their sources for a while.
+/// Walks through the segments that follow a snapshot. Segments may overlap: two leaders can upload the same entries, and merged
+/// segments exist beside their sources for a while.
 class SegmentCursor {
  public:
   /// `segments` are ascending and outlive the cursor. `start` is the last entry that the reader already has.
@@ -34,7 +34,7 @@ class SegmentCursor {
   std::size_t restart_ = 0;  // the newest "anew" segment that `start` reaches; older segments without a range are not needed
 };
 
-/// The oldest complete copy from which the log leads to the copy `newest` without a gap, as far as names tell; else `newest`.
-[[nodiscard]] CopyPartName oldest_connected_copy(const ArchiveFiles& files, const CopyPartName& newest);
+/// The oldest complete snapshot from which the log leads to the snapshot `newest` without a gap, judging by names; else `newest`.
+[[nodiscard]] SnapshotPartName oldest_connected_snapshot(const ArchiveFiles& files, const SnapshotPartName& newest);
 
 }  // namespace conclave::backup

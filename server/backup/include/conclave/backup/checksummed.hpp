@@ -12,8 +12,8 @@
 #include "conclave/base/result.hpp"
 #include "conclave/codec/pieces.hpp"
 
-/// Sealed files: what every file of a backup is. Blocks that vouch for themselves and for the one before, so that a byte that is
-/// changed, lost or added anywhere is found, with its place:
+/// The format of every backup file. Each block has a checksum of itself and that of the previous block, so a changed, lost or added
+/// byte is detected with its offset:
 ///
 ///     0  u32  magic "clvb"
 ///     4  u32  crc32c of the bytes from 8 to the end of the block
@@ -24,26 +24,26 @@
 ///     28 u32  zero
 ///     32 payload
 ///
-/// little-endian. The head's payload is labels, lines "name value"; so is the end's, and its last 8 bytes say where the end begins,
-/// so that it is found without the rest. The first label is "format"; a reader ignores names that it does not know.
+/// little-endian. The payloads of the header (head) and the trailer (end) are labels, lines "name value". The last 8 bytes of the
+/// trailer are its offset, so that it can be read alone. The first label is "format"; a reader ignores names that it does not know.
 ///
 /// An encrypted file has the labels "cipher", "key" (its name) and "salt" in its head. The payload of each data block is encrypted.
-/// The last label of the end, "proof", vouches for those before it, which stay readable.
+/// The last label of the end, "proof", authenticates those before it, which stay readable.
 namespace conclave::backup {
 
-inline constexpr std::uint64_t sealed_format = 1;
-inline constexpr std::size_t sealed_block_bytes = std::size_t{1} << 20;
-inline constexpr std::size_t sealed_header_bytes = 32;
+inline constexpr std::uint64_t checksummed_format = 1;
+inline constexpr std::size_t checksummed_block_bytes = std::size_t{1} << 20;
+inline constexpr std::size_t checksummed_header_bytes = 32;
 
-/// Zero if there is none, or it is no number.
+/// Returns zero if the label is missing or not a number.
 [[nodiscard]] std::uint64_t number_in(const Labels& labels, std::string_view name);
 
-/// Appends to a string that the caller empties as he likes. begin, add..., finish.
-class SealedWriter {
+/// Appends the file to `out`, which the caller may drain at any time. Call begin(), add() any number of times, then finish().
+class ChecksummedWriter {
  public:
   /// Without a key the file is not encrypted.
   void begin(const Labels& labels, std::string& out, const Key* key = nullptr);
-  /// The data is one stream, whatever the pieces; it leaves in full blocks.
+  /// The data of all calls forms one stream, which is written in full blocks.
   void add(ByteView data, std::string& out);
   void finish(const Labels& labels, std::string& out);
   /// After finish(): the checksum of the last block, and through the chain of the whole file.
@@ -60,19 +60,19 @@ class SealedWriter {
   std::unique_ptr<FileCipher> cipher_;
 };
 
-/// Takes the file in pieces of any size. Holds back at most one block.
-class SealedReader {
+/// Reads the file in chunks of any size, and buffers at most one block.
+class ChecksummedReader {
  public:
   using OnData = std::function<Result<void>(ByteView data)>;
 
   /// `key` outlives it; files that are not encrypted need none.
-  explicit SealedReader(const Key* key = nullptr, bool allow_unencrypted = false)
+  explicit ChecksummedReader(const Key* key = nullptr, bool allow_unencrypted = false)
       : key_(key), allow_unencrypted_(allow_unencrypted) {}
 
-  /// Errors: corruption with the place of the block, version_mismatch, permission_denied (no key or another one than the file's),
+  /// Errors: corruption with the offset of the block, version_mismatch, permission_denied (no key or another one than the file's),
   /// unauthenticated (there is a key, and the file is not encrypted), or what `on_data` gave; after one the reader stays broken.
   [[nodiscard]] Result<void> feed(ByteView piece, const OnData& on_data);
-  /// What follows is in another file, which begins with a block: errors name places in that.
+  /// The stream continues in another file, at a block boundary. Offsets in errors are then relative to that file.
   [[nodiscard]] Result<void> next_file();
   /// After the last piece: corruption if the end is missing.
   [[nodiscard]] Result<void> finish() const;
@@ -100,9 +100,9 @@ class SealedReader {
   std::optional<Error> broken_;
 };
 
-/// The labels of the head alone; no key vouches for them. `start` is the beginning of a file, at least its first block.
+/// Reads only the header's labels, without authenticating them. `start` is the beginning of a file, at least its first block.
 [[nodiscard]] Result<Labels> read_head(ByteView start);
-/// The labels of the end alone. `tail` is the end of a file of `size` bytes, at most a block and its header.
+/// Reads only the trailer's labels. `tail` is the end of a file of `size` bytes, at most a block and its header.
 [[nodiscard]] Result<Labels> read_end(ByteView tail, std::uint64_t size);
 
 }  // namespace conclave::backup

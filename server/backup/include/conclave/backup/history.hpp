@@ -7,7 +7,7 @@
 
 namespace conclave::backup {
 
-/// The life of a cluster that a backup file belongs to. The timeline is zero in files written before the cluster had one.
+/// The cluster and timeline that a backup file belongs to. The timeline is zero in files written before the cluster had one.
 struct History {
   ClusterId cluster{};
   TimelineId timeline{};

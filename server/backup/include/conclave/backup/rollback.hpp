@@ -21,7 +21,7 @@ namespace conclave::rollback {
 /// The servers' limit on the operations of one transaction.
 inline constexpr std::size_t transaction_keys_max = 128;
 
-/// What one key is to become.
+/// The target state of one key.
 struct Change {
   std::string key;
   std::optional<std::string> value;  ///< nothing: the key is deleted

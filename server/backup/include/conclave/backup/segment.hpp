@@ -6,16 +6,16 @@
 #include <vector>
 
 #include "conclave/backup/archive_names.hpp"
+#include "conclave/backup/checksummed.hpp"
 #include "conclave/backup/history.hpp"
-#include "conclave/backup/sealed.hpp"
 #include "conclave/base/time.hpp"
 #include "conclave/raft/types.hpp"
 
-/// A piece of the log in a sealed file: for each entry u32 bytes of its row (codec/log_codec.hpp), the row. Each row has the
-/// checksum of the one before, also across segments, whoever ships them.
+/// A log segment is a checksummed file: for each entry u32 bytes of its row (codec/log_codec.hpp), the row. Each row has the
+/// checksum of the one before, also across segments, whichever leader uploads them.
 namespace conclave::backup {
 
-/// Where a chain of segments stands.
+/// The end of a chain of segments.
 struct LogEnd {
   raft::EntryId last;
   std::uint32_t checksum = 0;  ///< of the last entry's row; zero: a chain begins
@@ -38,8 +38,8 @@ struct SegmentTime {
   [[nodiscard]] std::int64_t committed(Index index, ClusterTime batch_stamp) const;
 };
 
-/// A whole file. Moves `end` behind the entries, which follow it. Without a key it is not encrypted. The login secret is left out
-/// of membership entries.
+/// Encodes a segment of `entries`, which follow `end`, and advances `end`. Without a key it is not encrypted. The login secret is
+/// left out of membership entries.
 [[nodiscard]] std::string make_segment(const History& history, std::span<const raft::EntryPtr> entries, const SegmentTime& time,
                                        LogEnd& end, const Key* key = nullptr);
 
@@ -51,7 +51,7 @@ struct Segment {
   std::uint32_t previous = 0;            ///< checksum of the row before the first
   bool encrypted = false;
 };
-/// Verifies all of it. Errors: those of SealedReader.
+/// Verifies all of it. Errors: those of ChecksummedReader.
 [[nodiscard]] Result<Segment> read_segment(ByteView file, const Key* key = nullptr, bool allow_unencrypted = false);
 /// Corruption if the segment does not hold the entries that its name promises.
 [[nodiscard]] Result<void> check_name(const Segment& segment, const SegmentName& name);

@@ -1,17 +1,19 @@
 #pragma once
 
 #include <cstdint>
+#include <filesystem>
 #include <memory>
 
-#include "conclave/backup/sealed.hpp"
+#include "conclave/backup/checksummed.hpp"
+#include "conclave/backup/snapshot_file.hpp"
 #include "conclave/base/ids.hpp"
 
 namespace conclave::backup {
 
-/// What a copy of the whole state holds.
-struct CopyTotals {
+/// A summary of a snapshot.
+struct SnapshotTotals {
   Revision revision;
-  Revision compacted;  ///< the oldest one in its history
+  Revision compacted;  ///< the oldest revision in its history
   Index index;         ///< of the last log entry in it
   Term term;
   std::uint64_t keys = 0;
@@ -19,24 +21,29 @@ struct CopyTotals {
   std::uint64_t leases = 0;      ///< without sessions
   std::uint64_t sessions = 0;
 };
-[[nodiscard]] Labels labels_of(const CopyTotals& totals);
-[[nodiscard]] CopyTotals totals_in(const Labels& labels);
+[[nodiscard]] Labels labels_of(const SnapshotTotals& totals);
+[[nodiscard]] SnapshotTotals totals_in(const Labels& labels);
 
-/// Reads the data of a copy, which is a snapshot as members send it to each other, checks every row and counts.
-class CopyCheck {
+/// Validates and counts the rows of a snapshot, in the format that members send to each other.
+class SnapshotCheck {
  public:
-  CopyCheck();
-  ~CopyCheck();
-  CopyCheck(CopyCheck&&) noexcept;
-  CopyCheck& operator=(CopyCheck&&) noexcept;
+  SnapshotCheck();
+  ~SnapshotCheck();
+  SnapshotCheck(SnapshotCheck&&) noexcept;
+  SnapshotCheck& operator=(SnapshotCheck&&) noexcept;
 
   [[nodiscard]] Result<void> feed(ByteView data);
-  /// After the last of it.
-  [[nodiscard]] Result<CopyTotals> finish() const;
+  /// Call it after the last data.
+  [[nodiscard]] Result<SnapshotTotals> finish() const;
 
  private:
   struct Parts;
   std::unique_ptr<Parts> parts_;
 };
+
+/// Reads only the labels in the trailer of a checksummed file.
+[[nodiscard]] Result<Labels> read_labels(const std::filesystem::path& path);
+/// Reads and verifies a whole snapshot file. An encrypted one needs `key`. Errors name the file and the offset.
+[[nodiscard]] Result<SnapshotTotals> verify_snapshot(const std::filesystem::path& path, const Key* key = nullptr);
 
 }  // namespace conclave::backup

@@ -5,7 +5,7 @@
 
 #include "conclave/base/result.hpp"
 
-/// Times as people write them.
+/// Parsing and formatting of wall-clock times.
 namespace conclave::backup {
 
 using TimeOfDay = std::chrono::sys_time<std::chrono::milliseconds>;

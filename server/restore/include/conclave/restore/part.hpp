@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "conclave/backup/rollback.hpp"
 #include "conclave/client.hpp"
 #include "conclave/restore/state_rows.hpp"
-#include "conclave/backup/rollback.hpp"
 
 namespace conclave::restore {
 
@@ -18,7 +18,7 @@ struct PartOptions {
   bool with_values = true;  ///< false: the plan is only listed, so its values are left empty
 };
 
-/// What brings the keys under a prefix of a running cluster back to what a backup has. A key that is attached to a lease now is
+/// The changes that restore the keys under a prefix of a running cluster from a backup. A key that is attached to a lease now is
 /// never deleted: a running program owns it.
 struct PartPlan {
   std::vector<rollback::Change> changes;  ///< keys that exist now, then those that are missing; each in key order

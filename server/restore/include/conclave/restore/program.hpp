@@ -5,7 +5,7 @@
 
 namespace conclave::restore {
 
-/// conclave-restore: the words after its name; gives the exit code.
+/// Runs conclave-restore with the arguments after its name, and returns the exit code.
 [[nodiscard]] int run_program(const std::vector<std::string>& words);
 
 }  // namespace conclave::restore

@@ -7,14 +7,14 @@
 #include "conclave/mvcc/machine.hpp"
 #include "conclave/restore/state_rows.hpp"
 
-/// Where a state comes from. All of it is checked before it is given; errors name file and place.
+/// Sources of a state. Each is verified completely before it is returned; errors name the file and the offset.
 namespace conclave::restore {
 
-/// What `conclavectl snapshot save` wrote. The file is read again for each use of the rows. With a key, a file that is not
+/// Reads a file from `conclavectl snapshot save`. The file is read again for each use of the rows. With a key, a file that is not
 /// encrypted is refused unless `allow_unencrypted`.
-[[nodiscard]] Result<RestoredState> state_of_copy(const std::filesystem::path& file, const backup::Key* key = nullptr,
-                                                  bool allow_unencrypted = false);
-/// What a machine holds, without its history.
+[[nodiscard]] Result<RestoredState> state_of_snapshot(const std::filesystem::path& file, const backup::Key* key = nullptr,
+                                                      bool allow_unencrypted = false);
+/// The machine's state without its history.
 [[nodiscard]] RestoredState state_of_machine(std::unique_ptr<mvcc::Machine> machine, ClusterId cluster);
 
 }  // namespace conclave::restore

@@ -32,21 +32,21 @@ struct BackupSpan {
   Revision first_revision;
 };
 
-/// A state to make a cluster of.
+/// The state from which a new cluster is created.
 struct RestoredState {
   mvcc::MetaRow meta;
   ClusterId cluster;  ///< where it comes from
   StateRows rows;
   TimelineId timeline{};                            ///< likewise; zero: the source does not say
   std::optional<raft::ClusterSettings> settings{};  ///< nothing: the source does not hold them
-  std::optional<std::int64_t> millis{};             ///< since 1970: the time of the state, if the source tells it
+  std::optional<std::int64_t> millis{};             ///< since 1970: the time of the state, if the source records it
   std::optional<BackupSpan> span{};                 ///< of a continuous backup
   std::vector<std::string> warnings{};              ///< for the operator: why this may not be the state that was asked for
   std::optional<std::uint64_t> digest{};            ///< StateDigest of `rows`, where the source has computed it on the way
 };
 
-/// What a new cluster begins with: everything but the history, and a revision that is `margin` beyond, with all before it
-/// compacted: who saw revisions that are lost never sees them again with another meaning, and a watch from there on is told so.
+/// The initial state of a new cluster: no history, and a revision that is `margin` higher, with all earlier ones compacted. A
+/// client that saw lost revisions never sees them reused, and its watch fails with `compacted`.
 [[nodiscard]] RestoredState renewed(RestoredState state, std::uint64_t margin);
 
 }  // namespace conclave::restore

@@ -12,13 +12,13 @@
 #include "conclave/raft/types.hpp"
 #include "conclave/restore/state_rows.hpp"
 
-/// What is left of a cluster whose majority is gone: the data directory of a member that is stopped.
+/// Restoring from the data directory of a stopped member after the cluster has lost quorum.
 namespace conclave::restore {
 
 struct Survivor {
   std::string name;
   std::string token;   ///< of its cluster
-  raft::EntryId last;  ///< of its log; all of it is in the state, also what nobody knows to be committed
+  raft::EntryId last;  ///< of its log; the state includes every entry, even uncommitted ones
   raft::Membership membership;
   RestoredState state;
 };
@@ -28,16 +28,16 @@ struct Survivor {
 
 enum class Presence : std::uint8_t {
   gone,     ///< nothing answers at its addresses, or only a member without this cluster's data
-  running,  ///< it has told its last entry
+  running,  ///< it has reported its last log index
   unknown,  ///< it may be running, but could not be asked
 };
-/// What was found of another member of the survivor's cluster.
+/// The status of another member of the survivor's cluster.
 struct OtherMember {
   std::string name;
   bool votes = false;
   Presence presence = Presence::unknown;
   std::optional<Index> index{};  ///< of its last log entry, if it is running
-  std::string detail{};          ///< for people: where it was asked, and what came of it
+  std::string detail{};          ///< for messages: the address that was queried, and the result
 };
 /// Asks each other member at its client address, and tries its peer address if that gives nothing. Errors: those of the TLS files.
 [[nodiscard]] Result<std::vector<OtherMember>> ask_members(const Survivor& survivor, const std::optional<TlsOptions>& tls,
