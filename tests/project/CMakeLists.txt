@@ -14,6 +14,7 @@ conclave_script_test(lint lint/lint.sh)
 conclave_test(command_lines command_lines IDLE
   LAYERS command_line app restore ctl load scheduler_program discovery_program locksmithctl locksmith_daemon locksmith_fleetlock)
 target_include_directories(command_lines_test PRIVATE "${tree}")
+conclave_script_test(program_flags program_flags.py ARGS "${bin}")
 
 # The sample programs of the clients and the recipes, compiled as their users compile them.
 conclave_test(examples samples RUNS conclaved)

@@ -1,15 +1,18 @@
 #include <memory>
+#include <sstream>
 
-#include "tests/bench/load/src/options.hpp"
 #include "conclave/command_line/parse.hpp"
+#include "conclave/command_line/text.hpp"
 #include "conclave/test/catch.hpp"
+#include "ctl/src/command_line.hpp"
 #include "examples/discovery/program/src/command_line.hpp"
 #include "examples/locksmith/ctl/src/command_line.hpp"
 #include "examples/locksmith/daemon/src/command_line.hpp"
 #include "examples/locksmith/fleetlock/src/command_line.hpp"
 #include "examples/scheduler/program/src/command_line.hpp"
 #include "server/app/src/command_line.hpp"
-#include "ctl/src/command_line.hpp"
+#include "server/restore/src/flags.hpp"
+#include "tests/bench/load/src/options.hpp"
 
 /// Goes through all options of all our programs, also those that are added later, and gives each the words that get lost most
 /// easily.
@@ -100,13 +103,39 @@ std::size_t check_program(Make make, const std::string& filler = "1") {
   return arrived;
 }
 
+/// Checks the help of `verb` and of all verbs below it.
+void check_help(const CLI::App& verb, const std::string& parents) {
+  const std::string help = verb.help(parents);
+  CAPTURE(parents, verb.get_name());
+  CHECK_FALSE(verb.get_description().empty());
+  for (const CLI::Option* option : verb.get_options()) {
+    CAPTURE(option->get_name(true));
+    CHECK((option->get_group().empty() || !option->get_description().empty()));  // an option without a group is hidden
+  }
+  std::istringstream lines(help);
+  for (std::string line; std::getline(lines, line);) {
+    CAPTURE(line);
+    CHECK(conclave::terminal::width_of(line) <= conclave::command_line::help_columns);
+    CHECK(line.find("ENUM") == std::string::npos);
+  }
+  for (const CLI::App* inner : verb.get_subcommands({}))
+    if (!inner->get_group().empty()) check_help(*inner, (parents.empty() ? "" : parents + " ") + verb.get_name());
+}
+
+template <class Line, class... Given>
+void check_help_of(Given... given) {
+  Line line(given...);
+  CHECK_THROWS_AS(conclave::command_line::parse(line.app, Words{"--help"}), CLI::CallForHelp);
+  check_help(line.app, "");
+}
+
 template <class Line, class... Given>
 auto maker(Given... given) {
   return [=] { return std::make_unique<Line>(given...); };
 }
 
 struct BenchLine {
-  CLI::App app{"", "conclave-bench"};
+  CLI::App app{"Measure a cluster.", "conclave-bench"};
   conclave::bench::Options options;
   BenchLine() { add_options(app, options); }
 };
@@ -122,5 +151,19 @@ TEST_CASE("every option of every program gets its words as they were given, or r
   CHECK(check_program(maker<locksmith::daemon::CommandLine>()) > 100);
   CHECK(check_program([] { return std::make_unique<locksmith::ctl::CommandLine>(locksmith::ctl::Ports{}); }) > 100);
   CHECK(check_program(maker<locksmith::fleetlock::CommandLine>()) > 50);
+  CHECK(check_program(maker<restore::CommandLine>()) > 100);
   CHECK(check_program(maker<BenchLine>(), "put") > 10);
+}
+
+TEST_CASE("every option and verb has a description, and every help line fits 100 columns") {
+  using namespace conclave;
+  check_help_of<ctl::CommandLine>();
+  check_help_of<app::CommandLine>(std::string("9.9"));
+  check_help_of<restore::CommandLine>();
+  check_help_of<scheduler::CommandLine>();
+  check_help_of<discovery::CommandLine>();
+  check_help_of<locksmith::daemon::CommandLine>();
+  check_help_of<locksmith::ctl::CommandLine>(locksmith::ctl::Ports{});
+  check_help_of<locksmith::fleetlock::CommandLine>();
+  check_help_of<BenchLine>();
 }
