@@ -58,7 +58,7 @@ class RestoreProgramTest(BackupTest):
         self.assertIn("2 keys", self.run_restore("--from", source, env=environment).stdout)
         self.assertTrue(old.ctl("check", source, env=environment).stdout.endswith("whole\n"))
         self.run_restore("--from", source, "--to", self.folder / "new", env=environment)
-        self.assertIn("never changed", self.run_restore("--from", source, "--to", source / "inside", code=2).stderr)
+        self.assertIn("must not be modified", self.run_restore("--from", source, "--to", source / "inside", code=2).stderr)
         self.assertEqual(fingerprint(source), before)
         self.assertEqual(list(scratch.iterdir()), [])
 
