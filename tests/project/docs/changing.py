@@ -38,8 +38,8 @@ def declared_methods():
 def unregistered_methods():
     declared = list(declared_methods())
     assert "/etcdserverpb.KV/Put" in declared, declared
-    registered = read("server/gateway/src/v3/methods.cpp") + read("server/gateway/src/v3/stream_methods.cpp")
-    return [f"{name} is in neither methods.cpp nor stream_methods.cpp" for name in declared if f'"{name}"' not in registered]
+    registered = read("server/gateway/src/v3/methods.cpp")
+    return [f"{name} is not in methods.cpp" for name in declared if f'"{name}"' not in registered]
 
 
 if __name__ == "__main__":
