@@ -247,6 +247,7 @@ void add_schedule(CLI::App& app, Verb& verb) {
       ->capture_default_str();
   adds->add_flag("--replace", flags->replace, "Overwrite an existing schedule of this name");
   flags->job.add_to(*adds);
+  for (const char* const flag : {"--id", "--idempotency-key"}) adds->get_option(flag)->group("");  // record_of() rejects them
   adds->callback(with_session([flags](const Session& session, const GlobalFlags&) { return add(session, *flags); }));
 
   schedule->add_subcommand("list", "List schedules with their next and last runs")

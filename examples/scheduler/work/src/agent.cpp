@@ -5,6 +5,7 @@
 
 #include "conclave/recipes_core/place.hpp"
 #include "conclave/recipes_core/wakener.hpp"
+#include "conclave/scheduler_core/file_request.hpp"
 #include "mutants.hpp"
 
 namespace conclave::scheduler {
@@ -47,7 +48,7 @@ void Agent::start() {
     on_asks_ = asks_->on_change([weak = weak_from_this()](const MirrorChange& change) {
       const auto self = weak.lock();
       for (const KeyChange& key : change.keys)
-        if (self && key.after) answer(self, *key.after);
+        if (self && key.after) serve_file(self, *key.after);
     });
     asks_->start();
   }
@@ -310,6 +311,54 @@ Task<Result<bool>> Agent::leave_in_order(Self self, Duration within, Call call) 
   auto revoking = execute(self->store(), Write{Write::LeaseRevoke{session->lease->id()}, {}}, call);
   Result<Reply> revoked = co_await std::move(revoking);
   co_return all_told&& revoked.has_value();
+}
+
+/// Replaces the request by its response. The response is on the requester's lease, so it goes away if nobody reads it. The compare
+/// keeps a request from being served twice.
+Detached Agent::serve_file(Self self, KeyValue stored) {
+  const auto request = file_request_from_json(stored.value);
+  const std::string prefix = self->keys_.asks(self->options_.name);
+  Result<OutputPiece> piece = fail(Errc::malformed, "the agent received a malformed file request");
+  if (request) piece = self->executor_.read({request->job, request->epoch}, request->file, request->from, request->most);
+  PutOp put;
+  put.key = self->keys_.answer(stored.key.substr(prefix.size()));
+  put.value = encode_file_response(piece);
+  put.lease = stored.lease;
+  Txn txn;
+  txn.when(Compare::create_revision_is(stored.key, stored.create_revision));
+  txn.then(std::move(put)).then(DeleteOp{conclave::Keys::one(stored.key), false});
+  auto writing = execute(self->store(), Write{std::move(txn), {}}, Call{self->store().now() + write_patience, self->stop_});
+  (void)co_await std::move(writing);
+}
+
+Task<Result<bool>> Agent::step_aside_in_order(Self self, milliseconds away, Call call) {
+  self->leaving_ = true;
+  const SessionPtr session = self->left_ = self->session_;
+  // Stop first: a report in flight while the key moves to the new lease would be rejected, and its run forgotten.
+  self->stop();
+  if (!session) co_return false;
+  Store& store = self->store();
+  const Instant requested = store.now();
+  auto granting =
+      execute<LeaseGranted>(store, Write{Write::LeaseGrant{{}, away, "agent " + self->options_.name, "steps aside"}, {}}, call);
+  auto lease = co_await std::move(granting);
+  if (!lease) co_return fail(std::move(lease.error()));
+  const Instant until = requested + Duration(std::min(away, lease->ttl)) - Duration(self->options_.ttl) / 3;
+  PutOp put;
+  put.key = session->guard.key;
+  put.value = to_json(self->wanted());
+  put.lease = lease->id;
+  // A successor on another machine cannot see these runs. This key makes it wait until they have ended.
+  PutOp aside;
+  aside.key = self->keys_.aside(self->options_.name);
+  aside.lease = lease->id;
+  Txn txn;
+  txn.then(std::move(put)).then(std::move(aside));
+  auto moving = execute(store, Write{std::move(txn), {session->guard}}, call);
+  Result<Reply> moved = co_await std::move(moving);
+  if (!moved) co_return fail(std::move(moved.error()));
+  self->executor_.live_until(until);
+  co_return true;
 }
 
 }  // namespace conclave::scheduler

@@ -17,7 +17,7 @@ std::string made_up_name(Store& store) {
 
 Task<Result<std::vector<KeyValue>>> rows_under(Store& store, std::string prefix, Call call) {
   std::vector<KeyValue> rows;
-  RangeOp page;  // as large as an answer may be: the pages after the first are of an old revision, which takes the store longer
+  RangeOp page;  // no limit: later pages are read at an old revision, which is slower
   page.keys = conclave::Keys::prefix(prefix);
   while (true) {
     auto asking = execute<RangeResult>(store, newest(page), call);

@@ -95,7 +95,7 @@ class Agent : public std::enable_shared_from_this<Agent> {
 
   static recipes::core::Task<Result<bool>> leave_in_order(Self self, Duration within, recipes::core::Call call);
   static recipes::core::Task<Result<bool>> step_aside_in_order(Self self, milliseconds away, recipes::core::Call call);
-  static recipes::core::Detached answer(Self self, KeyValue asked);
+  static recipes::core::Detached serve_file(Self self, KeyValue stored);
   static recipes::core::Detached run(Self self);
   static recipes::core::Task<Result<SessionPtr>> enroll(Self self);
   static recipes::core::Task<Result<bool>> serve(Self self, SessionPtr session);
