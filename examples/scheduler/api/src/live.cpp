@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "conclave/base/assert.hpp"
+#include "conclave/base/overload.hpp"
 #include "conclave/http_core/response.hpp"
 #include "conclave/scheduler_http/answers.hpp"
 
@@ -13,13 +14,6 @@ namespace {
 constexpr std::size_t piece_jobs = 500;
 /// More at once is told as a picture of the whole: in pieces, and to each reader as fast as it reads.
 constexpr std::size_t touched_max = 5000;
-
-template <class... Ts>
-struct Overloaded : Ts... {
-  using Ts::operator()...;
-};
-template <class... Ts>
-Overloaded(Ts...) -> Overloaded<Ts...>;
 
 std::string revision_json(Revision revision) { return "{\"revision\":" + std::to_string(revision.value()) + "}"; }
 
@@ -80,22 +74,22 @@ struct Live::Touched {
 Live::Live(Keys keys, Feed::Limits limits) : keys_(std::move(keys)), feed_(limits) {}
 
 void Live::take(const RowChange& change, Touched& touched) {
-  std::visit(Overloaded{[&](const SpecKey&) {},  // its jobs come and go with it
-                        [&](const JobKey& key) { touched.jobs.insert(key.job); },
-                        [&](const AgentKey& key) { touched.agents.insert(key.agent); },
-                        [&](const AssignKey& key) {
-                          touched.agents.insert(key.agent);
-                          if (change.row)
-                            work_[key.agent].insert(key.job);
-                          else if (const auto found = work_.find(key.agent);
-                                   found != work_.end() && found->second.erase(key.job) > 0 && found->second.empty())
-                            work_.erase(found);
-                        },
-                        [&](const DrainKey& key) { touched.agents.insert(key.agent); },
-                        [&](const GoneKey& key) { touched.agents.insert(key.agent); },
-                        [&](const RefusedKey& key) { touched.agents.insert(key.agent); },
-                        [&](const ScheduleKey&) {},  // told by GET /v1/schedules
-                        [&](const FreezeKey&) { touched.freeze = true; }, [&](const OtherKey&) {}},
+  std::visit(Overload{[&](const SpecKey&) {},  // its jobs come and go with it
+                      [&](const JobKey& key) { touched.jobs.insert(key.job); },
+                      [&](const AgentKey& key) { touched.agents.insert(key.agent); },
+                      [&](const AssignKey& key) {
+                        touched.agents.insert(key.agent);
+                        if (change.row)
+                          work_[key.agent].insert(key.job);
+                        else if (const auto found = work_.find(key.agent);
+                                 found != work_.end() && found->second.erase(key.job) > 0 && found->second.empty())
+                          work_.erase(found);
+                      },
+                      [&](const DrainKey& key) { touched.agents.insert(key.agent); },
+                      [&](const GoneKey& key) { touched.agents.insert(key.agent); },
+                      [&](const RefusedKey& key) { touched.agents.insert(key.agent); },
+                      [&](const ScheduleKey&) {},  // told by GET /v1/schedules
+                      [&](const FreezeKey&) { touched.freeze = true; }, [&](const OtherKey&) {}},
              keys_.parse(change.key));
   picture_.apply(keys_, change.key, change.row);
 }
