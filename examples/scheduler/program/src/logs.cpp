@@ -112,7 +112,7 @@ void add_logs(CLI::App& app, Verb& verb) {
   command->footer("Examples:\n  conclave-scheduler logs -f report\n  conclave-scheduler logs --attempt 1 sweep.5");
   command->add_option("job", flags->job, "Job name")->required();
   command->add_flag("-f,--follow", flags->follow, "Stream the output until the job finishes, then exit with the job's exit code");
-  command->add_option("--attempt", flags->attempt, attempt_help)->type_name("N");
+  command->add_option("--attempt", flags->attempt, attempt_help)->option_text("N");
   command->callback([flags, &verb] { verb = [flags](const GlobalFlags& global) { return logs(global, *flags); }; });
 
   const auto fetched = std::make_shared<FetchFlags>();
@@ -122,7 +122,7 @@ void add_logs(CLI::App& app, Verb& verb) {
   bring->add_option("file", fetched->file, "Path relative to the job's working directory; . lists that directory")->required();
   bring->add_option("-o,--output", fetched->output, "Local file to write, or - for standard output (default: the same file name)")
       ->type_name("FILE");
-  bring->add_option("--attempt", fetched->attempt, attempt_help)->type_name("N");
+  bring->add_option("--attempt", fetched->attempt, attempt_help)->option_text("N");
   bring->callback([fetched, &verb] { verb = [fetched](const GlobalFlags& global) { return fetch(global, *fetched); }; });
 }
 

@@ -212,7 +212,7 @@ void add_looking(CLI::App& app, Verb& verb) {
   auto* const top_command = add("top", "Show job and agent counts by state, refreshed periodically",
                                 [flags](const Session& s, bool) { return top(s, flags->every, flags->rounds); });
   add_span(*top_command, "--every", flags->every, "Refresh interval");
-  top_command->add_option("--rounds", flags->rounds, "Exit after this many refreshes (default: never)")->type_name("N");
+  top_command->add_option("--rounds", flags->rounds, "Exit after this many refreshes (default: never)")->option_text("N");
 }
 
 }  // namespace conclave::scheduler

@@ -270,7 +270,8 @@ void add_agent(CLI::App& app, Verb& verb) {
   command->footer("Examples:\n  conclave-scheduler agent --agent rack1 --slots 4 --label disk=ssd");
   const auto flags = std::make_shared<AgentFlags>();
   const auto add = [&](const char* flag, auto& value, const char* type, const char* help) {
-    return command->add_option(flag, value, help)->type_name(type)->capture_default_str();
+    // Not type_name(), by which command_line::parse recognises the numbers to check.
+    return command->add_option(flag, value, help)->option_text(type)->capture_default_str();
   };
   add("--agent", flags->name, "NAME", "Unique name of this agent (default: the host name)");
   add("--state", flags->state, "DIR", "Persistent directory for running jobs and their output");

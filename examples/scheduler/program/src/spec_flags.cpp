@@ -30,8 +30,7 @@ void SpecFlags::text(CLI::App& command, const char* flag, const char* field, con
 
 void SpecFlags::number(CLI::App& command, const char* flag, const char* field, const std::string& help) {
   const auto value = std::make_shared<std::uint64_t>(0);
-  const auto* const option =
-      command.add_option(flag, *value, help)->type_name("N")->check(CLI::Validator(CLI::NonNegativeNumber).description(""));
+  const auto* const option = command.add_option(flag, *value, help)->option_text("N");
   fields_.push_back({option, [value, field](json& job) -> Result<void> {
                        job[json::json_pointer(field)] = *value;
                        return {};

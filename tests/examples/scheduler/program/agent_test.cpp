@@ -266,6 +266,14 @@ TEST_CASE("every duration option accepts units, and a bare number keeps its unit
   }
 }
 
+TEST_CASE("numbers are decimal, and a negative one does not wrap around") {
+  Park park(small());
+  park.submit("job", "true", {"--priority", "010"});
+  CHECK(park.look({"show", "job"})["spec"]["priority"] == 10);
+  CHECK(park.verb({"logs", "job", "--attempt", "-1"}).code == 2);
+  CHECK(park.verb({"agent", "--state", (park.directory() / "a0").string(), "--slots", "-1"}).code == 2);
+}
+
 TEST_CASE("scripts get the exit code of a job") {
   Park park(small());
   const auto code = [&](const std::string& shell) {
