@@ -9,7 +9,8 @@ The rules:
    (OUTSIDE below). A pure layer includes nothing that reaches a clock, a thread, a file or the environment.
 2. Nothing outside server/ includes the server, except that conclavectl reads and writes backup files (server/backup).
 3. An open point (TODO, FIXME and the like) names its issue: TODO(12).
-4. Command lines are read by conclave::command_line::parse, never by CLI11 alone, which changes words.
+4. Command lines are read by conclave::command_line::parse, never by CLI11 alone, which changes words. An integer option keeps
+   its type name, by which parse knows to check it.
 5. Every source belongs to a layer or to tests/, and the tree has no other top-level folders than FOLDERS.
 """
 import os
@@ -52,6 +53,7 @@ IMPURE_WORDS = [
 ]
 OPEN_POINT = re.compile(r"\b(TODO|FIXME|XXX|HACK|TBD)\b(?!\(#?\d+\))")
 CLI_PARSE = re.compile(r"\bCLI11_PARSE\b|\b(app|cli|program)(\.|->)parse\(")
+NUMBER_TYPE_NAME = re.compile(r'type_name\("(N|NUMBER|COUNT)"\)')
 INCLUDE = re.compile(r'\s*#\s*include\s*[<"]([^>"]+)[>"]')
 CODE = (".cpp", ".hpp", ".c", ".h")
 TEXT = CODE + (".py", ".fbs", ".cmake", ".sh")
@@ -116,6 +118,8 @@ def offences_in(path, text, layers):
                           if re.search(pattern, without_comment_and_text(line))]
             if not path.startswith(("common/command_line/", "tests/common/", "tests/project/", "tests/bench/self_test/")) and CLI_PARSE.search(without_comment_and_text(line)):
                 found.append(where + "CLI11 alone changes words: command_line::parse reads them as they are")
+            if NUMBER_TYPE_NAME.search(line):
+                found.append(where + "type_name() turns off the check of an integer, so 010 is 8 and -1 wraps: use option_text()")
         if OPEN_POINT.search(line) and path != "tests/project/lint/check_tree.py":
             found.append(where + "an open point without the number of its issue")
     return found
@@ -162,6 +166,7 @@ def self_test():
     assert lines("server/app/src/a.cpp", f"// {marker}: later\n// {marker}(12): later\n") == [1]
     assert lines("server/app/src/a.cpp", "app.parse(argc, argv);\nCLI11_PARSE(app, argc, argv);\ncommand_line::parse(app, argc, argv);\n") == [1, 2]
     assert lines("server/app/src/a.cpp", '#include "conclave/storage/a.hpp"\n') == []
+    assert lines("server/app/src/a.cpp", 'option->type_name("N");\n') == [1]
     assert lines("server/new/src/a.cpp", "\n") == [1]
     assert lines("tools/a.py", "\n") == [1]
 

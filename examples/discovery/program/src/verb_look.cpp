@@ -176,7 +176,7 @@ void add_listing(CLI::App& app, Verb& verb) {
   auto* const watching = app.add_subcommand("top", "Show a live view of services and failing checks")->group("Operators");
   const auto how = std::make_shared<TopFlags>();
   command_line::add_duration(*watching, "--every", how->every, "Refresh interval");
-  watching->add_option("--rounds", how->rounds, "Exit after this many refreshes (default: run until interrupted)")->type_name("N");
+  watching->add_option("--rounds", how->rounds, "Exit after this many refreshes (default: run until interrupted)");
   watching->callback([how, &verb] { verb = [how](const GlobalFlags& flags) { return top(flags, *how); }; });
   auto* const command = app.add_subcommand("show", "List the instances of a service and their failing checks")->group("Operators");
   command->footer("Examples:\n  conclave-discovery show web\n  conclave-discovery --json show web");

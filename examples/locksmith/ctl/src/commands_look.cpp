@@ -99,7 +99,6 @@ void add_looks(CLI::App& app, Run& run) {
   auto count = std::make_shared<std::uint64_t>(50);
   CLI::App* history = app.add_subcommand("history", "Show the group's recent events, oldest first")->group("Status");
   history->add_option("-n,--count", *count, "Maximum number of events to show, 1 to 2000")
-      ->type_name("N")
       ->check(CLI::Range(1, 2000).description(""))
       ->capture_default_str();
   history->callback([count, &run] { run = [count](Session& session) { return run_history(session, *count); }; });

@@ -190,8 +190,7 @@ void add_slots(CLI::App& app, Run& run) {
     command.add_option("--reason", flags.reason, "Reason to show in the status and history");
   };
   const auto with_priority = [](CLI::App& command, SlotFlags& flags) {
-    command.add_option("--priority", flags.priority, "Queue priority, highest first, if the policy has order=priority (default: 0)")
-        ->type_name("N");
+    command.add_option("--priority", flags.priority, "Queue priority, highest first, if the policy has order=priority (default: 0)");
   };
   add("lock", "Acquire a reboot slot", "lock --reason 'disk swap' --wait 10m", run_lock, [&](CLI::App& command, SlotFlags& flags) {
     with_id(command, flags);

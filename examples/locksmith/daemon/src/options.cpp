@@ -230,7 +230,11 @@ Result<void> set_window(Options& options, const CommandLine& line, const command
 
 Result<Options> assemble(const CommandLine& line, const command_line::Settings& used) {
   Options options;
-  auto client = program::client_options(line.connection, "locksmithd");
+  program::ConnectionFlags connection = line.connection;
+  // Settings of locksmith 0.6 may mix the schemes. One https endpoint then means TLS to all.
+  if (connection.endpoints.find("https://") != std::string::npos)
+    for (std::size_t at; (at = connection.endpoints.find("http://")) != std::string::npos;) connection.endpoints.insert(at + 4, "s");
+  auto client = program::client_options(connection, "locksmithd");
   if (!client) return fail(Errc::invalid_argument, command_line::with_place(used, client.error().context));
   options.client = std::move(*client);
   // An empty --ca-file means TLS with the system's CA certificates.

@@ -31,7 +31,8 @@ void describe(CLI::App& app, Options& options, Texts& texts) {
   finish(command_line::add_duration(app, "--queue-time", options.queue_time,
                                     "Maximum time that a request waits for a slot, up to 25m"))
       ->default_str("0s");
-  add("--max-connections", "N", options.http.limits.connections_max, "Maximum number of client connections")->capture_default_str();
+  finish(app.add_option("--max-connections", options.http.limits.connections_max, "Maximum number of client connections"))
+      ->capture_default_str();
   group = "HTTPS for FleetLock clients";
   http::TlsFiles& tls = options.http.tls;
   add("--tls-cert-file", "FILE", tls.cert_file, "Server certificate (PEM); enables HTTPS");

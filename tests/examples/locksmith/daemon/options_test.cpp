@@ -106,6 +106,9 @@ TEST_CASE("the connection settings of other programs may share the environment f
 TEST_CASE("an endpoint that is written with https is never asked in the clear") {
   CHECK(parse({"--endpoints", "https://a:1"}).options->client.tls.has_value());
   CHECK_FALSE(parse({"--endpoints", "http://a:1"}).options->client.tls.has_value());
+  const auto mixed = parse({"--endpoints", "http://a:1,https://b:2"});
+  REQUIRE(mixed.options);
+  CHECK(mixed.options->client.tls.has_value());
 }
 
 TEST_CASE("what is wrong with an option is told with its place") {

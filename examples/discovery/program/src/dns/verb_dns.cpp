@@ -244,7 +244,6 @@ void add_dns(CLI::App& app, Verb& verb) {
   command_line::add_duration(*command, "--ttl", flags->ttl, "TTL of DNS records, in whole seconds");
   command_line::add_duration(*command, "--negative-ttl", flags->negative_ttl, "TTL of negative answers, in whole seconds");
   command->add_option("--rate", flags->rate, "Maximum UDP answers per second for each client; 0 means no limit")
-      ->type_name("N")
       ->capture_default_str();
   command->add_option("--metrics", flags->metrics, "Serve Prometheus metrics at /metrics on this address (default: off)")
       ->type_name("HOST:PORT");
