@@ -26,7 +26,7 @@ void Engine::Parts::queue_to_apply(const std::vector<raft::EntryPtr>& entries) {
 }
 
 /// A follower that serves nobody applies what came between two ticks in one go: what applying takes is fetched into the processor's
-/// caches once for all of it, and not on the way to the leader's next acknowledgement (docs/decisions/0040-applying-together.md).
+/// caches once for all of it, and not on the way to the leader's next acknowledgement (docs/decisions/0040-idle-members-apply-in-batches.md).
 bool Engine::Parts::applying_can_wait() const {
   return to_apply.size() < together_max && to_apply_bytes < together_bytes_max && !stewardship.serves_clients() &&
          !context.core.is_leader() && !context.core.withholds_committed();

@@ -11,7 +11,7 @@
 
 namespace conclave::engine {
 
-/// Issues, verifies and renews login tokens (docs/decisions/0110-one-check-in-the-state-machine.md).
+/// Issues, verifies and renews login tokens (docs/decisions/0110-permissions-are-checked-in-the-state-machine.md).
 ///
 /// From machine version 5 on a token names the timeline and is signed with the timeline's secret and the user's verifier. Using it
 /// extends it through the log, so that every member knows the new expiry. Before that version older members must be able to verify

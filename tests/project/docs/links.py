@@ -30,6 +30,8 @@ def main(tree):
     assert pages, "no pages"
     pages = [page for name in pages if (page := pathlib.Path(tree) / name).exists()]
     found = [f"{page.relative_to(tree)}: {what}" for page in pages for what in broken(page)]
+    index = pathlib.Path(tree) / "docs/decisions/README.md"
+    found += [f"{index}: {page.name} is not listed" for page in index.parent.glob("0*.md") if page.name not in index.read_text(encoding="utf-8")]
     print("\n".join(found))
     return 1 if found else 0
 
