@@ -2,9 +2,9 @@
 #include <fstream>
 
 #include "bucket/bucket_location.hpp"
+#include "bucket/credential_chain.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
-#include "bucket/credential_chain.hpp"
 
 using namespace conclave;
 using namespace conclave::archive;

@@ -42,9 +42,7 @@ void add_agent(CLI::App& app, Verb& verb) {
   auto* const command = app.add_subcommand("agent", "Register this machine's services while their health checks pass");
   command->group("Daemons")->footer("Examples:\n  conclave-discovery agent --services /etc/conclave/services.d --address 10.0.0.7");
   const auto flags = std::make_shared<AgentFlags>();
-  command->add_option("--services", flags->directory, "Directory of *.toml service files")
-      ->type_name("DIR")
-      ->capture_default_str();
+  command->add_option("--services", flags->directory, "Directory of *.toml service files")->type_name("DIR")->capture_default_str();
   command->add_option("--host", flags->options.host, "Prefix of default instance ids (default: the host name)")->type_name("NAME");
   command->add_option("--address", flags->options.address, "Address to register for services whose files set none")
       ->type_name("ADDRESS");
