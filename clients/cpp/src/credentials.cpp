@@ -41,7 +41,8 @@ Result<std::string> read_password_now(const std::string& path) {
   if (file) bytes.resize(std::fread(bytes.data(), 1, bytes.size(), file.get()));
   if (!file || std::ferror(file.get()) != 0)
     return fail(Errc::io_error, "cannot read the password file " + path + ": " + std::strerror(errno));
-  if (bytes.size() > password_file_bytes_max) return fail(Errc::invalid_argument, "the password file " + path + " is too long");
+  if (bytes.size() > password_file_bytes_max)
+    return fail(Errc::invalid_argument, "the password file " + path + " is longer than 4096 bytes");
   const auto text = decode_text(bytes, path);
   if (!text) return text;
   return only_line_of(*text, path);

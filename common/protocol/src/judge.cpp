@@ -8,7 +8,8 @@ Unexpected other_cluster(ClusterId expected, ClusterId own) {
   return fail(Errc::wrong_cluster, "expected cluster " + to_string(expected) + ", but this member belongs to cluster " + to_string(own));
 }
 Unexpected other_member(MemberId expected, MemberId own) {
-  return fail(Errc::wrong_member, "expected member " + to_string(expected) + ", but this is member " + to_string(own));
+  return fail(Errc::wrong_member, "expected member " + to_string(expected) + ", but this is member " + to_string(own) +
+                                      "; check the member's address");
 }
 Unexpected other_incarnation(MemberId member, Incarnation expected, Incarnation actual) {
   return fail(Errc::wrong_member, "member " + to_string(member) + " is registered with data directory id " + to_string(expected) +

@@ -35,7 +35,8 @@ int run_role_show(Session& session, const RoleFlags& flags) {
   return with_rules(session, [&](const Answer<AccessList>& rules) {
     const auto found =
         std::find_if(rules.roles.begin(), rules.roles.end(), [&](const auto& one) { return one.name == flags.role; });
-    if (found == rules.roles.end()) return report({Errc::invalid_argument, "there is no role '" + flags.role + "'"});
+    if (found == rules.roles.end())
+      return report({Errc::invalid_argument, "there is no role '" + flags.role + "'; see `conclavectl role list`"});
     if (session.json()) return print_json(to_json(*found)), exit_ok;
     std::vector<std::vector<std::string>> rows = {{"ROLE", "MAY", "KEYS"}};
     for (auto& row : grant_rows(*found)) rows.push_back(std::move(row));

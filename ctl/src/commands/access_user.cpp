@@ -71,7 +71,8 @@ int run_user_show(Session& session, const UserFlags& flags) {
   return with_rules(session, [&](const Answer<AccessList>& rules) {
     const auto found =
         std::find_if(rules.users.begin(), rules.users.end(), [&](const auto& one) { return one.name == flags.user; });
-    if (found == rules.users.end()) return report({Errc::invalid_argument, "there is no user '" + flags.user + "'"});
+    if (found == rules.users.end())
+      return report({Errc::invalid_argument, "there is no user '" + flags.user + "'; see `conclavectl user list`"});
     Json grants = Json::array();
     std::vector<std::vector<std::string>> rows = {{"ROLE", "MAY", "KEYS"}};
     for (const std::string& name : found->roles) {

@@ -140,7 +140,7 @@ int run_move_leader(Session& session, const std::string& target) {
     if (!members) return report(members.error());
     const auto found = std::find_if(members->members.begin(), members->members.end(),
                                     [&](const Member& member) { return member.name == target || to_string(member.id) == target; });
-    if (found == members->members.end()) return usage_error("no member has the name or id '" + target + "'");
+    if (found == members->members.end()) return usage_error("no member has the name or id '" + target + "'; see `conclavectl member list`");
     to = found->id;
   }
   const auto moved = session.client().move_leader(to, session.call());

@@ -12,7 +12,7 @@ Store::Notice ends_with_turn(const PromisePtr& promise) {
     const auto* fired = std::get_if<TurnFired>(&notice);
     if (fired == nullptr) return;
     if (fired->gone)
-      promise->set(fail(lease_lost, "the waiter's key is gone: its lease ended, or another client deleted the key"));
+      promise->set(fail(lease_lost, "the waiter's key is gone: its lease expired or was revoked, or another client deleted the key"));
     else
       promise->set(true);
   };

@@ -149,8 +149,8 @@ Result<void> ListedStart::request_admission(const engine::start::RequestAdmissio
   const auto status = client->status();  // from here on the client stays with the cluster that answered
   if (!status) return fail(status.error());
   if (status->cluster != step.cluster)
-    return fail(Errc::wrong_cluster,
-                "the client address of " + status->name + " belongs to another cluster, " + to_string(status->cluster));
+    return fail(Errc::wrong_cluster, "the client address of " + status->name + " belongs to another cluster, " +
+                                         to_string(status->cluster) + "; check the members' --advertise-client");
   if (step.replace) {
     if (auto removed = client->member_remove(options_.name); !removed) return removed;
   }

@@ -67,10 +67,12 @@ struct ReadChange {
 Result<ReadChange> read_change(const wire::AccessChange& wire, OpReader& reader) {
   if (!reader.knows(&wire, wire::AccessChange::VT_NO_PASSWORD)) return unknown_field();
   if (wire.verb() == wire::AccessVerb::none || wire.verb() > wire::AccessVerb::MAX || wire.permission() > wire::Permission::MAX)
-    return fail(Errc::unsupported, "this version does not support the access control change");
-  if (view_of(wire.user()).size() > protocol::identity_bytes_max) return fail(Errc::too_large, "the user name is too long");
-  if (view_of(wire.role()).size() > protocol::identity_bytes_max) return fail(Errc::too_large, "the role name is too long");
-  if (view_of(wire.password()).size() > password_bytes_max) return fail(Errc::too_large, "the password is too long");
+    return fail(Errc::unsupported, "this version does not support the access control change; upgrade the server");
+  if (view_of(wire.user()).size() > protocol::identity_bytes_max)
+    return fail(Errc::too_large, "the user name is longer than 256 bytes");
+  if (view_of(wire.role()).size() > protocol::identity_bytes_max)
+    return fail(Errc::too_large, "the role name is longer than 256 bytes");
+  if (view_of(wire.password()).size() > password_bytes_max) return fail(Errc::too_large, "the password is longer than 1024 bytes");
   ReadChange read;
   if (wire.keys() != nullptr) {
     const auto keys = reader.keys(wire.keys());

@@ -87,7 +87,7 @@ Result<mvcc::CommandBody> body_of(const wire::WriteRequest& request, OpReader& r
     }
     case wire::CommandBody::NONE: break;
   }
-  return fail(Errc::unsupported, "this version does not support the request type");
+  return fail(Errc::unsupported, "this version does not support the request type; upgrade the server");
 }
 
 Result<mvcc::Envelope> envelope_of(const wire::WriteRequest& request) {

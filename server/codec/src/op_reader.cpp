@@ -9,7 +9,7 @@ namespace {
 /// transaction.
 constexpr MachineVersion counts_each_way{2};
 
-Unexpected unknown_enumerator() { return fail(Errc::unsupported, "this version does not support an enum value of the request"); }
+Unexpected unknown_enumerator() { return fail(Errc::unsupported, "this version does not support an option of the request; upgrade the server"); }
 
 }  // namespace
 
@@ -127,7 +127,7 @@ Result<mvcc::Op> OpReader::op(const wire::Op& op) {
     case wire::OpBody::TxnOp: return wrap(txn(*op.body_as_TxnOp()));
     case wire::OpBody::NONE: break;
   }
-  return fail(Errc::unsupported, "this version does not support the operation type");
+  return fail(Errc::unsupported, "this version does not support the operation type; upgrade the server");
 }
 
 Result<std::span<const mvcc::Op>> OpReader::ops(const flatbuffers::Vector<flatbuffers::Offset<wire::Op>>* wire) {

@@ -51,7 +51,7 @@ Result<void> read_body(wire::EntryKind kind, Bytes payload, raft::EntryBody& out
       return {};
     }
   }
-  return fail(Errc::unsupported, "this version does not support the log entry type");
+  return fail(Errc::unsupported, "this version does not support the log entry type; upgrade this member");
 }
 
 Result<std::vector<raft::EntryPtr>> read_entries(const wire::AppendRequest& wire, const Bytes& tail) {
@@ -186,7 +186,7 @@ Result<PeerMessage> dispatch(const wire::PeerMessage& wire, const Bytes& tail) {
     case wire::PeerBody::MemberNews: return message(*wire.body_as_MemberNews(), tail);
     case wire::PeerBody::NONE: break;
   }
-  return fail(Errc::unsupported, "this version does not support the peer message type");
+  return fail(Errc::unsupported, "this version does not support the peer message type; upgrade this member");
 }
 
 }  // namespace

@@ -67,14 +67,15 @@ Result<void> read_query(const wire::ReadRequest& wire, OpReader& reader, engine:
       return {};
     case wire::Query::NONE: break;
   }
-  return fail(Errc::unsupported, "this version does not support the query type");
+  return fail(Errc::unsupported, "this version does not support the query type; upgrade the server");
 }
 
 Result<ClientBody> decode_read(const Bytes& payload, const mvcc::Limits& limits) {
   const auto* wire = verified<wire::ReadRequest>(payload.view(), protocol::request_verify);
   if (wire == nullptr) return fail(Errc::malformed, "cannot decode the read request");
   if (has_unknown_fields(wire, wire::ReadRequest::VT_QUERY)) return unknown_field();
-  if (wire->consistency() > wire::Consistency::MAX) return fail(Errc::unsupported, "this version does not support the consistency level");
+  if (wire->consistency() > wire::Consistency::MAX)
+    return fail(Errc::unsupported, "this version does not support the consistency level; upgrade the server");
 
   engine::ReadRequest request;
   request.backing = payload;
@@ -175,9 +176,9 @@ Result<ClientBody> copy_piece(const wire::CopyAsk& wire) {
 Result<ClientBody> login(const wire::LoginAsk& wire) {
   if (has_unknown_fields(&wire, wire::LoginAsk::VT_TOKEN)) return unknown_field();
   constexpr std::size_t secret_bytes_max = 1024;
-  if (view_of(wire.user()).size() > protocol::identity_bytes_max) return fail(Errc::too_large, "the user name is too long");
+  if (view_of(wire.user()).size() > protocol::identity_bytes_max) return fail(Errc::too_large, "the user name is longer than 256 bytes");
   if (view_of(wire.password()).size() > secret_bytes_max || view_of(wire.token()).size() > secret_bytes_max)
-    return fail(Errc::too_large, "the password or token is too long");
+    return fail(Errc::too_large, "the password or token is longer than 1024 bytes");
   return ClientBody(engine::LoginRequest{std::string(view_of(wire.user())), std::string(view_of(wire.password())),
                                          std::string(view_of(wire.token()))});
 }
@@ -219,7 +220,7 @@ Result<ClientBody> decode_ask(const Bytes& payload, const mvcc::Limits& limits) 
     case wire::AskBody::AccessChange: return access_change(*ask->body_as_AccessChange(), reader);
     case wire::AskBody::NONE: break;
   }
-  return fail(Errc::unsupported, "this version does not support the request type");
+  return fail(Errc::unsupported, "this version does not support the request type; upgrade the server");
 }
 
 }  // namespace

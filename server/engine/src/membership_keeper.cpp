@@ -52,13 +52,17 @@ void MembershipKeeper::add(ConnectionId connection, RequestId request, const Mem
 
 void MembershipKeeper::remove(ConnectionId connection, RequestId request, const MemberRemoveRequest& wanted) {
   const raft::Member* known = record_with(context_.core.membership(), &raft::Member::name, wanted.name);
-  if (known == nullptr) return context_.refuse(connection, request, Errc::invalid_argument, "there is no member named " + wanted.name);
+  if (known == nullptr)
+    return context_.refuse(connection, request, Errc::invalid_argument,
+                           "there is no member named " + wanted.name + "; see `conclavectl member list`");
   begin({connection, request, known->id, false, context_.now}, propose_without(known->id));
 }
 
 void MembershipKeeper::update(ConnectionId connection, RequestId request, const MemberUpdateRequest& wanted) {
   const raft::Member* known = record_with(context_.core.membership(), &raft::Member::name, wanted.name);
-  if (known == nullptr) return context_.refuse(connection, request, Errc::invalid_argument, "there is no member named " + wanted.name);
+  if (known == nullptr)
+    return context_.refuse(connection, request, Errc::invalid_argument,
+                           "there is no member named " + wanted.name + "; see `conclavectl member list`");
   begin({connection, request, known->id, true, context_.now}, propose_address(wanted));
 }
 

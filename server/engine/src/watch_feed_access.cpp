@@ -16,7 +16,8 @@ bool WatchFeed::quota_admits(ConnectionId id, RequestId request, ByteView begin)
   for (const auto& [prefix, quota] : context_.watch_quotas) {
     if (!begin.starts_with(prefix) || quota.used < quota.limit) continue;
     context_.refuse(id, request, Errc::no_space,
-                    "the quota of \"" + prefix + "\": the limit is " + std::to_string(quota.limit) + " watches at each member");
+                    "the quota of \"" + prefix + "\": the limit is " + std::to_string(quota.limit) +
+                        " watches on each member; cancel some watches or raise the quota");
     return false;
   }
   return true;

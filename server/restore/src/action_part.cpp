@@ -50,7 +50,7 @@ int restore_part(const Flags& flags, const RestoredState& state) {
   auto plan = plan_part(state, {*flags.prefix, *home, flags.with_leases, flags.apply}, *client);
   if (!plan) return report_error(plan.error());
   if (plan->keys_in_backup == 0) print_note("warning: the backup has no key under '" + *home + *flags.prefix + "'");
-  const char* const why = flags.with_leases ? ", whose lease has ended\n" : ", which was attached to a lease\n";
+  const char* const why = flags.with_leases ? ", whose lease has expired or was revoked\n" : ", which was attached to a lease\n";
   for (const std::string& key : plan->leased) command_line::write_output("leave out " + key + why);
   for (const auto& change : plan->changes) command_line::write_output((change.value ? "put " : "delete ") + change.key + "\n");
   if (plan->changes.empty()) command_line::write_output(plan->leased.empty() ? "Nothing differs.\n" : "Nothing else differs.\n");

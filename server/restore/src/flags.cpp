@@ -68,7 +68,8 @@ void add_part_flags(CLI::App& app, Flags& flags) {
 
 Result<void> check_name(const char* flag, const std::string& name) {
   if (name.empty() || is_name(name)) return {};
-  return fail(Errc::invalid_argument, std::string(flag) + ": '" + name + "' is not 1 to 64 letters, digits, '-', '_' or '.'");
+  return fail(Errc::invalid_argument,
+              std::string(flag) + ": '" + name + "' is not a valid name; use 1 to 64 letters, digits, '-', '_' or '.'");
 }
 
 Result<void> check_members(const Flags& flags) {

@@ -102,7 +102,8 @@ Result<Owner> owner_in(const std::filesystem::path& directory) {
   const auto path = directory / "IDENTITY";
   const auto there = is_there(path);
   if (!there.has_value()) return fail(there.error());
-  if (!*there) return fail(Errc::wrong_member, directory.string() + " is not a data directory: it has no IDENTITY file");
+  if (!*there)
+    return fail(Errc::wrong_member, directory.string() + " is not a data directory: it has no IDENTITY file; check the path");
   auto identity = read_file(path).and_then([&](const std::string& text) { return decode_identity(text, path); });
   if (!identity.has_value()) return fail(identity.error());
   return std::move(identity->owner);

@@ -72,7 +72,9 @@ Result<void> check_owner(const std::filesystem::path& root, const Owner& has, co
 Result<Identity> create_identity(const std::filesystem::path& root, const Owner& owner, Incarnation incarnation) {
   const auto empty = counts_as_empty(root);
   if (!empty.has_value()) return fail(empty.error());
-  if (!*empty) return fail(Errc::corruption, root.string() + " is not a data directory: it is not empty and has no IDENTITY file");
+  if (!*empty)
+    return fail(Errc::corruption, root.string() + " is not a data directory: it is not empty and has no IDENTITY file; "
+                                                  "check the path, or use an empty directory");
   const Identity identity{directory_format, owner, incarnation.is_zero() ? draw_incarnation() : incarnation};
   if (auto done = write_file_atomically(root / "IDENTITY", encode(identity)); !done.has_value()) return fail(done.error());
   return identity;

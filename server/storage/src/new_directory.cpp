@@ -124,7 +124,10 @@ Result<Incarnation> reserve_incarnation(const std::filesystem::path& directory) 
     const auto empty = counts_as_empty(directory);
     if (!empty) return fail(empty.error());
     if (!*empty)
-      return fail(Errc::corruption, directory.string() + " is not a data directory: it is not empty and has no IDENTITY file");
+      return fail(
+          Errc::corruption,
+          directory.string() +
+              " is not a data directory: it is not empty and has no IDENTITY file; check the path, or use an empty directory");
     const auto reserved = reserved_incarnation(directory / "INCARNATION");
     if (!reserved || !reserved->is_zero()) return reserved;
   }

@@ -22,7 +22,7 @@ void PeerOutLink::on_secured() {
     const unsigned char* name = nullptr;
     unsigned int size = 0;
     SSL_get0_alpn_selected(ssl(), &name, &size);
-    if (size == 0) return refuse(Refusal::version_mismatch, "the peer does not speak conclave/1");
+    if (size == 0) return refuse(Refusal::version_mismatch, "the peer did not negotiate conclave/1 (TLS ALPN); check the peer address");
   }
   const Config& config = hub_.config;
   sent_.cluster = config.cluster;

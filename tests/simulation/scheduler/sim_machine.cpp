@@ -38,7 +38,7 @@ void AgentMachine::start(const RunOrder& order) {
 void AgentMachine::stop(const RunId& id) {
   const auto found = runs_.find(id);
   if (found != runs_.end() && found->second.state.phase == Phase::running)
-    end(id, found->second, Phase::lost, "it was asked to end");
+    end(id, found->second, Phase::lost, "the run was stopped on request");
 }
 
 std::optional<RunState> AgentMachine::state(const RunId& id) const {

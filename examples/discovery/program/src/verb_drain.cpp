@@ -77,7 +77,7 @@ void add_verb(CLI::App& app, Verb& verb, const char* word, const char* help, boo
   command->footer(std::string("Examples:\n  conclave-discovery ") + word + " web host-1:web");
   const auto name = std::make_shared<InstanceName>();
   command->add_option("service", name->service, "Name of the service")->required();
-  command->add_option("instance", name->id, "Id of the instance, as listed by `show`")->required();
+  command->add_option("instance", name->id, "ID of the instance, as listed by `show`")->required();
   command->callback([=, &verb] { verb = [=](const GlobalFlags& flags) { return set_draining(flags, *name, drain); }; });
 }
 

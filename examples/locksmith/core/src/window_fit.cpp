@@ -31,8 +31,8 @@ bool WindowFit::allows(WallMillis now, WallMillis closes, Revision wish) const {
 std::string WindowFit::why_not() const {
   const milliseconds seconds_only(too_little_ / 1000 * 1000);
   return "the " + duration_text(seconds_only) +
-         " left in the last window were too short to drain; retrying in a longer window, after skipping some windows, or after "
-         "`locksmithctl need-reboot`";
+         " left in the last window were too short to drain the machine; will retry in a longer window or after skipping a few; "
+         "to retry sooner, run `locksmithctl need-reboot`";
 }
 
 }  // namespace conclave::locksmith

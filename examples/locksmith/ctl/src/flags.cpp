@@ -14,8 +14,8 @@ void add_global_flags(CLI::App& app, GlobalFlags& flags) {
   };
   add("--group", "NAME", flags.group, "Group of machines to operate on");
   add("-o,--output", "FORMAT", flags.output, "Output format: text or json")->check(CLI::IsMember({"text", "json"}));
-  add("--machine", "ID", flags.machine, "Id of this machine (default: read from /etc/machine-id)");
-  add("--boot", "ID", flags.boot, "Id of this boot (default: read from /proc/sys/kernel/random/boot_id)");
+  add("--machine", "ID", flags.machine, "ID of this machine (default: read from /etc/machine-id)");
+  add("--boot", "ID", flags.boot, "ID of this boot (default: read from /proc/sys/kernel/random/boot_id)");
   app.add_flag("--debug", flags.debug, "Print the group, endpoints and timeout to standard error")->envname("LOCKSMITHCTL_DEBUG");
   program::add_connection_flags(app, flags.connection, {.variable_prefix = "LOCKSMITHCTL_"});
   // The name of locksmith 0.6 wins.

@@ -137,7 +137,7 @@ Task<Result<Taken>> Group::wait_for_slot(Group self, PlacePtr place, Claim claim
     if (!view && !why_not.empty() && (view.error().code == deadline_passed || view.error().code == unanswered))
       co_return Taken{std::nullopt, false, why_not};
     if (!view) co_return fail(std::move(view.error()));
-    if (!place->is_kept()) co_return fail(lease_lost, "the lease of the queue entry expired; no slot is held");
+    if (!place->is_kept()) co_return fail(lease_lost, "the lease of the queue entry expired; no slot was acquired");
     if (const SlotView* const mine = slot_of(*view, claim.machine)) {  // another process of this machine was faster
       auto keeping = keep(self, *mine, call);
       Result<Taken> kept = co_await std::move(keeping);
@@ -187,11 +187,11 @@ Task<Result<Taken>> Group::convert(Group self, PlacePtr place, GroupView view, s
   auto writing = execute(store, write_of(self.conversion(place, view, number, value, claim, *terms), std::move(guards)), call);
   Result<Reply> reply = co_await std::move(writing);
   if (!reply) {
-    if (reply.error().code == Errc::fenced) co_return fail(lease_lost, "the lease of the queue entry expired; no slot is held");
+    if (reply.error().code == Errc::fenced) co_return fail(lease_lost, "the lease of the queue entry expired; no slot was acquired");
     if (reply.error().certainty() == Certainty::definite) co_return fail(std::move(reply.error()));
     undo(self, place, number, value, claim);
-    if (call.stop->raised()) co_return fail(Errc::cancelled, "cancelled; no slot is held");
-    co_return fail(out_of_time(store, "the request timed out: " + reply.error().message() + "; no slot is held"));
+    if (call.stop->raised()) co_return fail(Errc::cancelled, "cancelled; no slot was acquired");
+    co_return fail(out_of_time(store, "the request timed out: " + reply.error().message() + "; no slot was acquired"));
   }
   if (!succeeded(*reply)) {
     terms->drop(store);

@@ -167,14 +167,14 @@ void Planner::settle(const Picture& picture) {
     if (!is_undecided(record.phase) && record.phase != Phase::pending) continue;
     const Spec* const spec = specs.of(name);
     if (spec == nullptr) {
-      decisions_.emplace_back(Settle{name, settled(record, Phase::dead, "its spec is missing or not valid")});
+      decisions_.emplace_back(Settle{name, settled(record, Phase::dead, "the job spec is missing or invalid")});
     } else if (record.phase == Phase::pending) {
       const Readiness& all = ready(picture, *spec);
       if (all.ready == Ready::never) decisions_.emplace_back(Settle{name, settled(record, Phase::dead, all.reason)});
     } else if (record.failures >= spec->attempts_max) {
       decisions_.emplace_back(Settle{name, settled(record, Phase::dead, record.reason)});
     } else if (record.losses > settings_.losses_max) {
-      decisions_.emplace_back(Settle{name, settled(record, Phase::dead, "it was lost too often: " + record.reason)});
+      decisions_.emplace_back(Settle{name, settled(record, Phase::dead, "too many lost runs: " + record.reason)});
     } else {
       const std::uint64_t delay =
           record.phase == Phase::failed ? backoff(*spec, record.failures, prng_) : prng_.below(lost_delay_ms_max);
@@ -242,7 +242,7 @@ void Planner::assign(const Picture& picture, Instant now) {
     for (const std::string& job : eviction->jobs)
       if (const auto seat = picture.assignments.find(job);
           seat != picture.assignments.end() && seat->second.record.stop == Stop::none)
-        decisions_.emplace_back(AskToStop{job, Stop::give_back, "more urgent work needs its place"});
+        decisions_.emplace_back(AskToStop{job, Stop::give_back, "preempted by a job of higher priority"});
   }
 }
 
@@ -320,7 +320,7 @@ void Planner::keep_schedules(const Picture& picture, Instant now, std::int64_t w
         rest = tick_retry_delay;
       }
       if (what && what->record != record) decisions_.emplace_back(Tick{name, what->record, what->run});
-      if (what && what->ends_last) call_off(picture, record.last_run, "the next run of " + name + " has come");
+      if (what && what->ends_last) call_off(picture, record.last_run, "the next run of " + name + " is due");
     }
     if (times.next_ms > wall_ms) rest = milliseconds(std::min<std::int64_t>(times.next_ms - wall_ms, clock_poll_interval.count()));
     wake(now + rest);

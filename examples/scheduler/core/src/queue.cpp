@@ -10,7 +10,7 @@ Readiness readiness(const Picture& picture, const Spec& spec) {
   Readiness all;
   for (const std::string& name : spec.after) {
     const auto other = picture.specs.find(name);
-    if (other == picture.specs.end()) return {Ready::never, "what it waits for is gone: " + name};
+    if (other == picture.specs.end()) return {Ready::never, "a dependency no longer exists: " + name};
     const bool is_array = other->second.count != 0;
     const std::string prefix = is_array ? name + "." : name;
     std::uint64_t jobs = 0;
@@ -18,10 +18,10 @@ Readiness readiness(const Picture& picture, const Spec& spec) {
       if (is_array ? !job->first.starts_with(prefix) : job->first != prefix) break;
       const Phase phase = job->second.record.phase;
       if (phase == Phase::dead || phase == Phase::cancelled)
-        return {Ready::never, "what it waits for is " + std::string(name_of(phase)) + ": " + job->first};
+        return {Ready::never, "a dependency is " + std::string(name_of(phase)) + ": " + job->first};
       if (phase != Phase::succeeded && all.ready == Ready::yes) all = {Ready::waits, "waiting for " + job->first};
     }
-    if (jobs == 0) return {Ready::never, "what it waits for is gone: " + name};
+    if (jobs == 0) return {Ready::never, "a dependency no longer exists: " + name};
     if (jobs < other->second.count && all.ready == Ready::yes) all = {Ready::waits, "waiting for " + name};
   }
   return all;

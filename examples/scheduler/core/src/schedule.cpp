@@ -147,20 +147,20 @@ std::optional<Due> due(const std::string& name, const ScheduleRecord& record, co
     std::size_t missed = record.catch_up == CatchUp::all ? 0 : times.at_ms.size() - 1;
     if (record.catch_up == CatchUp::none && now_ms - newest > still_counts_ms) missed = times.at_ms.size();
     if (missed + times.dropped > 0)
-      note(after, times.at_ms.front(), "no scheduler was there: " + std::to_string(missed + times.dropped) + " left out");
+      note(after, times.at_ms.front(), "no scheduler was running: " + std::to_string(missed + times.dropped) + " skipped");
     times.at_ms.erase(times.at_ms.begin(), times.at_ms.begin() + static_cast<std::ptrdiff_t>(missed));
   }
   const bool is_free = last_is_over && after.waiting.empty();
   for (const std::int64_t at : times.at_ms) {
     if (record.overlap == Overlap::skip && !is_free && (record.catch_up != CatchUp::all || now_ms - at <= still_counts_ms)) {
-      note(after, at, "left out: " + record.last_run + " still went on");
+      note(after, at, "skipped: " + record.last_run + " was still running");
       continue;
     }
     if (record.overlap == Overlap::kill) after.waiting.clear();
     if (after.waiting.size() < schedule_waiting_max)
       after.waiting.push_back(at);
     else
-      note(after, at, "left out: " + std::to_string(schedule_waiting_max) + " runs wait already");
+      note(after, at, "skipped: " + std::to_string(schedule_waiting_max) + " runs are already queued");
   }
   if (!after.waiting.empty() && last_is_over) {
     result.run = run_of(name, record, after.waiting.front());

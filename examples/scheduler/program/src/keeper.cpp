@@ -29,7 +29,7 @@ namespace {
 constexpr int look_every_ms = 20;
 constexpr Duration weigh_every = milliseconds(200);
 constexpr const char* fenced = "the agent lost its lease";
-std::string too_much_memory(std::uint64_t mib) { return "it needed more than its " + std::to_string(mib) + " MiB of memory"; }
+std::string too_much_memory(std::uint64_t mib) { return "the run exceeded its " + std::to_string(mib) + " MiB of memory"; }
 
 volatile std::sig_atomic_t asked_to_stop = 0;
 void on_term(int) { asked_to_stop = 1; }
@@ -244,9 +244,9 @@ class RunWatch {
     if (cause_ == Cause::none && !was_stopped && record.exit_code == 0) record.phase = Phase::succeeded;
     if (record.phase == Phase::succeeded) return;
     if (was_stopped)
-      record.reason = cause_ == Cause::fence ? fenced : "it was asked to end";
+      record.reason = cause_ == Cause::fence ? fenced : "the run was stopped on request";
     else if (cause_ == Cause::timeout)
-      record.reason = "it took longer than its timeout";
+      record.reason = "the run exceeded its time limit";
     else if (cause_ == Cause::memory)
       record.reason = too_much_memory(memory_bytes_ >> 20U);
     else

@@ -202,8 +202,8 @@ void ProcessExecutor::look() {
     if (!run.end) {
       const bool alive = is_alive(run.keeper);  // before the file: a keeper that is gone has written what it will
       const auto text = read_whole(run.files.end());
-      if (text) run.end = run_from_json(*text).value_or(lost("what came of it cannot be read"));
-      if (!run.end && !alive) run.end = lost("its keeper died");
+      if (text) run.end = run_from_json(*text).value_or(lost("the result file of the run cannot be read"));
+      if (!run.end && !alive) run.end = lost("the process that supervised the run died");
       // With the keeper the kernel killed the command, but not what that had started.
       const auto group = !text && !alive ? read_whole(run.files.group()) : std::nullopt;
       if (group && !group->empty()) remove_group(*group);

@@ -290,7 +290,7 @@ Task<Result<bool>> Agent::leave_in_order(Self self, Duration within, Call call) 
       given_back = true;
       const auto all = self->held_;
       for (const auto& [job, held] : all) {
-        if (held->stop == Stop::none) held->reason = "the agent is leaving";
+        if (held->stop == Stop::none) held->reason = "the agent is shutting down";
         if (held->stop == Stop::none) held->stop = Stop::give_back;
         held->changed.tell();
       }

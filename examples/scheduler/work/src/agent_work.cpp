@@ -96,7 +96,7 @@ Task<bool> Agent::take_on(Self self, SessionPtr session, HeldPtr held) {
     RunState end;
     end.agent = self->options_.name;
     end.phase = acceptance->spec.command.empty() ? Phase::failed : Phase::lost;
-    end.reason = acceptance->spec.command.empty() ? "its spec is missing or not valid" : "it was not started";
+    end.reason = acceptance->spec.command.empty() ? "the job spec is missing or invalid" : "the run was not started";
     held->end = end;
     co_return true;
   }
@@ -230,7 +230,7 @@ Task<bool> Agent::wait_for_orphan(Self self, SessionPtr session, HeldPtr held) {
   RunState end;
   end.agent = self->options_.name;
   end.phase = held->stop == Stop::cancel ? Phase::cancelled : Phase::lost;
-  end.reason = "the agent knows nothing of it any more";
+  end.reason = "the agent has no record of the run";
   auto telling = tell(self, session, held, end);
   (void)co_await std::move(telling);
   co_return true;

@@ -18,7 +18,7 @@ std::optional<JobRecord> changed_record(JobRecord record, bool retries, std::int
   const bool is_over = record.phase == Phase::dead || record.phase == Phase::cancelled;
   if (retries ? !is_over : is_active(record.phase) || is_final(record.phase)) return std::nullopt;
   record.phase = retries ? Phase::pending : Phase::cancelled;
-  record.reason = retries ? "asked for again" : "cancelled";
+  record.reason = retries ? "retry requested" : "cancelled";
   if (retries) record.failures = record.losses = record.delay_ms = 0;
   if (record.submitted_ms == 0) record.submitted_ms = now;
   record.changed_ms = now;

@@ -64,7 +64,7 @@ TEST_CASE("a job waits until all that it depends on has succeeded, and dies if t
     const auto settled = all_of<Settle>(planner.plan(made.picture, start));
     REQUIRE(settled.size() == 1);
     CHECK(settled[0].record.phase == Phase::dead);
-    CHECK(settled[0].record.reason == "what it waits for is dead: first.1");
+    CHECK(settled[0].record.reason == "a dependency is dead: first.1");
   }
 }
 

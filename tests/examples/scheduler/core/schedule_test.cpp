@@ -129,7 +129,7 @@ TEST_CASE("times at which nobody was there are left out, stand for one run, or h
   const auto none = at(schedule("0 * * * *", since), now);
   REQUIRE(none.has_value());
   CHECK_FALSE(none->run.has_value());
-  CHECK(none->record.notes.front().what == "no scheduler was there: 4 left out");
+  CHECK(none->record.notes.front().what == "no scheduler was running: 4 skipped");
   CHECK(at(schedule("0 * * * *", since), utc_of(1, 1, 4, 2))->run->id == "n-20260101T0400Z");
   const auto last = at(schedule("0 * * * *", since, Overlap::skip, CatchUp::last), now);
   CHECK(last->run->id == "n-20260101T0400Z");

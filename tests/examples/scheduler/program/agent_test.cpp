@@ -96,13 +96,13 @@ TEST_CASE("a run has its environment, its directory, its limits and a bounded ou
   park.submit("big", "exec python3 -c 'x = bytes(1) * (400 << 20); import time; time.sleep(60)'",
               {"--memory-mib", "200", "--attempts", "1"});
   CHECK(park.await_phase("big", "dead"));
-  CHECK(park.job("big")["reason"] == "it needed more than its 200 MiB of memory");
+  CHECK(park.job("big")["reason"] == "the run exceeded its 200 MiB of memory");
   park.submit("reserves", "exec python3 -c 'import mmap; x = mmap.mmap(-1, 4 << 30); x[0] = 1'",
               {"--memory-mib", "200", "--attempts", "1"});
   CHECK(park.await_phase("reserves", "succeeded"));
   park.submit("long", "sleep 100", {"--timeout-ms", "300", "--attempts", "1"});
   CHECK(park.await_phase("long", "dead"));
-  CHECK(park.job("long")["reason"] == "it took longer than its timeout");
+  CHECK(park.job("long")["reason"] == "the run exceeded its time limit");
   park.submit("none", "true", {"--directory", "/nonexistent", "--attempts", "1"});
   CHECK(park.await_phase("none", "dead"));
   CHECK(park.job("none")["reason"] == "sh in /nonexistent cannot be started: No such file or directory");
@@ -162,7 +162,7 @@ TEST_CASE("a job has the time to end that was asked for, also when its own time 
   CHECK(park.verb({"logs", "cancelled"}).out.ends_with("saving\nsaved\n"));
   park.submit("late", saves, {"--time-limit", "0.5", "--attempts", "1"});
   CHECK(park.await_phase("late", "dead"));
-  CHECK(park.job("late")["reason"] == "it took longer than its timeout");
+  CHECK(park.job("late")["reason"] == "the run exceeded its time limit");
   CHECK(park.verb({"logs", "late"}).out.ends_with("saving\nsaved\n"));
   park.submit("stubborn", "trap '' TERM; while :; do sleep 0.05; done",
               {"--time-limit", "0.2", "--grace", "0.2", "--attempts", "1"});

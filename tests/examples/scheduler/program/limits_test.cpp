@@ -44,7 +44,7 @@ TEST_CASE("a run enters a control group of its own that has its limits") {
   park.submit("job", "ulimit -v; echo 'oom 1\noom_kill 1' > \"$PARK/groups/run-job@1/memory.events\"; exit 1",
               {"--memory-mib", "64", "--cpu-milli", "500", "--attempts", "1"});
   REQUIRE(park.await_phase("job", "dead"));
-  CHECK(park.job("job")["reason"] == "it needed more than its 64 MiB of memory");
+  CHECK(park.job("job")["reason"] == "the run exceeded its 64 MiB of memory");
   CHECK(park.verb({"logs", "job"}).out == "unlimited\n");
   const auto group = park.directory() / "groups" / "run-job@1";
   CHECK(content_of(group / "memory.max") == "67108864");
