@@ -35,7 +35,7 @@ Result<void> check(const core::Machine& machine) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '-' || c == '_';
   };
   if (machine.id.empty() || machine.id.size() > 128 || !std::all_of(machine.id.begin(), machine.id.end(), allowed))
-    return fail(Errc::invalid_argument, "the machine id '" + machine.id + "' must consist of letters, digits, '.', '-' and '_'");
+    return fail(Errc::invalid_argument, "the machine id '" + machine.id + "' must consist of 1 to 128 letters, digits, '.', '-' and '_'");
   if (machine.boot.empty()) return fail(Errc::invalid_argument, "cannot determine the boot id; set it in the options");
   return {};
 }

@@ -10,7 +10,8 @@ Result<std::uint16_t> choose_version(std::uint16_t other_min, std::uint16_t othe
   if (other_max < version_min || other_min > version_max) {
     return fail(Errc::version_mismatch, "the peer supports protocol versions " + std::to_string(other_min) + " to " +
                                             std::to_string(other_max) + ", but this program supports " +
-                                            std::to_string(version_min) + " to " + std::to_string(version_max));
+                                            std::to_string(version_min) + " to " + std::to_string(version_max) +
+                                            "; upgrade the older of the two");
   }
   return std::min(other_max, version_max);
 }

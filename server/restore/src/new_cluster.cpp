@@ -27,7 +27,7 @@ Result<NewCluster> plan_cluster(const std::string& token, const std::vector<engi
                                 std::uint64_t margin) {
   constexpr std::uint64_t revision_max = std::uint64_t{1} << 62;  // etcd's revisions are signed, and writes must still fit
   if (margin > revision_max || source.meta.revision.value() > revision_max - margin)
-    return fail(Errc::invalid_argument, "the revision margin " + std::to_string(margin) + " is too large");
+    return fail(Errc::invalid_argument, "the revision margin " + std::to_string(margin) + " is too large; use a smaller one");
   auto membership = engine::founding_membership(token, founders);
   if (!membership) return fail(membership.error());
   membership->settings = codec::restorable(source.settings.value_or(raft::ClusterSettings{}));

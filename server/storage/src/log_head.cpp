@@ -33,7 +33,7 @@ std::string encode_head(const Head& head) {
 Result<Head> decode_head(ByteView bytes) {
   const auto bad = [](const char* why) { return fail(Errc::corruption, std::string("a log record header ") + why); };
   if (bytes.size() < 8) return bad("is too short");
-  if (get_little_endian<std::uint32_t>(bytes, 0) > head_format) return fail(Errc::version_mismatch, "the log has a newer format");
+  if (get_little_endian<std::uint32_t>(bytes, 0) > head_format) return fail(Errc::version_mismatch, "the log has a newer format; use a newer version of conclave");
   if (bytes.size() != head_bytes) return bad("has the wrong size");
   if (get_little_endian<std::uint32_t>(bytes, 4) != crc32c(bytes.substr(8))) return bad("has a wrong checksum");
   const auto number = [&](std::size_t position) { return get_little_endian<std::uint64_t>(bytes, 8 + 8 * position); };

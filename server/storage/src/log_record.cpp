@@ -20,7 +20,7 @@ Result<std::vector<Record::Item>> read_items(ByteView bytes) {
     const auto kind = get_little_endian<std::uint32_t>(bytes, 0);
     const std::size_t size = get_little_endian<std::uint32_t>(bytes, 4);
     if (kind == 0) return fail(Errc::corruption, "a log record item has no type");
-    if (kind > static_cast<std::uint32_t>(ItemKind::entry)) return fail(Errc::version_mismatch, "a log record item has a newer format");
+    if (kind > static_cast<std::uint32_t>(ItemKind::entry)) return fail(Errc::version_mismatch, "a log record item has a newer format; use a newer version of conclave");
     bytes.remove_prefix(item_prefix_bytes);
     if (up_to_eight(size) > bytes.size()) return fail(Errc::corruption, "a log record item is too long");
     items.push_back({static_cast<ItemKind>(kind), bytes.substr(0, size)});

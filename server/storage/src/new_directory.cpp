@@ -56,7 +56,7 @@ Result<Incarnation> interrupted_creation(const std::filesystem::path& root) {
   const auto mark = DurableMark::open(root);
   const auto has_log = is_there(root / "log");
   if (!mark || !has_log) return fail(mark ? has_log.error() : mark.error());
-  if (*has_log) return fail(Errc::already_exists, root.string() + " already contains data");
+  if (*has_log) return fail(Errc::already_exists, root.string() + " already contains data; use an empty directory");
   if (mark->sequence() == 0) return identity->incarnation;
   return fail(Errc::corruption,
               std::to_string(mark->sequence()) + " log writes were acknowledged, but there is no " + (root / "log").string());

@@ -233,7 +233,7 @@ class RowsInto {
 Result<void> begin_with(const Options& options, Ground& ground, const raft::SnapshotMeta& meta, const GiveRows& rows) {
   const auto found = read_all(options, ground);
   if (!found.has_value()) return fail(found.error());
-  if (found->log.head.sequence != 0) return fail(Errc::already_exists, options.directory.string() + " already contains data");
+  if (found->log.head.sequence != 0) return fail(Errc::already_exists, options.directory.string() + " already contains data; use an empty directory");
   auto table = StateTable::open(*ground.connection, found->next_generation);
   if (!table.has_value()) return fail(table.error());
   RowsInto into(*table, options.chunk_bytes);

@@ -64,7 +64,7 @@ std::string encode(const Journal& journal) {
 Result<Journal> decode_journal(std::string_view bytes) {
   if (bytes.size() > journal_bytes_max) return spoilt("the file is larger than 64 KiB");
   if (!bytes.starts_with(magic_any_version)) return spoilt("the file does not begin with '" + std::string(magic_any_version) + "'");
-  if (!bytes.starts_with(magic)) return fail(Errc::unsupported, "unsupported journal version; this program supports only 1");
+  if (!bytes.starts_with(magic)) return fail(Errc::unsupported, "unsupported journal version; this program supports only 1; upgrade locksmith");
   const std::size_t head = magic.size() + checksum_digits + 1;
   if (bytes.size() < head || bytes[head - 1] != '\n') return spoilt("the first line is truncated");
   const std::string_view body = bytes.substr(head);

@@ -216,7 +216,7 @@ Result<Policy> parse_policy(std::string_view text) {
     if (!version) return fail(version.error());
     if (*version > version_known)
       return fail(Errc::unsupported,
-                  "version: the policy has version " + std::to_string(*version) + "; this program supports only 1");
+                  "version: the policy has version " + std::to_string(*version) + "; this program supports only 1; correct it or upgrade locksmith");
   }
   const auto only = fields.only({"version", "slots", "percent", "paused", "paused_by", "spacing", "zone", "windows", "order",
                                  "unhealthy_max", "deadline", "auto_release"});

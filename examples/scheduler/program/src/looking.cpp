@@ -200,7 +200,7 @@ void add_looking(CLI::App& app, Verb& verb) {
                                  [flags](const Session& s, bool as_json) { return list(s, as_json, flags->list); });
   list_command->add_option("job", flags->list.job, "List only this job, or the elements of this array");
   list_command->footer("Examples:\n  conclave-scheduler list --phase pending\n  conclave-scheduler list sweep");
-  list_command->add_option("--phase", flags->list.phase, "List only jobs in this phase: pending, running, succeeded, dead, ...")
+  list_command->add_option("--phase", flags->list.phase, "List only jobs in this phase: pending, assigned, accepted, running, succeeded, failed, lost, dead or cancelled")
       ->type_name("PHASE");
   list_command->add_flag("--text", flags->list.text, text_help);
   auto* const show_command =

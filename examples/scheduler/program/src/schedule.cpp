@@ -233,7 +233,7 @@ void add_schedule(CLI::App& app, Verb& verb) {
   adds->footer("Examples:\n  conclave-scheduler schedule add nightly --cron '0 2 * * 1-5' --time-zone UTC -- ./report");
   adds->add_option("NAME", flags->name, "Schedule name, also the prefix of its jobs' names")->required();
   adds->add_option("--cron", flags->cron,
-                   "Five cron fields (minute, hour, day of month, month, day of week), or @daily, @hourly, ...")
+                   "Five cron fields (minute, hour, day of month, month, day of week), or a shorthand such as @daily or @hourly")
       ->type_name("EXPRESSION")
       ->required();
   adds->add_option("--time-zone", flags->time_zone, "Time zone of --cron, such as Europe/Berlin (default: this machine's)")

@@ -19,7 +19,7 @@ Task<Result<bool>> explain_refusal(Store& store, Keys keys, Submission submissio
     auto reading = row_at(store, keys.spec(spec.id), call);
     Result<std::optional<KeyValue>> row = co_await std::move(reading);
     if (!row) co_return fail(std::move(row.error()));
-    if (*row) co_return fail(Errc::already_exists, "id: job '" + spec.id + "' already exists");
+    if (*row) co_return fail(Errc::already_exists, "id: job '" + spec.id + "' already exists; choose another id");
     for (const std::string& name : spec.after) {
       auto looking = row_at(store, keys.spec(name), call);
       Result<std::optional<KeyValue>> other = co_await std::move(looking);
