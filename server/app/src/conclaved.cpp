@@ -38,7 +38,10 @@ std::uint64_t random_seed() {
 }
 
 int refuse_to_start(LogSink& log, const Error& why) {
-  log.error("cannot start", {{"why", why.message()}});
+  const char* const remedy = why.code != Errc::corruption ? ""
+                                                          : "; if this is the data directory, replace the member with "
+                                                            "`conclavectl member replace`, or restore a backup if no quorum is left";
+  log.error("cannot start", {{"why", why.message() + remedy}});
   return exit_failed;
 }
 

@@ -51,6 +51,6 @@ bool has_unknown_fields(const Table* table, flatbuffers::voffset_t last_known) {
   return vtable_bytes > last_known + sizeof(flatbuffers::voffset_t);
 }
 
-inline Unexpected unknown_field() { return fail(Errc::unsupported, "this version does not support a field of the request"); }
+inline Unexpected unknown_field() { return fail(Errc::unsupported, "this version does not support a field of the request; upgrade the server"); }
 
 }  // namespace conclave::codec
