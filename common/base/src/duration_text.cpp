@@ -75,7 +75,7 @@ Result<std::uint64_t> millis_of_units(std::string_view text) {
   for (std::string_view rest = text; !rest.empty();) {
     const auto digits = static_cast<std::size_t>(std::ranges::find_if_not(rest, is_digit) - rest.begin());
     const auto number = whole_number(rest.substr(0, digits));
-    if (!number) return no_duration(text, "each unit needs a whole number before it");
+    if (!number || rest.substr(digits).starts_with('.')) return no_duration(text, "each unit needs a whole number before it");
     rest.remove_prefix(digits);
     const auto letters = static_cast<std::size_t>(std::ranges::find_if(rest, is_digit) - rest.begin());
     const auto unit =

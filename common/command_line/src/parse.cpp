@@ -248,7 +248,7 @@ class Fallbacks {
         path = found->values.back();
       std::error_code ignored;
       if (path.empty() || (file.may_be_missing && !std::filesystem::exists(path, ignored))) continue;
-      auto settings = read_settings(path, file.kind, known);
+      auto settings = read_settings(path, file.kind, file.kind == FileKind::toml ? known : with_shared_variables(known));
       if (!settings) throw CLI::FileError(settings.error().context);
       // An empty value counts as unset, as it does in the environment.
       if (file.kind == FileKind::variables)
@@ -284,10 +284,20 @@ class Fallbacks {
     return known;
   }
 
+  /// A file keeps a shared variable under the variable's own name, so that it ranks below the program's settings in every file.
+  [[nodiscard]] KnownSettings with_shared_variables(KnownSettings known) const {
+    for (const CLI::Option* option : app_.get_options())
+      for (const std::string& name : variables_of(*option))
+        if (is_shared_variable(name, sources_)) known.also.emplace_back(name, name);
+    return known;
+  }
+
   [[nodiscard]] std::optional<Setting> find_variable(const std::vector<std::string>& names, bool shared) const {
     for (const std::string& name : names) {
       if (is_shared_variable(name, sources_) != shared) continue;
       if (const auto value = sources_.environment(name); value && !value->empty()) return Setting{{*value}, name};
+      for (const Settings& file : files_)
+        if (const auto found = file.find(name); found != file.end()) return found->second;
     }
     return std::nullopt;
   }

@@ -110,8 +110,12 @@ void print_error(std::string_view program, std::string_view text) {
 
 void report(std::string_view program, const Error& error, std::string_view unknown) {
   const bool is_anonymous = error.code == Errc::unauthenticated && error.context.ends_with("user name is empty");
-  print_error(program, error.message() + (is_anonymous ? "; pass --user to authenticate " : " ") +
-                           std::string(error.certainty() == Certainty::definite ? "(definite)" : unknown));
+  // A member with TLS closes a connection that begins in the clear.
+  const bool is_reset = error.code == Errc::not_sent && error.context.ends_with("Connection reset by peer");
+  const char* const remedy = is_anonymous ? "; pass --user to authenticate "
+                             : is_reset   ? "; if the members use TLS, pass --cacert "
+                                          : " ";
+  print_error(program, error.message() + remedy + std::string(error.certainty() == Certainty::definite ? "(definite)" : unknown));
 }
 
 }  // namespace conclave::program

@@ -119,7 +119,7 @@ int run_list(Session& session) {
 }  // namespace
 
 void add_lease(CLI::App& app, Run& run) {
-  CLI::App* lease = app.add_subcommand("lease", "Grant, renew, show and revoke leases");
+  CLI::App* lease = app.add_subcommand("lease", "Manage leases");
   lease->require_subcommand(1);
 
   auto grant = std::make_shared<GrantFlags>();

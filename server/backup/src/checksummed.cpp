@@ -144,7 +144,8 @@ Result<void> ChecksummedReader::take_head(ByteView payload) {
     return fail(Errc::version_mismatch, "the file is encrypted with the unknown cipher " + cipher->second);
   const std::string& wanted = (*head_)["key"];
   if (key_ == nullptr)
-    return fail(Errc::permission_denied, "the file is encrypted with the key " + wanted + ", but no key file was given");
+    return fail(Errc::permission_denied, "the file is encrypted with the key " + wanted +
+                                             ", but no key file was given (--key-file, or --backup-key-file of conclaved)");
   if (key_->name() != wanted)
     return fail(Errc::permission_denied,
                 "the file is encrypted with the key " + wanted + "; the key file has the key " + key_->name());

@@ -7,7 +7,7 @@ from round import INITIAL_CLUSTER, MEMBERS
 
 TIME_ACCURACY = 1  # seconds, of --to-time
 OTHER_HISTORY = r"link refused.*(cluster|timeline)|wrong cluster|older history"
-DAMAGE = r"(copy|log)-[0-9a-f]{16}|no backup|no (complete )?copy|are missing|gap|No such file"
+DAMAGE = r"(copy|log)-[0-9a-f]{16}|no backup|no (complete )?snapshot|are missing|gap|No such file"
 WRONG_KEY = r"key"
 
 

@@ -307,7 +307,7 @@ class ListedTest(TestCase):
         self.serve(n1, n2)
         self.fleet.ctl("put", "k", "newest")
         n3.start()
-        wait_for("n3 names both revisions", lambda: any("revision 2;" in line and "revision 32." in line for line in n3.log().splitlines()))
+        wait_for("n3 names both revisions", lambda: any("revision 2;" in line and "revision 32;" in line for line in n3.log().splitlines()))
         self.assertIn("no leader", self.at(n3, "get", "k", timeout="3s").stderr)
         self.lose(n3)
         self.fleet.ctl("member", "replace", "n3")

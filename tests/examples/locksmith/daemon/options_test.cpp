@@ -103,6 +103,18 @@ TEST_CASE("the connection settings of other programs may share the environment f
   CHECK(parse({"--environment-file", file}).text == "");
 }
 
+TEST_CASE("the shared variables work in the environment file, after locksmithd's own") {
+  test::ScratchDir scratch;
+  const std::string file = scratch.path() / "locksmithd";
+  std::ofstream(file) << "LOCKSMITHD_USER=own\nCONCLAVE_USER=shared\nCONCLAVE_ENDPOINTS=shared:1\nCONCLAVE_CACERT=/ca.pem\n";
+  const auto parsed = parse({"--environment-file", file});
+  INFO(parsed.text);
+  REQUIRE(parsed.options);
+  CHECK(parsed.options->client.endpoints == std::vector<std::string>{"shared:1"});
+  CHECK(parsed.options->client.tls.value().ca_file == "/ca.pem");
+  CHECK(parsed.options->client.user == "own");
+}
+
 TEST_CASE("an endpoint that is written with https is never asked in the clear") {
   CHECK(parse({"--endpoints", "https://a:1"}).options->client.tls.has_value());
   CHECK_FALSE(parse({"--endpoints", "http://a:1"}).options->client.tls.has_value());
