@@ -211,7 +211,7 @@ def send(park, size):
 def bad_paths(park):
     for method, path, allowed in (("PUT", "/v1/jobs", "POST"), ("POST", "/v1/agents", "GET"), ("GET", "/v1/jobs/x/cancel", "POST"),
                                   ("DELETE", "/v1/agents/a0/drain", "POST"), ("PATCH", "/v1/jobs/x", "DELETE"), ("POST", "/", "GET")):
-        fields = refused(park, 405, "", "takes", method, path)
+        fields = refused(park, 405, "", "is not allowed", method, path)
         assert allowed in fields["Allow"], (path, fields["Allow"])
     for path in ("/v1", "/v2/jobs", "/v1/jobs/x/y", "/etc/passwd", "/page/../../etc/passwd", "/page/%2e%2e%2findex.html", "/v1/jobs/..%2f..%2fetc%2fpasswd"):
         refused(park, 404, "", "", "GET", path)
