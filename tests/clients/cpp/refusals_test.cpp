@@ -131,6 +131,7 @@ TEST_CASE("in a forked child every call on the parent's client fails at once, an
   global.reset();
 }
 
+#ifndef __SANITIZE_THREAD__  // which ends a process that starts a thread after it forked with several
 TEST_CASE("a forked child may open a client of its own, also when a callback made it") {
   Client parent = open_to_nobody();
   const auto own = [] {
@@ -144,6 +145,7 @@ TEST_CASE("a forked child may open a client of its own, also when a callback mad
   });
   CHECK(promise.get_future().get() == 0);
 }
+#endif
 
 TEST_CASE("clients on a shared thread may be left behind in a child, too") {
   auto options = to_nobody();

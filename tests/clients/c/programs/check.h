@@ -42,6 +42,22 @@ static inline int same(conclave_bytes left, const char* right) {
 
 /* Something that a callback says and the main thread waits for. */
 #include <threads.h>
+#ifdef __SANITIZE_THREAD__
+// The thread sanitizer of g++ 12 does not see C11's threads and locks. In glibc they are those of POSIX, which it sees.
+#include <pthread.h>
+#define thrd_create(thread, run, argument) pthread_create(thread, NULL, (void* (*)(void*))(void (*)(void))(run), argument)
+static inline int join_posix_thread(thrd_t thread, int* result) {
+  void* value = NULL;
+  const int error = pthread_join(thread, &value);
+  if (result != NULL) *result = (int)(long)value;
+  return error;
+}
+#define thrd_join join_posix_thread
+#define mtx_lock(mutex) pthread_mutex_lock((pthread_mutex_t*)(mutex))
+#define mtx_unlock(mutex) pthread_mutex_unlock((pthread_mutex_t*)(mutex))
+#define cnd_wait(changed, mutex) pthread_cond_wait((pthread_cond_t*)(changed), (pthread_mutex_t*)(mutex))
+#endif
+
 typedef struct signal_box {
   mtx_t mutex;
   cnd_t changed;

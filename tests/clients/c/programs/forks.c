@@ -28,9 +28,11 @@ static void in_child(conclave_client* client, conclave_watch* watch, conclave_mu
   conclave_watch_free(watch);
   conclave_mutex_free(mutex);
   CHECK(conclave_client_free(client) == CONCLAVE_OK);
+#ifndef __SANITIZE_THREAD__  // which ends a process that starts a thread after it forked with several
   client = open_client("127.0.0.1:1");
   CHECK(conclave_put(client, a, a, NULL, 1, NULL, &error) == CONCLAVE_NOT_SENT);
   CHECK(conclave_client_free(client) == CONCLAVE_OK);
+#endif
   exit(0);
 }
 
