@@ -87,7 +87,10 @@ void Rounds::run(std::size_t round) {
   std::optional<Client> guest;
   Client& client = client_for(round % members, static_cast<Way>(round / members % 3), guest);
   const Told told = begin(client);
-  if (told.put.is_zero() || told.lease.is_zero()) return;  // errors that have been counted
+  if (told.put.is_zero() || told.lease.is_zero()) {  // errors that have been counted
+    (void)client.erase(Keys::prefix(key("")));       // or the next round would count these keys as a wrong answer
+    return;
+  }
   look(client, told);
   clear(client, told);
   compactor_.advance(worker_, told.put);
