@@ -1,22 +1,23 @@
 #!/bin/bash
-# find_mutants.sh BIN SEEDS: runs every simulator with a planted bug until a seed finds it, and the right one over that seed.
-# Fails if a bug stays unfound, or if the right one fails.
+# find_mutants.sh PROGRAM SEEDS [BUG...]: runs the simulator with each planted bug until a seed finds it, and without a bug over that
+# seed. Fails if a bug stays unfound, or if the seed fails without it.
 set -uo pipefail
-readonly BIN=$1 SEEDS=$2 BOUND_SECONDS=900
+readonly PROGRAM=$1 SEEDS=$2 BOUND_SECONDS=1800
+PAGE=$(dirname "${BASH_SOURCE[0]}")/../../docs/testing.md
+readonly PAGE
+bugs=("${@:3}")
+[ ${#bugs[@]} -gt 0 ] || mapfile -t bugs < <(CONCLAVE_PLANT=list "$PROGRAM" --seeds 0 | sed -n 's/^bug //p')
+[ ${#bugs[@]} -gt 0 ] || { echo "$PROGRAM has no planted bugs" >&2; exit 1; }
 missed=0
-for program in "$BIN"/conclave-sim-*; do
-  name=${program##*/conclave-sim-}
-  output=$(timeout "$BOUND_SECONDS" "$program" --seeds "$SEEDS" --until-failure 2>&1)
-  case $? in
-    1) printf '%-26s found: %s\n' "$name" "$(grep -m 1 -oE 'seed [0-9]+ fails.*|an assertion fails.*' <<<"$output" | cut -c 1-150)"
-       read -ra repeat <<<"$(grep -m 1 -oE 'repeat: .*' <<<"$output")"
-       printf '%-26s %s\n' "" "${repeat[*]}"
-       if ! "$BIN/conclave-sim" "${repeat[@]:2}" >/dev/null; then
-         printf '%-26s BUT THAT SEED FAILS WITHOUT THE BUG, TOO\n' ""
-         missed=$((missed + 1))
-       fi ;;
-    *) printf '%-26s NOT FOUND in %s seeds\n' "$name" "$SEEDS"
-       missed=$((missed + 1)) ;;
-  esac
+miss() { printf '%-26s %s\n' "$name" "$1"; missed=$((missed + 1)); }
+for name in "${bugs[@]}"; do
+  # The table of the page names the world that finds each bug.
+  world=$(awk -F ' *[|] *' -v bug="\`$name\`" '$2 == bug { print $3 }' "$PAGE")
+  [ -n "$world" ] || { miss "IS NOT IN THE TABLE OF docs/testing.md"; continue; }
+  output=$(CONCLAVE_PLANT=$name timeout "$BOUND_SECONDS" "$PROGRAM" --world "$world" --seeds "$SEEDS" --until-failure 2>&1)
+  [ $? = 1 ] || { miss "NOT FOUND in $SEEDS seeds"; continue; }
+  printf '%-26s found: %s\n' "$name" "$(grep -m 1 -oE 'seed [0-9]+ fails.*|an assertion fails.*' <<<"$output" | cut -c 1-150)"
+  read -ra repeat <<<"$(grep -m 1 -oE 'repeat: .*' <<<"$output")"
+  "$PROGRAM" "${repeat[@]:2}" >/dev/null || miss "BUT THAT SEED FAILS WITHOUT THE BUG, TOO"
 done
 [ "$missed" -eq 0 ]

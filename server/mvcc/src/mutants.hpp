@@ -1,42 +1,25 @@
 #pragma once
 
-/// Bugs planted on purpose, each behind its own macro: a build with one of them must be caught by the simulator, or the simulator
-/// is blind to that rule. All are off in what ships.
+#include "conclave/base/planted_bug.hpp"
+
 namespace conclave::mvcc::mutants {
 
 /// ExpireLeases removes a lease without a second look at its deadline.
-#ifdef CONCLAVE_MUTANT_EXPIRE_RENEWED
-inline constexpr bool expire_renewed = true;
-#else
-inline constexpr bool expire_renewed = false;
-#endif
+CONCLAVE_PLANTED_BUG(expire_renewed);
 
 /// A lease that is dead at the entry's stamp can be renewed.
-#ifdef CONCLAVE_MUTANT_RENEW_DEAD
-inline constexpr bool renew_dead = true;
-#else
-inline constexpr bool renew_dead = false;
-#endif
+CONCLAVE_PLANTED_BUG(renew_dead);
 
 /// A sequence below the session's first outstanding one is executed.
-#ifdef CONCLAVE_MUTANT_EXECUTE_STALE
-inline constexpr bool execute_stale = true;
-#else
-inline constexpr bool execute_stale = false;
-#endif
+CONCLAVE_PLANTED_BUG(execute_stale);
 
 /// A repeat is executed again although its outcome is remembered.
-#ifdef CONCLAVE_MUTANT_REEXECUTE_REPEAT
-inline constexpr bool reexecute_repeat = true;
-#else
-inline constexpr bool reexecute_repeat = false;
-#endif
+CONCLAVE_PLANTED_BUG(reexecute_repeat);
 
 /// Of every outcome only the revision is remembered, and whether it succeeded.
-#ifdef CONCLAVE_MUTANT_FORGET_OUTCOME
-inline constexpr bool forget_outcome = true;
-#else
-inline constexpr bool forget_outcome = false;
-#endif
+CONCLAVE_PLANTED_BUG(forget_outcome);
+
+/// A waiter is told its turn while it is one place too far back.
+CONCLAVE_PLANTED_BUG(fire_turn_early);
 
 }  // namespace conclave::mvcc::mutants

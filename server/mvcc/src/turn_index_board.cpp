@@ -3,13 +3,13 @@
 #include <algorithm>
 
 #include "conclave/base/assert.hpp"
-#include "turn_mutants.hpp"
+#include "mutants.hpp"
 
 namespace conclave::mvcc {
 namespace {
 
 bool is_turn(std::uint64_t ahead, std::uint64_t places) {
-  if constexpr (mutant_fire_turn_early) return ahead <= places;
+  if (mutants::fire_turn_early) return ahead <= places;
   return ahead < places;
 }
 
