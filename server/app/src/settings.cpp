@@ -70,6 +70,8 @@ storage::Options storage_settings(const Options& options, raft::Membership boots
                     options.cluster_token};
   settings.bootstrap = std::move(bootstrap);
   settings.cache_bytes = cache_bytes;
+  settings.log_file_bytes = options.preallocate_bytes;
+  settings.disk.hard_bytes = 2 * options.preallocate_bytes;
   return settings;
 }
 

@@ -67,6 +67,7 @@ struct Options {
   std::uint64_t max_concurrent_streams = 2'000;  ///< of one HTTP/2 connection
   Duration history_retention = std::chrono::hours(1);
   std::uint64_t history_bytes = 2ULL << 30;
+  std::uint64_t preallocate_bytes = 64ULL << 20;
   std::uint64_t quota_bytes = 2ULL << 30;
   std::uint64_t memory_max = 0;  ///< zero: what the system lets the process have
   std::string backup_to;        ///< a directory or s3://BUCKET/PREFIX; empty: no continuous backup
