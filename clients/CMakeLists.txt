@@ -2,6 +2,9 @@
 conclave_layer(session_core)
 conclave_layer(client PUBLIC_LIBS conclave_asio Threads::Threads PRIVATE_LIBS OpenSSL::SSL OpenSSL::Crypto)
 
+# Throw-away clusters for the tests of users.
+conclave_layer(testing OPTIMISE -O1)
+
 # The C ABI over the C++ client, and libconclave.so, which holds everything and exports nothing else.
 conclave_layer(client_c ONE_BATCH OPTIMISE -O1)
 set_target_properties(conclave_client_c PROPERTIES CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
@@ -11,7 +14,7 @@ file(GLOB_RECURSE c_headers CONFIGURE_DEPENDS c/include/*.h)
 add_library(conclave_shared SHARED)
 target_sources(conclave_shared PRIVATE $<TARGET_OBJECTS:conclave_client_c>
   PUBLIC FILE_SET HEADERS BASE_DIRS c/include FILES ${c_headers})
-target_link_libraries(conclave_shared PRIVATE conclave_recipes)
+target_link_libraries(conclave_shared PRIVATE conclave_recipes conclave_testing)
 set(symbol_map "${CMAKE_CURRENT_SOURCE_DIR}/c/libconclave.map")
 target_link_options(conclave_shared PRIVATE "LINKER:--version-script=${symbol_map}" LINKER:--no-undefined)
 # The soname changes when a program that was linked before would no longer work: tests/clients/c compares with the recorded interface.

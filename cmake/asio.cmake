@@ -3,6 +3,9 @@
 # and given back in another.
 add_library(conclave_asio STATIC "${CMAKE_CURRENT_LIST_DIR}/asio.cpp")
 target_compile_definitions(conclave_asio PUBLIC ASIO_STANDALONE ASIO_SEPARATE_COMPILATION ASIO_NO_DEPRECATED ASIO_DISABLE_STD_ALIGNED_ALLOC)
+# A program that links the client may have its own Asio, of any version and with any settings, so ours has other names.
+target_compile_definitions(conclave_asio PUBLIC asio=conclave_asio asio_signal_handler=conclave_asio_signal_handler
+  asio_detail_posix_thread_function=conclave_asio_thread_function)
 target_link_libraries(conclave_asio PUBLIC OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
 # Thread sanitizer cannot see fences; the locks that Asio takes anyway are enough for it.
 if(CONCLAVE_SANITIZE STREQUAL "thread")

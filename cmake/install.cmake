@@ -7,7 +7,7 @@
 # the headers of the inner layers, the generated ones among them, stay inside.
 include(CMakePackageConfigHelpers)
 
-set(api_dirs common/base/include clients/cpp/core/include clients/cpp/include recipes/core/include recipes/include)
+set(api_dirs common/base/include clients/cpp/core/include clients/cpp/include clients/testing/include recipes/core/include recipes/include)
 set(api_headers
   common/base/include/conclave/base/backup_status.hpp
   common/base/include/conclave/base/error.hpp
@@ -18,9 +18,12 @@ set(api_headers
   clients/cpp/core/include/conclave/client/keys.hpp
   clients/cpp/core/include/conclave/client/request.hpp
   clients/cpp/core/include/conclave/client/types.hpp
+  clients/cpp/include/conclave/asio_operation.hpp
   clients/cpp/include/conclave/client.hpp
   clients/cpp/include/conclave/client_asio.hpp
-  clients/cpp/include/conclave/io_thread.hpp)
+  clients/cpp/include/conclave/io_thread.hpp
+  clients/cpp/include/conclave/range_scan.hpp
+  clients/testing/include/conclave/testing/cluster.hpp)
 file(GLOB recipe_headers CONFIGURE_DEPENDS RELATIVE "${conclave_SOURCE_DIR}" "${conclave_SOURCE_DIR}/recipes/include/conclave/recipes/*.hpp")
 list(APPEND api_headers ${recipe_headers})
 # The port into the client and the building blocks over it, for programs with a recipe of their own, such as those in examples/.
@@ -35,7 +38,7 @@ list(TRANSFORM api_dirs PREPEND "${conclave_SOURCE_DIR}/")
 list(TRANSFORM api_headers PREPEND "${conclave_SOURCE_DIR}/")
 
 add_library(conclave_package STATIC)
-foreach(layer base net protocol session_core client asio recipes_core recipes)
+foreach(layer base net protocol session_core client asio recipes_core recipes testing)
   target_sources(conclave_package PRIVATE $<TARGET_OBJECTS:conclave_${layer}>)
 endforeach()
 target_sources(conclave_package PUBLIC FILE_SET HEADERS BASE_DIRS ${api_dirs} FILES ${api_headers})
@@ -46,10 +49,9 @@ target_compile_features(conclave_package PUBLIC cxx_std_20)
 target_compile_definitions(conclave_package INTERFACE CONCLAVE_TL_EXPECTED)
 target_link_libraries(conclave_package INTERFACE OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
 
-# For programs that include conclave/client_asio.hpp: they take Asio's functions from the archive, which has them compiled.
+# For programs that include conclave/client_asio.hpp: they bring their own Asio, with their own settings.
 add_library(conclave_package_asio INTERFACE)
 set_target_properties(conclave_package_asio PROPERTIES EXPORT_NAME client_asio)
-target_compile_definitions(conclave_package_asio INTERFACE ASIO_STANDALONE ASIO_SEPARATE_COMPILATION ASIO_NO_DEPRECATED ASIO_DISABLE_STD_ALIGNED_ALLOC)
 target_link_libraries(conclave_package_asio INTERFACE conclave_package)
 
 # The names that an installed conclave has, for those who build it with their own program.

@@ -68,6 +68,7 @@ conclave_debian(library libconclave0 "coordination service: client library for C
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA "${conclave_SOURCE_DIR}/deploy/debian/triggers")
 conclave_debian(development libconclave-dev "coordination service: development files for C++ and C"
   DEPENDS "libconclave0 (= ${PROJECT_VERSION})" libssl-dev libexpected-dev)
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SUGGESTS "libasio-dev, conclave-server")
 conclave_debian(locksmith conclave-locksmith "coordination service: reboot manager"
   DEPENDS tzdata
   UNITS locksmithd.service locksmith-fleetlock.service

@@ -1,8 +1,20 @@
 # Run by CPack between installing and packing: gives the files the form that Debian's policy asks for.
+get_filename_component(tree "${CMAKE_CURRENT_LIST_DIR}" DIRECTORY)
+
+# The development package has the reference of both APIs, and the examples.
+file(GLOB development "${CPACK_TEMPORARY_DIRECTORY}/*/usr/share/doc/libconclave-dev")
+execute_process(COMMAND "${tree}/docs/doxygen/make.sh" "${development}/reference" COMMAND_ERROR_IS_FATAL ANY)
+foreach(folder clients/cpp clients/c recipes)
+  get_filename_component(name ${folder} NAME)
+  file(COPY "${tree}/${folder}/examples/" DESTINATION "${development}/examples/${name}" NO_SOURCE_PERMISSIONS)
+endforeach()
+
 file(GLOB_RECURSE files LIST_DIRECTORIES true "${CPACK_TEMPORARY_DIRECTORY}/*")
 foreach(file IN LISTS files)
   if(IS_DIRECTORY "${file}")  # whatever the umask is
     file(CHMOD "${file}" DIRECTORY_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
+  elseif(file MATCHES "/libconclave-dev/(reference|examples)/")
+    file(CHMOD "${file}" PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
   elseif(file MATCHES "/usr/share/(man/man[1-8]/[^/]+|doc/[^/]+/(changelog|NEWS.md))$")
     execute_process(COMMAND gzip --best --no-name "${file}" COMMAND_ERROR_IS_FATAL ANY)
   endif()

@@ -3,6 +3,8 @@ set(CONCLAVE_SANITIZE "" CACHE STRING "address, thread or empty")
 if(CONCLAVE_SANITIZE STREQUAL "address")
   add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer)
   add_link_options(-fsanitize=address,undefined)
+  # The same checks, as calls and with little inlining: for code whose speed does not matter.
+  set(CONCLAVE_QUICK_ASAN -Og --param=asan-instrumentation-with-call-threshold=0)
 elseif(CONCLAVE_SANITIZE STREQUAL "thread")
   # -Wtsan objects to the fences around Asio's handlers, which also synchronise through a mutex.
   add_compile_options(-fsanitize=thread -fno-omit-frame-pointer -Wno-tsan)

@@ -21,7 +21,11 @@ function(conclave_warnings target)
   endforeach()
 endfunction()
 
-# conclave_optimise(TARGET LEVEL): another level than -O3 in a release. Other builds have one level for all.
+# conclave_optimise(TARGET LEVEL): another level than -O3 in a release. Such a target also compiles quickly with
+# the address sanitizer.
 function(conclave_optimise target level)
   target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:${level}>)
+  if(CONCLAVE_SANITIZE STREQUAL "address")
+    target_compile_options(${target} PRIVATE ${CONCLAVE_QUICK_ASAN})
+  endif()
 endfunction()

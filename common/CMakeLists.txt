@@ -12,6 +12,7 @@ conclave_layer(net PUBLIC_LIBS conclave_asio OpenSSL::SSL OpenSSL::Crypto Thread
 conclave_layer(protocol)
 file(GLOB schemas CONFIGURE_DEPENDS protocol/schema/*.fbs)
 conclave_flatc(conclave_protocol ${schemas})
+target_compile_definitions(conclave_protocol PUBLIC flatbuffers=conclave_flatbuffers)  # for the same reason as in cmake/asio.cmake
 
 if(NOT PROJECT_IS_TOP_LEVEL)
   return()

@@ -23,5 +23,9 @@ int main(int count, char** words) {
               static_cast<int>(status->over_committed));
   for (const auto& holder : status->holders) std::printf("%s: %d\n", holder.note.c_str(), static_cast<int>(holder.weight));
   if (!large->release()) return 1;
-  std::printf("permit available again: %s\n", *downloads.try_acquire() ? "yes" : "no");
+  auto again = downloads.try_acquire();
+  std::printf("permit available again: %s\n", again && *again ? "yes" : "no");
+
+  // The number of slots stays until the semaphore is removed.
+  return again && *again && (*again)->release() && small->release() && downloads.remove().value_or(false) ? 0 : 1;
 }

@@ -22,7 +22,7 @@ ViewHandle::Changed teller(std::function<void(const ViewStep&)> on_change) {
 
 struct CachedView::State {
   State(Client& client, std::string prefix, CachedViewOptions options)
-      : handle(client, std::move(prefix), options.confirm_every, teller(std::move(options.on_change))) {}
+      : handle(client, std::move(prefix), options.confirm_every, teller(std::move(options.on_change)), std::move(options.on_error)) {}
   ViewHandle handle;
 };
 

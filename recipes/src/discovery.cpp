@@ -68,7 +68,8 @@ struct Discovery::State {
       : valid(core::check_name(service)),
         roster(std::make_shared<Roster>(core::directory_of("service", service), options)),
         handle(client, core::directory_of("service", service), options.confirm_every,
-               [roster = roster](const core::Mirror& mirror, const core::MirrorChange&) { roster->take(mirror); }) {}
+               [roster = roster](const core::Mirror& mirror, const core::MirrorChange&) { roster->take(mirror); },
+               options.on_error) {}
   Result<void> valid;
   std::shared_ptr<Roster> roster;
   ViewHandle handle;

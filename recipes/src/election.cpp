@@ -1,5 +1,6 @@
 #include "conclave/recipes/election.hpp"
 
+#include "calling_thread.hpp"
 #include "conclave/recipes_core/election.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "hold_access.hpp"
@@ -11,6 +12,37 @@ namespace {
 std::optional<Leader> leader_of(const std::optional<core::Seat>& seat) {
   if (!seat) return std::nullopt;
   return Leader{seat->key, seat->token, seat->lease, seat->record.owner, seat->record.value.value_or(std::string())};
+}
+
+core::Task<Result<bool>> work_as_leader(std::shared_ptr<CallingThread> thread, const Election::Work* work, Guard guard,
+                                        std::shared_ptr<core::Signal> stop) {
+  std::stop_source source;
+  const core::Subscription on_stop = stop->on_raise([&source] { source.request_stop(); });
+  auto working = CallingThread::call<bool>(thread, [work, guard, token = source.get_token()] {
+    (*work)(token, guard);
+    return Result<bool>(true);
+  });
+  Result<bool> worked = co_await std::move(working);
+  source.request_stop();
+  co_return worked;
+}
+
+core::Task<Result<std::optional<Leader>>> await_other_leader(core::Election election, std::optional<Leader> known, core::Call call) {
+  const auto found = std::make_shared<std::optional<Leader>>();
+  const auto stop = std::make_shared<core::Signal>();
+  core::Waiting waiting(election.store(), call);
+  election.observe(
+      [promise = waiting.promise(), found, known](const Result<std::optional<core::Seat>>& seat) {
+        if (!seat) return promise->set(fail(seat.error()));
+        *found = leader_of(*seat);
+        const bool same = *found && known ? (*found)->key == known->key && (*found)->value == known->value : !*found && !known;
+        if (!same) promise->set(true);
+      },
+      stop);
+  const Result<bool> changed = co_await waiting.wait();
+  stop->raise();
+  if (!changed) co_return fail(changed.error());
+  co_return *found;
 }
 
 }  // namespace
@@ -34,7 +66,7 @@ Election::~Election() = default;
 
 void Election::campaign(std::string value, std::function<void(Result<Leadership>)> done, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
-  run<core::PlacePtr>(
+  recipes::run<core::PlacePtr>(
       state_->base.loop, wait,
       [election = state_->election, value = std::move(value)](core::Call call) {
         return election.campaign(value, std::move(call));
@@ -46,6 +78,31 @@ void Election::campaign(std::string value, std::function<void(Result<Leadership>
 }
 Result<Leadership> Election::campaign(std::string value, Wait wait) {
   return blocking<Leadership>(*state_->base.loop, [&](auto done) { campaign(std::move(value), std::move(done), wait); });
+}
+
+Result<void> Election::run(const Work& work, const RunOptions& options) {
+  if (!state_->valid) return state_->valid;
+  const auto thread = std::make_shared<CallingThread>(state_->base.loop);
+  const auto on_thread = [thread, &work](const core::PlacePtr& place, std::shared_ptr<core::Signal> stop) {
+    return work_as_leader(thread, &work, place->guard(), std::move(stop));
+  };
+  const auto make = [election = state_->election, loop = core::LeaderLoop{options.value, on_thread, options.stop_in_jeopardy}](
+                        core::Call call) { return core::lead(election, loop, std::move(call)); };
+  const Result<bool> done = CallingThread::block_on<bool>(thread, {{}, options.stop}, make);
+  return done ? Result<void>() : fail(done.error());
+}
+
+void Election::next_leader(std::optional<Leader> known, std::function<void(Result<std::optional<Leader>>)> done, Wait wait) {
+  if (!state_->valid) return done(fail(state_->valid.error()));
+  recipes::run<std::optional<Leader>>(
+      state_->base.loop, wait,
+      [election = state_->election, known = std::move(known)](core::Call call) {
+        return await_other_leader(election, known, std::move(call));
+      },
+      std::move(done));
+}
+Result<std::optional<Leader>> Election::next_leader(std::optional<Leader> known, Wait wait) {
+  return blocking<std::optional<Leader>>(*state_->base.loop, [&](auto done) { next_leader(std::move(known), std::move(done), wait); });
 }
 
 void Election::leader(std::function<void(Result<std::optional<Leader>>)> done, Wait wait) {

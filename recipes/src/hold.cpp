@@ -13,6 +13,8 @@ struct Hold::State {
   Teller teller;
   /// On the client's thread alone.
   std::shared_ptr<std::vector<core::Subscription>> told = std::make_shared<std::vector<core::Subscription>>();
+  std::once_flag follows;
+  std::stop_source stop{std::nostopstate};
 };
 
 Hold::Hold(std::unique_ptr<State> state) : state_(std::move(state)) {}
@@ -55,8 +57,8 @@ const std::string& Hold::key() const { return guard().key; }
 void Hold::on_lost(std::function<void()> handler) {
   if (!state_) return;
   state_->loop->post([place = state_->place, told = state_->told, handler = state_->teller.pass(std::move(handler))] {
-    if (place->lease()->lost().raised()) return handler();
-    told->push_back(place->lease()->lost().on_raise(handler));
+    if (place->lost().raised()) return handler();
+    told->push_back(place->lost().on_raise(handler));
   });
 }
 
@@ -67,6 +69,39 @@ void Hold::on_jeopardy(std::function<void()> handler) {
       if (health == client::LeaseHealth::jeopardy) handler();
     }));
   });
+}
+
+void wait_for_loss(const std::shared_ptr<ClientLoop>& loop, core::PlacePtr place, std::function<void(Result<void>)> done,
+                   const Wait& wait) {
+  run_to_end(
+      loop, wait, [place = std::move(place)](core::Call call) { return core::Place::await_loss(place, std::move(call)); },
+      std::move(done));
+}
+
+std::stop_token stop_token_of(const std::shared_ptr<ClientLoop>& loop, const core::PlacePtr& place, std::once_flag& once,
+                              std::stop_source& source) {
+  std::call_once(once, [&] {
+    source = std::stop_source();
+    wait_for_loss(loop, place, [source](const Result<void>&) mutable { source.request_stop(); }, {});
+  });
+  if (!place->is_kept()) source.request_stop();
+  return source.get_token();
+}
+
+std::stop_token Hold::stop_token() const {
+  if (state_) return stop_token_of(state_->loop, state_->place, state_->follows, state_->stop);
+  std::stop_source stopped;
+  stopped.request_stop();
+  return stopped.get_token();
+}
+
+void Hold::wait_lost(std::function<void(Result<void>)> done, Wait wait) {
+  if (!state_) return done(fail(Errc::invalid_argument, "the handle is empty"));
+  wait_for_loss(state_->loop, state_->place, std::move(done), wait);
+}
+Result<void> Hold::wait_lost(Wait wait) {
+  if (!state_) return fail(Errc::invalid_argument, "the handle is empty");
+  return blocking<void>(*state_->loop, [&](auto done) { wait_lost(std::move(done), wait); });
 }
 
 void Hold::release(std::function<void(Result<void>)> done, Wait wait) {
@@ -90,7 +125,8 @@ Result<void> Hold::release(Wait wait) {
   return blocking<void>(*state_->loop, [&](auto done) { release(std::move(done), wait); });
 }
 
-Hold HoldAccess::make(std::shared_ptr<ClientLoop> loop, core::PlacePtr place) {
+Hold HoldAccess::make(std::shared_ptr<ClientLoop> loop, core::PlacePtr place, bool watch_key) {
+  if (watch_key) place->watch_key();
   auto state = std::make_unique<Hold::State>();
   state->loop = std::move(loop);
   state->place = std::move(place);

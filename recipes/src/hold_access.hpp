@@ -1,6 +1,7 @@
 #pragma once
 
 #include <memory>
+#include <mutex>
 
 #include "conclave/recipes/hold.hpp"
 #include "conclave/recipes_core/mutex.hpp"
@@ -10,7 +11,8 @@ namespace conclave::recipes {
 
 /// Makes handles from places.
 struct HoldAccess {
-  [[nodiscard]] static Hold make(std::shared_ptr<ClientLoop> loop, core::PlacePtr place);
+  /// On the client's thread. `watch_key` false: the caller notices a deleted key itself.
+  [[nodiscard]] static Hold make(std::shared_ptr<ClientLoop> loop, core::PlacePtr place, bool watch_key = true);
   /// Of a hold that is not empty.
   [[nodiscard]] static const core::PlacePtr& place_of(const Hold& hold);
   [[nodiscard]] static const std::shared_ptr<ClientLoop>& loop_of(const Hold& hold);
@@ -30,6 +32,16 @@ auto to_hold(std::shared_ptr<ClientLoop> loop, std::function<void(Result<T>)> do
     }
   };
 }
+
+/// Hold::wait_lost(), of any place.
+void wait_for_loss(const std::shared_ptr<ClientLoop>& loop, core::PlacePtr place, std::function<void(Result<void>)> done,
+                   const Wait& wait);
+/// Hold::stop_token(), of any place. The first call begins to follow the place; `once` and `source` belong to the handle.
+[[nodiscard]] std::stop_token stop_token_of(const std::shared_ptr<ClientLoop>& loop, const core::PlacePtr& place, std::once_flag& once,
+                                            std::stop_source& source);
+
+struct MutexOptions;
+[[nodiscard]] Result<void> check_mutex(const std::string& name, const MutexOptions& options);
 
 [[nodiscard]] std::vector<Holder> holders_of(const std::vector<core::Seat>& seats);
 

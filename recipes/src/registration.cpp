@@ -33,9 +33,9 @@ core::RegistrationRequest request_of(const std::string& service, const std::stri
   request.record.owner = options.owner.empty() ? default_owner() : options.owner;
   // A lease of its own: no other key, and so no other keeper, has this owner.
   request.keeper = {options.ttl, request.record.owner + " " + request.key};
-  request.jitter = options.jitter;
+  request.jitter = client::clamp_span(options.jitter);
   request.healthy = options.healthy;
-  request.health_within = options.health_within;
+  request.health_within = client::clamp_span(options.health_within);
   return request;
 }
 

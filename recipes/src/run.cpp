@@ -7,7 +7,10 @@ namespace conclave::recipes {
 Base::Base(Client& client) : loop(client.loop()) {
   hub = std::static_pointer_cast<core::Hub>(loop->attachment([](ClientLoop& of) {
     auto made = std::make_shared<core::Hub>(of);
-    of.post([&of, shared = made.get()] { of.on_close([shared] { shared->close(); }); });
+    of.post([&of, shared = made.get()] {
+      of.delay_close([shared] { return shared->delays_close(); });
+      of.on_close([shared] { shared->close(); });
+    });
     return made;
   }));
 }

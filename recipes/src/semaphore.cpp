@@ -60,6 +60,15 @@ Result<void> Semaphore::resize(std::uint64_t slots, Wait wait) {
   return blocking<void>(*state_->base.loop, [&](auto done) { resize(std::move(done), slots, wait); });
 }
 
+void Semaphore::remove(std::function<void(Result<bool>)> done, Wait wait) {
+  if (!state_->valid) return done(fail(state_->valid.error()));
+  run<bool>(
+      state_->base.loop, wait, [sem = state_->semaphore](core::Call call) { return sem.remove(std::move(call)); }, std::move(done));
+}
+Result<bool> Semaphore::remove(Wait wait) {
+  return blocking<bool>(*state_->base.loop, [&](auto done) { remove(std::move(done), wait); });
+}
+
 void Semaphore::status(std::function<void(Result<SemaphoreStatus>)> done, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
   run_and_convert<core::SemaphoreView>(

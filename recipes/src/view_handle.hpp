@@ -14,7 +14,8 @@ namespace conclave::recipes {
 class ViewHandle {
  public:
   using Changed = std::function<void(const core::Mirror&, const core::MirrorChange&)>;
-  ViewHandle(Client& client, std::string prefix, std::chrono::milliseconds confirm_every, Changed changed);
+  ViewHandle(Client& client, std::string prefix, std::chrono::milliseconds confirm_every, Changed changed,
+             std::function<void(const Error&)> on_error);
   ~ViewHandle();
   ViewHandle(const ViewHandle&) = delete;
   ViewHandle& operator=(const ViewHandle&) = delete;

@@ -14,6 +14,8 @@ struct WorkItem::State {
   Teller teller;
   /// On the client's thread alone.
   std::shared_ptr<std::vector<core::Subscription>> told = std::make_shared<std::vector<core::Subscription>>();
+  std::once_flag follows;
+  std::stop_source stop{std::nostopstate};
 };
 
 WorkItem::WorkItem() = default;
@@ -69,9 +71,50 @@ void WorkItem::on_lost(std::function<void()> handler) {
   });
 }
 
+std::stop_token WorkItem::stop_token() const {
+  return state_ ? stop_token_of(state_->loop, state_->item->claim(), state_->follows, state_->stop) : Hold().stop_token();
+}
+
+void WorkItem::wait_lost(std::function<void(Result<void>)> done, Wait wait) {
+  if (!state_) return done(fail(Errc::invalid_argument, "the work item handle is empty"));
+  wait_for_loss(state_->loop, state_->item->claim(), std::move(done), wait);
+}
+Result<void> WorkItem::wait_lost(Wait wait) {
+  if (!state_) return fail(Errc::invalid_argument, "the work item handle is empty");
+  return blocking<void>(*state_->loop, [&](auto done) { wait_lost(std::move(done), wait); });
+}
+
+void WorkItem::release(std::function<void(Result<void>)> done, Wait wait) {
+  if (!state_) return done(fail(Errc::fenced, "the work item handle is empty"));
+  run_to_end(
+      state_->loop, wait, [item = state_->item](core::Call call) { return core::WorkQueue::release(item, std::move(call)); },
+      std::move(done));
+}
+Result<void> WorkItem::release(Wait wait) {
+  if (!state_) return fail(Errc::fenced, "the work item handle is empty");
+  return blocking<void>(*state_->loop, [&](auto done) { release(std::move(done), wait); });
+}
+
+void give_back_unseen(WorkItem& item) { WorkItemAccess::refund(std::move(item)); }
+void give_back_unseen(std::optional<WorkItem>& item) {
+  if (item) give_back_unseen(*item);
+}
+void give_back_unseen(std::vector<WorkItem>& items) {
+  for (WorkItem& item : items) give_back_unseen(item);
+}
+
+/// Unlike release(), also after the item was lost.
+void WorkItemAccess::refund(WorkItem item) {
+  if (item.state_) item.state_->loop->post([taken = item.state_->item] { taken->refund(); });
+}
+
+core::TakenItemPtr WorkItemAccess::item_of(const WorkItem& item, const ClientLoop& loop) {
+  return item.state_ && item.state_->loop.get() == &loop ? item.state_->item : nullptr;
+}
+
 void WorkItem::extend(std::chrono::milliseconds span) {
   if (!state_) return;
-  state_->item->extend(state_->loop->now() + span);
+  state_->item->extend(state_->loop->now() + client::clamp_span(span));
   state_->loop->post([item = state_->item] { item->arm(); });
 }
 
@@ -115,6 +158,7 @@ Result<Guard> WorkItem::detach(std::chrono::milliseconds ttl, Wait wait) {
 }
 
 WorkItem WorkItemAccess::make(std::shared_ptr<ClientLoop> loop, core::TakenItemPtr item) {
+  item->claim()->watch_key();
   auto state = std::make_unique<WorkItem::State>();
   state->loop = std::move(loop);
   state->item = std::move(item);

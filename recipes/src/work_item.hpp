@@ -10,6 +10,9 @@ namespace conclave::recipes {
 
 struct WorkItemAccess {
   [[nodiscard]] static WorkItem make(std::shared_ptr<ClientLoop> loop, core::TakenItemPtr item);
+  static void refund(WorkItem item);
+  /// Null if the handle is empty or belongs to another client.
+  [[nodiscard]] static core::TakenItemPtr item_of(const WorkItem& item, const ClientLoop& loop);
 };
 
 [[nodiscard]] inline std::chrono::system_clock::time_point people_time(std::int64_t millis) {

@@ -61,7 +61,7 @@ QueuePage page_of(core::ItemPage listed) {
 }
 
 Duration patience_of(const TakeOptions& options) {
-  return options.hold_for > std::chrono::milliseconds::zero() ? Duration(options.hold_for) : Duration::max();
+  return options.hold_for > std::chrono::milliseconds::zero() ? Duration(client::clamp_span(options.hold_for)) : Duration::max();
 }
 
 }  // namespace
@@ -85,6 +85,77 @@ void WorkQueue::push(std::string body, PushOptions options, std::function<void(R
 }
 Result<Pushed> WorkQueue::push(std::string body, PushOptions options, Wait wait) {
   return blocking<Pushed>(*state_->base.loop, [&](auto done) { push(std::move(body), std::move(options), std::move(done), wait); });
+}
+
+void WorkQueue::push_batch(std::vector<NewItem> items, std::function<void(Result<std::vector<Pushed>>)> done, Wait wait) {
+  if (!state_->valid) return done(fail(state_->valid.error()));
+  const auto requests = std::make_shared<std::vector<core::PushRequest>>();
+  for (auto& [body, options] : items)
+    requests->push_back({std::move(body), std::move(options.id), options.priority, options.attempts_max, options.delay});
+  run_and_convert<std::vector<core::Pushed>>(
+      state_->base.loop, wait,
+      [queue = state_->queue, requests](core::Call call) { return queue.push_batch(std::move(*requests), std::move(call)); },
+      std::move(done), [](std::vector<core::Pushed> all) {
+        std::vector<Pushed> pushed;
+        for (core::Pushed& one : all) pushed.push_back({std::move(one.id), one.is_new});
+        return pushed;
+      });
+}
+Result<std::vector<Pushed>> WorkQueue::push_batch(std::vector<NewItem> items, Wait wait) {
+  return blocking<std::vector<Pushed>>(*state_->base.loop, [&](auto done) { push_batch(std::move(items), std::move(done), wait); });
+}
+
+void WorkQueue::take_batch(std::size_t count, TakeOptions options, std::function<void(Result<std::vector<WorkItem>>)> done,
+                           Wait wait) {
+  if (!state_->valid) return done(fail(state_->valid.error()));
+  run_and_convert<std::vector<core::TakenItemPtr>>(
+      state_->base.loop, wait,
+      [queue = state_->queue, count, hold_for = patience_of(options)](core::Call call) {
+        return queue.take_batch(count, hold_for, std::move(call));
+      },
+      std::move(done), [loop = state_->base.loop](std::vector<core::TakenItemPtr> taken) {
+        std::vector<WorkItem> items;
+        for (core::TakenItemPtr& item : taken) items.push_back(WorkItemAccess::make(loop, std::move(item)));
+        return items;
+      });
+}
+Result<std::vector<WorkItem>> WorkQueue::take_batch(std::size_t count, TakeOptions options, Wait wait) {
+  return blocking<std::vector<WorkItem>>(*state_->base.loop, [&](auto done) { take_batch(count, options, std::move(done), wait); });
+}
+
+void WorkQueue::acknowledge_batch(std::vector<WorkItem*> items, std::function<void(Result<std::vector<std::string>>)> done,
+                                  Wait wait) {
+  std::vector<core::TakenItemPtr> taken;
+  for (const WorkItem* item : items) {
+    taken.push_back(item == nullptr ? nullptr : WorkItemAccess::item_of(*item, *state_->base.loop));
+    if (!taken.back()) return done(fail(Errc::invalid_argument, "an item of the batch is empty, or was taken with another client"));
+  }
+  run<std::vector<std::string>>(
+      state_->base.loop, wait,
+      [taken = std::move(taken)](core::Call call) { return core::WorkQueue::acknowledge_batch(taken, std::move(call)); },
+      std::move(done));
+}
+Result<std::vector<std::string>> WorkQueue::acknowledge_batch(std::vector<WorkItem*> items, Wait wait) {
+  return blocking<std::vector<std::string>>(*state_->base.loop,
+                                            [&](auto done) { acknowledge_batch(std::move(items), std::move(done), wait); });
+}
+Result<std::vector<std::string>> WorkQueue::acknowledge_batch(std::vector<WorkItem>& items, Wait wait) {
+  std::vector<WorkItem*> all;
+  for (WorkItem& item : items) all.push_back(&item);
+  return acknowledge_batch(std::move(all), std::move(wait));
+}
+
+void WorkQueue::purge(Purge which, std::function<void(Result<std::uint64_t>)> done, Wait wait) {
+  if (!state_->valid) return done(fail(state_->valid.error()));
+  run<std::uint64_t>(
+      state_->base.loop, wait,
+      [queue = state_->queue, which](core::Call call) {
+        return core::purge_items(queue.hub(), queue.keys(), which == Purge::dead, std::move(call));
+      },
+      std::move(done));
+}
+Result<std::uint64_t> WorkQueue::purge(Purge which, Wait wait) {
+  return blocking<std::uint64_t>(*state_->base.loop, [&](auto done) { purge(which, std::move(done), wait); });
 }
 
 void WorkQueue::take(TakeOptions options, std::function<void(Result<WorkItem>)> done, Wait wait) {
@@ -146,6 +217,19 @@ void WorkQueue::reject(std::function<void(Result<void>)> done, Guard detached, s
 Result<void> WorkQueue::reject(Guard detached, std::string why, std::chrono::milliseconds delay, Wait wait) {
   return blocking<void>(*state_->base.loop,
                         [&](auto done) { reject(std::move(done), std::move(detached), std::move(why), delay, wait); });
+}
+
+void WorkQueue::release(std::function<void(Result<void>)> done, Guard detached, Wait wait) {
+  if (!state_->valid) return done(state_->valid);
+  run_to_end(
+      state_->base.loop, wait,
+      [queue = state_->queue, claim = std::move(detached)](core::Call call) {
+        return core::reject_claim(queue.hub(), queue.keys(), claim, {}, std::nullopt, std::move(call));
+      },
+      std::move(done));
+}
+Result<void> WorkQueue::release(Guard detached, Wait wait) {
+  return blocking<void>(*state_->base.loop, [&](auto done) { release(std::move(done), std::move(detached), wait); });
 }
 
 void WorkQueue::counts(std::function<void(Result<QueueCounts>)> done, Wait wait) {

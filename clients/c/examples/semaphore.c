@@ -35,6 +35,10 @@ int main(int count, char** words) {
     printf("%s: %d\n", conclave_line_at(line, i)->note, (int)conclave_line_at(line, i)->weight);
 
   conclave_line_free(line);
+  /* The number of slots stays until the semaphore is removed. */
+  if (conclave_hold_release(large, 5000, &error) || conclave_hold_release(small, 5000, &error) ||
+      conclave_semaphore_remove(downloads, 5000, &error))
+    return fail(&error);
   conclave_hold_free(large);
   conclave_hold_free(small);
   conclave_semaphore_free(downloads);

@@ -37,11 +37,18 @@ std::vector<Guard> Arguments::guards(const conclave_guard* from, std::size_t siz
   return to;
 }
 
+std::vector<std::string> Arguments::texts(const char* const* from, std::size_t size) {
+  require(from != nullptr || size == 0, "the list of names is NULL but its size is not 0");
+  std::vector<std::string> to;
+  for (std::size_t i = 0; from != nullptr && i < size; ++i) to.push_back(text(from[i]));
+  return to;
+}
+
 std::optional<std::chrono::milliseconds> Arguments::timeout(std::int64_t millis) {
-  constexpr std::int64_t year = 366LL * 24 * 3600 * 1000;
+  constexpr std::int64_t century = 100 * 365LL * 24 * 3600 * 1000;
   if (millis == CONCLAVE_DEFAULT_TIMEOUT) return std::nullopt;
   require(millis >= 0, "timeout_ms is negative");
-  return std::chrono::milliseconds(std::clamp<std::int64_t>(millis, 0, year));
+  return std::chrono::milliseconds(std::clamp<std::int64_t>(millis, 0, century));
 }
 
 void Arguments::copy_options(void* to, std::size_t size, const void* from) {

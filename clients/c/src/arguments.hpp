@@ -23,6 +23,7 @@ class Arguments {
   /// One that has to be there.
   [[nodiscard]] Guard guard(const conclave_guard* from);
   [[nodiscard]] std::vector<Guard> guards(const conclave_guard* from, std::size_t size);
+  [[nodiscard]] std::vector<std::string> texts(const char* const* from, std::size_t size);
   /// Nothing: the client's own.
   [[nodiscard]] std::optional<std::chrono::milliseconds> timeout(std::int64_t millis);
   /// The options with all fields that the program knows; the others are zero. What a later version added may not be used.

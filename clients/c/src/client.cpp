@@ -1,6 +1,5 @@
 #include "client.hpp"
 
-#include <csignal>
 #include <utility>
 
 #include "conclave/client_loop.hpp"
@@ -8,22 +7,6 @@
 
 namespace conclave::c {
 namespace {
-
-/// Blocks all signals in the threads that are started while it lives: signals belong to the program's own threads.
-class SignalsBlocked {
- public:
-  SignalsBlocked() {
-    sigset_t all;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before_);
-  }
-  ~SignalsBlocked() { pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
-  SignalsBlocked(const SignalsBlocked&) = delete;
-  SignalsBlocked& operator=(const SignalsBlocked&) = delete;
-
- private:
-  sigset_t before_{};
-};
 
 std::vector<std::string> split(const std::string& text) {
   std::vector<std::string> parts;
@@ -36,6 +19,7 @@ std::vector<std::string> split(const std::string& text) {
 }
 
 static_assert(static_cast<int>(ClientNews::Kind::files_not_read) == CONCLAVE_NEWS_FILES_NOT_READ);
+static_assert(static_cast<int>(ClientNews::Kind::warning) == CONCLAVE_NEWS_WARNING);
 
 std::function<void(const ClientNews&)> teller_of(const conclave_client_options& from) {
   return [tell = from.on_news, user = from.news_user](const ClientNews& news) {
@@ -57,6 +41,7 @@ ClientOptions client_options(Arguments& in, const conclave_client_options* given
   to.session_ttl = millis(from.session_ttl_ms, to.session_ttl);
   to.exactly_once = !from.without_session;
   to.follow_leader = !from.stay;
+  to.follow_restore = from.follow_restore;
   to.user = Arguments::text(from.user);
   to.password = Arguments::text(from.password);
   to.password_file = Arguments::text(from.password_file);
@@ -85,7 +70,6 @@ conclave_code open(const conclave_client_options* options, conclave_client** cli
   in.require(client != nullptr, "client is NULL");
   if (in.error()) return report(error, *in.error());
   const std::chrono::milliseconds timeout = converted.request_timeout;
-  const SignalsBlocked blocked;
   auto opened = Client::open(std::move(converted));
   if (!opened) return report(error, opened.error());
   *client = new conclave_client(std::move(*opened), timeout);
@@ -107,7 +91,7 @@ conclave_code ask(conclave_client* client, const Arguments& in, Request request,
   if (client == nullptr) return report(error, Error{Errc::invalid_argument, "client is NULL"});
   if (in.error()) return report(error, *in.error());
   if (const auto why = refusal(client, true)) return report(error, *why);
-  auto answer = reply_of(client->client.submit(std::move(request), timeout).get());
+  auto answer = reply_of(client->client.submit(std::move(request), timeout, bound_stop()).get());
   if (!answer) return report(error, answer.error());
   if (reply != nullptr) *reply = answer->release();
   return report_success(error);
@@ -131,7 +115,7 @@ conclave_code ask_async(conclave_client* client, Arguments& in, Request request,
     conclave_reply* const lent = reply->release();  // the program may keep it
     done(user, &error, lent);
     conclave_reply_free(lent);
-  });
+  }, bound_stop());
   return CONCLAVE_OK;
 }
 
@@ -151,6 +135,19 @@ conclave_code conclave_client_free(conclave_client* client) {
   client->handles->end_all();
   delete client;
   return CONCLAVE_OK;
+}
+
+conclave_code conclave_client_stats(const conclave_client* client, conclave_stats* stats) {
+  if (client == nullptr || stats == nullptr || stats->struct_size < sizeof(std::size_t)) return CONCLAVE_INVALID_ARGUMENT;
+  if (client->forks.in_child()) return CONCLAVE_SHUTTING_DOWN;
+  return conclave::c::guarded(nullptr, [&] {
+    const conclave::ClientStats from = client->client.stats();
+    conclave_stats to{stats->struct_size, from.requests,            from.failures,            from.pending,        from.retries,
+                      from.reconnects,    from.latency_sum.count(), from.latency_max.count(), from.member.value(), {}};
+    from.endpoint.copy(to.endpoint, sizeof to.endpoint - 1);
+    std::memcpy(static_cast<void*>(stats), &to, std::min(to.struct_size, sizeof to));
+    return CONCLAVE_OK;
+  });
 }
 
 conclave_lease_id conclave_client_session(const conclave_client* client) {

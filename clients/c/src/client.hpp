@@ -23,6 +23,9 @@ struct conclave_client {
 
 namespace conclave::c {
 
+/// What conclave_stop_bind gave to this thread.
+[[nodiscard]] std::stop_token& bound_stop();
+
 /// Why a call may not be made here and now: in a forked child, or, if it is `blocking`, in a callback.
 [[nodiscard]] std::optional<Error> refusal(const conclave_client* client, bool blocking);
 

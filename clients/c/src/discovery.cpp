@@ -40,6 +40,7 @@ conclave_code begin(conclave_client* client, const char* service, const conclave
         const conclave_instances lent(all);
         gate->pass([&] { call(user, &lent); });
       };
+    options.on_error = error_teller(gate, from.on_error, from.user);
     return Discovery(client->client, service, std::move(options));
   });
   return report_success(error);

@@ -102,6 +102,27 @@ conclave_code observe(conclave_election* election, conclave_leader_callback on_l
   return report_success(error);
 }
 
+conclave_code run_leader(conclave_election* election, conclave_bytes value, conclave_leader_work work, void* user,
+                         const conclave_stop* stop, conclave_error* error) {
+  Attempt attempt = attempt_on(election, CONCLAVE_FOREVER);
+  attempt.in.require(work != nullptr, "work is NULL");
+  const std::string text = attempt.in.bytes(value, "the value");
+  if (const auto refusal = attempt.refusal(true)) return report(error, *refusal);
+  conclave_stop either;
+  const RaisedBy by_argument(either, stop == nullptr ? std::stop_token() : stop->source.get_token());
+  const RaisedBy by_thread(either, bound_stop());
+  const auto term = [work, user](const std::stop_token& token, const Guard& guard) {
+    conclave_stop lent;
+    const RaisedBy by_loop(lent, token);
+    const conclave_guard view = guard_of(guard);
+    const std::stop_token bound = bound_stop();
+    work(user, &lent, &view);
+    bound_stop() = bound;
+  };
+  const Result<void> done = election->recipe.run(term, {text, either.source.get_token()});
+  return done ? report_success(error) : report(error, done.error());
+}
+
 }  // namespace
 }  // namespace conclave::c
 
@@ -140,6 +161,10 @@ conclave_code conclave_election_proclaim(conclave_election* election, const conc
 conclave_code conclave_election_proclaim_async(conclave_election* election, const conclave_guard* leader, conclave_bytes value,
                                                int64_t timeout_ms, conclave_done_callback done, void* user) {
   return carry_out_async(election, timeout_ms, nullptr, proclaim_as_of(election, leader, value), done, user);
+}
+conclave_code conclave_election_run(conclave_election* election, conclave_bytes value, conclave_leader_work work, void* user,
+                                    conclave_stop* stop, conclave_error* error) {
+  return guarded(error, [&] { return run_leader(election, value, work, user, stop, error); });
 }
 void conclave_leader_free(conclave_leader* leader) { delete static_cast<OwnedLeader*>(leader); }
 conclave_code conclave_election_observe(conclave_election* election, conclave_leader_callback on_leader, void* user,

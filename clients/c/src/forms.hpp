@@ -108,6 +108,32 @@ conclave_code take_async(const Handle* handle, std::int64_t timeout_ms, const co
                       });
 }
 
+/// An operation that gives several handles of type H, which `to` has room for.
+template <class T, class Handle, class H, class How>
+conclave_code take_all(const Handle* handle, std::int64_t timeout_ms, const conclave_stop* stop, H** to, std::size_t* count,
+                       conclave_error* error, How how) {
+  const auto use = [&](Result<std::vector<T>> outcome) -> Result<void> {
+    if (!outcome) return fail(std::move(outcome.error()));
+    *count = 0;
+    for (T& thing : *outcome) to[(*count)++] = new H(*handle->operations, std::move(thing));
+    return {};
+  };
+  const char* const lacking = to == nullptr || count == nullptr ? no_out_parameter : nullptr;
+  return block_on<std::vector<T>>(handle, timeout_ms, stop, error, std::move(how), lacking, use);
+}
+template <class T, class Handle, class H, class How>
+conclave_code take_all_async(const Handle* handle, std::int64_t timeout_ms, const conclave_stop* stop, How how,
+                             void (*done)(void*, const conclave_error*, H* const*, std::size_t), void* user) {
+  const auto tell = [operations = handle == nullptr ? nullptr : handle->operations, done, user](Result<std::vector<T>> outcome) {
+    const conclave_error error = error_of(outcome);
+    std::vector<H*> made;
+    if (outcome)
+      for (T& thing : *outcome) made.push_back(new H(*operations, std::move(thing)));
+    done(user, &error, made.data(), made.size());
+  };
+  return call_back<std::vector<T>>(handle, timeout_ms, stop, std::move(how), lacking_of(done), tell);
+}
+
 /// An operation whose answer is a value, which `use(T)` takes.
 template <class T, class Handle, class How, class Use>
 conclave_code learn(const Handle* handle, std::int64_t timeout_ms, const conclave_stop* stop, conclave_error* error, How how,

@@ -27,6 +27,10 @@ auto reject_of(conclave_item* item, const char* why, std::int64_t delay_ms) {
   };
 }
 
+auto release_of(conclave_item* item) {
+  return [item](const Wait& wait, Done done) { item->thing.release(std::move(done), wait); };
+}
+
 auto detach_of(conclave_item* item, std::int64_t ttl_ms) {
   return [item, ttl_ms](const Wait& wait, std::function<void(Result<Guard>)> done) {
     item->thing.detach(std::move(done), std::chrono::milliseconds(ttl_ms), wait);
@@ -94,6 +98,13 @@ conclave_code conclave_item_detach_async(conclave_item* item, int64_t ttl_ms, in
                                         done(user, error, claim == nullptr ? nullptr : keep(item, *claim));
                                       });
 }
+conclave_code conclave_item_release(conclave_item* item, int64_t timeout_ms, conclave_error* error) {
+  return carry_out(item, timeout_ms, nullptr, error, release_of(item));
+}
+conclave_code conclave_item_release_async(conclave_item* item, int64_t timeout_ms, conclave_done_callback done, void* user) {
+  return carry_out_async(item, timeout_ms, nullptr, release_of(item), done, user);
+}
+int64_t conclave_item_certain_for_ms(const conclave_item* item) { return item == nullptr ? 0 : millis_of(item->thing.certain_for()); }
 void conclave_item_free(conclave_item* item) { delete item; }
 
 }  // extern "C"

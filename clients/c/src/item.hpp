@@ -4,6 +4,10 @@
 #include "conclave/recipes/work_queue.hpp"
 #include "held.hpp"
 
+struct conclave_queue : conclave::c::RecipeHandle<conclave::recipes::WorkQueue> {
+  using RecipeHandle::RecipeHandle;
+};
+
 struct conclave_item : conclave::c::Held<conclave::recipes::WorkItem> {
   using Held::Held;
   conclave::Guard detached_source;
@@ -11,6 +15,21 @@ struct conclave_item : conclave::c::Held<conclave::recipes::WorkItem> {
 };
 
 namespace conclave::c {
+
+[[nodiscard]] inline recipes::PushOptions push_options(Arguments& in, const conclave_push_options* given) {
+  const conclave_push_options from = in.options(given);
+  in.require(from.delay_ms >= 0, "delay_ms is negative");
+  recipes::PushOptions to;
+  to.id = Arguments::text(from.id);
+  to.priority = from.priority;
+  if (from.attempts_max > 0) to.attempts_max = from.attempts_max;
+  to.delay = std::chrono::milliseconds(from.delay_ms);
+  return to;
+}
+[[nodiscard]] inline recipes::TakeOptions take_options(Arguments& in, std::int64_t hold_for_ms) {
+  in.require(hold_for_ms >= 0, "hold_for_ms is negative");
+  return {std::chrono::milliseconds(hold_for_ms)};
+}
 
 /// Makes handles of items; an empty optional is CONCLAVE_HELD.
 struct ToItem {

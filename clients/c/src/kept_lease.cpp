@@ -107,10 +107,10 @@ Result<std::unique_ptr<conclave_lease>> take(const Opening& opening, Instant sen
 /// `done` on the client's thread. False if the client is closed.
 bool start(Opening opening, Opened done) {
   const auto loop = opening.client->client.loop();
-  return loop->post([loop = loop.get(), opening = std::move(opening), done = std::move(done)] {
+  return loop->post([loop = loop.get(), opening = std::move(opening), done = std::move(done), stop = bound_stop()] {
     const Instant sent = loop->now();
-    loop->submit(Write{opening.grant, {}}, sent + opening.timeout,
-                 [opening, sent, done](Result<Reply> reply) { done(take(opening, sent, std::move(reply))); });
+    loop->submit_within(Write{opening.grant, {}}, opening.timeout,
+                        [opening, sent, done](Result<Reply> reply) { done(take(opening, sent, std::move(reply))); }, stop);
   });
 }
 

@@ -1,10 +1,13 @@
 #include "conclave/c/lock.h"
 
-#include "conclave/recipes/mutex.hpp"
+#include "conclave/recipes/multi_lock.hpp"
 #include "conclave/recipes/rw_lock.hpp"
 #include "held.hpp"
 
 struct conclave_mutex : conclave::c::RecipeHandle<conclave::recipes::Mutex> {
+  using RecipeHandle::RecipeHandle;
+};
+struct conclave_multi_lock : conclave::c::RecipeHandle<conclave::recipes::MultiLock> {
   using RecipeHandle::RecipeHandle;
 };
 struct conclave_rw_lock : conclave::c::RecipeHandle<conclave::recipes::RwLock> {
@@ -22,6 +25,9 @@ using Tried = std::function<void(Result<MaybeHold>)>;
 
 auto lock_of(conclave_mutex* mutex) {
   return [mutex](const Wait& wait, Taken done) { mutex->recipe.lock(std::move(done), wait); };
+}
+auto lock_all_of(conclave_multi_lock* lock) {
+  return [lock](const Wait& wait, std::function<void(Result<std::vector<Hold>>)> done) { lock->recipe.lock(std::move(done), wait); };
 }
 auto try_lock_of(conclave_mutex* mutex) {
   return [mutex](const Wait& wait, Tried done) { mutex->recipe.try_lock(std::move(done), wait); };
@@ -98,6 +104,25 @@ conclave_code conclave_mutex_line(conclave_mutex* mutex, int64_t timeout_ms, con
 }
 conclave_code conclave_mutex_line_async(conclave_mutex* mutex, int64_t timeout_ms, conclave_line_callback done, void* user) {
   return take_async<Lines>(mutex, timeout_ms, nullptr, holders_of(mutex), done, user, to_line(holders_of_mutex));
+}
+
+conclave_code conclave_multi_lock_new(conclave_client* client, const char* const* names, size_t count,
+                                      const conclave_lock_options* options, conclave_multi_lock** lock, conclave_error* error) {
+  if (names == nullptr) return report(error, conclave::Error{conclave::Errc::invalid_argument, "names is NULL"});
+  return make_recipe(client, "", options, lock, error, [&](const LockArguments& with) {
+    return new conclave_multi_lock(client, Arguments().texts(names, count),
+                                   conclave::recipes::MutexOptions{with.ttl, with.owner, with.note, with.lock_delay});
+  });
+}
+void conclave_multi_lock_free(conclave_multi_lock* lock) { delete lock; }
+conclave_code conclave_multi_lock_take(conclave_multi_lock* lock, int64_t timeout_ms, conclave_stop* stop, conclave_hold** holds,
+                                       conclave_error* error) {
+  size_t count = 0;
+  return take_all<Hold>(lock, timeout_ms, stop, holds, &count, error, lock_all_of(lock));
+}
+conclave_code conclave_multi_lock_take_async(conclave_multi_lock* lock, int64_t timeout_ms, conclave_stop* stop,
+                                             conclave_holds_callback done, void* user) {
+  return take_all_async<Hold>(lock, timeout_ms, stop, lock_all_of(lock), done, user);
 }
 
 conclave_code conclave_rw_lock_new(conclave_client* client, const char* name, const conclave_lock_options* options,

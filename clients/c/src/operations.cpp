@@ -4,6 +4,11 @@
 
 namespace conclave::c {
 
+std::stop_token& bound_stop() {
+  thread_local std::stop_token token;
+  return token;
+}
+
 Operations::Number Operations::next() {
   const std::lock_guard lock(mutex_);
   return ++last_;
@@ -19,6 +24,7 @@ std::stop_token Operations::add(Number number, const conclave_stop* stop, std::f
   if (stop != nullptr)
     operation->stopped_by_program.emplace(stop->source.get_token(),
                                           [source = operation->stop]() mutable { source.request_stop(); });
+  operation->stopped_by_thread.emplace(bound_stop(), [source = operation->stop]() mutable { source.request_stop(); });
   return operation->stop.get_token();
 }
 
@@ -87,6 +93,10 @@ conclave_stop* conclave_stop_new(void) {
 }
 void conclave_stop_raise(conclave_stop* stop) {
   if (stop != nullptr) stop->source.request_stop();
+}
+bool conclave_stop_is_raised(const conclave_stop* stop) { return stop != nullptr && stop->source.stop_requested(); }
+void conclave_stop_bind(const conclave_stop* stop) {
+  conclave::c::bound_stop() = stop == nullptr ? std::stop_token() : stop->source.get_token();
 }
 void conclave_stop_free(conclave_stop* stop) { delete stop; }
 

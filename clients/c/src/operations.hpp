@@ -21,6 +21,19 @@ struct conclave_stop {
 
 namespace conclave::c {
 
+/// Raises `stop` when `token` is requested, as long as this lives.
+struct RaisedBy {
+  RaisedBy(const conclave_stop& stop, const std::stop_token& token)
+      : callback(token, [source = stop.source]() mutable { source.request_stop(); }) {}
+  std::stop_callback<std::function<void()>> callback;
+};
+
+template <class T>
+void drop_unseen(Result<T>& outcome) {
+  if constexpr (requires { give_back_unseen(*outcome); })
+    if (outcome) give_back_unseen(*outcome);
+}
+
 /// The operations that are under way on a handle of a recipe. Each is told to the program once, on the client's thread: when it
 /// ends, or that it was called off when the handle is freed. What comes after that is given back unseen.
 class Operations : public std::enable_shared_from_this<Operations> {
@@ -52,7 +65,7 @@ class Operations : public std::enable_shared_from_this<Operations> {
  private:
   struct Operation {
     std::stop_source stop;
-    std::optional<std::stop_callback<std::function<void()>>> stopped_by_program;
+    std::optional<std::stop_callback<std::function<void()>>> stopped_by_program, stopped_by_thread;
     std::function<void(Error)> refuse;
   };
   using Number = std::uint64_t;
@@ -82,7 +95,7 @@ void Operations::start(std::optional<std::chrono::milliseconds> timeout, const c
     const auto shared = std::make_shared<Result<T>>(std::move(outcome));
     self->on_loop(
         [self, number, tell, shared] {
-          if (!self->finish(number)) return;
+          if (!self->finish(number)) return drop_unseen(*shared);
           const InCallback scope(self->client_);
           tell(std::move(*shared));
         },

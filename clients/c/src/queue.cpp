@@ -4,10 +4,6 @@
 #include "held.hpp"
 #include "item.hpp"
 
-struct conclave_queue : conclave::c::RecipeHandle<conclave::recipes::WorkQueue> {
-  using RecipeHandle::RecipeHandle;
-};
-
 /// A page and its C views into it.
 struct conclave_queue_page {
   explicit conclave_queue_page(conclave::recipes::QueuePage page);
@@ -30,29 +26,15 @@ using Done = std::function<void(Result<void>)>;
 static_assert(static_cast<int>(recipes::ItemState::dead) == CONCLAVE_ITEM_DEAD);
 static_assert(static_cast<int>(recipes::ItemState::delayed) == CONCLAVE_ITEM_DELAYED);
 
-recipes::PushOptions options_of(Arguments& in, const conclave_push_options* given) {
-  const conclave_push_options from = in.options(given);
-  in.require(from.delay_ms >= 0, "delay_ms is negative");
-  recipes::PushOptions to;
-  to.id = Arguments::text(from.id);
-  to.priority = from.priority;
-  if (from.attempts_max > 0) to.attempts_max = from.attempts_max;
-  to.delay = std::chrono::milliseconds(from.delay_ms);
-  return to;
-}
 auto push_of(conclave_queue* queue, conclave_bytes body, const conclave_push_options* given) {
   return [=](Arguments& in) {
-    return [queue, text = in.bytes(body, "the body"), options = options_of(in, given)](const Wait& wait,
+    return [queue, text = in.bytes(body, "the body"), options = push_options(in, given)](const Wait& wait,
                                                                                        std::function<void(Result<Pushed>)> done) {
       queue->recipe.push(text, options, std::move(done), wait);
     };
   };
 }
 
-recipes::TakeOptions take_options(Arguments& in, std::int64_t hold_for_ms) {
-  in.require(hold_for_ms >= 0, "hold_for_ms is negative");
-  return {std::chrono::milliseconds(hold_for_ms)};
-}
 auto take_of(conclave_queue* queue, std::int64_t hold_for_ms) {
   return [=](Arguments& in) {
     return [queue, options = take_options(in, hold_for_ms)](const Wait& wait, std::function<void(Result<WorkItem>)> done) {
@@ -73,6 +55,11 @@ auto acknowledge_of(conclave_queue* queue, const conclave_guard* detached) {
     return [queue, claim = in.guard(detached)](const Wait& wait, Done done) {
       queue->recipe.acknowledge(std::move(done), claim, wait);
     };
+  };
+}
+auto release_of(conclave_queue* queue, const conclave_guard* detached) {
+  return [=](Arguments& in) {
+    return [queue, claim = in.guard(detached)](const Wait& wait, Done done) { queue->recipe.release(std::move(done), claim, wait); };
   };
 }
 auto reject_of(conclave_queue* queue, const conclave_guard* detached, const char* why, std::int64_t delay_ms) {
@@ -219,6 +206,14 @@ conclave_code conclave_queue_reject(conclave_queue* queue, const conclave_guard*
 conclave_code conclave_queue_reject_async(conclave_queue* queue, const conclave_guard* detached, const char* why, int64_t delay_ms,
                                           int64_t timeout_ms, conclave_done_callback done, void* user) {
   return carry_out_async(queue, timeout_ms, nullptr, reject_of(queue, detached, why, delay_ms), done, user);
+}
+conclave_code conclave_queue_release(conclave_queue* queue, const conclave_guard* detached, int64_t timeout_ms,
+                                     conclave_error* error) {
+  return carry_out(queue, timeout_ms, nullptr, error, release_of(queue, detached));
+}
+conclave_code conclave_queue_release_async(conclave_queue* queue, const conclave_guard* detached, int64_t timeout_ms,
+                                           conclave_done_callback done, void* user) {
+  return carry_out_async(queue, timeout_ms, nullptr, release_of(queue, detached), done, user);
 }
 
 conclave_code conclave_queue_count(conclave_queue* queue, int64_t timeout_ms, conclave_queue_counts* counts,

@@ -30,6 +30,15 @@ auto resize_of(conclave_semaphore* semaphore, std::uint64_t slots) {
     semaphore->recipe.resize(std::move(done), slots, wait);
   };
 }
+auto remove_of(conclave_semaphore* semaphore) {
+  return [semaphore](const Wait& wait, std::function<void(Result<void>)> done) {
+    const auto told = [done = std::move(done)](const Result<bool>& removed) {
+      if (!removed) return done(fail(removed.error()));
+      done(*removed ? Result<void>() : fail(held, "the semaphore is in use"));
+    };
+    semaphore->recipe.remove(told, wait);
+  };
+}
 auto status_of(conclave_semaphore* semaphore) {
   return [semaphore](const Wait& wait, std::function<void(Result<SemaphoreStatus>)> done) {
     semaphore->recipe.status(std::move(done), wait);
@@ -84,6 +93,13 @@ conclave_code conclave_semaphore_resize(conclave_semaphore* semaphore, uint64_t 
 conclave_code conclave_semaphore_resize_async(conclave_semaphore* semaphore, uint64_t slots, int64_t timeout_ms,
                                               conclave_done_callback done, void* user) {
   return carry_out_async(semaphore, timeout_ms, nullptr, resize_of(semaphore, slots), done, user);
+}
+conclave_code conclave_semaphore_remove(conclave_semaphore* semaphore, int64_t timeout_ms, conclave_error* error) {
+  return carry_out(semaphore, timeout_ms, nullptr, error, remove_of(semaphore));
+}
+conclave_code conclave_semaphore_remove_async(conclave_semaphore* semaphore, int64_t timeout_ms, conclave_done_callback done,
+                                              void* user) {
+  return carry_out_async(semaphore, timeout_ms, nullptr, remove_of(semaphore), done, user);
 }
 conclave_code conclave_semaphore_line(conclave_semaphore* semaphore, int64_t timeout_ms, conclave_line** line,
                                       conclave_error* error) {

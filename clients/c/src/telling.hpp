@@ -27,6 +27,16 @@ struct TellingHandle {
   Recipe recipe;
 };
 
+/// Passes errors to `call`; empty if that is NULL.
+inline std::function<void(const Error&)> error_teller(const std::shared_ptr<Gate>& gate, conclave_done_callback call, void* user) {
+  if (call == nullptr) return nullptr;
+  return [gate, call, user](const Error& why) {
+    conclave_error error;
+    report(&error, why);
+    gate->pass([&] { call(user, &error); });
+  };
+}
+
 /// Begins to wait until the recipe is ready.
 template <class Handle>
 auto ready_of(Handle* handle) {

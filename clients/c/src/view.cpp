@@ -58,6 +58,7 @@ conclave_code begin(conclave_client* client, conclave_bytes prefix, const concla
         const conclave_view_step lent(step);
         gate->pass([&] { call(user, &lent); });
       };
+    options.on_error = error_teller(gate, from.on_error, from.user);
     return CachedView(client->client, std::move(keys), std::move(options));
   });
   return report_success(error);

@@ -2,6 +2,7 @@
 #include <deque>
 
 #include "client.hpp"
+#include "conclave/client/store.hpp"
 #include "notice.hpp"
 
 namespace conclave::c {
@@ -14,7 +15,7 @@ constexpr std::size_t notices_max = 1024;
 class RunningWatch final : public Body {
  public:
   RunningWatch(conclave_client* client, conclave_watch_callback on_notice, void* user)
-      : client_(client), patience_(client->request_timeout), on_notice_(on_notice), user_(user) {}
+      : client_(client), patience_(client::clamp_span(client->request_timeout)), on_notice_(on_notice), user_(user) {}
 
   void start(WatchOptions options) {
     options_ = std::move(options);
@@ -45,7 +46,7 @@ class RunningWatch final : public Body {
   WatchOptions options_;
 
   std::mutex mutex_;  ///< never held while something waits for the client's thread
-  std::condition_variable changed_;
+  std::condition_variable_any changed_;
   Watch watch_;
   std::deque<WatchNotice> notices_;
   Revision seen_;           ///< the last revision that was kept
@@ -104,8 +105,10 @@ Result<std::unique_ptr<conclave_notice>> RunningWatch::next(std::optional<std::c
   std::unique_lock lock(mutex_);
   resume_if_drained(lock);
   const auto something = [&] { return !notices_.empty() || over_; };
-  if (!changed_.wait_for(lock, patience.value_or(patience_), something))
+  if (!changed_.wait_for(lock, bound_stop(), patience.value_or(patience_), something)) {
+    if (bound_stop().stop_requested()) return fail(Errc::cancelled, "the caller cancelled the wait");
     return fail(Errc::timeout, "no watch notification arrived before the timeout");
+  }
   if (notices_.empty()) return fail(Errc::shutting_down, "the watch has ended");
   auto notice = std::make_unique<conclave_notice>(notices_.front());
   notices_.pop_front();

@@ -1,10 +1,13 @@
 #include "channel.hpp"
 
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <asio/buffer.hpp>
-#include <asio/connect.hpp>
 #include <asio/ssl/error.hpp>
 #include <asio/write.hpp>
+#include <cerrno>
 #include <chrono>
 #include <string_view>
 
@@ -76,17 +79,40 @@ void Channel::look_up(const std::string& port) {
   });
 }
 
-void Channel::on_found(const net::Lookups::Endpoints& endpoints) {
-  asio::async_connect(socket_, endpoints, [self = shared_from_this()](const asio::error_code& error, const auto&) {
-    if (self->closed_) return;
-    if (error) return self->fail_with(Errc::not_sent, "cannot connect to " + self->endpoint_ + ": " + error.message());
-    asio::error_code ignored;
-    self->socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
-    if (self->tls_)
-      self->start_tls();
-    else
-      self->on_ready();
-  });
+void Channel::on_found(net::Lookups::Endpoints endpoints) {
+  if (endpoints.empty()) return fail_with(Errc::not_sent, "cannot resolve " + endpoint_ + ": the host has no address");
+  addresses_ = std::move(endpoints);
+  handlers_.resolved(addresses_);
+  if (!closed_) try_address(0);
+}
+
+/// Asio would open the socket without SOCK_CLOEXEC, and the program's children would inherit a connection that is logged in.
+void Channel::try_address(std::size_t index) {
+  const asio::ip::tcp protocol = addresses_[index].protocol();
+  asio::error_code error;
+  socket_.close(error);
+  const int descriptor = ::socket(protocol.family(), SOCK_STREAM | SOCK_CLOEXEC, protocol.protocol());
+  if (descriptor < 0) return on_connect(index, asio::error_code(errno, asio::error::get_system_category()));
+  socket_.assign(protocol, descriptor, error);
+  if (error) {
+    ::close(descriptor);
+    return on_connect(index, error);
+  }
+  socket_.async_connect(addresses_[index],
+                        [self = shared_from_this(), index](const asio::error_code& failed) { self->on_connect(index, failed); });
+}
+
+/// An address that refuses is passed over here. One that is silent is left to the session, which begins another connection.
+void Channel::on_connect(std::size_t index, const asio::error_code& error) {
+  if (closed_) return;
+  if (error && index + 1 < addresses_.size()) return try_address(index + 1);
+  if (error) return fail_with(Errc::not_sent, "cannot connect to " + endpoint_ + ": " + error.message());
+  asio::error_code ignored;
+  socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
+  if (tls_)
+    start_tls();
+  else
+    on_ready();
 }
 
 void Channel::start_tls() {

@@ -27,6 +27,7 @@ struct TlsSetup {
 class Channel : public std::enable_shared_from_this<Channel> {
  public:
   struct Handlers {
+    std::function<void(net::Lookups::Endpoints&)> resolved;  ///< may change the order in which the addresses are tried
     std::function<void()> connected;
     std::function<void(const protocol::Frame&)> frame;
     std::function<void()> frames_end;          ///< after the last frame of what was read at once
@@ -46,7 +47,9 @@ class Channel : public std::enable_shared_from_this<Channel> {
 
  private:
   void look_up(const std::string& port);
-  void on_found(const net::Lookups::Endpoints& endpoints);
+  void on_found(net::Lookups::Endpoints endpoints);
+  void try_address(std::size_t index);
+  void on_connect(std::size_t index, const asio::error_code& error);
   void start_tls();
   void on_ready();
   void read();
@@ -63,6 +66,7 @@ class Channel : public std::enable_shared_from_this<Channel> {
   Handlers handlers_;
   std::string host_;
   std::string endpoint_;
+  net::Lookups::Endpoints addresses_;
   net::Lookups::Ticket lookup_ = 0;
   asio::steady_timer lookup_timer_;
   asio::ip::tcp::socket socket_;

@@ -44,18 +44,18 @@ Result<std::shared_ptr<client::TlsSetup>> make_tls(const TlsOptions& options, st
 
 /// Asks and waits.
 template <class T>
-Result<Answer<T>> call(Client& client, Request request, std::optional<std::chrono::milliseconds> timeout) {
+Result<Answer<T>> call(Client& client, Request request, const CallOptions& options) {
   if (const auto why = static_cast<const Client::Impl&>(*client.loop()).why_not_wait()) return fail(*why);
-  return answer_as<T>(client.submit(std::move(request), timeout).get());
+  return answer_as<T>(client.submit(std::move(request), options.timeout, options.stop).get());
 }
 
 template <class T>
 Result<Answer<T>> write(Client& client, decltype(Write::body) body, CallOptions call_options) {
-  return call<T>(client, Write{std::move(body), std::move(call_options.guards)}, call_options.timeout);
+  return call<T>(client, Write{std::move(body), std::move(call_options.guards)}, call_options);
 }
 
 Result<void> acknowledged(Client& client, Ask ask, const CallOptions& call_options) {
-  const auto answer = call<Acknowledged>(client, std::move(ask), call_options.timeout);
+  const auto answer = call<Acknowledged>(client, std::move(ask), call_options);
   if (!answer) return fail(answer.error());
   return {};
 }
@@ -101,15 +101,22 @@ Client::~Client() {
     impl_->stop();
 }
 
-void Client::execute(Request request, std::optional<std::chrono::milliseconds> timeout, Callback done) {
-  impl_->execute(std::move(request), timeout, std::move(done));
+void Client::execute(Request request, std::optional<std::chrono::milliseconds> timeout, Callback done, std::stop_token stop) {
+  impl_->execute(std::move(request), timeout, std::move(done), std::move(stop));
 }
 
-std::future<Result<Reply>> Client::submit(Request request, std::optional<std::chrono::milliseconds> timeout) {
+std::future<Result<Reply>> Client::submit(Request request, std::optional<std::chrono::milliseconds> timeout,
+                                          std::stop_token stop) {
   auto promise = std::make_shared<std::promise<Result<Reply>>>();
   auto future = promise->get_future();
-  execute(std::move(request), timeout, [promise](Result<Reply> reply) { promise->set_value(std::move(reply)); });
+  execute(std::move(request), timeout, [promise](Result<Reply> reply) { promise->set_value(std::move(reply)); }, std::move(stop));
   return future;
+}
+
+ClientStats Client::stats() const {
+  ClientStats stats;
+  impl_->run_and_wait([&] { stats = impl_->core->stats(); });
+  return stats;
 }
 
 std::shared_ptr<ClientLoop> Client::loop() const { return impl_; }
@@ -136,7 +143,7 @@ Result<Answer<GetResult>> Client::get(std::string key, GetOptions options, CallO
 
 Result<Answer<RangeResult>> Client::range(RangeOp op, GetOptions options, CallOptions call_options) {
   Read read = make_read(std::move(op), options, call_options);
-  return call<RangeResult>(*this, std::move(read), call_options.timeout);
+  return call<RangeResult>(*this, std::move(read), call_options);
 }
 
 Result<Answer<DeleteResult>> Client::erase(Keys keys, bool want_previous, CallOptions call_options) {
@@ -164,11 +171,11 @@ Result<Answer<LeaseRenewed>> Client::lease_renew(std::vector<LeaseId> ids, CallO
 Result<Answer<LeaseInfo>> Client::lease_time_to_live(LeaseId id, bool with_keys, CallOptions call_options) {
   return call<LeaseInfo>(
       *this, Read{Read::LeaseTimeToLive{id, with_keys}, Consistency::linearizable, {}, {}, std::move(call_options.guards)},
-      call_options.timeout);
+      call_options);
 }
 Result<Answer<LeasePage>> Client::lease_list(LeaseId from, CallOptions call_options) {
   return call<LeasePage>(*this, Read{Read::LeaseList{from, 0}, Consistency::linearizable, {}, {}, std::move(call_options.guards)},
-                         call_options.timeout);
+                         call_options);
 }
 
 // --- The cluster
@@ -178,13 +185,13 @@ Result<Answer<Compacted>> Client::compact(Revision revision, CallOptions call_op
   return write<Compacted>(*this, Write::Compact{revision}, std::move(call_options));
 }
 Result<Answer<Status>> Client::status(CallOptions call_options) {
-  return call<Status>(*this, Ask{Ask::Status{}}, call_options.timeout);
+  return call<Status>(*this, Ask{Ask::Status{}}, call_options);
 }
 Result<Answer<MemberList>> Client::members(CallOptions call_options) {
-  return call<MemberList>(*this, Ask{Ask::MemberList{}}, call_options.timeout);
+  return call<MemberList>(*this, Ask{Ask::MemberList{}}, call_options);
 }
 Result<Answer<StateHash>> Client::hash(CallOptions call_options) {
-  return call<StateHash>(*this, Ask{Ask::Hash{}}, call_options.timeout);
+  return call<StateHash>(*this, Ask{Ask::Hash{}}, call_options);
 }
 Result<void> Client::move_leader(MemberId to, CallOptions call_options) {
   return acknowledged(*this, Ask{Ask::MoveLeader{to}}, call_options);
@@ -204,7 +211,7 @@ Result<void> Client::access_change(AccessChange change, CallOptions call_options
 }
 Result<Answer<AccessList>> Client::access_list(CallOptions call_options) {
   return call<AccessList>(*this, Read{Read::AccessRules{}, Consistency::linearizable, {}, {}, std::move(call_options.guards)},
-                          call_options.timeout);
+                          call_options);
 }
 Result<void> Client::cluster_apply(ClusterSettings settings, CallOptions call_options) {
   return acknowledged(*this, Ask{Ask::ClusterApply{settings}}, call_options);

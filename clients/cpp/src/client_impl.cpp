@@ -1,5 +1,6 @@
 #include "client_impl.hpp"
 
+#include <algorithm>
 #include <ctime>
 #include <random>
 #include <thread>
@@ -14,16 +15,23 @@ constexpr Duration timer_max = seconds(1);
 /// How long a client that is closed waits for its socket to take what it sent last.
 constexpr int last_frames_rounds = 100;
 constexpr Duration last_frames_pause = milliseconds(1);
+constexpr Duration cleanup_timeout = seconds(3);
+
+ClientNews::Kind kind_of(const client::OutageTold& outage) {
+  if (outage.lasting) return outage.lasting == Errc::wrong_cluster ? ClientNews::Kind::replaced : ClientNews::Kind::login_refused;
+  return outage.over ? ClientNews::Kind::reachable : ClientNews::Kind::unreachable;
+}
 
 client::SessionOptions core_options(const ClientOptions& from) {
   client::SessionOptions to;
   to.endpoints = from.endpoints;
   to.follow_leader = from.follow_leader;
   to.fail_fast = from.fail_fast;
+  to.follow_restore = from.follow_restore;
   to.use_session = from.exactly_once;
-  to.session_ttl = from.session_ttl;
+  to.session_ttl = client::clamp_span(from.session_ttl);
   to.owner = from.name;
-  to.connect_timeout = from.connect_timeout;
+  to.connect_timeout = client::clamp_span(from.connect_timeout);
   to.user = from.user;
   to.password = password_source({from.user, from.password, from.password_file});
   return to;
@@ -80,8 +88,20 @@ bool Client::Impl::has_sent_all() {
   return all;
 }
 
+/// A program often ends right after a wait has timed out, while a recipe still takes back what that wait has written.
+void Client::Impl::await_cleanup() {
+  if (runner.is_this_thread()) return;
+  const auto is_busy = [](const auto& busy) { return busy(); };
+  for (const Instant until = now() + cleanup_timeout; now() < until; std::this_thread::sleep_for(last_frames_pause)) {
+    bool busy = false;
+    run_and_wait([&] { busy = core->connected() && std::any_of(close_delays.begin(), close_delays.end(), is_busy); });
+    if (!busy) return;
+  }
+}
+
 void Client::Impl::stop() {
   if (!open.exchange(false)) return;
+  await_cleanup();
   run_and_wait([this] {
     drain_inbox();
     for (const Work& closer : closers) closer();
@@ -100,7 +120,8 @@ void Client::Impl::stop() {
   else
     begin(close).wait();
   io_thread.reset();
-  std::vector<Work> left;  // goes without the lock
+  const std::lock_guard turn(ended_mutex);
+  std::vector<Work> left;  // goes without the lock of the inbox
   const std::lock_guard lock(inbox_mutex);
   ended = true;
   left.swap(refused);
@@ -114,6 +135,7 @@ void Client::Impl::close_core() {
   timer.reset();
   for (auto& [link, channel] : channels) channel->close();
   channels.clear();
+  while (!loss_waits.empty()) end_loss_waits(loss_waits.begin()->first.first, fail(why_closed()));
   // What handlers hold may hold this.
   std::exchange(kept, {}).clear();
   std::exchange(leases, {}).clear();
@@ -145,19 +167,19 @@ bool Client::Impl::run_and_wait(const std::function<void()>& work) {
   return true;
 }
 
-void Client::Impl::execute(Request&& request, std::optional<std::chrono::milliseconds> timeout, Callback&& done) {
+void Client::Impl::execute(Request&& request, std::optional<std::chrono::milliseconds> timeout, Callback&& done,
+                           std::stop_token stop) {
   if (runner.forks.in_child()) return done(fail(why_closed()));
-  if (runner.is_this_thread()) {
-    submit_within(std::move(request), timeout, std::move(done));
-    return pump_later();
-  }
+  if (runner.is_this_thread()) return submit_within(std::move(request), timeout, std::move(done), stop);
   {
     const std::lock_guard lock(inbox_mutex);
     if (!refusing) {
-      inbox.push_back({std::move(request), timeout, std::move(done)});
+      inbox.push_back({std::move(request), timeout, std::move(done), std::move(stop)});
       if (inbox.size() > 1) return;
       return asio::post(runner.io, [self = shared_from_this()] {
+        const bool was_posted = std::exchange(self->pump_is_posted, true);  // the pump below serves them all
         self->drain_inbox();
+        self->pump_is_posted = was_posted;
         self->pump();
       });
     }
@@ -171,13 +193,24 @@ void Client::Impl::drain_inbox() {
     const std::lock_guard lock(inbox_mutex);
     taken.swap(inbox);
   }
-  for (Submission& one : taken) submit_within(std::move(one.request), one.timeout, std::move(one.done));
+  for (Submission& one : taken) submit_within(std::move(one.request), one.timeout, std::move(one.done), one.stop);
 }
 
-void Client::Impl::submit_within(Request&& request, std::optional<std::chrono::milliseconds> timeout, Callback&& done) {
-  const Instant at = now();
-  const client::OperationId id = core->submit(std::move(request), at + timeout.value_or(options.request_timeout), at);
-  waiting.emplace(id, std::move(done));
+Instant Client::Impl::deadline_after(std::optional<std::chrono::milliseconds> timeout) const {
+  return now() + client::clamp_span(timeout.value_or(options.request_timeout));
+}
+
+void Client::Impl::submit_within(Request&& request, std::optional<milliseconds> timeout, Callback&& done,
+                                 const std::stop_token& stop) {
+  if (!stop.stop_possible()) {
+    submit(std::move(request), deadline_after(timeout), std::move(done));
+    return;
+  }
+  const auto on_stop = std::make_shared<std::optional<std::stop_callback<Work>>>();  // lives until the request has completed
+  const client::OperationId id = submit(std::move(request), deadline_after(timeout),
+                                        [on_stop, done = std::move(done)](Result<Reply> reply) { done(std::move(reply)); });
+  if (stop.stop_requested()) return cancel(id);
+  on_stop->emplace(stop, [this, id] { post([this, id] { cancel(id); }); });
 }
 
 void Client::Impl::pump_later() {
@@ -235,19 +268,42 @@ void Client::Impl::carry_out(client::Action& action) {
       const auto observer = mine->second;  // the callback may forget the lease
       return observer->on_health(lease->health);
     }
+    if (lease->health == client::LeaseHealth::lost) end_loss_waits(lease->lease, {});
     const auto found = leases.find(lease->lease);
     if (found == leases.end() || !found->second) return;
     const LeaseHandler handler = found->second;
     handler(state_of(lease->health));
   } else if (auto* outage = std::get_if<client::OutageTold>(&action)) {
-    const auto kind = outage->over ? ClientNews::Kind::reachable : ClientNews::Kind::unreachable;
-    if (options.on_news) options.on_news({kind, std::move(outage->why)});
+    if (options.on_news) options.on_news({kind_of(*outage), std::move(outage->why)});
   }
+}
+
+void Client::Impl::warn(const std::string& text) {
+  if (options.on_news) options.on_news({ClientNews::Kind::warning, text});
+}
+
+void Client::Impl::end_loss_waits(LeaseId lease, const Result<void>& outcome) {
+  for (auto it = loss_waits.lower_bound({lease, 0}); it != loss_waits.end() && it->first.first == lease;
+       it = loss_waits.lower_bound({lease, 0}))
+    loss_waits.extract(it).mapped()(outcome);
+}
+
+/// Each connection to a host begins with another of its addresses. They are sorted, because name servers rotate them too.
+void Client::Impl::rotate(const std::string& endpoint, net::Lookups::Endpoints& addresses) {
+  const auto [last, is_first] = last_addresses.try_emplace(endpoint, addresses.front());
+  if (!is_first) {
+    std::sort(addresses.begin(), addresses.end());
+    std::rotate(addresses.begin(), std::upper_bound(addresses.begin(), addresses.end(), last->second), addresses.end());
+    last->second = addresses.front();
+  }
+  core->on_resolved(endpoint, addresses.size());
+  pump_later();
 }
 
 void Client::Impl::connect(const client::Connect& to) {
   const client::LinkId link = to.link;
   client::Channel::Handlers handlers;
+  handlers.resolved = [this, endpoint = to.endpoint](net::Lookups::Endpoints& addresses) { rotate(endpoint, addresses); };
   handlers.connected = [this, link] {
     core->on_connected(link, now());
     pump();

@@ -27,8 +27,9 @@ struct Client::Impl final : ClientLoop, std::enable_shared_from_this<Client::Imp
   void start();
   void stop();
   [[nodiscard]] bool has_sent_all();
+  void await_cleanup();
 
-  void execute(Request&& request, std::optional<std::chrono::milliseconds> timeout, Callback&& done);
+  void execute(Request&& request, std::optional<std::chrono::milliseconds> timeout, Callback&& done, std::stop_token stop = {});
   /// Runs `work` on the client's thread and waits for it; at once if it is that thread. False, and nothing is run, once the client
   /// is closed.
   bool run_and_wait(const std::function<void()>& work);
@@ -41,7 +42,8 @@ struct Client::Impl final : ClientLoop, std::enable_shared_from_this<Client::Imp
 
   // On the client's thread.
   void pump();
-  void submit_within(Request&& request, std::optional<std::chrono::milliseconds> timeout, Callback&& done);
+  [[nodiscard]] Instant deadline_after(std::optional<std::chrono::milliseconds> timeout) const;
+  void rotate(const std::string& endpoint, net::Lookups::Endpoints& addresses);
   void drain_inbox();
   void carry_out(client::Action& action);
   void connect(const client::Connect& connect);
@@ -66,6 +68,10 @@ struct Client::Impl final : ClientLoop, std::enable_shared_from_this<Client::Imp
   client::TimerId call_at(Instant when, Work task) override;
   void cancel_timer(client::TimerId id) override;
   void on_close(Work task) override { closers.push_back(std::move(task)); }
+  void delay_close(std::function<bool()> busy) override { close_delays.push_back(std::move(busy)); }
+  void submit_within(Request&& request, std::optional<milliseconds> timeout, Callback&& done,
+                     const std::stop_token& stop) override;
+  void warn(const std::string& text) override;
   [[nodiscard]] std::string trouble() const override { return core->last_link_error(); }
   [[nodiscard]] std::shared_ptr<void> attachment(const std::function<std::shared_ptr<void>(ClientLoop&)>& make) override;
   void refresh_kept();
@@ -90,6 +96,10 @@ struct Client::Impl final : ClientLoop, std::enable_shared_from_this<Client::Imp
   };
   std::map<client::LocalWatchId, std::shared_ptr<WatchEntry>> watches;
   std::map<LeaseId, LeaseHandler> leases;
+  /// Ends the calls of Lease::wait_lost() for a lease.
+  void end_loss_waits(LeaseId lease, const Result<void>& outcome);
+  std::map<std::pair<LeaseId, std::uint64_t>, std::function<void(Result<void>)>> loss_waits;
+  std::map<std::string, asio::ip::tcp::endpoint> last_addresses;  ///< tried first, of each endpoint
   std::atomic<std::uint64_t> session_id{0};
   bool pumping = false;
   bool pump_is_posted = false;
@@ -101,11 +111,13 @@ struct Client::Impl final : ClientLoop, std::enable_shared_from_this<Client::Imp
   std::map<client::TimerId, Instant> call_times;
   std::uint64_t calls_made = 0;
   std::vector<Work> closers;
+  std::vector<std::function<bool()>> close_delays;
 
   struct Submission {
     Request request;
     std::optional<std::chrono::milliseconds> timeout;
     Callback done;
+    std::stop_token stop;
   };
   std::mutex inbox_mutex;
   std::vector<Submission> inbox;  ///< of other threads; one wake-up takes all that is there
@@ -113,6 +125,8 @@ struct Client::Impl final : ClientLoop, std::enable_shared_from_this<Client::Imp
   bool refusing = false;
   bool ended = false;         ///< nothing of this client runs on its thread any more
   std::vector<Work> refused;  ///< until then: what they hold may be in use there
+  /// Afterwards: handles that share recipe state take turns to destroy it.
+  std::recursive_mutex ended_mutex;
   std::mutex attach_mutex;    ///< not the inbox's: what is attached may post
   std::shared_ptr<void> attached;
 };

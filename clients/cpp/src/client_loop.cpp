@@ -9,9 +9,16 @@ bool Client::Impl::post(Work task) {
     ForkDetector::keep(std::make_shared<Work>(std::move(task)));
     return false;
   }
-  const std::lock_guard lock(inbox_mutex);
+  std::unique_lock lock(inbox_mutex);
+  if (refusing && !ended) {
+    refused.push_back(std::move(task));
+    return false;
+  }
   if (refusing) {
-    if (!ended) refused.push_back(std::move(task));
+    lock.unlock();
+    const auto self = shared_from_this();  // the task may hold the last other reference
+    const std::lock_guard turn(ended_mutex);
+    task = nullptr;
     return false;
   }
   asio::post(runner.io, [self = shared_from_this(), task = std::move(task)] {
@@ -35,6 +42,13 @@ std::optional<Error> Client::Impl::why_not_wait() const {
 }
 
 client::OperationId Client::Impl::submit(Request request, Instant deadline, Callback done) {
+  // Of several guards any may have failed, and a read may be answered by a member that lags.
+  if (const auto* write = std::get_if<Write>(&request); write != nullptr && write->guards.size() == 1 && on_fenced) {
+    done = [this, guard = write->guards.front(), done = std::move(done)](Result<Reply> reply) {
+      if (!reply && reply.error().code == Errc::fenced) on_fenced(guard);
+      done(std::move(reply));
+    };
+  }
   const client::OperationId id = core->submit(std::move(request), deadline, now());
   waiting.emplace(id, std::move(done));
   pump_later();

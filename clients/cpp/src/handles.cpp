@@ -69,7 +69,7 @@ Watch Client::queue_up(Write place, TurnOptions turn, std::optional<std::chrono:
                        WatchHandler handler) {
   client::LocalWatchId id;
   const bool open = impl_->run_and_wait([&] {
-    const Instant deadline = impl_->now() + timeout.value_or(impl_->options.request_timeout);
+    const Instant deadline = impl_->deadline_after(timeout);
     id = impl_->queue_up(std::move(place), deadline, std::move(taken), std::move(turn), std::move(handler)).turn;
   });
   if (!open) {
@@ -107,6 +107,7 @@ bool forget(const std::shared_ptr<Client::Impl>& impl, LeaseId id) {
   return impl->run_and_wait([&] {
     impl->leases.erase(id);
     impl->core->forget_lease(id);
+    impl->end_loss_waits(id, fail(Errc::cancelled, "the program let go of the lease"));
   });
 }
 
@@ -146,30 +147,57 @@ void Lease::release() {
   forget(handle->client.lock(), handle->id);
 }
 
-Result<void> Lease::revoke() {
+Result<void> Lease::revoke(CallOptions call) {
   if (!handle_) return {};
   const auto impl = handle_->client.lock();
   if (const auto why = impl ? impl->why_not_wait() : std::nullopt) return fail(*why);
   const auto handle = std::move(handle_);
   if (!forget(impl, handle->id)) return fail(impl ? impl->why_closed() : Error{Errc::shutting_down, "the client is closed"});
-  std::promise<Result<Reply>> promise;
-  impl->execute(Write{Write::LeaseRevoke{handle->id}, {}}, std::nullopt,
-                [&](Result<Reply> reply) { promise.set_value(std::move(reply)); });
-  auto reply = promise.get_future().get();
+  const auto promise = std::make_shared<std::promise<Result<Reply>>>();
+  impl->execute(Write{Write::LeaseRevoke{handle->id}, std::move(call.guards)}, call.timeout,
+                [promise](Result<Reply> reply) { promise->set_value(std::move(reply)); }, call.stop);
+  auto reply = promise->get_future().get();
   if (!reply && reply.error().code != Errc::lease_not_found) return fail(reply.error());
   return {};
 }
 
+void Lease::wait_lost(std::function<void(Result<void>)> done, std::stop_token stop) {
+  const auto impl = handle_ ? handle_->client.lock() : nullptr;
+  if (!handle_) return done(fail(Errc::invalid_argument, "the lease handle is empty"));
+  if (!impl) return done(fail(Errc::shutting_down, "the client is closed"));
+  const auto begin = [client = impl.get(), id = handle_->id, done, stop] {
+    const auto health = client->core->lease_health(id, client->now());
+    if (!health) return done(fail(Errc::cancelled, "the program let go of the lease"));
+    if (*health == client::LeaseHealth::lost) return done({});
+    const std::pair key(id, ++client->calls_made);
+    const auto cancel = [client, key] {
+      if (auto wait = client->loss_waits.extract(key)) wait.mapped()(fail(Errc::cancelled, "the caller cancelled the wait"));
+    };
+    const auto on_stop = std::make_shared<std::stop_callback<ClientLoop::Work>>(stop, [client, cancel] { client->post(cancel); });
+    client->loss_waits[key] = [done, on_stop](Result<void> outcome) { done(std::move(outcome)); };
+  };
+  if (!impl->post(begin)) done(fail(impl->why_closed()));
+}
+
+void Client::lease(std::function<void(Result<Lease>)> done, std::chrono::milliseconds ttl, LeaseOptions options,
+                   LeaseHandler handler, CallOptions call) {
+  Write grant{Write::LeaseGrant{{}, ttl, std::move(options.owner), std::move(options.note)}, std::move(call.guards)};
+  auto keep = [impl = impl_, sent = impl_->now(), done = std::move(done), handler = std::move(handler)](Result<Reply> reply) {
+    const auto granted = response_as<LeaseGranted>(std::move(reply));
+    if (!granted) return done(fail(granted.error()));
+    impl->leases[granted->id] = handler;
+    impl->core->keep_alive(granted->id, granted->ttl, sent);
+    done(Lease(std::make_unique<Lease::Handle>(Lease::Handle{impl, granted->id, granted->ttl})));
+  };
+  execute(std::move(grant), call.timeout, std::move(keep), call.stop);
+}
+
 Result<Lease> Client::lease(std::chrono::milliseconds ttl, LeaseOptions options, LeaseHandler handler, CallOptions call) {
-  const Instant sent = impl_->now();
-  auto granted = lease_grant(ttl, std::move(options), {}, std::move(call));
-  if (!granted) return fail(granted.error());
-  impl_->run_and_wait([&] {
-    impl_->leases[granted->id] = std::move(handler);
-    impl_->core->keep_alive(granted->id, granted->ttl, sent);
-    impl_->pump_later();
-  });
-  return Lease(std::make_unique<Lease::Handle>(Lease::Handle{impl_, granted->id, granted->ttl}));
+  if (const auto why = impl_->why_not_wait()) return fail(*why);
+  const auto promise = std::make_shared<std::promise<Result<Lease>>>();
+  lease([promise](Result<Lease> granted) { promise->set_value(std::move(granted)); }, ttl, std::move(options), std::move(handler),
+        std::move(call));
+  return promise->get_future().get();
 }
 
 }  // namespace conclave

@@ -190,11 +190,11 @@ Task<Result<bool>> DoubleBarrier::await_count(DoubleBarrier self, Present presen
 }
 
 Task<Result<DoubleBarrier::Present>> DoubleBarrier::list(DoubleBarrier self, Call call) {
-  auto asked = execute<RangeResult>(self.hub_->store(), newest(rows_of(self.directory_)), call);
+  auto asked = list_prefix(self.hub_->store(), self.directory_, call);
   auto rows = co_await std::move(asked);
   if (!rows) co_return fail(std::move(rows.error()));
   Present present;
-  present.revision = rows->header.revision;
+  present.revision = rows->revision;
   for (const KeyValue& kv : rows->kvs) present.keys.insert(kv.key);
   co_return present;
 }
@@ -214,7 +214,7 @@ Task<Result<PlacePtr>> DoubleBarrier::come_in(DoubleBarrier self, Call call) {
   Present present;
   present.revision = entered->revision;
   bool known = false;
-  if (const auto rows = result_at<RangeResult>(entered->reads, 0); rows) {
+  if (const auto rows = result_at<RangeResult>(entered->reads, 0); rows && !rows->more) {
     for (const KeyValue& kv : rows->kvs) present.keys.insert(kv.key);
     present.keys.insert(place->key());
     known = true;
@@ -228,7 +228,7 @@ Task<Result<PlacePtr>> DoubleBarrier::come_in(DoubleBarrier self, Call call) {
     }
     auto waiting = await_count(self, present, true, place->lease(), call);
     Result<bool> reached = co_await std::move(waiting);
-    if (!reached) co_return fail(std::move(reached.error()));
+    if (!reached) co_return fail(why_wait_failed(*place, std::move(reached.error())));
     if (*reached) co_return place;
     known = false;
   }

@@ -17,7 +17,7 @@ constexpr std::uint64_t page_bytes = std::uint64_t{1} << 20U;
 /// Asking again does not help, or not soon: who waits is told.
 bool is_refusal(Errc code) {
   return code == Errc::permission_denied || code == Errc::unauthenticated || code == Errc::invalid_argument ||
-         code == Errc::unsupported || code == Errc::shutting_down;
+         code == Errc::unsupported || code == Errc::shutting_down || code == Errc::wrong_cluster;
 }
 
 /// How many keys there are, and how many of them changed after `revision`.
@@ -81,7 +81,7 @@ Detached View::run(ViewPtr self) {
       why = listed.error();
     }
     if (self->stop_->raised()) break;
-    if (!self->listed_ && is_refusal(why.code)) self->refused_ = why;
+    if (is_refusal(why.code) && !std::exchange(self->refused_, why) && !self->store_.is_closed()) self->refusals_.tell(why);
     self->moved();
     if (listed && why.code == Errc::compacted) continue;
     // Half of the pause is by chance, so that many views do not come back together.

@@ -10,6 +10,23 @@ Result<void> may_go_on(const Store& store, const Call& call) {
   return {};
 }
 
+Call with_time_to_ask(const Store& store, Call call) {
+  if (call.no_wait) call.deadline = store.now() + seconds(5);
+  return call;
+}
+
+bool should_begin_again(const Store& store, const Call& call, const Error& error) {
+  if (call.no_wait || store.is_closed() || !may_go_on(store, call) || error.code == Errc::internal) return false;
+  return error.certainty() == Certainty::unknown || error.code == unanswered || error.code == deadline_passed ||
+         error.code == Errc::overloaded;
+}
+
+Error end_of_wait(const Store& store, const Call& call, Error error) {
+  if (error.certainty() == Certainty::definite || error.code == Errc::internal) return error;
+  if (call.stop->raised()) return may_go_on(store, call).error();
+  return out_of_time(store, "no response before the timeout: " + error.message() + "; nothing was acquired");
+}
+
 Error out_of_time(const Store& store, const std::string& what) {
   const std::string trouble = store.trouble();
   return trouble.empty() ? Error{deadline_passed, what} : Error{unanswered, what + " (" + trouble + ")"};

@@ -31,12 +31,13 @@ Error no_claim(const QueueKeys& keys, const Guard& claim) {
 Task<Result<Guard>> WorkQueue::detach(TakenItemPtr item, milliseconds ttl, Call call) {
   if (!item->is_held()) co_return fail(Errc::fenced, "this consumer no longer holds the item");
   Store& store = item->claim()->hub().store();
-  Write::LeaseGrant body{LeaseId{}, ttl, "item " + item->record().item, "a detached item"};
+  Write::LeaseGrant body{LeaseId{}, client::clamp_span(ttl), "item " + item->record().item, "a detached item"};
   auto granting = execute(store, Write{std::move(body), {}}, call);
   Result<Reply> granted = co_await std::move(granting);
   if (!granted) co_return fail(std::move(granted.error()));
   const auto* lease = std::get_if<LeaseGranted>(&granted->body);
   if (lease == nullptr) co_return fail(Errc::not_sent, "the response to the lease grant was lost; nothing was changed, so retry");
+  const Subscription postponed = item->claim()->postpone_loss();
   Guard guard = item->claim()->guard();
   PutOp moved;
   moved.key = guard.key;
@@ -61,7 +62,8 @@ Task<Result<bool>> acknowledge_claim(HubPtr hub, QueueKeys keys, Guard claim, Ca
   co_return settled;
 }
 
-Task<Result<bool>> reject_claim(HubPtr hub, QueueKeys keys, Guard claim, milliseconds delay, std::string why, Call call) {
+Task<Result<bool>> reject_claim(HubPtr hub, QueueKeys keys, Guard claim, milliseconds delay, std::optional<std::string> why,
+                                Call call) {
   const std::string id = item_of_claim(keys, claim.key);
   if (id.empty()) co_return fail(no_claim(keys, claim));
   auto reading = execute(hub->store(), newest(row_of(keys.held_item(id))), call);
@@ -72,7 +74,8 @@ Task<Result<bool>> reject_claim(HubPtr hub, QueueKeys keys, Guard claim, millise
   auto record = item_from_json(range->kvs.front().value);
   if (!record || record->item != id)
     co_return fail(Errc::invalid_argument, "the claimed key with this id does not contain a valid queue item");
-  record->error = std::move(why);
+  record->error = why.value_or("");
+  if (!why && record->attempts > 0) --record->attempts;
   auto planning = rejection_of(hub->store(), keys, std::move(*record), claim.key, delay, call);
   Result<Txn> txn = co_await std::move(planning);
   if (!txn) co_return fail(std::move(txn.error()));
@@ -84,6 +87,7 @@ Task<Result<bool>> reject_claim(HubPtr hub, QueueKeys keys, Guard claim, millise
 Task<Result<Txn>> rejection_of(Store& store, QueueKeys keys, ItemRecord record, std::string claim_key, milliseconds delay,
                                Call call) {
   if (delay > delay_max) co_return fail(Errc::invalid_argument, "the delay must be at most 24 hours");
+  record.claim.clear();
   Txn txn;
   if (delay <= milliseconds::zero() || record.attempts >= record.attempts_max) {
     txn.then(put_back(keys, record)).then(DeleteOp{Keys::one(keys.held_item(record.item)), false});

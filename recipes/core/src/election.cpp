@@ -106,7 +106,7 @@ Detached Election::watch_leaders(Election self, OnLeader on_leader, std::shared_
   Call call;
   call.stop = stop;
   while (!stop->raised()) {
-    auto asked = execute<RangeResult>(store, newest(rows_of(self.directory_)), call);
+    auto asked = list_prefix(store, self.directory_, call);
     auto range = co_await std::move(asked);
     if (stop->raised()) co_return;
     if (!range) {
@@ -117,7 +117,7 @@ Detached Election::watch_leaders(Election self, OnLeader on_leader, std::shared_
     for (const KeyValue& kv : range->kvs)
       if (!kv.value.empty()) candidates->by_age[kv.create_revision] = kv;
     if (candidates->changed()) on_leader(candidates->leader());
-    auto following = follow(store, self.directory_, candidates, range->header.revision, on_leader, stop);
+    auto following = follow(store, self.directory_, candidates, range->revision, on_leader, stop);
     Result<Error> end = co_await std::move(following);
     if (!end) co_return;
     if (end->code == Errc::compacted) continue;

@@ -1,28 +1,30 @@
 #include "conclave/recipes_core/hub.hpp"
 
+#include "conclave/recipes_core/place.hpp"
+
 namespace conclave::recipes::core {
 namespace {
 
 constexpr Duration attempt_timeout = seconds(10);
 constexpr Duration removal_pause = milliseconds(200);
 constexpr std::size_t crowds_max = 1024;
+constexpr std::size_t key_watches_max = 1000;
 
 /// What says that a key must not come any more; it goes with the lease.
 std::string gone_key(const std::string& key) { return "/conclave/gone" + key; }
 
-Request removal_of(const std::string& prefix, LeaseId lease, bool for_good) {
-  DeleteOp erase;
-  erase.keys = Keys::prefix(prefix);
-  if (!for_good) return Write{std::move(erase), {}};
-  PutOp gone;
-  gone.key = gone_key(prefix);
-  gone.lease = lease;
+}  // namespace
+
+/// The deletion comes before the marker, so that a full lease has room for it.
+Request write_of(const Removal& removal) {
+  DeleteOp erase{Keys::prefix(removal.prefix), false};
+  if (!removal.for_good && !removal.undo) return Write{std::move(erase), {}};
   Txn txn;
-  txn.then(std::move(gone)).then(std::move(erase));
+  if (removal.undo) txn.success = removal.undo();
+  txn.then(std::move(erase));
+  if (removal.for_good) txn.then(PutOp{gone_key(removal.prefix), {}, removal.lease->id()});
   return Write{std::move(txn), {}};
 }
-
-}  // namespace
 
 Task<bool> write_until_known(Store& store, Request write, Duration retry_interval, KeptLeasePtr lease) {
   Call call;
@@ -48,9 +50,54 @@ std::shared_ptr<Keeper> Hub::keeper(const KeeperOptions& options) {
 
 Compare made_only_once(const std::string& key) { return Compare::missing(gone_key(key)); }
 
-void Hub::remove(std::string prefix, KeptLeasePtr lease, bool for_good) {
-  Request removal = removal_of(prefix, lease->id(), for_good);
-  start(write_until_known(store_, std::move(removal), removal_pause, std::move(lease)), [](bool) {});
+std::shared_ptr<Keeper> Hub::own_keeper(const KeeperOptions& options) {
+  std::erase_if(own_keepers_, [](const auto& weak) { return weak.expired(); });
+  auto keeper = std::make_shared<Keeper>(store_, options);
+  own_keepers_.push_back(keeper);
+  return keeper;
+}
+
+Detached Hub::run_removal(Removal removal) {
+  const Subscription delay = removal.undo ? delay_close() : Subscription();
+  const KeptLease& lease = *removal.lease;
+  while (!store_.is_closed() && (removal.undo || lease.is_alive() || (removal.after_loss && lease.has_expired()))) {
+    Call call;
+    call.deadline = store_.now() + attempt_timeout;
+    const Subscription on_lost = removal.lease->lost().on_raise([stop = call.stop] { stop->raise(); });
+    Task<Result<Reply>> sending = execute(store_, write_of(removal), call);
+    const Result<Reply> reply = co_await std::move(sending);
+    if (reply) co_return;
+    if (reply.error().code == Errc::lease_not_found && removal.for_good) {
+      if (!removal.undo) co_return;
+      removal.for_good = false;  // no late write can attach a key to it any more
+      continue;
+    }
+    if (!lease.is_alive() && !call.stop->raised() && !may_pass(reply.error().code)) co_return;
+    Task<Result<bool>> resting = pause(store_, removal_pause, Call{});
+    (void)co_await std::move(resting);
+  }
+}
+
+Subscription Hub::delay_close() {
+  ++close_delays_;
+  return Subscription([this] { --close_delays_; });
+}
+
+Subscription Hub::track(Place& place) {
+  if (!store_.on_fenced) {
+    store_.on_fenced = [this](const Guard& guard) {
+      const auto found = places_.find(guard.key);
+      if (found != places_.end() && found->second->guard() == guard) found->second->lose();
+    };
+  }
+  places_[place.key()] = &place;
+  return Subscription([this, &place] { places_.erase(place.key()); });
+}
+
+std::optional<Subscription> Hub::reserve_watch() {
+  if (watches_ >= key_watches_max) return std::nullopt;
+  ++watches_;
+  return Subscription([this] { --watches_; });
 }
 
 void Hub::end_undo(const std::string& name) {
@@ -69,6 +116,8 @@ void Hub::note_crowd(const std::string& prefix, bool crowded) {
 
 void Hub::close() {
   for (const auto& [options, keeper] : keepers_) keeper->close();
+  for (const auto& weak : own_keepers_)
+    if (const auto keeper = weak.lock()) keeper->close();
 }
 
 }  // namespace conclave::recipes::core

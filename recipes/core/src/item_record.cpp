@@ -29,6 +29,7 @@ std::string to_json(const ItemRecord& record) {
   if (!record.place.empty()) json["place"] = record.place;
   if (!record.owner.empty()) json["owner"] = record.owner;
   if (!record.error.empty()) json["error"] = record.error;
+  if (!record.claim.empty()) json["claim"] = record.claim;
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
@@ -46,6 +47,7 @@ std::optional<ItemRecord> item_from_json(std::string_view text) {
   const auto at = json.find("at_ms");
   if (at != json.end() && at->is_number_integer()) record.at_millis = at->get<std::int64_t>();
   record.error = text_in(json, "error");
+  record.claim = text_in(json, "claim");
   return record;
 }
 
@@ -79,6 +81,23 @@ PutOp put_back(const QueueKeys& keys, const ItemRecord& record) {
   put.key = keys.dead(record.item);
   put.value = to_json(record);
   return put;
+}
+
+PutOp put_orphan_back(const QueueKeys& keys, ItemRecord record) {
+  if (record.attempts > 0 && record.error.empty()) record.error = "the consumer lost its lease or released the item";
+  return put_back(keys, record);
+}
+
+std::vector<Op> undo_claim(const QueueKeys& keys, const ItemRecord& held, const ItemRecord& before) {
+  const PutOp ready = put_ready(keys, before);
+  std::vector<Op> undo;
+  for (const PutOp& state : {PutOp{keys.held_item(held.item), to_json(held)}, put_orphan_back(keys, held)}) {
+    Txn txn;
+    txn.when(Compare::value_is(state.key, state.value));
+    if (state.key != ready.key) txn.then(DeleteOp{Keys::one(state.key), false});
+    undo.emplace_back(std::move(txn.then(ready)));
+  }
+  return undo;
 }
 
 }  // namespace conclave::recipes::core

@@ -20,7 +20,8 @@ milliseconds at_the_servers(milliseconds afterwards) { return afterwards + after
 // --- KeptLease
 // ------------------------------------------------------------------------------------------------------------------------
 
-KeptLease::KeptLease(Store& store, LeaseId id, milliseconds ttl, Instant granted_at) : store_(store), id_(id), ttl_(ttl) {
+KeptLease::KeptLease(Store& store, LeaseId id, milliseconds ttl, Instant granted_at, bool has_lock_delay)
+    : store_(store), id_(id), ttl_(ttl), has_lock_delay_(has_lock_delay) {
   view_->on_deadline = [view = view_.get()](Instant until) { view->until = until.time_since_epoch().count(); };
   view_->on_health = [this](client::LeaseHealth health) {
     const auto self = weak_from_this().lock();  // a listener may let go of the last reference
@@ -39,6 +40,7 @@ Instant KeptLease::until() const {
 }
 
 void KeptLease::declare_lost() {
+  if (is_alive() && store_.trouble().empty()) revoked_ = true;
   view_->until = 0;
   if (lost_.raised() || given_up_) return;
   store_.forget_lease(id_);
@@ -65,6 +67,7 @@ std::string KeptLease::unique_name() {
 
 Task<Result<KeptLeasePtr>> Keeper::lease(Call call) {
   if (const auto going = may_go_on(store_, call); !going) co_return fail(going.error());
+  if (options_.ttl <= milliseconds::zero()) co_return fail(Errc::invalid_argument, "the TTL must be at least 2s");
   if (current_ && current_->is_alive()) {
     linger();
     co_return current_;
@@ -119,7 +122,7 @@ Task<Keeper::Granted> Keeper::grant() {
   const auto* granted = std::get_if<LeaseGranted>(&reply->body);
   if (granted == nullptr) co_return fail(Errc::unknown_outcome, "the response to the lease grant was lost");
   const milliseconds ttl = mutants::ignore_lock_delay ? granted->ttl : std::min(granted->ttl, options_.ttl);
-  const auto lease = std::make_shared<KeptLease>(store_, granted->id, ttl, sent);
+  const auto lease = std::make_shared<KeptLease>(store_, granted->id, ttl, sent, options_.afterwards > milliseconds::zero());
   if (!lease->is_alive()) co_return fail(Errc::unknown_outcome, "the lease expired before the response to its grant arrived");
   co_return lease;
 }
@@ -141,11 +144,15 @@ void Keeper::linger() {
 }
 
 void Keeper::retire(const KeptLeasePtr& lease) {
-  if (current_ == lease) current_.reset();
+  if (current_ != lease) return;
+  std::erase_if(retired_, [](const auto& weak) { return weak.expired(); });
+  retired_.push_back(std::exchange(current_, nullptr));
 }
 
 void Keeper::close() {
   if (const auto lease = std::exchange(current_, nullptr)) lease->give_up();
+  for (const auto& weak : std::exchange(retired_, {}))
+    if (const auto lease = weak.lock()) lease->give_up();
 }
 
 }  // namespace conclave::recipes::core

@@ -28,4 +28,22 @@ CONCLAVE_PLANTED_BUG(add_unseen);
 /// A registration that lost its lease does not come back.
 CONCLAVE_PLANTED_BUG(stay_away);
 
+/// A claim that no program saw counts as an attempt.
+CONCLAVE_PLANTED_BUG(count_unseen_attempt);
+
+/// A batch is claimed without checking that its items are still ready.
+CONCLAVE_PLANTED_BUG(claim_batch_unseen);
+
+/// The work of a leader loop goes on after the leadership was lost.
+CONCLAVE_PLANTED_BUG(lead_after_loss);
+
+/// A part that was free in the view is claimed without checking that it still is.
+CONCLAVE_PLANTED_BUG(claim_owned_part);
+
+/// Several locks count as held once the first one is.
+CONCLAVE_PLANTED_BUG(await_first_lock_only);
+
+/// An update checks only the first of the keys that it read.
+CONCLAVE_PLANTED_BUG(compare_first_key_only);
+
 }  // namespace conclave::recipes::core::mutants

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "conclave/recipes_core/cached_view.hpp"
 #include "mutants.hpp"
 
 namespace conclave::recipes::core {
@@ -13,10 +14,11 @@ std::string further_key(const std::string& key, std::uint64_t number) {
   return key + "+" + std::string(3 - std::min<std::size_t>(3, digits.size()), '0') + digits;
 }
 
-Txn take_of(const PlaceRequest& request, const std::string& key, LeaseId lease) {
+Txn take_of(const PlaceRequest& request, const std::vector<std::string>& keys, LeaseId lease) {
+  const std::string& key = keys.front();
   Txn txn;
   txn.compares = request.when;
-  txn.when(made_only_once(key));
+  for (const std::string& each : keys) txn.when(made_only_once(each));
   txn.success = request.reads;
   for (std::uint64_t number = 0; number < request.weight; ++number) {
     PutOp put;
@@ -25,6 +27,7 @@ Txn take_of(const PlaceRequest& request, const std::string& key, LeaseId lease) 
     put.lease = lease;
     txn.then(std::move(put));
   }
+  for (std::size_t i = 1; i < keys.size(); ++i) txn.then(PutOp{keys[i], request.value, lease});
   txn.failure = request.otherwise;
   return txn;
 }
@@ -36,53 +39,45 @@ ComingTurnPtr coming_turn(const PlaceRequest& request, const std::string& key) {
   return std::make_shared<ComingTurn>(std::move(options));
 }
 
+Error expired() { return {unanswered, "the lease expired because no renewal reached the cluster; nothing was acquired"}; }
+
+/// The text is part of the replicated rules, so it never changes.
+bool is_full(const Error& error, const KeptLease& lease) {
+  return error.code == Errc::too_large && error.context.starts_with("lease " + to_string(lease.id()) + " has ");
+}
+
+const Undo& undo_of(const PlaceRequest& request, std::size_t key) { return key == 0 ? request.undo : request.further[key - 1].undo; }
+
 /// What the program is told if taking a place failed: never "unknown", because what may have come of it is being removed.
 Error why_not(Error error, const Store& store, const Call& call, const KeptLease& lease) {
   if (call.stop->raised()) return may_go_on(store, call).error();
+  if (lease.has_expired()) return expired();
   if (!lease.is_alive()) return {lease_lost, "the lease was lost while joining the wait queue; nothing was acquired"};
   if (error.certainty() == Certainty::unknown || error.code == Errc::not_sent)
     return out_of_time(store, "no response before the timeout: " + error.message() + "; nothing was acquired");
   return error;
 }
 
-Entered entered_of(HubPtr hub, const KeptLeasePtr& lease, std::string key, const PlaceRequest& request, Reply reply) {
+Entered entered_of(const HubPtr& hub, const KeptLeasePtr& lease, std::vector<std::string> keys, const PlaceRequest& request,
+                   Reply reply) {
   Entered entered;
   entered.revision = reply.header.revision;
-  if (const auto* earlier = std::get_if<AppliedEarlier>(&reply.body)) {
-    if (earlier->succeeded)
-      entered.place = std::make_shared<Place>(std::move(hub), lease, std::move(key), entered.revision, request.value);
-    return entered;
+  const bool succeeded = txn_succeeded(reply).value_or(false);
+  for (std::size_t i = 0; succeeded && i < keys.size(); ++i) {
+    const auto place = std::make_shared<Place>(hub, lease, std::move(keys[i]), entered.revision, request.value);
+    place->set_undo(undo_of(request, i));
+    (i == 0 ? entered.place : entered.further.emplace_back()) = place;
   }
-  auto& txn = std::get<TxnResult>(reply.body);
-  if (txn.succeeded) {
-    entered.place = std::make_shared<Place>(std::move(hub), lease, std::move(key), entered.revision, request.value);
-    txn.results.erase(txn.results.begin() + static_cast<std::ptrdiff_t>(std::min(request.reads.size(), txn.results.size())),
-                      txn.results.end());
-  }
-  entered.reads = std::move(txn.results);
+  auto* txn = std::get_if<TxnResult>(&reply.body);
+  if (txn == nullptr) return entered;
+  if (succeeded)
+    txn->results.erase(txn->results.begin() + static_cast<std::ptrdiff_t>(std::min(request.reads.size(), txn->results.size())),
+                       txn->results.end());
+  entered.reads = std::move(txn->results);
   return entered;
 }
 
 }  // namespace
-
-Place::Place(HubPtr hub, KeptLeasePtr lease, std::string key, Revision create, std::string value)
-    : hub_(std::move(hub)), lease_(std::move(lease)), guard_{lease_->id(), std::move(key), create}, value_(std::move(value)) {}
-
-Place::~Place() {
-  if (!left_) hub_->remove(guard_.key, lease_);
-}
-
-Task<Result<bool>> Place::leave(PlacePtr place, Call call) {
-  place->stop_keeping();
-  if (std::exchange(place->left_, true)) co_return true;
-  if (!place->lease_->is_alive()) co_return true;  // it goes with its lease, when that is due
-  Write write{DeleteOp{Keys::prefix(place->key()), false}, {}};
-  Task<Result<Reply>> reply_task = execute(place->hub_->store(), std::move(write), call);
-  Result<Reply> reply = co_await std::move(reply_task);
-  if (reply) co_return true;
-  place->hub_->remove(place->key(), place->lease_);
-  co_return fail(std::move(reply.error()));
-}
 
 Task<Result<Entered>> enter(HubPtr hub, std::shared_ptr<Keeper> keeper, PlaceRequest request, Call call) {
   Store& store = hub->store();
@@ -91,32 +86,62 @@ Task<Result<Entered>> enter(HubPtr hub, std::shared_ptr<Keeper> keeper, PlaceReq
     Result<KeptLeasePtr> granted = co_await std::move(granted_task);
     if (!granted) co_return fail(std::move(granted.error()));
     const KeptLeasePtr lease = *granted;
-    const std::string key = request.directory + lease->unique_name();
+    std::vector<std::string> keys;
+    keys.push_back(request.directory + lease->unique_name());
+    for (const PlaceRequest::Further& further : request.further) keys.push_back(further.directory + lease->unique_name());
     Call under_lease{call.deadline, std::make_shared<Signal>()};
     const Subscription on_stop = call.stop->on_raise([stop = under_lease.stop] { stop->raise(); });
     const Subscription on_lost = lease->lost().on_raise([stop = under_lease.stop] { stop->raise(); });
-    const ComingTurnPtr turn = coming_turn(request, key);
-    Write take{take_of(request, key, lease->id()), {}};
+    if (call.stop->raised()) co_return fail(may_go_on(store, call).error());
+    const Subscription delay = request.undo ? hub->delay_close() : Subscription();
+    const ComingTurnPtr turn = coming_turn(request, keys.front());
+    Write take{take_of(request, keys, lease->id()), {}};
     Task<Result<Reply>> reply_task =
         turn ? execute(store, std::move(take), under_lease, turn) : execute(store, std::move(take), under_lease);
     Result<Reply> reply = co_await std::move(reply_task);
     if (reply) {
-      Entered entered = entered_of(hub, lease, key, request, std::move(*reply));
+      Entered entered = entered_of(hub, lease, std::move(keys), request, std::move(*reply));
       if (entered.place) entered.turn = turn;
-      if (entered.place && !entered.place->is_kept())
-        co_return fail(lease_lost, "the lease was lost while joining the wait queue; nothing was acquired");
-      co_return entered;
+      if (!entered.place || entered.place->is_kept()) co_return entered;
+      for (const PlacePtr& further : entered.further) further->mark_unused();
+      co_return fail(why_wait_failed(*entered.place, {lease_lost, "the lease was lost while joining the wait queue; nothing was acquired"}));
     }
     if (reply.error().code == Errc::lease_not_found) {
       lease->declare_lost();
       continue;
     }
+    if (is_full(reply.error(), *lease)) {
+      keeper->retire(lease);
+      continue;
+    }
     if (reply.error().certainty() == Certainty::unknown) {
       keeper->retire(lease);
-      if (!mutants::leave_place_behind) hub->remove(key, lease, true);
+      for (std::size_t i = 0; i < keys.size() && !mutants::leave_place_behind; ++i)
+        hub->remove({keys[i], lease, true, true, undo_of(request, i)});
       if (request.insists && lease->is_alive() && may_go_on(store, call) && !store.is_closed()) continue;
     }
     co_return fail(why_not(std::move(reply.error()), store, call, *lease));
+  }
+}
+
+Error why_wait_failed(Place& place, Error error) {
+  place.mark_unused();
+  return error.code == lease_lost && place.lease()->has_expired() ? expired() : error;
+}
+
+Task<Result<Listing>> list_prefix(Store& store, std::string prefix, Call call) {
+  Listing listing;
+  RangeOp page;
+  page.keys = Keys::prefix(prefix);
+  page.limit_bytes = std::uint64_t{1} << 20U;
+  while (true) {
+    auto reading = execute<RangeResult>(store, newest(page), call);
+    auto range = co_await std::move(reading);
+    if (!range) co_return fail(std::move(range.error()));
+    if (page.at.is_zero()) page.at = listing.revision = range->header.revision;
+    std::move(range->kvs.begin(), range->kvs.end(), std::back_inserter(listing.kvs));
+    if (!range->more) co_return listing;
+    page.keys = rest_of_prefix(std::move(range->next_key), prefix);
   }
 }
 

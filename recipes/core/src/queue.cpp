@@ -1,5 +1,7 @@
 #include "conclave/recipes_core/queue.hpp"
 
+#include <algorithm>
+
 namespace conclave::recipes::core {
 
 Seat seat_of(const KeyValue& kv) { return {kv.key, kv.create_revision, kv.lease, record_from_json(kv.value)}; }
@@ -12,13 +14,16 @@ std::vector<Seat> seats_in(const RangeResult& range) {
 }
 
 Task<Result<std::vector<Seat>>> seats_under(HubPtr hub, std::string directory, Call call) {
-  auto asked = execute<RangeResult>(hub->store(), newest(rows_of(std::move(directory))), call);
-  auto range = co_await std::move(asked);
-  if (!range) co_return fail(std::move(range.error()));
-  co_return seats_in(*range);
+  auto listing = list_prefix(hub->store(), std::move(directory), call);
+  Result<Listing> listed = co_await std::move(listing);
+  if (!listed) co_return fail(std::move(listed.error()));
+  RangeResult all;
+  all.kvs = std::move(listed->kvs);
+  std::ranges::stable_sort(all.kvs, {}, &KeyValue::create_revision);
+  co_return seats_in(all);
 }
 
-Task<Result<PlacePtr>> take_turn(HubPtr hub, KeeperOptions keeper, Queue queue, Record record, bool wait, Call call) {
+static Task<Result<PlacePtr>> take_turn_once(HubPtr hub, KeeperOptions keeper, Queue queue, Record record, bool wait, Call call) {
   PlaceRequest request;
   request.directory = queue.enter;
   request.value = to_json(record);
@@ -38,11 +43,20 @@ Task<Result<PlacePtr>> take_turn(HubPtr hub, KeeperOptions keeper, Queue queue, 
   if (!wait || !place || first) co_return place;
   auto waiting = entered->turn ? await_turn(place, entered->turn, call) : await_turn(place, queue.before, 1, call);
   Result<bool> turn = co_await std::move(waiting);
-  if (!turn) co_return fail(std::move(turn.error()));
+  if (!turn) co_return fail(why_wait_failed(*place, std::move(turn.error())));
   co_return place;
 }
 
+Task<Result<PlacePtr>> take_turn(HubPtr hub, KeeperOptions keeper, Queue queue, Record record, bool wait, Call call) {
+  Store& store = hub->store();
+  return outlast_outages<PlacePtr>(store, std::move(call), [hub, keeper = std::move(keeper), queue = std::move(queue),
+                                                            record = std::move(record), wait](const Call& attempt) {
+    return take_turn_once(hub, keeper, queue, record, wait, attempt);
+  });
+}
+
 Task<Result<PlacePtr>> take_if_free(HubPtr hub, KeeperOptions keeper, Queue queue, Record record, Call call) {
+  call = with_time_to_ask(hub->store(), std::move(call));
   auto asked = execute(hub->store(), newest(count_of(queue.before)), call);
   Result<Reply> reply = co_await std::move(asked);
   if (!reply) co_return fail(std::move(reply.error()));

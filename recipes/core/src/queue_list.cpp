@@ -105,6 +105,7 @@ Task<Result<bool>> revive_item(HubPtr hub, QueueKeys keys, std::string id, Call 
   record->attempts = 0;
   record->place.clear();
   record->error.clear();
+  record->claim.clear();
   auto changing = change_dead(hub, std::move(**row), put_ready(keys, *record), call);
   Result<bool> changed = co_await std::move(changing);
   co_return changed;

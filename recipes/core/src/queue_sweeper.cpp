@@ -1,5 +1,6 @@
 #include "conclave/recipes_core/queue_sweeper.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "conclave/recipes_core/record.hpp"
@@ -10,6 +11,8 @@ namespace {
 constexpr Duration pause_after_failure = milliseconds(500);
 constexpr Duration patience = seconds(10);
 constexpr unsigned workers_max = 16;
+constexpr std::size_t swept_once_max = 1000;
+constexpr std::size_t returns_per_write = 40;  // each takes three of a transaction's 128 operations and compares
 
 /// The id in a key under held/: "item/ID", "claim/ID/PLACE", "delay/ID".
 std::string id_in(std::string_view rest) {
@@ -24,7 +27,53 @@ bool any_under(const KeyMap& keys, const std::string& prefix) {
   return next != keys.end() && next->first.starts_with(prefix);
 }
 
+/// Puts the held item `row` back, if it still is the same and has neither a claim nor a delay.
+Txn return_of(const QueueKeys& keys, const std::string& id, const KeyValue& row) {
+  Txn txn;
+  txn.when(Compare::mod_revision_is(row.key, row.mod_revision))
+      .when(no_key_under(keys.claims(id)))
+      .when(Compare::missing(keys.delay(id)))
+      .then(DeleteOp{Keys::one(row.key), false});
+  const auto record = item_from_json(row.value);
+  txn.then(record && record->item == id ? put_orphan_back(keys, *record) : PutOp{keys.dead(id), row.value});
+  return txn;
+}
+
+std::vector<Op> returns_of(const QueueKeys& keys, const std::vector<KeyValue>& held) {
+  const auto id_of = [&](const KeyValue& kv) { return id_in(std::string_view(kv.key).substr(keys.held().size())); };
+  const std::string items = keys.held_items();
+  std::set<std::string> kept;
+  for (const KeyValue& kv : held)
+    if (!kv.key.starts_with(items)) kept.insert(id_of(kv));
+  std::vector<std::pair<std::pair<unsigned, std::int64_t>, const KeyValue*>> due;
+  for (const KeyValue& kv : held) {
+    if (!kv.key.starts_with(items) || kept.contains(id_of(kv))) continue;
+    const ItemRecord record = item_from_json(kv.value).value_or(ItemRecord());
+    due.push_back({{priority_max - record.priority, record.at_millis}, &kv});
+  }
+  std::sort(due.begin(), due.end());
+  due.resize(std::min(due.size(), swept_once_max));
+  std::vector<Op> returns;
+  for (const auto& [urgency, row] : due) returns.emplace_back(return_of(keys, id_of(*row), *row));
+  return returns;
+}
+
 }  // namespace
+
+Task<Result<bool>> sweep_once(Store& store, QueueKeys keys, Call call) {
+  auto listing = list_prefix(store, keys.held(), call);
+  const Result<Listing> held = co_await std::move(listing);
+  if (!held) co_return fail(held.error());
+  std::vector<Op> returns = returns_of(keys, held->kvs);
+  for (std::size_t next = 0; next < returns.size();) {
+    Txn txn;
+    while (next < returns.size() && txn.success.size() < returns_per_write) txn.then(std::move(returns[next++]));
+    auto writing = execute(store, Write{std::move(txn), {}}, call);
+    const Result<Reply> reply = co_await std::move(writing);
+    if (!reply) co_return fail(reply.error());
+  }
+  co_return true;
+}
 
 Sweeper::Sweeper(HubPtr hub, KeeperOptions keeper, QueueKeys keys)
     : hub_(std::move(hub)), keeper_(std::move(keeper)), keys_(std::move(keys)) {}
@@ -114,21 +163,7 @@ Task<Result<bool>> Sweeper::put_back_one(SweeperPtr self, std::string id) {
   Store& store = self->hub_->store();
   const auto row = self->view_ ? self->view_->mirror().get(self->keys_.held_item(id)) : std::nullopt;
   if (!row) co_return true;
-  auto record = item_from_json(row->value);
-  Txn txn;
-  txn.when(Compare::mod_revision_is(row->key, row->mod_revision))
-      .when(no_key_under(self->keys_.claims(id)))
-      .when(Compare::missing(self->keys_.delay(id)))
-      .then(DeleteOp{Keys::one(row->key), false});
-  if (record && record->item == id) {
-    if (record->attempts > 0 && record->error.empty()) record->error = "the consumer lost its lease or released the item";
-    txn.then(put_back(self->keys_, *record));
-  } else {
-    PutOp dead;
-    dead.key = self->keys_.dead(id);
-    dead.value = row->value;
-    txn.then(std::move(dead));
-  }
+  Txn txn = return_of(self->keys_, id, *row);
   auto asking = execute(store, Write{std::move(txn), {}}, Call{store.now() + patience, self->stop_});
   Result<Reply> reply = co_await std::move(asking);
   if (!reply) co_return fail(std::move(reply.error()));

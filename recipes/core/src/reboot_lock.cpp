@@ -100,6 +100,7 @@ Task<Result<RebootHolding>> RebootLock::take(RebootLock self, std::string reason
   record.deadline_millis = deadline_millis;
   auto taking = take_slot(self, *place, std::move(record), call);
   Result<RebootHolding> holding = co_await std::move(taking);
+  if (!holding) co_return fail(why_wait_failed(**place, std::move(holding.error())));
   co_return holding;
 }
 
@@ -152,6 +153,7 @@ Task<Result<RebootHolding>> RebootLock::take_slot(RebootLock self, PlacePtr plac
     converting.stop = call.stop;
     std::vector<Guard> guards;
     guards.push_back(place->guard());
+    const Subscription delay = self.hub_->delay_close();
     auto writing = execute(store, write_of(self.conversion(place, *view, *slot, value), std::move(guards)), converting);
     Result<Reply> reply = co_await std::move(writing);
     if (!reply) {

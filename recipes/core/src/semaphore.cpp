@@ -96,6 +96,22 @@ Task<Result<bool>> Semaphore::make_record(Semaphore self, Call call) {
   co_return true;  // if the compare did not hold there was one
 }
 
+/// No error: an operator may have resized it, and programs with the old number must go on.
+void Semaphore::compare_slots(const std::optional<SlotsRecord>& record) const {
+  if (!record || record->slots == slots_ || std::exchange(*warned_, true)) return;
+  hub_->store().warn("semaphore " + record_ + " has " + std::to_string(record->slots) + " slots, not " + std::to_string(slots_) +
+                     "; resize or remove it to change that");
+}
+
+Task<Result<bool>> Semaphore::remove_record(Semaphore self, Call call) {
+  Txn txn;
+  txn.when(no_key_under(self.directory())).then(DeleteOp{Keys::one(self.record_), false});
+  auto writing = execute(self.hub_->store(), Write{std::move(txn), {}}, call);
+  Result<Reply> reply = co_await std::move(writing);
+  if (!reply) co_return fail(std::move(reply.error()));
+  co_return txn_succeeded(*reply).value_or(false);
+}
+
 // --- Taking
 // -----------------------------------------------------------------------------------------------------------------------
 
@@ -119,6 +135,7 @@ Task<Result<Semaphore::Held>> Semaphore::take(Semaphore self, std::uint64_t weig
     }
     std::optional<Standing> seen;
     if (auto read = standing_in(entered->reads, entered->revision)) seen = *read;
+    if (seen) self.compare_slots(seen->record);
     if (seen && seen->record && fits(seen->ahead, weight, seen->record->slots)) {
       Held held;
       held.place = entered->place;
@@ -127,6 +144,7 @@ Task<Result<Semaphore::Held>> Semaphore::take(Semaphore self, std::uint64_t weig
     }
     auto waiting = wait_for_room(self, entered->place, weight, seen, call);
     Result<Held> held = co_await std::move(waiting);
+    if (!held) co_return fail(why_wait_failed(*entered->place, std::move(held.error())));
     co_return held;
   }
 }
@@ -177,6 +195,7 @@ Task<Result<Semaphore::Held>> Semaphore::take_if_room(Semaphore self, std::uint6
   auto reading = standing(self, nullptr, call);
   Result<Standing> now = co_await std::move(reading);
   if (!now) co_return fail(std::move(now.error()));
+  self.compare_slots(now->record);
   if (!fits(now->ahead, weight, now->record ? now->record->slots : self.slots_)) co_return Held{};
   // Somebody may come between: then the place is given back instead of waited in.
   Call no_wait;

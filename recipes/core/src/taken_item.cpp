@@ -13,26 +13,27 @@ void unclaim(Txn& txn, const TakenItem& item) {
       .then(DeleteOp{Keys::one(item.claim()->key()), false});
 }
 
-Task<Result<bool>> settle_by(TakenItemPtr item, Txn txn, Call call) {
+Task<Result<bool>> settle_by(TakenItemPtr item, Txn txn, bool acknowledges, Call call) {
+  const Subscription postponed = item->claim()->postpone_loss();
   Write write{std::move(txn), {item->claim()->guard()}};
   auto asking = execute(item->claim()->hub().store(), std::move(write), std::move(call));
   Result<Reply> reply = co_await std::move(asking);
   if (reply) {
-    item->settle();
+    item->settle(acknowledges);
     co_return true;
   }
-  if (reply.error().code == Errc::fenced) item->claim()->stop_keeping();
+  if (reply.error().code == Errc::fenced) item->claim()->lose();
   co_return fail(std::move(reply.error()));
 }
 
 }  // namespace
 
-TakenItem::TakenItem(QueueKeys keys, ItemRecord record, std::string body, PlacePtr claim)
-    : keys_(std::move(keys)), record_(std::move(record)), body_(std::move(body)), claim_(std::move(claim)) {
-  on_lost_ = claim_->lease()->lost().on_raise([this] {
-    const auto self = weak_from_this().lock();  // a listener may let go of the last reference
-    lost_.raise();
-  });
+TakenItem::TakenItem(QueueKeys keys, ItemRecord record, std::string body, PlacePtr claim, Undo undo)
+    : keys_(std::move(keys)), record_(std::move(record)), body_(std::move(body)), claim_(std::move(claim)), undo_(std::move(undo)) {}
+
+void TakenItem::hand_out(Duration span) {
+  claim_->set_undo(nullptr);
+  if (span != Duration::max()) hold_until(claim_->hub().store().now() + span);
 }
 
 bool TakenItem::is_held() const { return claim_->is_kept() && claim_->hub().store().now() < until(); }
@@ -50,13 +51,13 @@ void TakenItem::give_back() {
   if (!claim_->is_kept()) return;
   if (claim_->hub().store().now() < until() && !claim_->hub().store().is_closed()) return;  // extended meanwhile
   const Call call{claim_->hub().store().now() + leave_patience, std::make_shared<Signal>()};
+  claim_->lose();
   core::start(Place::leave(claim_, call), [](const Result<bool>&) {});
-  lost_.raise();
 }
 
-void TakenItem::settle() {
+void TakenItem::settle(bool acknowledged) {
+  acknowledged_ = acknowledged;
   claim_->mark_left();
-  on_lost_.end();
   timer_.reset();
 }
 
@@ -66,9 +67,17 @@ Task<Result<bool>> WorkQueue::acknowledge(TakenItemPtr item, std::vector<Op> wit
   txn.success = std::move(with);
   txn.then(DeleteOp{Keys::one(item->keys().item(item->record().item)), false});
   unclaim(txn, *item);
-  auto settling = settle_by(std::move(item), std::move(txn), std::move(call));
+  auto settling = settle_by(std::move(item), std::move(txn), true, std::move(call));
   Result<bool> settled = co_await std::move(settling);
   co_return settled;
+}
+
+Task<Result<bool>> WorkQueue::release(TakenItemPtr item, Call call) {
+  if (!item->is_held()) co_return fail(Errc::fenced, "this consumer no longer holds the item");
+  item->refund();
+  auto leaving = Place::leave(item->claim(), std::move(call));
+  Result<bool> left = co_await std::move(leaving);
+  co_return left;
 }
 
 /// It is nobody's from the call on: the write may be carried out at any moment.
@@ -83,7 +92,7 @@ Task<Result<bool>> WorkQueue::reject(TakenItemPtr item, milliseconds delay, std:
   Result<Txn> txn = co_await std::move(planning);
   Result<bool> settled = txn ? Result<bool>(true) : Result<bool>(fail(txn.error()));
   if (txn) {
-    auto settling = settle_by(std::move(item), std::move(*txn), std::move(call));
+    auto settling = settle_by(std::move(item), std::move(*txn), false, std::move(call));
     settled = co_await std::move(settling);
   }
   if (!settled) {

@@ -37,6 +37,7 @@ Waiting::Waiting(Store& store, const Call& call, const KeptLeasePtr& lease, Comi
              [promise = promise_] { promise->set(fail(deadline_passed, "the wait timed out; nothing was acquired")); }) {
   const auto stop = [promise = promise_] { promise->set(fail(Errc::cancelled, "the caller cancelled the wait; nothing was acquired")); };
   if (call.stop->raised()) stop();
+  if (call.no_wait) promise_->set(fail(deadline_passed, "the timeout is zero, and the call would have to wait; nothing was acquired"));
   on_stop_ = call.stop->on_raise(stop);
   if (!lease) return;
   const auto lost = [promise = promise_] { promise->set(fail(lease_lost, "the lease was lost while waiting; nothing was acquired")); };

@@ -3,27 +3,21 @@
 #include <algorithm>
 #include <utility>
 
-#include "conclave/base/hex.hpp"
-#include "conclave/base/little_endian.hpp"
 #include "conclave/recipes_core/record.hpp"
+#include "item_claim.hpp"
 
 namespace conclave::recipes::core {
 namespace {
 
 constexpr std::size_t spread_max = 16;
 constexpr std::uint64_t rows_min = 4;
+/// An item that is ready or due for so long has been missed by the consumer whose job it was, which may be dead.
+constexpr Duration missed_after = milliseconds(200);
 
-std::string random_id(Store& store) {
-  char bytes[16];
-  for (const std::size_t at : {0U, 8U}) store_little_endian(bytes + at, store.random());
-  return to_hex({bytes, sizeof bytes});
-}
-
-RangeOp first_ready(const QueueKeys& keys, std::uint64_t rows) {
-  RangeOp op;
-  op.keys = Keys::prefix(keys.ready());
-  op.limit = rows;
-  return op;
+/// How long a waiter rests between two looks. A long line looks about ten times a second in all.
+Duration look_interval(Store& store, std::uint64_t waiters) {
+  const Duration mean = milliseconds(100) * static_cast<std::int64_t>(std::clamp<std::uint64_t>(waiters, 10, 50));
+  return mean + Duration(static_cast<Duration::rep>(store.random() % static_cast<std::uint64_t>(mean.count() / 4)));
 }
 
 /// "PP-" of a key under ready/.
@@ -33,16 +27,6 @@ Compare none_before(const QueueKeys& keys, std::string key) {
   return {Keys::range(keys.ready(), std::move(key)), Compare::Target::existence, Compare::Relation::equal, 0, {}};
 }
 
-Result<void> check(const PushRequest& request) {
-  if (!request.id.empty())
-    if (const auto valid = check_item_id(request.id); !valid) return valid;
-  if (request.priority > priority_max) return fail(Errc::invalid_argument, "the priority must be at most 99");
-  if (request.attempts_max == 0) return fail(Errc::invalid_argument, "the maximum number of attempts must be at least 1");
-  if (request.delay < milliseconds::zero() || request.delay > delay_max)
-    return fail(Errc::invalid_argument, "the delay must be between 0 and 24 hours");
-  return {};
-}
-
 }  // namespace
 
 WorkQueue::WorkQueue(HubPtr hub, KeeperOptions keeper, std::string directory)
@@ -50,65 +34,47 @@ WorkQueue::WorkQueue(HubPtr hub, KeeperOptions keeper, std::string directory)
   consumer_->sweeper = std::make_shared<Sweeper>(hub_, keeper_, keys_);
 }
 
-Task<Result<LeaseId>> grant_delay(Store& store, milliseconds ttl, std::string owner, Call call) {
-  Write::LeaseGrant body{LeaseId{}, std::max(ttl, delay_min), std::move(owner), "a delay"};
-  auto asking = execute(store, Write{std::move(body), {}}, std::move(call));
-  Result<Reply> reply = co_await std::move(asking);
-  if (!reply) co_return fail(std::move(reply.error()));
-  const auto* granted = std::get_if<LeaseGranted>(&reply->body);
-  if (granted == nullptr) co_return fail(Errc::not_sent, "the response to the lease grant was lost; nothing was changed, so retry");
-  co_return granted->id;
-}
-
-Task<Result<Pushed>> WorkQueue::push_item(WorkQueue self, PushRequest request, Call call) {
-  if (auto valid = check(request); !valid) co_return fail(std::move(valid.error()));
-  Store& store = self.hub_->store();
-  ItemRecord record;
-  record.item = request.id.empty() ? random_id(store) : request.id;
-  record.priority = request.priority;
-  record.attempts_max = request.attempts_max;
-  record.owner = self.keeper_.owner;
-  record.at_millis = store.wall_millis();
-  Txn txn;
-  txn.when(Compare::missing(self.keys_.item(record.item)));
-  txn.then(PutOp{self.keys_.item(record.item), std::move(request.body)});
-  if (request.delay > milliseconds::zero()) {
-    auto granting = grant_delay(store, request.delay, "delay of " + record.item, call);
-    Result<LeaseId> lease = co_await std::move(granting);
-    if (!lease) {  // definite, whatever became of the lease: no item hangs on it
-      const Errc code = lease.error().certainty() == Certainty::definite ? lease.error().code : Errc::not_sent;
-      co_return fail(code, "the item was not pushed: " + lease.error().message());
-    }
-    txn.then(PutOp{self.keys_.held_item(record.item), to_json(record)});
-    txn.then(PutOp{self.keys_.delay(record.item), {}, *lease});
-  } else {
-    txn.then(put_ready(self.keys_, record));
-  }
-  auto asking = execute(store, Write{std::move(txn), {}}, std::move(call));
-  Result<Reply> reply = co_await std::move(asking);
-  if (!reply) co_return fail(std::move(reply.error()));
-  co_return Pushed{record.item, txn_succeeded(*reply).value_or(true)};
-}
-
 // --- Taking
 // ------------------------------------------------------------------------------------------------------------------------------
 
 Task<Result<TakenItemPtr>> WorkQueue::take_item(WorkQueue self, bool wait, Duration patience, Call call) {
-  Store& store = self.hub_->store();
-  self.consumer_->sweeper->start();
+  auto claiming = claim_next(std::move(self), wait, std::move(call));
+  Result<TakenItemPtr> item = co_await std::move(claiming);
+  if (item && *item) (*item)->hand_out(patience);
+  co_return item;
+}
+
+Task<Result<TakenItemPtr>> WorkQueue::claim_next(WorkQueue self, bool wait, Call call) {
+  return outlast_outages<TakenItemPtr>(self.hub_->store(), std::move(call),
+                                       [self, wait](const Call& attempt) { return claim_once(self, wait, attempt); });
+}
+
+Task<Result<TakenItemPtr>> WorkQueue::claim_once(WorkQueue self, bool wait, Call call) {
+  Consumer& consumer = *self.consumer_;
+  consumer.sweeper->start();
   // Where many take, what was told a moment ago is gone; a read is cheaper than a write that comes to nothing.
-  if (self.consumer_->next.empty() || self.consumer_->spread > 1) {
-    auto looking = look(self, call);
+  const bool looks = consumer.next.empty() || consumer.spread > 1;
+  if (looks) {
+    auto looking = look(self, !consumer.has_looked, call);  // a consumer that runs for a moment has no other chance to sweep
     Result<Revision> looked = co_await std::move(looking);
     if (!looked) co_return fail(std::move(looked.error()));
   }
   auto taking = take_now(self, nullptr, call);
   Result<TakenItemPtr> item = co_await std::move(taking);
-  if (item && !*item && wait) {
+  if (!item || *item) co_return item;
+  if (wait && !call.no_wait) {
     auto waiting = take_in_line(self, call);
     item = co_await std::move(waiting);
+    co_return item;
   }
-  if (item && *item && patience != Duration::max()) (*item)->hold_until(store.now() + patience);
+  if (!looks || consumer.due_since || !consumer.has_looked) {  // "nothing" must not be said while an item is due
+    auto looking = look(self, true, call);
+    Result<Revision> looked = co_await std::move(looking);
+    if (!looked) co_return fail(std::move(looked.error()));
+    auto again = take_now(self, nullptr, call);
+    item = co_await std::move(again);
+  }
+  if (wait && item && !*item) co_return fail(deadline_passed, "the timeout is zero, and no item is ready");
   co_return item;
 }
 
@@ -123,44 +89,97 @@ Task<Result<TakenItemPtr>> WorkQueue::take_now(WorkQueue self, PlacePtr in_line,
   co_return TakenItemPtr();
 }
 
+/// A consumer's wait for an item.
+struct WorkQueue::Line {
+  PlacePtr place;
+  bool is_first = false;
+  std::optional<Error> failure;
+  std::optional<Revision> empty_at;  ///< the first in line saw no ready item at this revision
+  std::string missed;                ///< the next item at the latest look from further back
+  std::shared_ptr<Promise<Result<bool>>> wake;
+
+  void on_turn(const WatchNotice& notice) {
+    if (const auto* ended = std::get_if<WatchEnded>(&notice)) failure = ended->reason;
+    const auto* fired = std::get_if<TurnFired>(&notice);
+    if (fired != nullptr && fired->gone) failure = Error{lease_lost, "the waiter's key was deleted; nothing was acquired"};
+    is_first = is_first || fired != nullptr;
+    if (const auto promise = wake; promise && (is_first || failure)) promise->set(false);
+  }
+};
+
 /// The consumers that find nothing queue up. The first of them alone hears of new items; once it has one, the next is the first.
+/// The others look now and then and take what has been missed, because the first may be dead.
 Task<Result<TakenItemPtr>> WorkQueue::take_in_line(WorkQueue self, Call call) {
+  Store& store = self.hub_->store();
   PlaceRequest request;
   request.directory = self.keys_.line();
-  request.value = to_json(Record{self.keeper_.owner, "", self.hub_->store().wall_millis(), 1, {}});
+  request.value = to_json(Record{self.keeper_.owner, "", store.wall_millis(), 1, {}});
   auto entering = enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
   Result<Entered> entered = co_await std::move(entering);
   if (!entered) co_return fail(std::move(entered.error()));
-  const PlacePtr place = entered->place;
-  auto waiting = await_turn(place, self.keys_.line(), 1, call);
-  auto turn = co_await std::move(waiting);
-  if (!turn) co_return fail(std::move(turn.error()));
+  const auto line = std::make_shared<Line>();
+  line->place = entered->place;
+  const auto on_turn = [weak = std::weak_ptr(line)](const WatchNotice& notice) {
+    if (const auto waiter = weak.lock()) waiter->on_turn(notice);
+  };
+  const WatchHold turn(store, store.watch_turn({self.keys_.line(), line->place->key(), 1}, on_turn));
+  const std::vector<KeyValue>& next = self.consumer_->next;
   while (true) {
-    auto looking = look(self, call);
-    Result<Revision> looked = co_await std::move(looking);
-    if (!looked) co_return fail(std::move(looked.error()));
-    if (self.consumer_->next.empty()) {
-      auto listening = await_item(self, place, *looked, call);
-      Result<bool> told = co_await std::move(listening);
-      if (!told) co_return fail(std::move(told.error()));
+    auto listening = await_item(self, line, call);
+    Result<bool> told = co_await std::move(listening);
+    if (!told) co_return fail(why_wait_failed(*line->place, std::move(told.error())));
+    line->empty_at.reset();
+    if (!*told || next.empty()) {
+      auto looking = look(self, false, call);
+      Result<Revision> looked = co_await std::move(looking);
+      if (const auto going = may_go_on(store, call); !looked && !going) co_return fail(going.error());
+      if (!looked) co_return fail(std::move(looked.error()));
+      if (next.empty() && line->is_first) line->empty_at = *looked;
     }
-    auto taking = take_now(self, place, call);
+    const std::string first = next.empty() ? std::string() : next.front().key + to_string(next.front().mod_revision);
+    const bool was_missed = std::exchange(line->missed, first) == first;
+    if (next.empty() || (!line->is_first && !was_missed)) continue;
+    auto taking = take_now(self, line->place, call);
     Result<TakenItemPtr> item = co_await std::move(taking);
-    if (!item) co_return fail(std::move(item.error()));
-    if (!*item) continue;
-    place->mark_left();
+    if (item && !*item) continue;
+    if (item) line->place->mark_left();
     co_return item;
   }
 }
 
-/// Reads who waits first, and gives the revision at which that was so.
-Task<Result<Revision>> WorkQueue::look(WorkQueue self, Call call) {
-  const std::uint64_t rows = std::max<std::uint64_t>(rows_min, 2 * self.consumer_->spread);
-  auto asking = execute<RangeResult>(self.hub_->store(), newest(first_ready(self.keys_, rows)), call);
-  auto range = co_await std::move(asking);
-  if (!range) co_return fail(std::move(range.error()));
-  self.consumer_->next = std::move(range->kvs);
-  co_return range->header.revision;
+/// Reads which items are next, and gives the revision at which that was so. Items that are due are put back first if `must_sweep`,
+/// or if the oldest consumer has missed them.
+Task<Result<Revision>> WorkQueue::look(WorkQueue self, bool must_sweep, Call call) {
+  Store& store = self.hub_->store();
+  Consumer& consumer = *self.consumer_;
+  const QueueKeys& keys = self.keys_;
+  for (bool has_swept = false;; has_swept = true) {
+    Txn txn;
+    txn.then(first_ready(keys, std::max<std::uint64_t>(rows_min, 2 * consumer.spread)));
+    for (const std::string& prefix : {keys.held_items(), keys.claims(), keys.delays(), keys.line()}) txn.then(count_of(prefix));
+    Read read;
+    read.query = std::move(txn);
+    auto asking = execute<TxnResult>(store, std::move(read), call);
+    auto seen = co_await std::move(asking);
+    if (!seen) co_return fail(std::move(seen.error()));
+    std::vector<RangeResult> ranges;
+    for (std::size_t at = 0; at < 5; ++at) {
+      auto range = result_at<RangeResult>(seen->results, at);
+      if (!range) co_return fail(std::move(range.error()));
+      ranges.push_back(std::move(*range));
+    }
+    consumer.next = std::move(ranges[0].kvs);
+    consumer.waiters = ranges[4].count;
+    consumer.has_looked = true;
+    const bool is_due = ranges[1].count > ranges[2].count + ranges[3].count;
+    if (!is_due || has_swept) consumer.due_since.reset();
+    if (is_due && !consumer.due_since) consumer.due_since = store.now();
+    const bool is_missed = is_due && !consumer.sweeper->is_sweeping() && store.now() - *consumer.due_since >= missed_after;
+    if (has_swept || !is_due || !(must_sweep || (is_missed && consumer.next.empty()))) co_return seen->header.revision;
+    auto sweeping = sweep_once(store, keys, call);
+    Result<bool> swept = co_await std::move(sweeping);
+    if (!swept) co_return fail(std::move(swept.error()));
+  }
 }
 
 /// One of the first few with the priority of the first; it is not picked twice.
@@ -211,6 +230,7 @@ void WorkQueue::learn(Entered& entered, const KeyValue& claimed) const {
   Consumer& consumer = *consumer_;
   auto listed = entered.reads.empty() ? Result<RangeResult>(fail(Errc::outcome_forgotten))  // then it is looked for anew
                                       : result_at<RangeResult>(entered.reads, entered.reads.size() - 1);
+  if (!listed) consumer.has_looked = false;
   consumer.next = listed ? std::move(listed->kvs) : std::vector<KeyValue>();
   if (entered.place) {
     if (consumer.spread > 1) --consumer.spread;
@@ -225,17 +245,15 @@ void WorkQueue::learn(Entered& entered, const KeyValue& claimed) const {
 /// One write. Null if another was faster.
 Task<Result<TakenItemPtr>> WorkQueue::claim(WorkQueue self, KeyValue ready, PlacePtr in_line, Call call) {
   const QueueKeys& keys = self.keys_;
-  auto record = item_from_json(ready.value);
-  if (!record) {
+  auto plan = plan_claim(self.hub_->store(), keys, ready);
+  if (!plan) {
     auto clearing = clear(self, std::move(ready), call);
     Result<bool> cleared = co_await std::move(clearing);
     if (!cleared) co_return fail(std::move(cleared.error()));
     co_return TakenItemPtr();
   }
-  record->place = ready.key.substr(keys.ready().size());
-  ++record->attempts;
-  record->error.clear();
-  PlaceRequest request = self.claim_of(ready, *record, in_line);
+  PlaceRequest request = self.claim_of(ready, plan->held, in_line);
+  request.undo = plan->undo;
   auto entering = enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
   Result<Entered> entered = co_await std::move(entering);
   if (!entered) co_return fail(std::move(entered.error()));
@@ -243,44 +261,47 @@ Task<Result<TakenItemPtr>> WorkQueue::claim(WorkQueue self, KeyValue ready, Plac
   if (!entered->place) co_return TakenItemPtr();
   auto body = result_at<RangeResult>(entered->reads, 0);
   if (!body) {  // the answer to an earlier try was not kept
-    auto asking = execute(self.hub_->store(), newest(row_of(keys.item(record->item))), call);
+    auto asking = execute(self.hub_->store(), newest(row_of(keys.item(plan->held.item))), call);
     Result<Reply> reply = co_await std::move(asking);
     if (!reply) co_return fail(std::move(reply.error()));
     if (auto* range = std::get_if<RangeResult>(&reply->body)) body = std::move(*range);
   }
   std::string bytes = body && !body->kvs.empty() ? std::move(body->kvs.front().value) : std::string();
-  co_return std::make_shared<TakenItem>(keys, std::move(*record), std::move(bytes), entered->place);
+  co_return std::make_shared<TakenItem>(keys, std::move(plan->held), std::move(bytes), entered->place, plan->undo);
 }
 
-/// Waits until an item comes after revision `from`.
-Task<Result<bool>> WorkQueue::await_item(WorkQueue self, PlacePtr in_line, Revision from, Call call) {
+/// Waits until it is time to look (false), or a new item is known (true).
+Task<Result<bool>> WorkQueue::await_item(WorkQueue self, std::shared_ptr<Line> line, Call call) {
   Store& store = self.hub_->store();
   if (const auto going = may_go_on(store, call); !going) co_return fail(going.error());
-  const auto promise = std::make_shared<Promise<Result<bool>>>();
-  WatchOptions options;
-  options.keys = Keys::prefix(self.keys_.ready());
-  options.from = from.next();
-  options.no_delete = true;
-  const WatchHold watch(store, store.watch(std::move(options), [promise, consumer = self.consumer_](const WatchNotice& notice) {
-    if (const auto* events = std::get_if<WatchEvents>(&notice)) {
-      for (const Event& event : events->events) consumer->next.push_back(event.kv);
-      promise->set(true);
-    }
-    if (const auto* end = std::get_if<WatchEnded>(&notice)) {
-      if (end->reason.code == Errc::compacted)
-        promise->set(true);
-      else
-        promise->set(fail(end->reason));
-    }
-  }));
-  const Subscription on_lost = in_line->lease()->lost().on_raise(
-      [promise] { promise->set(fail(lease_lost, "the lease was lost while waiting; nothing was acquired")); });
-  const Subscription on_stop =
-      call.stop->on_raise([promise] { promise->set(fail(Errc::cancelled, "the caller cancelled the wait; nothing was acquired")); });
-  const Timer timer(store, call.deadline,
-                    [promise] { promise->set(fail(deadline_passed, "the wait timed out; nothing was acquired")); });
-  if (!in_line->is_kept()) co_return fail(lease_lost, "the lease was lost while waiting; nothing was acquired");
-  Result<bool> told = co_await promise->wait();
+  if (line->failure) co_return fail(*line->failure);
+  if (line->is_first && !line->empty_at) co_return false;
+  Waiting waiting(store, call, line->place->lease());
+  const auto promise = line->wake = waiting.promise();
+  WatchHold watch;
+  if (line->is_first) {
+    WatchOptions options;
+    options.keys = Keys::prefix(self.keys_.ready());
+    options.from = line->empty_at->next();
+    options.no_delete = true;
+    watch = WatchHold(store, store.watch(std::move(options), [promise, consumer = self.consumer_](const WatchNotice& notice) {
+      if (const auto* events = std::get_if<WatchEvents>(&notice)) {
+        for (const Event& event : events->events) consumer->next.push_back(event.kv);
+        return promise->set(true);
+      }
+      if (const auto* end = std::get_if<WatchEnded>(&notice))
+        promise->set(end->reason.code == Errc::compacted ? Result<bool>(false) : Result<bool>(fail(end->reason)));
+    }));
+  }
+  const Consumer& consumer = *self.consumer_;
+  const bool suspects = !line->missed.empty() || consumer.due_since;
+  std::optional<Timer> timer;
+  if (!line->is_first || !consumer.sweeper->is_sweeping())
+    timer.emplace(store, store.now() + (suspects ? missed_after : look_interval(store, consumer.waiters)),
+                  [promise] { promise->set(false); });
+  Result<bool> told = co_await waiting.wait();
+  line->wake.reset();
+  if (told && line->failure) co_return fail(*line->failure);
   co_return told;
 }
 

@@ -34,7 +34,8 @@
 ///     that is zero has its default. So programs and libraries of different versions understand each other: fields are only
 ///     appended.
 /// 7.  **Time** is in milliseconds and relative. Every operation takes `timeout_ms`: CONCLAVE_DEFAULT_TIMEOUT is the client's own
-///     (conclave_client_options); 0 gives it no time at all, so it fails unless the answer is known here.
+///     (conclave_client_options); 0 gives it no time at all, so it fails unless the answer is known here. A wait for a lock, a
+///     slot, an item or a gate with 0 asks the servers once instead. conclave_stop_bind cancels any operation earlier.
 /// 8.  **Errors.** A function that can fail returns a conclave_code, CONCLAVE_OK is 0. Pass a conclave_error to learn more; it is
 /// filled in
 ///     whenever the function is called, also on success. Every error says whether the outcome is *definite* or *unknown*: after a
@@ -60,7 +61,7 @@
 /// 12. **Threads.** Every function may be called from any thread, also on the same handle at the same time. Exceptions: ..._free is
 /// the last
 ///     call on its handle, and a conclave_txn is built by one thread at a time.
-/// 13. **Processes.** The library blocks all signals on its thread and changes no other state of the process. After fork() the
+/// 13. **Processes.** The library blocks signals on its thread, closes its descriptors on exec, and changes no other state of the process. After fork() the
 /// child has none
 ///     of its threads: every call on what its parent made returns CONCLAVE_SHUTTING_DOWN at once, and ..._free does nothing. The
 ///     child opens a client of its own.
@@ -83,12 +84,16 @@
 #include "conclave/c/kv.h"
 #include "conclave/c/lease.h"
 #include "conclave/c/lock.h"
+#include "conclave/c/partitions.h"
 #include "conclave/c/queue.h"
 #include "conclave/c/reboot.h"
 #include "conclave/c/reply.h"
+#include "conclave/c/scan.h"
 #include "conclave/c/semaphore.h"
 #include "conclave/c/service.h"
+#include "conclave/c/testing.h"
 #include "conclave/c/txn.h"
+#include "conclave/c/update.h"
 #include "conclave/c/view.h"
 #include "conclave/c/watch.h"
 

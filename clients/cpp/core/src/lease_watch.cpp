@@ -40,6 +40,13 @@ void LeaseWatch::remove(LeaseId lease) {
   leases_.erase(it);
 }
 
+void LeaseWatch::lose_all() {
+  for (auto& [lease, entry] : leases_) {
+    entry.lost = true;
+    touched_.push_back(lease);
+  }
+}
+
 std::vector<LeaseId> LeaseWatch::take_due(Instant now) {
   std::vector<LeaseId> due;
   for (const LeaseId lease : reached(now)) {

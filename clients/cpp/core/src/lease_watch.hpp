@@ -23,6 +23,8 @@ class LeaseWatch {
   /// earlier than there.
   void add(LeaseId lease, std::chrono::milliseconds ttl, Instant sent);
   void remove(LeaseId lease);
+  /// All leases are lost from now on.
+  void lose_all();
   /// Leases whose renewal is due; they are marked as sent now.
   [[nodiscard]] std::vector<LeaseId> take_due(Instant now);
   /// The renewal that was sent at `sent` was acknowledged with this TTL; zero: the server has no such lease.

@@ -58,8 +58,66 @@ void Links::on_time() {
 /// When the next endpoint is to be tried. One that is dead, or whose name is not found, holds up the others for a moment only.
 std::optional<Instant> Links::next_try() const {
   if (!main_) return next_attempt_;
-  if (main_->ready || candidate_ || shared_.options.endpoints.size() < 2) return std::nullopt;
+  if (main_->ready || candidate_ || targets() < 2) return std::nullopt;
   return std::max(next_attempt_, main_->since + second_try_after);
+}
+
+std::size_t Links::address_count(const std::string& endpoint) const {
+  const auto found = address_counts_.find(endpoint);
+  return found == address_counts_.end() ? 1 : std::max<std::size_t>(1, found->second);
+}
+
+/// How many addresses the configured endpoints have together.
+std::size_t Links::targets() const {
+  std::size_t count = 0;
+  for (const std::string& endpoint : shared_.options.endpoints) count += address_count(endpoint);
+  return count;
+}
+
+void Links::note_failure(const std::string& endpoint, const Error& why) {
+  std::deque<bool>& latest = foreign_[endpoint];
+  latest.push_back(why.code == Errc::wrong_cluster);
+  while (latest.size() > address_count(endpoint)) latest.pop_front();
+  if (why.code == Errc::wrong_cluster) foreign_reason_ = why.context;
+  shared_.replaced = is_replaced();
+  if (shared_.replaced) replacement_ = Error{Errc::wrong_cluster, foreign_reason_};
+}
+
+/// Every known address has failed, and most of the configured ones because another cluster is there. A single wrong endpoint
+/// among several must not end the waits of a program while its own cluster has an outage.
+bool Links::is_replaced() const {
+  std::size_t foreign = 0;
+  for (const std::string& endpoint : shared_.options.endpoints) {
+    const auto latest = foreign_.find(endpoint);
+    if (latest == foreign_.end() || latest->second.size() < address_count(endpoint)) return false;
+    foreign += static_cast<std::size_t>(std::count(latest->second.begin(), latest->second.end(), true));
+  }
+  const auto has_failed = [this](const auto& member) { return foreign_.contains(member.second); };
+  return 2 * foreign > targets() && std::all_of(addresses_.begin(), addresses_.end(), has_failed);
+}
+
+void Links::forget_cluster() {
+  shared_.cluster = ClusterId();
+  shared_.timeline = TimelineId();
+  shared_.replaced = false;
+  foreign_.clear();
+  addresses_.clear();
+  leader_ = MemberId();
+  failures_ = 0;
+  next_attempt_ = shared_.now;
+  for (std::optional<Link>* link : {&main_, &candidate_, &retired_}) {  // they lead to members that were left behind, or named those
+    if (!*link) continue;
+    shared_.act(Disconnect{(*link)->id});
+    if ((*link)->ready) news_.push_back({LinkNews::Kind::lost, (*link)->id, "the cluster was replaced"});
+    link->reset();
+  }
+}
+
+void Links::describe(ClientStats& stats) const {
+  stats.reconnects = connections_ == 0 ? 0 : connections_ - 1;
+  if (!serving()) return;
+  stats.member = main_->member;
+  stats.endpoint = main_->endpoint;
 }
 
 /// Whether requests can be carried out at the moment, as far as is known.
@@ -68,6 +126,8 @@ void Links::note_use(bool of_use) {
     if (!useless_since_) useless_since_ = shared_.now;
     return;
   }
+  foreign_.clear();
+  shared_.replaced = false;
   if (std::exchange(outage_told_, false)) shared_.act(OutageTold{true, *useless_since_, {}});
   if (std::exchange(useless_since_, std::nullopt)) shared_.last_link_error.clear();
 }
@@ -128,8 +188,10 @@ void Links::on_closed(LinkId id, const Error& why) {
   if (link == nullptr) return;
   const bool was_ready = (*link)->ready;
   const bool lasted = was_ready && shared_.now - (*link)->since >= shared_.options.backoff_max;
+  const std::string endpoint = (*link)->endpoint;
   link->reset();
   if (link == &main_) note_use(false);
+  if (useless_since_) note_failure(endpoint, why);
   if (link == &candidate_ && main_ && main_->ready)
     next_move_ = shared_.now + move_pause;
   else if (link != &retired_)
@@ -148,7 +210,7 @@ void Links::fail_attempt(const Error& why, bool lasted) {
     return;
   }
   ++failures_;
-  const std::uint32_t rounds = failures_ / static_cast<std::uint32_t>(std::max<std::size_t>(1, shared_.options.endpoints.size()));
+  const std::uint32_t rounds = failures_ / static_cast<std::uint32_t>(std::max<std::size_t>(1, targets()));
   next_attempt_ = shared_.now + shared_.pause(rounds);
 }
 
@@ -203,6 +265,7 @@ void Links::on_hello(Link& link, const protocol::Frame& frame) {
   if (shared_.timeline.is_zero()) shared_.timeline = hello->timeline;
   if (link.ready) return;  // a hello is repeated only to name the timeline
   link.ready = true;
+  ++connections_;
   link.since = shared_.now;
   link.member = hello->member;
   link.features = hello->features;
@@ -241,7 +304,7 @@ void Links::let_go() {
 void Links::abandon(const Error& why) {
   shared_.last_link_error = why.context.empty() ? why.message() : why.context;
   if (why.code == Errc::no_leader) note_use(false);
-  if (!main_ || !main_->ready || shared_.options.endpoints.size() + addresses_.size() < 2) return;
+  if (!main_ || !main_->ready || targets() + addresses_.size() < 2) return;
   const bool lasted = shared_.now - main_->since >= shared_.options.backoff_max;
   retire(LinkNews::Kind::abandoned, abandoned_max);
   fail_attempt(why, lasted);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -30,6 +31,7 @@ class Links {
   explicit Links(Shared& shared) : shared_(shared), looked_(shared.now), useless_since_(shared.now) {}
 
   void on_time();
+  void on_resolved(const std::string& endpoint, std::size_t addresses) { address_counts_[endpoint] = addresses; }
   void on_connected(LinkId link);
   /// Handles handshake, ping and farewell frames; for others only notes that the link lives.
   void on_control_frame(LinkId link, const protocol::Frame& frame);
@@ -53,6 +55,14 @@ class Links {
   [[nodiscard]] std::vector<LinkNews> take_news() { return std::exchange(news_, {}); }
   /// Why the last link failed, if one did since the last call and no other is left.
   [[nodiscard]] std::optional<Error> take_failure() { return std::exchange(failure_, std::nullopt); }
+  /// Why the cluster counts as replaced, if a connection has failed since the last call and it does.
+  [[nodiscard]] std::optional<Error> take_replacement() { return std::exchange(replacement_, std::nullopt); }
+  /// Accepts the next cluster that answers.
+  void forget_cluster();
+  /// No member with a leader has been heard since the last failure.
+  [[nodiscard]] bool is_in_outage() const { return useless_since_.has_value(); }
+  /// Adds the serving member.
+  void describe(ClientStats& stats) const;
   [[nodiscard]] std::optional<Instant> next_deadline() const;
   [[nodiscard]] std::uint32_t requests_max() const { return requests_max_; }
   /// What both sides of the serving link know (protocol/version.hpp); nothing while there is none.
@@ -87,6 +97,10 @@ class Links {
   void take_over();
   void note_use(bool of_use);
   void tell_outage();
+  [[nodiscard]] std::size_t address_count(const std::string& endpoint) const;
+  [[nodiscard]] std::size_t targets() const;
+  void note_failure(const std::string& endpoint, const Error& why);
+  [[nodiscard]] bool is_replaced() const;
 
   Shared& shared_;
   std::optional<Link> main_;
@@ -105,6 +119,12 @@ class Links {
   std::uint32_t requests_max_ = 1024;
   std::vector<LinkNews> news_;
   std::optional<Error> failure_;
+  std::map<std::string, std::size_t> address_counts_;
+  /// Of each endpoint, since a leader was last known: whether its latest connections, one for each address, met another cluster.
+  std::map<std::string, std::deque<bool>> foreign_;
+  std::string foreign_reason_;
+  std::optional<Error> replacement_;
+  std::uint64_t connections_ = 0;
   bool closed_ = false;
   bool started_ = false;
 };

@@ -31,10 +31,12 @@ Result<std::string> key_made_by(const Result<Reply>& outcome) {
 OperationId Operations::submit(Request&& request, Instant deadline) {
   const OperationId id(next_id_++);
   if (operations_.size() >= shared_.options.requests_queued_max) {
+    ++shared_.stats.requests;
+    ++shared_.stats.failures;
     shared_.act(Completed{id, fail(Errc::overloaded, "too many requests are pending in this client; retry later")});
     return id;
   }
-  operations_.try_emplace(id, std::move(request), deadline);
+  operations_.try_emplace(id, std::move(request), deadline).first->second.submitted = shared_.now;
   deadlines_.insert({deadline, id});
   to_send_.insert(id);
   return id;
@@ -50,6 +52,11 @@ bool Operations::repeatable(const Operation& operation) const {
   if (ask != nullptr && std::holds_alternative<AccessChange>(ask->body)) return false;  // a second one may be refused by the first
   const auto* write = std::get_if<Write>(&operation.request);
   return write == nullptr || shared_.options.use_session || std::holds_alternative<Write::LeaseRenew>(write->body);
+}
+
+bool Operations::may_have_changed(const Operation& operation) {
+  const bool reads = std::holds_alternative<Read>(operation.request) || is_about_one_member(operation.request);
+  return !reads && (operation.in_flight || operation.may_have_happened);
 }
 
 bool Operations::wants_session() const {
@@ -117,6 +124,7 @@ Bytes Operations::encode(const Operation& operation) {
 
 void Operations::send(OperationId id, Operation& operation, LinkId link) {
   if (!std::exchange(operation.is_at_home, true)) shared_.home.put_before(operation.request);
+  if (operation.wire_id != 0) ++shared_.stats.retries;
   operation.wire_id = shared_.next_wire_id();
   Bytes frame = encode(operation);
   const std::size_t bytes = frame.size() - protocol::frame_header_bytes;
@@ -272,6 +280,12 @@ void Operations::release_sequence(Operation& operation) {
 
 void Operations::complete(OperationId id, Result<Reply>&& outcome) {
   const auto it = operations_.find(id);
+  ClientStats& stats = shared_.stats;
+  const auto latency = std::chrono::duration_cast<microseconds>(shared_.now - it->second.submitted);
+  ++stats.requests;
+  if (!outcome) ++stats.failures;
+  stats.latency_sum += latency;
+  stats.latency_max = std::max(stats.latency_max, latency);
   release_sequence(it->second);
   if (it->second.in_flight) in_flight_[it->second.link].erase({it->second.wire_id, id});
   deadlines_.erase({it->second.deadline, id});
@@ -287,23 +301,28 @@ void Operations::give_up(OperationId id, Operation& operation) {
   std::string why = "the request timed out";
   if (!operation.refusal.empty()) why += " (" + operation.refusal + ")";
   if (!shared_.last_link_error.empty()) why = shared_.last_link_error;
+  if (shared_.replaced && !may_have_changed(operation)) return complete(id, fail(Errc::wrong_cluster, why));
   complete(id, fail(sent ? Errc::timeout : Errc::not_sent, why));
 }
 
 void Operations::cancel(OperationId id) {
   const auto it = operations_.find(id);
   if (it == operations_.end()) return;
-  const bool write = std::holds_alternative<Write>(it->second.request);
-  const bool sent = it->second.in_flight || it->second.may_have_happened;
-  complete(id, fail(write && sent ? Errc::unknown_outcome : Errc::cancelled, "the caller cancelled the request"));
+  complete(id, fail(may_have_changed(it->second) ? Errc::unknown_outcome : Errc::cancelled, "the caller cancelled the request"));
 }
 
 void Operations::fail_all(const Error& error) {
   for (const OperationId id : all()) {
     const Operation& operation = operations_.at(id);
     const bool sent = operation.in_flight || operation.may_have_happened;
-    complete(id, fail(sent ? Error{Errc::unknown_outcome, error.message()} : error));
+    const bool unknown = error.code == Errc::wrong_cluster ? may_have_changed(operation) : sent;
+    complete(id, fail(unknown ? Error{Errc::unknown_outcome, error.message()} : error));
   }
+}
+
+void Operations::fail_sent(const Error& error) {
+  for (const OperationId id : all())
+    if (may_have_changed(operations_.at(id))) complete(id, fail(Errc::unknown_outcome, error.message()));
 }
 
 void Operations::on_time() {

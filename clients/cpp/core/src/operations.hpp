@@ -23,6 +23,8 @@ class Operations {
   OperationId submit(Request&& request, Instant deadline);
   void cancel(OperationId operation);
   void fail_all(const Error& error);
+  /// Fails the requests that may have changed something; the others stay.
+  void fail_sent(const Error& error);
   void on_time();
 
   /// Sends what may be sent over `link`. `session`: zero while none is open.
@@ -45,6 +47,7 @@ class Operations {
   void on_login_refused(const Error& why);
 
   [[nodiscard]] bool waits(OperationId operation) const { return operations_.contains(operation); }
+  [[nodiscard]] std::size_t size() const { return operations_.size(); }
   [[nodiscard]] bool has_to_send() const { return !to_send_.empty(); }
   [[nodiscard]] bool wants_session() const;
   /// Something is under way on `link`.
@@ -59,6 +62,7 @@ class Operations {
 
     Request request;
     Instant deadline;
+    Instant submitted;
     LeaseId session;                 ///< under which the sequence counts
     RequestSeq sequence;             ///< zero: not assigned
     bool may_have_happened = false;  ///< an earlier try was sent and not refused
@@ -73,6 +77,7 @@ class Operations {
 
   [[nodiscard]] bool needs_session(const Operation& operation) const;
   [[nodiscard]] bool repeatable(const Operation& operation) const;
+  [[nodiscard]] static bool may_have_changed(const Operation& operation);
   [[nodiscard]] bool writes_wait() const;
   [[nodiscard]] std::optional<OperationId> take_answered(LinkId link, std::uint64_t wire_id);
   [[nodiscard]] RequestSeq first_outstanding() const;

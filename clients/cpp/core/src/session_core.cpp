@@ -26,6 +26,7 @@ void SessionCore::cancel(OperationId operation) { parts_->operations.cancel(oper
 LocalWatchId SessionCore::watch(WatchOptions options, Instant now) {
   parts_->shared.now = std::max(parts_->shared.now, now);
   const LocalWatchId id = parts_->watches.add(std::move(options));
+  if (parts_->closed) parts_->watches.end_all({Errc::shutting_down, "the client is closed"});
   parts_->unsettled = true;
   return id;
 }
@@ -33,6 +34,7 @@ LocalWatchId SessionCore::watch(WatchOptions options, Instant now) {
 LocalWatchId SessionCore::watch_turn(TurnOptions options, Instant now) {
   parts_->shared.now = std::max(parts_->shared.now, now);
   const LocalWatchId id = parts_->watches.add_turn(std::move(options), OperationId());
+  if (parts_->closed) parts_->watches.end_all({Errc::shutting_down, "the client is closed"});
   parts_->unsettled = true;
   return id;
 }
@@ -69,6 +71,11 @@ void SessionCore::close(Instant now) {
 
 // --- The network
 // --------------------------------------------------------------------------------------------------------------------------
+
+void SessionCore::on_resolved(const std::string& endpoint, std::size_t addresses) {
+  parts_->links.on_resolved(endpoint, addresses);
+  parts_->unsettled = true;
+}
 
 void SessionCore::on_connected(LinkId link, Instant now) {
   parts_->shared.now = std::max(parts_->shared.now, now);
@@ -131,6 +138,12 @@ LeaseId SessionCore::session() const { return parts_->session; }
 std::optional<LeaseHealth> SessionCore::lease_health(LeaseId lease, Instant now) const { return parts_->leases.health(lease, now); }
 std::optional<Instant> SessionCore::lease_deadline(LeaseId lease) const { return parts_->leases.deadline(lease); }
 bool SessionCore::connected() const { return parts_->links.serving().has_value(); }
+ClientStats SessionCore::stats() const {
+  ClientStats stats = parts_->shared.stats;
+  stats.pending = parts_->operations.size();
+  parts_->links.describe(stats);
+  return stats;
+}
 ClusterId SessionCore::cluster() const { return parts_->shared.cluster; }
 const std::string& SessionCore::last_link_error() const { return parts_->shared.last_link_error; }
 

@@ -23,7 +23,9 @@ void SessionCore::Parts::work() {
   report_lease_changes();
   if (!link) return;
   const bool members_old = members_requested != *link || shared.now - members_requested_at >= members_refresh_interval;
-  if (shared.options.follow_leader && members_old) request_members(*link);
+  // Only responses name the leader, and a client that just watches gets none.
+  const bool probes = links.is_in_outage() && shared.now - members_requested_at >= shared.options.ping_interval;
+  if ((shared.options.follow_leader && members_old) || probes) request_members(*link);
   if (session.is_zero() && operations.wants_session()) open_session(*link);
   shared.features = links.features();
   operations.flush(
@@ -46,6 +48,26 @@ void SessionCore::Parts::follow_link_news() {
     }
   }
   if (const auto failure = links.take_failure(); failure && shared.options.fail_fast) operations.fail_all(*failure);
+  if (!shared.replaced) replacement_reported = false;
+  if (const auto replacement = links.take_replacement()) on_replaced(*replacement);
+}
+
+/// The new cluster may give away at once what this client holds, and its revisions say nothing about the old ones.
+void SessionCore::Parts::on_replaced(const Error& why) {
+  if (!std::exchange(replacement_reported, true)) shared.act(OutageTold{false, shared.now, why.context, Errc::wrong_cluster});
+  if (shared.options.follow_restore) {
+    leases.lose_all();
+    report_lease_changes();
+    operations.fail_sent(why);
+    watches.end_begun({Errc::compacted, "the cluster was restored or recreated; read the keys again"});
+    links.forget_cluster();
+    return follow_link_news();
+  }
+  // Waits end before their leases, so that they give this reason.
+  operations.fail_all(why);
+  watches.end_all(why);
+  leases.lose_all();
+  report_lease_changes();
 }
 
 void SessionCore::Parts::forget_internal_requests(LinkId link) {
@@ -91,7 +113,10 @@ bool SessionCore::Parts::log_in(LinkId link) {
 }
 
 void SessionCore::Parts::on_login_reply(LinkId link, const WireReply& reply) {
-  if (const auto* answer = std::get_if<WireLoggedIn>(&reply.body)) return login.on_done(link, *answer);
+  if (const auto* answer = std::get_if<WireLoggedIn>(&reply.body)) {
+    refusal_reported = false;
+    return login.on_done(link, *answer);
+  }
   const auto* refused = std::get_if<WireRefused>(&reply.body);
   const Error why =
       refused == nullptr ? Error{Errc::malformed, "the server sent an unexpected response to the login request"} : refused->error;
@@ -101,6 +126,7 @@ void SessionCore::Parts::on_login_reply(LinkId link, const WireReply& reply) {
 
 /// Fails the requests and watches that wait for the login; the next request tries again.
 void SessionCore::Parts::refuse_login(const Error& why) {
+  if (!std::exchange(refusal_reported, true)) shared.act(OutageTold{false, shared.now, why.message(), Errc::unauthenticated});
   operations.on_login_refused(why);
   watches.on_login_refused(why);
 }
@@ -190,7 +216,8 @@ void SessionCore::Parts::on_internal_reply(InternalRequest request, std::uint64_
     case InternalRequest::Kind::members:
       if (unknown_caller) members_requested = LinkId();
       if (const auto* answer = std::get_if<Reply>(&reply.body))
-        if (const auto* list = std::get_if<MemberList>(&answer->body)) links.learn(list->members);
+        if (const auto* list = std::get_if<MemberList>(&answer->body); list != nullptr && shared.options.follow_leader)
+          links.learn(list->members);
       return;
     case InternalRequest::Kind::open_session:
       opening = false;

@@ -51,6 +51,7 @@ struct SessionCore::Parts {
   [[nodiscard]] bool awaits(LinkId link) const;
   void leave(LinkId link, const Error& why);
   void lose_session();
+  void on_replaced(const Error& why);
   void on_reply(LinkId link, const protocol::Frame& frame);
   void on_internal_reply(InternalRequest request, std::uint64_t wire_id, const WireReply& reply);
   void on_push(LinkId link, const protocol::Frame& frame);
@@ -68,6 +69,8 @@ struct SessionCore::Parts {
   std::map<std::uint64_t, InternalRequest> internal_requests;
   LinkId members_requested;  ///< the link over which the member list was requested
   Instant members_requested_at{};
+  bool replacement_reported = false;
+  bool refusal_reported = false;  ///< of a login
   bool closed = false;
   bool unsettled = true;  ///< something was put in since the last work(): one pass follows from all of it
 };

@@ -32,6 +32,8 @@ struct Shared {
   std::uint64_t wire_ids = 0;
   Home home{};  ///< of the user
   std::size_t request_bytes_max = protocol::request_bytes_max;  ///< as the member that greeted last has it
+  bool replaced = false;                                        ///< the endpoints belong to another cluster
+  ClientStats stats{};
 
   /// The id of a request on the wire; never used again.
   [[nodiscard]] std::uint64_t next_wire_id() { return ++wire_ids; }

@@ -260,6 +260,13 @@ void WatchBook::end_all(const Error& why) {
   while (!watches_.empty()) end(watches_.begin()->first, why, {});
 }
 
+void WatchBook::end_begun(const Error& why) {
+  std::vector<LocalWatchId> begun;
+  for (const auto& [id, watch] : watches_)
+    if (!watch.turn && !watch.next.is_zero()) begun.push_back(id);
+  for (const LocalWatchId id : begun) end(id, why, {});
+}
+
 std::optional<Instant> WatchBook::next_deadline() const {
   std::optional<Instant> earliest;
   for (const LocalWatchId id : unmade_) {

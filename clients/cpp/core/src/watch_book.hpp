@@ -43,6 +43,8 @@ class WatchBook {
   /// Those that are not made end with it.
   void on_login_refused(const Error& why);
   void end_all(const Error& why);
+  /// Ends the watches that have a position in the history. Turns stay: their keys are there or gone.
+  void end_begun(const Error& why);
   [[nodiscard]] bool has_to_ask() const { return !unmade_.empty(); }
   [[nodiscard]] std::optional<Instant> next_deadline() const;
 

@@ -5,6 +5,7 @@
 #include <future>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,7 +28,10 @@
 ///
 /// Each call comes in three forms: blocking (here), with a callback or a future (execute, submit), and awaitable
 /// (conclave/client_asio.hpp). Callbacks run on the client's own thread: they must not block and must not destroy the client. A
-/// blocking call in a callback would wait for itself: it fails at once with invalid_argument, and nothing was done.
+/// blocking call in a callback would wait for itself: it fails at once with invalid_argument, and nothing was done. Callbacks and
+/// handlers must not throw: as in any thread, an exception that leaves one calls std::terminate.
+///
+/// The client's thread blocks the signals that programs handle, and its descriptors are closed on exec.
 ///
 /// After fork() the child has none of the client's threads. There every call on its parent's clients, and on all that was made with
 /// them, fails at once with shutting_down; they may be destroyed, which leaves the parent's session and leases alone, so exit()
@@ -49,6 +53,11 @@ struct ClientNews {
     unreachable,     ///< no endpoint can be reached; calls wait until their time is over
     reachable,       ///< that is over
     files_not_read,  ///< changed files of TlsOptions cannot be used: the old ones stay in force
+    /// The endpoints belong to another cluster, after a restore for example. All leases are lost. Calls, waits and watches end with
+    /// wrong_cluster, unless ClientOptions::follow_restore is set.
+    replaced,
+    login_refused,  ///< calls fail, and leases are lost at their deadlines, until a login succeeds again
+    warning,        ///< a recipe goes on, but not as its options say
   };
   Kind kind = Kind::unreachable;
   std::string why{};  ///< for people; empty for reachable
@@ -58,7 +67,7 @@ using ConnectionEvent = ClientNews;
 
 /// How to reach the cluster.
 struct ClientOptions {
-  std::vector<std::string> endpoints = {"127.0.0.1:7400"};  ///< HOST:PORT of any members
+  std::vector<std::string> endpoints = {"127.0.0.1:7400"};  ///< HOST:PORT of any members; each address of a host counts
   std::optional<TlsOptions> tls{};
   std::chrono::milliseconds request_timeout{5000};  ///< of calls that name no deadline of their own
   std::chrono::milliseconds connect_timeout{2000};
@@ -73,12 +82,18 @@ struct ClientOptions {
   std::string password_file{};  ///< holds it instead, in one line; read for each login, so that a new password needs no restart
   /// True: when a connection fails, calls fail with its error instead of waiting for the next attempt. For probing one endpoint.
   bool fail_fast = false;
+  /// True: go on with the cluster that has replaced the known one on the same endpoints, be it restored or empty. Everything held is
+  /// lost, writes under way end with an unknown outcome, and watches end with `compacted`. Waits and views go on by themselves.
+  /// Revisions and fencing tokens keep growing only if the new cluster was restored from the old one.
+  bool follow_restore = false;
 };
 
 /// How long a call may take, and what it is conditional on.
 struct CallOptions {
-  std::optional<std::chrono::milliseconds> timeout{};
+  std::optional<std::chrono::milliseconds> timeout{};  ///< none: ClientOptions::request_timeout; milliseconds::max(): no limit
   std::vector<Guard> guards{};
+  /// Ends the call at once: with `cancelled`, or with unknown_outcome if it changes something and was already sent.
+  std::stop_token stop{};
 };
 
 /// What is read, and how recent it is to be.
@@ -157,7 +172,10 @@ class Lease {
   /// Stops renewing and lets the server run it out.
   void release();
   /// Ends it, and waits for that; the handle is empty afterwards.
-  Result<void> revoke();
+  Result<void> revoke(CallOptions call = {});
+  /// Calls `done` once, on the client's thread: with success when the lease is lost, and with `cancelled` when `stop` is requested
+  /// or the handle lets go of the lease.
+  void wait_lost(std::function<void(Result<void>)> done, std::stop_token stop = {});
 
  private:
   friend class Client;
@@ -195,6 +213,8 @@ class Client {
   // -------------------------------------------------------------------------------------------------------------------------
   /// Grants a lease and keeps it alive. `handler` may be empty.
   Result<Lease> lease(std::chrono::milliseconds ttl, LeaseOptions options = {}, LeaseHandler handler = {}, CallOptions call = {});
+  void lease(std::function<void(Result<Lease>)> done, std::chrono::milliseconds ttl, LeaseOptions options = {},
+             LeaseHandler handler = {}, CallOptions call = {});
   /// Grants a lease that nobody renews. `id` zero: the server chooses.
   Result<Response<LeaseGranted>> lease_grant(std::chrono::milliseconds ttl, LeaseOptions options = {}, LeaseId id = {},
                                            CallOptions call = {});
@@ -247,10 +267,14 @@ class Client {
 
   // --- Any request, without blocking
   // ------------------------------------------------------------------------------------------------------
-  /// `done` is called exactly once, on the client's thread.
-  void execute(Request request, std::optional<std::chrono::milliseconds> timeout, Callback done);
+  /// `done` is called exactly once, on the client's thread. `stop`: as in CallOptions.
+  void execute(Request request, std::optional<std::chrono::milliseconds> timeout, Callback done, std::stop_token stop = {});
   /// The same with a future.
-  [[nodiscard]] std::future<Result<Reply>> submit(Request request, std::optional<std::chrono::milliseconds> timeout = std::nullopt);
+  [[nodiscard]] std::future<Result<Reply>> submit(Request request, std::optional<std::chrono::milliseconds> timeout = std::nullopt,
+                                                  std::stop_token stop = {});
+
+  /// Requests, retries, reconnects, latency and the current member. All zero once the client is closed.
+  [[nodiscard]] ClientStats stats() const;
 
   /// The session of this client; zero while none is open.
   [[nodiscard]] LeaseId session() const;

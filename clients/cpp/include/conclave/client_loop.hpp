@@ -2,6 +2,8 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
+#include <stop_token>
 
 #include "conclave/client/store.hpp"
 
@@ -25,6 +27,11 @@ class ClientLoop : public client::Store {
   [[nodiscard]] virtual Error why_closed() const = 0;
   /// On the client's thread: `work` is called when the client is about to close and may still send.
   virtual void on_close(Work work) = 0;
+  /// On the client's thread: before that, a client that is connected waits up to three seconds for `busy` to return false.
+  virtual void delay_close(std::function<bool()> busy) = 0;
+  /// On the client's thread: submit() with a stop token. Without `timeout` the client's own applies.
+  virtual void submit_within(Request&& request, std::optional<milliseconds> timeout, Callback&& done,
+                             const std::stop_token& stop) = 0;
   /// Any thread: the object that `make` returned at the first call; it lives as long as the loop. Reserved for recipes::Base.
   [[nodiscard]] virtual std::shared_ptr<void> attachment(const std::function<std::shared_ptr<void>(ClientLoop&)>& make) = 0;
 };

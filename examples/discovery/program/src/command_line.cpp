@@ -25,6 +25,9 @@ Result<Client> connect(const GlobalFlags& flags, const std::string& name) {
     switch (event.kind) {
       case ClientNews::Kind::unreachable: return log_line("no member can be reached: " + event.why);
       case ClientNews::Kind::reachable: return log_line("members can be reached again");
+      case ClientNews::Kind::replaced: return log_line("the cluster was replaced; restart this program: " + event.why);
+      case ClientNews::Kind::login_refused: return log_line("cannot log in: " + event.why);
+      case ClientNews::Kind::warning: return log_line(event.why);
       case ClientNews::Kind::files_not_read: return log_line("cannot load the changed TLS files: " + event.why);
     }
   };

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <future>
 #include <memory>
 #include <stop_token>
 
@@ -20,16 +21,18 @@ void end();
 /// Starts something that calls `done` once, and gives what that got.
 template <class T, class Begin>
 Result<T> until_interrupted(Begin begin) {
-  const auto result = std::make_shared<Result<T>>(fail(Errc::cancelled, "interrupted"));
+  const auto promise = std::make_shared<std::promise<Result<T>>>();
+  auto result = promise->get_future();
   std::stop_source stop;
   hold_signals();
-  begin(stop.get_token(), std::function<void(Result<T>)>([result](Result<T> got) {
-          *result = std::move(got);
+  begin(stop.get_token(), std::function<void(Result<T>)>([promise](Result<T> got) {
+          promise->set_value(std::move(got));
           end();
         }));
   await_end([&] { stop.request_stop(); });
+  stop.request_stop();  // in case another process has sent the signal of end()
   release_signals();
-  return std::move(*result);
+  return result.get();
 }
 
 }  // namespace conclave::locksmith::ctl

@@ -10,6 +10,7 @@
 #include <sstream>
 
 #include "conclave/base/text.hpp"
+#include "conclave/program/input.hpp"
 #include "conclave/recipes_core/place.hpp"
 #include "outcome.hpp"
 #include "spec_flags.hpp"
@@ -30,15 +31,10 @@ struct SubmitFlags {
 std::string name_of_file(const std::string& path) { return path == "-" ? "standard input" : path; }
 
 Result<std::string> bytes_of(const std::string& path) {
-  std::ostringstream text;
-  if (path == "-") {
-    text << std::cin.rdbuf();
-    return text.str();
-  }
-  std::ifstream file(path, std::ios::binary);
-  if (file) text << file.rdbuf();
-  if (!file) return fail(Errc::invalid_argument, "cannot read " + path + ": " + std::strerror(errno));
-  return text.str();
+  constexpr std::size_t file_bytes_max = std::size_t{64} << 20U;
+  auto bytes = program::read_input(path, file_bytes_max);
+  if (!bytes) return fail(Errc::invalid_argument, bytes.error().context);
+  return bytes;
 }
 
 Result<std::string> json_of_toml(const std::string& text) {

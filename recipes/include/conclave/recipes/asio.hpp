@@ -11,11 +11,15 @@
 #include "conclave/recipes/cached_view.hpp"
 #include "conclave/recipes/discovery.hpp"
 #include "conclave/recipes/election.hpp"
+#include "conclave/recipes/multi_lock.hpp"
 #include "conclave/recipes/mutex.hpp"
+#include "conclave/recipes/partitions.hpp"
 #include "conclave/recipes/reboot_lock.hpp"
 #include "conclave/recipes/registration.hpp"
 #include "conclave/recipes/rw_lock.hpp"
 #include "conclave/recipes/semaphore.hpp"
+#include "conclave/recipes/update.hpp"
+#include "conclave/recipes/watch_stream.hpp"
 #include "conclave/recipes/work_queue.hpp"
 
 /// The awaitable form: initiating functions that take any Asio completion token.
@@ -24,11 +28,12 @@
 ///
 /// They complete with a Result, on the token's associated executor. The recipe object must outlive the call, not the operation.
 /// Cancelling the operation by the token's slot is the same as the wait's stop token. What has no name here is written with async()
-/// of asio_call.hpp, which takes any member function that has a form with a callback.
+/// of asio_call.hpp, which takes any member function that has a form with a callback. client_asio.hpp describes Boost.Asio, and the
+/// lifetimes of client and executor.
 namespace conclave::recipes {
 
 // --- What is held ------------------------------------------------------------------------------------------------------------
-/// Of a Mutex, or of an RwLock as its writer.
+/// Of a Mutex, a MultiLock, or an RwLock as its writer.
 template <class Thing, class Token>
 auto async_lock(Thing& thing, Wait wait, Token&& token) {
   return async(thing, &Thing::lock, std::move(wait), std::forward<Token>(token));
@@ -53,7 +58,12 @@ template <class Token>
 auto async_try_acquire(Semaphore& thing, std::uint64_t weight, Wait wait, Token&& token) {
   return async(thing, &Semaphore::try_acquire, weight, std::move(wait), std::forward<Token>(token));
 }
-/// Gives back a Hold of anything, or the slot of a RebootLock.
+/// Of a Hold, a Leadership or a WorkItem.
+template <class Thing, class Token>
+auto async_wait_lost(Thing& thing, Wait wait, Token&& token) {
+  return async(thing, &Thing::wait_lost, std::move(wait), std::forward<Token>(token));
+}
+/// Gives back a Hold of anything, a WorkItem, or the slot of a RebootLock.
 template <class Thing, class Token>
 auto async_release(Thing& thing, Wait wait, Token&& token) {
   return async(thing, &Thing::release, std::move(wait), std::forward<Token>(token));
@@ -63,7 +73,11 @@ template <class Thing, class Token>
 auto async_holders(Thing& thing, Wait wait, Token&& token) {
   return async(thing, &Thing::holders, std::move(wait), std::forward<Token>(token));
 }
-/// Of a Semaphore or a RebootLock.
+template <class Token>
+auto async_remove(Semaphore& thing, Wait wait, Token&& token) {
+  return async(thing, &Semaphore::remove, std::move(wait), std::forward<Token>(token));
+}
+/// Of a Semaphore, a RebootLock or Partitions.
 template <class Thing, class Token>
 auto async_status(Thing& thing, Wait wait, Token&& token) {
   return async(thing, &Thing::status, std::move(wait), std::forward<Token>(token));
@@ -110,6 +124,31 @@ auto async_proclaim(Leadership& thing, std::string value, Wait wait, Token&& tok
 template <class Token>
 auto async_resign(Leadership& thing, Wait wait, Token&& token) {
   return async(thing, &Leadership::resign, std::move(wait), std::forward<Token>(token));
+}
+template <class Token>
+auto async_next_leader(Election& thing, std::optional<Leader> known, Wait wait, Token&& token) {
+  return async(thing, &Election::next_leader, std::move(known), std::move(wait), std::forward<Token>(token));
+}
+/// Of Partitions or a WatchStream.
+template <class Thing, class Token>
+auto async_next(Thing& thing, Wait wait, Token&& token) {
+  return async(thing, &Thing::next, std::move(wait), std::forward<Token>(token));
+}
+template <class Token>
+auto async_wait_stop(Part& thing, Wait wait, Token&& token) {
+  return async(thing, &Part::wait_stop, std::move(wait), std::forward<Token>(token));
+}
+template <class Token>
+auto async_leave(Partitions& thing, Wait wait, Token&& token) {
+  return async(thing, &Partitions::leave, std::move(wait), std::forward<Token>(token));
+}
+/// Calls Update::compute on the client's thread.
+template <class Token>
+auto async_update(Client& client, Update change, Wait wait, Token&& token) {
+  auto start = [&client, change = std::move(change)](auto done, Wait with) mutable {
+    update(client, std::move(change), std::move(done), std::move(with));
+  };
+  return detail::initiate<Revision>(std::move(start), std::move(wait), std::forward<Token>(token));
 }
 // --- Meeting and counting ----------------------------------------------------------------------------------------------------
 /// At a Barrier or a Latch.
@@ -194,8 +233,24 @@ template <class Token>
 auto async_discard(WorkQueue& thing, std::string id, Wait wait, Token&& token) {
   return async(thing, &WorkQueue::discard, std::move(id), std::move(wait), std::forward<Token>(token));
 }
+template <class Token>
+auto async_push_batch(WorkQueue& thing, std::vector<NewItem> items, Wait wait, Token&& token) {
+  return async(thing, &WorkQueue::push_batch, std::move(items), std::move(wait), std::forward<Token>(token));
+}
+template <class Token>
+auto async_take_batch(WorkQueue& thing, std::size_t count, TakeOptions options, Wait wait, Token&& token) {
+  return async(thing, &WorkQueue::take_batch, std::move(count), std::move(options), std::move(wait), std::forward<Token>(token));
+}
+template <class Token>
+auto async_acknowledge_batch(WorkQueue& thing, std::vector<WorkItem*> items, Wait wait, Token&& token) {
+  return async(thing, &WorkQueue::acknowledge_batch, std::move(items), std::move(wait), std::forward<Token>(token));
+}
+template <class Token>
+auto async_purge(WorkQueue& thing, Purge which, Wait wait, Token&& token) {
+  return async(thing, &WorkQueue::purge, std::move(which), std::move(wait), std::forward<Token>(token));
+}
 // --- Views and services ------------------------------------------------------------------------------------------------------
-/// Of a CachedView, a Discovery or a Registration.
+/// Of a CachedView, a Discovery, a Registration or a WatchStream.
 template <class Thing, class Token>
 auto async_ready(Thing& thing, Wait wait, Token&& token) {
   return async(thing, &Thing::ready, std::move(wait), std::forward<Token>(token));

@@ -1,17 +1,12 @@
 #pragma once
 
-#include <asio/associated_cancellation_slot.hpp>
-#include <asio/associated_executor.hpp>
-#include <asio/async_result.hpp>
-#include <asio/dispatch.hpp>
-#include <asio/executor_work_guard.hpp>
 #include <functional>
 #include <memory>
 #include <tuple>
 #include <type_traits>
 #include <utility>
 
-#include "conclave/base/result.hpp"
+#include "conclave/asio_operation.hpp"
 #include "conclave/recipes/wait.hpp"
 
 /// How a member function with a callback becomes one that takes any Asio completion token.
@@ -19,35 +14,13 @@ namespace conclave::recipes {
 
 namespace detail {
 
-/// The operation's own stop, raised by the token's slot or by the caller's stop token.
-struct SlotStop {
-  explicit SlotStop(const std::stop_token& outer) : forward(outer, [this] { source.request_stop(); }) {}
-  std::stop_source source;
-  std::stop_callback<std::function<void()>> forward;
-};
-
 /// `start(callback, wait)` begins; the callback takes Result<T>.
 template <class T, class Start, class Token>
 auto initiate(Start start, Wait wait, Token&& token) {
-  auto begin = [](auto handler, Start how, Wait with) {
-    auto executor = asio::get_associated_executor(handler);
-    auto work = asio::make_work_guard(executor);
-    std::shared_ptr<SlotStop> stop;
-    if (auto slot = asio::get_associated_cancellation_slot(handler); slot.is_connected()) {
-      stop = std::make_shared<SlotStop>(with.stop);
-      with.stop = stop->source.get_token();
-      slot.assign([weak = std::weak_ptr<SlotStop>(stop)](asio::cancellation_type) {
-        if (const auto alive = weak.lock()) alive->source.request_stop();
-      });
-    }
-    auto shared = std::make_shared<decltype(handler)>(std::move(handler));  // std::function needs what can be copied
-    how(
-        [executor, work, shared, stop](Result<T> result) {
-          asio::dispatch(executor, [shared, result = std::move(result)]() mutable { (*shared)(std::move(result)); });
-        },
-        std::move(with));
+  auto begin = [start = std::move(start), timeout = wait.timeout](auto done, std::stop_token stop) mutable {
+    start(std::move(done), Wait{timeout, std::move(stop)});
   };
-  return asio::async_initiate<Token, void(Result<T>)>(std::move(begin), token, std::move(start), std::move(wait));
+  return conclave::detail::initiate<T>(std::move(begin), std::move(wait.stop), std::forward<Token>(token));
 }
 
 template <class Param>

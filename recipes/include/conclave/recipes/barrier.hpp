@@ -60,8 +60,8 @@ class Counter {
   ~Counter();
 
   /// What it is.
-  Result<std::int64_t> get(Wait wait = {});
-  void get(std::function<void(Result<std::int64_t>)> done, Wait wait = {});
+  Result<std::int64_t> get(Wait wait = {std::chrono::seconds(5), {}});
+  void get(std::function<void(Result<std::int64_t>)> done, Wait wait = {std::chrono::seconds(5), {}});
   /// Gives the number right after the addition.
   Result<std::int64_t> add(std::int64_t delta, Wait wait = {});
   void add(std::function<void(Result<std::int64_t>)> done, std::int64_t delta, Wait wait = {});

@@ -42,6 +42,9 @@ struct CachedViewOptions {
   std::chrono::milliseconds confirm_every{0};
   /// Told of every step, in order, on the client's thread; must not block.
   std::function<void(const ViewStep&)> on_change{};
+  /// Called on the client's thread when the servers begin to refuse it, for a revoked permission or a replaced cluster. What it has
+  /// goes stale from then on; it keeps trying.
+  std::function<void(const Error&)> on_error{};
 };
 
 /// The keys of a prefix, mirrored in memory: reads cost no round trip.

@@ -32,6 +32,9 @@ struct DiscoveryOptions {
   /// Called with all instances whenever one came, changed or went, and first when they are known; on the client's thread; must not
   /// block.
   std::function<void(const std::vector<ServiceInstance>&)> on_change{};
+  /// Called on the client's thread when the servers begin to refuse it, for a revoked permission or a replaced cluster. What it has
+  /// goes stale from then on; it keeps trying.
+  std::function<void(const Error&)> on_error{};
 };
 
 /// The instances of a service, kept in memory and up to date: list, then watch from that revision, without a gap.

@@ -46,6 +46,11 @@ class Leadership {
   void on_lost(std::function<void()> handler) { hold_.on_lost(std::move(handler)); }
   /// As Hold::on_jeopardy: time to step down.
   void on_jeopardy(std::function<void()> handler) { hold_.on_jeopardy(std::move(handler)); }
+  /// As Hold::stop_token.
+  [[nodiscard]] std::stop_token stop_token() const { return hold_.stop_token(); }
+  /// As Hold::wait_lost.
+  Result<void> wait_lost(Wait wait = {}) { return hold_.wait_lost(std::move(wait)); }
+  void wait_lost(std::function<void(Result<void>)> done, Wait wait = {}) { hold_.wait_lost(std::move(done), std::move(wait)); }
   /// Changes what the leader proclaims: one write, refused with fenced if somebody else leads.
   Result<void> proclaim(std::string value, Wait wait = {std::chrono::seconds(5), {}});
   void proclaim(std::string value, std::function<void(Result<void>)> done, Wait wait = {std::chrono::seconds(5), {}});
@@ -74,10 +79,19 @@ class Observation {
   std::unique_ptr<State> state_;
 };
 
+/// How Election::run() campaigns.
+struct RunOptions {
+  std::string value{};     ///< to proclaim while leading
+  std::stop_token stop{};  ///< stops the work and ends the loop
+  /// Stops the work already when no renewal was acknowledged for half a TTL, so that it has the other half to end before another
+  /// program can lead.
+  bool stop_in_jeopardy = false;
+};
+
 /// Programs of which one leads, across machines.
 ///
 /// - **Safety.** At any moment at most one leader's guard is accepted by the server; by local clocks at most one program believes
-///   to lead, as with Mutex.
+///   to lead, as with Mutex. A leader whose key somebody deletes learns of it a moment after its successor (Hold).
 /// - **Fencing token.** Leadership::token(): greater than that of every leader before.
 /// - **Unknown outcome.** Of campaign(): none, as with Mutex. Of proclaim(): as its error says; it may be repeated.
 /// - **Lost lease, cancellation.** As with Mutex.
@@ -98,9 +112,19 @@ class Election {
   /// Waits until this program leads, and proclaims `value` from then on.
   Result<Leadership> campaign(std::string value, Wait wait = {});
   void campaign(std::string value, std::function<void(Result<Leadership>)> done, Wait wait = {});
+  /// The work of a leader: it puts `guard` into its writes, and returns soon after `stop` is requested.
+  using Work = std::function<void(std::stop_token stop, const Guard& guard)>;
+  /// The leader loop: campaigns, runs `work` on the calling thread, stops it when the leadership is lost, and campaigns again once
+  /// it has returned. Outages do not end the loop. It resigns and succeeds when `work` returns by itself while this program leads.
+  /// An exception from `work` resigns too, and is thrown on. Errors: called_off after `options.stop`; refusals, such as
+  /// permission_denied and wrong_cluster.
+  Result<void> run(const Work& work, const RunOptions& options = {});
+  /// Waits until the leader or its value differs from `known`, and returns it. Unlike observe(), it may skip leaders.
+  Result<std::optional<Leader>> next_leader(std::optional<Leader> known, Wait wait = {});
+  void next_leader(std::optional<Leader> known, std::function<void(Result<std::optional<Leader>>)> done, Wait wait = {});
   /// Who leads; nothing if nobody does.
-  Result<std::optional<Leader>> leader(Wait wait = {});
-  void leader(std::function<void(Result<std::optional<Leader>>)> done, Wait wait = {});
+  Result<std::optional<Leader>> leader(Wait wait = {std::chrono::seconds(5), {}});
+  void leader(std::function<void(Result<std::optional<Leader>>)> done, Wait wait = {std::chrono::seconds(5), {}});
   /// Changes what the leader proclaims who has this guard, from any program; as Leadership::proclaim, and one read more.
   /// invalid_argument: the guard is of no candidate of this election.
   Result<void> proclaim(Guard leader, std::string value, Wait wait = {std::chrono::seconds(5), {}});

@@ -27,8 +27,11 @@ class Place;
 /// refuses the write.
 ///
 /// What a handler needs may go after the Hold went or was released: no handler is called then, and the destructor waits for one
-/// that is being called, unless it runs within it. So do not destroy a Hold while you keep a handler from going on. That somebody
-/// removed the key by hand is not noticed here; the guard is refused then.
+/// that is being called, unless it runs within it. So do not destroy a Hold while you keep a handler from going on.
+///
+/// It is also lost when somebody deletes its key or revokes its lease. That is noticed as soon as a write with its guard is refused,
+/// and through a watch on the key, which begins once it was held for 100 ms (one read, one watch). Beyond 1,000 such watches a
+/// client reads the further keys every half TTL instead. Another program may hold it before the notice arrives.
 ///
 /// Move-only; different threads may call the const functions at the same time. May outlive its client; then it is lost.
 class Hold {
@@ -55,7 +58,13 @@ class Hold {
   /// Called on the client's thread whenever no renewal was acknowledged for half a TTL: time to step down before it is lost.
   void on_jeopardy(std::function<void()> handler);
 
-  /// Gives it back: one write, none if it was lost. It is not held from the call on, whatever the outcome; after an error it is
+  /// Requested, on the client's thread, when it is not held any more: lost, released, or its client closed.
+  [[nodiscard]] std::stop_token stop_token() const;
+  /// Waits until it is lost. Errors: those of wait.hpp; called_off also when it is released or destroyed.
+  Result<void> wait_lost(Wait wait = {});
+  void wait_lost(std::function<void(Result<void>)> done, Wait wait = {});
+
+  /// Gives it back: one write, in the background if it was lost. It is not held from the call on, whatever the outcome; after an error it is
   /// given back in the background.
   Result<void> release(Wait wait = {std::chrono::seconds(5), {}});
   void release(std::function<void(Result<void>)> done, Wait wait = {std::chrono::seconds(5), {}});

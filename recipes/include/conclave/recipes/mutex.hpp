@@ -35,7 +35,8 @@ struct MutexOptions {
 /// - **Fencing token.** Hold::token(): strictly greater than that of every holder before.
 /// - **Unknown outcome.** There is none: what a lost answer may have left behind has a name of its own and is removed in the
 ///   background, at the latest when its lease ends. A wait ends with an error that is definite.
-/// - **Lost lease.** A waiter fails at once with lease_lost. A holder is told by Hold::on_lost at its local deadline.
+/// - **Lost lease.** A waiter whose lease expired in an outage queues up again; if somebody revoked it, the waiter fails at once
+///   with lease_lost. A holder is told by Hold::on_lost, at the latest at its local deadline.
 /// - **Cancellation.** At the timeout or when the stop token asks for it; the place in the queue is removed in the background.
 /// - **Fairness.** Order of arrival at the server. Nobody is woken but the next in line.
 /// - **Cost.** lock(): one write; if somebody else has it, also a watch that says once that it is one's turn. A wait that is called
@@ -56,11 +57,11 @@ class Mutex {
   Result<Hold> lock(Wait wait = {});
   void lock(std::function<void(Result<Hold>)> done, Wait wait = {});
   /// Nothing if somebody holds it or waits for it.
-  Result<std::optional<Hold>> try_lock(Wait wait = {});
-  void try_lock(std::function<void(Result<std::optional<Hold>>)> done, Wait wait = {});
+  Result<std::optional<Hold>> try_lock(Wait wait = {std::chrono::seconds(5), {}});
+  void try_lock(std::function<void(Result<std::optional<Hold>>)> done, Wait wait = {std::chrono::seconds(5), {}});
   /// The holder, then those who wait, in their order.
-  Result<std::vector<Holder>> holders(Wait wait = {});
-  void holders(std::function<void(Result<std::vector<Holder>>)> done, Wait wait = {});
+  Result<std::vector<Holder>> holders(Wait wait = {std::chrono::seconds(5), {}});
+  void holders(std::function<void(Result<std::vector<Holder>>)> done, Wait wait = {std::chrono::seconds(5), {}});
 
  private:
   struct State;

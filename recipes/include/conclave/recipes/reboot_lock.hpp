@@ -97,8 +97,8 @@ class RebootLock {
   Result<void> resize(std::uint64_t slots, Wait wait = {});
   void resize(std::function<void(Result<void>)> done, std::uint64_t slots, Wait wait = {});
   /// Who has a slot and who waits.
-  Result<RebootStatus> status(Wait wait = {});
-  void status(std::function<void(Result<RebootStatus>)> done, Wait wait = {});
+  Result<RebootStatus> status(Wait wait = {std::chrono::seconds(5), {}});
+  void status(std::function<void(Result<RebootStatus>)> done, Wait wait = {std::chrono::seconds(5), {}});
 
  private:
   struct State;

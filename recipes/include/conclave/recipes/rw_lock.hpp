@@ -39,17 +39,17 @@ class RwLock {
   Result<Hold> lock(Wait wait = {});
   void lock(std::function<void(Result<Hold>)> done, Wait wait = {});
   /// As the writer; nothing if somebody holds it or waits for it.
-  Result<std::optional<Hold>> try_lock(Wait wait = {});
-  void try_lock(std::function<void(Result<std::optional<Hold>>)> done, Wait wait = {});
+  Result<std::optional<Hold>> try_lock(Wait wait = {std::chrono::seconds(5), {}});
+  void try_lock(std::function<void(Result<std::optional<Hold>>)> done, Wait wait = {std::chrono::seconds(5), {}});
   /// As a reader.
   Result<Hold> lock_shared(Wait wait = {});
   void lock_shared(std::function<void(Result<Hold>)> done, Wait wait = {});
   /// As a reader; nothing if a writer holds it or waits for it.
-  Result<std::optional<Hold>> try_lock_shared(Wait wait = {});
-  void try_lock_shared(std::function<void(Result<std::optional<Hold>>)> done, Wait wait = {});
+  Result<std::optional<Hold>> try_lock_shared(Wait wait = {std::chrono::seconds(5), {}});
+  void try_lock_shared(std::function<void(Result<std::optional<Hold>>)> done, Wait wait = {std::chrono::seconds(5), {}});
   /// Everybody in the line, the oldest first; a writer's key has "//w/" in it, a reader's "//r/".
-  Result<std::vector<Holder>> holders(Wait wait = {});
-  void holders(std::function<void(Result<std::vector<Holder>>)> done, Wait wait = {});
+  Result<std::vector<Holder>> holders(Wait wait = {std::chrono::seconds(5), {}});
+  void holders(std::function<void(Result<std::vector<Holder>>)> done, Wait wait = {std::chrono::seconds(5), {}});
 
  private:
   struct State;

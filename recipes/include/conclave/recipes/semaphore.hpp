@@ -14,7 +14,9 @@ namespace conclave::recipes {
 
 /// Who takes slots, and how long others wait for them.
 struct SemaphoreOptions {
-  std::uint64_t slots = 1;                ///< of a semaphore that nobody used before; resize() changes it for all
+  /// Of a semaphore that nobody used before; resize() changes it for all. If the semaphore has another number, that one counts, and
+  /// ClientOptions::on_news gets a warning.
+  std::uint64_t slots = 1;
   std::chrono::milliseconds ttl{10'000};  ///< 2 s at least: how long others wait when this process dies
   std::string owner{};                    ///< shown to others; empty: HOST:PID
   std::string note{};                     ///< shown to others: the reason
@@ -55,14 +57,18 @@ class Semaphore {
   Result<Hold> acquire(std::uint64_t weight = 1, Wait wait = {});
   void acquire(std::function<void(Result<Hold>)> done, std::uint64_t weight = 1, Wait wait = {});
   /// Nothing if there is no room now.
-  Result<std::optional<Hold>> try_acquire(std::uint64_t weight = 1, Wait wait = {});
-  void try_acquire(std::function<void(Result<std::optional<Hold>>)> done, std::uint64_t weight = 1, Wait wait = {});
+  Result<std::optional<Hold>> try_acquire(std::uint64_t weight = 1, Wait wait = {std::chrono::seconds(5), {}});
+  void try_acquire(std::function<void(Result<std::optional<Hold>>)> done, std::uint64_t weight = 1,
+                   Wait wait = {std::chrono::seconds(5), {}});
   /// Changes the number of slots; zero lets nobody in.
   Result<void> resize(std::uint64_t slots, Wait wait = {});
   void resize(std::function<void(Result<void>)> done, std::uint64_t slots, Wait wait = {});
+  /// Deletes the semaphore's record, so that its next user sets the slots anew. False, and nothing is done, while it is in use.
+  Result<bool> remove(Wait wait = {std::chrono::seconds(5), {}});
+  void remove(std::function<void(Result<bool>)> done, Wait wait = {std::chrono::seconds(5), {}});
   /// Who holds slots and who waits.
-  Result<SemaphoreStatus> status(Wait wait = {});
-  void status(std::function<void(Result<SemaphoreStatus>)> done, Wait wait = {});
+  Result<SemaphoreStatus> status(Wait wait = {std::chrono::seconds(5), {}});
+  void status(std::function<void(Result<SemaphoreStatus>)> done, Wait wait = {std::chrono::seconds(5), {}});
 
  private:
   struct State;

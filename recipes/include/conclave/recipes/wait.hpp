@@ -9,9 +9,11 @@
 namespace conclave::recipes {
 
 /// How long to wait for something, and who may call the wait off. Calling it off leaves nothing behind: a place that was taken
-/// meanwhile is given back in the background.
+/// meanwhile is given back in the background. A wait outlasts outages: if its lease expires meanwhile, it queues up again. It ends
+/// with Errc::wrong_cluster when the cluster was replaced (ClientOptions::follow_restore).
 struct Wait {
-  std::optional<std::chrono::milliseconds> timeout{};  ///< none: as long as it takes
+  /// None: as long as it takes. Zero, for a lock, a slot, an item or a gate: ask the servers once, and wait for nobody.
+  std::optional<std::chrono::milliseconds> timeout{};
   std::stop_token stop{};
 };
 
@@ -23,7 +25,7 @@ inline constexpr Errc timed_out = Errc::deadline_exceeded;
 inline constexpr Errc unanswered = Errc::not_sent;
 /// The error of a wait that was called off.
 inline constexpr Errc called_off = Errc::cancelled;
-/// The error of a wait whose own lease was lost, or whose place in the queue somebody removed.
+/// The error of a wait whose lease somebody revoked, or whose place in the queue somebody removed.
 inline constexpr Errc lease_lost = Errc::session_expired;
 
 }  // namespace conclave::recipes

@@ -29,8 +29,14 @@ struct PushOptions {
   std::string id{};
   unsigned priority = 0;           ///< 0 to 99; the greater comes first
   std::uint64_t attempts_max = 5;  ///< when it came back so often it is dead
-  /// Not handed out before, by the servers' clock. What is less than 2 s becomes 2 s; a day at most.
+  /// Not handed out before, by the servers' clock. What is less than 2 s becomes 2 s; a day at most. A delay takes a
+  /// lease, which counts against a quota of leases until it ends; the items of one batch with the same delay share one.
   std::chrono::milliseconds delay{0};
+};
+/// One item of a batch.
+struct NewItem {
+  std::string body;
+  PushOptions options{};
 };
 /// What came of a push.
 struct Pushed {
@@ -46,7 +52,7 @@ struct TakeOptions {
 };
 
 /// An item that was handed out to this program and to nobody else. Destroying it gives it back, without waiting; that counts as an
-/// attempt.
+/// attempt, unlike release().
 ///
 /// Whether it is still held is judged by this machine's clock alone, as with a Hold. A process that is stopped learns late: put
 /// guard() into every write that the work makes, or make them with acknowledge(), and the server refuses them once another may have
@@ -82,6 +88,11 @@ class WorkItem {
   /// Called once, on the client's thread, when the item is lost or its time is over (at once if it is already); not after it was
   /// settled, nor after the destructor, which waits for a handler that is being called, unless it runs within it.
   void on_lost(std::function<void()> handler);
+  /// As Hold::stop_token; also requested once the item is settled.
+  [[nodiscard]] std::stop_token stop_token() const;
+  /// As Hold::wait_lost.
+  Result<void> wait_lost(Wait wait = {});
+  void wait_lost(std::function<void(Result<void>)> done, Wait wait = {});
   /// It is held for `span` from now on. Costs nothing: while the process lives its lease is kept, and it is this process that gives
   /// the item back in time.
   void extend(std::chrono::milliseconds span);
@@ -97,6 +108,10 @@ class WorkItem {
   Result<void> reject(std::string why = {}, std::chrono::milliseconds delay = {}, Wait wait = {std::chrono::seconds(5), {}});
   void reject(std::function<void(Result<void>)> done, std::string why = {}, std::chrono::milliseconds delay = {},
               Wait wait = {std::chrono::seconds(5), {}});
+  /// The item comes back at once, at its place, and this attempt does not count: for a worker that shuts down. One write. It is not
+  /// held from the call on; after an error it is released in the background.
+  Result<void> release(Wait wait = {std::chrono::seconds(5), {}});
+  void release(std::function<void(Result<void>)> done, Wait wait = {std::chrono::seconds(5), {}});
   /// Lets go of the item without giving it back: it stays out for `ttl` (2 s to a day, by the servers' clock), whatever becomes of
   /// this program, and comes back then unless its lease is renewed. Two writes. Whoever has the guard that this gives disposes of
   /// the item by WorkQueue::acknowledge or reject, in any program. After an error that is unknown it is given back.
@@ -108,6 +123,17 @@ class WorkItem {
   struct State;
   explicit WorkItem(std::unique_ptr<State> state);
   std::unique_ptr<State> state_;
+};
+
+/// Releases items that were taken for a caller who no longer wants them. The awaitable forms and the C library call it.
+void give_back_unseen(WorkItem& item);
+void give_back_unseen(std::optional<WorkItem>& item);
+void give_back_unseen(std::vector<WorkItem>& items);
+
+/// Which items WorkQueue::purge() deletes.
+enum class Purge : std::uint8_t {
+  waiting,  ///< ready, delayed and returning ones
+  dead,
 };
 
 enum class ItemState : std::uint8_t {
@@ -158,13 +184,16 @@ struct QueueCounts {
 /// - **Unknown outcome.** Of push: the error is unknown; push again with the same id. Of take: there is none; what a lost answer
 ///   left behind is given back in the background. Of acknowledge: see there.
 /// - **Lost lease.** The items are not held any more; WorkItem::on_lost tells at the local deadline. Once the lease ended at the
-///   servers they come back by themselves as long as any consumer of the queue is there.
-/// - **Cancellation.** A take that is called off leaves nothing behind.
-/// - **Waiting.** Consumers that find nothing queue up; the first of them alone is told of new items. Nobody polls, nobody is woken
-///   for nothing, no listing grows with the queue.
+///   servers they come back by themselves as long as any consumer of the queue is there, and else with the next take.
+/// - **Cancellation.** A take that is called off or times out leaves nothing behind: an item that it claimed meanwhile goes back
+///   with its attempts as they were. A client that is being closed waits a moment for that. Only a client that cannot reach the
+///   cluster until it ends, or until another consumer has the item, leaves the attempt counted, as a crash does.
+/// - **Waiting.** Consumers that find nothing queue up; the first of them alone is told of new items. Each of the others reads
+///   every 1 to 6 s and takes an item that has been ready for 200 ms, so a dead consumer delays no item for its TTL.
 /// - **Cost.** push(): one write, with a delay two. take(): one read and one write; one more of each if it has to wait; a few if
 ///   consumers grasp for the same item. acknowledge(): one write. reject(): one write, with a delay two. extend(): none. counts():
-///   one read. One of the consumers watches what is held and puts back what lost its taker: one write for each.
+///   one read. One of the consumers watches what is held and puts back what lost its taker: one write for each. A first take
+///   or a try that finds such items lists what is held and puts them back itself.
 ///
 /// All functions may be called from any thread, the blocking ones not from callbacks of the client. The object may go while its
 /// items are held; it takes part in the care for the queue from its first take() on until it goes.
@@ -180,12 +209,29 @@ class WorkQueue {
   void push(std::string body, PushOptions options, std::function<void(Result<Pushed>)> done,
             Wait wait = {std::chrono::seconds(5), {}});
 
+  /// Adds items in their order, up to 64 with one write, and returns what came of each. It is not atomic: after an unknown outcome
+  /// the first items may be in the queue, so give them ids and push the batch again.
+  Result<std::vector<Pushed>> push_batch(std::vector<NewItem> items, Wait wait = {std::chrono::seconds(30), {}});
+  void push_batch(std::vector<NewItem> items, std::function<void(Result<std::vector<Pushed>>)> done,
+                  Wait wait = {std::chrono::seconds(30), {}});
+
   /// Waits for an item.
   Result<WorkItem> take(TakeOptions options = {}, Wait wait = {});
   void take(TakeOptions options, std::function<void(Result<WorkItem>)> done, Wait wait = {});
-  /// Nothing if no item waits.
-  Result<std::optional<WorkItem>> try_take(TakeOptions options = {}, Wait wait = {});
-  void try_take(TakeOptions options, std::function<void(Result<std::optional<WorkItem>>)> done, Wait wait = {});
+  /// Waits for an item, and takes with it those that are ready next: 1 to `count` in all, at most 10,000. Each 60 cost two reads
+  /// and one write. The items are independent of each other.
+  Result<std::vector<WorkItem>> take_batch(std::size_t count, TakeOptions options = {}, Wait wait = {});
+  void take_batch(std::size_t count, TakeOptions options, std::function<void(Result<std::vector<WorkItem>>)> done, Wait wait = {});
+  /// Acknowledges the items, 42 with one write, and returns the ids of those that were not held any more and so will be handed out
+  /// again. After an error pass the same items again; those of a write whose response was lost are then among the ids.
+  Result<std::vector<std::string>> acknowledge_batch(std::vector<WorkItem*> items, Wait wait = {std::chrono::seconds(30), {}});
+  Result<std::vector<std::string>> acknowledge_batch(std::vector<WorkItem>& items, Wait wait = {std::chrono::seconds(30), {}});
+  void acknowledge_batch(std::vector<WorkItem*> items, std::function<void(Result<std::vector<std::string>>)> done,
+                         Wait wait = {std::chrono::seconds(30), {}});
+  /// Nothing if no item is ready or due.
+  Result<std::optional<WorkItem>> try_take(TakeOptions options = {}, Wait wait = {std::chrono::seconds(5), {}});
+  void try_take(TakeOptions options, std::function<void(Result<std::optional<WorkItem>>)> done,
+                Wait wait = {std::chrono::seconds(5), {}});
 
   /// Of a detached item, by its guard: as the functions of WorkItem. invalid_argument: the guard is of no item of this queue.
   Result<void> acknowledge(Guard detached, Wait wait = {std::chrono::seconds(5), {}});
@@ -195,14 +241,22 @@ class WorkQueue {
                       Wait wait = {std::chrono::seconds(5), {}});
   void reject(std::function<void(Result<void>)> done, Guard detached, std::string why = {}, std::chrono::milliseconds delay = {},
               Wait wait = {std::chrono::seconds(5), {}});
+  /// Of a detached item, by its guard: as WorkItem::release.
+  Result<void> release(Guard detached, Wait wait = {std::chrono::seconds(5), {}});
+  void release(std::function<void(Result<void>)> done, Guard detached, Wait wait = {std::chrono::seconds(5), {}});
 
   /// One read, whose cost does not grow with the queue.
-  Result<QueueCounts> counts(Wait wait = {});
-  void counts(std::function<void(Result<QueueCounts>)> done, Wait wait = {});
+  Result<QueueCounts> counts(Wait wait = {std::chrono::seconds(5), {}});
+  void counts(std::function<void(Result<QueueCounts>)> done, Wait wait = {std::chrono::seconds(5), {}});
   /// One page of at most 60 items of one state, in their order; of taken, delayed and returning ones together. `from`: the page
   /// before's `next`.
-  Result<QueuePage> list(ItemState state, std::string from = {}, Wait wait = {});
-  void list(std::function<void(Result<QueuePage>)> done, ItemState state, std::string from = {}, Wait wait = {});
+  Result<QueuePage> list(ItemState state, std::string from = {}, Wait wait = {std::chrono::seconds(5), {}});
+  void list(std::function<void(Result<QueuePage>)> done, ItemState state, std::string from = {},
+            Wait wait = {std::chrono::seconds(5), {}});
+  /// Deletes the items of one kind that were pushed before the call, and returns how many; those that are taken stay. Each 30 cost
+  /// one read and one write. After an error some may be gone.
+  Result<std::uint64_t> purge(Purge which = Purge::waiting, Wait wait = {});
+  void purge(Purge which, std::function<void(Result<std::uint64_t>)> done, Wait wait = {});
   /// A dead item waits again, with no attempt counted. False: no item with this id is dead.
   Result<bool> revive(std::string id, Wait wait = {});
   void revive(std::function<void(Result<bool>)> done, std::string id, Wait wait = {});

@@ -16,7 +16,12 @@ typedef struct conclave_client conclave_client;
 typedef enum conclave_news_kind CONCLAVE_ENUM {
   CONCLAVE_NEWS_UNREACHABLE = 0,    ///< no endpoint can be reached; calls wait until their time is over
   CONCLAVE_NEWS_REACHABLE = 1,      ///< that is over
-  CONCLAVE_NEWS_FILES_NOT_READ = 2  ///< changed files of TLS cannot be used: the old ones stay in force
+  CONCLAVE_NEWS_FILES_NOT_READ = 2, ///< changed files of TLS cannot be used: the old ones stay in force
+  /// The endpoints belong to another cluster, after a restore for example. All leases are lost. Calls, waits and watches end with
+  /// CONCLAVE_WRONG_CLUSTER, unless follow_restore is set.
+  CONCLAVE_NEWS_REPLACED = 3,
+  CONCLAVE_NEWS_LOGIN_REFUSED = 4,  ///< calls fail, and leases are lost at their deadlines, until a login succeeds again
+  CONCLAVE_NEWS_WARNING = 5         ///< a recipe goes on, but not as its options say
 } conclave_news_kind;
 
 /// Takes news; `why` is for people and may be empty.
@@ -42,6 +47,9 @@ typedef struct conclave_client_options {
   const char* user;                ///< whose requests these are; NULL: nobody's, or the certificate's name
   const char* password;            ///< of the user
   const char* password_file;       ///< holds it instead, in one line; read for each login, so that a new one needs no restart
+  /// Go on with the cluster that has replaced the known one on the same endpoints, be it restored or empty. Everything held is lost,
+  /// and watches end with CONCLAVE_COMPACTED; waits and views go on by themselves.
+  bool follow_restore;
 } conclave_client_options;
 
 /// Defaults for conclave_client_options.
@@ -59,6 +67,24 @@ CONCLAVE_API conclave_code conclave_client_free(conclave_client* client);
 
 /// The session with the cluster; 0 while none is open. It is opened with the first write.
 CONCLAVE_API conclave_lease_id conclave_client_session(const conclave_client* client);
+
+/// A client's counters since it was opened. They include the requests that recipes make.
+typedef struct conclave_stats {
+  size_t struct_size;         ///< set by CONCLAVE_STATS
+  uint64_t requests;          ///< that have completed
+  uint64_t failures;          ///< of those, with an error
+  uint64_t pending;           ///< that have not completed yet
+  uint64_t retries;           ///< how often a request was sent again
+  uint64_t reconnects;        ///< connections after the first one, including moves to the leader
+  int64_t latency_sum_us;     ///< from submission to completion, over all completed requests
+  int64_t latency_max_us;     ///< of the slowest one
+  conclave_member_id member;  ///< the current member; 0 while there is no connection
+  char endpoint[264];         ///< its address; empty while there is no connection
+} conclave_stats;
+/// To begin with.
+#define CONCLAVE_STATS CONCLAVE_OPTIONS_OF(conclave_stats)
+/// Reads the counters; asks no server.
+CONCLAVE_API conclave_code conclave_client_stats(const conclave_client* client, conclave_stats* stats);
 
 #ifdef __cplusplus
 }

@@ -91,6 +91,15 @@ CONCLAVE_API conclave_code conclave_leadership_resign_async(conclave_leadership*
 /// Gives it up, without waiting, and ends the handle.
 CONCLAVE_API void conclave_leadership_free(conclave_leadership* leadership);
 
+/// The work of a leader: it puts `guard` into its writes, and returns soon after `stop` is raised. Both are borrowed. `stop` can
+/// be polled with conclave_stop_is_raised, given to waits, and bound with conclave_stop_bind.
+typedef void (*conclave_leader_work)(void* user, conclave_stop* stop, const conclave_guard* guard);
+/// The leader loop: campaigns with `value`, runs `work` on the calling thread, stops it when the leadership is lost, and campaigns
+/// again once it has returned. Outages do not end the loop. It resigns and succeeds when `work` returns by itself while this program
+/// leads. Errors: CONCLAVE_CANCELLED after `stop`, which may be NULL; refusals. It must return before the election is freed.
+CONCLAVE_API conclave_code conclave_election_run(conclave_election* election, conclave_bytes value, conclave_leader_work work,
+                                                 void* user, conclave_stop* stop, conclave_error* error);
+
 #ifdef __cplusplus
 }
 #endif

@@ -4,8 +4,9 @@
 /// A recipe is made with ..._new from a client and a name; programs that use the same name meet. Its options tell others who waits
 /// or holds. Waits take a `timeout_ms`, which may be CONCLAVE_FOREVER, and a conclave_stop, which may be NULL. The error of a wait
 /// is always definite: CONCLAVE_DEADLINE_EXCEEDED at its timeout, CONCLAVE_CANCELLED when it was called off,
-/// CONCLAVE_SESSION_EXPIRED when its own lease was lost; what was waited for is not held then and will not be. Freeing a recipe
-/// calls off what waits with it (told before the function returns); what is held stays held.
+/// CONCLAVE_SESSION_EXPIRED when its lease was revoked; what was waited for is not held then and will not be. Freeing a recipe
+/// calls off what waits with it (told before the function returns); what is held stays held. A wait outlasts outages, and
+/// ends with CONCLAVE_WRONG_CLUSTER when the cluster was replaced.
 #ifndef CONCLAVE_C_HOLD_H
 #define CONCLAVE_C_HOLD_H
 
@@ -24,6 +25,12 @@ typedef struct conclave_stop conclave_stop;
 CONCLAVE_API conclave_stop* conclave_stop_new(void);
 /// Calls off all waits that were given it and those that will be.
 CONCLAVE_API void conclave_stop_raise(conclave_stop* stop);
+/// Whether it was raised; false for NULL.
+CONCLAVE_API bool conclave_stop_is_raised(const conclave_stop* stop);
+/// Gives `stop` to every operation that the calling thread begins from now on, of any client and in either form; NULL ends that. So
+/// functions without such a parameter can be cancelled too. They end with CONCLAVE_CANCELLED, or with CONCLAVE_UNKNOWN_OUTCOME if
+/// they change something and were already sent. `stop` may be freed while it is bound.
+CONCLAVE_API void conclave_stop_bind(const conclave_stop* stop);
 /// Ends it; waits that were given it go on.
 CONCLAVE_API void conclave_stop_free(conclave_stop* stop);
 
@@ -42,7 +49,8 @@ typedef struct conclave_lock_options {
 ///
 /// Whether it is still held is judged by this machine's clock alone. The local deadline lies before the servers can give the thing
 /// to another, as long as clocks drift apart by less than 0.1 %. A process that is stopped learns late: put the guard into every
-/// write that must not happen once the thing is lost, and the servers refuse the write.
+/// write that must not happen once the thing is lost, and the servers refuse the write. It is also lost when somebody deletes its key
+/// or revokes its lease; a watch on the key reports that, and so does a write that is refused for its guard.
 typedef struct conclave_hold conclave_hold;
 
 /// Told about something that is held.

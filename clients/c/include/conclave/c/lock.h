@@ -70,6 +70,25 @@ CONCLAVE_API conclave_code conclave_rw_lock_line(conclave_rw_lock* lock, int64_t
 CONCLAVE_API conclave_code conclave_rw_lock_line_async(conclave_rw_lock* lock, int64_t timeout_ms, conclave_line_callback done,
                                                        void* user);
 
+/// Several mutexes at once: all of them or none, without deadlock however the callers order the names. They are the same locks as
+/// those of conclave_mutex.
+typedef struct conclave_multi_lock conclave_multi_lock;
+/// How the wait ended. The array is borrowed and the holds are yours; `count` is 0 if it failed.
+typedef void (*conclave_holds_callback)(void* user, const conclave_error* error, conclave_hold* const* holds, size_t count);
+
+/// Makes one of 1 to 64 different names; asks nobody.
+CONCLAVE_API conclave_code conclave_multi_lock_new(conclave_client* client, const char* const* names, size_t count,
+                                                   const conclave_lock_options* options, conclave_multi_lock** lock,
+                                                   conclave_error* error);
+/// Ends it, and calls off what waits with it. Its holds stay.
+CONCLAVE_API void conclave_multi_lock_free(conclave_multi_lock* lock);
+/// Waits until all are held. `holds` has room for one hold for each name, and gets them in that order.
+CONCLAVE_API conclave_code conclave_multi_lock_take(conclave_multi_lock* lock, int64_t timeout_ms, conclave_stop* stop,
+                                                    conclave_hold** holds, conclave_error* error);
+/// The same with a callback.
+CONCLAVE_API conclave_code conclave_multi_lock_take_async(conclave_multi_lock* lock, int64_t timeout_ms, conclave_stop* stop,
+                                                          conclave_holds_callback done, void* user);
+
 #ifdef __cplusplus
 }
 #endif

@@ -64,7 +64,7 @@ CONCLAVE_API conclave_code conclave_queue_take(conclave_queue* queue, int64_t ho
 /// The same with a callback.
 CONCLAVE_API conclave_code conclave_queue_take_async(conclave_queue* queue, int64_t hold_for_ms, int64_t timeout_ms,
                                                      conclave_stop* stop, conclave_item_callback done, void* user);
-/// Takes an item if one waits, else CONCLAVE_HELD.
+/// Takes an item if one is ready or due, else CONCLAVE_HELD.
 CONCLAVE_API conclave_code conclave_queue_try_take(conclave_queue* queue, int64_t hold_for_ms, int64_t timeout_ms,
                                                    conclave_item** item, conclave_error* error);
 /// The same with a callback.
@@ -108,6 +108,13 @@ CONCLAVE_API conclave_code conclave_item_reject(conclave_item* item, const char*
 /// The same with a callback.
 CONCLAVE_API conclave_code conclave_item_reject_async(conclave_item* item, const char* why, int64_t delay_ms, int64_t timeout_ms,
                                                       conclave_done_callback done, void* user);
+/// The item comes back at once, and this attempt does not count: for a worker that shuts down.
+CONCLAVE_API conclave_code conclave_item_release(conclave_item* item, int64_t timeout_ms, conclave_error* error);
+/// The same with a callback.
+CONCLAVE_API conclave_code conclave_item_release_async(conclave_item* item, int64_t timeout_ms, conclave_done_callback done,
+                                                       void* user);
+/// For how long it is certainly held if nothing more is heard; 0 once lost.
+CONCLAVE_API int64_t conclave_item_certain_for_ms(const conclave_item* item);
 /// Gives it back, without waiting, if it is still held (that counts as an attempt), and ends the handle.
 CONCLAVE_API void conclave_item_free(conclave_item* item);
 
@@ -134,6 +141,12 @@ CONCLAVE_API conclave_code conclave_queue_reject(conclave_queue* queue, const co
 CONCLAVE_API conclave_code conclave_queue_reject_async(conclave_queue* queue, const conclave_guard* detached, const char* why,
                                                        int64_t delay_ms, int64_t timeout_ms, conclave_done_callback done,
                                                        void* user);
+/// Releases an item that was detached, as conclave_item_release.
+CONCLAVE_API conclave_code conclave_queue_release(conclave_queue* queue, const conclave_guard* detached, int64_t timeout_ms,
+                                                  conclave_error* error);
+/// The same with a callback.
+CONCLAVE_API conclave_code conclave_queue_release_async(conclave_queue* queue, const conclave_guard* detached, int64_t timeout_ms,
+                                                        conclave_done_callback done, void* user);
 
 /// What can be with an item.
 typedef enum conclave_item_state CONCLAVE_ENUM {
@@ -207,6 +220,45 @@ CONCLAVE_API conclave_code conclave_queue_discard(conclave_queue* queue, const c
 /// The same with a callback.
 CONCLAVE_API conclave_code conclave_queue_discard_async(conclave_queue* queue, const char* id, int64_t timeout_ms,
                                                         conclave_done_callback done, void* user);
+
+/// One item of a batch.
+typedef struct conclave_new_item {
+  conclave_bytes body;                   ///< any bytes
+  const conclave_push_options* options;  ///< may be NULL
+} conclave_new_item;
+/// How an operation on many items ended; `count` is 0 if it failed.
+typedef void (*conclave_count_callback)(void* user, const conclave_error* error, uint64_t count);
+/// How taking a batch ended. The array is borrowed and the items are yours; `count` is 0 if it failed.
+typedef void (*conclave_items_callback)(void* user, const conclave_error* error, conclave_item* const* items, size_t count);
+
+/// Adds items in their order, up to 64 with one write. `added`: how many had an id that was not in the queue yet. It is not atomic:
+/// after an unknown outcome the first items may be in the queue, so give them ids and push the batch again.
+CONCLAVE_API conclave_code conclave_queue_push_batch(conclave_queue* queue, const conclave_new_item* items, size_t count,
+                                                     int64_t timeout_ms, uint64_t* added, conclave_error* error);
+/// The same with a callback.
+CONCLAVE_API conclave_code conclave_queue_push_batch_async(conclave_queue* queue, const conclave_new_item* items, size_t count,
+                                                           int64_t timeout_ms, conclave_count_callback done, void* user);
+/// Waits for an item, and takes with it those that are ready next: 1 to `count_max` in all, for which `items` has room.
+CONCLAVE_API conclave_code conclave_queue_take_batch(conclave_queue* queue, size_t count_max, int64_t hold_for_ms,
+                                                     int64_t timeout_ms, conclave_stop* stop, conclave_item** items, size_t* count,
+                                                     conclave_error* error);
+/// The same with a callback.
+CONCLAVE_API conclave_code conclave_queue_take_batch_async(conclave_queue* queue, size_t count_max, int64_t hold_for_ms,
+                                                           int64_t timeout_ms, conclave_stop* stop, conclave_items_callback done,
+                                                           void* user);
+/// Acknowledges items, 42 with one write. `lost`: how many were not held any more, and so will be handed out again. The handles are
+/// still to be freed.
+CONCLAVE_API conclave_code conclave_queue_acknowledge_batch(conclave_queue* queue, conclave_item* const* items, size_t count,
+                                                            int64_t timeout_ms, uint64_t* lost, conclave_error* error);
+/// The same with a callback.
+CONCLAVE_API conclave_code conclave_queue_acknowledge_batch_async(conclave_queue* queue, conclave_item* const* items, size_t count,
+                                                                  int64_t timeout_ms, conclave_count_callback done, void* user);
+/// Deletes the dead items, or else the ready, delayed and returning ones; those that are taken stay. After an error some may be gone.
+CONCLAVE_API conclave_code conclave_queue_purge(conclave_queue* queue, bool dead, int64_t timeout_ms, uint64_t* purged,
+                                                conclave_error* error);
+/// The same with a callback.
+CONCLAVE_API conclave_code conclave_queue_purge_async(conclave_queue* queue, bool dead, int64_t timeout_ms,
+                                                      conclave_count_callback done, void* user);
 
 #ifdef __cplusplus
 }

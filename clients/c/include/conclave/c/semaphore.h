@@ -45,6 +45,12 @@ CONCLAVE_API conclave_code conclave_semaphore_line(conclave_semaphore* semaphore
 CONCLAVE_API conclave_code conclave_semaphore_line_async(conclave_semaphore* semaphore, int64_t timeout_ms,
                                                          conclave_line_callback done, void* user);
 
+/// Deletes the semaphore's record, so that its next user sets the slots anew. CONCLAVE_HELD while it is in use.
+CONCLAVE_API conclave_code conclave_semaphore_remove(conclave_semaphore* semaphore, int64_t timeout_ms, conclave_error* error);
+/// The same with a callback.
+CONCLAVE_API conclave_code conclave_semaphore_remove_async(conclave_semaphore* semaphore, int64_t timeout_ms,
+                                                           conclave_done_callback done, void* user);
+
 #ifdef __cplusplus
 }
 #endif

@@ -157,6 +157,8 @@ typedef struct conclave_discovery_options {
   int64_t confirm_every_ms;               ///< asks so often whether the list is up to date, which bounds its age; 0: never
   conclave_instances_callback on_change;  ///< may be NULL
   void* user;                             ///< for on_change
+  /// May be NULL. Called with `user` when the servers begin to refuse it; what it has goes stale from then on, and it keeps trying.
+  conclave_done_callback on_error;
 } conclave_discovery_options;
 /// Defaults for conclave_discovery_options.
 #define CONCLAVE_DISCOVERY_OPTIONS CONCLAVE_OPTIONS_OF(conclave_discovery_options)

@@ -40,6 +40,8 @@ typedef struct conclave_view_options {
   int64_t confirm_every_ms;          ///< asks so often whether it is up to date, which bounds its age; 0: only when synchronised
   conclave_view_callback on_change;  ///< may be NULL
   void* user;                        ///< for on_change
+  /// May be NULL. Called with `user` when the servers begin to refuse it; what it has goes stale from then on, and it keeps trying.
+  conclave_done_callback on_error;
 } conclave_view_options;
 /// Defaults for conclave_view_options.
 #define CONCLAVE_VIEW_OPTIONS CONCLAVE_OPTIONS_OF(conclave_view_options)

@@ -3,13 +3,12 @@
 #include <asio/signal_set.hpp>
 #include <asio/steady_timer.hpp>
 #include <csignal>
-#include <fstream>
-#include <sstream>
 
 #include "command_line.hpp"
 #include "conclave/base/text.hpp"
 #include "conclave/command_line/output.hpp"
 #include "conclave/discovery_core/coalescer.hpp"
+#include "conclave/program/input.hpp"
 #include "conclave/recipes/cached_view.hpp"
 #include "output_file.hpp"
 #include "template_text.hpp"
@@ -32,12 +31,13 @@ struct RenderFlags {
 
 Result<std::string> template_from(const std::string& source) {
   if (const std::string* const ready = builtin_template(source)) return *ready;
-  std::ifstream file(source, std::ios::binary);
-  std::ostringstream text;
-  if (!file || !(text << file.rdbuf()))
+  constexpr std::size_t template_bytes_max = std::size_t{16} << 20U;
+  const auto text = conclave::program::read_input(source, template_bytes_max);
+  if (!text && text.error().code == Errc::too_large) return fail(Errc::invalid_argument, "--template: " + text.error().context);
+  if (!text || text->empty())
     return fail(Errc::invalid_argument,
                 "--template: '" + source + "' must be a readable, non-empty file or one of haproxy, nginx and prometheus");
-  return decode_text(text.str(), source);
+  return decode_text(*text, source);
 }
 
 Result<std::map<std::string, std::string>> settings_from(const std::vector<std::string>& words) {

@@ -15,7 +15,7 @@ class Barrier {
   Barrier(HubPtr hub, std::string key) : hub_(std::move(hub)), key_(std::move(key)) {}
   [[nodiscard]] Task<Result<bool>> close(Call call) const { return put_key(*this, std::move(call)); }
   [[nodiscard]] Task<Result<bool>> open(Call call) const { return erase_key(*this, std::move(call)); }
-  [[nodiscard]] Task<Result<bool>> wait(Call call) const { return await_open(*this, std::move(call)); }
+  [[nodiscard]] Task<Result<bool>> wait(Call call) const { return await_open(*this, with_time_to_ask(hub_->store(), call)); }
 
  private:
   static Task<Result<bool>> put_key(Barrier self, Call call);
@@ -38,7 +38,7 @@ class Number {
   [[nodiscard]] Task<Result<bool>> set(std::int64_t value, Call call) const { return write(*this, value, std::move(call)); }
   /// Waits until it is not above `value`.
   [[nodiscard]] Task<Result<bool>> await_at_most(std::int64_t value, Call call) const {
-    return await(*this, value, std::move(call));
+    return await(*this, value, with_time_to_ask(hub_->store(), call));
   }
 
  private:
@@ -63,10 +63,14 @@ class DoubleBarrier {
  public:
   DoubleBarrier(HubPtr hub, KeeperOptions keeper, std::string directory, std::uint64_t parties)
       : hub_(std::move(hub)), keeper_(std::move(keeper)), directory_(std::move(directory)), parties_(parties) {}
-  [[nodiscard]] Task<Result<PlacePtr>> enter(Call call) const { return come_in(*this, std::move(call)); }
+  [[nodiscard]] Task<Result<PlacePtr>> enter(Call call) const {
+    return outlast_outages<PlacePtr>(hub_->store(), std::move(call),
+                                     [self = *this](const Call& attempt) { return come_in(self, attempt); });
+  }
   /// Gives up the place and waits until everybody did.
   [[nodiscard]] Task<Result<bool>> leave(PlacePtr place, Call call) const {
-    return go_out(*this, std::move(place), std::move(call));
+    return outlast_outages<bool>(hub_->store(), std::move(call),
+                                 [self = *this, place](const Call& attempt) { return go_out(self, place, attempt); });
   }
 
  private:

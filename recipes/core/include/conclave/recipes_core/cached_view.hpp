@@ -27,6 +27,9 @@ class View : public std::enable_shared_from_this<View> {
   /// Told of every step, the first being the listing.
   [[nodiscard]] Subscription on_change(Changed listener) { return changed_.add(std::move(listener)); }
 
+  /// Told when the servers begin to refuse the view, which then goes stale and keeps trying.
+  [[nodiscard]] Subscription on_refusal(std::function<void(const Error&)> listener) { return refusals_.add(std::move(listener)); }
+
   /// Has `what` as long as it goes on.
   void keep(std::shared_ptr<void> what) { kept_ = std::move(what); }
 
@@ -57,8 +60,9 @@ class View : public std::enable_shared_from_this<View> {
   std::shared_ptr<Signal> stop_ = std::make_shared<Signal>();
   Listeners<const MirrorChange&> changed_;
   Listeners<> moved_;
+  Listeners<const Error&> refusals_;
   std::shared_ptr<void> kept_;
-  std::optional<Error> refused_;  ///< why there is no first listing, as far as it is known
+  std::optional<Error> refused_;  ///< why the latest listing or watch was refused
   std::atomic<bool> listed_{false};
   std::atomic<std::int64_t> confirmed_at_{0};
 };

@@ -25,7 +25,11 @@ class ComingTurn;
 struct Call {
   Instant deadline = Instant::max();
   std::shared_ptr<Signal> stop = std::make_shared<Signal>();
+  bool no_wait = false;  ///< its timeout was zero: it may ask the servers once (with_time_to_ask), and waits for nobody
 };
+
+/// The call, with time for a few requests if it has `no_wait`.
+[[nodiscard]] Call with_time_to_ask(const Store& store, Call call);
 
 /// Why a call may not go on, if it may not: stopped, or past its deadline.
 [[nodiscard]] Result<void> may_go_on(const Store& store, const Call& call);
@@ -53,6 +57,28 @@ Task<Result<Reply>> execute(Store& store, Write place, Call call, std::shared_pt
 [[nodiscard]] bool may_pass(Errc code);
 /// Waits for `span`. Errors: cancelled, deadline_passed, shutting_down.
 Task<Result<bool>> pause(Store& store, Duration span, Call call);
+
+/// Whether a wait that failed with `error` should begin again: an outage caused it, and the call may go on.
+[[nodiscard]] bool should_begin_again(const Store& store, const Call& call, const Error& error);
+/// The error of a wait whose last attempt failed with `error`; always definite.
+[[nodiscard]] Error end_of_wait(const Store& store, const Call& call, Error error);
+
+/// Runs the task that `attempt(call)` makes, and again after each failure that an outage caused. A failed attempt must leave
+/// nothing behind.
+template <class T, class Attempt>
+Task<Result<T>> outlast_outages(Store& store, Call call, Attempt attempt) {
+  call = with_time_to_ask(store, std::move(call));
+  while (true) {
+    Task<Result<T>> trying = attempt(call);
+    Result<T> result = co_await std::move(trying);
+    if (result) co_return result;
+    if (!should_begin_again(store, call, result.error())) co_return fail(end_of_wait(store, call, std::move(result.error())));
+    Task<Result<bool>> resting = pause(store, milliseconds(50), call);
+    const Result<bool> rested = co_await std::move(resting);
+    if (rested) continue;
+    co_return fail(rested.error().code == deadline_passed ? end_of_wait(store, call, std::move(result.error())) : rested.error());
+  }
+}
 
 /// A timer that is cancelled when this goes.
 class Timer {

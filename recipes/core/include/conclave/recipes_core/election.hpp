@@ -34,6 +34,8 @@ class Election {
     watch_leaders(*this, std::move(on_leader), std::move(stop));
   }
 
+  [[nodiscard]] Store& store() const { return hub_->store(); }
+
  private:
   [[nodiscard]] Record record(std::string value) const {
     return {keeper_.owner, note_, hub_->store().wall_millis(), 1, std::move(value)};
@@ -47,5 +49,15 @@ class Election {
   std::string directory_;
   std::string note_;
 };
+
+/// The work of a leader, which should end soon after `stop` is raised. An error ends the loop.
+using LeaderWork = std::function<Task<Result<bool>>(PlacePtr leadership, std::shared_ptr<Signal> stop)>;
+struct LeaderLoop {
+  std::string value;
+  LeaderWork work;
+  bool stop_in_jeopardy = false;
+};
+/// Election::run of conclave/recipes/election.hpp.
+Task<Result<bool>> lead(Election election, LeaderLoop loop, Call call);
 
 }  // namespace conclave::recipes::core

@@ -4,10 +4,29 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <unordered_map>
+#include <vector>
 
 #include "conclave/recipes_core/keeper.hpp"
 
 namespace conclave::recipes::core {
+
+class Place;
+
+/// Makes the operations that take back what a write did beside creating a key. They must be safe to run late, or twice.
+using Undo = std::function<std::vector<Op>()>;
+
+/// Keys to delete in the background.
+struct Removal {
+  std::string prefix;
+  KeptLeasePtr lease;  ///< that they are attached to
+  /// A write that is under way and would make them comes to nothing too, if it has made_only_once() among its conditions.
+  bool for_good = false;
+  /// Also after the lease was lost here: after an outage the servers keep it for up to a TTL more.
+  bool after_loss = true;
+  Undo undo{};  ///< in the same write
+};
+[[nodiscard]] Request write_of(const Removal& removal);
 
 /// What all recipes of one client share: its leases, and the removal of what they left behind.
 class Hub {
@@ -19,10 +38,18 @@ class Hub {
 
   [[nodiscard]] Store& store() { return store_; }
   [[nodiscard]] std::shared_ptr<Keeper> keeper(const KeeperOptions& options);
-  /// Deletes the keys that begin with `prefix`, in the background and again until it is known to be done, or `lease`, which they
-  /// hang on, is lost. `for_good`: a write that is under way and would make them comes to nothing, too, if it has made_only_once()
-  /// among its conditions.
-  void remove(std::string prefix, KeptLeasePtr lease, bool for_good = false);
+  /// A keeper whose leases nobody shares.
+  [[nodiscard]] std::shared_ptr<Keeper> own_keeper(const KeeperOptions& options);
+  /// Repeats the removal until it is known to be done or no longer needed.
+  void remove(Removal removal) { run_removal(std::move(removal)); }
+  /// While the result lives, a client that is being closed waits a moment: the end of its leases would not undo everything.
+  [[nodiscard]] Subscription delay_close();
+  [[nodiscard]] bool delays_close() const { return close_delays_ > 0 || !undoing_.empty(); }
+  /// While the result lives, `place` is lost as soon as a write with its guard is refused.
+  [[nodiscard]] Subscription track(Place& place);
+  /// Permission to watch the key of one more place, while the result lives. Nothing if there are many: a member limits the watches
+  /// of all its clients together.
+  [[nodiscard]] std::optional<Subscription> reserve_watch();
   /// Writes that are being undone, by name: what they may have made does not count, and nobody makes it anew before they are.
   void begin_undo(const std::string& name) { undoing_.insert(name); }
   void end_undo(const std::string& name);
@@ -37,7 +64,13 @@ class Hub {
   void close();
 
  private:
+  Detached run_removal(Removal removal);
+
   Store& store_;
+  std::vector<std::weak_ptr<Keeper>> own_keepers_;
+  std::unordered_map<std::string_view, Place*> places_;
+  std::size_t close_delays_ = 0;
+  std::size_t watches_ = 0;
   std::map<KeeperOptions, std::shared_ptr<Keeper>> keepers_;
   std::multiset<std::string> undoing_;
   Listeners<> undone_;

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "conclave/base/result.hpp"
 #include "conclave/client/types.hpp"
@@ -23,6 +24,7 @@ struct ItemRecord {
   std::string owner;           ///< who pushed it
   std::int64_t at_millis = 0;  ///< when, since 1970, by that one's clock: for people
   std::string error;           ///< why it came back or is dead
+  std::string claim{};         ///< random: tells its latest claim from all others, until a consumer settles it
   bool operator==(const ItemRecord&) const = default;
 };
 [[nodiscard]] std::string to_json(const ItemRecord& record);
@@ -57,5 +59,10 @@ struct QueueKeys {
 [[nodiscard]] PutOp put_ready(const QueueKeys& keys, const ItemRecord& record);
 /// What becomes of an item that comes back from whoever had it: it waits again, or it is dead if that was its last attempt.
 [[nodiscard]] PutOp put_back(const QueueKeys& keys, const ItemRecord& record);
+/// The same for an item that has neither a claim nor a delay any more.
+[[nodiscard]] PutOp put_orphan_back(const QueueKeys& keys, ItemRecord record);
+/// Takes back the claim that made the record `held`, with its attempt: the item waits again as `before`. That also works after the
+/// claim has expired and the item was put back or died of it, and does nothing once somebody else has claimed the item.
+[[nodiscard]] std::vector<Op> undo_claim(const QueueKeys& keys, const ItemRecord& held, const ItemRecord& before);
 
 }  // namespace conclave::recipes::core

@@ -14,7 +14,7 @@ namespace conclave::recipes::core {
 /// A lease of this client that is kept alive. Whoever hangs keys on it shares it; the last to let go of it revokes it.
 class KeptLease : public std::enable_shared_from_this<KeptLease> {
  public:
-  KeptLease(Store& store, LeaseId id, milliseconds ttl, Instant granted_at);
+  KeptLease(Store& store, LeaseId id, milliseconds ttl, Instant granted_at, bool has_lock_delay = false);
   ~KeptLease();
   KeptLease(const KeptLease&) = delete;
   KeptLease& operator=(const KeptLease&) = delete;
@@ -25,6 +25,10 @@ class KeptLease : public std::enable_shared_from_this<KeptLease> {
   [[nodiscard]] Instant until() const;
   /// Judged by the local clock alone; any thread.
   [[nodiscard]] bool is_alive() const { return store_.now() < until(); }
+  /// It is lost because no renewal got through in time, and not because somebody ended it.
+  [[nodiscard]] bool has_expired() const { return !is_alive() && !revoked_ && !given_up_; }
+  /// The servers keep it beyond its local deadline on purpose (KeeperOptions::afterwards).
+  [[nodiscard]] bool has_lock_delay() const { return has_lock_delay_; }
   /// Every change of its health; the last is `lost`.
   [[nodiscard]] Subscription on_health(std::function<void(client::LeaseHealth)> listener) {
     return health_.add(std::move(listener));
@@ -52,6 +56,8 @@ class KeptLease : public std::enable_shared_from_this<KeptLease> {
   Signal lost_;
   std::uint32_t names_ = 0;
   bool given_up_ = false;
+  bool revoked_ = false;
+  bool has_lock_delay_;
 };
 using KeptLeasePtr = std::shared_ptr<KeptLease>;
 
@@ -67,7 +73,9 @@ struct KeeperOptions {
 /// when nobody has used it for a TTL.
 class Keeper : public std::enable_shared_from_this<Keeper> {
  public:
-  Keeper(Store& store, KeeperOptions options) : store_(store), options_(std::move(options)) {}
+  Keeper(Store& store, KeeperOptions options) : store_(store), options_(std::move(options)) {
+    options_.ttl = client::clamp_span(options_.ttl);
+  }
 
   /// Errors: what the servers refuse a lease with, at once; out_of_time(); cancelled.
   Task<Result<KeptLeasePtr>> lease(Call call);
@@ -85,6 +93,7 @@ class Keeper : public std::enable_shared_from_this<Keeper> {
   Store& store_;
   KeeperOptions options_;
   KeptLeasePtr current_;
+  std::vector<std::weak_ptr<KeptLease>> retired_;
   bool granting_ = false;
   std::string trouble_;  ///< why the last grant came to nothing, while another is tried
   bool lingering_ = false;

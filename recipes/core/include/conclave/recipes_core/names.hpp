@@ -19,6 +19,7 @@ inline constexpr std::string_view barrier = "barrier";
 inline constexpr std::string_view double_barrier = "double-barrier";
 inline constexpr std::string_view counter = "counter";
 inline constexpr std::string_view latch = "latch";
+inline constexpr std::string_view partition = "partition";
 }  // namespace kind
 
 /// 1 to 512 bytes, no control characters; parts between slashes, none of them empty.

@@ -13,7 +13,7 @@ namespace conclave::recipes::core {
 
 /// A place in a queue: one key, or as many as it weighs, made in one write under a unique name and on a lease of this client.
 /// Whoever has fewer places in front than there are to give holds the thing. The place is left when this goes.
-class Place {
+class Place : public std::enable_shared_from_this<Place> {
  public:
   Place(HubPtr hub, KeptLeasePtr lease, std::string key, Revision create, std::string value);
   ~Place();
@@ -32,23 +32,45 @@ class Place {
   /// It is not kept from now on, though its keys are still there; any thread.
   void stop_keeping() { kept_ = false; }
   /// Its keys were deleted by a write of another kind.
-  void mark_left() {
-    stop_keeping();
-    left_ = true;
-  }
+  void mark_left();
+  /// Raised when its lease is lost or its key is known to be gone; not after it was left.
+  [[nodiscard]] Signal& lost() { return lost_; }
+  /// Its key is gone, or is to count as gone.
+  void lose();
+  /// From `delay` on, the deletion of its key is noticed: one read and one watch, which a short hold so does not pay.
+  void watch_key(Duration delay = milliseconds(100));
+  /// While the result lives, lose() is postponed: a write of the holder's own may be what deleted the key.
+  [[nodiscard]] Subscription postpone_loss();
+  /// It never held anything, so no lock delay applies to it.
+  void mark_unused() { unused_ = true; }
+  /// `undo` runs in the write that removes it; empty: nothing does.
+  void set_undo(Undo undo) { undo_ = std::move(undo); }
   [[nodiscard]] Hub& hub() { return *hub_; }
 
-  /// One write, none if its lease was lost: then the servers remove it. If its outcome does not become known in time the place is
+  /// Waits until it is lost, without keeping it in being. Errors: cancelled, also when it is left; deadline_passed; shutting_down.
+  static Task<Result<bool>> await_loss(std::shared_ptr<Place> place, Call call);
+  /// One write, in the background if its lease was lost. If its outcome does not become known in time the place is
   /// removed in the background; it is not kept from the call on. (Static, so that the coroutine owns what it works on.)
   static Task<Result<bool>> leave(std::shared_ptr<Place> place, Call call);
 
  private:
+  static Detached follow_key(std::weak_ptr<Place> weak, HubPtr hub, Duration delay, Call call);
+  [[nodiscard]] Removal removal() const;
+
   HubPtr hub_;
   KeptLeasePtr lease_;
   Guard guard_;
   std::string value_;
   std::atomic<bool> kept_{true};
   bool left_ = false;
+  bool unused_ = false;
+  bool loss_postponed_ = false;
+  unsigned own_writes_ = 0;
+  Undo undo_;
+  Signal lost_;
+  std::shared_ptr<Signal> over_ = std::make_shared<Signal>();  ///< it is lost, left or destroyed
+  Subscription on_lease_lost_;
+  Subscription tracked_;
 };
 using PlacePtr = std::shared_ptr<Place>;
 
@@ -63,6 +85,14 @@ struct PlaceRequest {
   std::optional<TurnOptions> turn;
   /// A place of which nobody knows whether it was taken is removed, and another one is taken under another lease meanwhile.
   bool insists = false;
+  /// Takes back the writes among `reads`, if the place is removed before Place::set_undo() has cleared this.
+  Undo undo;
+  /// Another place that the same write takes.
+  struct Further {
+    std::string directory;
+    Undo undo{};
+  };
+  std::vector<Further> further;
 };
 
 struct Entered {
@@ -71,6 +101,7 @@ struct Entered {
   std::vector<OpResult> reads;
   Revision revision;
   ComingTurnPtr turn;  ///< if one was asked for and there is a place
+  std::vector<PlacePtr> further;
 };
 
 /// Takes a place: one write, once the client has a lease. On any error the place is not there or is being removed.
@@ -81,6 +112,16 @@ Task<Result<Entered>> enter(HubPtr hub, std::shared_ptr<Keeper> keeper, PlaceReq
 Task<Result<bool>> await_turn(PlacePtr place, std::string prefix, std::uint64_t places, Call call);
 /// The same for a turn that enter() has asked for.
 Task<Result<bool>> await_turn(PlacePtr place, ComingTurnPtr turn, Call call);
+
+/// The error of a wait in `place` that failed with `error`. If an outage cost the lease, it is one that outlast_outages() retries.
+[[nodiscard]] Error why_wait_failed(Place& place, Error error);
+
+/// All keys under a prefix at one revision, however many there are.
+struct Listing {
+  std::vector<KeyValue> kvs;  ///< in key order
+  Revision revision;
+};
+Task<Result<Listing>> list_prefix(Store& store, std::string prefix, Call call);
 
 /// A read of the number of keys under `prefix`.
 [[nodiscard]] RangeOp count_of(std::string prefix);

@@ -19,6 +19,8 @@ class Sweeper : public std::enable_shared_from_this<Sweeper> {
   /// Begins with the first call.
   void start();
   void stop() { stop_->raise(); }
+  /// This is the oldest consumer's.
+  [[nodiscard]] bool is_sweeping() const { return view_ != nullptr; }
 
  private:
   static Detached run(std::shared_ptr<Sweeper> self);
@@ -38,5 +40,8 @@ class Sweeper : public std::enable_shared_from_this<Sweeper> {
   unsigned workers_ = 0;
 };
 using SweeperPtr = std::shared_ptr<Sweeper>;
+
+/// Puts back what is due now, without waiting to be the oldest: at most 1,000 items, the most urgent first. Lists all held items.
+Task<Result<bool>> sweep_once(Store& store, QueueKeys keys, Call call);
 
 }  // namespace conclave::recipes::core

@@ -40,7 +40,9 @@ class RebootLock {
       : hub_(std::move(hub)), keeper_(std::move(keeper)), budget_(std::move(budget)), machine_(std::move(machine)), slots_(slots) {}
 
   [[nodiscard]] Task<Result<RebootHolding>> acquire(std::string reason, std::int64_t deadline_millis, Call call) const {
-    return take(*this, std::move(reason), deadline_millis, std::move(call));
+    return outlast_outages<RebootHolding>(
+        hub_->store(), std::move(call),
+        [self = *this, reason, deadline_millis](const Call& attempt) { return take(self, reason, deadline_millis, attempt); });
   }
   [[nodiscard]] Task<Result<std::optional<RebootHolding>>> mine(Call call) const {
     return find(*this, machine_.id, std::move(call));

@@ -32,14 +32,21 @@ class Semaphore {
     std::uint64_t slots = 0;        ///< at the time
     bool before_shrinking = false;  ///< there was room before the slots became fewer: it is among the over-committed
   };
-  [[nodiscard]] Task<Result<Held>> acquire(std::uint64_t weight, Call call) const { return take(*this, weight, std::move(call)); }
+  [[nodiscard]] Task<Result<Held>> acquire(std::uint64_t weight, Call call) const {
+    return outlast_outages<Held>(hub_->store(), std::move(call),
+                                 [self = *this, weight](const Call& attempt) { return take(self, weight, attempt); });
+  }
   [[nodiscard]] Task<Result<Held>> try_acquire(std::uint64_t weight, Call call) const {
-    return take_if_room(*this, weight, std::move(call));
+    return outlast_outages<Held>(hub_->store(), std::move(call),
+                                 [self = *this, weight](const Call& attempt) { return take_if_room(self, weight, attempt); });
   }
   [[nodiscard]] Task<Result<bool>> resize(std::uint64_t slots, Call call) const {
     return change_slots(*this, slots, std::move(call));
   }
   [[nodiscard]] Task<Result<SemaphoreView>> view(Call call) const { return look(*this, std::move(call)); }
+
+  /// Deletes the record. False, and nothing is done, while somebody holds slots or waits.
+  [[nodiscard]] Task<Result<bool>> remove(Call call) const { return remove_record(*this, std::move(call)); }
 
  private:
   /// How it stands at a revision.
@@ -59,6 +66,8 @@ class Semaphore {
   [[nodiscard]] Txn standing_query(const PlacePtr& place) const;
   [[nodiscard]] static Result<Standing> standing_in(std::vector<OpResult>& results, Revision revision);
 
+  void compare_slots(const std::optional<SlotsRecord>& record) const;
+  static Task<Result<bool>> remove_record(Semaphore self, Call call);
   static Task<Result<bool>> make_record(Semaphore self, Call call);
   static Task<Result<Standing>> standing(Semaphore self, PlacePtr place, Call call);
   static Task<Result<bool>> await_change(Semaphore self, PlacePtr place, std::uint64_t weight, Standing seen, Call call);
@@ -75,6 +84,7 @@ class Semaphore {
   std::string record_;
   std::string note_;
   std::uint64_t slots_;
+  std::shared_ptr<bool> warned_ = std::make_shared<bool>(false);
 };
 
 }  // namespace conclave::recipes::core

@@ -14,7 +14,7 @@ namespace conclave::recipes::core {
 /// the store's thread, except where it says otherwise.
 class TakenItem : public std::enable_shared_from_this<TakenItem> {
  public:
-  TakenItem(QueueKeys keys, ItemRecord record, std::string body, PlacePtr claim);
+  TakenItem(QueueKeys keys, ItemRecord record, std::string body, PlacePtr claim, Undo undo);
 
   [[nodiscard]] const QueueKeys& keys() const { return keys_; }
   [[nodiscard]] const ItemRecord& record() const { return record_; }
@@ -23,7 +23,7 @@ class TakenItem : public std::enable_shared_from_this<TakenItem> {
   /// Any thread.
   [[nodiscard]] bool is_held() const;
   /// Raised when it was lost or its time is over.
-  [[nodiscard]] Signal& lost() { return lost_; }
+  [[nodiscard]] Signal& lost() { return claim_->lost(); }
   /// It is given back at `until` unless that is moved before; Instant::max(): it is not.
   void hold_until(Instant until) {
     extend(until);
@@ -35,7 +35,12 @@ class TakenItem : public std::enable_shared_from_this<TakenItem> {
   /// Any thread.
   [[nodiscard]] Instant until() const { return Instant(Duration(until_.load())); }
   /// A write disposed of it.
-  void settle();
+  void settle(bool acknowledged = false);
+  [[nodiscard]] bool is_acknowledged() const { return acknowledged_; }
+  /// A program gets it: from here on the attempt counts. It is held for `span`; Duration::max(): without a limit.
+  void hand_out(Duration span);
+  /// The attempt does not count if the claim is removed from here on.
+  void refund() { claim_->set_undo(undo_); }
 
  private:
   void give_back();
@@ -44,8 +49,8 @@ class TakenItem : public std::enable_shared_from_this<TakenItem> {
   ItemRecord record_;
   std::string body_;
   PlacePtr claim_;
-  Signal lost_;
-  Subscription on_lost_;
+  Undo undo_;
+  bool acknowledged_ = false;
   std::atomic<std::int64_t> until_{Instant::max().time_since_epoch().count()};
   std::unique_ptr<Timer> timer_;
 };
@@ -78,6 +83,9 @@ struct Consumer {
   std::vector<KeyValue> next;  ///< what waited when this was last told; a guess
   std::size_t spread = 1;      ///< among how many of the first it picks, so that many consumers do not all grasp for one
   SweeperPtr sweeper;
+  bool has_looked = false;
+  std::optional<Instant> due_since;  ///< every look from then on has found items that are due and not put back
+  std::uint64_t waiters = 0;         ///< in the line, at the latest look
 };
 
 /// A work queue; conclave/recipes/work_queue.hpp tells what it promises. A value: its calls outlive it.
@@ -88,9 +96,17 @@ class WorkQueue {
   [[nodiscard]] Task<Result<Pushed>> push(PushRequest request, Call call) const {
     return push_item(*this, std::move(request), std::move(call));
   }
+  /// In order, in as few writes as their sizes allow. An error after the first write is unknown.
+  [[nodiscard]] Task<Result<std::vector<Pushed>>> push_batch(std::vector<PushRequest> requests, Call call) const {
+    return push_items(*this, std::move(requests), std::move(call));
+  }
   /// `wait` false: null if nothing waits. `patience`: for how long the item is held unless that is extended.
   [[nodiscard]] Task<Result<TakenItemPtr>> take(bool wait, Duration patience, Call call) const {
     return take_item(*this, wait, patience, std::move(call));
+  }
+  /// Waits for one item, and takes up to `count` with it.
+  [[nodiscard]] Task<Result<std::vector<TakenItemPtr>>> take_batch(std::size_t count, Duration hold_for, Call call) const {
+    return take_items(*this, count, hold_for, std::move(call));
   }
   [[nodiscard]] Task<Result<QueueCounts>> counts(Call call) const { return count(hub_, keys_, std::move(call)); }
   [[nodiscard]] const QueueKeys& keys() const { return keys_; }
@@ -100,6 +116,10 @@ class WorkQueue {
 
   /// Done with it; `with` happens at the same revision, or neither does. Errors: fenced if it is not held any more.
   static Task<Result<bool>> acknowledge(TakenItemPtr item, std::vector<Op> with, Call call);
+  /// The ids of those that were not held any more. After an error the same items may be passed again.
+  static Task<Result<std::vector<std::string>>> acknowledge_batch(std::vector<TakenItemPtr> items, Call call);
+  /// It comes back at once, and the attempt does not count.
+  static Task<Result<bool>> release(TakenItemPtr item, Call call);
   /// It comes back after `delay`, or is dead if this was its last attempt.
   static Task<Result<bool>> reject(TakenItemPtr item, milliseconds delay, std::string why, Call call);
   /// Hands the claim over to a lease of its own, which nobody renews: the item stays out for `ttl`, whatever becomes of this
@@ -109,11 +129,18 @@ class WorkQueue {
  private:
   static Task<Result<Pushed>> push_item(WorkQueue self, PushRequest request, Call call);
   static Task<Result<TakenItemPtr>> take_item(WorkQueue self, bool wait, Duration patience, Call call);
+  static Task<Result<std::vector<Pushed>>> push_items(WorkQueue self, std::vector<PushRequest> requests, Call call);
+  static Task<Result<std::vector<TakenItemPtr>>> take_items(WorkQueue self, std::size_t count, Duration hold_for, Call call);
+  static Task<Result<std::vector<TakenItemPtr>>> claim_batch(WorkQueue self, std::size_t count, Call call);
+  /// The next item, which is not handed out yet.
+  static Task<Result<TakenItemPtr>> claim_next(WorkQueue self, bool wait, Call call);
+  static Task<Result<TakenItemPtr>> claim_once(WorkQueue self, bool wait, Call call);
   static Task<Result<TakenItemPtr>> take_now(WorkQueue self, PlacePtr in_line, Call call);
   static Task<Result<TakenItemPtr>> take_in_line(WorkQueue self, Call call);
   static Task<Result<TakenItemPtr>> claim(WorkQueue self, KeyValue ready, PlacePtr in_line, Call call);
-  static Task<Result<Revision>> look(WorkQueue self, Call call);
-  static Task<Result<bool>> await_item(WorkQueue self, PlacePtr in_line, Revision from, Call call);
+  static Task<Result<Revision>> look(WorkQueue self, bool must_sweep, Call call);
+  struct Line;
+  static Task<Result<bool>> await_item(WorkQueue self, std::shared_ptr<Line> line, Call call);
   static Task<Result<QueueCounts>> count(HubPtr hub, QueueKeys keys, Call call);
   [[nodiscard]] KeyValue pick() const;
   static Task<Result<bool>> clear(WorkQueue self, KeyValue scribble, Call call);
@@ -147,9 +174,14 @@ Task<Result<bool>> revive_item(HubPtr hub, QueueKeys keys, std::string id, Call 
 /// A dead item is forgotten. False: no item with this id is dead.
 Task<Result<bool>> discard_item(HubPtr hub, QueueKeys keys, std::string id, Call call);
 
+/// Deletes the items that are dead, or else those that no consumer holds and that are not dead. Returns how many.
+Task<Result<std::uint64_t>> purge_items(HubPtr hub, QueueKeys keys, bool dead, Call call);
+
 /// Dispose of a detached item. Errors: fenced if it is not held any more; invalid_argument if `claim` is on no item of this queue.
 Task<Result<bool>> acknowledge_claim(HubPtr hub, QueueKeys keys, Guard claim, Call call);
-Task<Result<bool>> reject_claim(HubPtr hub, QueueKeys keys, Guard claim, milliseconds delay, std::string why, Call call);
+/// `why` nothing: the item is released, and the attempt does not count.
+Task<Result<bool>> reject_claim(HubPtr hub, QueueKeys keys, Guard claim, milliseconds delay, std::optional<std::string> why,
+                                Call call);
 /// What a rejection does: the item comes back after `delay`, or is dead. Grants the lease of the delay.
 Task<Result<Txn>> rejection_of(Store& store, QueueKeys keys, ItemRecord record, std::string claim_key, milliseconds delay,
                                Call call);

@@ -40,10 +40,12 @@ using Make = std::function<core::Task<Result<T>>(core::Call)>;
 template <class T, class Done>
 void run(const std::shared_ptr<ClientLoop>& loop, const Wait& wait, Make<T> make, Done done) {
   core::Call call;
-  if (wait.timeout) call.deadline = loop->now() + *wait.timeout;
+  if (wait.timeout) call.deadline = loop->now() + client::clamp_span(*wait.timeout);
+  call.no_wait = wait.timeout && wait.timeout->count() <= 0;
   const auto shared = std::make_shared<Done>(std::move(done));
   const bool posted = loop->post([loop, token = wait.stop, call, make = std::move(make), shared] {
     const auto bridge = token.stop_possible() ? std::make_shared<StopBridge>(token, loop, call.stop) : nullptr;
+    if (token.stop_requested()) call.stop->raise();
     core::start(make(call), [shared, bridge](Result<T> result) { (*shared)(std::move(result)); });
   });
   if (!posted) (*shared)(Result<T>(fail(loop->why_closed())));

@@ -23,6 +23,7 @@ struct SessionOptions {
   std::vector<std::string> endpoints;          ///< HOST:PORT, at least one
   bool follow_leader = true;                   ///< learn the members' addresses and prefer the leader
   bool fail_fast = false;                      ///< a failed connection fails all requests that wait
+  bool follow_restore = false;                 ///< go on with a cluster that has replaced the one it knew
   bool use_session = true;                     ///< exactly-once writes; without it a write whose answer is lost is unknown
   std::chrono::milliseconds session_ttl = std::chrono::seconds(15);
   std::string owner;                           ///< shown beside the session's lease
@@ -72,6 +73,8 @@ struct OutageTold {
   bool over = false;
   Instant since;    ///< when the last member of use was lost, or the client began
   std::string why;  ///< the newest failure; empty when it is over
+  /// Set for a failure that waiting does not end, which is reported once more: wrong_cluster, or unauthenticated for a login.
+  std::optional<Errc> lasting{};
 };
 using Action = std::variant<Connect, Send, Disconnect, Completed, WatchTold, LeaseTold, OutageTold>;
 
@@ -107,6 +110,8 @@ class SessionCore {
   void close(Instant now);
 
   // --- The network ----------------------------------------------------------------------------------------------------------------
+  /// The host of `endpoint` has so many addresses. The glue tries another one with each Connect, so each counts as an endpoint.
+  void on_resolved(const std::string& endpoint, std::size_t addresses);
   /// The link is up, TLS included; the core sends its hello.
   void on_connected(LinkId link, Instant now);
   void on_frame(LinkId link, const protocol::Frame& frame, Instant now);
@@ -126,6 +131,7 @@ class SessionCore {
   /// The local deadline of a lease that is kept alive: it is lost from then on unless a renewal is acknowledged before.
   [[nodiscard]] std::optional<Instant> lease_deadline(LeaseId lease) const;
   [[nodiscard]] bool connected() const;
+  [[nodiscard]] ClientStats stats() const;
   [[nodiscard]] ClusterId cluster() const;
   [[nodiscard]] const std::string& last_link_error() const;  ///< why no member is of use, for messages; else empty
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -15,6 +16,12 @@ namespace conclave::client {
 using OperationId = StrongId<struct OperationIdTag>;
 using LocalWatchId = StrongId<struct LocalWatchIdTag>;
 using TimerId = StrongId<struct TimerIdTag>;
+
+/// A span that a program gave, such as milliseconds::max(), limited to a century so that it can be added to an Instant.
+[[nodiscard]] constexpr milliseconds clamp_span(milliseconds span) {
+  constexpr milliseconds century = std::chrono::hours(24 * 365 * 100);
+  return std::clamp(span, -century, century);
+}
 
 /// The two halves of Store::queue_up(): the write, and the watch for its turn.
 struct QueuedUp {
@@ -83,6 +90,11 @@ class Store {
   [[nodiscard]] virtual bool is_closed() const = 0;
   /// Why no server is reachable at the moment; empty if one is, as far as is known.
   [[nodiscard]] virtual std::string trouble() const { return {}; }
+  /// Passes a warning to the program (ClientOptions::on_news).
+  virtual void warn(const std::string& /*text*/) {}
+
+  /// Called when a write with this guard alone was refused as fenced, before the write's own callback. Reserved for the Hub.
+  std::function<void(const Guard&)> on_fenced;
 };
 
 }  // namespace conclave::client

@@ -343,6 +343,20 @@ template <class T>
   return response_as<T>(std::move(reply));
 }
 
+/// A client's counters since it was opened. They count the program's requests, including those that recipes make for it.
+struct ClientStats {
+  std::uint64_t requests = 0;    ///< that have completed
+  std::uint64_t failures = 0;    ///< of those, with an error
+  std::uint64_t pending = 0;     ///< that have not completed yet
+  std::uint64_t retries = 0;     ///< how often a request was sent again
+  std::uint64_t reconnects = 0;  ///< connections after the first one, including moves to the leader
+  /// From submission to completion, summed over all completed requests; divide by `requests` for the mean.
+  std::chrono::microseconds latency_sum{0};
+  std::chrono::microseconds latency_max{0};
+  MemberId member{};       ///< the current member; zero while there is no connection
+  std::string endpoint{};  ///< its address; empty while there is no connection
+};
+
 // --- Watches
 // ---------------------------------------------------------------------------------------------------------------------------
 

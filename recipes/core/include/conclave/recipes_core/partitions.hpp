@@ -1,0 +1,77 @@
+#pragma once
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "conclave/recipes_core/partition_plan.hpp"
+#include "conclave/recipes_core/place.hpp"
+
+namespace conclave::recipes::core {
+
+/// The parts of one member are attached to one lease, which has room for 10,000 keys.
+inline constexpr std::size_t parts_max = 8192;
+
+struct PartitionRequest {
+  PartitionKeys keys;
+  std::vector<std::string> parts;  ///< sorted, all different
+  KeeperOptions keeper;
+  std::string note;
+  Duration release_timeout = seconds(10);
+};
+
+/// A part that this member owns. It is given up when `place` is left or destroyed.
+struct AssignedPart {
+  std::string name;
+  PlacePtr place;
+  std::stop_token stop;  ///< requested when it is to be given up, or is lost
+};
+
+/// One member of a group that shares parts; conclave/recipes/partitions.hpp has the promises. It learns what it owns from a view
+/// of the group and never from a response, so a write with an unknown outcome needs no special care. On the store's thread.
+class PartitionMember : public std::enable_shared_from_this<PartitionMember> {
+ public:
+  using Self = std::shared_ptr<PartitionMember>;
+  PartitionMember(HubPtr hub, PartitionRequest request) : hub_(std::move(hub)), request_(std::move(request)) {}
+
+  /// Waits for a part. The first call joins the group.
+  static Task<Result<AssignedPart>> next(Self self, Call call);
+  /// Begins to leave the group, for good.
+  void stop() { stop_->raise(); }
+  /// The same, and waits until all parts are given up.
+  static Task<Result<bool>> leave(Self self, Call call);
+
+ private:
+  struct Owned {
+    std::weak_ptr<Place> place;
+    std::stop_source stop;
+    std::optional<Instant> release_by;  ///< set once it is to be given up
+  };
+
+  static Detached run(Self self);
+  static Task<Result<PlacePtr>> join(Self self, std::shared_ptr<Keeper> keeper);
+  static Task<bool> serve(Self self, PlacePtr member);
+  static Task<Result<Revision>> claim(Self self, PlacePtr member, std::vector<std::string> parts);
+  [[nodiscard]] Share follow(const KeyMap& keys, Place& member);
+  void shed(std::size_t quota);
+  [[nodiscard]] Instant take_away_overdue();
+  void lose_all();
+  void note_failure(const Error& error);
+
+  HubPtr hub_;
+  PartitionRequest request_;
+  std::shared_ptr<Signal> stop_ = std::make_shared<Signal>();
+  bool started_ = false;
+  bool running_ = false;
+  std::map<std::string, Owned> owned_;  ///< by key
+  std::deque<AssignedPart> pending_;    ///< owned, and not yet returned by next()
+  std::optional<Error> failure_;        ///< the latest refusal; the member keeps trying
+  std::uint64_t failures_ = 0;
+  Listeners<> changed_;
+};
+
+}  // namespace conclave::recipes::core

@@ -1,0 +1,56 @@
+#include "conclave/recipes_core/election.hpp"
+#include "mutants.hpp"
+
+namespace conclave::recipes::core {
+namespace {
+
+constexpr Duration resign_timeout = seconds(5);
+constexpr Duration campaign_pause = milliseconds(100);
+
+/// True if the work ended by itself while this candidate still led.
+Task<Result<bool>> serve_term(Store& store, PlacePtr place, LeaderLoop loop, Call call) {
+  const auto stop = std::make_shared<Signal>();
+  const auto raise = [stop] { stop->raise(); };
+  const Subscription on_lost = mutants::lead_after_loss ? Subscription() : place->lost().on_raise(raise);
+  const Subscription on_stop = call.stop->on_raise(raise);
+  const Subscription on_health = place->lease()->on_health([stop, early = loop.stop_in_jeopardy](client::LeaseHealth health) {
+    if (early && health == client::LeaseHealth::jeopardy) stop->raise();
+  });
+  const Timer on_close(store, call.deadline, raise);
+  if (call.stop->raised()) co_return false;
+  place->watch_key(Duration::zero());
+  auto working = loop.work(place, stop);
+  Result<bool> worked = co_await std::move(working);
+  if (!worked) co_return worked;
+  if (stop->raised() || !place->is_kept()) co_return false;
+  // The work may have ended because a request was fenced, which the watch has not reported yet.
+  Read check;
+  check.query = count_of(place->key());
+  check.guards.push_back(place->guard());
+  auto checking = execute(store, std::move(check), Call{store.now() + resign_timeout, call.stop});
+  const Result<Reply> checked = co_await std::move(checking);
+  co_return checked || checked.error().code != Errc::fenced;
+}
+
+}  // namespace
+
+Task<Result<bool>> lead(Election election, LeaderLoop loop, Call call) {
+  Store& store = election.store();
+  while (true) {
+    auto campaigning = election.campaign(loop.value, call);
+    Result<PlacePtr> place = co_await std::move(campaigning);
+    if (!place && place.error().code != lease_lost) co_return fail(std::move(place.error()));
+    if (place) {
+      auto serving = serve_term(store, *place, loop, call);
+      Result<bool> done = co_await std::move(serving);
+      auto resigning = Place::leave(*place, Call{store.now() + resign_timeout});
+      (void)co_await std::move(resigning);  // after an error it goes on in the background
+      if (!done || *done) co_return done;
+    }
+    auto resting = pause(store, campaign_pause, call);
+    Result<bool> rested = co_await std::move(resting);
+    if (!rested) co_return rested;
+  }
+}
+
+}  // namespace conclave::recipes::core

@@ -1,0 +1,63 @@
+#include "conclave/recipes_core/multi_lock.hpp"
+
+#include "mutants.hpp"
+
+namespace conclave::recipes::core {
+namespace {
+
+/// Waits for the turn of each place that had others before it.
+Task<Result<bool>> await_turns(std::vector<PlacePtr> places, std::vector<std::string> directories, std::vector<OpResult> counts,
+                               Call call) {
+  bool has_waited = false;
+  for (std::size_t i = 0; i < (mutants::await_first_lock_only ? 1 : places.size()); ++i) {
+    if (const auto before = result_at<RangeResult>(counts, i); before && before->count == 0) continue;
+    auto waiting = await_turn(places[i], directories[i], 1, call);
+    Result<bool> turn = co_await std::move(waiting);
+    if (!turn) co_return turn;
+    has_waited = true;
+  }
+  if (!has_waited) co_return true;
+  // Somebody may have deleted one key while this waited for another.
+  Txn check;
+  for (const PlacePtr& place : places) check.when(Compare::create_revision_is(place->key(), place->token()));
+  Read read;
+  read.query = std::move(check);
+  auto reading = execute<TxnResult>(places.front()->hub().store(), std::move(read), call);
+  const auto there = co_await std::move(reading);
+  if (!there) co_return fail(there.error());
+  if (!there->succeeded || !places.front()->is_kept())
+    co_return fail(lease_lost, "the lease or a key was lost while waiting; nothing was acquired");
+  co_return true;
+}
+
+/// One write joins all queues at one revision. So any two callers stand in the same order in every queue that they share, and the
+/// oldest caller never waits for a younger one: there is no cycle.
+Task<Result<std::vector<PlacePtr>>> lock_all_once(HubPtr hub, KeeperOptions keeper, std::vector<std::string> directories,
+                                                  std::string note, Call call) {
+  PlaceRequest request;
+  request.directory = directories.front();
+  request.value = to_json(Record{keeper.owner, note, hub->store().wall_millis(), 1, {}});
+  for (const std::string& directory : directories) request.reads.emplace_back(count_of(directory));
+  for (std::size_t i = 1; i < directories.size(); ++i) request.further.push_back({directories[i]});
+  auto entering = enter(hub, hub->keeper(keeper), std::move(request), call);
+  Result<Entered> entered = co_await std::move(entering);
+  if (!entered) co_return fail(std::move(entered.error()));
+  std::vector<PlacePtr> places = std::move(entered->further);
+  places.insert(places.begin(), entered->place);
+  auto waiting = await_turns(places, std::move(directories), std::move(entered->reads), call);
+  Result<bool> held = co_await std::move(waiting);
+  if (held) co_return places;
+  for (const PlacePtr& place : places) place->mark_unused();
+  co_return fail(why_wait_failed(*places.front(), std::move(held.error())));
+}
+
+}  // namespace
+
+Task<Result<std::vector<PlacePtr>>> lock_all(HubPtr hub, KeeperOptions keeper, std::vector<std::string> directories,
+                                             std::string note, Call call) {
+  return outlast_outages<std::vector<PlacePtr>>(
+      hub->store(), std::move(call),
+      [hub, keeper, directories, note](const Call& attempt) { return lock_all_once(hub, keeper, directories, note, attempt); });
+}
+
+}  // namespace conclave::recipes::core

@@ -1,0 +1,251 @@
+#include "conclave/recipes_core/partitions.hpp"
+
+#include <algorithm>
+
+#include "conclave/recipes_core/cached_view.hpp"
+#include "conclave/recipes_core/record.hpp"
+#include "conclave/recipes_core/wakener.hpp"
+#include "mutants.hpp"
+
+namespace conclave::recipes::core {
+namespace {
+
+constexpr std::size_t parts_per_write = 100;
+constexpr Duration partition_write_timeout = seconds(5);
+constexpr Duration rejoin_pause = milliseconds(500);
+/// Changes come in bursts, and each plan looks at all parts.
+constexpr Duration plan_pause = milliseconds(20);
+
+Compare no_key_in(std::string begin, std::string end) {
+  return {Keys::range(std::move(begin), std::move(end)), Compare::Target::existence, Compare::Relation::equal, 0, {}};
+}
+
+/// The first key after all that begin with `directory`, which ends in a slash.
+std::string after_directory(std::string directory) {
+  ++directory.back();
+  return directory;
+}
+
+}  // namespace
+
+Task<Result<AssignedPart>> PartitionMember::next(Self self, Call call) {
+  Store& store = self->hub_->store();
+  const std::uint64_t failures_before = self->failures_;
+  if (!self->stop_->raised() && !std::exchange(self->started_, true)) run(self);
+  while (true) {
+    if (store.is_closed()) co_return fail(Errc::shutting_down, "the client is closed");
+    if (self->stop_->raised()) co_return fail(Errc::cancelled, "this member has left the group");
+    if (call.stop->raised()) co_return fail(may_go_on(store, call).error());
+    while (!self->pending_.empty()) {
+      AssignedPart part = std::move(self->pending_.front());
+      self->pending_.pop_front();
+      if (part.place->is_kept()) co_return part;
+    }
+    if (self->failures_ != failures_before) co_return fail(*self->failure_);
+    if (store.now() >= call.deadline) co_return fail(out_of_time(store, "no part was assigned before the timeout"));
+    Wakener wakener(store, call.deadline);
+    const Subscription on_change = self->changed_.add(wakener.wake());
+    const Subscription on_stop = call.stop->on_raise(wakener.wake());
+    const Subscription on_leave = self->stop_->on_raise(wakener.wake());
+    co_await wakener.woken();
+  }
+}
+
+Task<Result<bool>> PartitionMember::leave(Self self, Call call) {
+  Store& store = self->hub_->store();
+  self->stop();
+  while (self->running_) {
+    if (const auto going = may_go_on(store, call); !going)
+      co_return fail(going.error().code, "this member is still leaving the group, and goes on with that in the background");
+    Wakener wakener(store, call.deadline);
+    const Subscription on_change = self->changed_.add(wakener.wake());
+    const Subscription on_stop = call.stop->on_raise(wakener.wake());
+    co_await wakener.woken();
+    if (store.is_closed()) co_return fail(Errc::shutting_down, "the client is closed");
+  }
+  co_return true;
+}
+
+void PartitionMember::note_failure(const Error& error) {
+  if (may_pass(error.code) || error.code == deadline_passed || error.code == Errc::cancelled || error.code == Errc::fenced ||
+      error.code == Errc::lease_not_found)
+    return;
+  failure_ = error;
+  ++failures_;
+  changed_.tell();
+}
+
+/// Each membership has a lease of its own. Revoking it removes what a late write may have left, too.
+Detached PartitionMember::run(Self self) {
+  Store& store = self->hub_->store();
+  self->running_ = true;
+  const std::shared_ptr<Keeper> keeper = self->hub_->own_keeper(self->request_.keeper);
+  while (true) {
+    auto joining = join(self, keeper);
+    const Result<PlacePtr> member = co_await std::move(joining);
+    if (member) {
+      auto serving = serve(self, *member);
+      (void)co_await std::move(serving);
+      const KeptLeasePtr lease = (*member)->lease();
+      const bool is_drained = self->owned_.empty();
+      self->lose_all();
+      keeper->retire(lease);
+      if (is_drained && lease->is_alive()) {
+        lease->declare_lost();
+        auto revoking = execute(store, Write{Write::LeaseRevoke{lease->id()}, {}}, Call{store.now() + lease->ttl()});
+        (void)co_await std::move(revoking);  // after an error it expires
+      }
+    } else {
+      self->note_failure(member.error());
+    }
+    auto resting = pause(store, rejoin_pause, Call{Instant::max(), self->stop_});
+    const Result<bool> rested = co_await std::move(resting);
+    if (!rested) break;
+  }
+  keeper->close();
+  self->running_ = false;
+  self->changed_.tell();
+}
+
+Task<Result<PlacePtr>> PartitionMember::join(Self self, std::shared_ptr<Keeper> keeper) {
+  const PartitionRequest& group = self->request_;
+  PlaceRequest request;
+  request.directory = group.keys.members(group.parts);
+  request.value = to_json(Record{group.keeper.owner, group.note, self->hub_->store().wall_millis(), 1, {}});
+  request.when.push_back(no_key_in(group.keys.members(), request.directory));
+  request.when.push_back(no_key_in(after_directory(request.directory), after_directory(group.keys.members())));
+  auto entering = enter(self->hub_, std::move(keeper), std::move(request), Call{Instant::max(), self->stop_});
+  Result<Entered> entered = co_await std::move(entering);
+  if (!entered) co_return fail(std::move(entered.error()));
+  if (!entered->place)
+    co_return fail(Errc::invalid_argument,
+                   "the members of this group have another list of parts; stop them all before changing it");
+  co_return entered->place;
+}
+
+/// Until the lease is lost, or the member is out of the group and has given up all its parts.
+Task<bool> PartitionMember::serve(Self self, PlacePtr member) {
+  Store& store = self->hub_->store();
+  const auto view = std::make_shared<View>(store, self->request_.keys.directory);
+  const Subscription on_refusal = view->on_refusal([raw = self.get()](const Error& error) { raw->note_failure(error); });
+  const Subscription on_lost = member->lease()->lost().on_raise([raw = self.get()] { raw->lose_all(); });
+  view->start();
+  Revision written = member->token();  // a plan from an older view would claim too much
+  while (member->lease()->is_alive() && !store.is_closed()) {
+    if (self->stop_->raised() && member->is_kept())
+      start(Place::leave(member, Call{store.now() + partition_write_timeout}), [](auto) {});
+    Share share;
+    const bool is_current = view->mirror().revision() >= written;
+    if (is_current) view->mirror().look([&](const KeyMap& keys) { share = self->follow(keys, *member); });
+    if (is_current || !member->is_kept()) self->shed(member->is_kept() ? share.quota : 0);
+    const Instant next_overdue = self->take_away_overdue();
+    self->changed_.tell();
+    if (!member->is_kept()) {
+      std::erase_if(self->owned_, [](const auto& entry) {
+        const PlacePtr place = entry.second.place.lock();
+        return !place || !place->is_kept();
+      });
+      if (self->owned_.empty()) break;
+    }
+    Duration rest = plan_pause;
+    if (member->is_kept() && !share.to_claim.empty()) {
+      auto claiming = claim(self, member, std::move(share.to_claim));
+      const Result<Revision> claimed = co_await std::move(claiming);
+      if (claimed) written = std::max(written, *claimed);
+      if (!claimed) self->note_failure(claimed.error());
+      if (!claimed || claimed->is_zero()) rest = claimed ? 5 * plan_pause : rejoin_pause;
+    } else if (member->is_kept() && !self->stop_->raised()) {
+      Wakener wakener(store, next_overdue);
+      const Subscription on_change = view->on_change([wake = wakener.wake()](const MirrorChange&) { wake(); });
+      const Subscription on_stop = self->stop_->on_raise(wakener.wake());
+      const Subscription on_member_lost = member->lost().on_raise(wakener.wake());
+      co_await wakener.woken();
+    }
+    auto resting = pause(store, rest, Call{});
+    (void)co_await std::move(resting);
+  }
+  view->stop();
+  co_return true;
+}
+
+/// Takes over from the view which parts this member owns, and returns its share.
+Share PartitionMember::follow(const KeyMap& keys, Place& member) {
+  const PartitionState state(request_.keys, keys);
+  if (!keys.contains(member.key())) member.stop_keeping();
+  for (auto it = owned_.begin(); it != owned_.end();) {
+    if (keys.contains(it->first)) {
+      ++it;
+      continue;
+    }
+    if (const PlacePtr place = it->second.place.lock()) place->lose();
+    it->second.stop.request_stop();
+    it = owned_.erase(it);
+  }
+  for (const auto& [part, kv] : state.owners) {
+    if (!member.is_kept() || kv->lease != member.lease()->id() || owned_.contains(kv->key)) continue;
+    const auto place = std::make_shared<Place>(hub_, member.lease(), kv->key, kv->create_revision, kv->value);
+    Owned& owned = owned_[kv->key];
+    owned.place = place;
+    start(Place::await_loss(place, Call{}), [stop = owned.stop](auto) mutable { stop.request_stop(); });
+    pending_.push_back({part, place, owned.stop.get_token()});
+  }
+  return share_of(request_.parts, state, member.lease()->id());
+}
+
+/// Gives up the parts beyond `quota`: first those that the program has not begun, which go at once.
+void PartitionMember::shed(std::size_t quota) {
+  std::erase_if(pending_, [](const AssignedPart& part) { return !part.place->is_kept(); });
+  const auto stays = [](const auto& entry) { return !entry.second.stop.stop_requested(); };
+  auto staying = static_cast<std::size_t>(std::count_if(owned_.begin(), owned_.end(), stays));
+  for (; staying > quota && !pending_.empty(); --staying) pending_.pop_back();
+  for (auto it = owned_.rbegin(); staying > quota && it != owned_.rend(); ++it) {
+    if (!stays(*it)) continue;
+    it->second.release_by = hub_->store().now() + request_.release_timeout;
+    it->second.stop.request_stop();
+    --staying;
+  }
+}
+
+/// Returns when the next part becomes overdue.
+Instant PartitionMember::take_away_overdue() {
+  const Instant now = hub_->store().now();
+  Instant next = Instant::max();
+  for (auto& [key, owned] : owned_) {
+    const PlacePtr place = owned.release_by ? owned.place.lock() : nullptr;
+    if (!place || !place->is_kept()) continue;
+    if (now < *owned.release_by) {
+      next = std::min(next, *owned.release_by);
+      continue;
+    }
+    place->lose();
+    start(Place::leave(place, Call{now + partition_write_timeout}), [](auto) {});
+  }
+  return next;
+}
+
+void PartitionMember::lose_all() {
+  for (auto& [key, owned] : owned_) owned.stop.request_stop();
+  owned_.clear();
+  pending_.clear();
+}
+
+/// Returns the revision of the write; zero if another member was faster.
+Task<Result<Revision>> PartitionMember::claim(Self self, PlacePtr member, std::vector<std::string> parts) {
+  Store& store = self->hub_->store();
+  parts.resize(std::min(parts.size(), parts_per_write));
+  Txn txn;
+  for (const std::string& part : parts) {
+    const std::string directory = self->request_.keys.owners(part);
+    if (!mutants::claim_owned_part) txn.when(no_key_under(directory));
+    txn.then(PutOp{directory + member->lease()->unique_name(), {}, member->lease()->id()});
+  }
+  Write write;
+  write.body = std::move(txn);
+  write.guards.push_back(member->guard());
+  auto writing = execute(store, std::move(write), Call{store.now() + partition_write_timeout, self->stop_});
+  const Result<Reply> reply = co_await std::move(writing);
+  if (!reply) co_return fail(reply.error());
+  co_return txn_succeeded(*reply).value_or(false) ? reply->header.revision : Revision();
+}
+
+}  // namespace conclave::recipes::core

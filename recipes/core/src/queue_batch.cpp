@@ -1,0 +1,167 @@
+#include <algorithm>
+
+#include "conclave/recipes_core/record.hpp"
+#include "conclave/recipes_core/work_queue.hpp"
+#include "item_claim.hpp"
+
+/// Taking and acknowledging many items with few writes.
+namespace conclave::recipes::core {
+namespace {
+
+constexpr std::size_t batch_items_max = 10'000;
+// A transaction has room for 128 operations and 128 compares. A claim takes two of each, an acknowledgement three operations.
+constexpr std::size_t claims_per_write = 60;
+constexpr std::size_t acknowledgements_per_write = 42;
+/// After so many lost races a batch is returned as it is.
+constexpr int claim_races_max = 4;
+
+/// Claims the first ready items, `ready`, provided that no other has come before or between them since `seen`.
+PlaceRequest batch_claim_of(const QueueKeys& keys, const std::vector<KeyValue>& ready, const std::vector<ItemClaim>& claims,
+                            Revision seen) {
+  const Keys all = Keys::range(keys.ready(), ready[claims.size() - 1].key + '\0');
+  PlaceRequest request;
+  request.directory = keys.claims(claims[0].held.item);
+  request.undo = claims[0].undo;
+  request.when.push_back({all, Compare::Target::create, Compare::Relation::less, seen.value() + 1, {}});
+  request.reads.emplace_back(DeleteOp{all, false});
+  for (std::size_t i = 0; i < claims.size(); ++i) {
+    if (!mutants::claim_batch_unseen) request.when.push_back(Compare::mod_revision_is(ready[i].key, ready[i].mod_revision));
+    request.reads.emplace_back(PutOp{keys.held_item(claims[i].held.item), to_json(claims[i].held)});
+    if (i > 0) request.further.push_back({keys.claims(claims[i].held.item), claims[i].undo});
+  }
+  return request;
+}
+
+Task<Result<std::vector<std::string>>> read_bodies(Store& store, QueueKeys keys, std::vector<ItemClaim> claims, Call call) {
+  std::vector<std::string> bodies;
+  for (std::size_t step = claims.size(); bodies.size() < claims.size();) {
+    Txn txn;
+    for (std::size_t i = bodies.size(); i < claims.size() && txn.success.size() < step; ++i)
+      txn.then(row_of(keys.item(claims[i].held.item)));
+    const std::size_t count = txn.success.size();
+    Read read;
+    read.query = std::move(txn);
+    auto reading = execute<TxnResult>(store, std::move(read), call);
+    auto rows = co_await std::move(reading);
+    if (!rows && rows.error().code == Errc::too_large && count > 1) {
+      step = count / 2;
+      continue;
+    }
+    if (!rows) co_return fail(std::move(rows.error()));
+    for (std::size_t i = 0; i < count; ++i) {
+      auto row = result_at<RangeResult>(rows->results, i);
+      if (!row) co_return fail(std::move(row.error()));
+      bodies.push_back(row->kvs.empty() ? std::string() : std::move(row->kvs.front().value));
+    }
+  }
+  co_return bodies;
+}
+
+/// One write for all; false if one of the claims is gone, and then nothing was done.
+Task<Result<bool>> acknowledge_together(std::vector<TakenItemPtr> items, Call call) {
+  Txn txn;
+  std::vector<Subscription> postponed;
+  for (const TakenItemPtr& item : items) {
+    const std::string& id = item->record().item;
+    postponed.push_back(item->claim()->postpone_loss());
+    txn.when(Compare::create_revision_is(item->claim()->key(), item->claim()->token()));
+    for (const std::string& key : {item->keys().item(id), item->keys().held_item(id), item->claim()->key()})
+      txn.then(DeleteOp{Keys::one(key), false});
+  }
+  auto writing = execute(items.front()->claim()->hub().store(), Write{std::move(txn), {}}, std::move(call));
+  Result<Reply> reply = co_await std::move(writing);
+  if (!reply) co_return fail(std::move(reply.error()));
+  if (!txn_succeeded(*reply).value_or(false)) co_return false;
+  for (const TakenItemPtr& item : items) item->settle(true);
+  co_return true;
+}
+
+}  // namespace
+
+/// Up to `count` of the items that are ready now; none if there are none, or other consumers were faster each time.
+Task<Result<std::vector<TakenItemPtr>>> WorkQueue::claim_batch(WorkQueue self, std::size_t count, Call call) {
+  Store& store = self.hub_->store();
+  std::vector<TakenItemPtr> items;
+  for (int races = 0; races < claim_races_max; ++races) {
+    auto reading = execute<RangeResult>(store, newest(first_ready(self.keys_, count)), call);
+    auto ready = co_await std::move(reading);
+    if (!ready) co_return fail(std::move(ready.error()));
+    std::vector<ItemClaim> claims;
+    for (const KeyValue& kv : ready->kvs) {
+      auto claim = plan_claim(store, self.keys_, kv);
+      if (!claim) break;  // not an item: the next single claim clears it away
+      claims.push_back(std::move(*claim));
+    }
+    if (claims.empty()) break;
+    PlaceRequest request = batch_claim_of(self.keys_, ready->kvs, claims, ready->header.revision);
+    request.value = to_json(Record{self.keeper_.owner, "", store.wall_millis(), 1, {}});
+    auto entering = enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
+    Result<Entered> entered = co_await std::move(entering);
+    if (!entered) co_return fail(std::move(entered.error()));
+    if (!entered->place) continue;
+    self.consumer_->next.clear();
+    auto fetching = read_bodies(store, self.keys_, claims, call);
+    Result<std::vector<std::string>> bodies = co_await std::move(fetching);
+    if (!bodies) co_return fail(std::move(bodies.error()));
+    for (std::size_t i = 0; i < claims.size(); ++i)
+      items.push_back(std::make_shared<TakenItem>(self.keys_, std::move(claims[i].held), std::move((*bodies)[i]),
+                                                  i == 0 ? entered->place : entered->further[i - 1], claims[i].undo));
+    break;
+  }
+  co_return items;
+}
+
+Task<Result<std::vector<TakenItemPtr>>> WorkQueue::take_items(WorkQueue self, std::size_t count, Duration hold_for, Call call) {
+  if (count == 0 || count > batch_items_max)
+    co_return fail(Errc::invalid_argument, "a batch must have 1 to " + std::to_string(batch_items_max) + " items");
+  Store& store = self.hub_->store();
+  const Call rest = with_time_to_ask(store, call);
+  std::vector<TakenItemPtr> items;
+  while (items.empty()) {
+    auto waiting = claim_next(self, true, call);
+    Result<TakenItemPtr> first = co_await std::move(waiting);
+    if (!first) co_return fail(std::move(first.error()));
+    items.push_back(std::move(*first));
+    const Subscription delay = self.hub_->delay_close();
+    while (items.size() < count) {
+      const std::size_t wanted = std::min(count - items.size(), claims_per_write);
+      auto claiming = claim_batch(self, wanted, rest);
+      Result<std::vector<TakenItemPtr>> more = co_await std::move(claiming);
+      if (!more) break;  // the items so far are a batch too
+      items.insert(items.end(), more->begin(), more->end());
+      if (more->size() < wanted) break;
+    }
+    if (call.stop->raised()) co_return fail(may_go_on(store, call).error());
+    std::erase_if(items, [](const TakenItemPtr& item) { return !item->is_held(); });
+  }
+  for (const TakenItemPtr& item : items) item->hand_out(hold_for);
+  co_return items;
+}
+
+Task<Result<std::vector<std::string>>> WorkQueue::acknowledge_batch(std::vector<TakenItemPtr> items, Call call) {
+  const auto is_done = [](const TakenItemPtr& item) { return item->is_acknowledged(); };
+  const auto failure = [&](const Error& error) {
+    if (error.certainty() == Certainty::unknown || std::none_of(items.begin(), items.end(), is_done)) return fail(error);
+    return fail(Errc::unknown_outcome, "only some of the items were acknowledged: " + error.message());
+  };
+  for (std::size_t next = 0; next < items.size();) {
+    std::vector<TakenItemPtr> some;
+    for (; next < items.size() && some.size() < acknowledgements_per_write; ++next)
+      if (items[next]->is_held()) some.push_back(items[next]);
+    if (some.empty()) break;
+    auto together = acknowledge_together(some, call);
+    const Result<bool> all = co_await std::move(together);
+    if (!all) co_return failure(all.error());
+    for (std::size_t i = 0; !*all && i < some.size(); ++i) {
+      auto alone = acknowledge(some[i], {}, call);
+      const Result<bool> one = co_await std::move(alone);
+      if (!one && one.error().code != Errc::fenced) co_return failure(one.error());
+    }
+  }
+  std::vector<std::string> lost;
+  for (const TakenItemPtr& item : items)
+    if (!is_done(item)) lost.push_back(item->record().item);
+  co_return lost;
+}
+
+}  // namespace conclave::recipes::core

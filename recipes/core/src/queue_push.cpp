@@ -1,0 +1,153 @@
+#include <map>
+#include <set>
+
+#include "conclave/base/hex.hpp"
+#include "conclave/base/little_endian.hpp"
+#include "conclave/recipes_core/work_queue.hpp"
+
+namespace conclave::recipes::core {
+namespace {
+
+// Of one write. A member accepts 128 operations and, unless it is set lower, 1.5 MiB.
+constexpr std::size_t push_operations_max = 128;
+constexpr std::size_t push_bytes_max = std::size_t{1} << 20U;
+
+std::string random_id(Store& store) {
+  char bytes[16];
+  for (const std::size_t at : {0U, 8U}) store_little_endian(bytes + at, store.random());
+  return to_hex({bytes, sizeof bytes});
+}
+
+Result<void> check(const PushRequest& request) {
+  if (!request.id.empty())
+    if (const auto valid = check_item_id(request.id); !valid) return valid;
+  if (request.priority > priority_max) return fail(Errc::invalid_argument, "the priority must be at most 99");
+  if (request.attempts_max == 0) return fail(Errc::invalid_argument, "the maximum number of attempts must be at least 1");
+  if (request.delay < milliseconds::zero() || request.delay > delay_max)
+    return fail(Errc::invalid_argument, "the delay must be between 0 and 24 hours");
+  return {};
+}
+
+/// The puts of one item, and its position in the batch.
+struct PlannedPush {
+  std::size_t index = 0;
+  std::vector<PutOp> puts;
+};
+
+/// Where the write that begins with `pushes[begin]` ends.
+std::size_t end_of_write(const std::vector<PlannedPush>& pushes, std::size_t begin, std::size_t bytes_max) {
+  std::size_t operations = 0, bytes = 0, end = begin;
+  for (; end < pushes.size(); ++end) {
+    operations += pushes[end].puts.size();
+    for (const PutOp& put : pushes[end].puts) bytes += 2 * put.key.size() + put.value.size();
+    if (end > begin && (operations > push_operations_max || bytes > bytes_max)) break;
+  }
+  return end;
+}
+
+/// All of the items, unless one is in the queue already: then it tells which are.
+Txn push_of(const std::vector<PlannedPush>& pushes, std::size_t begin, std::size_t end) {
+  Txn txn;
+  for (std::size_t i = begin; i < end; ++i) {
+    RangeOp exists = row_of(pushes[i].puts.front().key);
+    exists.count_only = true;
+    txn.when(Compare::missing(pushes[i].puts.front().key)).otherwise(std::move(exists));
+    for (const PutOp& put : pushes[i].puts) txn.then(put);
+  }
+  return txn;
+}
+
+Task<Result<std::vector<Pushed>>> write_pushes(Store& store, std::vector<PlannedPush> pushes, std::vector<Pushed> pushed,
+                                               Call call) {
+  std::size_t bytes_max = push_bytes_max;
+  for (std::size_t begin = 0; begin < pushes.size();) {
+    const std::size_t end = end_of_write(pushes, begin, bytes_max);
+    auto writing = execute(store, Write{push_of(pushes, begin, end), {}}, call);
+    Result<Reply> reply = co_await std::move(writing);
+    if (!reply && reply.error().code == Errc::too_large && end - begin > 1) {  // the members have a lower limit
+      bytes_max /= 2;
+      continue;
+    }
+    if (!reply && begin == 0) co_return fail(std::move(reply.error()));
+    if (!reply)
+      co_return fail(Errc::unknown_outcome, "the first " + std::to_string(pushes[begin].index) + " of " +
+                                                std::to_string(pushed.size()) +
+                                                " items were pushed, then: " + reply.error().message());
+    if (txn_succeeded(*reply).value_or(true)) {
+      begin = end;
+      continue;
+    }
+    auto* txn = std::get_if<TxnResult>(&reply->body);
+    for (std::size_t i = begin; i < end; ++i) {
+      const auto found = txn == nullptr ? RangeResult() : result_at<RangeResult>(txn->results, i - begin).value_or(RangeResult());
+      if (found.count > 0 || end - begin == 1) pushed[pushes[i].index].is_new = false;
+    }
+    std::erase_if(pushes, [&](const PlannedPush& push) { return !pushed[push.index].is_new; });
+  }
+  co_return pushed;
+}
+
+}  // namespace
+
+Task<Result<LeaseId>> grant_delay(Store& store, milliseconds ttl, std::string owner, Call call) {
+  Write::LeaseGrant body{LeaseId{}, std::max(ttl, delay_min), std::move(owner), "a delay"};
+  auto asking = execute(store, Write{std::move(body), {}}, std::move(call));
+  Result<Reply> reply = co_await std::move(asking);
+  if (!reply) co_return fail(std::move(reply.error()));
+  const auto* granted = std::get_if<LeaseGranted>(&reply->body);
+  if (granted == nullptr) co_return fail(Errc::not_sent, "the response to the lease grant was lost; nothing was changed, so retry");
+  co_return granted->id;
+}
+
+Task<Result<std::vector<Pushed>>> WorkQueue::push_items(WorkQueue self, std::vector<PushRequest> requests, Call call) {
+  for (const PushRequest& request : requests)
+    if (auto valid = check(request); !valid) co_return fail(std::move(valid.error()));
+  Store& store = self.hub_->store();
+  std::vector<Pushed> pushed;
+  std::vector<PlannedPush> pushes;
+  std::set<std::string> ids;
+  std::map<milliseconds, std::pair<LeaseId, std::size_t>> delays;  // items with the same delay share a lease
+  for (PushRequest& request : requests) {
+    ItemRecord record;
+    record.item = request.id.empty() ? random_id(store) : request.id;
+    record.priority = request.priority;
+    record.attempts_max = request.attempts_max;
+    record.owner = self.keeper_.owner;
+    record.at_millis = store.wall_millis();
+    pushed.push_back({record.item, ids.insert(record.item).second});
+    if (!pushed.back().is_new) continue;
+    std::vector<PutOp>& puts = pushes.emplace_back().puts;
+    pushes.back().index = pushed.size() - 1;
+    puts.push_back({self.keys_.item(record.item), std::move(request.body)});
+    if (request.delay == milliseconds::zero()) {
+      puts.push_back(put_ready(self.keys_, record));
+      continue;
+    }
+    std::pair<LeaseId, std::size_t>& delay = delays[request.delay];
+    if (delay.second++ % 1000 == 0) {
+      auto granting = grant_delay(store, request.delay, "delay of " + record.item, call);
+      Result<LeaseId> lease = co_await std::move(granting);
+      if (!lease) {  // definite, whatever became of the lease: no item is attached to it
+        const Errc code = lease.error().certainty() == Certainty::definite ? lease.error().code : Errc::not_sent;
+        co_return fail(code, "the item was not pushed: " + lease.error().message());
+      }
+      delay.first = *lease;
+    }
+    puts.push_back({self.keys_.held_item(record.item), to_json(record)});
+    puts.push_back({self.keys_.delay(record.item), {}, delay.first});
+  }
+  auto writing = write_pushes(store, std::move(pushes), std::move(pushed), std::move(call));
+  Result<std::vector<Pushed>> written = co_await std::move(writing);
+  co_return written;
+}
+
+Task<Result<Pushed>> WorkQueue::push_item(WorkQueue self, PushRequest request, Call call) {
+  std::vector<PushRequest> one;
+  one.push_back(std::move(request));
+  auto pushing = push_items(std::move(self), std::move(one), std::move(call));
+  Result<std::vector<Pushed>> pushed = co_await std::move(pushing);
+  if (!pushed) co_return fail(std::move(pushed.error()));
+  co_return std::move(pushed->front());
+}
+
+}  // namespace conclave::recipes::core
