@@ -35,6 +35,7 @@ const std::map<std::string, std::vector<const char*>> examples = {
       "conclavectl get config/ --prefix --sort-by modify --order descend --limit 1"}},
     {"del", {"conclavectl del greeting", "conclavectl del tmp/ --prefix"}},
     {"txn", {R"(printf '%s\n' 'exists("mode") = "0"' '' 'put mode fast' '' 'get mode' | conclavectl txn)"}},
+    {"update", {R"(conclavectl update visitors -- awk '{ n = $1 } END { print n + 1 }')"}},
     {"watch",
      {"conclavectl watch config/ --prefix", R"(conclavectl watch config/ --prefix -- sh -c 'echo "$CONCLAVE_WATCH_KEY changed"')"}},
     {"log", {"conclavectl log config/ --since 10m --values"}},
@@ -43,15 +44,17 @@ const std::map<std::string, std::vector<const char*>> examples = {
     {"lock",
      {"conclavectl lock reports/nightly --wait 10m -- echo 'one at a time'",
       R"(conclavectl lock reports/nightly -- sh -c 'conclavectl put last ok --guard "$CONCLAVE_GUARD"')",
-      "conclavectl lock reports/nightly --show"}},
+      "conclavectl lock accounts/ann --also accounts/bo -- echo 'both are locked'", "conclavectl lock reports/nightly --show"}},
     {"rwlock", {"conclavectl rwlock schema --shared -- echo reading", "conclavectl rwlock schema -- echo writing"}},
     {"semaphore",
      {"conclavectl semaphore downloads --slots 3 -- echo 'three at a time'", "conclavectl semaphore downloads --resize 5"}},
     {"elect", {"conclavectl elect scheduler node1 -- echo 'only the leader runs this'", "conclavectl elect scheduler --show"}},
+    {"partition", {R"(conclavectl partition indexer --count 8 -- sh -c 'echo "part $CONCLAVE_PART"; sleep 60')"}},
     {"reboot take", {"conclavectl reboot take racks/a --reason 'new kernel' --deadline 30m"}},
     {"reboot budget", {"conclavectl reboot budget racks/a 2"}},
     {"queue push",
-     {"conclavectl queue push mails 'to: ann' --id mail-17", "echo 'to: bo' | conclavectl queue push mails --priority 90"}},
+     {"conclavectl queue push mails 'to: ann' --id mail-17", "echo 'to: bo' | conclavectl queue push mails --priority 90",
+      "seq 1000 | conclavectl queue push pages --lines --id page"}},
     {"queue pop", {"conclavectl queue pop mails --wait 1m -- cat"}},
     {"queue ack", {"handle=$(conclavectl queue pop mails | sed -n 1p)", R"(conclavectl queue ack mails "$handle")"}},
     {"barrier wait", {"conclavectl barrier wait migration --wait 10m && echo 'the barrier is open'"}},
@@ -209,9 +212,9 @@ CommandLine::CommandLine() : app("Command-line client for a conclave cluster. Ea
     const auto verbs = verbs_of(app);
     for (std::size_t i = before; i < verbs.size(); ++i) verbs[i]->group(title);
   };
-  add_group("Keys", {add_put, add_get, add_del, add_txn, add_watch, add_history, add_undo});
+  add_group("Keys", {add_put, add_get, add_del, add_txn, add_update, add_watch, add_history, add_undo});
   add_group("Leases", {add_lease});
-  add_group("Locks and elections", {add_lock, add_elect, add_reboot});
+  add_group("Locks and elections", {add_lock, add_elect, add_partition, add_reboot});
   add_group("Queues, barriers and counters", {add_queue, add_barrier, add_number});
   add_group("Services", {add_service});
   add_group("Cluster", {add_cluster, add_member, add_settings, add_discovery, add_upgrade, add_check});

@@ -2,7 +2,6 @@
 
 #include <absl/time/time.h>
 
-#include <atomic>
 #include <cstdio>
 
 #include "conclave/command_line/output.hpp"
@@ -11,27 +10,6 @@ namespace conclave::ctl {
 namespace {
 
 using std::chrono::milliseconds;
-
-/// Tells when a key is deleted: an operator's way to take something from its holder. The lease tells of all other losses.
-class Removal {
- public:
-  Removal(Client& client, const Guard& guard, const EventsPtr& events) {
-    WatchOptions options;
-    options.keys = Keys::one(guard.key);
-    options.from = Revision(guard.create_revision.value() + 1);
-    options.no_put = true;
-    watch_ = client.watch(std::move(options), [removed = removed_, events](const WatchNotice& notice) {
-      if (!std::holds_alternative<WatchEvents>(notice)) return;
-      *removed = true;
-      events->wake();
-    });
-  }
-  [[nodiscard]] bool seen() const { return *removed_; }
-
- private:
-  std::shared_ptr<std::atomic<bool>> removed_ = std::make_shared<std::atomic<bool>>(false);
-  Watch watch_;
-};
 
 /// Gives the signal that ended the wait, or zero when it was lost.
 int wait_while_held(const Events& events, const std::function<milliseconds()>& certain_for) {
@@ -52,10 +30,29 @@ int lost(const Held& held) {
 }  // namespace
 
 Held held_of(std::string name, recipes::Hold hold) {
-  const auto shared = std::make_shared<recipes::Hold>(std::move(hold));
-  return {std::move(name), shared->guard(), [shared] { return shared->certain_for(); },
-          [shared](std::function<void()> handler) { shared->on_lost(std::move(handler)); },
-          [shared](recipes::Wait wait) { return shared->release(std::move(wait)); }};
+  std::vector<recipes::Hold> one;
+  one.push_back(std::move(hold));
+  return held_of(std::move(name), std::move(one));
+}
+
+Held held_of(std::string name, std::vector<recipes::Hold> holds) {
+  const auto all = std::make_shared<std::vector<recipes::Hold>>(std::move(holds));
+  Held held{std::move(name), all->front().guard(), {}, {}, {}};
+  for (std::size_t i = 1; i < all->size(); ++i) held.more_guards.push_back((*all)[i].guard());
+  held.certain_for = [all] {
+    milliseconds left = milliseconds::max();
+    for (const recipes::Hold& hold : *all) left = std::min(left, hold.certain_for());
+    return left;
+  };
+  held.on_lost = [all](const std::function<void()>& handler) {
+    for (recipes::Hold& hold : *all) hold.on_lost(handler);
+  };
+  held.release = [all](const recipes::Wait& wait) {
+    for (recipes::Hold& hold : *all)
+      if (auto released = hold.release(wait); !released) return released;
+    return Result<void>();
+  };
+  return held;
 }
 
 void add_take_flags(CLI::App& app, TakeFlags& flags, bool with_try) {
@@ -114,36 +111,36 @@ int told(const Session& session, const Result<void>& result, const char* done) {
   return exit_ok;
 }
 
-Ended run_command_under(Session& session, const EventsPtr& events, const Held& held, const ChildOptions& options,
-                        milliseconds grace) {
-  const Removal removal(session.client(), held.guard, events);
+Ended run_command_under(const EventsPtr& events, const Held& held, const ChildOptions& options, milliseconds grace) {
   held.on_lost([events] { events->wake(); });
   ChildOptions with = options;
   with.environment.emplace_back("CONCLAVE_NAME", held.name);
   with.environment.emplace_back("CONCLAVE_TOKEN", to_string(held.guard.create_revision));
   with.environment.emplace_back("CONCLAVE_GUARD", guard_text(held.guard));
+  for (std::size_t i = 0; i < held.more_guards.size(); ++i)
+    with.environment.emplace_back("CONCLAVE_GUARD_" + std::to_string(i + 2), guard_text(held.more_guards[i]));
   auto child = Child::start(with);
   if (!child) return {report(child.error()), false, 0, false};
-  const auto certain_for = [&] { return removal.seen() ? milliseconds::zero() : held.certain_for(); };
-  return supervise(*events, *child, HeldLock{held.name, certain_for, grace});
+  return supervise(*events, *child, HeldLock{held.name, held.certain_for, grace});
 }
 
-int run_held(Session& session, const EventsPtr& events, const Held& held, const std::vector<std::string>& command,
-             milliseconds grace, const std::function<void()>& announce) {
+int run_held(const EventsPtr& events, const Held& held, const std::vector<std::string>& command, milliseconds grace,
+             const std::function<void()>& announce, bool* may_retry) {
+  bool was_asked_to_end = false;
   int code = exit_ok;
   bool was_lost = false;
   if (command.empty()) {
-    const Removal removal(session.client(), held.guard, events);
     held.on_lost([events] { events->wake(); });
     announce();
     // What is held and nobody knows of is given back.
-    if (command_line::flush_output())
-      was_lost = wait_while_held(*events, [&] { return removal.seen() ? milliseconds::zero() : held.certain_for(); }) == 0;
+    if (command_line::flush_output()) was_lost = wait_while_held(*events, held.certain_for) == 0;
   } else {
-    const Ended ended = run_command_under(session, events, held, {command, {}, {}}, grace);
+    const Ended ended = run_command_under(events, held, {command, {}, {}}, grace);
     code = ended.code;
+    was_asked_to_end = ended.asked != 0;
     was_lost = ended.lost;
   }
+  if (may_retry != nullptr) *may_retry = was_lost && !was_asked_to_end;
   // When it is lost there is nothing to give back, or nobody who answers; what may be left goes with the lease.
   if (was_lost && held.certain_for() <= milliseconds::zero()) return lost(held);
   const milliseconds patience = was_lost ? held.certain_for() : milliseconds(std::chrono::seconds(5));

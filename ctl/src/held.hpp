@@ -27,7 +27,9 @@ struct Held {
   std::function<std::chrono::milliseconds()> certain_for;  ///< zero once it is lost
   std::function<void(std::function<void()>)> on_lost;
   std::function<Result<void>(recipes::Wait)> release;
+  std::vector<Guard> more_guards{};  ///< of several locks: those after the first
 };
+[[nodiscard]] Held held_of(std::string name, std::vector<recipes::Hold> holds);
 [[nodiscard]] Held held_of(std::string name, recipes::Hold hold);
 
 /// What all verbs that queue up for something take.
@@ -65,10 +67,11 @@ struct TakeTimes {
 
 /// While `held` is held: runs the command, with CONCLAVE_NAME, CONCLAVE_TOKEN and CONCLAVE_GUARD in its environment, or calls
 /// `announce` and waits for a signal; then gives it back. Gives the command's exit code; 0 after a signal; 1 if it was lost.
-[[nodiscard]] int run_held(Session& session, const EventsPtr& events, const Held& held, const std::vector<std::string>& command,
-                           std::chrono::milliseconds grace, const std::function<void()>& announce);
+/// `may_retry` is set if it was lost and nobody has asked this program to end.
+[[nodiscard]] int run_held(const EventsPtr& events, const Held& held, const std::vector<std::string>& command,
+                           std::chrono::milliseconds grace, const std::function<void()>& announce, bool* may_retry = nullptr);
 /// The same without the end: what the command came to. The caller disposes of what was held.
-[[nodiscard]] Ended run_command_under(Session& session, const EventsPtr& events, const Held& held, const ChildOptions& options,
+[[nodiscard]] Ended run_command_under(const EventsPtr& events, const Held& held, const ChildOptions& options,
                                       std::chrono::milliseconds grace);
 
 [[nodiscard]] std::string guard_text(const Guard& guard);

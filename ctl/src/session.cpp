@@ -9,12 +9,16 @@
 namespace conclave::ctl {
 namespace {
 
-/// Called on the client's thread.
-void print_connection_event(const ClientNews& event) {
-  const char* const what = event.kind == ClientNews::Kind::reachable     ? "reconnected to the cluster"
-                           : event.kind == ClientNews::Kind::unreachable ? "no member is reachable, retrying"
-                                                                         : "cannot reload the TLS files, keeping the previous ones";
-  std::fprintf(stderr, "conclavectl: %s%s%s\n", what, event.why.empty() ? "" : ": ", event.why.c_str());
+const char* heading_of(ClientNews::Kind kind) {
+  switch (kind) {
+    case ClientNews::Kind::reachable: return "reconnected to the cluster";
+    case ClientNews::Kind::unreachable: return "no member is reachable, retrying";
+    case ClientNews::Kind::files_not_read: return "cannot reload the TLS files, keeping the previous ones";
+    case ClientNews::Kind::replaced: return "the cluster was replaced";
+    case ClientNews::Kind::login_refused: return "cannot log in";
+    case ClientNews::Kind::warning: return "warning";
+  }
+  return "";
 }
 
 }  // namespace
@@ -32,7 +36,11 @@ ClientOptions Session::options() const {
   }
   ClientOptions options = options_;
   options.password = password_.value_or("");
-  if (goes_on_) options.on_news = print_connection_event;
+  if (!goes_on_) return options;
+  options.on_news = [shows_warnings = shows_warnings_](const ClientNews& event) {
+    if (event.kind == ClientNews::Kind::warning && !shows_warnings) return;
+    program::print_error("conclavectl", heading_of(event.kind) + (event.why.empty() ? "" : ": " + event.why));
+  };
   return options;
 }
 

@@ -17,6 +17,8 @@ inline constexpr int exit_error = 1;      ///< the request failed; standard erro
 inline constexpr int exit_usage = 2;      ///< wrong words on the command line or in the input
 inline constexpr int exit_condition = 3;  ///< a condition (--if-..., a guard) did not hold; nothing was done
 
+inline constexpr std::size_t value_bytes_max = 1536 * 1024;  ///< the most that any member accepts
+
 enum class Format { simple, json };
 
 struct GlobalFlags : program::ConnectionFlags {
@@ -46,6 +48,8 @@ class Session {
   /// To be called before the client is made by verbs that go on trying: they say once when no member can be reached, and when that
   /// is over. Others end with the reason.
   void go_on_trying() { goes_on_ = true; }
+  /// The same, for a verb whose user has set an option that a recipe may warn about.
+  void show_warnings() { shows_warnings_ = true; }
   [[nodiscard]] CallOptions call(std::vector<Guard> guards = {}) const { return {timeout(), std::move(guards)}; }
 
  private:
@@ -56,6 +60,7 @@ class Session {
   ClientOptions options_;
   mutable std::optional<std::string> password_;  ///< as it was typed, so that nobody is asked twice
   bool goes_on_ = false;
+  bool shows_warnings_ = false;
   std::optional<Client> client_;
 };
 

@@ -23,6 +23,7 @@ struct ElectFlags {
   std::optional<std::string> leader;
   bool listen = false;
   bool show = false;
+  bool repeat = false;
 };
 
 void print_leader(const Session& session, const std::string& name, const std::optional<Leader>& leader) {
@@ -107,17 +108,22 @@ int run_campaign(Session& session, const ElectFlags& flags) {
   Election election(session.client(), flags.take.name, {times->ttl, flags.take.owner, flags.take.note});
   // Waiting has no end of its own: that no member answers is to be told at once.
   if (const auto answer = election.leader({session.timeout_of_first(times->wait), {}}); !answer) return report(answer.error());
-  auto got = await_result<Leadership>(
-      events, [&](auto done, Wait wait) { election.campaign(flags.value, std::move(done), wait); }, times->wait);
-  if (!got.result) return not_taken(got.result.error(), got.signal, "leadership of '" + flags.take.name + "'");
-  if (got.signal != 0) return exit_of_signal + got.signal;
-  const Held held = leadership_held(flags, std::move(*got.result));
-  return run_held(session, events, held, flags.take.command, times->grace, [&] {
+  const auto announce = [&](const Held& held) {
     if (session.json()) return print_json(to_json(held));
     std::puts(held.guard.key.c_str());
     std::puts(flags.value.c_str());
-    (void)command_line::flush_output();
-  });
+  };
+  while (true) {
+    auto got = await_result<Leadership>(
+        events, [&](auto done, Wait wait) { election.campaign(flags.value, std::move(done), wait); }, times->wait);
+    if (!got.result && got.signal == 0 && flags.repeat && got.result.error().code == recipes::lease_lost) continue;
+    if (!got.result) return not_taken(got.result.error(), got.signal, "leadership of '" + flags.take.name + "'");
+    if (got.signal != 0) return exit_of_signal + got.signal;
+    const Held held = leadership_held(flags, std::move(*got.result));
+    bool may_retry = false;
+    const int code = run_held(events, held, flags.take.command, times->grace, [&] { announce(held); }, &may_retry);
+    if (!flags.repeat || !may_retry) return code;
+  }
 }
 
 }  // namespace
@@ -128,6 +134,7 @@ void add_elect(CLI::App& app, Run& run) {
   add_take_flags(*elect, flags->take, false);
   elect->add_option("VALUE", flags->value, "Value to publish while this candidate is the leader, such as its address");
   add_duration(*elect, "--wait", flags->take.wait, "Exit with code 3 if not elected after this long (default: wait forever)");
+  elect->add_flag("--repeat", flags->repeat, "After losing the leadership, stop COMMAND and campaign again instead of exiting");
   auto* listen = elect->add_flag("-l,--listen", flags->listen, "Print the current leader and each new leader until interrupted");
   elect->add_flag("--show", flags->show, "Print the current leader, if there is one, and exit")->excludes(listen);
   elect

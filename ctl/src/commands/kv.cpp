@@ -1,11 +1,12 @@
 #include <cstdio>
-#include <iostream>
 #include <iterator>
 #include <memory>
+#include <sstream>
 
 #include "commands.hpp"
 #include "conclave/base/prefix.hpp"
 #include "conclave/command_line/output.hpp"
+#include "conclave/program/input.hpp"
 #include "paged_delete.hpp"
 #include "past_events.hpp"
 #include "print.hpp"
@@ -81,7 +82,9 @@ int run_put(Session& session, const PutFlags& flags) {
   if (flags.value) {
     op.value = *flags.value;
   } else if (!flags.ignore_value) {
-    op.value.assign(std::istreambuf_iterator<char>(std::cin), {});
+    auto input = program::read_input("-", value_bytes_max);
+    if (!input) return report(input.error());
+    op.value = std::move(*input);
   }
   op.lease = LeaseId(flags.lease);
   op.want_previous = flags.previous;
@@ -216,7 +219,10 @@ int run_del(Session& session, const DelFlags& flags) {
 int run_txn(Session& session, const std::vector<std::string>& guard_texts) {
   auto guards = parse_guards(guard_texts);
   if (!guards) return report(guards.error());
-  auto txn = read_txn(std::cin);
+  const auto input = program::read_input("-", 4 * value_bytes_max);  // an escape spells a byte in four
+  if (!input) return report(input.error());
+  std::istringstream lines(*input);
+  auto txn = read_txn(lines);
   if (!txn) return report(txn.error());
   const auto answer = session.client().txn(std::move(*txn), session.call(std::move(*guards)));
   if (!answer) return report(answer.error());

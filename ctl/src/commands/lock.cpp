@@ -3,7 +3,7 @@
 
 #include "commands.hpp"
 #include "conclave/command_line/output.hpp"
-#include "conclave/recipes/mutex.hpp"
+#include "conclave/recipes/multi_lock.hpp"
 #include "conclave/recipes/rw_lock.hpp"
 #include "conclave/recipes/semaphore.hpp"
 #include "held.hpp"
@@ -39,7 +39,7 @@ int run_taking(Session& session, const EventsPtr& events, const TakeFlags& flags
   if (!*got.result) return nothing_to_take(taking.what + " is busy, and --try does not wait");
   if (got.signal != 0) return exit_of_signal + got.signal;
   const Held held = held_of(flags.name, std::move(**got.result));
-  return run_held(session, events, held, flags.command, times.grace, [&] {
+  return run_held(events, held, flags.command, times.grace, [&] {
     if (session.json()) return print_json(to_json(held));
     std::puts(held.guard.key.c_str());
     (void)command_line::flush_output();
@@ -81,13 +81,35 @@ int show(const Session& session, const std::string& name, const std::vector<Hold
 struct LockFlags {
   TakeFlags take;
   std::chrono::milliseconds delay{0};
+  std::vector<std::string> also;
 };
+
+int run_multi_lock(Session& session, const EventsPtr& events, const LockFlags& lock, const TakeTimes& times) {
+  const TakeFlags& flags = lock.take;
+  std::vector<std::string> names = lock.also;
+  names.insert(names.begin(), flags.name);
+  recipes::MultiLock all(session.client(), names, {times.ttl, flags.owner, flags.note, lock.delay});
+  recipes::Mutex first(session.client(), flags.name);
+  if (const auto answer = first.holders({session.timeout_of_first(times.wait), {}}); !answer) return report(answer.error());
+  auto got = await_result<std::vector<Hold>>(
+      events, [&](auto done, Wait wait) { all.lock(std::move(done), wait); },
+      flags.try_only ? std::chrono::milliseconds::zero() : times.wait);
+  if (!got.result) return not_taken(got.result.error(), got.signal, "the lock '" + flags.name + "' and those of --also");
+  if (got.signal != 0) return exit_of_signal + got.signal;
+  const Held held = held_of(flags.name, std::move(*got.result));
+  return run_held(events, held, flags.command, times.grace, [&] {
+    if (session.json()) return print_json(to_json(held));
+    std::puts(held.guard.key.c_str());
+    for (const Guard& guard : held.more_guards) std::puts(guard.key.c_str());
+  });
+}
 
 int run_lock(Session& session, const LockFlags& lock) {
   const TakeFlags& flags = lock.take;
   const auto times = times_of(flags);
   if (!times) return report(times.error());
   const auto events = begin_waiting(session);
+  if (!lock.also.empty()) return run_multi_lock(session, events, lock, *times);
   recipes::Mutex mutex(session.client(), flags.name, {times->ttl, flags.owner, flags.note, lock.delay});
   if (flags.show) {
     const auto line = mutex.holders({session.timeout(), {}});
@@ -140,6 +162,8 @@ struct SemaphoreFlags {
   std::uint64_t slots = 1;
   std::uint64_t weight = 1;
   std::optional<std::uint64_t> resize;
+  bool remove = false;
+  bool has_slots = false;  ///< --slots was given
 };
 
 int show_semaphore(const Session& session, const std::string& name, const recipes::SemaphoreStatus& status) {
@@ -161,9 +185,15 @@ int show_semaphore(const Session& session, const std::string& name, const recipe
 int run_semaphore(Session& session, const SemaphoreFlags& flags) {
   const auto times = times_of(flags.take);
   if (!times) return report(times.error());
+  if (flags.has_slots) session.show_warnings();
   const auto events = begin_waiting(session);
   recipes::Semaphore semaphore(session.client(), flags.take.name, {flags.slots, times->ttl, flags.take.owner, flags.take.note});
   const Wait patience{session.timeout(), {}};
+  if (flags.remove) {
+    const auto removed = semaphore.remove(patience);
+    if (!removed) return report(removed.error());
+    return *removed ? told(session, {}, "removed") : nothing_to_take("the semaphore '" + flags.take.name + "' is in use");
+  }
   if (flags.resize)
     if (const auto resized = semaphore.resize(*flags.resize, patience); !resized) return report(resized.error());
   if (flags.take.show || flags.resize) {
@@ -195,7 +225,12 @@ void add_lock(CLI::App& app, Run& run) {
   add_duration(*lock, "--lock-delay", flags->delay,
                "How long the lock stays unavailable after it is lost without a release, so that the holder's pending writes "
                "can finish (default: 0s)");
-  lock->add_flag("--show", flags->take.show, "Print the holders and waiters, and exit");
+  auto* also = lock->add_option("--also", flags->also,
+                                "Acquire this lock together with NAME, without risk of deadlock; may be repeated. COMMAND gets its "
+                                "guard in CONCLAVE_GUARD_2, the next one's in CONCLAVE_GUARD_3, and so on")
+                   ->type_name("NAME")
+                   ->allow_extra_args(false);
+  lock->add_flag("--show", flags->take.show, "Print the holders and waiters, and exit")->excludes(also);
   lock->add_option("COMMAND", flags->take.command, command_help);
   lock->callback([flags, &run] { run = [flags](Session& session) { return run_lock(session, *flags); }; });
 
@@ -210,12 +245,19 @@ void add_lock(CLI::App& app, Run& run) {
   auto slots = std::make_shared<SemaphoreFlags>();
   CLI::App* semaphore = app.add_subcommand("semaphore", "Run a command while holding slots of a counting semaphore");
   add_take_flags(*semaphore, slots->take, true);
-  semaphore->add_option("--slots", slots->slots, "Number of slots, if this call creates the semaphore")->capture_default_str();
+  auto* count = semaphore
+                    ->add_option("--slots", slots->slots,
+                                 "Number of slots, if this call creates the semaphore; prints a warning if it has another number")
+                    ->capture_default_str();
   semaphore->add_option("--weight", slots->weight, "Number of slots to acquire, 1 to 100")->capture_default_str();
-  semaphore->add_option("--resize", slots->resize, "Change the semaphore's number of slots, and exit");
+  auto* resize = semaphore->add_option("--resize", slots->resize, "Change the semaphore's number of slots, and exit");
+  semaphore->add_flag("--remove", slots->remove, "Delete the semaphore, and exit; exit with code 3 if it is in use")->excludes(resize);
   semaphore->add_flag("--show", slots->take.show, "Print the holders and waiters, and exit");
   semaphore->add_option("COMMAND", slots->take.command, command_help);
-  semaphore->callback([slots, &run] { run = [slots](Session& session) { return run_semaphore(session, *slots); }; });
+  semaphore->callback([slots, count, &run] {
+    slots->has_slots = count->count() > 0;
+    run = [slots](Session& session) { return run_semaphore(session, *slots); };
+  });
 }
 
 }  // namespace conclave::ctl

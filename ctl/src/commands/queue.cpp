@@ -1,11 +1,13 @@
+#include <absl/strings/str_split.h>
+
 #include <algorithm>
 #include <cstdio>
-#include <iostream>
 #include <iterator>
 #include <memory>
 
 #include "commands.hpp"
 #include "conclave/command_line/output.hpp"
+#include "conclave/program/input.hpp"
 #include "conclave/recipes/work_queue.hpp"
 #include "held.hpp"
 
@@ -26,10 +28,47 @@ struct PushFlags {
   std::string name;
   std::optional<std::string> body;
   recipes::PushOptions options;
+  bool lines = false;
 };
 
+/// All input is read and checked first, so that a bad line adds nothing.
+int run_push_lines(Session& session, const PushFlags& flags) {
+  constexpr std::size_t input_bytes_max = std::size_t{256} << 20U;
+  constexpr std::size_t lines_per_call = 1000;
+  const auto input = program::read_input("-", input_bytes_max);
+  if (!input) return report(input.error());
+  std::vector<std::string_view> lines;
+  for (const absl::string_view piece : absl::StrSplit(*input, '\n')) {
+    std::string_view line(piece.data(), piece.size());
+    if (line.ends_with('\r')) line.remove_suffix(1);
+    if (line.size() > value_bytes_max) return usage_error("a line is longer than " + std::to_string(value_bytes_max) + " bytes");
+    if (!line.empty()) lines.push_back(line);
+  }
+  WorkQueue queue(session.client(), flags.name);
+  for (std::size_t next = 0; next < lines.size();) {
+    const std::size_t before = next;
+    std::vector<recipes::NewItem> items;
+    for (; next < lines.size() && items.size() < lines_per_call; ++next) {
+      items.push_back({std::string(lines[next]), flags.options});
+      if (!flags.options.id.empty()) items.back().options.id += "-" + std::to_string(next + 1);
+    }
+    const auto pushed = queue.push_batch(std::move(items), {session.timeout(), {}});
+    if (!pushed && before == 0) return report(pushed.error());
+    if (!pushed)
+      return report({Errc::unknown_outcome, std::to_string(before) + " items were added before: " + pushed.error().message()});
+    for (const recipes::Pushed& one : *pushed)
+      session.json() ? print_json({{"id", one.id}, {"new", one.is_new}}) : static_cast<void>(std::puts(one.id.c_str()));
+  }
+  return exit_ok;
+}
+
 int run_push(Session& session, PushFlags flags) {
-  if (!flags.body) flags.body.emplace(std::istreambuf_iterator<char>(std::cin), std::istreambuf_iterator<char>());
+  if (flags.lines) return run_push_lines(session, flags);
+  if (!flags.body) {
+    auto input = program::read_input("-", value_bytes_max);
+    if (!input) return report(input.error());
+    flags.body = std::move(*input);
+  }
   WorkQueue queue(session.client(), flags.name);
   const auto pushed = queue.push(std::move(*flags.body), std::move(flags.options), {session.timeout(), {}});
   if (!pushed) return report(pushed.error());
@@ -56,7 +95,10 @@ int print_detached(Session& session, WorkItem item, milliseconds hold_for) {
   const std::string body = item.body();
   const std::uint64_t attempt = item.attempt();
   const auto claim = item.detach(hold_for, {session.timeout(), {}});
-  if (!claim) return report(claim.error());
+  if (!claim) {
+    recipes::give_back_unseen(item);
+    return report(claim.error());
+  }
   if (session.json()) {
     print_json({{"id", id},
                 {"body", to_base64(body)},
@@ -88,15 +130,17 @@ Ended work_on(Session& session, const EventsPtr& events, const PopFlags& flags, 
                               {"CONCLAVE_ATTEMPT", std::to_string(item->attempt())},
                               {"CONCLAVE_ATTEMPTS_MAX", std::to_string(item->attempts_max())}},
                              item->body()};
-  Ended ended = run_command_under(session, events, held, options, times.grace);
+  Ended ended = run_command_under(events, held, options, times.grace);
   if (ended.lost) {
     std::fprintf(stderr, "conclavectl: lost the claim on item '%s'; another consumer will get it\n", item->id().c_str());
     ended.code = exit_error;
     return ended;
   }
   const Wait patience{session.timeout(), {}};
-  const auto settled = ended.code == 0 ? item->acknowledge({}, patience)
-                                       : item->reject("exit code " + std::to_string(ended.code), flags.retry_after, patience);
+  // A worker that is shut down has found nothing wrong with the item.
+  const auto settled = ended.code == 0    ? item->acknowledge({}, patience)
+                       : ended.asked != 0 ? item->release(patience)
+                                          : item->reject("exit code " + std::to_string(ended.code), flags.retry_after, patience);
   if (settled) return ended;
   const int failed = report(settled.error());
   if (ended.code == 0) ended.code = failed;
@@ -123,7 +167,10 @@ int run_pop(Session& session, const PopFlags& flags) {
         flags.take.try_only ? session.timeout() : times->wait);
     if (!got.result) return not_taken(got.result.error(), got.signal, "an item in queue '" + flags.take.name + "'");
     if (!*got.result) return nothing_to_take("no item is ready in queue '" + flags.take.name + "'");
-    if (got.signal != 0) return exit_of_signal + got.signal;
+    if (got.signal != 0) {
+      recipes::give_back_unseen(*got.result);
+      return exit_of_signal + got.signal;
+    }
     if (flags.take.command.empty()) return print_detached(session, std::move(**got.result), flags.hold_for);
     const Ended ended = work_on(session, events, flags, *times, std::move(**got.result));
     // A command that cannot be run would only use up the attempts of all items.
@@ -136,6 +183,7 @@ int run_pop(Session& session, const PopFlags& flags) {
 struct SettleFlags {
   std::string name, handle, why;
   milliseconds delay{0};
+  bool no_attempt = false;
 };
 
 int run_settle(Session& session, const SettleFlags& flags, bool good) {
@@ -143,6 +191,7 @@ int run_settle(Session& session, const SettleFlags& flags, bool good) {
   if (!claim) return usage_error("'" + flags.handle + "' is not a valid handle; pass the first line that 'queue pop' printed");
   WorkQueue queue(session.client(), flags.name);
   const Wait patience{session.timeout(), {}};
+  if (flags.no_attempt) return told(session, queue.release(*claim, patience), "released");
   const auto settled = good ? queue.acknowledge(*claim, patience) : queue.reject(*claim, flags.why, flags.delay, patience);
   return told(session, settled, good ? "acknowledged" : "rejected");
 }
@@ -249,13 +298,33 @@ int run_dead(Session& session, const DeadFlags& flags) {
   return exit_ok;
 }
 
+struct PurgeFlags {
+  std::string name;
+  bool dead = false;
+};
+
+int run_purge(Session& session, const PurgeFlags& flags) {
+  const auto events = begin_waiting(session);
+  WorkQueue queue(session.client(), flags.name);
+  // A purge takes as long as the queue is large, so only its first request has the timeout.
+  if (const auto answer = queue.counts({session.timeout(), {}}); !answer) return report(answer.error());
+  const auto which = flags.dead ? recipes::Purge::dead : recipes::Purge::waiting;
+  const auto got = await_result<std::uint64_t>(events, [&](auto done, Wait wait) { queue.purge(which, std::move(done), wait); }, {});
+  if (!got.result) return report(got.result.error());
+  session.json() ? print_json({{"purged", *got.result}}) : static_cast<void>(std::puts(std::to_string(*got.result).c_str()));
+  return exit_ok;
+}
+
 // --- The command line ---
 
 void add_push(CLI::App& queue, Run& run) {
   auto flags = std::make_shared<PushFlags>();
   CLI::App* push = queue.add_subcommand("push", "Add an item to a queue and print its ID");
   push->add_option("NAME", flags->name, "Queue name")->required();
-  push->add_option("BODY", flags->body, "Content of the item (default: read from standard input)");
+  auto* body = push->add_option("BODY", flags->body, "Content of the item (default: read from standard input)");
+  push->add_flag("--lines", flags->lines,
+                 "Add one item for each non-empty line of standard input, in batches; with --id, the IDs are ID-1, ID-2 and so on")
+      ->excludes(body);
   push->add_option("--id", flags->options.id,
                    "Item ID, for deduplication: nothing is added while an item with this ID is in the queue");
   push->add_option("--priority", flags->options.priority,
@@ -295,8 +364,10 @@ void add_settle(CLI::App& queue, Run& run, bool good) {
   settle->add_option("NAME", flags->name, "Queue name")->required();
   settle->add_option("HANDLE", flags->handle, "Handle of the item: the first line that 'queue pop' printed")->required();
   if (!good) {
-    add_duration(*settle, "--delay", flags->delay, "Redeliver the item only after this delay (rounded up to 2s, at most 24h)");
-    settle->add_option("--why", flags->why, "Reason for the rejection, stored with the item");
+    auto* delay =
+        add_duration(*settle, "--delay", flags->delay, "Redeliver the item only after this delay (rounded up to 2s, at most 24h)");
+    auto* why = settle->add_option("--why", flags->why, "Reason for the rejection, stored with the item");
+    settle->add_flag("--no-attempt", flags->no_attempt, "Do not count this delivery as an attempt")->excludes(delay)->excludes(why);
   }
   settle->callback([flags, good, &run] { run = [flags, good](Session& session) { return run_settle(session, *flags, good); }; });
 }
@@ -322,6 +393,12 @@ void add_lists(CLI::App& queue, Run& run) {
                                   "Put the dead item with this ID back into the queue and reset its attempts");
   dead->add_option("--discard", flags->discard, "Delete the dead item with this ID")->excludes(revive);
   dead->callback([flags, &run] { run = [flags](Session& session) { return run_dead(session, *flags); }; });
+
+  auto purged = std::make_shared<PurgeFlags>();
+  CLI::App* purge = queue.add_subcommand("purge", "Delete the ready and delayed items and print their number; claimed items stay");
+  purge->add_option("NAME", purged->name, "Queue name")->required();
+  purge->add_flag("--dead", purged->dead, "Delete the dead items instead");
+  purge->callback([purged, &run] { run = [purged](Session& session) { return run_purge(session, *purged); }; });
 }
 
 }  // namespace
