@@ -5,7 +5,7 @@ if(GOLD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT CONCLAVE_SANITIZE)
 endif()
 
 # The code under test is optimised; the tests need not be. They compile fastest with -Og, which leaves less to assemble than -O0.
-add_compile_options($<$<CONFIG:Release,RelWithDebInfo>:-Og>)
+add_compile_options($<$<CONFIG:Release,RelWithDebInfo>:-Og> ${CONCLAVE_QUICK_ASAN})
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 
 set(bin "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")

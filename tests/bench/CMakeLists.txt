@@ -17,6 +17,8 @@ conclave_bench_program(conclave-least-chain chain)
 conclave_bench_program(conclave-slow-disk slow_disk Threads::Threads)
 # A scheduler, agents that only pretend to work, and a user.
 conclave_bench_program(conclave-scheduler-bench scheduler/src conclave_recipes conclave_scheduler)
+# Queue items one by one and in batches.
+conclave_test_program(conclave-queue-bench queue/main.cpp LIBS conclave_recipes conclave_testing)
 
 # Benchmarks of single functions, private ones too. ./dev bench micro installs Google Benchmark and builds them.
 find_package(benchmark QUIET)

@@ -6,7 +6,7 @@ import shlex
 from bench import Bench
 from harness import free_ports, main, wait_for
 
-RUNS_UNTIL_INTERRUPTED = ("conclavectl watch ", "conclavectl register ")
+RUNS_UNTIL_INTERRUPTED = ("conclavectl watch ", "conclavectl register ", "conclavectl partition ")
 
 
 class Help(Bench):

@@ -34,9 +34,10 @@ function(conclave_samples prefix pattern library)
 endfunction()
 conclave_samples(cpp "clients/cpp/examples/*.cpp" conclave_client)
 conclave_samples(c "clients/c/examples/*.c" conclave_shared)
-conclave_samples(recipes "recipes/examples/*.cpp" conclave_recipes)
+conclave_samples(recipes "recipes/examples/*.cpp" "conclave_recipes;conclave_testing")
 # g++ 12 takes Asio's coroutine frames, which have their own new and delete, for a mismatch when it inlines only one.
 target_compile_options(example_cpp_awaits PRIVATE -Wno-mismatched-new-delete)
+target_compile_options(example_recipes_awaited PRIVATE -Wno-mismatched-new-delete)
 
 # Every command of the documentation, as it stands there.
 file(GLOB pages CONFIGURE_DEPENDS RELATIVE "${tree}" "${tree}/docs/*.md" "${tree}/examples/*/README.md")
@@ -78,6 +79,7 @@ conclave_script_test(packaging_library packaging/library.sh COST 50
 set_tests_properties(packaging_library PROPERTIES ${idle_properties})
 conclave_script_test(packaging_examples packaging/examples.py ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${CMAKE_CXX_COMPILER}")
 set_tests_properties(packaging_examples PROPERTIES RESOURCE_LOCK ninja)
+conclave_script_test(packaging_symbols packaging/symbols.py ARGS $<TARGET_FILE:conclave_package> $<TARGET_FILE:conclave_shared>)
 conclave_script_test(packaging_programs packaging/programs.sh TIMEOUT 600 ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${PROJECT_VERSION}")
 conclave_script_test(packaging_debian packaging/debian.sh TIMEOUT 600 COST 100 ARGS "${conclave_BINARY_DIR}")
 

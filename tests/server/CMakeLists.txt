@@ -33,6 +33,7 @@ foreach(part bounds leadership queues few_descriptors priorities)
   conclave_script_test(gateway_${part} gateway/${part}.py ALONE ARGS "${conclaved}")
 endforeach()
 conclave_script_test(gateway_realtime gateway/priorities.py ALONE ARGS "${conclaved}" realtime)
+set_property(TEST gateway_priorities gateway_realtime APPEND PROPERTY LABELS lists_threads)  # the thread sanitizer adds one
 foreach(part v2_waits slow_watcher slow_clients many_waiters)
   conclave_script_test(gateway_${part} gateway/${part}.py ALONE MEMORY ARGS "${conclaved}")
 endforeach()

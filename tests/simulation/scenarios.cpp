@@ -7,7 +7,9 @@
 #include "members/members_world.hpp"
 #include "members/replacements_world.hpp"
 #include "raft/raft_cluster.hpp"
+#include "recipes/cancel_program.hpp"
 #include "recipes/gate_world.hpp"
+#include "recipes/group_program.hpp"
 #include "recipes/queue_world.hpp"
 #include "recipes/recipes_world.hpp"
 #include "scheduler/schedule_world.hpp"
@@ -21,7 +23,8 @@ const std::vector<NamedScenario>& scenarios() {
                                               {"queue", run_queue_world},         {"gates", run_gate_world},
                                               {"scheduler", run_scheduler_world}, {"locksmith", run_locksmith_world},
                                               {"schedules", run_schedule_world},  {"members", run_members_world},
-                                              {"replacements", run_replacements_world}, {"founding", run_founding_world}};
+                                              {"replacements", run_replacements_world}, {"founding", run_founding_world},
+                                              {"groups", run_group_world},        {"cancels", run_cancel_world}};
   return all;
 }
 

@@ -1,3 +1,6 @@
+#include <asio/io_context.hpp>
+#include <asio/ip/tcp.hpp>
+
 #include "cluster.hpp"
 #include "conclave/test/catch.hpp"
 
@@ -12,6 +15,18 @@ Ran ctl_with_silent_names(std::vector<std::string> words) {
 }
 
 }  // namespace
+
+TEST_CASE("each address of a host is an endpoint: one that is silent and one that refuses do not hide the third") {
+  const Cluster cluster(1);
+  REQUIRE(cluster.ctl({"put", "a", "1"}).code == 0);
+  const std::string port = cluster.endpoint(0).substr(cluster.endpoint(0).find(':') + 1);
+  asio::io_context io;
+  const asio::ip::tcp::acceptor silent(io, {asio::ip::make_address("127.0.0.2"), static_cast<std::uint16_t>(std::stoi(port))});
+  const Ran got =
+      ctl_with_silent_names({"--endpoints", "three.test:" + port, "--timeout", "20s", "get", "a", "--print-value-only"});
+  INFO(got.err);
+  CHECK(got.out == "1\n");
+}
 
 TEST_CASE("an endpoint whose name servers never answer delays neither the others nor the end of the program") {
   const Cluster cluster(1);

@@ -26,7 +26,8 @@ EXAMPLES = "examples/"  # stands for every layer below that folder
 # Pattern of an include -> layers that may have it.
 OUTSIDE = [
     (r"asio(\.hpp|/.*)", {"net", "transport", "http", "grpc", "gateway", "client", "recipes", "ctl", "app", EXAMPLES}),
-    (r"boost/.*", set()),
+    (r"boost/asio/.*", {"client"}),  # for programs that have it instead of Asio
+    (r"boost/(?!asio/).*", set()),
     (r"curl/.*|pugixml\.hpp", {"archive"}),
     (r"openssl/.*", {"archive", "backup", "gateway", "net", "transport", "http", "client", "app", "ctl"}),
     (r"nghttp2/.*", {"http_core"}),

@@ -74,10 +74,12 @@ when_idle "$cxx" -std=c++20 -O0 -Wall -Wextra -Werror "$scratch/lock.cpp" $(pkg-
 when_idle "$cxx" -std=c++20 -O0 "$sources/locks.cpp" $(pkg-config --cflags --libs conclave) -o "$scratch/locks"
 timeout 20 "$scratch/locks"
 
-echo "with Asio's tokens"
-# shellcheck disable=SC2046
-when_idle "$cxx" -std=c++20 -O0 "$sources/awaits.cpp" $(pkg-config --cflags --libs conclave-asio) -o "$scratch/awaits"
-timeout 20 "$scratch/awaits"
+echo "with the program's own Asio, and with Boost.Asio"
+for flavour in -DASIO_ENABLE_BUFFER_DEBUGGING -DWITH_BOOST; do
+  # shellcheck disable=SC2046
+  when_idle "$cxx" -std=c++20 -O0 $flavour "$sources/awaits.cpp" $(pkg-config --cflags --libs conclave-asio) -o "$scratch/awaits"
+  timeout 20 "$scratch/awaits"
+done
 
 echo "in C, with pkg-config"
 libraries=$(dirname "$(find "$prefix" -name libconclave.so)")
@@ -105,3 +107,24 @@ when_idle "$cmake" -G Ninja -S "$scratch/c" -B "$scratch/c/build" -DCMAKE_PREFIX
   { cat "$scratch/configure.log"; fail "find_package(conclave COMPONENTS c) failed"; }
 when_idle "$cmake" --build "$scratch/c/build" >"$scratch/build.log" 2>&1 || { cat "$scratch/build.log"; fail "the C program does not build"; }
 timeout 20 "$scratch/c/build/refused"
+
+echo "the examples of the last release: those in C++ compile, and those in C run as they were built, with its headers"
+readonly release=d3e0663 old=$scratch/old
+mkdir "$old"
+git -C "$tree" archive $release clients/c/examples clients/c/include clients/cpp/examples recipes/examples | tar -C "$old" -x
+{
+  printf '```sh\n./dev up\n'
+  for source in "$old"/clients/c/examples/*.c; do
+    "$cc" -std=c11 -I "$old/clients/c/include" "$source" -L "$libraries" -lconclave -o "${source%.c}"
+    printf 'LD_LIBRARY_PATH=%s %s 127.0.0.1:7400\n' "$libraries" "${source%.c}"
+  done
+  printf './dev down\n```\n'
+} >"$scratch/page.md"
+python3 "$tree/tests/project/docs/page.py" "$build/bin" "$scratch/page.md"
+# In one file, so that the headers are read once.
+for source in "$old"/clients/cpp/examples/*.cpp "$old"/recipes/examples/*.cpp; do
+  grep -h '^#include' "$source" >>"$old/includes.hpp"
+  printf 'namespace example%d {\n#include "%s"\n}\n' $((count += 1)) "$source"
+done >"$old/all.cpp"
+# shellcheck disable=SC2046
+when_idle "$cxx" -std=c++20 -fsyntax-only -include "$old/includes.hpp" "$old/all.cpp" $(pkg-config --cflags conclave-asio)

@@ -11,7 +11,8 @@ Cluster& cluster() {
 }
 
 void prints(const std::string& example, const std::vector<std::string>& words, const std::string& expected) {
-  std::vector<std::string> command = {std::string(CONCLAVE_BIN_DIR) + "/examples/" + example};
+  std::vector<std::string> command = {"/usr/bin/env", "CONCLAVED=" + program("conclaved"),
+                                      std::string(CONCLAVE_BIN_DIR) + "/examples/" + example};
   command.insert(command.end(), words.begin(), words.end());
   const Ran ran = run(command);
   INFO(example << " wrote:\n" << ran.out << ran.err);
@@ -43,13 +44,18 @@ TEST_CASE("the C examples print what they should") {
   c_prints("lock", "written\nfenced\n");
   c_prints("watch", "put news/1\ngone news/1\n");
   c_prints("rw_lock", "two readers hold the lock, a writer has to wait\nthe writer holds the lock\n");
-  c_prints("semaphore", "three of three: no permit left\n3 of 2, 1 too many\nnightly mirror: 1\nnightly mirror: 2\n");
+  for (int run = 0; run < 2; ++run)
+    c_prints("semaphore", "three of three: no permit left\n3 of 2, 1 too many\nnightly mirror: 1\nnightly mirror: 2\n");
   c_prints("reboot",
            "m1 may reboot: a new kernel\nm2 has to wait\nrelease without a reboot: refused\nafter the reboot: released\n");
   c_prints("election", "leader: 10.0.0.7:9000\nleader: 10.0.0.7:9001\na former leader is fenced\n");
   c_prints("queue", "sent: ann\nsent: bob\ndead after 2 attempts: nobody (no such mailbox)\n");
   c_prints("gates", "the start is closed\narrived after 2 laps, 0 to come\n");
   c_prints("service", "work goes to 10.0.0.7:8080\ndraining: not chosen any more\n");
+  c_prints("leader_loop", "the report was written by the leader\n");
+  c_prints("partitions", "crawling a-m\ncrawling n-z\n");
+  c_prints("accounts", "till/ann has 10\n");
+  c_prints("batches", "2 done, 1 purged\n");
   c_prints("view", "quotas/ann: - -> 10\nquotas/ann: 10 -> 20\n1 key; ann has 20\n");
 }
 
@@ -66,6 +72,12 @@ TEST_CASE("the examples of recipes print what they should") {
                 "m1 may reboot: a new kernel\nm2 has to wait\nrelease without a reboot: refused\n"
                 "after the reboot: released\n0 of 1 slots in use\n");
   recipe_prints("election", "leader: 10.0.0.7:9000\nleader: 10.0.0.7:9001\nno leader\n");
+  recipe_prints("leader_loop", "3 reports written as the leader\n");
+  recipe_prints("partitions", "indexing a-h\nindexing i-q\nindexing r-z\n");
+  recipe_prints("accounts", "bank/ann had -10\nbank/bob had 10\n");
+  recipe_prints("batches", "100 done, 150 purged\n");
+  recipe_prints("awaited", "changed: news/today\nnews/today is sunny\n");
+  recipe_prints("test_cluster", "with a new leader: still held\nwithout the lease: lost\nthe client has reconnected\n");
   recipe_prints("own_recipe", "received: hello\nsecond receive: timed out\n");
   recipe_prints("gates", "all have arrived after 6 laps\n");
   recipe_prints("work_queue", "sent: ann\nsent: bob\ndead after 2 attempts: mail-to-nobody (no such mailbox)\n");

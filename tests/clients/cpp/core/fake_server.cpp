@@ -147,7 +147,7 @@ void Bench::hello(std::uint64_t member, std::uint64_t leads, std::uint64_t featu
   core.on_connected(link, now);
   pump();
   protocol::ServerHello hello;
-  hello.cluster = ClusterId(77);
+  hello.cluster = cluster;
   hello.member = MemberId(member);
   hello.leader = MemberId(leads);
   hello.features = features;

@@ -70,6 +70,7 @@ class Bench {
 
   Instant now{seconds(50)};
   std::uint64_t leader = 1;  ///< as every answer says
+  ClusterId cluster{77};     ///< as every hello says
   SessionCore core;
   std::vector<Sent> sent;
   std::vector<std::string> connects;

@@ -1,0 +1,105 @@
+#!/usr/bin/env python3
+"""recipes_test.py BIN_DIR: the verbs for queues, locks, leaders and parts, where a script is cut short or runs for a moment."""
+import json
+import signal
+import subprocess
+
+from bench import Bench
+from harness import MemberGroup, main, wait_for
+
+
+class Recipes(Bench):
+    def out(self, *words, **how):
+        ran = self.ctl(*words, **how)
+        self.assertEqual(ran.returncode, 0, ran.stderr)
+        return ran.stdout.decode()
+
+    def counts(self, queue):
+        return json.loads(self.out("queue", "count", queue, "-w", "json"))
+
+    def test_pops_that_time_out_kill_no_item(self):
+        self.out("queue", "push", "mails", "--lines", "--attempts", "1", input=b"m\r\n\n" * 20)
+        self.shell("for ms in $(seq 1 30); do conclavectl queue pop mails --wait ${ms}ms -- sh -c 'echo >>ran'; done")
+        self.shell("while conclavectl queue pop mails --try -- sh -c 'echo >>ran'; do :; done")
+        self.assertEqual((len(self.text("ran")), self.counts("mails")["dead"]), (20, 0))
+
+    def test_a_try_gets_a_delayed_item(self):
+        self.out("queue", "push", "jobs", "hello", "--delay", "2s")
+        wait_for("the end of the delay", lambda: self.counts("jobs")["returning"] == 1)
+        self.assertEqual(self.out("queue", "pop", "jobs", "--try", "--", "cat"), "hello")
+
+    def test_a_worker_that_is_shut_down_uses_no_attempt(self):
+        self.out("queue", "push", "long", "x", "--attempts", "1")
+        worker = self.start("queue", "pop", "long", "--repeat", "--", "sh", "-c", "echo >begun; exec sleep 600")
+        wait_for("the command", lambda: self.text("begun"))
+        worker.send_signal(signal.SIGTERM)
+        worker.wait(30)
+        handle = self.out("queue", "pop", "long", "--try").splitlines()[0]
+        self.out("queue", "reject", "long", handle, "--no-attempt")
+        self.assertEqual(self.out("queue", "purge", "long"), "1\n")
+
+    def test_an_idle_worker_outlives_an_outage(self):
+        member = self.own(MemberGroup(self.programs, http_host=None)).add("flaky")
+        member.start()
+        there = ("--endpoints", member.endpoint, "--timeout", "30s")
+        worker = self.start(*there, "queue", "pop", "idle", "--repeat", "--ttl", "2s", "--", "sh", "-c", "cat >done", stderr=subprocess.DEVNULL)
+        witness = self.start(*there, "lock", "witness", "--ttl", "3s", stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        wait_for("both", lambda: self.out(*there, "get", "/conclave/", "--prefix", "--count-only").strip() == "3")
+        member.kill()
+        self.assertEqual(witness.wait(30), 1)
+        member.start()
+        self.out(*there, "queue", "push", "idle", "work")
+        wait_for("the item", lambda: self.text("done") == "work")
+        self.assertIsNone(worker.poll())
+
+    def test_endless_input_is_refused_at_the_limit(self):
+        for words in ("put k", "txn", "queue push q"):
+            with self.subTest(words):
+                ran = self.shell(f"conclavectl {words} </dev/zero")
+                self.assertEqual(ran.returncode, 1)
+                self.assertIn(b"standard input has more bytes than the limit", ran.stderr)
+
+    def test_a_wait_of_zero_takes_free_locks(self):
+        self.assertEqual(self.out("lock", "free", "--wait", "0", "--", "echo", "mine"), "mine\n")
+        inner = "conclavectl put both 1 --guard $CONCLAVE_GUARD --guard $CONCLAVE_GUARD_2; conclavectl lock c --also b --try -- true; echo $?"
+        self.assertEqual(self.out("lock", "a", "--also", "b", "--", "sh", "-c", inner), "OK\n3\n")
+
+    def test_a_semaphore_warns_only_of_slots_that_were_given(self):
+        self.out("semaphore", "s", "--slots", "3", "--", "true")
+        self.assertEqual(self.ctl("semaphore", "s", "--", "true").stderr, b"")
+        self.assertIn(b"has 3 slots, not 1", self.ctl("semaphore", "s", "--slots", "1", "--", "true").stderr)
+        self.assertEqual(self.ctl("semaphore", "s", "--", "conclavectl", "semaphore", "s", "--remove").returncode, 3)
+        self.out("semaphore", "s", "--remove")
+        self.assertEqual(self.out("get", "/conclave/semaphore/s"), "")
+
+    def test_updates_from_many_processes_all_count(self):
+        self.shell("for i in $(seq 8); do conclavectl update sum -- awk '{ n = $1 } END { print n + 1 }' & done; wait")
+        self.assertEqual(self.ctl("update", "sum", "--", "sh", "-c", "echo 0; exit 7").returncode, 7)
+        self.assertEqual(self.out("get", "sum", "--print-value-only"), "8\n")
+
+    def test_a_deposed_leader_campaigns_again(self):
+        self.start("elect", "svc", "me", "--repeat", "--", "sh", "-c", "echo $CONCLAVE_TOKEN >>terms; exec sleep 600", stderr=subprocess.DEVNULL)
+        wait_for("a term", lambda: self.text("terms"))
+        self.out("del", self.out("elect", "svc", "--show").splitlines()[0])
+        wait_for("another term", lambda: len(set(self.text("terms").split())) == 2)
+
+    def test_the_command_of_a_part_ends_before_its_next_one_begins(self):
+        script = 'mkdir "$CONCLAVE_PART" || echo >>twice; echo $CONCLAVE_PART >>$0; trap \'rmdir "$CONCLAVE_PART"; exit\' TERM; sleep 600 & wait'
+
+        def member(name):
+            return self.start("partition", "shards", "--count", "6", "--", "sh", "-c", script, name)
+
+        first = member("first")
+        wait_for("all parts", lambda: len(self.text("first").split()) == 6)
+        member("second")
+        wait_for("half of them", lambda: len(self.text("second").split()) == 3)
+        shown = json.loads(self.out("partition", "shards", "--show", "-w", "json"))
+        self.assertEqual([len(one["parts"]) for one in shown["members"]], [3, 3])
+        first.send_signal(signal.SIGTERM)
+        self.assertEqual(first.wait(30), 0)
+        wait_for("the rest", lambda: len(self.text("second").split()) == 6)
+        self.assertEqual(self.text("twice"), "")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,76 @@
+#include "conclave/recipes_core/partition_plan.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include "conclave/base/prng.hpp"
+#include "conclave/test/catch.hpp"
+
+namespace conclave::recipes::core {
+namespace {
+
+/// A group whose members all act on the same state.
+struct PlannedGroup {
+  explicit PlannedGroup(std::size_t count) {
+    for (std::size_t part = 0; part < count; ++part) parts.push_back("part/" + std::to_string(part));
+    std::sort(parts.begin(), parts.end());
+  }
+  void add(const std::string& key, LeaseId lease) { all[key] = {key, "", Revision(++revision), Revision(revision), 1, lease}; }
+  void join(LeaseId lease) { add(keys.members(parts) + to_string(lease), lease); }
+  /// Returns how many parts the member had.
+  std::size_t leave(LeaseId lease) {
+    return std::erase_if(all, [lease](const auto& entry) { return entry.second.lease == lease; }) - 1;
+  }
+  std::vector<std::string> owned_by(LeaseId lease) const {
+    std::vector<std::string> owned;
+    for (const auto& [key, kv] : all)
+      if (kv.lease == lease && key.starts_with(keys.owners())) owned.push_back(key);
+    return owned;
+  }
+  /// One round of releases and one of claims. Returns how many parts were claimed.
+  std::size_t settle(const std::vector<LeaseId>& members) {
+    for (const LeaseId member : members) {
+      const std::size_t quota = share_of(parts, PartitionState(keys, all), member).quota;
+      for (auto owned = owned_by(member); owned.size() > quota; owned.pop_back()) all.erase(owned.back());
+    }
+    const KeyMap before = all;
+    std::set<std::string> claimed;
+    for (const LeaseId member : members)
+      for (const std::string& part : share_of(parts, PartitionState(keys, before), member).to_claim) {
+        REQUIRE(claimed.insert(part).second);
+        add(keys.owners(part) + "key", member);
+      }
+    return claimed.size();
+  }
+
+  PartitionKeys keys{"/conclave/partition/a//"};
+  std::vector<std::string> parts;
+  KeyMap all;
+  std::uint64_t revision = 0;
+};
+
+}  // namespace
+
+TEST_CASE("a join moves only the parts that the new member gets, and a leave only those that the old one had") {
+  const std::uint64_t seed = GENERATE(range(1U, 21U));
+  CAPTURE(seed);
+  Prng prng(seed);
+  PlannedGroup group(prng.between(1, 120));
+  std::vector<LeaseId> members;
+  for (std::uint64_t step = 1; step <= 30; ++step) {
+    if (members.size() < 2 || prng.chance(3, 5)) {
+      group.join(members.emplace_back(step));
+      const std::size_t moved = group.settle(members);
+      CHECK(moved == group.parts.size() / members.size());
+    } else {
+      const auto gone = members.begin() + static_cast<std::ptrdiff_t>(prng.below(members.size()));
+      const std::size_t had = group.leave(*gone);
+      members.erase(gone);
+      CHECK(group.settle(members) == had);
+    }
+    CHECK(PartitionState(group.keys, group.all).owners.size() == group.parts.size());
+    for (const LeaseId member : members) CHECK(group.owned_by(member).size() - group.parts.size() / members.size() <= 1);
+  }
+}
+
+}  // namespace conclave::recipes::core
