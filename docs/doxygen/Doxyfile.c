@@ -1,5 +1,4 @@
-# Reference pages of the C library:
-#     CONCLAVE_DOXYGEN_DIR=build/reference doxygen docs/doxygen/Doxyfile.c    (gives build/reference/c)
+# Reference pages of the C library, made by ./dev docs.
 @INCLUDE              = docs/doxygen/common
 PROJECT_NAME          = "conclave for C"
 HTML_OUTPUT           = c

@@ -7,7 +7,7 @@ import re
 import sys
 import xml.etree.ElementTree as ElementTree
 
-PUBLIC = re.compile(r"(clients/cpp/include|clients/cpp/core/include/conclave/client/(request|types)\.hpp|recipes/include/conclave/recipes/[a-z_]+\.hpp)")
+PUBLIC = re.compile(r"(clients/cpp/include|clients/testing/include|clients/cpp/core/include/conclave/client/(request|types)\.hpp|recipes/include/conclave/recipes/[a-z_]+\.hpp)")
 NAMESPACES = {"conclave", "conclave::recipes"}
 
 
