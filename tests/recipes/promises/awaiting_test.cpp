@@ -71,9 +71,9 @@ TEST_CASE("an item or an event that arrives together with the cancellation is ke
   asio::io_context io;
   std::stop_source stop;
   std::vector<std::string> outcomes;
-  const auto note = asio::bind_executor(io, [&](auto result) { outcomes.push_back(code_of(result)); });
-  async_take(queue, {}, {{}, stop.get_token()}, note);
-  async_next(stream, {{}, stop.get_token()}, note);
+  const auto note = [&] { return asio::bind_executor(io, [&](auto result) { outcomes.push_back(code_of(result)); }); };
+  async_take(queue, {}, {{}, stop.get_token()}, note());
+  async_next(stream, {{}, stop.get_token()}, note());
   REQUIRE(await(20s, [&] { return must(queue.counts()).taken == 1; }));
   stop.request_stop();
   io.run();
