@@ -94,7 +94,8 @@ ListedStart::Outcome ListedStart::retry_later(const std::string& reason) {
 }
 
 ListedStart::Outcome ListedStart::execute(const engine::start::Wait& step) {
-  pause_ = step.reason == reason_ ? std::min(2 * pause_, round_pause_max) : round_pause_min;
+  // It grows slowly, so that members which start together join soon after the first has opened its directory.
+  pause_ = step.reason == reason_ ? std::min(pause_ + pause_ / 8, round_pause_max) : round_pause_min;
   announce(step.reason);
   std::this_thread::sleep_for(pause_);
   return std::nullopt;
