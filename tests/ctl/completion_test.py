@@ -26,7 +26,7 @@ class Completion(Bench):
 
     def test_verbs_flags_and_choices_are_those_of_the_help(self):
         self.assertEqual(self.offered("que"), ["queue"])
-        self.assertEqual(self.offered("queue", "p"), ["push", "pop"])
+        self.assertEqual(self.offered("queue", "p"), ["push", "pop", "purge"])
         self.assertIn("--retry-after", self.offered("queue", "pop", "--"))
         self.assertIn("--endpoints", self.offered("queue", "pop", "--"))
         self.assertNotIn("--retry-after", self.offered("queue", "push", "--"))

@@ -45,7 +45,7 @@ class Recipes(Bench):
         worker = self.start(*there, "queue", "pop", "idle", "--repeat", "--ttl", "2s", "--", "sh", "-c", "cat >done", stderr=subprocess.DEVNULL)
         witness = self.start(*there, "lock", "witness", "--ttl", "3s", stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         wait_for("both", lambda: self.out(*there, "get", "/conclave/", "--prefix", "--count-only").strip() == "3")
-        member.kill()
+        member.stop(signal.SIGKILL)
         self.assertEqual(witness.wait(30), 1)
         member.start()
         self.out(*there, "queue", "push", "idle", "work")
@@ -57,7 +57,7 @@ class Recipes(Bench):
             with self.subTest(words):
                 ran = self.shell(f"conclavectl {words} </dev/zero")
                 self.assertEqual(ran.returncode, 1)
-                self.assertIn(b"standard input has more bytes than the limit", ran.stderr)
+                self.assertIn(b"standard input has too many bytes; the limit is", ran.stderr)
 
     def test_a_wait_of_zero_takes_free_locks(self):
         self.assertEqual(self.out("lock", "free", "--wait", "0", "--", "echo", "mine"), "mine\n")
@@ -91,14 +91,15 @@ class Recipes(Bench):
 
         first = member("first")
         wait_for("all parts", lambda: len(self.text("first").split()) == 6)
-        member("second")
+        second = member("second")
         wait_for("half of them", lambda: len(self.text("second").split()) == 3)
         shown = json.loads(self.out("partition", "shards", "--show", "-w", "json"))
         self.assertEqual([len(one["parts"]) for one in shown["members"]], [3, 3])
         first.send_signal(signal.SIGTERM)
         self.assertEqual(first.wait(30), 0)
         wait_for("the rest", lambda: len(self.text("second").split()) == 6)
-        self.assertEqual(self.text("twice"), "")
+        second.send_signal(signal.SIGTERM)
+        self.assertEqual((second.wait(30), self.text("twice")), (0, ""))
 
 
 if __name__ == "__main__":

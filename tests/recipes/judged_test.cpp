@@ -117,7 +117,7 @@ TEST_CASE("handing a lock on costs two commits and wakes one waiter") {
     });
     REQUIRE(await(20s, [&] { return mutex.holders()->size() == i + 2; }));
   }
-  REQUIRE(await(20s, [&] { return client.status()->watch_count == waiters; }));
+  REQUIRE(await(20s, [&] { return client.status()->watch_count == waiters + 1; }));  // the holder watches its key
   CHECK(client.status()->revision.minus(idle->revision) == waiters);  // one each to queue up
   for (std::size_t i = 0; i < waiters; ++i) {
     const auto before = client.status();
@@ -128,7 +128,7 @@ TEST_CASE("handing a lock on costs two commits and wakes one waiter") {
     }));
     const auto after = client.status();
     CHECK(after->revision.minus(before->revision) == 1);  // and one to give back
-    CHECK(before->watch_count - after->watch_count == 1);
+    REQUIRE(await(20s, [&] { return client.status()->watch_count == waiters - i; }));
     CHECK(mutex.holders()->size() == waiters - i);
     const std::lock_guard locked(guard);
     held = std::move(woken.back());

@@ -20,7 +20,7 @@ Result<std::string> read_descriptor(int descriptor, const std::string& name, std
     if (count < 0 && (descriptor < 0 || errno != EINTR))
       return fail(Errc::io_error, "cannot read " + name + ": " + std::strerror(errno));
   }
-  return fail(Errc::too_large, name + " has more bytes than the limit of " + std::to_string(bytes_max));
+  return fail(Errc::too_large, name + " has too many bytes; the limit is " + std::to_string(bytes_max));
 }
 
 }  // namespace

@@ -145,7 +145,8 @@ Result<std::span<const mvcc::Op>> OpReader::ops(const flatbuffers::Vector<flatbu
 
 Result<mvcc::TxnOp> OpReader::txn(const wire::TxnOp& wire) {
   if (!knows(&wire, wire::TxnOp::VT_FAILURE)) return unknown_field();
-  if (depth_ == limits_.txn_depth_max) return fail(Errc::too_large, "the transaction is nested too deeply");
+  if (depth_ == limits_.txn_depth_max)
+    return fail(Errc::too_large, "the transaction is nested too deeply; the limit is " + std::to_string(depth_) + " levels");
   ++depth_;
   const auto conditions = compares(wire.compares());
   if (!conditions) return fail(conditions.error());

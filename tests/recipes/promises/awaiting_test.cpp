@@ -1,3 +1,5 @@
+#include <array>
+#include <asio/bind_cancellation_slot.hpp>
 #include <asio/bind_executor.hpp>
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
@@ -69,13 +71,16 @@ TEST_CASE("an item or an event that arrives together with the cancellation is ke
   must(queue.push("work", {.attempts_max = 1}));
   must(members.client.put("a", "1"));
   asio::io_context io;
-  std::stop_source stop;
+  std::array<asio::cancellation_signal, 2> signals;
   std::vector<std::string> outcomes;
-  const auto note = [&] { return asio::bind_executor(io, [&](auto result) { outcomes.push_back(code_of(result)); }); };
-  async_take(queue, {}, {{}, stop.get_token()}, note());
-  async_next(stream, {{}, stop.get_token()}, note());
+  const auto note = [&](asio::cancellation_signal& signal) {
+    return asio::bind_executor(
+        io, asio::bind_cancellation_slot(signal.slot(), [&](auto result) { outcomes.push_back(code_of(result)); }));
+  };
+  async_take(queue, {}, {}, note(signals[0]));
+  async_next(stream, {}, note(signals[1]));
   REQUIRE(await(20s, [&] { return must(queue.counts()).taken == 1; }));
-  stop.request_stop();
+  for (auto& signal : signals) signal.emit(asio::cancellation_type::terminal);
   io.run();
   CHECK(outcomes == std::vector<std::string>{"cancelled", "cancelled"});
   CHECK(must(queue.take({}, {20s})).attempt() == 1);

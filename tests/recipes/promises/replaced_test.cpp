@@ -66,8 +66,9 @@ TEST_CASE("a holder whose password was changed hears of the refused login, and o
                          .password = "first password"}));
   Leadership leader = must(Election(client, "a", {.ttl = 4s}).campaign("me", {30s}));
   std::ofstream(file + "2") << "second password\n";
-  REQUIRE(cluster.ctl({"--user", "root", "--password-file", file, "user", "passwd", "root", "--password-file", file + "2"}).code ==
-          0);
+  REQUIRE(
+      cluster.ctl({"--user", "root", "--password-file", file, "user", "password", "root", "--password-file", file + "2"}).code ==
+      0);
   must(leader.wait_lost({30s}));
   CHECK(await(20s, [&] { return refused == 1; }));
 }

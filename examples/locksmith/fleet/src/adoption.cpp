@@ -17,10 +17,11 @@ Result<void> check_adoption(const Adoption& adoption) {
     return fail(Errc::too_large, "at most " + std::to_string(adopted_holders_max) + " holders can be imported");
   std::vector<std::string> sorted = adoption.holders;
   std::sort(sorted.begin(), sorted.end());
-  if (std::adjacent_find(sorted.begin(), sorted.end()) != sorted.end())
-    return fail(Errc::invalid_argument, "a holder is listed twice");
   if (!std::all_of(sorted.begin(), sorted.end(), can_be_machine))
-    return fail(Errc::invalid_argument, "a holder's id is not a valid machine id");
+    return fail(Errc::invalid_argument,
+                "a holder's id must be 1 to " + std::to_string(machine_bytes_max) + " bytes of valid UTF-8");
+  if (const auto twice = std::adjacent_find(sorted.begin(), sorted.end()); twice != sorted.end())
+    return fail(Errc::invalid_argument, "the holder '" + *twice + "' is listed twice");
   return {};
 }
 
