@@ -127,6 +127,12 @@ void Child::note_inheritance() {
   pthread_sigmask(SIG_SETMASK, nullptr, &inherited().blocked);
 }
 
+bool report_if_missing(const std::string& program) {
+  if (program.find('/') == std::string::npos ? is_found(program) : access(program.c_str(), F_OK) == 0) return false;
+  program::print_error("conclavectl", "cannot run '" + program + "': command not found");
+  return true;
+}
+
 Result<Child> Child::start(const ChildOptions& options) {
   const int input = options.input ? file_of(*options.input) : program::inherited;
   if (options.input && input < 0)
@@ -150,7 +156,7 @@ Result<Child> Child::start(const ChildOptions& options) {
   const bool missing = reason == ENOENT || !is_found(name);
   program::print_error("conclavectl", missing ? "cannot run '" + name + "': command not found" : pid.error().context);
   Child failed(-1, false);
-  failed.code_ = missing ? 127 : 126;
+  failed.code_ = missing ? exit_not_found : 126;
   return failed;
 }
 

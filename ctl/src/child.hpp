@@ -53,4 +53,8 @@ class Child {
   bool nothing_left_ = false;
 };
 
+/// Says so and returns true if there is no such program; a shell's exit code for that is `exit_not_found`.
+[[nodiscard]] bool report_if_missing(const std::string& program);
+inline constexpr int exit_not_found = 127;
+
 }  // namespace conclave::ctl

@@ -20,6 +20,15 @@ int wait_while_held(const Events& events, const std::function<milliseconds()>& c
   }
 }
 
+/// A command may end because its write was refused, before the watch reports the loss.
+bool is_fenced(Session& session, const Held& held) {
+  CallOptions call{std::min(held.certain_for(), milliseconds(1000)), held.more_guards};
+  call.guards.insert(call.guards.begin(), held.guard);
+  call.guards.resize(std::min<std::size_t>(call.guards.size(), 16));  // the most that a request carries
+  const auto found = session.client().get(held.guard.key, {.keys_only = true}, call);
+  return !found && found.error().code == Errc::fenced;
+}
+
 int lost(const Held& held) {
   std::fprintf(stderr,
                "conclavectl: '%s' was lost: its lease expired or was revoked, or its key was deleted (definite)\n",
@@ -124,8 +133,8 @@ Ended run_command_under(const EventsPtr& events, const Held& held, const ChildOp
   return supervise(*events, *child, HeldLock{held.name, held.certain_for, grace});
 }
 
-int run_held(const EventsPtr& events, const Held& held, const std::vector<std::string>& command, milliseconds grace,
-             const std::function<void()>& announce, bool* may_retry) {
+int run_held(Session& session, const EventsPtr& events, const Held& held, const std::vector<std::string>& command,
+             milliseconds grace, const std::function<void()>& announce, bool* may_retry) {
   bool was_asked_to_end = false;
   int code = exit_ok;
   bool was_lost = false;
@@ -138,7 +147,7 @@ int run_held(const EventsPtr& events, const Held& held, const std::vector<std::s
     const Ended ended = run_command_under(events, held, {command, {}, {}}, grace);
     code = ended.code;
     was_asked_to_end = ended.asked != 0;
-    was_lost = ended.lost;
+    was_lost = ended.lost || (ended.could_run && is_fenced(session, held));
   }
   if (may_retry != nullptr) *may_retry = was_lost && !was_asked_to_end;
   // When it is lost there is nothing to give back, or nobody who answers; what may be left goes with the lease.

@@ -68,7 +68,7 @@ struct TakeTimes {
 /// While `held` is held: runs the command, with CONCLAVE_NAME, CONCLAVE_TOKEN and CONCLAVE_GUARD in its environment, or calls
 /// `announce` and waits for a signal; then gives it back. Gives the command's exit code; 0 after a signal; 1 if it was lost.
 /// `may_retry` is set if it was lost and nobody has asked this program to end.
-[[nodiscard]] int run_held(const EventsPtr& events, const Held& held, const std::vector<std::string>& command,
+[[nodiscard]] int run_held(Session& session, const EventsPtr& events, const Held& held, const std::vector<std::string>& command,
                            std::chrono::milliseconds grace, const std::function<void()>& announce, bool* may_retry = nullptr);
 /// The same without the end: what the command came to. The caller disposes of what was held.
 [[nodiscard]] Ended run_command_under(const EventsPtr& events, const Held& held, const ChildOptions& options,

@@ -82,6 +82,7 @@ Result<Leadership> Election::campaign(std::string value, Wait wait) {
 
 Result<void> Election::run(const Work& work, const RunOptions& options) {
   if (!state_->valid) return state_->valid;
+  if (!work) return fail(Errc::invalid_argument, "the leader's work is an empty function");
   const auto thread = std::make_shared<CallingThread>(state_->base.loop);
   const auto on_thread = [thread, &work](const core::PlacePtr& place, std::shared_ptr<core::Signal> stop) {
     return work_as_leader(thread, &work, place->guard(), std::move(stop));
@@ -89,6 +90,7 @@ Result<void> Election::run(const Work& work, const RunOptions& options) {
   const auto make = [election = state_->election, loop = core::LeaderLoop{options.value, on_thread, options.stop_in_jeopardy}](
                         core::Call call) { return core::lead(election, loop, std::move(call)); };
   const Result<bool> done = CallingThread::block_on<bool>(thread, {{}, options.stop}, make);
+  if (!done && options.stop.stop_requested() && done.error().code == called_off) return fail(called_off, "the leader loop was stopped");
   return done ? Result<void>() : fail(done.error());
 }
 

@@ -8,7 +8,10 @@ Base::Base(Client& client) : loop(client.loop()) {
   hub = std::static_pointer_cast<core::Hub>(loop->attachment([](ClientLoop& of) {
     auto made = std::make_shared<core::Hub>(of);
     of.post([&of, shared = made.get()] {
-      of.delay_close([shared] { return shared->delays_close(); });
+      of.delay_close([shared] {
+        shared->begin_close();
+        return shared->delays_close();
+      });
       of.on_close([shared] { shared->close(); });
     });
     return made;

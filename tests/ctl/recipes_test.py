@@ -83,6 +83,22 @@ class Recipes(Bench):
         self.out("del", self.out("elect", "svc", "--show").splitlines()[0])
         wait_for("another term", lambda: len(set(self.text("terms").split())) == 2)
 
+    def test_a_command_that_ends_right_after_the_loss_does_not_hide_it(self):
+        depose = 'conclavectl del "${CONCLAVE_GUARD#*:*:}" >/dev/null'
+        self.assertEqual(self.ctl("lock", "brief", "--", "sh", "-c", depose).returncode, 1)
+        twice = f"test -e second && exit 7; touch second; {depose}"
+        self.assertEqual(self.shell(f"conclavectl elect brief me --repeat -- sh -c '{twice}'").returncode, 7)
+
+    def test_lines_lose_their_byte_order_mark_and_known_ids_are_reported(self):
+        self.out("queue", "push", "text", "--lines", "--id", "x", input=b"\xef\xbb\xbfa\nb")
+        self.assertIn(b"2 of 3 IDs are already", self.ctl("queue", "push", "text", "--lines", "--id", "x", input=b"c\nd\ne\n").stderr)
+        self.assertIn(b"UTF-16", self.ctl("queue", "push", "text", "--lines", input="a\n".encode("utf-16")).stderr)
+        self.assertEqual(self.out("queue", "pop", "text", "--", "cat"), "a")
+
+    def test_a_missing_command_has_the_exit_code_of_a_shell(self):
+        self.assertEqual(self.ctl("update", "k", "--", "/nonexistent").returncode, 127)
+        self.assertEqual(self.ctl("partition", "p", "--count", "1", "--", "nonexistent").returncode, 127)
+
     def test_the_command_of_a_part_ends_before_its_next_one_begins(self):
         script = 'mkdir "$CONCLAVE_PART" || echo >>twice; echo $CONCLAVE_PART >>$0; trap \'rmdir "$CONCLAVE_PART"; exit\' TERM; sleep 600 & wait'
 

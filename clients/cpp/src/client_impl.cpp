@@ -15,7 +15,8 @@ constexpr Duration timer_max = seconds(1);
 /// How long a client that is closed waits for its socket to take what it sent last.
 constexpr int last_frames_rounds = 100;
 constexpr Duration last_frames_pause = milliseconds(1);
-constexpr Duration cleanup_timeout = seconds(3);
+constexpr Duration cleanup_timeout = seconds(3);  ///< without a successful request
+constexpr Duration cleanup_timeout_max = seconds(60);
 
 ClientNews::Kind kind_of(const client::OutageTold& outage) {
   if (outage.lasting) return outage.lasting == Errc::wrong_cluster ? ClientNews::Kind::replaced : ClientNews::Kind::login_refused;
@@ -92,10 +93,19 @@ bool Client::Impl::has_sent_all() {
 void Client::Impl::await_cleanup() {
   if (runner.is_this_thread()) return;
   const auto is_busy = [](const auto& busy) { return busy(); };
-  for (const Instant until = now() + cleanup_timeout; now() < until; std::this_thread::sleep_for(last_frames_pause)) {
+  const Instant latest = now() + cleanup_timeout_max;
+  Instant until = now() + cleanup_timeout;
+  std::uint64_t succeeded = 0;
+  // Twice in a row, because a callback that ran just before the first look may have posted more to take back.
+  for (int idle_looks = 0; idle_looks < 2 && now() < std::min(until, latest);) {
     bool busy = false;
-    run_and_wait([&] { busy = core->connected() && std::any_of(close_delays.begin(), close_delays.end(), is_busy); });
-    if (!busy) return;
+    run_and_wait([&] {
+      busy = std::any_of(close_delays.begin(), close_delays.end(), is_busy) && core->connected();
+      const ClientStats stats = core->stats();
+      if (const auto count = stats.requests - stats.failures; std::exchange(succeeded, count) != count) until = now() + cleanup_timeout;
+    });
+    idle_looks = busy ? 0 : idle_looks + 1;
+    if (busy) std::this_thread::sleep_for(last_frames_pause);
   }
 }
 

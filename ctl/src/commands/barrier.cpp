@@ -60,7 +60,7 @@ int run_double(Session& session, const DoubleFlags& flags) {
   if (!got.result) return not_taken(got.result.error(), got.signal, "the other participants of '" + flags.take.name + "'");
   const Held held = barrier_held(flags, events, barrier, std::move(*got.result));
   if (got.signal != 0) return exit_of_signal + got.signal;
-  return run_held(events, held, flags.take.command, times->grace, [&] {
+  return run_held(session, events, held, flags.take.command, times->grace, [&] {
     if (session.json()) return print_json(to_json(held));
     std::puts(held.guard.key.c_str());
     (void)command_line::flush_output();

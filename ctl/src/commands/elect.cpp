@@ -121,7 +121,7 @@ int run_campaign(Session& session, const ElectFlags& flags) {
     if (got.signal != 0) return exit_of_signal + got.signal;
     const Held held = leadership_held(flags, std::move(*got.result));
     bool may_retry = false;
-    const int code = run_held(events, held, flags.take.command, times->grace, [&] { announce(held); }, &may_retry);
+    const int code = run_held(session, events, held, flags.take.command, times->grace, [&] { announce(held); }, &may_retry);
     if (!flags.repeat || !may_retry) return code;
   }
 }

@@ -39,7 +39,7 @@ int run_taking(Session& session, const EventsPtr& events, const TakeFlags& flags
   if (!*got.result) return nothing_to_take(taking.what + " is busy, and --try does not wait");
   if (got.signal != 0) return exit_of_signal + got.signal;
   const Held held = held_of(flags.name, std::move(**got.result));
-  return run_held(events, held, flags.command, times.grace, [&] {
+  return run_held(session, events, held, flags.command, times.grace, [&] {
     if (session.json()) return print_json(to_json(held));
     std::puts(held.guard.key.c_str());
     (void)command_line::flush_output();
@@ -97,7 +97,7 @@ int run_multi_lock(Session& session, const EventsPtr& events, const LockFlags& l
   if (!got.result) return not_taken(got.result.error(), got.signal, "the lock '" + flags.name + "' and those of --also");
   if (got.signal != 0) return exit_of_signal + got.signal;
   const Held held = held_of(flags.name, std::move(*got.result));
-  return run_held(events, held, flags.command, times.grace, [&] {
+  return run_held(session, events, held, flags.command, times.grace, [&] {
     if (session.json()) return print_json(to_json(held));
     std::puts(held.guard.key.c_str());
     for (const Guard& guard : held.more_guards) std::puts(guard.key.c_str());

@@ -144,6 +144,7 @@ int run_partition(Session& session, PartitionFlags flags) {
   if (!times) return report(times.error());
   for (unsigned part = 0; part < flags.count; ++part) flags.parts.push_back(std::to_string(part));
   if (flags.parts.empty() && !flags.take.show) return usage_error("name the parts with --parts or --count");
+  if (!flags.take.command.empty() && report_if_missing(flags.take.command.front())) return exit_not_found;
   const auto events = begin_waiting(session);
   const recipes::PartitionOptions options{times->ttl, flags.take.owner, flags.take.note, times->grace + std::chrono::seconds(5)};
   recipes::Partitions group(session.client(), flags.take.name, std::move(flags.parts), options);

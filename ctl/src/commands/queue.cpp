@@ -35,8 +35,10 @@ struct PushFlags {
 int run_push_lines(Session& session, const PushFlags& flags) {
   constexpr std::size_t input_bytes_max = std::size_t{256} << 20U;
   constexpr std::size_t lines_per_call = 1000;
-  const auto input = program::read_input("-", input_bytes_max);
+  auto input = program::read_input("-", input_bytes_max);
   if (!input) return report(input.error());
+  if (input->starts_with("\xFF\xFE") || input->starts_with("\xFE\xFF")) return usage_error("the input is UTF-16; save it as UTF-8");
+  if (input->starts_with("\xEF\xBB\xBF")) input->erase(0, 3);
   std::vector<std::string_view> lines;
   for (const absl::string_view piece : absl::StrSplit(*input, '\n')) {
     std::string_view line(piece.data(), piece.size());
@@ -45,6 +47,7 @@ int run_push_lines(Session& session, const PushFlags& flags) {
     if (!line.empty()) lines.push_back(line);
   }
   WorkQueue queue(session.client(), flags.name);
+  std::size_t known = 0;
   for (std::size_t next = 0; next < lines.size();) {
     const std::size_t before = next;
     std::vector<recipes::NewItem> items;
@@ -56,9 +59,13 @@ int run_push_lines(Session& session, const PushFlags& flags) {
     if (!pushed && before == 0) return report(pushed.error());
     if (!pushed)
       return report({Errc::unknown_outcome, std::to_string(before) + " items were added before: " + pushed.error().message()});
-    for (const recipes::Pushed& one : *pushed)
+    for (const recipes::Pushed& one : *pushed) {
       session.json() ? print_json({{"id", one.id}, {"new", one.is_new}}) : static_cast<void>(std::puts(one.id.c_str()));
+      known += one.is_new ? 0 : 1;
+    }
   }
+  if (known > 0)
+    std::fprintf(stderr, "conclavectl: %zu of %zu IDs are already in the queue; their lines were not added\n", known, lines.size());
   return exit_ok;
 }
 
@@ -323,7 +330,7 @@ void add_push(CLI::App& queue, Run& run) {
   push->add_option("NAME", flags->name, "Queue name")->required();
   auto* body = push->add_option("BODY", flags->body, "Content of the item (default: read from standard input)");
   push->add_flag("--lines", flags->lines,
-                 "Add one item for each non-empty line of standard input, in batches; with --id, the IDs are ID-1, ID-2 and so on")
+                 "Add one item for each non-empty line of standard input, once that has ended; with --id, the IDs are ID-1, ID-2 and so on")
       ->excludes(body);
   push->add_option("--id", flags->options.id,
                    "Item ID, for deduplication: nothing is added while an item with this ID is in the queue");

@@ -40,6 +40,7 @@ Result<program::Finished> run_filter(const UpdateFlags& flags, const std::option
 }
 
 int run_update(Session& session, const UpdateFlags& flags) {
+  if (report_if_missing(flags.command.front())) return exit_not_found;
   recipes::Update change{{flags.key}, {}};
   for (const std::string& text : flags.guards) {
     const auto guard = parse_guard(text);

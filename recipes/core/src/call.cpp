@@ -22,6 +22,8 @@ bool should_begin_again(const Store& store, const Call& call, const Error& error
 }
 
 Error end_of_wait(const Store& store, const Call& call, Error error) {
+  if (error.code == unanswered && store.now() >= call.deadline && store.trouble().empty())  // no time was left to send it
+    return {deadline_passed, "the wait timed out; nothing was acquired"};
   if (error.certainty() == Certainty::definite || error.code == Errc::internal) return error;
   if (call.stop->raised()) return may_go_on(store, call).error();
   return out_of_time(store, "no response before the timeout: " + error.message() + "; nothing was acquired");
@@ -29,7 +31,8 @@ Error end_of_wait(const Store& store, const Call& call, Error error) {
 
 Error out_of_time(const Store& store, const std::string& what) {
   const std::string trouble = store.trouble();
-  return trouble.empty() ? Error{deadline_passed, what} : Error{unanswered, what + " (" + trouble + ")"};
+  if (trouble.empty()) return {deadline_passed, what};
+  return {unanswered, what.find(trouble) == std::string::npos ? what + " (" + trouble + ")" : what};
 }
 
 Task<Result<Reply>> execute(Store& store, Request request, Call call) {

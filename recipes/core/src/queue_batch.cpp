@@ -123,7 +123,7 @@ Task<Result<std::vector<TakenItemPtr>>> WorkQueue::take_items(WorkQueue self, st
     if (!first) co_return fail(std::move(first.error()));
     items.push_back(std::move(*first));
     const Subscription delay = self.hub_->delay_close();
-    while (items.size() < count) {
+    while (items.size() < count && !self.hub_->is_closing()) {
       const std::size_t wanted = std::min(count - items.size(), claims_per_write);
       auto claiming = claim_batch(self, wanted, rest);
       Result<std::vector<TakenItemPtr>> more = co_await std::move(claiming);
@@ -131,6 +131,7 @@ Task<Result<std::vector<TakenItemPtr>>> WorkQueue::take_items(WorkQueue self, st
       items.insert(items.end(), more->begin(), more->end());
       if (more->size() < wanted) break;
     }
+    if (self.hub_->is_closing()) co_return fail(Errc::shutting_down, "the client is closed");
     if (call.stop->raised()) co_return fail(may_go_on(store, call).error());
     std::erase_if(items, [](const TakenItemPtr& item) { return !item->is_held(); });
   }

@@ -11,6 +11,7 @@ namespace {
 // Of one write. A member accepts 128 operations and, unless it is set lower, 1.5 MiB.
 constexpr std::size_t push_operations_max = 128;
 constexpr std::size_t push_bytes_max = std::size_t{1} << 20U;
+constexpr std::size_t body_bytes_max = std::size_t{1536} << 10U;
 
 std::string random_id(Store& store) {
   char bytes[16];
@@ -21,6 +22,8 @@ std::string random_id(Store& store) {
 Result<void> check(const PushRequest& request) {
   if (!request.id.empty())
     if (const auto valid = check_item_id(request.id); !valid) return valid;
+  if (request.body.size() > body_bytes_max)
+    return fail(Errc::too_large, "the item has too many bytes; the limit is " + std::to_string(body_bytes_max));
   if (request.priority > priority_max) return fail(Errc::invalid_argument, "the priority must be at most 99");
   if (request.attempts_max == 0) return fail(Errc::invalid_argument, "the maximum number of attempts must be at least 1");
   if (request.delay < milliseconds::zero() || request.delay > delay_max)

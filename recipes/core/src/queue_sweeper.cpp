@@ -1,6 +1,7 @@
 #include "conclave/recipes_core/queue_sweeper.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "conclave/recipes_core/record.hpp"
@@ -45,11 +46,12 @@ std::vector<Op> returns_of(const QueueKeys& keys, const std::vector<KeyValue>& h
   std::set<std::string> kept;
   for (const KeyValue& kv : held)
     if (!kv.key.starts_with(items)) kept.insert(id_of(kv));
-  std::vector<std::pair<std::pair<unsigned, std::int64_t>, const KeyValue*>> due;
+  std::vector<std::pair<std::tuple<bool, unsigned, std::int64_t>, const KeyValue*>> due;
   for (const KeyValue& kv : held) {
     if (!kv.key.starts_with(items) || kept.contains(id_of(kv))) continue;
     const ItemRecord record = item_from_json(kv.value).value_or(ItemRecord());
-    due.push_back({{priority_max - record.priority, record.at_millis}, &kv});
+    const bool dies = record.attempts > 0 && record.attempts >= record.attempts_max;  // those must not crowd out the living
+    due.push_back({{dies, priority_max - record.priority, record.at_millis}, &kv});
   }
   std::sort(due.begin(), due.end());
   due.resize(std::min(due.size(), swept_once_max));

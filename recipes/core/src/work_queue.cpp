@@ -38,8 +38,9 @@ WorkQueue::WorkQueue(HubPtr hub, KeeperOptions keeper, std::string directory)
 // ------------------------------------------------------------------------------------------------------------------------------
 
 Task<Result<TakenItemPtr>> WorkQueue::take_item(WorkQueue self, bool wait, Duration patience, Call call) {
-  auto claiming = claim_next(std::move(self), wait, std::move(call));
+  auto claiming = claim_next(self, wait, std::move(call));
   Result<TakenItemPtr> item = co_await std::move(claiming);
+  if (self.hub_->is_closing()) co_return fail(Errc::shutting_down, "the client is closed");
   if (item && *item) (*item)->hand_out(patience);
   co_return item;
 }

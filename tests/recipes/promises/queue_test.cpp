@@ -25,6 +25,50 @@ TEST_CASE("a take that times out while its claim is under way uses no attempt, e
   CHECK(item.attempt() == 1);
 }
 
+TEST_CASE("a client that closes while it takes or releases a large batch uses no attempt") {
+  constexpr std::size_t count = 3000;
+  Members members;
+  WorkQueue queue(members.client, "a");
+  must(queue.push_batch(std::vector<NewItem>(count, {"x", {.attempts_max = 1}}), {120s}));
+  {
+    Client client = members.another();
+    WorkQueue consumer(client, "a", {.ttl = 1h});
+    if (GENERATE(false, true)) {
+      for (WorkItem& item : must(consumer.take_batch(count))) item.release([](const Result<void>&) {});
+    } else {
+      consumer.take_batch(count, {}, [](Result<std::vector<WorkItem>> items) {
+        if (items) give_back_unseen(*items);
+      });
+      REQUIRE(await(30s, [&] { return must(queue.counts()).ready < count - 600 || client.stats().requests > 50; }));
+    }
+  }
+  CHECK(must(queue.counts()).ready == count);
+}
+
+TEST_CASE("items on their last attempt do not hide one that is due from a try") {
+  Members members;
+  WorkQueue queue(members.client, "a");
+  must(queue.push_batch(std::vector<NewItem>(3000, {"doomed", {.attempts_max = 1}}), {120s}));
+  {
+    Client client = members.another();
+    const std::vector<WorkItem> items = must(WorkQueue(client, "a", {.ttl = 1h}).take_batch(3000));
+    must(members.cluster.expire_lease(items.front().guard().lease));
+  }
+  must(queue.push("living", {.delay = 2s}));
+  REQUIRE(await(20s, [&] { return must(queue.counts()).delayed == 0; }));
+  CHECK(must(queue.counts()).returning > 2500);
+  const auto item = must(queue.try_take({}, {60s}));
+  REQUIRE(item);
+  CHECK(item->body() == "living");
+}
+
+TEST_CASE("a batch with an item that is too large pushes nothing") {
+  Members members;
+  WorkQueue queue(members.client, "a");
+  CHECK(code_of(queue.push_batch({{"small"}, {std::string(2'000'000, 'x')}})) == "too_large");
+  CHECK(must(queue.counts()).ready == 0);
+}
+
 TEST_CASE("a released item comes back at its place with its attempts as they were") {
   Members members;
   WorkQueue queue(members.client, "a");

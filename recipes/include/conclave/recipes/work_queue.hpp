@@ -186,7 +186,7 @@ struct QueueCounts {
 /// - **Lost lease.** The items are not held any more; WorkItem::on_lost tells at the local deadline. Once the lease ended at the
 ///   servers they come back by themselves as long as any consumer of the queue is there, and else with the next take.
 /// - **Cancellation.** A take that is called off or times out leaves nothing behind: an item that it claimed meanwhile goes back
-///   with its attempts as they were. A client that is being closed waits a moment for that. Only a client that cannot reach the
+///   with its attempts as they were. Closing the client waits for that, and for releases. Only a client that cannot reach the
 ///   cluster until it ends, or until another consumer has the item, leaves the attempt counted, as a crash does.
 /// - **Waiting.** Consumers that find nothing queue up; the first of them alone is told of new items. Each of the others reads
 ///   every 1 to 6 s and takes an item that has been ready for 200 ms, so a dead consumer delays no item for its TTL.

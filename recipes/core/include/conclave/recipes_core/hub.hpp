@@ -44,6 +44,9 @@ class Hub {
   void remove(Removal removal) { run_removal(std::move(removal)); }
   /// While the result lives, a client that is being closed waits a moment: the end of its leases would not undo everything.
   [[nodiscard]] Subscription delay_close();
+  /// The client waits for that now, so nothing more may be handed out.
+  void begin_close() { closing_ = true; }
+  [[nodiscard]] bool is_closing() const { return closing_; }
   [[nodiscard]] bool delays_close() const { return close_delays_ > 0 || !undoing_.empty(); }
   /// While the result lives, `place` is lost as soon as a write with its guard is refused.
   [[nodiscard]] Subscription track(Place& place);
@@ -70,6 +73,7 @@ class Hub {
   std::vector<std::weak_ptr<Keeper>> own_keepers_;
   std::unordered_map<std::string_view, Place*> places_;
   std::size_t close_delays_ = 0;
+  bool closing_ = false;
   std::size_t watches_ = 0;
   std::map<KeeperOptions, std::shared_ptr<Keeper>> keepers_;
   std::multiset<std::string> undoing_;
