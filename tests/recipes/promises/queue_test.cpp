@@ -65,7 +65,7 @@ TEST_CASE("items on their last attempt do not hide one that is due from a try") 
 TEST_CASE("a batch with an item that is too large pushes nothing") {
   Members members;
   WorkQueue queue(members.client, "a");
-  CHECK(code_of(queue.push_batch({{"small"}, {std::string(2'000'000, 'x')}})) == "too_large");
+  CHECK(code_of(queue.push_batch({{"small"}, {std::string(2'000'000, 'x')}})) == "too large");
   CHECK(must(queue.counts()).ready == 0);
 }
 

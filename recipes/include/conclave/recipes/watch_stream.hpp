@@ -17,7 +17,10 @@ struct StreamEvents : WatchEvents {
   std::function<void(WatchEvents)> unread{};
 };
 /// Keeps events that were fetched for a caller who no longer wants them. The awaitable form calls it.
-inline void give_back_unseen(StreamEvents& events) { events.unread(std::move(events)); }
+inline void give_back_unseen(StreamEvents& events) {
+  const auto unread = std::move(events.unread);
+  unread(std::move(events));
+}
 
 /// A watch whose events the program fetches, by blocking, with a callback, or with co_await.
 ///
