@@ -5,6 +5,11 @@
 
 #include "check.h"
 
+/* In a child the leak checker cannot see what the parent's threads point to. */
+static bool is_child;
+int __lsan_is_turned_off(void);
+int __lsan_is_turned_off(void) { return is_child; }
+
 static void never(void* user, const conclave_error* error, const conclave_reply* reply) {
   (void)user, (void)error, (void)reply;
   abort();
@@ -17,6 +22,7 @@ static void in_child(conclave_client* client, conclave_watch* watch, conclave_mu
   conclave_lease* lease = NULL;
   conclave_hold* hold = NULL;
   conclave_notice* notice = NULL;
+  is_child = true;
   alarm(20); /* ends this process if it hangs */
   CHECK(conclave_put(client, a, a, NULL, 60000, NULL, &error) == CONCLAVE_SHUTTING_DOWN);
   CHECK(error.certainty == CONCLAVE_DEFINITE && strstr(error.message, "forked") != NULL);
