@@ -5,28 +5,28 @@ import { credentials, noteRefusal } from "./login.js";
 const STATE_MS = 1500;
 const CALL_MS = 10000;
 
-/** The answer if it is one; else the error says why. */
-async function unlessRefused(answer) {
+/** Sends a request with the login. Gives the answer if it is one; else the error says why. */
+async function send(url, options) {
+  const headers = credentials();
+  const answer = await fetch(url, { ...options, headers });
   if (answer.ok) return answer;
   const { message } = await answer.json().catch(() => ({}));
-  noteRefusal(message);
+  if (headers.Authorization === credentials().Authorization) noteRefusal(message);  // else the user has logged in meanwhile
   throw new Error(message ?? "status " + answer.status);
 }
 
 /** What a member tells of itself; `origin` is empty for our own. */
 export async function stateOf(origin) {
   const where = origin === "" ? "ui/state" : origin + "/ui/state";
-  const answer = await fetch(where, {
-    cache: "no-store", credentials: origin === "" ? "same-origin" : "include", headers: credentials(), signal: AbortSignal.timeout(STATE_MS),
+  const answer = await send(where, {
+    cache: "no-store", credentials: origin === "" ? "same-origin" : "include", signal: AbortSignal.timeout(STATE_MS),
   });
-  return (await unlessRefused(answer)).json();
+  return answer.json();
 }
 
 export async function call(path, body) {
-  const answer = await fetch("v3/" + path, {
-    method: "POST", body: JSON.stringify(body), headers: credentials(), signal: AbortSignal.timeout(CALL_MS),
-  });
-  return (await unlessRefused(answer)).json();
+  const answer = await send("v3/" + path, { method: "POST", body: JSON.stringify(body), signal: AbortSignal.timeout(CALL_MS) });
+  return answer.json();
 }
 
 async function* linesOf(stream) {
@@ -49,7 +49,7 @@ async function* linesOf(stream) {
  * that the user may not have. */
 export async function watch(requests, { signal, events, created = () => {}, partly = false }) {
   const body = requests.map((create_request) => JSON.stringify({ create_request })).join("\n");
-  const answer = await unlessRefused(await fetch("v3/watch", { method: "POST", body, headers: credentials(), signal }));
+  const answer = await send("v3/watch", { method: "POST", body, signal });
   let missing = requests.length;
   for await (const line of linesOf(answer.body)) {
     const { result, error } = JSON.parse(line);

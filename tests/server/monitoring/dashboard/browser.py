@@ -274,8 +274,18 @@ def check_login(browser, cluster, own):
 
     log_in("root", "wrong")
     browser.until("a refusal", lambda: "authentication failed" in browser.text("#login-state"))
+    browser.run("""
+        return import(new URL("api.js", document.querySelector("script[type=module]").src)).then((api) => {
+          const real = window.fetch;
+          window.fetch = (...request) => real(...request).then((answer) => new Promise((resolve) => { window.deliver = () => resolve(answer); }));
+          window.late = api.call("kv/range", {key: "YQ=="}).catch((problem) => problem.message);
+          window.fetch = real;
+        })""")
+    browser.until("a refusal that is held back", lambda: browser.run("return window.deliver !== undefined"))
     log_in("ann", "hers")
     browser.until("the members", lambda: not browser.run(shown, "login") and "logged in as ann" in browser.text("#logged-in"))
+    assert browser.run("window.deliver(); return window.late") == "etcdserver: user name is empty"
+    assert not browser.run(shown, "login"), "the refusal of a request from before the login has ended the login"
     browser.until("that ann may read nothing", lambda: "permission denied" in browser.text("#keys-state") and browser.text("#key-list") == "")
     browser.run("document.getElementById('log-out').click()")
     browser.until("the form again", lambda: browser.run(shown, "login"))
