@@ -15,7 +15,8 @@ constexpr Duration timer_max = seconds(1);
 /// How long a client that is closed waits for its socket to take what it sent last.
 constexpr int last_frames_rounds = 100;
 constexpr Duration last_frames_pause = milliseconds(1);
-constexpr Duration cleanup_timeout = seconds(3);  ///< without a successful request
+constexpr Duration cleanup_timeout = seconds(3);        ///< until the first request succeeds
+constexpr Duration cleanup_stall_timeout = seconds(15);  ///< between two that do
 constexpr Duration cleanup_timeout_max = seconds(60);
 
 ClientNews::Kind kind_of(const client::OutageTold& outage) {
@@ -95,14 +96,16 @@ void Client::Impl::await_cleanup() {
   const auto is_busy = [](const auto& busy) { return busy(); };
   const Instant latest = now() + cleanup_timeout_max;
   Instant until = now() + cleanup_timeout;
-  std::uint64_t succeeded = 0;
+  std::optional<std::uint64_t> succeeded;
   // Twice in a row, because a callback that ran just before the first look may have posted more to take back.
   for (int idle_looks = 0; idle_looks < 2 && now() < std::min(until, latest);) {
     bool busy = false;
     run_and_wait([&] {
-      busy = std::any_of(close_delays.begin(), close_delays.end(), is_busy) && core->connected();
+      busy = std::any_of(close_delays.begin(), close_delays.end(), is_busy) && (succeeded || core->connected());
       const ClientStats stats = core->stats();
-      if (const auto count = stats.requests - stats.failures; std::exchange(succeeded, count) != count) until = now() + cleanup_timeout;
+      const std::uint64_t count = stats.requests - stats.failures;
+      if (succeeded && *succeeded != count) until = now() + cleanup_stall_timeout;
+      if (busy) succeeded = count;
     });
     idle_looks = busy ? 0 : idle_looks + 1;
     if (busy) std::this_thread::sleep_for(last_frames_pause);
