@@ -232,18 +232,27 @@ Task<Result<bool>> Registration::settled(Self self, Call call) {
 
 /// Ending the leases ends a write that is still on its way too.
 Task<Result<bool>> Registration::end(Self self, Call call) {
-  if (std::exchange(self->ending_, true)) co_return true;
+  self->ending_ = true;
   self->health_timer_.reset();
   const KeptLeasePtr lease = std::exchange(self->lease_, nullptr);
   self->stop_->raise();
   if (lease) self->keeper_->retire(lease);
   const std::vector<UsedLease> leases = self->used_;
   for (const UsedLease& used : leases) {
+    if (used.lease.is_zero()) continue;  // an earlier call has ended it
     self->hub_->store().forget_lease(used.lease);
     auto asking = execute(self->hub_->store(), Write{Write::LeaseRevoke{used.lease}, {}}, call);
     Result<Reply> reply = co_await std::move(asking);
-    if (!reply && reply.error().code != Errc::lease_not_found)
-      co_return fail(std::move(reply.error()));  // the last to let go of the lease revokes it
+    if (!reply && reply.error().code == Errc::lease_not_found) {  // the keys of an expired lease stay for a moment
+      const Keys key = Keys::one(self->request_.key);
+      Txn txn;
+      txn.when({key, Compare::Target::lease, Compare::Relation::equal, used.lease.value(), {}}).then(DeleteOp{key, false});
+      auto deleting = execute(self->hub_->store(), Write{std::move(txn), {}}, call);
+      reply = co_await std::move(deleting);
+    }
+    if (!reply) co_return fail(std::move(reply.error()));  // the last to let go of the lease revokes it
+    for (UsedLease& kept : self->used_)
+      if (kept.lease == used.lease) kept.lease = LeaseId();
   }
   if (lease) lease->declare_lost();
   co_return true;
