@@ -95,15 +95,16 @@ void Client::Impl::await_cleanup() {
   if (runner.is_this_thread()) return;
   const auto is_busy = [](const auto& busy) { return busy(); };
   const Instant latest = now() + cleanup_timeout_max;
-  Instant until = now() + cleanup_timeout;
+  Instant until = latest;  // the first look waits for all that was posted before it
   std::optional<std::uint64_t> succeeded;
   // Twice in a row, because a callback that ran just before the first look may have posted more to take back.
-  for (int idle_looks = 0; idle_looks < 2 && now() < std::min(until, latest);) {
+  for (int idle_looks = 0; idle_looks < 2 && (!succeeded || now() < std::min(until, latest));) {
     bool busy = false;
     run_and_wait([&] {
-      busy = std::any_of(close_delays.begin(), close_delays.end(), is_busy) && (succeeded || core->connected());
+      busy = std::any_of(close_delays.begin(), close_delays.end(), is_busy);
       const ClientStats stats = core->stats();
       const std::uint64_t count = stats.requests - stats.failures;
+      if (!succeeded) until = now() + cleanup_timeout;
       if (succeeded && *succeeded != count) until = now() + cleanup_stall_timeout;
       if (busy) succeeded = count;
     });

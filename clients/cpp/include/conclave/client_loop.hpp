@@ -27,7 +27,7 @@ class ClientLoop : public client::Store {
   [[nodiscard]] virtual Error why_closed() const = 0;
   /// On the client's thread: `work` is called when the client is about to close and may still send.
   virtual void on_close(Work work) = 0;
-  /// On the client's thread: before that, a connected client calls `busy` until it is false, or no request succeeds for 3 s.
+  /// On the client's thread: before that, the client calls `busy` until it is false, or requests have stopped succeeding.
   virtual void delay_close(std::function<bool()> busy) = 0;
   /// On the client's thread: submit() with a stop token. Without `timeout` the client's own applies.
   virtual void submit_within(Request&& request, std::optional<milliseconds> timeout, Callback&& done,
