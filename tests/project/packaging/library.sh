@@ -121,6 +121,7 @@ git -C "$tree" archive $release clients/c/examples clients/c/include clients/cpp
   printf './dev down\n```\n'
 } >"$scratch/page.md"
 python3 "$tree/tests/project/docs/page.py" "$build/bin" "$scratch/page.md"
+count=0
 # In one file, so that the headers are read once.
 for source in "$old"/clients/cpp/examples/*.cpp "$old"/recipes/examples/*.cpp; do
   grep -h '^#include' "$source" >>"$old/includes.hpp"
