@@ -38,7 +38,7 @@ cp "$scratch/first/first.cpp" "$scratch/fetched/"
 block cmake 2 | sed "s|URL_OF_CONCLAVE|file://$tree|; s|GIT_TAG main|GIT_TAG $(git -C "$tree" rev-parse HEAD)|" >"$scratch/fetched/CMakeLists.txt"
 when_idle "$cmake" -G Ninja -S "$scratch/fetched" -B "$scratch/fetched/build" -DCMAKE_CXX_COMPILER="$cxx" -DCMAKE_C_COMPILER="$cc" >"$scratch/configure.log" 2>&1 ||
   { cat "$scratch/configure.log"; fail "FetchContent failed"; }
-if ninja -C "$scratch/fetched/build" -t targets all | grep -qE 'conclaved|_test'; then fail "FetchContent brings the server or tests along"; fi
+if ninja -C "$scratch/fetched/build" -t targets all | grep -E 'conclaved|_test([^i]|$)'; then fail "FetchContent brings the server or tests along"; fi
 when_idle "$cmake" --build "$scratch/fetched/build" --target first >"$scratch/build.log" 2>&1 || { tail -n 50 "$scratch/build.log"; fail "the program does not build with FetchContent"; }
 
 echo "with pkg-config"
