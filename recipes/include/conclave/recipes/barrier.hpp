@@ -122,7 +122,7 @@ struct DoubleBarrierOptions {
 /// - **Fencing token.** Hold::token(), of the own presence; guard() is accepted while one is inside.
 /// - **Unknown outcome.** Of enter(): none, as with Mutex; who is not let in leaves nothing behind. leave() goes at once, whatever
 ///   its error says, which is about the others; if need be in the background.
-/// - **Lost lease.** Who waits to enter fails at once with lease_lost; a program that dies inside counts as having left.
+/// - **Lost lease.** A waiter behaves as with Mutex. A program that dies inside counts as having left.
 /// - **Cancellation.** Of enter(), as with Mutex. Of leave(): it has left, and does not wait for the others any more.
 /// - **Fairness.** All are let in together, and out together. If the cluster forgot the history of the wait (a client that was cut
 ///   off for longer than that), who waits goes by who is inside then, and may miss those who came and went.

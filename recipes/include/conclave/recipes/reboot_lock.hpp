@@ -58,7 +58,7 @@ struct RebootStatus {
 ///   write is given back in the background, unless another process of the machine asked for it meanwhile and was told that it has
 ///   it. If the process dies before, the machine keeps the slot and gets it at its next acquire(). The other functions may be
 ///   repeated; their errors say whether the outcome is unknown.
-/// - **Lost lease.** Only a place in the queue hangs on one: the wait fails at once with lease_lost.
+/// - **Lost lease.** Only a waiter has a lease, and it behaves as with Mutex.
 /// - **Cancellation.** As with Mutex.
 /// - **Fairness.** Order of arrival.
 /// - **Cost.** acquire(): two reads and two writes; one of each if the machine has a slot already. Who waits behind others has one
