@@ -153,6 +153,7 @@ struct Http2Session::Parts {
   TokenBucket resets;
   std::string_view goaway_reason;  // empty until an error GOAWAY is submitted
   bool goaway_sent = false;
+  bool goaway_received = false;
   bool broken = false;  // nghttp2 reported a fatal error
 };
 
@@ -199,7 +200,14 @@ void Http2Session::Parts::on_ping() {
 
 int Http2Session::Parts::begin_headers(nghttp2_session*, const nghttp2_frame* frame, void* user) {
   auto& parts = *static_cast<Parts*>(user);
-  if (frame->headers.cat == NGHTTP2_HCAT_REQUEST) parts.streams[frame->hd.stream_id].head.emplace(parts.parse);
+  if (frame->headers.cat != NGHTTP2_HCAT_REQUEST) return 0;
+  // After the client's GOAWAY nghttp2 stops reading once no stream is open, but only between two reads. Whether a later request is
+  // served must not depend on that.
+  if (parts.goaway_received) {
+    nghttp2_submit_rst_stream(parts.session, NGHTTP2_FLAG_NONE, frame->hd.stream_id, NGHTTP2_REFUSED_STREAM);
+    return 0;
+  }
+  parts.streams[frame->hd.stream_id].head.emplace(parts.parse);
   return 0;
 }
 
@@ -233,6 +241,7 @@ void Http2Session::Parts::on_request_end(StreamId id, Http2Exchange& stream) {
 int Http2Session::Parts::frame_received(nghttp2_session*, const nghttp2_frame* frame, void* user) {
   auto& parts = *static_cast<Parts*>(user);
   if (!parts.goaway_reason.empty()) return 0;  // ignore the frames that follow in the same read
+  if (frame->hd.type == NGHTTP2_GOAWAY) parts.goaway_received = true;
   if (frame->hd.type == NGHTTP2_PING) {
     if ((frame->hd.flags & NGHTTP2_FLAG_ACK) == 0) {
       parts.on_ping();
