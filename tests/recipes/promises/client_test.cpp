@@ -118,10 +118,15 @@ TEST_CASE("the wait for a lease's loss ends with the loss, a stop, or the handle
 TEST_CASE("a test cluster outlives its leader, takes it back, and says why a member cannot start") {
   Members members(3);
   must(members.client.put("a", "1"));
+  REQUIRE(await(30s, [&] {  // a client that is still at a follower would have no need to reconnect
+    return members.client.put("a", "1") &&
+           members.client.stats().endpoint == members.cluster.endpoints()[must(members.cluster.leader())];
+  }));
+  const std::uint64_t reconnects = members.client.stats().reconnects;
   const std::size_t killed = must(members.cluster.kill_leader());
   CHECK(must(members.cluster.leader()) != killed);
   CHECK(must(members.client.get("a")).kv->value == "1");
-  CHECK(members.client.stats().reconnects > 0);
+  CHECK(members.client.stats().reconnects > reconnects);
   CHECK(code_of(members.cluster.pause(killed)) == "invalid argument");
   must(members.cluster.restart(killed));
   CHECK(testing::Cluster::start({1, "no-such-program"}).error().context.find("cannot run 'no-such-program'") != std::string::npos);
