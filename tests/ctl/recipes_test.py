@@ -52,6 +52,21 @@ class Recipes(Bench):
         wait_for("the item", lambda: self.text("done") == "work")
         self.assertIsNone(worker.poll())
 
+    def test_a_killed_waiter_holds_up_nobody_for_its_ttl(self):
+        for kind, verb in (("lock", ("lock", "line")), ("semaphore", ("semaphore", "line", "--slots", "1")), ("election", ("elect", "line", "me"))):
+            with self.subTest(kind):
+                def keys():
+                    return self.out("get", f"/conclave/{kind}/line//", "--prefix")
+
+                holder = self.start(*verb, "--", "sleep", "600", stdout=subprocess.DEVNULL)
+                wait_for("the holder", keys)
+                dead = self.start(*verb, "--ttl", "1h", "--", "true")
+                wait_for("the waiter's mark", lambda: "waiting_ttl_ms" in keys())
+                dead.kill()
+                living = self.start(*verb, "--", "true", stdout=subprocess.DEVNULL)
+                holder.terminate()
+                self.assertEqual(living.wait(30), 0)
+
     def test_endless_input_is_refused_at_the_limit(self):
         for words in ("put k", "txn", "queue push q"):
             with self.subTest(words):

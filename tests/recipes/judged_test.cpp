@@ -95,8 +95,9 @@ TEST_CASE("a holder that is stopped past its lease knew in time, and its late wr
   CHECK(holder.wait(10s) == 0);
 }
 
-TEST_CASE("handing a lock on costs two commits and wakes one waiter") {
-  constexpr std::size_t waiters = 10;
+/// Short waits cost half of this. Real time cannot be kept short enough to show that; the simulation's tests do.
+TEST_CASE("handing a lock on after a long wait costs four commits and wakes one waiter") {
+  constexpr std::size_t waiters = 5;
   Cluster cluster(1);
   Client client = cluster.client();
   recipes::Mutex mutex(client, "a", {.ttl = 30s});
@@ -118,7 +119,7 @@ TEST_CASE("handing a lock on costs two commits and wakes one waiter") {
     REQUIRE(await(20s, [&] { return mutex.holders()->size() == i + 2; }));
   }
   REQUIRE(await(20s, [&] { return client.status()->watch_count == waiters + 1; }));  // the holder watches its key
-  CHECK(client.status()->revision.minus(idle->revision) == waiters);  // one each to queue up
+  REQUIRE(await(20s, [&] { return client.status()->revision.minus(idle->revision) == 2 * waiters; }));  // to queue up, and the mark
   for (std::size_t i = 0; i < waiters; ++i) {
     const auto before = client.status();
     REQUIRE(held.release());
@@ -127,7 +128,7 @@ TEST_CASE("handing a lock on costs two commits and wakes one waiter") {
       return woken.size() == 1;
     }));
     const auto after = client.status();
-    CHECK(after->revision.minus(before->revision) == 1);  // and one to give back
+    CHECK(after->revision.minus(before->revision) == 2);  // to give back, and to confirm the turn
     REQUIRE(await(20s, [&] { return client.status()->watch_count == waiters - i; }));
     CHECK(mutex.holders()->size() == waiters - i);
     const std::lock_guard locked(guard);

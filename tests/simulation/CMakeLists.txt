@@ -16,7 +16,7 @@ conclave_warnings(conclave-sim)
 # The simulated stores keep the contract that the real ones keep.
 set(contract_sources ../server/storage/contract/scenario.cpp ../server/storage/contract/log_store_contract.cpp ../server/storage/contract/state_store_contract.cpp
   ../server/storage/contract/snapshot_store_contract.cpp)
-add_executable(simulation_test simulation_test.cpp recipe_costs_test.cpp recipe_races_test.cpp partition_plan_test.cpp
+add_executable(simulation_test simulation_test.cpp recipe_costs_test.cpp recipe_races_test.cpp dead_waiters_test.cpp partition_plan_test.cpp
   storage_contract_test.cpp ${contract_sources})
 target_include_directories(simulation_test PRIVATE "${CMAKE_SOURCE_DIR}/tests/server/storage" "${CMAKE_SOURCE_DIR}/tests/server/storage/contract")
 target_link_libraries(simulation_test PRIVATE conclave_simulation conclave_test_main conclave_test_support)
@@ -29,8 +29,12 @@ set_tests_properties(simulation simulation_later PROPERTIES ${idle_properties} C
 set_property(TEST simulation simulation_later APPEND PROPERTY LABELS one_thread)  # ./dev tsan has nothing to find in them
 
 # The simulator with the layers that have planted bugs compiled once more, so that it can switch each bug on (find_mutants.sh).
-add_executable(conclave-sim-mutants EXCLUDE_FROM_ALL main.cpp planted_bugs.cpp)
-target_link_libraries(conclave-sim-mutants PRIVATE conclave_simulation)
+# The switch is part of every build, because clang-tidy checks only what was compiled.
+add_library(conclave_planted_bugs OBJECT planted_bugs.cpp)
+target_link_libraries(conclave_planted_bugs PRIVATE conclave_base)
+conclave_warnings(conclave_planted_bugs)
+add_executable(conclave-sim-mutants EXCLUDE_FROM_ALL main.cpp)
+target_link_libraries(conclave-sim-mutants PRIVATE conclave_planted_bugs conclave_simulation)
 conclave_warnings(conclave-sim-mutants)
 foreach(line IN LISTS CONCLAVE_LAYER_LINES)
   string(REGEX MATCH "^([^ ]+) +([^ :]+)" matched "${line}")

@@ -38,7 +38,8 @@ inline std::ostream& operator<<(std::ostream& out, const Cost& cost) {
 /// One member, two processes. What waits is started first and looked at later.
 class Bench {
  public:
-  Bench() {
+  /// `quiet`: how long since() waits for everything to be done.
+  explicit Bench(Duration quiet = seconds(1)) : quiet_(quiet) {
     swarm_.members = swarm_.voters = 1;
     const auto make = [this](EngineWorld& shared, SimClient& client, test::History&) {
       shared_ = &shared;
@@ -69,7 +70,7 @@ class Bench {
   }
   template <class T>
   T end(const Later<T>& later) {
-    for (int step = 0; step < 1000 && !*later; ++step) pass(milliseconds(10));
+    for (int step = 0; step < 10'000 && !*later; ++step) pass(milliseconds(1));
     REQUIRE(later->has_value());
     INFO(((*later)->has_value() ? std::string() : (*later)->error().message()));
     REQUIRE((*later)->has_value());
@@ -80,10 +81,11 @@ class Bench {
     return end(begin(std::move(task)));
   }
   void pass(Duration span) { world_.run_until(world_.now() + span); }
+  void pause_other(Duration span) { clients_.at(1)->pause(span); }
 
   /// What both processes did since the last call, once everything is quiet.
   Cost since() {
-    pass(seconds(1));
+    pass(quiet_);
     Cost now;
     for (const auto& life : {one, other}) {
       now.reads += life->store.reads();
@@ -98,6 +100,7 @@ class Bench {
   LifePtr other;
 
  private:
+  Duration quiet_;
   World world_{1};
   Swarm swarm_;
   Network network_{world_, swarm_.network};

@@ -19,12 +19,15 @@ namespace {
 
 using namespace recipes::core;
 
+/// Keeps waits short. dead_waiters_test.cpp has the cost of long ones.
+constexpr Duration brief = milliseconds(12);
+
 Mutex mutex_of(const LifePtr& life) { return {life->hub, life->keeper, directory_of(kind::lock, "a"), ""}; }
 
 }  // namespace
 
 TEST_CASE("a lock costs one write to take and one to give back, and wakes the next in line alone") {
-  Bench bench;
+  Bench bench(brief);
   const Mutex mine = mutex_of(bench.one);
   const Mutex theirs = mutex_of(bench.other);
   bench.run(Place::leave(bench.run(mine.lock(Call{})), Call{}));
@@ -38,7 +41,7 @@ TEST_CASE("a lock costs one write to take and one to give back, and wakes the ne
   std::vector<Bench::Later<PlacePtr>> waiters;
   for (int i = 0; i < 10; ++i) {
     waiters.push_back(bench.begin(i % 2 == 0 ? mine.lock(Call{}) : theirs.lock(Call{})));
-    bench.pass(milliseconds(100));  // so that they arrive in this order
+    bench.pass(milliseconds(3));  // so that they arrive in this order
   }
   CHECK(bench.since() == Cost{0, 10, 0});
   bench.run(Place::leave(std::exchange(held, nullptr), Call{}));
@@ -76,7 +79,7 @@ TEST_CASE("who found others before it asks for its next turn along with its plac
 }
 
 TEST_CASE("a waiter that is called off costs one write, and nobody is woken") {
-  Bench bench;
+  Bench bench(brief);
   const Mutex mine = mutex_of(bench.one);
   const PlacePtr held = bench.run(mine.lock(Call{}));
   const Call call;
@@ -91,7 +94,7 @@ TEST_CASE("a waiter that is called off costs one write, and nobody is woken") {
 }
 
 TEST_CASE("a read-write lock costs what a lock costs; readers are woken together") {
-  Bench bench;
+  Bench bench(brief);
   const RwLock lock(bench.one->hub, bench.one->keeper, directory_of(kind::rw_lock, "a"), "");
   PlacePtr writer = bench.run(lock.lock(Call{}));
   bench.since();
@@ -109,14 +112,14 @@ TEST_CASE("a read-write lock costs what a lock costs; readers are woken together
 }
 
 TEST_CASE("a semaphore costs one write if there is room; else one notice and one read more") {
-  Bench bench;
+  Bench bench(brief);
   const Semaphore semaphore(bench.one->hub, bench.one->keeper, key_of(kind::semaphore, "a"), "", 2);
   PlacePtr held = bench.run(semaphore.acquire(2, Call{})).place;
   bench.since();
   const auto waits = bench.begin(semaphore.acquire(1, Call{}));
   CHECK(bench.since() == Cost{0, 1, 0});
   CHECK_FALSE(bench.run(semaphore.try_acquire(1, Call{})).place);
-  CHECK(bench.since() == Cost{1, 0, 0});
+  CHECK(bench.since() == Cost{2, 0, 0});  // the second looks for dead waiters
   bench.run(Place::leave(std::exchange(held, nullptr), Call{}));
   CHECK(bench.since() == Cost{1, 1, 1});
   PlacePtr first = bench.end(waits).place;
@@ -134,7 +137,7 @@ TEST_CASE("a semaphore costs one write if there is room; else one notice and one
 }
 
 TEST_CASE("a reboot lock costs two reads and two writes to take, one of each to give back") {
-  Bench bench;
+  Bench bench(brief);
   const auto group_of = [&](const std::string& machine) {
     return RebootLock(bench.one->hub, bench.one->keeper, key_of(kind::reboot, "a"), {machine, "boot", machine}, 1);
   };
@@ -159,7 +162,7 @@ TEST_CASE("a reboot lock costs two reads and two writes to take, one of each to 
 }
 
 TEST_CASE("a leader costs one write to elect, one for what it proclaims, and one to resign") {
-  Bench bench;
+  Bench bench(brief);
   const Election election(bench.one->hub, bench.one->keeper, directory_of(kind::election, "a"), "");
   bench.run(Place::leave(bench.run(election.campaign("x", Call{})), Call{}));
   bench.since();

@@ -5,6 +5,13 @@
 namespace conclave::recipes::core {
 namespace {
 
+/// Whether they are versions of one candidate's key, and one of them only adds the mark of a waiter.
+bool differ_by_mark(const KeyValue& one, const KeyValue& other) {
+  const Record first = record_from_json(one.value);
+  const Record second = record_from_json(other.value);
+  return one.key == other.key && first.waiting_ttl_millis != second.waiting_ttl_millis && first.value == second.value;
+}
+
 /// The candidates as of one revision.
 struct Candidates {
   std::map<Revision, KeyValue> by_age;
@@ -22,10 +29,10 @@ struct Candidates {
   [[nodiscard]] bool changed() {
     std::optional<KeyValue> now;
     if (!by_age.empty()) now = by_age.begin()->second;
-    if (told_once && now == told) return false;
+    const bool is_same = told_once && (now == told || (now && told && differ_by_mark(*now, *told)));
     told_once = true;
     told = std::move(now);
-    return true;
+    return !is_same;
   }
   [[nodiscard]] std::optional<Seat> leader() const { return told ? std::optional(seat_of(*told)) : std::nullopt; }
 };

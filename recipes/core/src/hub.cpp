@@ -10,10 +10,9 @@ constexpr Duration removal_pause = milliseconds(200);
 constexpr std::size_t crowds_max = 1024;
 constexpr std::size_t key_watches_max = 1000;
 
-/// What says that a key must not come any more; it goes with the lease.
-std::string gone_key(const std::string& key) { return "/conclave/gone" + key; }
-
 }  // namespace
+
+std::string gone_key(const std::string& key) { return "/conclave/gone" + key; }
 
 /// The deletion comes before the marker, so that a full lease has room for it.
 Request write_of(const Removal& removal) {

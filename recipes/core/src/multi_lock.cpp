@@ -1,22 +1,41 @@
 #include "conclave/recipes_core/multi_lock.hpp"
 
 #include "mutants.hpp"
+#include "waiter.hpp"
 
 namespace conclave::recipes::core {
 namespace {
 
-/// Waits for the turn of each place that had others before it.
+Task<Result<bool>> await_one_lock(PlacePtr place, std::string directory, Call call) {
+  Waiter waiter(place, WaitQueue{directory});
+  auto waiting = await_turn(place, std::move(directory), 1, call);
+  Result<bool> turn = co_await std::move(waiting);
+  auto taking = waiter.take_turn(std::move(turn), call);
+  Result<bool> held = co_await std::move(taking);
+  co_return held;
+}
+
+/// Waits for the turn of each place that had others before it. The waits run side by side, because a turn that is not taken in time
+/// is lost.
 Task<Result<bool>> await_turns(std::vector<PlacePtr> places, std::vector<std::string> directories, std::vector<OpResult> counts,
                                Call call) {
-  bool has_waited = false;
-  for (std::size_t i = 0; i < (mutants::await_first_lock_only ? 1 : places.size()); ++i) {
-    if (const auto before = result_at<RangeResult>(counts, i); before && before->count == 0) continue;
-    auto waiting = await_turn(places[i], directories[i], 1, call);
-    Result<bool> turn = co_await std::move(waiting);
-    if (!turn) co_return turn;
-    has_waited = true;
+  std::vector<std::size_t> busy;
+  for (std::size_t i = 0; i < (mutants::await_first_lock_only ? 1 : places.size()); ++i)
+    if (const auto before = result_at<RangeResult>(counts, i); !before || before->count > 0) busy.push_back(i);
+  if (busy.empty()) co_return true;
+  const Call each{call.deadline, std::make_shared<Signal>(), call.no_wait};
+  if (call.stop->raised()) each.stop->raise();
+  const Subscription on_stop = call.stop->on_raise([stop = each.stop] { stop->raise(); });
+  const auto all = std::make_shared<Promise<Result<bool>>>();
+  const auto left = std::make_shared<std::size_t>(busy.size());
+  for (const std::size_t i : busy) {
+    start(await_one_lock(places[i], directories[i], each), [all, left](Result<bool> held) {
+      if (!held || --*left == 0) all->set(std::move(held));
+    });
   }
-  if (!has_waited) co_return true;
+  Result<bool> turns = co_await all->wait();
+  each.stop->raise();
+  if (!turns) co_return turns;
   // Somebody may have deleted one key while this waited for another.
   Txn check;
   for (const PlacePtr& place : places) check.when(Compare::create_revision_is(place->key(), place->token()));

@@ -43,6 +43,9 @@ CONCLAVE_PLANTED_BUG(claim_owned_part);
 /// Several locks count as held once the first one is.
 CONCLAVE_PLANTED_BUG(await_first_lock_only);
 
+/// A waiter that is marked as waiting takes its turn without removing the mark.
+CONCLAVE_PLANTED_BUG(hold_unconfirmed);
+
 /// An update checks only the first of the keys that it read.
 CONCLAVE_PLANTED_BUG(compare_first_key_only);
 

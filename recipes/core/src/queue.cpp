@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "waiter.hpp"
+
 namespace conclave::recipes::core {
 
 Seat seat_of(const KeyValue& kv) { return {kv.key, kv.create_revision, kv.lease, record_from_json(kv.value)}; }
@@ -23,6 +25,8 @@ Task<Result<std::vector<Seat>>> seats_under(HubPtr hub, std::string directory, C
   co_return seats_in(all);
 }
 
+static const std::string& directory_of_all(const Queue& queue) { return queue.all.empty() ? queue.before : queue.all; }
+
 static Task<Result<PlacePtr>> take_turn_once(HubPtr hub, KeeperOptions keeper, Queue queue, Record record, bool wait, Call call) {
   PlaceRequest request;
   request.directory = queue.enter;
@@ -41,9 +45,12 @@ static Task<Result<PlacePtr>> take_turn_once(HubPtr hub, KeeperOptions keeper, Q
   const bool first = before && before->count == 0;
   if (wait && place) hub->note_crowd(queue.before, !first);
   if (!wait || !place || first) co_return place;
+  Waiter waiter(place, WaitQueue{directory_of_all(queue)});
   auto waiting = entered->turn ? await_turn(place, entered->turn, call) : await_turn(place, queue.before, 1, call);
   Result<bool> turn = co_await std::move(waiting);
-  if (!turn) co_return fail(why_wait_failed(*place, std::move(turn.error())));
+  auto taking = waiter.take_turn(std::move(turn), call);
+  Result<bool> held = co_await std::move(taking);
+  if (!held) co_return fail(std::move(held.error()));
   co_return place;
 }
 
@@ -57,11 +64,20 @@ Task<Result<PlacePtr>> take_turn(HubPtr hub, KeeperOptions keeper, Queue queue, 
 
 Task<Result<PlacePtr>> take_if_free(HubPtr hub, KeeperOptions keeper, Queue queue, Record record, Call call) {
   call = with_time_to_ask(hub->store(), std::move(call));
-  auto asked = execute(hub->store(), newest(count_of(queue.before)), call);
-  Result<Reply> reply = co_await std::move(asked);
-  if (!reply) co_return fail(std::move(reply.error()));
-  const auto* range = std::get_if<RangeResult>(&reply->body);
-  if (range != nullptr && range->count > 0) co_return PlacePtr();
+  while (true) {
+    Read read;
+    read.query = Txn().then(count_of(queue.before)).then(oldest_of(directory_of_all(queue), 1));
+    auto asked = execute<TxnResult>(hub->store(), Request(std::move(read)), call);
+    auto seen = co_await std::move(asked);
+    if (!seen) co_return fail(std::move(seen.error()));
+    const auto before = result_at<RangeResult>(seen->results, 0);
+    auto oldest = result_at<RangeResult>(seen->results, 1);
+    if (!before || !oldest) co_return unexpected_response();
+    if (before->count == 0) break;
+    auto skipping = skip_dead_waiter(hub->store(), std::move(*oldest), 1, seen->header.revision, call);
+    const bool skipped = co_await std::move(skipping);
+    if (!skipped) co_return PlacePtr();
+  }
   auto taking = take_turn(hub, std::move(keeper), std::move(queue), std::move(record), false, call);
   Result<PlacePtr> place = co_await std::move(taking);
   co_return place;

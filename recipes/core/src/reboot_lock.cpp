@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "mutants.hpp"
+#include "waiter.hpp"
 
 namespace conclave::recipes::core {
 namespace {
@@ -85,12 +86,21 @@ Task<Result<RebootHolding>> RebootLock::take(RebootLock self, std::string reason
   seat.owner = self.machine_.host;
   seat.note = reason;
   seat.at_millis = now;
-  Queue queue;
-  queue.enter = self.queue_directory();
-  queue.before = self.queue_directory();
-  auto queueing = take_turn(self.hub_, self.keeper_, std::move(queue), std::move(seat), true, call);
-  Result<PlacePtr> place = co_await std::move(queueing);
-  if (!place) co_return fail(std::move(place.error()));
+  PlaceRequest request;
+  request.directory = self.queue_directory();
+  request.value = to_json(seat);
+  request.insists = true;
+  request.reads.emplace_back(count_of(self.queue_directory()));
+  auto entering = enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
+  Result<Entered> entered = co_await std::move(entering);
+  if (!entered) co_return fail(std::move(entered.error()));
+  const PlacePtr place = entered->place;
+  Waiter waiter(place, WaitQueue{self.queue_directory(), [self](Call look) { return turns_now(self, std::move(look)); }});
+  Result<bool> is_first = true;
+  if (const auto before = result_at<RangeResult>(entered->reads, 0); !before || before->count > 0) {
+    auto waiting = await_turn(place, self.queue_directory(), 1, call);
+    is_first = co_await std::move(waiting);
+  }
   RebootRecord record;
   record.machine = self.machine_.id;
   record.boot = self.machine_.boot;
@@ -98,10 +108,29 @@ Task<Result<RebootHolding>> RebootLock::take(RebootLock self, std::string reason
   record.reason = std::move(reason);
   record.at_millis = now;
   record.deadline_millis = deadline_millis;
-  auto taking = take_slot(self, *place, std::move(record), call);
-  Result<RebootHolding> holding = co_await std::move(taking);
-  if (!holding) co_return fail(why_wait_failed(**place, std::move(holding.error())));
-  co_return holding;
+  Result<RebootHolding> holding = fail(is_first ? Error{} : is_first.error());
+  if (is_first) {  // the write that takes the slot is guarded by the place, so it confirms the turn
+    auto taking = take_slot(self, place, std::move(record), call);
+    holding = co_await std::move(taking);
+  }
+  if (holding) co_return holding;
+  auto explaining = waiter.explain(std::move(holding.error()), call);
+  Error error = co_await std::move(explaining);
+  co_return fail(std::move(error));
+}
+
+/// One if the head of the queue could take a slot now, else zero.
+Task<Result<std::uint64_t>> RebootLock::turns_now(RebootLock self, Call call) {
+  Txn query;
+  query.then(row_of(self.budget_)).then(count_of(self.slots_directory()));
+  auto asked = execute<TxnResult>(self.hub_->store(), read_of(std::move(query)), call);
+  auto txn = co_await std::move(asked);
+  if (!txn) co_return fail(std::move(txn.error()));
+  const auto row = result_at<RangeResult>(txn->results, 0);
+  const auto taken = result_at<RangeResult>(txn->results, 1);
+  if (!row || !taken) co_return unexpected_response();
+  const auto budget = row->kvs.empty() ? std::nullopt : slots_from_json(row->kvs.front().value);
+  co_return budget && !budget->paused && taken->count < budget->slots ? 1 : 0;
 }
 
 /// Gives the slot that the machine has already, if it has one. The slot's record is written anew: who took it and was not answered

@@ -41,6 +41,7 @@ std::string to_json(const Record& record) {
   Json json{{"owner", record.owner}, {"at_ms", record.at_millis}};
   if (!record.note.empty()) json["note"] = record.note;
   if (record.weight != 1) json["weight"] = record.weight;
+  if (record.waiting_ttl_millis != 0) json["waiting_ttl_ms"] = record.waiting_ttl_millis;
   if (record.value && is_utf8(*record.value)) json["value"] = *record.value;
   if (record.value && !is_utf8(*record.value)) json["value_base64"] = to_base64(*record.value);
   return text_of(json);
@@ -53,6 +54,7 @@ Record record_from_json(std::string_view text) {
   record.owner = string_in(json, "owner");
   record.note = string_in(json, "note");
   record.at_millis = number_in(json, "at_ms");
+  record.waiting_ttl_millis = number_in(json, "waiting_ttl_ms");
   const std::int64_t weight = number_in(json, "weight");
   if (weight > 0) record.weight = static_cast<std::uint64_t>(weight);
   if (json.contains("value")) record.value = string_in(json, "value");

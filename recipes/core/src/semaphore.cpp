@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "mutants.hpp"
+#include "waiter.hpp"
 
 namespace conclave::recipes::core {
 namespace {
@@ -80,6 +81,29 @@ Task<Result<Semaphore::Standing>> Semaphore::standing(Semaphore self, PlacePtr p
   co_return standing_in(txn->results, txn->header.revision);
 }
 
+Task<Result<std::uint64_t>> Semaphore::slots_now(Semaphore self, Call call) {
+  auto reading = execute<RangeResult>(self.hub_->store(), newest(row_of(self.record_)), std::move(call));
+  const auto row = co_await std::move(reading);
+  if (!row) co_return fail(row.error());
+  co_return row->kvs.empty() ? 0 : slots_from_json(row->kvs.front().value).value_or(SlotsRecord{}).slots;
+}
+
+/// Dead waiters are looked for only if there is no room for `weight`.
+Task<Result<Semaphore::Standing>> Semaphore::standing_without_dead_waiters(Semaphore self, std::uint64_t weight, Call call) {
+  Store& store = self.hub_->store();
+  while (true) {
+    auto reading = standing(self, nullptr, call);
+    Result<Standing> now = co_await std::move(reading);
+    if (!now || !now->record || fits(now->ahead, weight, now->record->slots)) co_return now;
+    auto listing = execute<RangeResult>(store, newest(oldest_of(self.directory(), now->record->slots)), call);
+    const auto oldest = co_await std::move(listing);
+    if (!oldest) co_return now;
+    auto skipping = skip_dead_waiter(store, *oldest, now->record->slots, oldest->header.revision, call);
+    const bool skipped = co_await std::move(skipping);
+    if (!skipped) co_return now;
+  }
+}
+
 Task<Result<bool>> Semaphore::make_record(Semaphore self, Call call) {
   PutOp put;
   put.key = self.record_;
@@ -142,9 +166,12 @@ Task<Result<Semaphore::Held>> Semaphore::take(Semaphore self, std::uint64_t weig
       held.slots = seen->record->slots;
       co_return held;
     }
+    Waiter waiter(entered->place, WaitQueue{self.directory(), [self](Call look) { return slots_now(self, std::move(look)); }});
     auto waiting = wait_for_room(self, entered->place, weight, seen, call);
     Result<Held> held = co_await std::move(waiting);
-    if (!held) co_return fail(why_wait_failed(*entered->place, std::move(held.error())));
+    auto taking = waiter.take_turn(held ? Result<bool>(true) : fail(held.error()), call);
+    Result<bool> taken = co_await std::move(taking);
+    if (!taken) co_return fail(std::move(taken.error()));
     co_return held;
   }
 }
@@ -192,7 +219,7 @@ Task<Result<bool>> Semaphore::await_change(Semaphore self, PlacePtr place, std::
 
 Task<Result<Semaphore::Held>> Semaphore::take_if_room(Semaphore self, std::uint64_t weight, Call call) {
   if (weight == 0 || weight > weight_max) co_return fail(Errc::invalid_argument, "the weight must be between 1 and 100");
-  auto reading = standing(self, nullptr, call);
+  auto reading = standing_without_dead_waiters(self, weight, call);
   Result<Standing> now = co_await std::move(reading);
   if (!now) co_return fail(std::move(now.error()));
   self.compare_slots(now->record);

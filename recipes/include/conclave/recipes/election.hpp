@@ -94,7 +94,7 @@ struct RunOptions {
 ///   to lead, as with Mutex. A leader whose key somebody deletes learns of it a moment after its successor (Hold).
 /// - **Fencing token.** Leadership::token(): greater than that of every leader before.
 /// - **Unknown outcome.** Of campaign(): none, as with Mutex. Of proclaim(): as its error says; it may be repeated.
-/// - **Lost lease, cancellation.** As with Mutex.
+/// - **Lost lease, cancellation, dead waiters.** As with Mutex. A dead candidate shows as the leader until it is skipped.
 /// - **Fairness.** Order of arrival. When the leader goes only the next candidate is woken; observers hear of every leader.
 /// - **Cost.** campaign(): one write, and one notice if there is a leader. Leadership::proclaim() and resign(): one write each;
 ///   proclaim() by a guard: one read, one write. leader(): one read. observe(): one read and one watch; it sees the candidates come

@@ -21,6 +21,7 @@ namespace conclave::recipes {
 ///   names. That does not cover a program that waits for more locks while it holds some.
 /// - **Fairness.** Order of arrival. While it waits for one lock, later callers wait for it at the others.
 /// - **Cancellation, lost lease, unknown outcome.** As with Mutex; a wait that fails leaves none of the locks held.
+/// - **Dead waiters.** As with Mutex, but one that dies holds the locks whose turn it had reached until its lease expires.
 /// - **Cost.** One write; if it has to wait, one notice for each busy lock and one read. One write to release each.
 /// - **Limits.** 64 names. One request carries at most 16 guards.
 class MultiLock {

@@ -17,8 +17,8 @@ struct MutexOptions {
   std::string owner{};                    ///< shown to others; empty: HOST:PID
   std::string note{};                     ///< shown to others
   /// After this program lost the lock without giving it back nobody gets it for so long, on the servers' clock: what it had sent
-  /// may land meanwhile. 12 hours at most. It costs nothing, and there is none after a release. A program that dies while it waits
-  /// holds up those behind it for as long.
+  /// may land meanwhile. 12 hours at most. It costs nothing, and there is none after a release. A waiter that dies and is not
+  /// skipped holds up those behind it for as long.
   std::chrono::milliseconds lock_delay{0};
 };
 
@@ -38,11 +38,14 @@ struct MutexOptions {
 /// - **Lost lease.** A waiter whose lease expired in an outage queues up again; if somebody revoked it, the waiter fails at once
 ///   with lease_lost. A holder is told by Hold::on_lost, at the latest at its local deadline.
 /// - **Cancellation.** At the timeout or when the stop token asks for it; the place in the queue is removed in the background.
-/// - **Fairness.** Order of arrival at the server. Nobody is woken but the next in line.
+/// - **Fairness.** Order of arrival at the server. A release wakes only the next in line.
+/// - **Dead waiters.** Who has waited 250 ms and does not take its turn within a second is skipped: by those behind it, and by a
+///   try_lock() that has two seconds left. If it is alive, it queues up again.
 /// - **Cost.** lock(): one write; if somebody else has it, also a watch that says once that it is one's turn. A wait that is called
 ///   off: one write more. release(): one write. try_lock(): one read if it is held, else one read and one write. holders(): one
 ///   read. The first use grants a lease, one write, which all recipes of a client with the same TTL, owner and lock delay share;
-///   it is revoked when it was not used for a TTL.
+///   it is revoked when it was not used for a TTL. A wait of more than 250 ms costs two writes and one read more, and up to one read
+///   a second while other waiters are before it.
 ///
 /// All functions may be called from any thread, the blocking ones not from callbacks of the client. The object may go while its
 /// locks are held.

@@ -59,7 +59,7 @@ struct RebootStatus {
 ///   it. If the process dies before, the machine keeps the slot and gets it at its next acquire(). The other functions may be
 ///   repeated; their errors say whether the outcome is unknown.
 /// - **Lost lease.** Only a waiter has a lease, and it behaves as with Mutex.
-/// - **Cancellation.** As with Mutex.
+/// - **Cancellation, dead waiters.** As with Mutex.
 /// - **Fairness.** Order of arrival.
 /// - **Cost.** acquire(): two reads and two writes; one of each if the machine has a slot already. Who waits behind others has one
 ///   notice when it is the first; the first alone hears when a slot is given back or the budget changes, and looks: one read.

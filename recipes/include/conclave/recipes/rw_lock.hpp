@@ -24,9 +24,9 @@ struct RwLockOptions {
 ///   Mutex.
 /// - **Fencing token.** A writer's is greater than that of everybody who had the lock before it; a reader's is greater than that
 ///   of every writer before.
-/// - **Unknown outcome, lost lease, cancellation.** As with Mutex.
-/// - **Fairness.** Order of arrival: a reader that comes after a waiting writer waits for it, so writers are not starved. Nobody is
-///   woken for nothing: a reader when the last writer before it goes, a writer when it is the oldest.
+/// - **Unknown outcome, lost lease, cancellation, dead waiters.** As with Mutex.
+/// - **Fairness.** Order of arrival: a reader that comes after a waiting writer waits for it, so writers are not starved. A reader
+///   is woken when the last writer before it goes, a writer when it is the oldest.
 /// - **Cost.** As with Mutex: one write to take, one to give back, and one notice for who has to wait. holders(): one read.
 class RwLock {
  public:

@@ -37,11 +37,11 @@ struct SemaphoreStatus {
 ///   as they were at some moment since it queued up. When the slots become fewer nobody is thrown out: so many as are held too much
 ///   are over_committed, and nobody is let in until there is room. By local clocks as with Mutex.
 /// - **Fencing token.** Hold::token(): of two holders the later one has the greater. Several tokens are valid at a time.
-/// - **Unknown outcome, lost lease, cancellation.** As with Mutex. Of resize(): as its error says; it may be repeated.
-/// - **Fairness.** Order of arrival; a heavy one is not passed by light ones behind it. Nobody is woken for nothing, but for a
-///   resize(), of which all waiters hear.
-/// - **Cost.** acquire(): one write if there is room; else also one notice and one read. release(): one write. try_acquire(): one
-///   read if there is no room, else one read and one write (and one more write if somebody came between). resize(): one read and
+/// - **Unknown outcome, lost lease, cancellation, dead waiters.** As with Mutex. Of resize(): as its error says; it may be repeated.
+/// - **Fairness.** Order of arrival; a heavy one is not passed by light ones behind it. A release wakes only those that it lets
+///   in; all waiters hear of a resize().
+/// - **Cost.** acquire(): one write if there is room; else also one notice and one read. release(): one write. try_acquire(): two
+///   reads if there is no room, else one read and one write (and one more write if somebody came between). resize(): one read and
 ///   one write, again if somebody came or went meanwhile, and one notice and one read for each waiter. status(): one read. The very
 ///   first use of a semaphore costs two writes more, for its record.
 /// - **Limits.** resize() notices everybody who comes meanwhile, and who goes of the first 100 in the line. If one behind them goes

@@ -9,7 +9,7 @@
 extern "C" {
 #endif
 
-/// A lock that one program at a time has. First come, first served; nobody is woken but the next in line. One write to take it, one
+/// A lock that one program at a time has. First come, first served; a release wakes only the next in line. One write to take it, one
 /// to give it back. At any moment at most one holder's guard is accepted by the servers.
 typedef struct conclave_mutex conclave_mutex;
 

@@ -86,6 +86,8 @@ using HubPtr = std::shared_ptr<Hub>;
 /// client is closed. With a `lease` it also gives up when that is lost, because the servers then delete its keys.
 Task<bool> write_until_known(Store& store, Request write, Duration retry_interval, KeptLeasePtr lease = nullptr);
 
+/// The tombstone of `key`, which says that it was removed for good. It is on a lease.
+[[nodiscard]] std::string gone_key(const std::string& key);
 /// Holds until `key` was removed for good.
 [[nodiscard]] Compare made_only_once(const std::string& key);
 

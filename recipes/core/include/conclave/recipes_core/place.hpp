@@ -46,6 +46,7 @@ class Place : public std::enable_shared_from_this<Place> {
   /// `undo` runs in the write that removes it; empty: nothing does.
   void set_undo(Undo undo) { undo_ = std::move(undo); }
   [[nodiscard]] Hub& hub() { return *hub_; }
+  [[nodiscard]] const HubPtr& shared_hub() const { return hub_; }
 
   /// Waits until it is lost, without keeping it in being. Errors: cancelled, also when it is left; deadline_passed; shutting_down.
   static Task<Result<bool>> await_loss(std::shared_ptr<Place> place, Call call);

@@ -28,12 +28,13 @@ Task<Result<std::vector<Seat>>> seats_under(HubPtr hub, std::string directory, C
 struct Queue {
   std::string enter;   ///< the directory of the new place
   std::string before;  ///< everything older under this prefix comes first
+  std::string all{};   ///< the directory of all places, if `before` is only a part of it
 };
 
 /// Takes a place and waits until nothing before it is older. `wait` false: only if nothing is there; else null, and nothing is
 /// written.
 Task<Result<PlacePtr>> take_turn(HubPtr hub, KeeperOptions keeper, Queue queue, Record record, bool wait, Call call);
-/// First a read, so that nothing is written if something is there.
+/// First a read, so that nothing is written if something is there, unless that is a dead waiter.
 Task<Result<PlacePtr>> take_if_free(HubPtr hub, KeeperOptions keeper, Queue queue, Record record, Call call);
 
 }  // namespace conclave::recipes::core

@@ -74,6 +74,7 @@ class RebootLock {
   static Task<Result<Again>> take_again(RebootLock self, Call call);
   static Task<Result<RebootHolding>> take(RebootLock self, std::string reason, std::int64_t deadline_millis, Call call);
   static Task<Result<RebootHolding>> take_slot(RebootLock self, PlacePtr place, RebootRecord record, Call call);
+  static Task<Result<std::uint64_t>> turns_now(RebootLock self, Call call);
   static Task<Result<bool>> await_room(RebootLock self, PlacePtr place, Revision seen, Call call);
   static Detached undo(RebootLock self, PlacePtr place, std::uint64_t slot, std::string value);
   /// What this process does not know to have taken it gives back first.

@@ -18,6 +18,8 @@ struct Record {
   std::int64_t at_millis = 0;  ///< since 1970, by the owner's clock: for people
   std::uint64_t weight = 1;
   std::optional<std::string> value;  ///< of a candidate: what it proclaims; any bytes
+  /// Not zero: the place holds nothing yet, and may be deleted if it does not take its turn. The number is the TTL of its lease.
+  std::int64_t waiting_ttl_millis = 0;
   bool operator==(const Record&) const = default;
 };
 [[nodiscard]] std::string to_json(const Record& record);

@@ -31,7 +31,7 @@ class RwLock {
 
  private:
   [[nodiscard]] Queue writers() const { return {writers_directory(), directory_}; }
-  [[nodiscard]] Queue readers() const { return {directory_ + "r/", writers_directory()}; }
+  [[nodiscard]] Queue readers() const { return {directory_ + "r/", writers_directory(), directory_}; }
   [[nodiscard]] Record record() const { return {keeper_.owner, note_, hub_->store().wall_millis(), 1, {}}; }
 
   HubPtr hub_;

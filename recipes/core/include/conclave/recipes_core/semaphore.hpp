@@ -70,6 +70,8 @@ class Semaphore {
   static Task<Result<bool>> remove_record(Semaphore self, Call call);
   static Task<Result<bool>> make_record(Semaphore self, Call call);
   static Task<Result<Standing>> standing(Semaphore self, PlacePtr place, Call call);
+  static Task<Result<std::uint64_t>> slots_now(Semaphore self, Call call);
+  static Task<Result<Standing>> standing_without_dead_waiters(Semaphore self, std::uint64_t weight, Call call);
   static Task<Result<bool>> await_change(Semaphore self, PlacePtr place, std::uint64_t weight, Standing seen, Call call);
   static Task<Result<Held>> take(Semaphore self, std::uint64_t weight, Call call);
   static Task<Result<Held>> wait_for_room(Semaphore self, PlacePtr place, std::uint64_t weight, std::optional<Standing> seen,

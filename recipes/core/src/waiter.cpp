@@ -1,0 +1,220 @@
+#include "waiter.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "conclave/recipes_core/record.hpp"
+#include "mutants.hpp"
+
+namespace conclave::recipes::core {
+namespace {
+
+/// Shorter waits cost nothing extra, which keeps a busy lock at one write for each handover.
+constexpr Duration mark_after = milliseconds(250);
+/// How long a marked waiter may take to confirm its turn.
+constexpr Duration confirm_within = seconds(1);
+/// So many waiters look at the head once in `confirm_within`. Those behind them look less often, so that a queue of N costs log N.
+constexpr std::uint64_t front_waiters = 4;
+constexpr Duration look_timeout = seconds(10);
+
+Write rewrite(Compare condition, std::string key, std::string value) {
+  PutOp put{std::move(key), std::move(value)};
+  put.ignore_lease = true;
+  Txn txn;
+  txn.when(std::move(condition)).then(std::move(put));
+  return Write{std::move(txn), {}};
+}
+
+bool is_marked(const KeyValue& kv) { return record_from_json(kv.value).waiting_ttl_millis > 0; }
+
+/// The first marked place whose keys are all among the oldest `capacity`.
+const KeyValue* first_due(const RangeResult& oldest, std::uint64_t capacity) {
+  for (std::size_t at = 0; at < oldest.kvs.size(); ++at) {
+    const KeyValue& kv = oldest.kvs[at];
+    if (is_marked(kv) && at + record_from_json(kv.value).weight <= capacity) return &kv;
+  }
+  return nullptr;
+}
+
+/// Deletes the place unless it has changed. The tombstone tells a living owner that it was skipped. It has a lease of its own,
+/// because this user may have no right to the owner's.
+Task<bool> delete_unchanged(Store& store, KeyValue place, Call call) {
+  // The short deadline keeps a client from blaming the waiter for an outage.
+  call.deadline = std::min(call.deadline, store.now() + confirm_within);
+  const milliseconds ttl(record_from_json(place.value).waiting_ttl_millis);
+  Write::LeaseGrant grant{LeaseId{}, client::clamp_span(ttl), "", "a skipped waiter"};
+  auto granting = execute<LeaseGranted>(store, Write{std::move(grant), {}}, call);
+  const auto lease = co_await std::move(granting);
+  if (!lease) co_return false;
+  Txn txn;
+  txn.when(Compare::mod_revision_is(place.key, place.mod_revision));
+  txn.then(DeleteOp{Keys::prefix(place.key), false}).then(PutOp{gone_key(place.key), {}, lease->id});
+  auto writing = execute(store, Write{std::move(txn), {}}, call);
+  const Result<Reply> reply = co_await std::move(writing);
+  if (!reply) co_return false;
+  if (txn_succeeded(*reply).value_or(false)) co_return true;
+  store.submit(Write{Write::LeaseRevoke{lease->id}, {}}, store.now() + look_timeout, [](const Result<Reply>&) {});
+  co_return false;
+}
+
+enum class Verdict : std::uint8_t { changed, skipped, undecided };
+
+Task<Verdict> skip_if_silent(Store& store, KeyValue place, Revision seen, Call call) {
+  {
+    Waiting waiting(store, Call{store.now() + confirm_within, call.stop});
+    WatchOptions options;
+    options.keys = Keys::one(place.key);
+    options.from = seen.next();
+    options.keys_only = true;
+    waiting.on_events(std::move(options));
+    const Result<bool> changed = co_await waiting.wait();
+    if (changed) co_return Verdict::changed;
+    if (changed.error().code != deadline_passed || store.is_closed()) co_return Verdict::undecided;
+  }
+  auto deleting = delete_unchanged(store, std::move(place), std::move(call));
+  const bool deleted = co_await std::move(deleting);
+  co_return deleted ? Verdict::skipped : Verdict::undecided;
+}
+
+struct Head {
+  RangeResult oldest;  ///< of the keys before a place; its count is that of all of them
+  std::uint64_t capacity = 1;
+  Revision seen;
+};
+
+Task<Result<Head>> look_at_head(Store& store, WaitQueue queue, Revision token, Call call) {
+  call.deadline = store.now() + look_timeout;
+  Head head;
+  if (queue.capacity) {
+    auto asking = queue.capacity(call);
+    const Result<std::uint64_t> capacity = co_await std::move(asking);
+    if (!capacity) co_return fail(capacity.error());
+    head.capacity = *capacity;
+  }
+  RangeOp older = oldest_of(queue.directory, head.capacity);
+  older.max_create = token.prev();
+  auto reading = execute<RangeResult>(store, newest(std::move(older)), call);
+  auto range = co_await std::move(reading);
+  if (!range) co_return fail(range.error());
+  head.seen = range->header.revision;
+  head.oldest = std::move(static_cast<RangeResult&>(*range));
+  co_return head;
+}
+
+/// Rests for longer the more waiters are `before` this one, but wakes up as their number falls.
+Task<bool> rest_until_next_look(HubPtr hub, TurnOptions own, std::uint64_t before, Call call) {
+  Store& store = hub->store();
+  const std::uint64_t capacity = own.places;
+  for (; before > front_waiters; before /= 2) {
+    const auto rounds = static_cast<std::int64_t>(before / front_waiters);
+    Waiting waiting(store, Call{store.now() + confirm_within * rounds, call.stop});
+    const std::optional<Subscription> permission = hub->reserve_watch();
+    own.places = capacity + before / 2 + 1;
+    if (permission) waiting.on_turn(own);
+    const Result<bool> halved = co_await waiting.wait();
+    if (!halved) break;
+  }
+  auto resting = pause(store, confirm_within, call);
+  const Result<bool> rested = co_await std::move(resting);
+  co_return rested.has_value();
+}
+
+}  // namespace
+
+RangeOp oldest_of(std::string directory, std::uint64_t count) {
+  RangeOp op = rows_of(std::move(directory));
+  op.limit = std::max<std::uint64_t>(count, 1);
+  return op;
+}
+
+Task<bool> skip_dead_waiter(Store& store, RangeResult oldest, std::uint64_t capacity, Revision seen, Call call) {
+  const KeyValue* const due = first_due(oldest, capacity);
+  if (due == nullptr || call.no_wait || call.deadline < store.now() + 2 * confirm_within) co_return false;
+  auto skipping = skip_if_silent(store, *due, seen, std::move(call));
+  const Verdict verdict = co_await std::move(skipping);
+  co_return verdict == Verdict::skipped;
+}
+
+/// The monitor must not keep the place alive, because letting go of a place removes it.
+struct Waiter::State {
+  HubPtr hub;
+  WaitQueue queue;
+  std::weak_ptr<Place> place;
+  Guard guard;
+  Call call{};
+  bool may_be_marked = false;
+};
+
+Waiter::Waiter(PlacePtr place, WaitQueue queue)
+    : place_(std::move(place)),
+      state_(std::make_shared<State>(State{place_->shared_hub(), std::move(queue), place_, place_->guard()})) {
+  monitor(state_);
+}
+
+Waiter::~Waiter() { state_->call.stop->raise(); }
+
+Detached Waiter::monitor(std::shared_ptr<State> state) {
+  Store& store = state->hub->store();
+  const Guard& own = state->guard;
+  auto resting = pause(store, mark_after, state->call);
+  const Result<bool> has_waited = co_await std::move(resting);
+  if (!has_waited) co_return;
+  Record record = record_from_json(state->place.lock()->value());
+  record.waiting_ttl_millis = state->place.lock()->lease()->ttl().count();
+  state->may_be_marked = true;
+  // The condition makes a mark that arrives after the confirmation fail.
+  auto marking =
+      execute(store, rewrite(Compare::mod_revision_is(own.key, own.create_revision), own.key, to_json(record)), state->call);
+  const Result<Reply> marked = co_await std::move(marking);
+  if (!marked && marked.error().certainty() == Certainty::definite) state->may_be_marked = false;
+
+  while (!state->call.stop->raised()) {
+    auto looking = look_at_head(store, state->queue, own.create_revision, state->call);
+    const Result<Head> head = co_await std::move(looking);
+    if (!head && !may_pass(head.error().code) && head.error().code != deadline_passed) co_return;
+    const std::uint64_t older = head ? head->oldest.count : 0;
+    const std::uint64_t capacity = head ? head->capacity : 0;
+    if (head && older <= capacity && std::ranges::none_of(head->oldest.kvs, is_marked)) co_return;  // only holders are left
+    if (const KeyValue* const due = head ? first_due(head->oldest, capacity) : nullptr) {
+      auto skipping = skip_if_silent(store, *due, head->seen, state->call);
+      const Verdict verdict = co_await std::move(skipping);
+      if (verdict == Verdict::skipped) continue;
+    }
+    TurnOptions position{state->queue.directory, own.key, capacity};
+    auto idling = rest_until_next_look(state->hub, std::move(position), older - std::min(older, capacity), state->call);
+    const bool goes_on = co_await std::move(idling);
+    if (!goes_on) co_return;
+  }
+}
+
+Task<Result<bool>> Waiter::take_turn(Result<bool> turn, Call call) {
+  state_->call.stop->raise();
+  if (turn && state_->may_be_marked && !mutants::hold_unconfirmed) {
+    Write unmark = rewrite(Compare::create_revision_is(place_->key(), place_->token()), place_->key(), place_->value());
+    auto writing = execute(place_->hub().store(), std::move(unmark), call);
+    const Result<Reply> reply = co_await std::move(writing);
+    if (!reply)
+      turn = fail(reply.error());
+    else if (!txn_succeeded(*reply).value_or(false) || !place_->is_kept())
+      turn = fail(lease_lost, "the waiter's key is gone: its lease expired or was revoked, or another client deleted the key");
+  }
+  if (turn) co_return turn;
+  auto explaining = explain(std::move(turn.error()), std::move(call));
+  Error error = co_await std::move(explaining);
+  co_return fail(std::move(error));
+}
+
+Task<Error> Waiter::explain(Error error, Call call) {
+  state_->call.stop->raise();
+  if (error.code == lease_lost && state_->may_be_marked && place_->lease()->is_alive()) {
+    auto reading = execute<RangeResult>(place_->hub().store(), newest(count_of(gone_key(place_->key()))), std::move(call));
+    const auto tombstone = co_await std::move(reading);
+    if (!tombstone) error = tombstone.error();
+    if (tombstone && tombstone->count > 0)
+      error = {unanswered, "this client did not take its turn in time and was skipped; nothing was acquired"};
+  }
+  co_return why_wait_failed(*place_, std::move(error));
+}
+
+}  // namespace conclave::recipes::core
