@@ -42,8 +42,8 @@ Election election_of(const LifePtr& life) { return {life->hub, life->keeper, dir
 RebootLock reboots_of(const std::string& machine, const LifePtr& life) {
   return {life->hub, life->keeper, key_of(kind::reboot, "a"), {machine, "boot", machine}, 1};
 }
-Task<Result<std::vector<PlacePtr>>> lock_both(const LifePtr& life) {
-  return lock_all(life->hub, life->keeper, {directory_of(kind::lock, "a"), directory_of(kind::lock, "b")}, "", Call{});
+Task<Result<std::vector<PlacePtr>>> lock_both(const LifePtr& life, Call call = {}) {
+  return lock_all(life->hub, life->keeper, {directory_of(kind::lock, "a"), directory_of(kind::lock, "b")}, "", std::move(call));
 }
 
 constexpr Duration soon = milliseconds(2500);
@@ -101,6 +101,14 @@ TEST_CASE_METHOD(LongLeases, "a try gets what only dead waiters wait for", "[dea
   CHECK(within(soon, begin(lock_named("a", one).try_lock(Call{}))));
   CHECK(within(soon, begin(rw_lock_of(one).try_lock_shared(Call{}))));
   CHECK(within(soon, begin(three_slots(one).try_acquire(3, Call{}))).place);
+}
+
+TEST_CASE_METHOD(LongLeases, "so does a try for several locks", "[dead_waiters]") {
+  PlacePtr held = run(lock_named("b", one).lock(Call{}));
+  begin(lock_named("b", other).lock(Call{}));
+  kill_other();
+  release(held);
+  CHECK(within(soon, begin(lock_both(one, Call{.no_wait = true}))).size() == 2);
 }
 
 TEST_CASE_METHOD(LongLeases, "dead readers and writers are skipped", "[dead_waiters]") {

@@ -49,10 +49,27 @@ Task<Result<bool>> await_turns(std::vector<PlacePtr> places, std::vector<std::st
   co_return true;
 }
 
+/// A timeout of zero is how several locks are tried, and it would end before a dead waiter is noticed.
+Task<bool> skip_dead_waiters(Store& store, std::string directory, Call call) {
+  call.no_wait = false;
+  while (true) {
+    auto reading = execute<RangeResult>(store, newest(oldest_of(directory, 1)), call);
+    const auto oldest = co_await std::move(reading);
+    if (!oldest) co_return false;
+    auto skipping = skip_dead_waiter(store, *oldest, 1, oldest->header.revision, call);
+    const bool skipped = co_await std::move(skipping);
+    if (!skipped) co_return true;
+  }
+}
+
 /// One write joins all queues at one revision. So any two callers stand in the same order in every queue that they share, and the
 /// oldest caller never waits for a younger one: there is no cycle.
 Task<Result<std::vector<PlacePtr>>> lock_all_once(HubPtr hub, KeeperOptions keeper, std::vector<std::string> directories,
                                                   std::string note, Call call) {
+  for (std::size_t i = 0; call.no_wait && i < directories.size(); ++i) {
+    auto skipping = skip_dead_waiters(hub->store(), directories[i], call);
+    (void)co_await std::move(skipping);
+  }
   PlaceRequest request;
   request.directory = directories.front();
   request.value = to_json(Record{keeper.owner, note, hub->store().wall_millis(), 1, {}});
