@@ -8,6 +8,9 @@ namespace {
 /// The amount of output to collect for one write.
 constexpr std::size_t write_bytes = 64 * 1024;
 
+constexpr Duration reading_pause_max = seconds(2);
+constexpr std::size_t reading_factor = 16;
+
 }  // namespace
 
 Http2Connection::Http2Connection(std::shared_ptr<Shared> shared, std::unique_ptr<Channel> channel, Remote remote)
@@ -51,8 +54,10 @@ Http2Stream* Http2Connection::touch(Http2Session::StreamId id) {
 
 void Http2Connection::on_request(Http2Session::StreamId id, RequestHead head, std::optional<Refusal> refusal) {
   // Reading cannot pause, because window updates arrive on the same connection. Reject new requests instead while the client is not
-  // reading its responses.
-  if (session_.queued_total() > shared_->options.limits.queued_bytes_max) {
+  // reading its responses. One that reads many large ones at a time may have more queued.
+  const std::size_t queued_max = shared_->options.limits.queued_bytes_max;
+  const bool is_reading = shared_->now - body_taken_ <= reading_pause_max;
+  if (session_.queued_total() > (is_reading ? reading_factor * queued_max : queued_max)) {
     shared_->refused("slow_reader");
     return session_.reset(id, Http2Reset::refused_stream);
   }
@@ -76,6 +81,7 @@ void Http2Connection::on_closed(Http2Session::StreamId id) {
 }
 
 void Http2Connection::on_sent(Http2Session::StreamId id) {
+  body_taken_ = shared_->now;
   const auto found = streams_.find(id);
   if (found != streams_.end() && found->second->has_waiters()) touch(id);
 }

@@ -68,6 +68,7 @@ class Http2Connection final : public AnyConnection,
   std::string out_;
   std::size_t written_ = 0;
   Instant wrote_{};
+  Instant body_taken_{};  // when the client's windows last let a part of a response pass
   bool writing_ = false;
   bool sending_soon_ = false;
 };

@@ -7,6 +7,7 @@
 #include <memory>
 #include <random>
 
+#include "apply_worker.hpp"
 #include "bootstrap.hpp"
 #include "conclave/app/identity.hpp"
 #include "conclave/app/password_worker.hpp"
@@ -152,6 +153,7 @@ class Member {
   std::unique_ptr<transport::Transport> transport_;
   std::unique_ptr<gateway::Gateway> gateway_;  // null: without HTTP
   std::unique_ptr<PasswordWorker> passwords_;
+  ApplyWorker worker_{[this](engine::Event event) { relay_.post(std::move(event)); }};
   std::unique_ptr<AuditLog> audit_log_;  // null: without one
   std::unique_ptr<AuditTap> audit_;      // likewise
   std::unique_ptr<engine::Engine> engine_;
@@ -195,7 +197,8 @@ Result<void> Member::open(const FirstStart& first) {
                             *measured,
                             batches_,
                             events_,
-                            *passwords_};
+                            *passwords_,
+                            &worker_};
   engine_ = std::make_unique<engine::Engine>(config, std::move(opened->recovered), ports, log_, Prng(random_seed()),
                                              transport::Transport::clock());
   const std::uint64_t memory_max = options_.memory_max == 0 ? memory_limit() : options_.memory_max;

@@ -50,12 +50,8 @@ bool read_event(ByteReader& reader, mvcc::Event& out) {
   if (!reader.ok()) return false;
   out.kv = mvcc::make_key_value(key, value, versions);
   if (has_prev == 0) return true;
-  const std::size_t prev_bytes = reader.u32();
-  const auto prev_versions = read_versions(reader);
-  const ByteView prev_value = reader.take(prev_bytes);
-  if (!reader.ok()) return false;
-  out.prev = mvcc::make_key_value(key, prev_value, prev_versions);
-  return true;
+  out.prev = read_previous(reader, key);
+  return out.prev != nullptr;
 }
 
 void append_batch(std::string& out, const mvcc::EventBatch& batch) {
@@ -85,6 +81,33 @@ bool read_batch(ByteReader& reader, mvcc::EventBatch& out) {
 }
 
 }  // namespace
+
+mvcc::KeyValuePtr read_previous(ByteReader& reader, ByteView key) {
+  const std::size_t bytes = reader.u32();
+  const auto versions = read_versions(reader);
+  const ByteView value = reader.take(bytes);
+  return reader.ok() ? mvcc::make_key_value(key, value, versions) : nullptr;
+}
+
+bool read_event_spans(ByteReader& reader, std::vector<EventSpan>& out) {
+  constexpr std::size_t versions_bytes = 32;
+  for (std::size_t batches = reader.u32(); batches > 0 && reader.ok(); --batches) {
+    const Revision revision(reader.u64());
+    const std::uint32_t count = reader.u32();
+    if ((count & user_follows) != 0) reader.take(reader.u32());
+    for (std::size_t events = count & ~user_follows; events > 0 && reader.ok(); --events) {
+      EventSpan& span = out.emplace_back(EventSpan{revision, static_cast<mvcc::EventKind>(reader.u8()), {}, {}});
+      const ByteView flags = reader.take(3);
+      const std::size_t key_bytes = reader.u32();
+      const std::size_t value_bytes = reader.u32();
+      reader.take(versions_bytes);
+      span.key = reader.take(key_bytes);
+      reader.take(value_bytes);
+      if (reader.ok() && flags[1] != 0) span.previous = reader.take(4 + versions_bytes + ByteReader(reader).u32());
+    }
+  }
+  return reader.ok() && reader.left() == 0;
+}
 
 void append_batches(std::string& out, const std::vector<mvcc::EventBatchPtr>& batches) {
   std::size_t bytes = out.size() + 4;

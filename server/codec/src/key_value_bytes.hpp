@@ -3,6 +3,7 @@
 #include <string>
 
 #include "byte_io.hpp"
+#include "conclave/codec/row_codec.hpp"
 #include "conclave/mvcc/key_value.hpp"
 
 /// Keys and history in their plain form on disk.
@@ -34,5 +35,9 @@ inline mvcc::KeyValue::Versions read_versions(ByteReader& reader) {
 void append_batches(std::string& out, const std::vector<mvcc::EventBatchPtr>& batches);
 /// False for bytes that append_batches did not make.
 [[nodiscard]] bool read_batches(ByteReader& reader, std::vector<mvcc::EventBatchPtr>& out);
+/// The same without making versions.
+[[nodiscard]] bool read_event_spans(ByteReader& reader, std::vector<EventSpan>& out);
+/// The version before an event; null if the bytes end too early.
+[[nodiscard]] mvcc::KeyValuePtr read_previous(ByteReader& reader, ByteView key);
 
 }  // namespace conclave::codec

@@ -16,7 +16,9 @@ namespace {
 
 // Every value starts with eight bytes, of which the first is the format, so that what follows stands at a multiple of 8.
 constexpr std::uint8_t row_format = 1;
+constexpr std::uint8_t references_format = 2;
 constexpr std::size_t prefix_bytes = 8;
+constexpr std::size_t part_bytes = 4;
 constexpr protocol::VerifyLimits row_verify{24, 1'000'000};
 
 Unexpected bad_row(const char* what) { return fail(Errc::corruption, what); }
@@ -54,7 +56,9 @@ RowBytes bytes_of(const mvcc::HistoryRow& row) {
   std::string value;
   append_u64(value, row_format);
   append_batches(value, row.batches);
-  return {Table::history, history_key(row.last), std::move(value)};
+  std::string key = history_key(row.last);
+  if (row.part != 0) key.append(sortable(row.part), 8 - part_bytes);
+  return {Table::history, std::move(key), std::move(value)};
 }
 
 RowBytes bytes_of(const mvcc::MetaRow& row) {
@@ -117,11 +121,13 @@ Result<mvcc::Row> decode_outcome(ByteView key, ByteView content) {
 }
 
 Result<mvcc::Row> decode_history(ByteView key, ByteView content) {
-  const auto last = number_of(key);
+  const auto last = last_revision_of(key);
   mvcc::HistoryRow row;
   ByteReader reader(content);
   if (!last || !read_batches(reader, row.batches)) return bad_row("invalid history row");
-  row.last = Revision(*last);
+  row.last = *last;
+  for (const char byte : key.substr(8)) row.part = (row.part << 8) | static_cast<unsigned char>(byte);
+  if (key.size() > 8 && (row.part == 0 || row.batches.size() != 1)) return bad_row("invalid part of a history row");
   if (row.batches.empty() || row.batches.back()->revision != row.last) return bad_row("a history row is stored under the wrong revision");
   return row;
 }
@@ -174,6 +180,11 @@ Result<std::uint64_t> number_of(ByteView sortable_bytes) {
 
 std::string history_key(Revision revision) { return sortable(revision.value()); }
 
+Result<Revision> last_revision_of(ByteView history_row_key) {
+  if (history_row_key.size() == 8 + part_bytes) history_row_key.remove_suffix(part_bytes);
+  return number_of(history_row_key).map([](std::uint64_t number) { return Revision(number); });
+}
+
 RowBytes encode_row(const mvcc::Row& row) {
   return std::visit([](const auto& one) { return bytes_of(one); }, row);
 }
@@ -211,8 +222,29 @@ ChangeBytes encode_change(const mvcc::Change& change) {
       change);
 }
 
+void mark_references(std::string& value) { value.front() = static_cast<char>(references_format); }
+bool has_references(ByteView value) { return value.size() >= prefix_bytes && value.front() == static_cast<char>(references_format); }
+
+Result<std::vector<EventSpan>> event_spans(ByteView value) {
+  std::vector<EventSpan> spans;
+  ByteReader reader(value.substr(std::min(value.size(), prefix_bytes)));
+  if (!read_event_spans(reader, spans)) return bad_row("invalid history row");
+  return spans;
+}
+
+mvcc::KeyValuePtr decode_previous(ByteView key, ByteView bytes) {
+  ByteReader reader(bytes);
+  const mvcc::KeyValuePtr kv = read_previous(reader, key);
+  return reader.left() == 0 ? kv : nullptr;
+}
+
 Result<mvcc::Row> decode_row(Table table, ByteView key, ByteView value) {
-  const auto content = content_of(value);
+  if (const auto content = content_of(value); !content) return fail(content.error());
+  return decode_stored_row(table, key, value);
+}
+
+Result<mvcc::Row> decode_stored_row(Table table, ByteView key, ByteView value) {
+  const auto content = has_references(value) ? Result<ByteView>(value.substr(prefix_bytes)) : content_of(value);
   if (!content) return fail(content.error());
   switch (table) {
     case Table::keys: return decode_key(key, *content);

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <utility>
 
 #include "conclave/base/assert.hpp"
@@ -35,23 +36,43 @@ bool Engine::Parts::applying_can_wait() const {
 void Engine::Parts::apply_queued() {
   if (installing) return;  // the entries after a snapshot wait for its machine
   to_apply_bytes = 0;
-  while (!to_apply.empty() && !context.finished) {
+  throttled = false;
+  while (!to_apply.empty() && !context.finished && !long_apply) {
+    throttled = must_wait_for_state(*to_apply.front());
+    if (throttled) return;
     const raft::EntryPtr entry = std::move(to_apply.front());
     to_apply.pop_front();
     if (entry->id.index <= context.machine->applied()) continue;  // passed by a snapshot while it waited
-    apply(*entry);
+    apply(entry);
   }
 }
 
-void Engine::Parts::apply(const raft::Entry& entry) {
+/// Back pressure. Applying slows down before it stops, so that lease renewals still get through a checkpoint on a slow disk.
+bool Engine::Parts::must_wait_for_state(const raft::Entry& next) {
+  const Config& config = context.config;
+  const std::size_t backlog = context.ports.state.backlog_bytes();
+  if (backlog <= config.state_backlog_bytes) return false;
+  if (backlog > 2 * config.state_backlog_bytes || context.now < next_throttled_apply) return true;
+  if (context.now - next_throttled_apply > seconds(60)) context.log.warning("the disk cannot keep up; writes are slowed down", {{"bytes", backlog}});
+  const microseconds cost(raft::size_of(next) * 1'000'000 / config.throttled_bytes_per_second);
+  next_throttled_apply = std::max(next_throttled_apply, context.now - config.tick) + cost;
+  return false;
+}
+
+void Engine::Parts::apply(const raft::EntryPtr& entry) {
   arena.clear();
-  const Result<mvcc::Batch> batch = batch_of(entry, *context.machine, context.ports.batches, arena);
+  const Result<mvcc::Batch> batch = batch_of(*entry, *context.machine, context.ports.batches, arena);
   if (!batch) {
     context.finished = batch.error();
     return;
   }
-  mvcc::ApplyResult result = context.machine->apply(entry.id.index, entry.id.term, *batch);
-  CONCLAVE_ASSERT(result.responses.size() == batch->commands.size());
+  if (context.ports.worker != nullptr && context.machine->visits_more_than(*batch, context.config.long_apply_keys))
+    return begin_long_apply(entry, *batch);
+  on_applied(*entry, *batch, context.machine->apply(entry->id.index, entry->id.term, *batch), nullptr);
+}
+
+void Engine::Parts::on_applied(const raft::Entry& entry, const mvcc::Batch& batch, mvcc::ApplyResult result, const LongApply* long_done) {
+  CONCLAVE_ASSERT(result.responses.size() == batch.commands.size());
   if (const auto* membership = std::get_if<raft::Membership>(&entry.body)) {
     context.take_timeline(*membership);
     context.ports.snapshots.set_membership(entry.id.index, *membership);
@@ -59,11 +80,18 @@ void Engine::Parts::apply(const raft::Entry& entry) {
   leases.on_applied_stamp(context.machine->stamp());
   proposals.on_entry_applied(entry.id.index);
   on_access_changed();
-  tell(*batch, result);
+  tell(batch, result, long_done != nullptr);
   context.ports.state.apply(std::move(result.delta));
-  context.counters.commands_applied += batch->commands.size();
-  history.on_applied(result.events);
-  watches.on_applied(result.events);
+  context.counters.commands_applied += batch.commands.size();
+  if (long_done != nullptr) {
+    history.on_applied(long_done->history_bytes);
+    watches.on_applied(long_done->events_by_group);
+  } else {
+    std::uint64_t history_bytes = 0;
+    for (const auto& events : result.events) history_bytes += events->size();
+    history.on_applied(history_bytes);
+    watches.on_applied(result.events);
+  }
   hashes.on_applied();
   context.core.on_applied(entry.id.index);
 }
@@ -75,9 +103,9 @@ void Engine::Parts::on_access_changed() {
 
 /// Those who wait for what the entry did, before anything else is done with it. Whoever has the turn now comes first: everybody in
 /// the queue waits for what it does next, and nobody for the answers to those who let go.
-void Engine::Parts::tell(const mvcc::Batch& batch, mvcc::ApplyResult& result) {
+void Engine::Parts::tell(const mvcc::Batch& batch, mvcc::ApplyResult& result, bool was_long) {
   const bool at_once = to_apply.empty() && !batch.commands.empty() && batch.commands.size() <= told_at_once_max;
-  const bool fired = watches.fire_turns(result.events);
+  const bool fired = was_long ? watches.fire_turns() : watches.fire_turns(result.events);
   if (fired && at_once) context.ports.clients.flush();
   for (std::size_t i = 0; i < batch.commands.size(); ++i)
     proposals.on_applied(batch.commands[i].envelope, std::move(result.responses[i]));

@@ -66,11 +66,11 @@ void Engine::run_once(Instant now) {
   parts.context.now = now;
   // What arrived is read before time passes: a process that was stopped hears of a new leader before it acts as the old one.
   std::vector<Event> events = std::exchange(parts.inbox, {});
-  for (Event& event : events) parts.handle(event);
+  for (Event& event : events) parts.handle_or_defer(event);
   const bool stalled = now - parts.last_run > parts.context.config.election_timeout / 2;
   parts.last_run = now;
   parts.run_ticks();
-  parts.leases.advance(stalled);
+  if (!parts.long_apply) parts.leases.advance(stalled);
   parts.work();
 }
 
@@ -89,6 +89,7 @@ void Engine::Parts::tick() {
   apply_queued();
   context.core.tick();
   leases.on_tick();
+  if (long_apply) return;
   proposals.expire_patience();
   reads.expire_patience();
   stewardship.tick();
@@ -105,15 +106,18 @@ void Engine::Parts::tick() {
 /// Everything that follows from the events and the ticks. A member that has much to apply does not do it all at once: its leader
 /// and its peers wait to hear of it.
 void Engine::Parts::work() {
-  leases.flush_renewals();
+  if (!long_apply) leases.flush_renewals();
   applied_bytes = 0;
   for (int round = 0; round < readies_max && applied_bytes < context.config.raft.apply_bytes_max; ++round) {
-    stewardship.raise_machine_version();
-    if (!stewardship.first_write_waits()) proposals.cut_batch(leases.time());
+    if (!long_apply && !throttled) {
+      stewardship.raise_machine_version();
+      if (!stewardship.first_write_waits()) proposals.cut_batch(leases.time());
+    }
     reads.start_round();
     if (!carry_out_ready()) break;
   }
   allow_on_disk();
+  if (long_apply) return;
   reads.answer();
   watches.catch_up();
 }
@@ -130,7 +134,7 @@ void Engine::Parts::carry_out(raft::Ready& ready) {
     if (ready.write->install_snapshot) {
       installing = *ready.write;
       installing->entries.clear();
-      install_durable = false;
+      install_loading = false;
     }
     proposals.on_write_submitted();
     context.ports.log.submit(std::move(*ready.write));
@@ -201,10 +205,11 @@ void Engine::Parts::watch_for_silence() {
 
 Instant Engine::next_deadline() const {
   Instant deadline = parts_->next_tick;
+  if (!parts_->inbox.empty() || parts_->context.core.has_ready()) return std::min(deadline, parts_->context.now);
+  if (parts_->long_apply) return deadline;
   if (const auto renewals = parts_->leases.next_deadline()) deadline = std::min(deadline, *renewals);
   if (const auto batch = parts_->proposals.next_deadline()) deadline = std::min(deadline, *batch);
-  if (!parts_->inbox.empty() || parts_->context.core.has_ready() || parts_->watches.can_go_on())
-    deadline = std::min(deadline, parts_->context.now);
+  if (parts_->watches.can_go_on() || parts_->reads.can_go_on()) deadline = std::min(deadline, parts_->context.now);
   return deadline;
 }
 
@@ -233,6 +238,11 @@ StatusReply Engine::Parts::status() const {
   reply.data_bytes = context.machine->data_bytes();
   reply.key_count = context.machine->key_count();
   reply.lease_count = context.machine->lease_count();
+  if (long_apply) {
+    reply.data_bytes = long_apply->before.data_bytes;
+    reply.key_count = long_apply->before.keys;
+    reply.lease_count = long_apply->before.leases;
+  }
   reply.watch_count = watches.watch_count();
   reply.connection_count = watches.connection_count();
   reply.cluster_time_millis = to_millis(leases.time());
@@ -258,6 +268,7 @@ StatusReply Engine::status() const { return parts_->status(); }
 const Counters& Engine::counters() const { return parts_->context.counters; }
 const raft::Core& Engine::core() const { return parts_->context.core; }
 const mvcc::Machine& Engine::machine() const { return *parts_->context.machine; }
+bool Engine::is_applying_long() const { return parts_->long_apply != nullptr; }
 const raft::Timeline& Engine::timeline() const { return parts_->context.timeline; }
 
 }  // namespace conclave::engine

@@ -67,6 +67,7 @@ void Engine::Parts::handle(Event& event) {
                    context.backup_status = std::move(news.status);
                  },
                  [&](PasswordDone& done) { accounts.on_password_done(done); },
+                 [](WorkDone&) {},  // handle_or_defer() takes it
                  [&](StorageFailed& failed) { context.finished = std::move(failed.error); },
                  [&](ShutdownAsked&) {
                    stewardship.shut_down();
@@ -206,10 +207,14 @@ void Engine::Parts::handle_durable(const LogDurable& done) {
   last_durable = done.id;
   checkpoints.on_log_written(done.bytes);
   context.core.on_durable(done.id);
-  if (installing && !install_durable && done.id >= installing->id) {
-    install_durable = true;
-    context.ports.snapshots.load_installed(*installing->install_snapshot);
-  }
+  load_if_installed();
+}
+
+/// The delta of a long apply must reach the state store before that goes on with the snapshot.
+void Engine::Parts::load_if_installed() {
+  if (!installing || install_loading || last_durable < installing->id || long_apply) return;
+  install_loading = true;
+  context.ports.snapshots.load_installed(*installing->install_snapshot);
 }
 
 void Engine::Parts::handle_machine(MachineLoaded& loaded) {

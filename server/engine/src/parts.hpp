@@ -9,6 +9,7 @@
 #include "conclave/engine/engine.hpp"
 #include "context.hpp"
 #include "lease_keeper.hpp"
+#include "long_apply.hpp"
 #include "membership_keeper.hpp"
 #include "membership_reconciler.hpp"
 #include "proposals.hpp"
@@ -30,6 +31,7 @@ struct Engine::Parts {
   void handle_write(ConnectionId connection, RequestId request, WriteRequest& write);
   void handle_peer(PeerSaid& said);
   void handle_durable(const LogDurable& durable);
+  void load_if_installed();
   void handle_machine(MachineLoaded& loaded);
   void handle_disk(const DiskSpace& space);
   void handle_memory(const MemorySpace& space);
@@ -49,9 +51,17 @@ struct Engine::Parts {
   void queue_to_apply(const std::vector<raft::EntryPtr>& entries);
   [[nodiscard]] bool applying_can_wait() const;
   void apply_queued();
-  void apply(const raft::Entry& entry);
+  [[nodiscard]] bool must_wait_for_state(const raft::Entry& next);
+  void apply(const raft::EntryPtr& entry);
+  /// `long_done` is null unless the worker has applied it.
+  void on_applied(const raft::Entry& entry, const mvcc::Batch& batch, mvcc::ApplyResult result, const LongApply* long_done);
   void on_access_changed();
-  void tell(const mvcc::Batch& batch, mvcc::ApplyResult& result);
+  void tell(const mvcc::Batch& batch, mvcc::ApplyResult& result, bool was_long);
+
+  // long_apply.cpp
+  void begin_long_apply(raft::EntryPtr entry, const mvcc::Batch& batch);
+  void handle_or_defer(Event& event);
+  void end_long_apply();
 
   raft::Membership applied_membership;  ///< of the start
   Context context;
@@ -69,13 +79,17 @@ struct Engine::Parts {
   Accounts accounts;
 
   std::vector<Event> inbox;
+  std::shared_ptr<LongApply> long_apply;  ///< null: none is under way
+  std::vector<Event> deferred;            ///< until it is done
   std::deque<raft::EntryPtr> to_apply;
+  bool throttled = false;  ///< entries wait because the state store is behind
+  Instant next_throttled_apply{};
   std::size_t to_apply_bytes = 0;         ///< of entries that came since all were applied
   std::size_t applied_bytes = 0;          ///< of entries that came to be applied in this pass
   Index log_durable;                      ///< as raft said last
   Index durable;                          ///< last told to the state store
   std::optional<raft::Write> installing;  ///< the install write whose machine is not loaded yet; its entries are empty
-  bool install_durable = false;
+  bool install_loading = false;
   raft::WriteId last_durable;
   Arena arena;
   std::uint64_t access_revision = 0;  ///< of the rules that watches were last held against

@@ -9,25 +9,6 @@ namespace {
 
 constexpr std::size_t expected_max = 32;  // their keys and values stay in the nearer caches
 
-/// The newer overlay covers later revisions: a key's oldest change wins, so rows already there stay.
-void merge_into(mvcc::HistoryOverlay& older, mvcc::HistoryOverlay newer) {
-  const auto by_key = [](const auto& a, const auto& b) { return a.first < b.first; };
-  const auto middle = static_cast<std::ptrdiff_t>(older.rows.size());
-  older.rows.insert(older.rows.end(), std::make_move_iterator(newer.rows.begin()), std::make_move_iterator(newer.rows.end()));
-  std::inplace_merge(older.rows.begin(), older.rows.begin() + middle, older.rows.end(), by_key);
-  const auto last =
-      std::unique(older.rows.begin(), older.rows.end(), [](const auto& a, const auto& b) { return a.first == b.first; });
-  older.rows.erase(last, older.rows.end());
-}
-
-mvcc::WatchSpec keys_of(const mvcc::KeySelector& keys) {
-  mvcc::WatchSpec spec;
-  spec.kind = keys.kind;
-  spec.begin = keys.begin;
-  spec.end = keys.end;
-  return spec;
-}
-
 }  // namespace
 
 template <class Visit>
@@ -39,10 +20,10 @@ void Reads::for_each_stage(Visit visit) {
   visit(at_revision_);
 }
 
-Reads::Reads(Context& context) : context_(context), next_ask_(context.prng.next() >> 1) {}
+Reads::Reads(Context& context) : context_(context), next_ask_(context.prng.next() >> 1), long_(context) {}
 
 bool Reads::may_wait(ConnectionId connection, RequestId request) {
-  if (waiting_ < context_.config.reads_waiting_max) return true;
+  if (waiting() < context_.config.reads_waiting_max) return true;
   context_.refuse(connection, request, Errc::overloaded, "too many reads are queued; retry later");
   return false;
 }
@@ -91,7 +72,7 @@ void Reads::gather(Group&& reads) { gathering_.splice(gathering_.end(), reads); 
 void Reads::on_connection_closed(ConnectionId connection) {
   const auto gone = [&](const Waiting& waiting) { return waiting.connection == connection; };
   for_each_stage([&](Group& group) { group.remove_if(gone); });
-  std::erase_if(overlays_, [&](const auto& item) { return gone(item.second.waiting); });
+  long_.on_connection_closed(connection);
 }
 
 // --- Rounds
@@ -181,6 +162,7 @@ void Reads::answer() {
     execute(*it);
     it = at_revision_.erase(it);
   }
+  long_.step();
 }
 
 void Reads::execute_all(Group& group) {
@@ -205,7 +187,7 @@ void Reads::expect_keys(Group::const_iterator first, Group::const_iterator last)
 void Reads::execute(Waiting& waiting) {
   if (waiting.then) return waiting.then();
   const mvcc::Machine& machine = *context_.machine;
-  if (auto may = may_read(waiting); !may)
+  if (auto may = may_read(context_, waiting.connection, waiting.read); !may)
     return context_.refuse(waiting.connection, waiting.request, may.error().code, may.error().context);
   if (!machine.guards_hold(waiting.read.guards))
     return context_.refuse(waiting.connection, waiting.request, Errc::fenced, "a guard of the read failed: the lock or leadership was lost");
@@ -213,9 +195,10 @@ void Reads::execute(Waiting& waiting) {
   const auto respond = [&](mvcc::ResponseBody body) {
     reply(std::make_shared<const mvcc::Response>(mvcc::Response{machine.revision(), std::move(body)}));
   };
-  if (const auto* range = std::get_if<mvcc::RangeOp>(&waiting.read.query)) return execute_range(waiting, *range, nullptr);
-  if (const auto* txn = std::get_if<mvcc::TxnOp>(&waiting.read.query)) {
-    auto result = machine.read_txn(*txn);
+  if (std::holds_alternative<mvcc::RangeOp>(waiting.read.query) || std::holds_alternative<mvcc::TxnOp>(waiting.read.query)) {
+    auto at_once = read_at_once(waiting.read);
+    if (!at_once) return long_.begin(waiting.connection, waiting.request, std::move(waiting.read));
+    auto& result = *at_once;
     if (!result) return context_.refuse(waiting.connection, waiting.request, result.error().code, result.error().context);
     return respond(std::move(*result));
   }
@@ -242,54 +225,19 @@ void Reads::execute(Waiting& waiting) {
   reply(page);
 }
 
-Result<void> Reads::may_read(const Waiting& waiting) const {
+std::optional<Result<mvcc::ResponseBody>> Reads::read_at_once(const ReadRequest& read) const {
   const mvcc::Machine& machine = *context_.machine;
-  if (!machine.access().enabled) return {};
-  const auto client = context_.clients.find(waiting.connection);
-  if (client == context_.clients.end()) return {};  // nobody is there to be told anything
-  const mvcc::Caller caller = client->second.caller();
-  const ReadRequest& read = waiting.read;
-  if (const auto* range = std::get_if<mvcc::RangeOp>(&read.query)) return machine.permits(caller, read.guards, {*range});
-  if (const auto* txn = std::get_if<mvcc::TxnOp>(&read.query)) return machine.permits(caller, read.guards, {*txn});
-  if (const auto* lease = std::get_if<LeaseTimeToLive>(&read.query))
-    return machine.permits(caller, lease->id, mvcc::Permission::read);
-  return machine.permits(caller);
-}
-
-void Reads::execute_range(Waiting& waiting, const mvcc::RangeOp& op, const mvcc::HistoryOverlay* overlay) {
-  if (overlay == nullptr && !op.at.is_zero() && context_.machine->history_needed(op.at)) return ask_overlay(waiting, op, op.at);
-  auto result = context_.machine->range(op, overlay);
-  if (!result) return context_.refuse(waiting.connection, waiting.request, result.error().code, result.error().context);
-  context_.reply(waiting.connection, waiting.request,
-                 std::make_shared<const mvcc::Response>(mvcc::Response{context_.machine->revision(), std::move(*result)}));
-}
-
-void Reads::ask_overlay(Waiting& waiting, const mvcc::RangeOp& op, Revision from) {
-  const std::uint64_t token = next_token_++;
-  const Revision until = context_.machine->window_start().prev();
-  const mvcc::WatchSpec keys = keys_of(op.keys);
-  overlays_.emplace(token, Overlaid{std::move(waiting), {}, from});
-  context_.ports.state.read_overlay(token, keys, from, until);
-}
-
-void Reads::on_overlay(OverlayRead read) {
-  const auto it = overlays_.find(read.token);
-  if (it == overlays_.end()) return;
-  Overlaid& overlaid = it->second;
-  const mvcc::RangeOp op = std::get<mvcc::RangeOp>(overlaid.waiting.read.query);
-  merge_into(overlaid.overlay, std::move(read.overlay));
-  overlaid.until = read.until;
-  const bool compacted = read.compacted || op.at < context_.machine->compacted();
-  if (!compacted && overlaid.until.next() < context_.machine->window_start()) {  // the window moved on meanwhile: read the gap too
-    return context_.ports.state.read_overlay(read.token, keys_of(op.keys), overlaid.until, context_.machine->window_start().prev());
-  }
-  Overlaid done = std::move(overlaid);
-  overlays_.erase(it);
-  if (auto may = may_read(done.waiting); !may)
-    return context_.refuse(done.waiting.connection, done.waiting.request, may.error().code, may.error().context);
-  if (compacted)
-    return context_.refuse(done.waiting.connection, done.waiting.request, Errc::compacted, "revision " + to_string(op.at));
-  execute_range(done.waiting, op, &done.overlay);
+  const auto unless_long = [](auto result) -> std::optional<Result<mvcc::ResponseBody>> {
+    if (result) return mvcc::ResponseBody(std::move(*result));
+    if (result.error().code == Errc::too_large || result.error().code == Errc::unsupported) return std::nullopt;
+    return Result<mvcc::ResponseBody>(fail(std::move(result.error())));
+  };
+  if (const auto* txn = std::get_if<mvcc::TxnOp>(&read.query)) return unless_long(machine.read_txn(*txn));
+  const auto& range = std::get<mvcc::RangeOp>(read.query);
+  if (machine.history_needed(range.at)) return std::nullopt;
+  auto result = machine.range(range);
+  if (read.streamed && result && result->more && result->kvs.size() != range.limit) return std::nullopt;
+  return unless_long(std::move(result));
 }
 
 void Reads::expire_patience() {
@@ -317,8 +265,7 @@ void Reads::refuse_all(Errc code) {
     for (const Waiting& waiting : group) context_.refuse(waiting.connection, waiting.request, code);
     group.clear();
   });
-  for (const auto& [token, read] : std::exchange(overlays_, {}))
-    context_.refuse(read.waiting.connection, read.waiting.request, code);
+  long_.refuse_all(code);
 }
 
 }  // namespace conclave::engine

@@ -10,6 +10,7 @@
 
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
+#include "long_reads.hpp"
 
 namespace conclave::engine {
 
@@ -33,7 +34,7 @@ class Reads {
   void on_granted(const raft::ReadGrant& grant);
   void on_round_lost(const raft::ReadRoundId& round);
   void on_leader_changed();
-  void on_overlay(OverlayRead read);
+  void on_overlay(OverlayRead read) { long_.on_overlay(std::move(read)); }
   void on_leader_heard() { leader_heard_ = context_.now; }
   void refuse_all(Errc code);
 
@@ -43,10 +44,11 @@ class Reads {
   void start_round();
   /// Answers what the applied state now suffices for.
   void answer();
+  [[nodiscard]] bool can_go_on() const { return long_.can_go_on(); }
   void expire_patience();
   [[nodiscard]] bool gathering() const { return !gathering_.empty() && context_.core.leader().has_value(); }
   /// In whatever stage; at most Config::reads_waiting_max.
-  [[nodiscard]] std::size_t waiting() const { return waiting_; }
+  [[nodiscard]] std::size_t waiting() const { return waiting_ + long_.size(); }
 
  private:
   struct Leave {
@@ -84,27 +86,20 @@ class Reads {
   void execute_all(Group& group);
   void expect_keys(Group::const_iterator first, Group::const_iterator last) const;
   void execute(Waiting& waiting);
-  [[nodiscard]] Result<void> may_read(const Waiting& waiting) const;
-  void execute_range(Waiting& waiting, const mvcc::RangeOp& op, const mvcc::HistoryOverlay* overlay);
-  void ask_overlay(Waiting& waiting, const mvcc::RangeOp& op, Revision from);
+  /// Nothing: it is a long read.
+  [[nodiscard]] std::optional<Result<mvcc::ResponseBody>> read_at_once(const ReadRequest& read) const;
   template <class Visit>
   void for_each_stage(Visit visit);
 
   Context& context_;
   std::size_t waiting_ = 0;
   std::uint64_t next_ask_;
-  std::uint64_t next_token_ = 1;
   Group gathering_;                            ///< wait for a round that has not been sent
   std::map<raft::ReadRoundId, Round> rounds_;  ///< sent by this core
   std::map<std::uint64_t, Asked> asked_;       ///< sent to the leader
   std::multimap<Index, Group> at_index_;       ///< granted, wait for apply
   Group at_revision_;                          ///< wait for a revision
-  struct Overlaid {
-    Waiting waiting;
-    mvcc::HistoryOverlay overlay;
-    Revision until;
-  };
-  std::map<std::uint64_t, Overlaid> overlays_;  ///< wait for history from disk
+  LongReads long_;
   std::optional<Instant> leader_heard_;
 };
 

@@ -6,6 +6,7 @@ namespace conclave::engine {
 namespace {
 constexpr std::size_t hashes_remembered_max = 8192;
 constexpr std::size_t samples_max = 4096;
+constexpr std::uint64_t row_bytes_max = 1024;
 }  // namespace
 
 // --- Checkpoints
@@ -28,10 +29,12 @@ bool CheckpointKeeper::due() const {
 }
 
 /// A checkpoint writes a row once however often it changed, and with many keys nearly every change is of another row. A start reads
-/// the state and the log, so while the log is not much larger than the state, neither grows out of proportion.
+/// the state and the log, so while the log is not much larger than the state, neither grows out of proportion. Large values
+/// do not count, because a checkpoint only refers to them.
 std::uint64_t CheckpointKeeper::log_bytes_max() const {
   const Config& config = context_.config;
-  return std::clamp(2 * context_.machine->data_bytes(), config.checkpoint_log_bytes,
+  const std::uint64_t row_bytes = std::min(context_.machine->data_bytes(), context_.machine->key_count() * row_bytes_max);
+  return std::clamp(2 * row_bytes, config.checkpoint_log_bytes,
                     std::max(config.checkpoint_log_bytes, config.checkpoint_log_bytes_max));
 }
 
@@ -89,8 +92,8 @@ void CheckpointKeeper::cut() {
 HistoryKeeper::HistoryKeeper(Context& context, Proposals& proposals, const WatchFeed& watches)
     : context_(context), proposals_(proposals), watches_(watches), next_(context.now + context.config.compaction_interval) {}
 
-void HistoryKeeper::on_applied(const std::vector<mvcc::EventBatchPtr>& batches) {
-  for (const auto& batch : batches) bytes_ += batch->size();
+void HistoryKeeper::on_applied(std::uint64_t history_bytes) {
+  bytes_ += history_bytes;
   const std::uint64_t last = samples_.empty() ? 0 : samples_.back().bytes;
   // A burst between two looks at the time gets samples of its own, so that the bound by size can be kept closely.
   if (bytes_ - last >= context_.history_bytes_max() / 16) {

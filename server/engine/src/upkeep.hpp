@@ -51,7 +51,7 @@ class HistoryKeeper {
  public:
   HistoryKeeper(Context& context, Proposals& proposals, const WatchFeed& watches);
 
-  void on_applied(const std::vector<mvcc::EventBatchPtr>& batches);
+  void on_applied(std::uint64_t history_bytes);
   void propose_if_due();
 
  private:

@@ -9,10 +9,12 @@ namespace conclave::engine {
 namespace {
 
 constexpr std::size_t catch_up_steps_max = 1024;  // looks at a watch and batches given to one, in one pass
-constexpr std::size_t frame_bytes_max = 1 << 20;  // of events in one frame; a larger batch spans frames
+constexpr std::size_t events_per_step = 16'384;  // of one revision
 constexpr Duration young_catch_up = seconds(60);
 
-std::size_t size_of(const mvcc::Event& event) { return event.kv->size() + (event.prev ? event.prev->size() : 0); }
+std::size_t size_of(const mvcc::Event& event, const mvcc::WatchSpec& spec) {
+  return event.kv->size() + (spec.want_previous && event.prev ? event.prev->size() : 0);
+}
 
 }  // namespace
 
@@ -42,7 +44,7 @@ void WatchFeed::create(ConnectionId id, RequestId request, const WatchCreate& cr
   if (next < context_.machine->compacted())
     return context_.refuse(id, request, Errc::compacted, "revision " + to_string(create.from));
   Watch& watch = connection.watches[create.id];
-  watch.group = index_.acquire(create.spec);
+  watch.group = index_->acquire(create.spec);
   watch.next = next;
   watch.bookmarks = create.bookmarks;
   watch.bookmark_when_caught_up = create.bookmark_when_caught_up;
@@ -90,8 +92,8 @@ void WatchFeed::forget(const Key& key, Watch& watch) {
   behind_.erase(key);
   connections_.at(key.first).to_serve.erase(key.second);
   if (watch.ahead) ahead_.erase({watch.next, key});
-  count_for_quotas(index_.spec(watch.group).begin, false);
-  index_.release(watch.group);
+  count_for_quotas(index_->spec(watch.group).begin, false);
+  index_->release(watch.group);
   --watch_count_;
 }
 
@@ -149,26 +151,33 @@ void WatchFeed::end_waiting_ahead() {
 
 void WatchFeed::on_applied(const std::vector<mvcc::EventBatchPtr>& batches) {
   for (const auto& batch : batches) {
-    for (const mvcc::WatchGroupId group : index_.match(*batch)) deliver_live(group, *batch);
+    for (const mvcc::WatchGroupId group : index_->match(*batch)) deliver_live(group, batch);
   }
   end_waiting_ahead();
 }
 
-void WatchFeed::deliver_live(mvcc::WatchGroupId group, const mvcc::EventBatch& batch) {
+void WatchFeed::on_applied(const std::vector<LongApply::GroupEvents>& batches) {
+  for (const LongApply::GroupEvents& groups : batches) {
+    for (const auto& [group, batch] : groups) deliver_live(group, batch);
+  }
+  end_waiting_ahead();
+}
+
+void WatchFeed::deliver_live(mvcc::WatchGroupId group, const mvcc::EventBatchPtr& batch) {
   const auto members = live_.find(group);
   if (members == live_.end()) return;
-  const mvcc::WatchSpec& spec = index_.spec(group);
-  const std::vector<mvcc::Event> events = mvcc::filtered(batch, spec);
-  if (events.empty()) return;
-  const std::vector<Bytes> frames = encode(events, batch.user, spec);
+  const mvcc::WatchSpec& spec = index_->spec(group);
+  const std::optional<std::vector<mvcc::Event>> events = one_frame_of(*batch, spec);
+  if (events && events->empty()) return;
+  const Bytes frame = events ? encode(*events, batch->user, spec) : Bytes();
   std::vector<Key> slow;
   for (auto& [id, watches] : members->second) {
     Connection& connection = connections_.at(id);
-    if (!has_room(connection)) {
+    if (!events || !has_room(connection)) {
       for (const WatchId watch : watches) slow.emplace_back(id, watch);
       continue;
     }
-    push(id, connection, watches, batch.revision, frames, events.size());
+    push(id, connection, watches, batch->revision, frame, events->size(), false);
   }
   for (const Key& key : slow) {
     Watch& watch = connections_.at(key.first).watches.at(key.second);
@@ -176,33 +185,33 @@ void WatchFeed::deliver_live(mvcc::WatchGroupId group, const mvcc::EventBatch& b
     const auto mine = live_.at(group).find(key.first);
     std::erase(mine->second, key.second);
     if (mine->second.empty()) live_.at(group).erase(mine);
-    make_lagging(key, watch, batch.revision);
+    make_lagging(key, watch, batch->revision);
+    if (!events) watch.partial = std::make_unique<Partial>(Partial{batch});  // the window may be too small for it
   }
   if (live_.at(group).empty()) live_.erase(group);
 }
 
-std::vector<Bytes> WatchFeed::encode(const std::vector<mvcc::Event>& events, ByteView user, const mvcc::WatchSpec& spec) {
-  std::vector<Bytes> frames;
-  std::size_t first = 0;
-  while (first < events.size()) {
-    std::size_t last = first;
-    for (std::size_t bytes = 0; last < events.size(); ++last) {
-      bytes += size_of(events[last]);
-      if (last > first && bytes > frame_bytes_max) break;
-    }
-    frames.push_back(
-        context_.ports.events.encode(std::span(events).subspan(first, last - first), user, spec.want_previous, spec.keys_only));
-    ++context_.counters.event_encodings;
-    first = last;
+std::optional<std::vector<mvcc::Event>> WatchFeed::one_frame_of(const mvcc::EventBatch& batch, const mvcc::WatchSpec& spec) const {
+  std::vector<mvcc::Event> events;
+  std::size_t bytes = 0;
+  for (const mvcc::Event& event : batch.events) {
+    if (!spec.wants(event)) continue;
+    bytes += size_of(event, spec);
+    if (!events.empty() && bytes > context_.config.event_frame_bytes) return std::nullopt;
+    events.push_back(event);
   }
-  return frames;
+  return events;
 }
 
-void WatchFeed::push(ConnectionId id, Connection& to, std::span<const WatchId> watches, Revision revision,
-                     const std::vector<Bytes>& frames, std::size_t events) {
-  for (std::size_t i = 0; i < frames.size(); ++i)
-    to.queued_bytes += context_.ports.clients.push_events(id, watches, revision, frames[i], i + 1 < frames.size());
-  context_.counters.event_frames_pushed += frames.size();
+Bytes WatchFeed::encode(const std::vector<mvcc::Event>& events, ByteView user, const mvcc::WatchSpec& spec) {
+  ++context_.counters.event_encodings;
+  return context_.ports.events.encode(events, user, spec.want_previous, spec.keys_only);
+}
+
+void WatchFeed::push(ConnectionId id, Connection& to, std::span<const WatchId> watches, Revision revision, const Bytes& frame,
+                     std::size_t events, bool more) {
+  to.queued_bytes += context_.ports.clients.push_events(id, watches, revision, frame, more);
+  ++context_.counters.event_frames_pushed;
   context_.counters.events_pushed += events * watches.size();
 }
 
@@ -255,6 +264,11 @@ bool WatchFeed::catch_up_one_of(ConnectionId id, Connection& connection, std::si
 
 bool WatchFeed::catch_up_one(const Key& key, Connection& connection, Watch& watch, std::size_t& budget) {
   const mvcc::Machine& machine = *context_.machine;
+  if (watch.partial) {
+    budget -= std::min(budget, catch_up_steps_max / 4);
+    deliver_partial(key, connection, watch);
+    return true;
+  }
   if (watch.next == machine.revision().next()) {
     make_live(key, watch);
     return false;
@@ -271,34 +285,58 @@ bool WatchFeed::catch_up_one(const Key& key, Connection& connection, Watch& watc
     watch.reading = true;
     const std::uint64_t token = next_token_++;
     const Revision to = machine.window_start().prev();
-    history_reads_[token] = {key, to};
-    context_.ports.state.read_history(token, watch.next, to, context_.config.history_read_bytes);
+    history_reads_[token] = {key, to, watch.group};
+    context_.ports.state.read_history(token, index_->spec(watch.group), watch.next, to, context_.config.history_read_bytes);
     return false;
   }
   const auto batches = machine.events_from(watch.next, std::min<std::size_t>(budget + 1, 64));
   budget -= std::min(budget, batches.size());
   for (const auto& batch : batches) {
-    if (!deliver_past(key, connection, watch, *batch)) return true;
+    if (!deliver_past(key, connection, watch, batch)) return true;
   }
   if (batches.empty()) watch.next = machine.revision().next();
   return true;
 }
 
-/// False if the connection has enough queued for now.
-bool WatchFeed::deliver_past(const Key& key, Connection& connection, Watch& watch, const mvcc::EventBatch& batch) {
-  if (batch.revision < watch.next) return true;
-  const mvcc::WatchSpec& spec = index_.spec(watch.group);
-  const std::vector<mvcc::Event> events = mvcc::filtered(batch, spec);
-  if (!events.empty())
-    push(key.first, connection, std::span(&key.second, 1), batch.revision, encode(events, batch.user, spec), events.size());
+/// False if the connection has enough queued for now, or the revision is not complete yet.
+bool WatchFeed::deliver_past(const Key& key, Connection& connection, Watch& watch, const mvcc::EventBatchPtr& batch) {
+  if (batch->revision < watch.next) return true;
+  watch.next = batch->revision;
+  watch.partial = std::make_unique<Partial>(Partial{batch});
+  return deliver_partial(key, connection, watch) && has_room(connection);
+}
+
+bool WatchFeed::deliver_partial(const Key& key, Connection& connection, Watch& watch) {
+  Partial& partial = *watch.partial;
+  const mvcc::EventBatch& batch = *partial.batch;
+  const mvcc::WatchSpec& spec = index_->spec(watch.group);
+  const auto send = [&](bool more) {
+    const Bytes frame = encode(partial.frame, batch.user, spec);
+    push(key.first, connection, std::span(&key.second, 1), batch.revision, frame, partial.frame.size(), more);
+    partial.frame.clear();
+    partial.frame_bytes = 0;
+  };
+  for (const std::size_t end = std::min(batch.events.size(), partial.next + events_per_step); partial.next < end; ++partial.next) {
+    const mvcc::Event& event = batch.events[partial.next];
+    if (!spec.wants(event)) continue;
+    if (!partial.frame.empty() && partial.frame_bytes + size_of(event, spec) > context_.config.event_frame_bytes) {
+      send(true);
+      return false;
+    }
+    partial.frame_bytes += size_of(event, spec);
+    partial.frame.push_back(event);
+  }
+  if (partial.next < batch.events.size()) return false;
+  if (!partial.frame.empty()) send(false);
   watch.next = batch.revision.next();
-  return has_room(connection);
+  watch.partial.reset();
+  return true;
 }
 
 void WatchFeed::on_history(HistoryRead read) {
   const auto it = history_reads_.find(read.token);
   if (it == history_reads_.end()) return;
-  const auto [key, to] = it->second;
+  const auto [key, to, asked_group] = it->second;
   history_reads_.erase(it);
   const auto connection = connections_.find(key.first);
   if (connection == connections_.end()) return;
@@ -308,10 +346,14 @@ void WatchFeed::on_history(HistoryRead read) {
   if (read.compacted && watch->second.next >= context_.machine->compacted()) return;
   watch->second.reading = false;
   serve(key);
-  if (read.from != watch->second.next) return;  // asked by an earlier watch of the same id
+  if (read.from != watch->second.next || asked_group != watch->second.group) return;  // asked by an earlier watch of the same id
   if (read.compacted) return end(key, {Errc::compacted, context_.machine->compacted()});
   for (const auto& batch : read.batches)
-    if (!deliver_past(key, connection->second, watch->second, *batch)) return;
+    if (!deliver_past(key, connection->second, watch->second, batch)) return;
+  if (!read.covered.is_zero()) {
+    watch->second.next = std::max(watch->second.next, read.covered.next());
+    return;
+  }
   if (!read.batches.empty()) return;
   // Nothing changed up to there, as in the revision that a store begins with. The window may have moved on meanwhile.
   watch->second.next = std::max(watch->second.next, to.next());

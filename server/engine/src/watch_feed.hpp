@@ -9,6 +9,7 @@
 
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
+#include "long_apply.hpp"
 
 namespace conclave::engine {
 
@@ -39,8 +40,13 @@ class WatchFeed {
   void on_written(ConnectionId connection, std::size_t bytes);
   /// An entry was applied: whoever's turn it has become is told. True: somebody was.
   bool fire_turns(const std::vector<mvcc::EventBatchPtr>& batches);
+  /// The same from the state, for an entry with too many events to go through.
+  bool fire_turns();
   /// Then those who watch.
   void on_applied(const std::vector<mvcc::EventBatchPtr>& batches);
+  /// The same with what index()->split() gave for each batch.
+  void on_applied(const std::vector<LongApply::GroupEvents>& batches);
+  [[nodiscard]] std::shared_ptr<const mvcc::WatchIndex> index() const { return index_; }
   void on_history(HistoryRead read);
   /// The machine, at revision `before`, was replaced by a snapshot: live watches go on from history, or are told COMPACTED.
   void on_machine_replaced(Revision before);
@@ -66,6 +72,13 @@ class WatchFeed {
   [[nodiscard]] std::optional<Revision> oldest_needed() const;
 
  private:
+  /// A revision that spans frames, which go out as the connection has room.
+  struct Partial {
+    mvcc::EventBatchPtr batch;
+    std::size_t next = 0;              ///< of its events
+    std::vector<mvcc::Event> frame{};  ///< held back until it is known whether more follow
+    std::size_t frame_bytes = 0;
+  };
   struct Watch {
     mvcc::WatchGroupId group;
     Revision next;  ///< first revision not delivered yet (meaningful while catching up or ahead)
@@ -75,6 +88,7 @@ class WatchFeed {
     bool bookmark_when_caught_up = false;
     bool reading = false;  ///< waits for history from disk
     Instant catching_up_since{};
+    std::unique_ptr<Partial> partial;  ///< of revision `next`
   };
   struct PlannedTurn {
     RequestId request;
@@ -96,6 +110,7 @@ class WatchFeed {
   struct HistoryAsked {
     Key watch;
     Revision to;  ///< the last revision that was asked for
+    mvcc::WatchGroupId group;
   };
 
   /// False: it was refused.
@@ -103,15 +118,19 @@ class WatchFeed {
   [[nodiscard]] bool quota_admits(ConnectionId connection, RequestId request, ByteView begin) const;
   void count_for_quotas(ByteView begin, bool added);
 
-  void deliver_live(mvcc::WatchGroupId group, const mvcc::EventBatch& batch);
-  void push(ConnectionId connection, Connection& to, std::span<const WatchId> watches, Revision revision,
-            const std::vector<Bytes>& frames, std::size_t events);
-  [[nodiscard]] std::vector<Bytes> encode(const std::vector<mvcc::Event>& events, ByteView user, const mvcc::WatchSpec& spec);
+  void deliver_live(mvcc::WatchGroupId group, const mvcc::EventBatchPtr& batch);
+  /// The events that `spec` wants; nothing if they are more than a frame.
+  [[nodiscard]] std::optional<std::vector<mvcc::Event>> one_frame_of(const mvcc::EventBatch& batch, const mvcc::WatchSpec& spec) const;
+  void push(ConnectionId connection, Connection& to, std::span<const WatchId> watches, Revision revision, const Bytes& frame,
+            std::size_t events, bool more);
+  [[nodiscard]] Bytes encode(const std::vector<mvcc::Event>& events, ByteView user, const mvcc::WatchSpec& spec);
   /// One step of one watch of the connection; false if there is no room or nobody to serve.
   bool catch_up_one_of(ConnectionId id, Connection& connection, std::size_t& budget);
   /// One step of one watch; false if it waits for history or does not lag any more.
   bool catch_up_one(const Key& key, Connection& connection, Watch& watch, std::size_t& budget);
-  bool deliver_past(const Key& key, Connection& connection, Watch& watch, const mvcc::EventBatch& batch);
+  bool deliver_past(const Key& key, Connection& connection, Watch& watch, const mvcc::EventBatchPtr& batch);
+  /// At most a frame; true if the revision is complete.
+  bool deliver_partial(const Key& key, Connection& connection, Watch& watch);
   void answer_progress();
   [[nodiscard]] bool is_behind(ConnectionId connection) const;
   [[nodiscard]] bool has_room(const Connection& connection) const {
@@ -129,7 +148,7 @@ class WatchFeed {
   [[nodiscard]] bool may_add(Connection& connection, RequestId request, ConnectionId id, WatchId watch);
 
   Context& context_;
-  mvcc::WatchIndex index_;
+  std::shared_ptr<mvcc::WatchIndex> index_ = std::make_shared<mvcc::WatchIndex>();
   mvcc::TurnIndex turns_;
   std::map<mvcc::TurnId, TurnOwner> turn_owners_;
   std::uint64_t next_turn_ = 1;

@@ -38,7 +38,7 @@ void WatchFeed::on_access_changed() {
   };
   for (const auto& [id, connection] : connections_) {
     for (const auto& [watch_id, watch] : connection.watches) {
-      const mvcc::WatchSpec& spec = index_.spec(watch.group);
+      const mvcc::WatchSpec& spec = index_->spec(watch.group);
       look_at({id, watch_id}, {spec.kind, spec.begin, spec.end});
     }
   }
@@ -55,7 +55,7 @@ void WatchFeed::on_access_changed() {
   }
   if (context_.watch_quotas.empty()) return;
   for (const auto& [id, connection] : connections_) {
-    for (const auto& [watch_id, watch] : connection.watches) count_for_quotas(index_.spec(watch.group).begin, true);
+    for (const auto& [watch_id, watch] : connection.watches) count_for_quotas(index_->spec(watch.group).begin, true);
   }
 }
 

@@ -78,6 +78,12 @@ bool WatchFeed::fire_turns(const std::vector<mvcc::EventBatchPtr>& batches) {
   return any;
 }
 
+bool WatchFeed::fire_turns() {
+  const auto fired = turns_.reevaluate(*context_.machine);
+  fire(fired);
+  return !fired.empty();
+}
+
 void WatchFeed::fire(const std::vector<mvcc::TurnFired>& fired) {
   for (const mvcc::TurnFired& turn : fired) {
     const auto owner = turn_owners_.find(turn.id);

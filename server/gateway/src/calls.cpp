@@ -32,7 +32,7 @@ const mvcc::Refused* refused_in(const engine::ReplyBody& body) {
 }
 
 void carry_out(const CallContext& context, const Identity& identity, const mvcc::CommandBody& command,
-               std::function<void(const Outcome&)> then) {
+               std::function<void(const Outcome&)> then, EngineLink::Rows rows) {
   // Decoded again as if it had come from the network: one place decides what may go into the log.
   const Bytes bytes = codec::encode_command(command);
   if (bytes.size() > context.settings.limits.value_bytes_max + command_room_bytes)
@@ -45,8 +45,9 @@ void carry_out(const CallContext& context, const Identity& identity, const mvcc:
         if (const auto* refused = refused_in(body)) return then(tl::make_unexpected(api_error(*refused)));
         const mvcc::Response* response = response_in(body);
         if (response == nullptr) return then(tl::make_unexpected(unexpected_reply()));
-        then(Applied{context.head(header, response->revision), response->body});
-      });
+        then(Applied{context.head(header, response->revision), response->body, std::get<mvcc::ResponsePtr>(body)});
+      },
+      rows);
 }
 
 engine::ClientBody read_of(const std::shared_ptr<const void>& keep, decltype(engine::ReadRequest::query) query, bool serializable) {

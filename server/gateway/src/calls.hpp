@@ -67,11 +67,12 @@ struct CallContext {
 struct Applied {
   Head head;
   const mvcc::ResponseBody& body;
+  const mvcc::ResponsePtr& response;  ///< which has `body`
 };
 using Outcome = tl::expected<Applied, ApiError>;
 /// Puts a command into the log; `then` is called once.
 void carry_out(const CallContext& context, const Identity& identity, const mvcc::CommandBody& command,
-               std::function<void(const Outcome&)> then);
+               std::function<void(const Outcome&)> then, EngineLink::Rows rows = EngineLink::Rows::copied);
 
 /// A linearizable read, whose views `keep` keeps alive.
 [[nodiscard]] engine::ClientBody read_of(const std::shared_ptr<const void>& keep, decltype(engine::ReadRequest::query) query,

@@ -1,11 +1,19 @@
 #include "wire_call.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace conclave::grpc {
 namespace {
 
 constexpr std::string_view grpc_type = "application/grpc";
+
+/// A larger message is not queued on the connection at once, where it would count against the client's other calls.
+constexpr std::size_t small_message_bytes_max = 2 << 20;
+constexpr std::size_t small_bytes_waiting_max = 16 << 20;
+constexpr std::size_t piece_bytes = 64 << 10;
+constexpr Duration stall_max = seconds(30);
+const Status not_reading{Code::resource_exhausted, "the client is not reading its responses"};
 
 http::Fields status_fields(const Status& status) {
   return {{"grpc-status", std::to_string(static_cast<int>(status.code))}, {"grpc-message", encode_text(status.text)}};
@@ -89,21 +97,88 @@ bool WireCall::write_prefix(std::size_t message_bytes) {
   return exchange_->write({prefix.data(), prefix.size()});
 }
 
-bool WireCall::write(std::string_view message) {
-  if (over_) return false;
+bool WireCall::write(std::string message) {
+  if (over_ || final_status_) return false;
+  if (!outbox_.empty() || message.size() > small_message_bytes_max) {
+    const std::size_t bytes = message.size();
+    send_later({bytes, [message = std::move(message), at = std::size_t{0}](std::size_t some) mutable {
+                  return message.substr(std::exchange(at, std::min(message.size(), at + some)), some);
+                }});
+    return !over_;
+  }
   const bool taken = write_prefix(message.size()) && exchange_->write(message);
   if (taken) {
     ++counters_.messages_out;
   } else {
-    abort({Code::resource_exhausted, "the client is not reading its responses"});
+    abort(not_reading);
   }
   return taken;
 }
 
+void WireCall::reply_in_pieces(std::size_t bytes, NextPiece next) {
+  if (over_ || final_status_) return;
+  final_status_.emplace();
+  on_gone_ = nullptr;
+  waiting_ = nullptr;
+  send_later({bytes, std::move(next)});
+}
+
+void WireCall::send_later(Outgoing message) {
+  if (message.bytes <= small_message_bytes_max) small_bytes_waiting_ += message.bytes;
+  if (small_bytes_waiting_ > small_bytes_waiting_max) return abort(not_reading);
+  outbox_.push_back(std::move(message));
+  if (outbox_.size() == 1) pump();
+}
+
+/// The exchange keeps the call alive while it waits for the client.
+void WireCall::pump() {
+  const auto self = std::static_pointer_cast<WireCall>(shared_from_this());
+  end_stall_timer();
+  while (!over_ && !outbox_.empty()) {
+    if (exchange_->queued_bytes() >= piece_bytes) {
+      stall_.handle = deadlines_.add(stall_max, stall_);
+      return exchange_->when_queued_below(piece_bytes, [self] { self->pump(); });
+    }
+    Outgoing& message = outbox_.front();
+    const std::size_t bytes = message.bytes;
+    const bool begins = message.written == 0;
+    const std::string piece = bytes == 0 ? std::string() : message.next(piece_bytes);
+    message.written += piece.size();
+    const bool ends = message.written >= bytes;
+    if ((begins && !write_prefix(bytes)) || !exchange_->write(piece)) return abort(not_reading);
+    if (!ends) continue;
+    ++counters_.messages_out;
+    if (bytes <= small_message_bytes_max) small_bytes_waiting_ -= bytes;
+    outbox_.pop_front();
+  }
+  if (!over_ && final_status_) send_status(*final_status_);
+  for (auto& [bytes, then] : std::exchange(after_outbox_, {})) when_queued_below(bytes, std::move(then));
+}
+
+void WireCall::end_stall_timer() {
+  if (const auto handle = std::exchange(stall_.handle, std::nullopt)) deadlines_.remove(*handle);
+}
+
+void WireCall::Stall::deadline_passed() {
+  handle.reset();
+  call.abort(not_reading);
+}
+
+std::size_t WireCall::queued_bytes() const {
+  if (over_) return 0;
+  std::size_t bytes = exchange_->queued_bytes();
+  for (const Outgoing& message : outbox_) bytes += message.bytes - message.written;
+  return bytes;
+}
+
 void WireCall::reply(std::string_view message) {
-  if (over_) return;
+  if (over_ || final_status_) return;
   const auto self = shared_from_this();
-  if (!write_prefix(message.size())) return abort({Code::resource_exhausted, "the client is not reading its responses"});
+  if (!outbox_.empty()) {
+    if (write(std::string(message))) finish({});
+    return;
+  }
+  if (!write_prefix(message.size())) return abort(not_reading);
   ++counters_.messages_out;
   count_end(Code::ok);
   on_gone_ = nullptr;
@@ -113,6 +188,8 @@ void WireCall::reply(std::string_view message) {
 
 void WireCall::count_end(Code code) {
   over_ = true;
+  outbox_.clear();
+  end_stall_timer();
   if (const auto handle = std::exchange(deadline_, std::nullopt)) deadlines_.remove(*handle);
   ++counters_.handled[static_cast<std::size_t>(code)];
 }
@@ -125,11 +202,12 @@ void WireCall::send_status(const Status& status) {
 }
 
 void WireCall::finish(const Status& status) {
-  if (over_) return;
+  if (over_ || final_status_) return;
   const auto self = shared_from_this();
   on_gone_ = nullptr;
   waiting_ = nullptr;
-  send_status(status);
+  if (outbox_.empty()) return send_status(status);
+  final_status_ = status;
 }
 
 void WireCall::abort(const Status& status) {
@@ -142,6 +220,7 @@ void WireCall::abort(const Status& status) {
 
 void WireCall::when_queued_below(std::size_t bytes, std::function<void()> then) {
   if (over_) return then();
+  if (!outbox_.empty()) return static_cast<void>(after_outbox_.emplace_back(bytes, std::move(then)));
   exchange_->when_queued_below(bytes, std::move(then));
 }
 

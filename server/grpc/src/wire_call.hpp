@@ -1,10 +1,13 @@
 #pragma once
 
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "conclave/grpc/call.hpp"
 #include "conclave/grpc/counters.hpp"
@@ -31,16 +34,33 @@ class WireCall final : public Call, private Deadlines::Owner {
   [[nodiscard]] std::optional<Duration> timeout() const override { return timeout_; }
 
   void read(std::function<void(Incoming)> then) override;
-  bool write(std::string_view message) override;
+  bool write(std::string message) override;
   void finish(const Status& status) override;
   void reply(std::string_view message) override;
-  [[nodiscard]] std::size_t queued_bytes() const override { return over_ ? 0 : exchange_->queued_bytes(); }
+  void reply_in_pieces(std::size_t bytes, NextPiece next) override;
+  [[nodiscard]] std::size_t queued_bytes() const override;
   void when_queued_below(std::size_t bytes, std::function<void()> then) override;
   void on_gone(std::function<void()> then) override;
   [[nodiscard]] bool over() const override { return over_; }
 
  private:
+  /// A response message that waits for the client to read.
+  struct Outgoing {
+    std::size_t bytes = 0;
+    NextPiece next;
+    std::size_t written = 0;
+  };
+  struct Stall final : Deadlines::Owner {
+    explicit Stall(WireCall& owner) : call(owner) {}
+    void deadline_passed() override;
+    WireCall& call;
+    std::optional<Deadlines::Handle> handle;
+  };
+
   void deadline_passed() override;
+  void send_later(Outgoing message);
+  void pump();
+  void end_stall_timer();
   void take(Result<std::string> piece);
   void deliver();
   void read_more();
@@ -62,6 +82,11 @@ class WireCall final : public Call, private Deadlines::Owner {
   std::function<void()> on_gone_;
   std::optional<Duration> timeout_;
   std::optional<Deadlines::Handle> deadline_;
+  std::list<Outgoing> outbox_;
+  std::size_t small_bytes_waiting_ = 0;                                      // in outbox_
+  std::optional<Status> final_status_;                                       // to be sent after outbox_
+  std::vector<std::pair<std::size_t, std::function<void()>>> after_outbox_;  // of when_queued_below()
+  Stall stall_{*this};
 };
 
 }  // namespace conclave::grpc

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <limits>
 #include <memory>
 #include <utility>
 
@@ -113,7 +114,18 @@ ResponsePtr ApplyRun::refusal(Errc code, std::string context) const {
   return std::make_shared<const Response>(Response{state_.meta.revision, Refused{code, std::move(context), {}}});
 }
 
+Limits ApplyRun::limits_in_force() const {
+  Limits limits = state_.config.limits;
+  if (state_.meta.machine_version < large_changes) return limits;
+  limits.keys_changed_max = limits.lease_keys_max = std::numeric_limits<std::size_t>::max();
+  limits.keys_scanned_max += 4 * state_.kv.keys().size();
+  // Only the binary protocol has sessions, and its client is better refused than left without the result.
+  if (!has_session_) limits.response_bytes_max = limits.streamed_bytes_max;
+  return limits;
+}
+
 Response ApplyRun::execute(const Command& command) {
+  has_session_ = !command.envelope.session.is_zero();
   if (auto may = check_access(command); !may.has_value()) return {state_.meta.revision, refused(may.error())};
   if (auto valid = validate(command.guards, state_.config.limits); !valid.has_value()) {
     return {state_.meta.revision, refused(valid.error())};
@@ -127,7 +139,7 @@ Response ApplyRun::execute(const Command& command) {
 }
 
 Result<ResponseBody> ApplyRun::body(const Op& op) {
-  const Limits& limits = state_.config.limits;
+  const Limits limits = limits_in_force();
   if (auto valid = validate(op, limits, state_.meta.machine_version); !valid.has_value()) return fail(valid.error());
   KvChange change(state_.kv, state_.leases, limits, state_.meta.revision.next());
   Result<OpResult> result = OpRun(change, state_.leases, limits, state_.meta.stamp).run(op);

@@ -16,7 +16,8 @@ bool related(const T& have, CompareRelation relation, const T& want) {
   return false;
 }
 
-/// `kv` null: a missing key.
+}  // namespace
+
 bool holds_for(const Compare& compare, const KeyValue* kv) {
   const auto number = [&](std::uint64_t have) { return related(have, compare.relation, compare.number); };
   switch (compare.target) {
@@ -29,8 +30,6 @@ bool holds_for(const Compare& compare, const KeyValue* kv) {
   }
   return false;
 }
-
-}  // namespace
 
 Result<bool> holds(const Compare& compare, const KeyIndex& keys, ReadBudget& budget) {
   KeyIndex::Position place = keys.lower_bound(compare.keys.begin);

@@ -6,6 +6,8 @@
 
 namespace conclave::mvcc {
 
+/// `kv` null: a missing key.
+[[nodiscard]] bool holds_for(const Compare& compare, const KeyValue* kv);
 /// Whether the compare holds on the keys as they are; too_large if it has too many to look at.
 [[nodiscard]] Result<bool> holds(const Compare& compare, const KeyIndex& keys, ReadBudget& budget);
 /// Whether all hold. Those after the first that does not are not looked at.

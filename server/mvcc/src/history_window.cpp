@@ -35,6 +35,8 @@ void HistoryWindow::push(EventBatchPtr batch) {
   CONCLAVE_ASSERT(batches_.empty() || batch->revision == batches_.back()->revision.next());
   sizes_.push_back(batch->size());
   bytes_ += sizes_.back();
+  const auto resizes = [](const Event& event) { return event.kind == EventKind::erase || !event.prev; };
+  if (std::ranges::any_of(batch->events, resizes)) resizing_.push_back(batch->revision);
   batches_.push_back(std::move(batch));
 }
 
@@ -43,7 +45,8 @@ void HistoryWindow::index_after(Revision at) const {
   const Revision from = std::max(at.next(), batches_.front()->revision);
   const Revision to = batches_.back()->revision.next();
   // Going on where the index ends is right only if it reaches back far enough, and worth it only if it is not far behind.
-  if (from < indexed_from_ || from > indexed_to_) {
+  const bool far_behind = from > indexed_to_ && from.minus(indexed_to_) > indexed_to_.minus(indexed_from_);
+  if (from < indexed_from_ || far_behind || indexed_to_ < batches_.front()->revision) {
     chains_.clear();
     indexed_from_ = indexed_to_ = from;
   }
@@ -69,6 +72,7 @@ void HistoryWindow::pop_oldest() {
   batches_.pop_front();
   bytes_ -= sizes_.front();
   sizes_.pop_front();
+  if (!resizing_.empty() && resizing_.front() == batch->revision) resizing_.pop_front();
   if (!is_indexed(batch->revision)) return;
   indexed_from_ = batch->revision.next();
   for (const Event& event : batch->events) {
@@ -127,8 +131,8 @@ const Chain* HistoryWindow::chain(ByteView key) const {
 
 std::int64_t HistoryWindow::growth_since(Revision at, const KeySelector& keys) const {
   std::int64_t growth = 0;
-  for (std::size_t i = place_of(at.next()); i < batches_.size(); ++i) {
-    for (const Event& event : batches_[i]->events) {
+  for (auto revision = std::ranges::upper_bound(resizing_, at); revision != resizing_.end(); ++revision) {
+    for (const Event& event : batches_[place_of(*revision)]->events) {
       if (!selects(keys, event.kv->key())) continue;
       if (event.kind == EventKind::erase) --growth;
       if (event.kind == EventKind::put && !event.prev) ++growth;

@@ -42,10 +42,10 @@ ApplyResult Machine::apply(Index index, Term term, const Batch& batch) {
   return ApplyRun(parts_->state, index, term).run(batch);
 }
 
-Result<RangeResult> Machine::range(const RangeOp& op, const HistoryOverlay* overlay) const {
+Result<RangeResult> Machine::range(const RangeOp& op) const {
   const MachineState& state = parts_->state;
   if (auto valid = validate(op, state.config.limits); !valid.has_value()) return fail(valid.error());
-  const Result<KeyView> view = view_at(state, op.at, overlay);
+  const Result<KeyView> view = view_at(state, op.at);
   if (!view.has_value()) return fail(view.error());
   ReadBudget budget{state.config.limits};
   budget.bytes = result_overhead_bytes;

@@ -60,6 +60,7 @@ Result<void> Machine::restore(Row row) {
     if (!std::all_of(history->batches.begin(), history->batches.end(), [](const EventBatchPtr& b) { return well_formed(b); })) {
       return corrupt("a history row with a broken event batch");
     }
+    if (history->part != 0) parts.newest_in_parts = std::max(parts.newest_in_parts, history->last);
     parts.batches_restored.insert(parts.batches_restored.end(), history->batches.begin(), history->batches.end());
     return {};
   }
@@ -140,6 +141,7 @@ Result<void> Machine::finish_restore() {
   restore_quotas(parts.state);
   parts.state.sessions.count_texts(parts.state.meta.machine_version < rules::hash_without_texts);
   if (auto done = restore_outcomes(parts.state, std::exchange(parts.outcomes_restored, {})); !done.has_value()) return done;
+  std::erase_if(parts.batches_restored, [&](const EventBatchPtr& batch) { return batch->revision <= parts.newest_in_parts; });
   return restore_window(parts.state, std::exchange(parts.batches_restored, {}));
 }
 

@@ -1,5 +1,6 @@
 #include "machine_state.hpp"
 
+#include "key_scan.hpp"
 #include "response_size.hpp"
 #include "state_hash.hpp"
 #include "text.hpp"
@@ -33,7 +34,7 @@ class ReadRun {
       return OpResult{std::move(*result)};
     }
     const auto& range = std::get<RangeOp>(op.body);
-    const Result<KeyView> view = view_at(state_, range.at, nullptr);
+    const Result<KeyView> view = view_at(state_, range.at);
     if (!view.has_value()) return fail(view.error());
     Result<RangeResult> result = read_range(*view, range, budget_);
     if (!result.has_value()) return fail(result.error());
@@ -76,20 +77,19 @@ void count_leases(MachineState& state) {
   });
 }
 
-Result<KeyView> view_at(const MachineState& state, Revision at, const HistoryOverlay* overlay) {
-  if (at.is_zero() || at == state.meta.revision) return KeyView{state.kv.keys(), nullptr, {}, nullptr};
-  if (at > state.meta.revision) {
-    return fail(Errc::future_revision, "revision " + to_string(at) + "; the newest is " + to_string(state.meta.revision));
-  }
-  if (at < state.meta.compacted) {
-    return fail(Errc::compacted, "revision " + to_string(at) + "; the oldest is " + to_string(state.meta.compacted));
-  }
-  const bool in_memory = at.next() >= state.window_start();
-  if (!in_memory && overlay == nullptr) {
+Result<KeyView> view_at(const MachineState& state, Revision at) {
+  if (at.is_zero()) return KeyView{state.kv.keys()};
+  if (auto readable = check_readable(state, at); !readable.has_value()) return fail(readable.error());
+  if (at.next() < state.window_start()) {
     return fail(Errc::unsupported, "revision " + to_string(at) + " is older than the history in memory");
   }
+  return view_in_memory(state, at);
+}
+
+KeyView view_in_memory(const MachineState& state, Revision at) {
+  if (at == state.meta.revision) return KeyView{state.kv.keys()};
   state.window.index_after(at);
-  return KeyView{state.kv.keys(), &state.window, at, in_memory ? nullptr : overlay};
+  return KeyView{state.kv.keys(), &state.window, at};
 }
 
 Result<TxnResult> run_reads(const MachineState& state, const TxnOp& txn) {

@@ -43,6 +43,7 @@ struct Machine::Parts {
   bool meta_restored = false;
   bool rows_restored = false;
   std::vector<EventBatchPtr> batches_restored;
+  Revision newest_in_parts;  // too large for the window
   std::vector<OutcomeRow> outcomes_restored;
 };
 
@@ -52,7 +53,9 @@ struct Machine::Parts {
 void count_leases(MachineState& state);
 
 /// How the keys look at `at` (zero: now). Errors as of Machine::range.
-[[nodiscard]] Result<KeyView> view_at(const MachineState& state, Revision at, const HistoryOverlay* overlay);
+[[nodiscard]] Result<KeyView> view_at(const MachineState& state, Revision at);
+/// The same for a revision that the window reaches. Zero is the one before the first.
+[[nodiscard]] KeyView view_in_memory(const MachineState& state, Revision at);
 /// As Machine::read_txn.
 [[nodiscard]] Result<TxnResult> run_reads(const MachineState& state, const TxnOp& txn);
 /// Errc::fenced unless the guard holds at the state's stamp.

@@ -7,13 +7,12 @@
 #include "view_cursor.hpp"
 
 namespace conclave::mvcc {
-namespace {
 
 bool has_filter(const RangeOp& op) {
   return !op.min_mod.is_zero() || !op.max_mod.is_zero() || !op.min_create.is_zero() || !op.max_create.is_zero();
 }
 
-bool within(Revision revision, Revision low, Revision high) { return revision >= low && (high.is_zero() || revision <= high); }
+static bool within(Revision revision, Revision low, Revision high) { return revision >= low && (high.is_zero() || revision <= high); }
 
 bool passes(const RangeOp& op, const KeyValue& kv) {
   return within(kv.mod_revision(), op.min_mod, op.max_mod) && within(kv.create_revision(), op.min_create, op.max_create);
@@ -21,32 +20,21 @@ bool passes(const RangeOp& op, const KeyValue& kv) {
 
 bool by_key(const RangeOp& op) { return op.sort_target == SortTarget::key && op.sort_order == SortOrder::ascending; }
 
-/// Takes rows into an answer until a limit of the request or of the machine is reached.
-class RowTaker {
- public:
-  enum class Outcome { taken, full, too_large };
-  RowTaker(const RangeOp& op, ReadBudget& budget, RangeResult& result) : op_(op), budget_(budget), result_(result) {}
-
-  [[nodiscard]] Outcome take(const KeyValuePtr& kv) {
-    const std::size_t asked = kv->key().size() + (op_.keys_only ? 0 : kv->value().size());
-    const std::size_t rows = result_.kvs.size();
-    if (op_.limit != 0 && rows >= op_.limit) return Outcome::full;
-    if (op_.limit_bytes != 0 && rows != 0 && asked > op_.limit_bytes - std::min<std::uint64_t>(taken_, op_.limit_bytes))
-      return Outcome::full;
-    if (!budget_.take(row_bytes(*kv, op_.keys_only))) {
-      return budget_.may_cut && by_key(op_) && rows != 0 ? Outcome::full : Outcome::too_large;
-    }
-    taken_ += asked;
-    result_.kvs.push_back(kv);
-    return Outcome::taken;
+RowTaker::Outcome RowTaker::take(const KeyValuePtr& kv) {
+  const std::size_t asked = kv->key().size() + (op_.keys_only ? 0 : kv->value().size());
+  const std::size_t rows = result_.kvs.size();
+  if (op_.limit != 0 && rows >= op_.limit) return Outcome::full;
+  if (op_.limit_bytes != 0 && rows != 0 && asked > op_.limit_bytes - std::min<std::uint64_t>(taken_, op_.limit_bytes))
+    return Outcome::full;
+  if (!budget_.take(row_bytes(*kv, op_.keys_only))) {
+    return budget_.may_cut && by_key(op_) && rows != 0 ? Outcome::full : Outcome::too_large;
   }
+  taken_ += asked;
+  result_.kvs.push_back(kv);
+  return Outcome::taken;
+}
 
- private:
-  const RangeOp& op_;
-  ReadBudget& budget_;
-  RangeResult& result_;
-  std::uint64_t taken_ = 0;
-};
+namespace {
 
 /// Ends the answer before `next`. Without a filter the rest need not be looked at to be counted.
 void cut(RangeResult& result, ByteView next) {

@@ -10,9 +10,8 @@ namespace conclave::mvcc {
 /// The keys as they are, or as they were at a revision.
 struct KeyView {
   const KeyIndex& keys;
-  const HistoryWindow* history = nullptr;   ///< null: as they are
-  Revision at{};                            ///< only with `history`
-  const HistoryOverlay* overlay = nullptr;  ///< only with `history`: what was before it
+  const HistoryWindow* history = nullptr;  ///< null: as they are
+  Revision at{};                           ///< only with `history`
 };
 
 /// What one command or read may still cost.
@@ -26,6 +25,26 @@ struct ReadBudget {
   [[nodiscard]] bool take(std::size_t amount);  ///< counts bytes of the answer; false: beyond the limit, and not counted
   [[nodiscard]] Unexpected too_many_scans() const;
   [[nodiscard]] Unexpected too_many_bytes() const;
+};
+
+[[nodiscard]] bool has_filter(const RangeOp& op);
+[[nodiscard]] bool passes(const RangeOp& op, const KeyValue& kv);
+/// Sorted by key, ascending.
+[[nodiscard]] bool by_key(const RangeOp& op);
+
+/// Takes rows into an answer until a limit of the request or of the machine is reached.
+class RowTaker {
+ public:
+  enum class Outcome { taken, full, too_large };
+  RowTaker(const RangeOp& op, ReadBudget& budget, RangeResult& result) : op_(op), budget_(budget), result_(result) {}
+
+  [[nodiscard]] Outcome take(const KeyValuePtr& kv);
+
+ private:
+  const RangeOp& op_;
+  ReadBudget& budget_;
+  RangeResult& result_;
+  std::uint64_t taken_ = 0;
 };
 
 /// op.at is not looked at: `view` decides.

@@ -21,7 +21,6 @@ class ViewCursor {
   struct Sources {
     const KeyValuePtr* now = nullptr;
     const Chain* chain = nullptr;
-    const std::pair<std::string, KeyValuePtr>* overlay = nullptr;
   };
   [[nodiscard]] Sources sources() const;
   void settle();
@@ -30,7 +29,6 @@ class ViewCursor {
   const KeySelector& selection_;
   KeyIndex::Position now_;
   ChainIndex::const_iterator chain_;
-  std::size_t overlay_ = 0;
   ByteView key_;
   KeyValuePtr value_;
   bool done_ = false;

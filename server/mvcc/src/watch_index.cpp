@@ -158,6 +158,21 @@ std::vector<WatchGroupId> WatchIndex::match(const EventBatch& batch) const {
   return matched;
 }
 
+std::vector<std::pair<WatchGroupId, EventBatchPtr>> WatchIndex::split(const EventBatch& batch) const {
+  std::map<WatchGroupId, std::vector<Event>> wanted;
+  std::vector<std::uint64_t> scratch;
+  std::vector<WatchGroupId> matched;
+  for (const Event& event : batch.events) {
+    matched.clear();
+    parts_->find(event, scratch, matched);
+    for (const WatchGroupId group : matched) wanted[group].push_back(event);
+  }
+  std::vector<std::pair<WatchGroupId, EventBatchPtr>> groups;
+  for (auto& [group, events] : wanted)
+    groups.emplace_back(group, std::make_shared<const EventBatch>(EventBatch{batch.revision, std::move(events), batch.user}));
+  return groups;
+}
+
 std::size_t WatchIndex::group_count() const { return parts_->groups.size(); }
 
 }  // namespace conclave::mvcc

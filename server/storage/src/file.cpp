@@ -4,6 +4,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -86,6 +87,15 @@ Result<std::size_t> File::read_into(char* to, std::uint64_t offset, std::size_t 
     have += static_cast<std::size_t>(got);
   }
   return have;
+}
+
+bool File::read_if_cached(char* to, std::uint64_t offset, std::size_t count) const {
+  const iovec into{to, count};
+  return ::preadv2(fd_, &into, 1, static_cast<off_t>(offset), RWF_NOWAIT) == static_cast<ssize_t>(count);
+}
+
+void File::will_read(std::uint64_t offset, std::size_t count) const {
+  static_cast<void>(::posix_fadvise(fd_, static_cast<off_t>(offset), static_cast<off_t>(count), POSIX_FADV_WILLNEED));
 }
 
 Result<std::uint64_t> File::size() const {

@@ -29,6 +29,10 @@ class File {
   [[nodiscard]] Result<std::string> read_at(std::uint64_t offset, std::size_t count) const;
   /// Reads `count` bytes from `offset` on to `to`, and returns how many there were: fewer only at the end of the file.
   [[nodiscard]] Result<std::size_t> read_into(char* to, std::uint64_t offset, std::size_t count) const;
+  /// The same without waiting for the disk. False: not all of them were read, for whatever reason.
+  [[nodiscard]] bool read_if_cached(char* to, std::uint64_t offset, std::size_t count) const;
+  /// The disk begins to read them into the page cache. A hint.
+  void will_read(std::uint64_t offset, std::size_t count) const;
   [[nodiscard]] Result<std::uint64_t> size() const;
   [[nodiscard]] Result<void> sync_data() const;
   /// The disk begins to write what is only in memory. A hint, so that it does not gather and keep others' flushes waiting.

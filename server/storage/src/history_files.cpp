@@ -1,11 +1,14 @@
 #include "history_files.hpp"
 
+#include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "conclave/base/little_endian.hpp"
 #include "conclave/base/assert.hpp"
 #include "conclave/base/crc32c.hpp"
 #include "generation_files.hpp"
+#include "place_reader.hpp"
 
 namespace conclave::storage {
 namespace {
@@ -15,6 +18,8 @@ constexpr std::size_t place_bytes = 32;
 
 /// The next row begins a new file when this one is so long.
 constexpr std::uint64_t file_bytes = std::uint64_t{64} << 20;
+/// So many stay open for reading.
+constexpr std::size_t open_files_max = 16;
 
 }  // namespace
 
@@ -36,8 +41,9 @@ std::optional<HistoryPlace> place_in(ByteView value) {
 }
 
 Result<HistoryFiles> HistoryFiles::open(std::filesystem::path directory, std::uint64_t generation,
-                                        std::optional<std::uint64_t> newest) {
+                                        std::optional<std::uint64_t> newest, std::string noun) {
   HistoryFiles files;
+  files.noun_ = std::move(noun);
   files.directory_ = std::move(directory);
   files.generation_ = generation;
   if (auto done = make_generation_directory(files.directory_); !done.has_value()) return fail(done.error());
@@ -62,6 +68,7 @@ Result<void> HistoryFiles::find(std::optional<std::uint64_t> newest) {
 }
 
 HistoryPlace HistoryFiles::add(std::uint64_t key, ByteView row) {
+  if (std::exchange(last_key_, key) != key && end_ >= file_bytes && added_.size() == 0) out_ = File();  // write() has flushed it
   if (!out_.is_open() && added_.size() == 0) {
     CONCLAVE_ASSERT_MSG(files_.empty() || files_.back() < key, "rows of history that do not ascend");
     files_.push_back(key);
@@ -87,14 +94,9 @@ Result<void> HistoryFiles::write() {
   end_ += bytes.size();
   written_ = true;
   added_.clear();
-  return end_ < file_bytes ? Result<void>() : end_file();
-}
-
-Result<void> HistoryFiles::end_file() {
-  if (auto done = out_.sync_data(); !done.has_value()) return done;
-  out_ = File();
+  if (end_ < file_bytes) return {};
   written_ = false;
-  return {};
+  return out_.sync_data();
 }
 
 /// Crash argument: a checkpoint of the table begins after this, and refers to nothing that was not written before.
@@ -109,23 +111,40 @@ Result<void> HistoryFiles::flush() {
 }
 
 Result<std::string> HistoryFiles::read(const HistoryPlace& place) {
-  const auto path = path_of(place.file);
-  if (!in_.is_open() || in_number_ != place.file) {
-    auto in = File::open(path, File::Mode::read);
-    if (!in.has_value()) return fail(in.error());
-    in_ = std::move(*in);
-    in_number_ = place.file;
-  }
-  const auto size = in_.size();
-  if (!size.has_value()) return fail(size.error());
-  const auto damaged = [&](std::string_view what) {
-    return fail(Errc::corruption,
-                path.string() + ": the history row at offset " + std::to_string(place.offset) + " " + std::string(what));
-  };
-  if (place.offset > *size || place.bytes > *size - place.offset) return damaged("is beyond the end of the file");
-  auto row = in_.read_at(place.offset, place.bytes);
-  if (row.has_value() && (row->size() != place.bytes || crc32c(*row) != place.checksum)) return damaged("has a wrong checksum");
+  std::string row;
+  if (auto done = read_all({&place, 1}, Reading::cached, [&](std::size_t, ByteView bytes) { row = bytes; }); !done.has_value())
+    return fail(done.error());
   return row;
+}
+
+/// Some files at a time, because a member has few descriptors to spare.
+Result<void> HistoryFiles::read_all(std::span<const HistoryPlace> places, Reading reading, const Take& take) {
+  std::vector<std::size_t> order(places.size());
+  std::iota(order.begin(), order.end(), std::size_t{0});
+  std::ranges::sort(order, {}, [&](std::size_t index) { return places[index].file; });
+  std::map<std::uint64_t, File> direct;
+  auto& files = reading == Reading::cached ? in_ : direct;
+  for (std::size_t first = 0; first < order.size();) {
+    std::vector<HistoryPlace> some;
+    for (std::size_t next = first; next < order.size(); some.push_back(places[order[next++]])) {
+      const std::uint64_t number = places[order[next]].file;
+      if (files.contains(number)) continue;
+      if (files.size() == open_files_max && !some.empty()) break;
+      if (files.size() == open_files_max) files.clear();
+      auto in = File::open(path_of(number), reading == Reading::cached ? File::Mode::read : File::Mode::read_direct);
+      if (!in.has_value()) return fail(in.error());
+      files.emplace(number, std::move(*in));
+    }
+    auto done = read_places(files, some, reading, noun_, [&](std::size_t index, ByteView bytes) { take(order[first + index], bytes); });
+    if (!done.has_value()) return done;
+    first += some.size();
+  }
+  return {};
+}
+
+void HistoryFiles::erase(std::uint64_t number) {
+  std::erase(files_, number);
+  erased_.push_back(number);
 }
 
 void HistoryFiles::erase_below(std::uint64_t key) {
@@ -140,7 +159,7 @@ void HistoryFiles::erase_below(std::uint64_t key) {
 std::vector<std::filesystem::path> HistoryFiles::take_erased() {
   std::vector<std::filesystem::path> paths;
   for (const auto number : std::exchange(erased_, {})) {
-    if (in_number_ == number) in_ = File();
+    in_.erase(number);
     paths.push_back(path_of(number));
   }
   return paths;

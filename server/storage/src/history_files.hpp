@@ -3,7 +3,10 @@
 #include <cstdint>
 #include <deque>
 #include <filesystem>
+#include <functional>
+#include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -29,14 +32,14 @@ struct HistoryPlace {
 /// is a tail that nobody refers to. State thread only.
 ///
 /// A file is called after its generation and the key of its first row, as a number. Keys ascend from row to row and from file to
-/// file.
+/// file, but for the parts of one revision, which share a key and a file. A ValueStore keeps its values in such files too.
 class HistoryFiles {
  public:
   /// `newest` is the greatest key in the table: files that begin behind it are removed. The directory is made if it is missing.
   [[nodiscard]] static Result<HistoryFiles> open(std::filesystem::path directory, std::uint64_t generation,
-                                                 std::optional<std::uint64_t> newest);
+                                                 std::optional<std::uint64_t> newest, std::string noun = "history row");
 
-  /// Where the row will lie. `key` is greater than all before.
+  /// Where the row will lie. `key` is not below any before.
   [[nodiscard]] HistoryPlace add(std::uint64_t key, ByteView row);
   /// Writes what was added.
   [[nodiscard]] Result<void> write();
@@ -44,6 +47,18 @@ class HistoryFiles {
   [[nodiscard]] Result<void> flush();
 
   [[nodiscard]] Result<std::string> read(const HistoryPlace& place);
+  enum class Reading : std::uint8_t {
+    cached,  ///< through the page cache
+    bulk,    ///< past it, and on several threads, each of which calls `take`
+  };
+  using Take = std::function<void(std::size_t index, ByteView bytes)>;
+  /// Gives `take` the verified bytes of each place, in any order.
+  [[nodiscard]] Result<void> read_all(std::span<const HistoryPlace> places, Reading reading, const Take& take);
+
+  [[nodiscard]] const std::deque<std::uint64_t>& numbers() const { return files_; }
+  [[nodiscard]] bool is_appended_to(std::uint64_t number) const { return out_.is_open() && files_.back() == number; }
+  /// Nothing in this file is referred to any more; it must not be appended to.
+  void erase(std::uint64_t number);
   /// Rows with smaller keys are gone from the table.
   void erase_below(std::uint64_t key);
   /// The files of which no row is left, each once: they may go. After a checkpoint of the table, when no older one counts any more.
@@ -52,10 +67,11 @@ class HistoryFiles {
  private:
   [[nodiscard]] std::filesystem::path path_of(std::uint64_t number) const;
   [[nodiscard]] Result<void> find(std::optional<std::uint64_t> newest);
-  [[nodiscard]] Result<void> end_file();
 
   std::filesystem::path directory_;
   std::uint64_t generation_ = 0;
+  std::string noun_;  // for errors
+  std::uint64_t last_key_ = 0;
   std::deque<std::uint64_t> files_;  // their numbers, ascending
   std::vector<std::uint64_t> erased_;
   File out_;               // the newest of files_; none before the first row is written
@@ -63,8 +79,7 @@ class HistoryFiles {
   DirectBuffer added_;
   bool begun_ = false;    // since the last flush: its name may not be durable
   bool written_ = false;  // the same of bytes in it
-  File in_;
-  std::uint64_t in_number_ = 0;
+  std::map<std::uint64_t, File> in_;  // by number
 };
 
 }  // namespace conclave::storage

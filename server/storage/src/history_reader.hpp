@@ -8,17 +8,15 @@
 
 #include "conclave/base/result.hpp"
 #include "conclave/engine/event.hpp"
+#include "conclave/mvcc/watch_index.hpp"
 #include "state_writer.hpp"
 
 namespace conclave::storage {
 
 /// Old revisions: from the rows in the table, then from what was handed over and is not there yet. Only the state thread uses
-/// these.
-[[nodiscard]] Result<engine::HistoryRead> read_history(StateWriter& writer, std::uint64_t token, Revision from, Revision to,
-                                                       std::size_t bytes_max);
-/// Takes time in proportion to the history in (at, until].
-[[nodiscard]] Result<engine::OverlayRead> read_overlay(StateWriter& writer, std::uint64_t token, const mvcc::WatchSpec& keys,
-                                                       Revision at, Revision until);
+/// this.
+[[nodiscard]] Result<engine::HistoryRead> read_history(StateWriter& writer, std::uint64_t token, const mvcc::WatchSpec& wanted,
+                                                       Revision from, Revision to, std::size_t bytes_max);
 
 /// The newest history rows up to a number of bytes, for the machine's window.
 class HistoryTail {

@@ -75,7 +75,7 @@ Result<Identity> create_identity(const std::filesystem::path& root, const Owner&
   if (!*empty)
     return fail(Errc::corruption, root.string() + " is not a data directory: it is not empty and has no IDENTITY file; "
                                                   "check the path, or use an empty directory");
-  const Identity identity{directory_format, owner, incarnation.is_zero() ? draw_incarnation() : incarnation};
+  const Identity identity{directory_format_oldest, owner, incarnation.is_zero() ? draw_incarnation() : incarnation};
   if (auto done = write_file_atomically(root / "IDENTITY", encode(identity)); !done.has_value()) return fail(done.error());
   return identity;
 }
@@ -119,10 +119,11 @@ Result<Identity> decode_identity(ByteView text, const std::filesystem::path& pat
   const auto format = lines.count("format");
   if (!format) return bad();
   // The format decides first: what follows may look different in a newer one.
-  if (*format != directory_format) {
+  if (*format < directory_format_oldest || *format > directory_format) {
     const std::string age = *format > directory_format ? " was written by a newer version" : " is from before the first release";
     return fail(Errc::version_mismatch, path.string() + age + ": it has format " + std::to_string(*format) +
-                                            ", this program reads format " + std::to_string(directory_format));
+                                            ", this program reads formats " + std::to_string(directory_format_oldest) + " to " +
+                                            std::to_string(directory_format));
   }
   const auto cluster = lines.count("cluster");
   const auto member = lines.count("member");
@@ -162,6 +163,12 @@ Result<DataDirectory> open_directory(const std::filesystem::path& root, const Ow
   // It must not outlive the data: a directory that has forgotten its votes would get the same incarnation again.
   if (auto done = remove_file(root / "INCARNATION"); !done.has_value()) return fail(done.error());
   return DataDirectory{root, std::move(*identity), std::move(*lock)};
+}
+
+Result<void> raise_format(DataDirectory& directory, MachineVersion version) {
+  if (version < mvcc::large_changes || directory.identity.format == directory_format) return {};
+  directory.identity.format = directory_format;
+  return write_file_atomically(directory.root / "IDENTITY", encode(directory.identity));
 }
 
 /// What was made before the log is made again by the next start.

@@ -13,7 +13,7 @@ namespace conclave::storage {
 
 /// What a data directory says about itself: the file IDENTITY.
 struct Identity {
-  std::uint32_t format = directory_format;
+  std::uint32_t format = directory_format_oldest;
   Owner owner;
   Incarnation incarnation;  ///< random, drawn when the directory was created; never zero
 };
@@ -29,6 +29,9 @@ struct DataDirectory {
 /// wrong_cluster or version_mismatch, in a text that names both. Another process in it: already_exists.
 [[nodiscard]] Result<DataDirectory> open_directory(const std::filesystem::path& root, const Owner& owner,
                                                    Incarnation incarnation = {});
+
+/// Raises the format to the newest, durably, if a state of this machine version needs it.
+[[nodiscard]] Result<void> raise_format(DataDirectory& directory, MachineVersion version);
 
 /// Creates the directory if it is missing, and locks it for as long as the file is open. Another process in it: already_exists.
 [[nodiscard]] Result<File> lock_directory(const std::filesystem::path& root);

@@ -1,7 +1,12 @@
 #include "machine_loader.hpp"
 
+#include <deque>
+#include <limits>
 #include <utility>
 #include <variant>
+#include <vector>
+
+#include "resolved_rows.hpp"
 
 namespace conclave::storage {
 
@@ -11,11 +16,15 @@ MachineLoader::MachineLoader(const mvcc::MachineConfig& config)
 Result<void> MachineLoader::add(codec::Table table, ByteView key, ByteView value) {
   auto row = codec::decode_row(table, key, value);
   if (!row.has_value()) return fail(row.error());
-  if (auto* history = std::get_if<mvcc::HistoryRow>(&*row)) {
+  return add(std::move(*row));
+}
+
+Result<void> MachineLoader::add(mvcc::Row row) {
+  if (auto* history = std::get_if<mvcc::HistoryRow>(&row)) {
     tail_.add(std::move(*history));
     return {};
   }
-  return machine_->restore(std::move(*row));
+  return machine_->restore(std::move(row));
 }
 
 Result<std::unique_ptr<mvcc::Machine>> MachineLoader::finish() {
@@ -26,11 +35,34 @@ Result<std::unique_ptr<mvcc::Machine>> MachineLoader::finish() {
   return std::move(machine_);
 }
 
+/// Large values are read all together, in the order of their files. Gives the number of keys.
+static Result<std::size_t> load_keys(StateTable& table, MachineLoader& loader) {
+  std::deque<mvcc::KeyValuePtr> keys;
+  std::vector<mvcc::KeyValuePtr*> references;
+  const auto collect = [&](codec::Table kind, ByteView key, ByteView value) -> Result<bool> {
+    if (kind != codec::Table::keys) return false;
+    auto row = codec::decode_stored_row(kind, key, value);
+    if (!row.has_value()) return fail(row.error());
+    keys.push_back(std::move(std::get<mvcc::KeyRow>(*row).kv));
+    if (codec::has_references(value)) references.push_back(&keys.back());
+    return true;
+  };
+  if (auto done = table.scan_stored({}, std::numeric_limits<std::uint64_t>::max(), collect); !done.has_value()) return fail(done.error());
+  if (auto done = table.values().resolve(std::move(references), HistoryFiles::Reading::bulk); !done.has_value()) return fail(done.error());
+  const std::size_t count = keys.size();
+  for (; !keys.empty(); keys.pop_front()) {
+    if (auto done = loader.add(mvcc::KeyRow{std::move(keys.front())}); !done.has_value()) return fail(done.error());
+  }
+  return count;
+}
+
 Result<std::unique_ptr<mvcc::Machine>> load_machine(StateTable& table, const mvcc::MachineConfig& config) {
   const auto meta = table.meta();
   if (!meta.has_value()) return fail(meta.error());
   MachineLoader loader(config);
-  bool empty = true;
+  const auto keys = load_keys(table, loader);
+  if (!keys.has_value()) return fail(keys.error());
+  bool empty = *keys == 0;
   const auto add = [&](codec::Table kind, ByteView key, ByteView value) -> Result<bool> {
     empty = false;
     if (auto done = loader.add(kind, key, value); !done.has_value()) return fail(done.error());
@@ -40,14 +72,16 @@ Result<std::unique_ptr<mvcc::Machine>> load_machine(StateTable& table, const mvc
     if (kind == codec::Table::history || kind == codec::Table::meta) return false;
     return add(kind, key, value);
   };
-  if (auto done = table.scan({}, before_history); !done.has_value()) return fail(done.error());
+  if (auto done = table.scan(state_key(codec::Table::leases, {}), before_history); !done.has_value()) return fail(done.error());
 
   // Where the window starts is found from the end; the rows are then added in order.
   std::string start = state_key(codec::Table::meta, {});
   std::size_t bytes = 0;
   const auto look_back = [&](codec::Table kind, ByteView key, ByteView value) -> Result<bool> {
     if (kind != codec::Table::history) return false;
-    bytes += value.size();  // less than what the events take in memory, so the tail bounds it, not this
+    const auto row_bytes = resolved_size(kind, key, value);
+    if (!row_bytes.has_value()) return fail(row_bytes.error());
+    bytes += *row_bytes;  // less than what the events take in memory, so the tail bounds it, not this
     start = state_key(kind, key);
     return bytes < config.history_window_bytes;
   };

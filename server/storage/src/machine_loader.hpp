@@ -13,6 +13,7 @@ class MachineLoader {
  public:
   explicit MachineLoader(const mvcc::MachineConfig& config);
   [[nodiscard]] Result<void> add(codec::Table table, ByteView key, ByteView value);
+  [[nodiscard]] Result<void> add(mvcc::Row row);
   /// After the last row. corruption: the rows do not make a state.
   [[nodiscard]] Result<std::unique_ptr<mvcc::Machine>> finish();
 

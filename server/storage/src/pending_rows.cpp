@@ -168,6 +168,11 @@ void PendingRows::take_keys(std::size_t& bytes, std::size_t bytes_max, std::vect
     expect_next();
     const auto version = std::move(older_.back().version);
     older_.pop_back();
+    if (version->value().size() >= large_value_bytes) {
+      bytes += version->size();  // it may have to be written in full
+      rows.push_back({state_key(codec::Table::keys, version->key()), std::nullopt, version});
+      continue;
+    }
     std::optional<std::string> value;
     if (version->version() != 0) value = codec::encode_key_value(*version);
     add_row(rows, bytes, {state_key(codec::Table::keys, version->key()), std::move(value)});

@@ -29,7 +29,8 @@ class PendingRows {
 
   struct Row {
     std::string key;                   ///< as state_key() makes it
-    std::optional<std::string> value;  ///< nothing: the row is gone
+    std::optional<std::string> value;  ///< nothing: the row is gone, or `large` is set
+    mvcc::KeyValuePtr large{};         ///< the version of a key with a large value, which is not encoded yet
   };
   /// Takes rows out, about `bytes_max` of them and at least one if there is any. Of two changes of one row the older comes first.
   [[nodiscard]] std::vector<Row> take(std::size_t bytes_max);

@@ -65,6 +65,7 @@ Result<Runs> Runs::open(std::filesystem::path directory, std::uint64_t generatio
   if (list) {
     if (auto done = runs.read(*list); !done.has_value()) return fail(done.error());
   }
+  runs.changed_ = !list;  // programs of directory format 4 stop at the list, and must not read what lies behind it
   if (auto done = runs.find_unknown(); !done.has_value()) return fail(done.error());
   return runs;
 }

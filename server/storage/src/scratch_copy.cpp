@@ -13,7 +13,8 @@ struct ScratchPart {
   const char* name;
   bool linked;
 };
-constexpr std::array<ScratchPart, 4> scratch_parts = {{{"db", false}, {"log", true}, {"db/history", true}, {"db/runs", true}}};
+constexpr std::array<ScratchPart, 5> scratch_parts = {
+    {{"db", false}, {"log", true}, {"db/history", true}, {"db/runs", true}, {"db/values", true}}};
 
 Result<std::filesystem::path> make_private_directory() {
   const char* const chosen = std::getenv("TMPDIR");

@@ -11,8 +11,8 @@ namespace conclave::storage {
 /// A stand-in for the data directory of a stopped member, so that recovery code can run without write access to the original.
 ///
 /// It is a private directory under $TMPDIR with copies of the small files that opening modifies (WiredTiger's, MARK, TIMES) and
-/// symbolic links to the large ones (log segments, runs, history). Code that uses it may remove or rename a link, but must never
-/// write to or truncate a linked file. The original stays locked against a start of its member while this object lives.
+/// symbolic links to the large ones (log segments, runs, history, values). Code that uses it may remove or rename a link, but must
+/// never write to or truncate a linked file. The original stays locked against a start of its member while this object lives.
 class ScratchCopy {
  public:
   /// Errors: already_exists (a member has the directory open), io_error.

@@ -23,24 +23,28 @@ Result<raft::SnapshotChunk> SnapshotImage::chunk(std::uint64_t offset, std::size
   return chunk;
 }
 
-Result<ImageBuilder> ImageBuilder::begin(const std::filesystem::path& path, raft::SnapshotMeta meta) {
+Result<ImageBuilder> ImageBuilder::begin(const std::filesystem::path& path, raft::SnapshotMeta meta, Revision revision) {
   auto file = File::open(path, File::Mode::create_empty);
   if (!file.has_value()) return fail(file.error());
   ImageBuilder builder;
   builder.file_ = std::move(*file);
   builder.meta_ = std::move(meta);
   builder.meta_.total_bytes = 0;
+  builder.history_end_ = codec::history_key(revision.next());
   return builder;
 }
 
 Result<bool> ImageBuilder::step(StateTable& table, std::size_t bytes) {
   std::string out;
   if (meta_.total_bytes == 0) writer_.start(out);
+  bool is_newer = false;
   auto next = table.scan_some(next_key_, bytes, [&](codec::Table kind, ByteView key, ByteView value) -> Result<bool> {
-    writer_.add(kind, key, value, out);
-    return true;
+    is_newer = kind == codec::Table::history && key >= history_end_;
+    if (!is_newer) writer_.add(kind, key, value, out);
+    return !is_newer;
   });
   if (!next.has_value()) return fail(next.error());
+  if (is_newer) *next = state_key(codec::Table::meta, {});
   const bool more = next->has_value();
   if (more) next_key_ = std::move(**next);
   if (!more) writer_.finish(out);

@@ -36,7 +36,7 @@ class SnapshotImage {
 class ImageBuilder {
  public:
   /// `meta` without total_bytes.
-  [[nodiscard]] static Result<ImageBuilder> begin(const std::filesystem::path& path, raft::SnapshotMeta meta);
+  [[nodiscard]] static Result<ImageBuilder> begin(const std::filesystem::path& path, raft::SnapshotMeta meta, Revision revision);
   /// Writes about `bytes`. False: all rows are in, or file_error() says why not. An error is one of the table.
   [[nodiscard]] Result<bool> step(StateTable& table, std::size_t bytes);
   /// The image could not be written: no room, usually. Nothing that counts is lost.
@@ -50,6 +50,7 @@ class ImageBuilder {
   File file_;
   raft::SnapshotMeta meta_;
   codec::SnapshotWriter writer_;
+  std::string history_end_;  // the key of the first history row that is newer than the image
   std::string next_key_;
   std::optional<Error> file_error_;
 };

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "generation_files.hpp"
+#include "own_rows.hpp"
+#include "resolved_rows.hpp"
 
 namespace conclave::storage {
 namespace {
@@ -23,9 +25,13 @@ bool is_history(ByteView key) { return is_of(codec::Table::history, key); }
 bool is_key(ByteView key) { return is_of(codec::Table::keys, key); }
 
 /// The row with the list of runs: behind all rows of the state, which it is none of.
-const std::string list_key = "\xff";
+const std::string& list_key = own_rows::run_list;
+
+/// A checkpoint leaves so much history out of the index, so that a quiet store does not collect tiny segments.
+constexpr std::uint64_t unindexed_bytes_max = std::uint64_t{4} << 20;
 
 std::filesystem::path history_directory(const WtConnection& connection) { return connection.directory() / "history"; }
+std::filesystem::path value_directory(const WtConnection& connection) { return connection.directory() / "values"; }
 std::filesystem::path run_directory(const WtConnection& connection) { return connection.directory() / "runs"; }
 
 }  // namespace
@@ -61,6 +67,13 @@ Result<StateTable> StateTable::open(WtConnection& connection, std::uint64_t gene
   auto runs = table.open_runs(run_directory(connection));
   if (!runs.has_value()) return fail(runs.error());
   table.runs_ = std::move(*runs);
+  auto index = VersionIndex::open(table.session_, uri);
+  if (!index.has_value()) return fail(index.error());
+  table.index_ = std::move(*index);
+  table.index_is_behind_ = newest->has_value();
+  auto values = ValueStore::open(table.session_, uri, value_directory(connection), generation);
+  if (!values.has_value()) return fail(values.error());
+  table.values_ = std::move(*values);
   return table;
 }
 
@@ -74,12 +87,15 @@ Result<Runs> StateTable::open_runs(const std::filesystem::path& directory) {
 }
 
 Result<void> StateTable::flush() {
+  if (auto done = index_.seal(session_, unindexed_bytes_max); !done.has_value()) return done;
+  if (auto done = values_.flush(session_); !done.has_value()) return done;
   if (auto done = history_.flush(); !done.has_value()) return done;
   return runs_.flush();
 }
 
 void StateTable::checkpointed() {
   removal_.add(history_.take_erased());
+  removal_.add(values_.take_erased());
   removal_.add(runs_.take_merged());
 }
 
@@ -91,7 +107,7 @@ Result<std::optional<std::uint64_t>> StateTable::newest_history() {
   while (there.has_value() && *there && cursor_.text_key() >= end) there = cursor_.previous();
   if (!there.has_value()) return fail(there.error());
   std::optional<Result<std::uint64_t>> newest;
-  if (*there && is_history(cursor_.text_key())) newest = codec::number_of(cursor_.text_key().substr(1));
+  if (*there && is_history(cursor_.text_key())) newest = codec::number_of(cursor_.text_key().substr(1, 8));
   cursor_.reset();
   if (!newest) return std::optional<std::uint64_t>();
   if (!newest->has_value()) return fail(newest->error());
@@ -115,9 +131,13 @@ Result<bool> StateTable::show(const Visit& visit) {
 Result<void> StateTable::put_history(std::vector<Put>& puts, std::deque<std::string>& places) {
   for (auto& put : puts) {
     if (!is_history(put.key) || put.value == nullptr) continue;
-    const auto key = codec::number_of(put.key.substr(1));
-    if (!key.has_value()) return fail(key.error());
-    put.value = &places.emplace_back(encode(history_.add(*key, *put.value)));
+    const auto last = codec::last_revision_of(put.key.substr(1));
+    if (!last.has_value()) return fail(last.error());
+    const HistoryPlace place = history_.add(last->value(), *put.value);
+    if (!index_is_behind_) {
+      if (auto done = index_.add(session_, put.key.substr(1), *put.value, place); !done.has_value()) return done;
+    }
+    put.value = &places.emplace_back(encode(place));
   }
   return history_.write();
 }
@@ -192,8 +212,36 @@ Result<void> StateTable::erase_history(ByteView below) {
   });
   cursor_.reset();
   range_end_.reset();
-  if (done.has_value()) history_.erase_below(*key);
-  return done;
+  if (!done.has_value()) return done;
+  history_.erase_below(*key);
+  return index_.erase_below(session_, Revision(*key));
+}
+
+Result<bool> StateTable::index_some(std::size_t bytes) {
+  if (!index_is_behind_) return false;
+  std::vector<std::pair<std::string, HistoryPlace>> rows;
+  std::size_t taken = 0;
+  const std::string after = index_.last_row().empty() ? std::string() : index_.last_row() + '\0';
+  auto done = own_rows::scan(cursor_, state_key(codec::Table::history, {}), after, [&](ByteView key, ByteView value) -> Result<bool> {
+    const auto place = place_in(value);
+    if (!place) return fail(Errc::corruption, uri_of(generation_) + ": a history row has no file location");
+    rows.emplace_back(key, *place);
+    taken += place->bytes;
+    return taken < bytes;
+  });
+  for (auto row = rows.begin(); done.has_value() && row != rows.end(); ++row)
+    done = history_.read(row->second).and_then([&](const std::string& value) { return index_.add(session_, row->first, value, row->second); });
+  if (!done.has_value()) return fail(done.error());
+  index_is_behind_ = taken >= bytes;
+  return index_is_behind_;
+}
+
+Result<void> StateTable::scan_changes(const mvcc::KeyRange& keys, Revision at, Revision until, VersionIndex::Keys which,
+                                      const VersionIndex::Visit& visit) {
+  while (index_is_behind_) {
+    if (const auto more = index_some(unindexed_bytes_max); !more.has_value()) return fail(more.error());
+  }
+  return index_.scan(session_, keys, at, until, which, visit);
 }
 
 Result<void> StateTable::scan(ByteView from, const Visit& visit) {
@@ -201,8 +249,24 @@ Result<void> StateTable::scan(ByteView from, const Visit& visit) {
   return all.has_value() ? Result<void>() : fail(all.error());
 }
 
-/// The rows of keys are the first ones.
 Result<std::optional<std::string>> StateTable::scan_some(ByteView from, std::uint64_t bytes_max, const Visit& visit) {
+  ResolvedRows rows(values_, visit);
+  std::optional<std::string> next;
+  auto stored = scan_stored(from, bytes_max, [&](codec::Table table, ByteView key, ByteView value) -> Result<bool> {
+    const auto more = rows.add(table, key, value);
+    if (!more.has_value() || !*more || rows.value_bytes() < bytes_max) return more;
+    next = state_key(table, key) + '\0';
+    return false;
+  });
+  if (!stored.has_value()) return stored;
+  const auto more = rows.flush();
+  if (!more.has_value()) return fail(more.error());
+  if (!*more) return std::optional<std::string>();
+  return next ? next : *stored;
+}
+
+/// The rows of keys are the first ones.
+Result<std::optional<std::string>> StateTable::scan_stored(ByteView from, std::uint64_t bytes_max, const Visit& visit) {
   if (from.empty() || is_key(from)) {
     const auto rows = runs_.scan(from.substr(from.empty() ? 0 : 1), bytes_max,
                                  [&](ByteView key, ByteView value) { return visit(codec::Table::keys, key, value); });
@@ -227,7 +291,7 @@ Result<void> StateTable::scan_table(ByteView from, const Visit& visit) {
   if (!from.empty()) cursor_.set_key(from);
   auto there = from.empty() ? cursor_.next() : cursor_.seek();  // WiredTiger refuses an empty key
   Result<bool> more = true;
-  while (there.has_value() && *there && cursor_.text_key() != list_key) {
+  while (there.has_value() && *there && cursor_.text_key() < list_key) {
     more = show(visit);
     if (!more.has_value() || !*more) break;
     there = cursor_.next();
@@ -271,11 +335,13 @@ Result<std::optional<mvcc::MetaRow>> StateTable::meta() {
 Result<void> drop_state_table(WtConnection& connection, WtSession& session, std::uint64_t generation) {
   if (auto done = session.drop(uri_of(generation)); !done.has_value()) return done;
   if (auto done = drop_generation_files(history_directory(connection), generation); !done.has_value()) return done;
+  if (auto done = drop_generation_files(value_directory(connection), generation); !done.has_value()) return done;
   return drop_generation_files(run_directory(connection), generation);
 }
 
 Result<void> keep_state_files(WtConnection& connection, std::uint64_t generation) {
   if (auto done = keep_generation_files(history_directory(connection), generation); !done.has_value()) return done;
+  if (auto done = keep_generation_files(value_directory(connection), generation); !done.has_value()) return done;
   return keep_generation_files(run_directory(connection), generation);
 }
 

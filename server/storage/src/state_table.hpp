@@ -13,6 +13,8 @@
 #include "history_files.hpp"
 #include "removal.hpp"
 #include "runs.hpp"
+#include "value_store.hpp"
+#include "version_index.hpp"
 #include "wt_handle.hpp"
 
 namespace conclave::storage {
@@ -40,6 +42,10 @@ class StateTable {
   [[nodiscard]] Result<bool> merge(std::size_t bytes, std::uint64_t data_bytes);
   /// Removes all rows of history whose key is smaller than `below`.
   [[nodiscard]] Result<void> erase_history(ByteView below);
+  /// Indexes about `bytes` of the history that the index of versions lacked at the start. False: it lacks none.
+  [[nodiscard]] Result<bool> index_some(std::size_t bytes);
+  /// Before an orderly end, so that the next start indexes nothing again.
+  [[nodiscard]] Result<void> seal_index() { return index_.seal(session_); }
   /// To be called before a checkpoint: what lies beside the table is to be as durable.
   [[nodiscard]] Result<void> flush();
   /// To be called after one: files may go that no checkpoint refers to any more.
@@ -52,11 +58,21 @@ class StateTable {
   [[nodiscard]] Result<void> scan(ByteView from, const Visit& visit);
   /// The same as far as about `bytes_max` lead; gives where to go on, or nothing behind the last row.
   [[nodiscard]] Result<std::optional<std::string>> scan_some(ByteView from, std::uint64_t bytes_max, const Visit& visit);
-  /// The same backwards, from the last row before `before` on, and without the rows of keys.
+  /// The same with references to large values left as they are; codec::decode_stored_row() reads such rows.
+  [[nodiscard]] Result<std::optional<std::string>> scan_stored(ByteView from, std::uint64_t bytes_max, const Visit& visit);
+  /// Stored rows backwards, from the last row before `before` on, and without the rows of keys.
   [[nodiscard]] Result<void> scan_back(ByteView before, const Visit& visit);
   /// The meta row; nothing if there is none.
   [[nodiscard]] Result<std::optional<mvcc::MetaRow>> meta();
 
+  /// VersionIndex::scan() over all history in the table.
+  [[nodiscard]] Result<void> scan_changes(const mvcc::KeyRange& keys, Revision at, Revision until, VersionIndex::Keys which,
+                                          const VersionIndex::Visit& visit);
+  [[nodiscard]] Result<void> read_history_bytes(std::span<const HistoryPlace> places, const HistoryFiles::Take& take) {
+    return history_.read_all(places, HistoryFiles::Reading::cached, take);
+  }
+
+  [[nodiscard]] ValueStore& values() { return values_; }
   [[nodiscard]] std::uint64_t generation() const { return generation_; }
   [[nodiscard]] WtSession& session() { return session_; }
 
@@ -73,6 +89,9 @@ class StateTable {
   WtCursor cursor_;
   WtCursor range_end_;
   HistoryFiles history_;
+  VersionIndex index_;
+  bool index_is_behind_ = false;
+  ValueStore values_;
   Runs runs_;
   Removal removal_;
 };

@@ -5,6 +5,8 @@
 #include <utility>
 #include <variant>
 
+#include "conclave/mvcc/machine.hpp"
+
 namespace conclave::storage {
 namespace {
 
@@ -15,10 +17,16 @@ constexpr std::size_t rows_factor = 2;
 /// What a row of history may take unless a single batch takes more: who reads one batch reads its row.
 constexpr std::size_t history_row_bytes = std::size_t{12} << 10;
 
-/// What a batch takes in a row, about: the version before a change counts as large as the one after it, which spares looking at it.
+/// A revision that takes more is cut into parts of this size, because who receives a snapshot holds a row in memory.
+constexpr std::size_t part_bytes = std::size_t{1} << 20;
+constexpr std::uint32_t parts_in_backlog = 16;
+
+std::size_t size_of(const mvcc::Event& event) { return event.kv->size() + (event.prev ? event.prev->size() : 0); }
+
+/// What a batch takes in a row, about, with its large values.
 std::size_t size_of(const mvcc::EventBatch& batch) {
   std::size_t bytes = sizeof(mvcc::EventBatch) + batch.user.size();  // so that none counts as nothing
-  for (const auto& event : batch.events) bytes += event.kv->size() * (event.prev ? 2 : 1);
+  for (const auto& event : batch.events) bytes += size_of(event);
   return bytes;
 }
 
@@ -45,6 +53,12 @@ void StateWriter::keep_history(mvcc::HistoryRow row) {
   bool begin = true;
   for (auto& batch : row.batches) {
     const auto bytes = size_of(*batch);
+    if (bytes > part_bytes && handed_.machine_version >= mvcc::large_changes) {
+      keep_parts(*batch);
+      begin = true;
+      continue;
+    }
+    *backlog_bytes_ += bytes;
     if (begin || recent_sizes_.back() + bytes > history_row_bytes) {
       recent_.emplace_back();
       recent_sizes_.push_back(0);
@@ -56,13 +70,26 @@ void StateWriter::keep_history(mvcc::HistoryRow row) {
   }
 }
 
+void StateWriter::keep_parts(const mvcc::EventBatch& batch) {
+  std::uint32_t part = 0;
+  for (auto next = batch.events.begin(); next != batch.events.end(); ++part) {
+    mvcc::EventBatch some{batch.revision, {}, batch.user};
+    std::size_t bytes = 0;
+    for (; next != batch.events.end() && bytes < part_bytes; ++next) bytes += size_of(some.events.emplace_back(*next));
+    recent_.push_back({batch.revision, {std::make_shared<const mvcc::EventBatch>(std::move(some))}, part});
+    recent_sizes_.push_back(bytes);
+    if (part < parts_in_backlog) *backlog_bytes_ += bytes;
+  }
+}
+
 void StateWriter::set_durable(Index durable) { durable_ = durable; }
 
 void StateWriter::merge() {
   while (!waiting_.empty() && waiting_.front().meta.applied <= durable_) {
     const auto& changes = waiting_.front().changes;
     for (const auto& change : changes) {
-      if (const auto* erase = std::get_if<mvcc::HistoryErase>(&change)) erase_history(erase->below);
+      if (const auto* erase = std::get_if<mvcc::HistoryErase>(&change)) 
+        erase_below_ = std::max(erase_below_, codec::history_key(erase->below));
     }
     rows_.add(changes);
     merged_ = waiting_.front().meta;
@@ -78,32 +105,29 @@ void StateWriter::merge_history() {
 }
 
 void StateWriter::drop_oldest_history() {
-  if (history_is_merged()) {
-    history_bytes_ -= recent_sizes_.front();
-    --merged_history_;
-  }
+  if (recent_.front().part < parts_in_backlog) *backlog_bytes_ -= recent_sizes_.front();
+  history_bytes_ -= recent_sizes_.front();
+  --merged_history_;
   recent_sizes_.pop_front();
   recent_.pop_front();
-}
-
-/// Rows that were handed over after this one are not below it: a compaction names a revision that exists.
-void StateWriter::erase_history(Revision below) {
-  while (!recent_.empty() && recent_.front().last < below) drop_oldest_history();
-  erase_below_ = std::max(erase_below_, codec::history_key(below));
 }
 
 /// Crash argument: the table is unlogged, so a crash returns it to the last checkpoint, whatever chunks came after. A checkpoint is
 /// only written when clean(), that is when the transaction that holds the meta row is committed and nothing follows it.
 Result<void> StateWriter::write_chunk() {
-  if (!erase_below_.empty()) {
-    if (auto done = table_.erase_history(erase_below_); !done.has_value()) return done;
-    erase_below_.clear();
-    if (history_is_merged() || !rows_.empty()) return {};
-  }
+  // History that is compacted already is written all the same: that is what releases the large values that it replaced.
   if (history_is_merged()) {
     if (auto done = write_history(); !done.has_value() || history_is_merged() || !rows_.empty()) return done;
   }
-  const auto rows = rows_.take(chunk_bytes_);
+  if (!erase_below_.empty()) {
+    if (auto done = table_.erase_history(erase_below_); !done.has_value()) return done;
+    erase_below_.clear();
+    if (!rows_.empty()) return {};
+  }
+  auto rows = rows_.take(chunk_bytes_);
+  for (auto& row : rows) {
+    if (auto done = encode_large(row); !done.has_value()) return done;
+  }
   const bool last = rows_.empty();
   std::vector<StateTable::Put> puts;
   puts.reserve(rows.size() + 1);
@@ -116,13 +140,22 @@ Result<void> StateWriter::write_chunk() {
   return {};
 }
 
+Result<void> StateWriter::encode_large(PendingRows::Row& row) {
+  if (!row.large) return {};
+  const auto stored = table_.values().refer_to(row.large);
+  if (!stored.has_value()) return fail(stored.error());
+  row.value = codec::encode_key_value(**stored);
+  if (*stored != row.large) codec::mark_references(*row.value);
+  return {};
+}
+
 /// Where entries come one after the other, each holds a row of some hundred bytes. They wait one by one, because each is durable at
 /// another time; those that are merged are written together, as far as a row may reach.
 mvcc::HistoryRow StateWriter::next_row_of_history(std::size_t& next) const {
   mvcc::HistoryRow row = recent_[next];
   for (std::size_t bytes = recent_sizes_[next++]; next < merged_history_; ++next) {
     bytes += recent_sizes_[next];
-    if (bytes > history_row_bytes) break;
+    if (bytes > history_row_bytes || row.part != 0 || recent_[next].part != 0) break;
     row.last = recent_[next].last;
     row.batches.insert(row.batches.end(), recent_[next].batches.begin(), recent_[next].batches.end());
   }
@@ -132,10 +165,18 @@ mvcc::HistoryRow StateWriter::next_row_of_history(std::size_t& next) const {
 Result<void> StateWriter::write_history() {
   std::vector<codec::RowBytes> rows;
   std::size_t taken = 0;
-  for (std::size_t bytes = 0; taken < merged_history_ && bytes < chunk_bytes_; bytes += rows.back().value.size()) {
-    rows.push_back(codec::encode_history(next_row_of_history(taken)));
+  for (std::size_t bytes = 0; taken < merged_history_ && bytes < chunk_bytes_;) {
+    const std::size_t first = taken;
+    mvcc::HistoryRow row = next_row_of_history(taken);
+    for (std::size_t i = first; i < taken; ++i) bytes += recent_sizes_[i];
+    // Until then the member may be rolled back to a program that knows no references.
+    const auto refers = merged_.machine_version >= mvcc::large_changes ? table_.values().store(row) : Result<bool>(false);
+    if (!refers.has_value()) return fail(refers.error());
+    rows.push_back(codec::encode_history(row));
+    if (*refers) codec::mark_references(rows.back().value);
     rows.back().key = state_key(rows.back().table, rows.back().key);
   }
+  if (auto done = table_.values().write(table_.session()); !done.has_value()) return done;
   std::vector<StateTable::Put> puts;
   puts.reserve(rows.size());
   for (const auto& row : rows) puts.push_back({row.key, &row.value});
@@ -151,7 +192,7 @@ bool StateWriter::is_due(std::size_t bytes_max) const {
 Result<bool> StateWriter::write_early(std::size_t bytes_max) {
   // Rows that are not too many stay, also where history is: the more of them wait together, the fewer are written.
   rows_due_ = rows_.cost() > (rows_due_ ? rows_factor * bytes_max / 2 : rows_factor * bytes_max);
-  if (!erase_below_.empty() || (!history_is_merged() && rows_due_)) {
+  if (!history_is_merged() && rows_due_) {
     if (auto done = write_chunk(); !done.has_value()) return fail(done.error());
   } else if (history_is_merged()) {
     if (auto done = write_history(); !done.has_value()) return fail(done.error());
@@ -159,6 +200,10 @@ Result<bool> StateWriter::write_early(std::size_t bytes_max) {
   if (history_is_merged() || (rows_due_ && !rows_.empty())) return true;
   if (auto done = table_.end_rows(); !done.has_value()) return fail(done.error());
   return false;
+}
+
+Result<void> StateWriter::write_history_early(std::size_t bytes_max) {
+  return history_bytes_ > bytes_max / 4 ? write_history() : Result<void>();
 }
 
 void StateWriter::switch_to(StateTable table, const mvcc::MetaRow& on_disk) {
@@ -173,6 +218,7 @@ void StateWriter::switch_to(StateTable table, const mvcc::MetaRow& on_disk) {
   recent_sizes_.clear();
   merged_history_ = 0;
   history_bytes_ = 0;
+  *backlog_bytes_ = 0;
 }
 
 }  // namespace conclave::storage

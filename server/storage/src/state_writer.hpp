@@ -1,7 +1,9 @@
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <deque>
+#include <memory>
 #include <string>
 
 #include "conclave/mvcc/state_row.hpp"
@@ -31,6 +33,8 @@ class StateWriter {
   [[nodiscard]] bool is_due(std::size_t bytes_max) const;
   /// Writes a chunk of what is_due() means; false: nothing is left that should not wait.
   [[nodiscard]] Result<bool> write_early(std::size_t bytes_max);
+  /// The same of history alone, which leaves all other rows as they are.
+  [[nodiscard]] Result<void> write_history_early(std::size_t bytes_max);
   /// Forgets everything that is not written and goes on with another table; the old one is closed.
   void switch_to(StateTable table, const mvcc::MetaRow& on_disk);
 
@@ -41,16 +45,19 @@ class StateWriter {
   [[nodiscard]] const mvcc::MetaRow& handed() const { return handed_; }
   /// History that was handed over and may not be in the table yet, ascending.
   [[nodiscard]] const std::deque<mvcc::HistoryRow>& recent_history() const { return recent_; }
+  /// What recent_history() takes, with a large revision counted in part: slowing down would not make that one smaller. Any thread.
+  [[nodiscard]] std::size_t backlog_bytes() const { return backlog_bytes_->load(std::memory_order_relaxed); }
   [[nodiscard]] StateTable& table() { return table_; }
 
  private:
   void keep_history(mvcc::HistoryRow row);
+  void keep_parts(const mvcc::EventBatch& batch);
   void merge_history();
   void drop_oldest_history();
-  void erase_history(Revision below);
   [[nodiscard]] bool history_is_merged() const { return merged_history_ != 0; }
   [[nodiscard]] mvcc::HistoryRow next_row_of_history(std::size_t& next) const;
   [[nodiscard]] Result<void> write_history();
+  [[nodiscard]] Result<void> encode_large(PendingRows::Row& row);
 
   StateTable table_;
   std::size_t chunk_bytes_;
@@ -61,11 +68,12 @@ class StateWriter {
   std::deque<mvcc::StateDelta> waiting_;  // handed over, not merged
   PendingRows rows_;                      // merged, not written
   bool rows_due_ = false;                 // too many of them waited, and not half of those are written yet
-  std::string erase_below_;               // history below this key goes before anything is written; empty: none
+  std::string erase_below_;               // history below this key goes once all that is merged is written; empty: none
   std::deque<mvcc::HistoryRow> recent_;   // those of an entry in pieces, where one would be too much
   std::deque<std::size_t> recent_sizes_;
   std::size_t merged_history_ = 0;  // so many of recent_, from the front, are merged and may be written
   std::size_t history_bytes_ = 0;   // and take so much
+  std::unique_ptr<std::atomic<std::size_t>> backlog_bytes_ = std::make_unique<std::atomic<std::size_t>>(0);
 };
 
 }  // namespace conclave::storage

@@ -310,7 +310,8 @@ Result<void> Storage::Parts::build(const Options& options, Found& found, LogSink
   auto times = RevisionTimes::open(ground.directory.root);
   if (!times.has_value()) return fail(times.error());
   state.emplace(WtStateStore::Parts{std::move(*found.state), ground.directory.root, options.dirty_bytes_max, options.chunk_bytes,
-                                    std::move(*times)},
+                                    std::move(*times),
+                                    [this](MachineVersion version) { return raise_format(ground.directory, version); }},
                 progress, thread, completions);
   snapshots.emplace(WtSnapshotStore::Parts{ground.directory.root / "snapshots", options.machine, options.chunk_bytes,
                                            found.next_generation, std::move(memberships)},
@@ -330,6 +331,7 @@ Result<void> Storage::Parts::tick() {
   if (!space.has_value()) return fail(space.error());
   if (*space) completions.report(**space);
   state->note_time();
+  state->write_if_due();  // an engine that waits for the backlog to shrink hands over nothing that would start it
   return ground.mark.sync();
 }
 

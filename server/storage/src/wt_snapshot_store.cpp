@@ -48,7 +48,7 @@ void WtSnapshotStore::set_membership(Index from, const raft::Membership& members
 // --- Sending
 // ------------------------------------------------------------------------------------------------------------------------
 
-/// Writes the state as a file. The state's own writing waits until it is done, so the rows it walks through are of one applied
+/// Writes the state as a file. Only newer history is written meanwhile, which the image leaves out, so its rows are of one applied
 /// index.
 class WtSnapshotStore::ImageJob final : public Job {
  public:
@@ -66,6 +66,7 @@ class WtSnapshotStore::ImageJob final : public Job {
       if (!more.has_value() || *more) return more;
       return begin();
     }
+    if (auto done = store_.state_.write_history_early(); !done.has_value()) return fail(done.error());
     const auto more = builder_->step(store_.state_.writer().table(), store_.parts_.chunk_bytes);
     if (!more.has_value() || *more) return more;
     return builder_->file_error() ? give_up(*builder_->file_error()) : finish();
@@ -81,7 +82,7 @@ class WtSnapshotStore::ImageJob final : public Job {
     });
     if (store_.waiting_.empty()) return false;
     const raft::SnapshotMeta snapshot{{meta.applied_term, meta.applied}, store_.parts_.memberships.at(meta.applied), 0};
-    auto builder = ImageBuilder::begin(store_.parts_.directory / ("out-" + to_string(meta.applied)), snapshot);
+    auto builder = ImageBuilder::begin(store_.parts_.directory / ("out-" + to_string(meta.applied)), snapshot, meta.revision);
     if (!builder.has_value()) return give_up(builder.error());
     builder_ = std::move(*builder);
     return true;
@@ -203,9 +204,9 @@ class WtSnapshotStore::LoadJob final : public Job {
   /// names its generation it is not the state, and the next start drops it.
   Result<bool> finish() {
     if (auto done = loader_->flush(); !done.has_value()) return fail(done.error());
-    if (auto done = store_.state_.write_checkpoint(); !done.has_value()) return fail(done.error());
-    if (store_.loaded_) store_.superseded_.push_back(store_.loaded_->table.generation());
     auto machine = loader_->take_machine();
+    if (auto done = store_.state_.write_checkpoint(machine->meta().machine_version); !done.has_value()) return fail(done.error());
+    if (store_.loaded_) store_.superseded_.push_back(store_.loaded_->table.generation());
     auto meta = store_.receipt_->meta();
     store_.loaded_ = std::make_unique<Loaded>(Loaded{meta, loader_->take_table(), std::move(machine)});
     loader_.reset();

@@ -1,13 +1,33 @@
 #include "wt_state_store.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
 #include "conclave/base/assert.hpp"
 #include "disk_watch.hpp"
 #include "history_reader.hpp"
+#include "overlay_reader.hpp"
 
 namespace conclave::storage {
+namespace {
+
+/// As StateWriter::backlog_bytes() counts it, about. The history row is the last change of a delta.
+std::size_t history_bytes_of(const mvcc::StateDelta& delta) {
+  constexpr std::size_t counted_max = 16 << 20;
+  const auto* row = delta.changes.empty() ? nullptr : std::get_if<mvcc::HistoryRow>(&delta.changes.back());
+  if (row == nullptr) return 0;
+  std::size_t bytes = 0;
+  for (const auto& batch : row->batches) {
+    for (const mvcc::Event& event : batch->events) {
+      bytes += event.kv->size() + (event.prev ? event.prev->size() : 0);
+      if (bytes >= counted_max) return counted_max;
+    }
+  }
+  return bytes;
+}
+
+}  // namespace
 
 /// Everything handed over and allowed when it starts; what comes while it runs is for the next one, so it ends. Then runs are
 /// merged and files removed, which is part of it so that the members do it in turns as well; what comes meanwhile waits no longer
@@ -25,6 +45,7 @@ class WtStateStore::CheckpointJob final : public Job {
     if (auto done = store_.write_checkpoint(); !done.has_value()) return fail(done.error());
     const auto& meta = store_.writer().meta();
     applied_ = {meta.applied_term, meta.applied};
+    compacted_ = meta.compacted;
     stage_ = Stage::merges;
     return true;
   }
@@ -49,7 +70,9 @@ class WtStateStore::CheckpointJob final : public Job {
   /// What was merged is durable, and what it was merged from goes, with the next checkpoint: with one of its own if nothing was
   /// written meanwhile.
   Result<bool> merge(StateWriter& writer) {
-    const auto more = writer.table().merge(store_.parts_.chunk_bytes, data_bytes_);
+    StateTable& table = writer.table();
+    auto more = table.merge(store_.parts_.chunk_bytes, data_bytes_);
+    if (more.has_value() && !*more) more = table.values().collect(table.session(), compacted_, store_.parts_.chunk_bytes);
     merged_ = merged_ || !more.has_value() || *more;
     if (!more.has_value() || *more) return more;
     if (merged_ && writer.clean()) {
@@ -70,6 +93,7 @@ class WtStateStore::CheckpointJob final : public Job {
   std::uint64_t data_bytes_;
   Stage stage_ = Stage::begins;
   raft::EntryId applied_;
+  Revision compacted_;  // as of the checkpoint
   bool merged_ = false;
   bool wrote_ = false;  // in the last step, instead of merging
   bool early_ = false;  // rows or history that were too much are being written
@@ -85,12 +109,38 @@ class WtStateStore::EarlyJob final : public Job {
   WtStateStore& store_;
 };
 
+/// Indexes the history that an older program wrote, or that was only indexed in memory. Each step is a job of its own, so that
+/// other jobs do not wait for all of it.
+class WtStateStore::IndexJob final : public Job {
+ public:
+  explicit IndexJob(WtStateStore& store) : store_(store) {}
+  Result<bool> step() override {
+    const auto more = store_.writer().table().index_some(store_.parts_.chunk_bytes);
+    if (!more.has_value()) return more;
+    store_.writer().merge();
+    if (store_.writer().is_due(store_.parts_.dirty_bytes_max)) store_.thread_.add(std::make_unique<EarlyJob>(store_));
+    if (*more) store_.thread_.add(std::make_unique<IndexJob>(store_));
+    return false;
+  }
+
+ private:
+  WtStateStore& store_;
+};
+
 WtStateStore::WtStateStore(Parts parts, Progress& progress, StateThread& thread, Completions& completions)
-    : parts_(std::move(parts)), progress_(progress), thread_(thread), completions_(completions) {}
+    : parts_(std::move(parts)), progress_(progress), thread_(thread), completions_(completions) {
+  thread_.post([this]() -> Result<void> {
+    thread_.add(std::make_unique<IndexJob>(*this));
+    return {};
+  });
+}
 
 void WtStateStore::apply(mvcc::StateDelta delta) {
-  thread_.post_later([this, delta = std::move(delta)]() mutable -> Result<void> {
+  const std::size_t bytes = history_bytes_of(delta);
+  posted_bytes_ += bytes;
+  thread_.post_later([this, bytes, delta = std::move(delta)]() mutable -> Result<void> {
     writer().hand_over(std::move(delta));
+    posted_bytes_ -= bytes;
     return {};
   });
 }
@@ -99,12 +149,24 @@ void WtStateStore::set_durable(Index durable) {
   progress_.settled.raise(durable);
   thread_.post_later([this, durable]() -> Result<void> {
     writer().set_durable(durable);
-    // A job works on what was merged when it began: a checkpoint would never end, and an image shows one applied index.
-    if (thread_.has_jobs()) return {};
-    writer().merge();
-    if (writer().is_due(parts_.dirty_bytes_max)) thread_.add(std::make_unique<EarlyJob>(*this));
+    write_if_due();
     return {};
   });
+}
+
+void WtStateStore::write_if_due() {
+  // A job works on what was merged when it began: a checkpoint would never end, and an image shows one applied index.
+  if (thread_.has_jobs()) return;
+  writer().merge();
+  if (writer().is_due(parts_.dirty_bytes_max)) thread_.add(std::make_unique<EarlyJob>(*this));
+}
+
+Result<void> WtStateStore::write_history_early() {
+  constexpr int chunks_max = 4;  // history holds the previous values too, so it counts for more than it writes
+  writer().merge();
+  Result<void> done;
+  for (int chunk = 0; chunk < chunks_max && done.has_value(); ++chunk) done = writer().write_history_early(parts_.dirty_bytes_max);
+  return done;
 }
 
 void WtStateStore::checkpoint(std::uint64_t data_bytes) {
@@ -114,18 +176,18 @@ void WtStateStore::checkpoint(std::uint64_t data_bytes) {
   });
 }
 
-void WtStateStore::read_history(std::uint64_t token, Revision from, Revision to, std::size_t bytes_max) {
-  thread_.post([this, token, from, to, bytes_max]() -> Result<void> {
-    auto answer = storage::read_history(writer(), token, from, to, bytes_max);
+void WtStateStore::read_history(std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from, Revision to, std::size_t bytes_max) {
+  thread_.post([this, token, wanted, from, to, bytes_max]() -> Result<void> {
+    auto answer = storage::read_history(writer(), token, wanted, from, to, bytes_max);
     if (!answer.has_value()) return fail(answer.error());
     completions_.report(std::move(*answer));
     return {};
   });
 }
 
-void WtStateStore::read_overlay(std::uint64_t token, const mvcc::WatchSpec& keys, Revision at, Revision until) {
-  thread_.post([this, token, keys, at, until]() -> Result<void> {
-    auto answer = storage::read_overlay(writer(), token, keys, at, until);
+void WtStateStore::read_overlay(std::uint64_t token, mvcc::OverlayQuery query) {
+  thread_.post([this, token, query = std::move(query)]() -> Result<void> {
+    auto answer = storage::read_overlay(writer(), token, query);
     if (!answer.has_value()) return fail(answer.error());
     completions_.report(std::move(*answer));
     return {};
@@ -152,8 +214,9 @@ Result<bool> WtStateStore::step_to_clean() {
   return !writer().clean();
 }
 
-Result<void> WtStateStore::write_checkpoint() {
+Result<void> WtStateStore::write_checkpoint(MachineVersion received) {
   CONCLAVE_ASSERT_MSG(writer().clean(), "a checkpoint would make half-written state durable");
+  if (auto done = parts_.before_checkpoint(std::max(received, writer().meta().machine_version)); !done.has_value()) return done;
   if (auto done = writer().table().flush(); !done.has_value()) return done;
   if (auto done = writer().table().session().checkpoint(); !done.has_value()) return done;
   progress_.checkpoint.raise(writer().meta().applied);
@@ -166,6 +229,8 @@ Result<void> WtStateStore::finish() {
   while (!writer().clean()) {
     if (auto done = writer().write_chunk(); !done.has_value()) return done;
   }
+  if (auto done = parts_.before_checkpoint(writer().meta().machine_version); !done.has_value()) return done;
+  if (auto done = writer().table().seal_index(); !done.has_value()) return done;
   return writer().table().flush();  // the end of the connection is a checkpoint
 }
 

@@ -1,7 +1,9 @@
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <filesystem>
+#include <functional>
 
 #include "completions.hpp"
 #include "conclave/engine/ports.hpp"
@@ -22,6 +24,8 @@ class WtStateStore final : public engine::StateStore {
     std::size_t dirty_bytes_max = 0;
     std::size_t chunk_bytes = 0;  ///< what a step writes or merges
     RevisionTimes times;
+    /// Called before a checkpoint of a state with this machine version, which may need a newer directory format.
+    std::function<Result<void>(MachineVersion)> before_checkpoint;
   };
   /// All references outlive it; the thread is stopped before it goes.
   WtStateStore(Parts parts, Progress& progress, StateThread& thread, Completions& completions);
@@ -29,8 +33,9 @@ class WtStateStore final : public engine::StateStore {
   void apply(mvcc::StateDelta delta) override;
   void set_durable(Index durable) override;
   void checkpoint(std::uint64_t data_bytes) override;
-  void read_history(std::uint64_t token, Revision from, Revision to, std::size_t bytes_max) override;
-  void read_overlay(std::uint64_t token, const mvcc::WatchSpec& keys, Revision at, Revision until) override;
+  void read_history(std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from, Revision to, std::size_t bytes_max) override;
+  void read_overlay(std::uint64_t token, mvcc::OverlayQuery query) override;
+  [[nodiscard]] std::size_t backlog_bytes() const override { return posted_bytes_.load() + parts_.writer.backlog_bytes(); }
   void read_times(std::uint64_t token, Revision from) override;
 
   // --- On the state thread
@@ -40,19 +45,25 @@ class WtStateStore final : public engine::StateStore {
   void note_time();
   /// One step towards a table that holds exactly one applied index. False: it does.
   [[nodiscard]] Result<bool> step_to_clean();
-  /// Writes a database checkpoint; the table must be clean.
-  [[nodiscard]] Result<void> write_checkpoint();
+  /// Starts writing early if that is due and no job runs.
+  void write_if_due();
+  /// For a long job that needs all rows but those of new history to stay as they are.
+  [[nodiscard]] Result<void> write_history_early();
+  /// Writes a database checkpoint; the table must be clean. `received` is the machine version of another table in it.
+  [[nodiscard]] Result<void> write_checkpoint(MachineVersion received = {});
   /// Before an orderly end: writes everything that may be written.
   [[nodiscard]] Result<void> finish();
 
  private:
   class CheckpointJob;
   class EarlyJob;
+  class IndexJob;
 
   Parts parts_;
   Progress& progress_;
   StateThread& thread_;
   Completions& completions_;
+  std::atomic<std::size_t> posted_bytes_ = 0;  // of history that the thread has not taken yet
 };
 
 }  // namespace conclave::storage

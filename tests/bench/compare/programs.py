@@ -27,11 +27,15 @@ def run(command, directory, environment):
 
 
 def build_etcdload(build):
+    return build_go(build, os.path.join(HERE, "etcdload"), "etcdload")
+
+
+def build_go(build, folder, name):
     """The Go client of Debian lies in a GOPATH; nothing is downloaded."""
-    program = os.path.join(build, "etcdload")
-    sources = glob.glob(os.path.join(HERE, "etcdload", "*.go"))
+    program = os.path.join(build, name)
+    sources = glob.glob(os.path.join(folder, "*.go"))
     if not os.path.exists(program) or os.path.getmtime(program) < newest(sources):
-        run(["go", "build", "-o", program, "."], os.path.join(HERE, "etcdload"),
+        run(["go", "build", "-o", program, "."], folder,
             {"GO111MODULE": "off", "GOPATH": "/usr/share/gocode", "GOCACHE": os.path.join(build, "gocache"), "GOFLAGS": ""})
     return program
 

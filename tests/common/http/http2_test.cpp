@@ -103,7 +103,10 @@ TEST_CASE("requests are refused once unread responses fill the queue") {
   const std::string body(300'000, 'x');
   for (int i = 0; i < 4; ++i) client.ask("POST", "/echo", {}, body);
   CHECK(client.wait([&] { return site.counters().replies[2] == 4; }));
-  CHECK(client.wait_for(client.ask("GET", "/hello")).reset == NGHTTP2_REFUSED_STREAM);
+  const auto refused = [&](auto&&...) { return client.wait_for(client.ask("HEAD", "/hello")).reset == NGHTTP2_REFUSED_STREAM; };
+  // A client that has only just paused may be reading large responses.
+  CHECK_FALSE(refused());
+  CHECK(site.eventually(refused));
   Http2Client other(site.port());
   CHECK(other.wait_for(other.ask("GET", "/hello")).status == 200);
 }

@@ -70,10 +70,10 @@ class FakeState final : public StateStore {
   void apply(mvcc::StateDelta delta) override { applied = delta.meta.applied; }
   void set_durable(Index index) override { durable = index; }
   void checkpoint(std::uint64_t) override { ++checkpoints; }
-  void read_history(std::uint64_t token, Revision from, Revision to, std::size_t) override {
+  void read_history(std::uint64_t token, const mvcc::WatchSpec&, Revision from, Revision to, std::size_t) override {
     history_reads.push_back({token, from, to});
   }
-  void read_overlay(std::uint64_t, const mvcc::WatchSpec&, Revision, Revision) override {}
+  void read_overlay(std::uint64_t, mvcc::OverlayQuery) override {}
   void read_times(std::uint64_t token, Revision from) override { times_reads.emplace_back(token, from); }
   struct HistoryAsk {
     std::uint64_t token;

@@ -9,10 +9,10 @@ namespace {
 
 using Keys = std::vector<std::string>;
 
-Result<RangeResult> read_at(const World& world, KeySelector keys, std::uint64_t revision, const HistoryOverlay* overlay = nullptr) {
+Result<RangeResult> read_at(const World& world, KeySelector keys, std::uint64_t revision) {
   RangeOp op = range_of(keys);
   op.at = Revision(revision);
-  return world.machine().range(op, overlay);
+  return world.machine().range(op);
 }
 
 Keys values(const Result<RangeResult>& result) {
@@ -131,21 +131,6 @@ TEST_CASE("a revision below the window needs history, and cannot be read without
                                     return op;
                                   }()}});
   CHECK(world.machine().read_txn(std::get<TxnOp>(txn.body)).error().code == Errc::unsupported);
-}
-
-TEST_CASE("an overlay gives back what history in memory has lost") {
-  World world(without_window());
-  fill(world);
-  const auto kv = [](ByteView key, ByteView value) {
-    return make_key_value(key, value, KeyValue::Versions{Revision(1), Revision(1), 1, {}});
-  };
-  // As of revision 3: a and b existed, c did not; all three changed since.
-  const HistoryOverlay overlay{{{"a", kv("a", "3")}, {"b", kv("b", "2")}, {"c", nullptr}}};
-  CHECK(values(read_at(world, all(), 3, &overlay)) == Keys{"a=3", "b=2"});
-  CHECK(read_at(world, all(), 3, &overlay)->count == 2);
-  CHECK(values(read_at(world, from("b"), 3, &overlay)) == Keys{"b=2"});
-  CHECK(read_at(world, from("b"), 3, &overlay)->count == 1);
-  CHECK(values(read_at(world, one("c"), 3, &overlay)).empty());
 }
 
 TEST_CASE("a page of an old revision goes on at its next key") {

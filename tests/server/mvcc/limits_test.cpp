@@ -222,3 +222,25 @@ TEST_CASE("the machine version goes up only, and a batch above it is refused who
   (void)machine.apply(Index(2), Term(1), Batch{MachineVersion(1), {}, {&raise, 1}});
   CHECK(machine.meta().machine_version == MachineVersion(7));
 }
+
+TEST_CASE("from machine version 6 on a delete or a lease may cover all keys, and only sessions keep the limit of a response") {
+  World world(with([](Limits& limits) {
+    limits.keys_changed_max = limits.keys_scanned_max = limits.lease_keys_max = 2;
+    limits.response_bytes_max = 500;
+  }));
+  world.run(SetMachineVersion{large_changes});
+  const LeaseId lease = world.grant();
+  const auto fill = [&] {
+    for (const char* key : {"a", "b", "c", "d", "e", "f"}) REQUIRE_FALSE(world.run(put(key, "value", lease)).refused());
+  };
+  fill();
+  const std::vector<Command> erase_all{Command{{}, {}, erase(all(), true)}};
+  CHECK(world.machine().visits_more_than({large_changes, {}, erase_all}, 5));
+  CHECK_FALSE(world.machine().visits_more_than({large_changes, {}, erase_all}, 6));
+  CHECK(errc_of(world.in_session(world.open(), 1, 1, erase(all(), true))) == Errc::too_large);
+  CHECK(std::get<DeleteResult>(world.run(erase(all(), true)).body).prev.size() == 6);
+  fill();
+  const Revision before = world.revision();
+  CHECK(std::get<LeaseRevoked>(world.run(LeaseRevoke{lease}).body).keys_deleted == 6);
+  CHECK(world.revision() == before.next());
+}

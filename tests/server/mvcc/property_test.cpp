@@ -1,3 +1,4 @@
+#include "conclave/mvcc/sliced_read.hpp"
 #include "conclave/test/catch.hpp"
 #include "model.hpp"
 #include "random_commands.hpp"
@@ -10,7 +11,7 @@ namespace {
 
 MachineConfig small_window() {
   MachineConfig config;
-  config.history_window_bytes = 8'000;
+  config.history_window_bytes = 3'000;
   return config;
 }
 
@@ -33,6 +34,7 @@ class Pair {
     CHECK(keys_in(world_.machine()) == model_.keys);
     CHECK(world_.machine().lease_count() == model_.leases.size());
     read();
+    read_txn();
   }
   [[nodiscard]] const World& world() const { return world_; }
 
@@ -104,17 +106,57 @@ class Pair {
     const bool old = model_.revision > 0 && draw_.random().chance(1, 2);
     const std::uint64_t at = old ? draw_.random().between(1, model_.revision) : model_.revision;
     if (old) op.at = Revision(at);
-    const bool needs_history = world_.machine().history_needed(op.at);
-    const HistoryOverlay overlay = needs_history ? overlay_of(at) : HistoryOverlay{};
-    const Result<RangeResult> result = world_.machine().range(op, needs_history ? &overlay : nullptr);
     if (old && at < model_.compacted) {
-      REQUIRE_FALSE(result.has_value());
-      CHECK(result.error().code == Errc::compacted);
+      CHECK(world_.machine().range(op).error().code == Errc::compacted);
+      CHECK(read_sliced(Op{op}).error().code == Errc::compacted);
       return;
     }
-    REQUIRE(result.has_value());
-    check_answer(op, *result, at == 0 ? ModelKeys{} : model_.past.at(at));
+    const ModelKeys then = keys_at(at);
+    if (!world_.machine().history_needed(op.at)) check_answer(op, world_.machine().range(op).value(), then);
+    for (int page = 0; page < 3; ++page) {
+      const RangeResult result = std::get<RangeResult>(read_sliced(Op{op}).value().body);
+      check_answer(op, result, then);
+      if (result.next_key.empty()) break;
+      const KeyRange rest = KeyRange::of(op.keys);
+      op.keys = rest.end ? span_of(world_.keep().text(result.next_key), world_.keep().text(*rest.end)) : from(world_.keep().text(result.next_key));
+      op.at = Revision(at);
+    }
   }
+
+  void read_txn() {
+    const auto compares = [&] { return std::vector{draw_.compare(model_.revision, leases_), draw_.compare(model_.revision, leases_)}; };
+    const auto any_range = [&] { return Op{draw_.range(model_.revision)}; };
+    const Op inner = world_.keep().txn(compares(), {any_range()}, {});
+    const Op txn = world_.keep().txn({draw_.compare(model_.revision, leases_)}, {any_range(), inner}, {inner, any_range()});
+    const OpResult at_once{world_.machine().read_txn(std::get<TxnOp>(txn.body)).value()};
+    CHECK(text_of(read_sliced(txn).value()) == text_of(at_once));
+  }
+
+  static std::string text_of(const OpResult& result) {
+    if (const auto* txn = std::get_if<TxnResult>(&result.body)) {
+      std::string text = txn->succeeded ? "then(" : "else(";
+      for (const OpResult& each : txn->results) text += text_of(each);
+      return text + ")";
+    }
+    const auto& range = std::get<RangeResult>(result.body);
+    std::string text = std::to_string(range.count) + (range.more ? " more " : " all ") + range.next_key;
+    for (const KeyValuePtr& kv : range.kvs) text += " " + std::string(kv->key()) + "@" + to_string(kv->mod_revision());
+    return text;
+  }
+
+  /// In small slices, with changes in between, also while an overlay is being read.
+  Result<OpResult> read_sliced(const Op& op) {
+    SlicedRead read(op, world_.machine(), {draw_.random().between(1, 4)}, counts_);
+    for (int step = 0; !read.result(); ++step) {
+      REQUIRE(step < 1000);
+      const std::optional<OverlayQuery> query = read.step(world_.machine());
+      if (draw_.random().chance(1, 4)) operate();
+      if (query) read.take(overlay_of(*query));
+    }
+    return *read.result();
+  }
+
+  [[nodiscard]] ModelKeys keys_at(std::uint64_t revision) const { return revision == 0 ? ModelKeys{} : model_.past.at(revision); }
 
   void check_answer(const RangeOp& op, const RangeResult& result, const ModelKeys& keys) const {
     const std::vector<std::string> wanted = model_.rows(op, keys);
@@ -140,12 +182,12 @@ class Pair {
     }
   }
 
-  /// What would be read from history on disk: the keys that changed between `at` and the window.
-  [[nodiscard]] HistoryOverlay overlay_of(std::uint64_t at) const {
-    const ModelKeys& then = model_.past.at(at);
+  /// What would be read from history on disk.
+  [[nodiscard]] HistoryOverlay overlay_of(const OverlayQuery& query) const {
+    const ModelKeys then = keys_at(query.at.value());
     std::set<std::string> changed;
-    for (std::uint64_t revision = at; revision + 1 < world_.machine().window_start().value(); ++revision) {
-      const ModelKeys& before = model_.past.at(revision);
+    for (std::uint64_t revision = query.at.value(); revision < query.until.value(); ++revision) {
+      const ModelKeys before = keys_at(revision);
       const ModelKeys& after = model_.past.at(revision + 1);
       for (const auto& [name, key] : before) {
         if (!after.contains(name) || after.at(name) != key) changed.insert(name);
@@ -156,6 +198,15 @@ class Pair {
     }
     HistoryOverlay overlay;
     for (const std::string& name : changed) {
+      if (!query.keys.contains(name)) continue;
+      if (query.want == OverlayQuery::Want::growth) {
+        overlay.growth += static_cast<int>(keys_at(query.until.value()).contains(name)) - static_cast<int>(then.contains(name));
+        continue;
+      }
+      if (overlay.rows.size() == query.rows_max) {
+        overlay.cut_at = name;
+        break;
+      }
       KeyValuePtr kv;
       if (then.contains(name)) {
         const ModelKey& key = then.at(name);
@@ -170,6 +221,7 @@ class Pair {
   RandomCommands draw_;
   Model model_;
   std::vector<LeaseId> leases_;
+  RemainingCounts counts_;
 };
 
 /// Commands of every kind with sessions, for comparing machines with each other.

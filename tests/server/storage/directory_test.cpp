@@ -109,14 +109,14 @@ TEST_CASE("a directory of another format is refused in a text that names both") 
     age = "was written by a newer version";
   }
   SECTION("older than the first release") {
-    format = today - 1;
+    format = static_cast<int>(directory_format_oldest) - 1;
     age = "is from before the first release";
   }
   say_format(options, format);
   const auto error = error_of(options);
   CHECK(error.code == Errc::version_mismatch);
   CHECK(contains(error.context, (scratch.path() / "IDENTITY").string() + " " + age + ": it has format " + std::to_string(format) +
-                                    ", this program reads format " + std::to_string(today)));
+                                    ", this program reads formats 4 to " + std::to_string(today)));
 }
 
 TEST_CASE("an identity that does not verify is corruption") {

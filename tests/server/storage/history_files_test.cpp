@@ -65,7 +65,7 @@ void make(const Options& options) {
 }
 
 void check_history(OpenStorage& storage, std::uint64_t last) {
-  storage.opened.storage->state().read_history(7, Revision(1), Revision(last), std::size_t{1} << 30);
+  storage.opened.storage->state().read_history(7, {mvcc::KeySelector::Kind::prefix, "", ""}, Revision(1), Revision(last), std::size_t{1} << 30);
   const auto read = wait_for<engine::HistoryRead>(*storage.inbox);
   REQUIRE(read.batches.size() == last);
   for (std::uint64_t i = 1; i <= last; ++i) {

@@ -17,12 +17,13 @@ class WatchedState final : public engine::StateStore {
   }
   void set_durable(Index durable) override { store_.set_durable(durable); }
   void checkpoint(std::uint64_t data_bytes) override { store_.checkpoint(data_bytes); }
-  void read_history(std::uint64_t token, Revision from, Revision to, std::size_t bytes_max) override {
-    store_.read_history(token, from, to, bytes_max);
+  void read_history(std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from, Revision to, std::size_t bytes_max) override {
+    store_.read_history(token, wanted, from, to, bytes_max);
   }
-  void read_overlay(std::uint64_t token, const mvcc::WatchSpec& keys, Revision at, Revision until) override {
-    store_.read_overlay(token, keys, at, until);
+  void read_overlay(std::uint64_t token, mvcc::OverlayQuery query) override {
+    store_.read_overlay(token, std::move(query));
   }
+  [[nodiscard]] std::size_t backlog_bytes() const override { return store_.backlog_bytes(); }
   void read_times(std::uint64_t token, Revision from) override { store_.read_times(token, from); }
 
  private:
@@ -119,10 +120,19 @@ void EngineNode::boot() {
       storage_.log(), shared_.raft, [this](Index index) { return engine_->core().term_at(index); },
       [this](const raft::Write& write) { shared_.on_log_write(*this, write); });
   const engine::Ports ports{*log_watch_, *state_watch_, storage_.snapshots(), *this, door_, shared_.batches, shared_.events,
-                            passwords_};
+                            passwords_, this};
   engine_ = std::make_unique<engine::Engine>(config_, std::move(*recovered), ports, log_, prng_.split(life_),
                                              clock_.local(shared_.world.now()));
   wake(shared_.world.now());
+}
+
+void EngineNode::run(std::function<void()> work) {
+  const Duration longest = prng_.chance(1, 30) ? config_.election_timeout * 3 / 2 : Duration(milliseconds(20));
+  shared_.world.after(prng_.between(Duration(0), longest), "work", [this, life = life_, work = std::move(work)] {
+    if (life != life_) return;
+    work();
+    deliver(engine::WorkDone{});
+  });
 }
 
 void EngineNode::crash() {
@@ -241,7 +251,7 @@ void EngineNode::run() {
 
 void EngineNode::observe(raft::Stamp before) {
   shared_.raft.saw_core(id(), engine_->core());
-  shared_.store.saw_machine(id(), engine_->machine());
+  if (!engine_->is_applying_long()) shared_.store.saw_machine(id(), engine_->machine());
   // What others stamped is in the machine or was heard; the rest a leader added itself.
   const auto machine = raft::Stamp(static_cast<std::uint64_t>(to_millis(engine_->machine().stamp())));
   const std::uint64_t from = engine_->core().is_leader() ? before.value() : std::max(before, machine).value();

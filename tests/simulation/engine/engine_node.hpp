@@ -24,7 +24,7 @@ class PeerMesh;
 [[nodiscard]] protocol::Frame frame_of(const std::string& bytes);
 
 /// One member: the real engine over a simulated disk, clock and network, its messages in frames of the real codec.
-class EngineNode final : public engine::PeerLinks, public DoorOwner {
+class EngineNode final : public engine::PeerLinks, public engine::Worker, public DoorOwner {
  public:
   EngineNode(EngineWorld& shared, PeerMesh& mesh, engine::Config config, const raft::Membership& bootstrap, std::int64_t drift_ppm);
   ~EngineNode() override;
@@ -63,6 +63,9 @@ class EngineNode final : public engine::PeerLinks, public DoorOwner {
   void shut_down() { deliver(engine::ShutdownAsked{}); }
   /// Now, or after the pause, or never if the process ends before.
   void deliver(engine::Event event) override;
+
+  // engine::Worker
+  void run(std::function<void()> work) override;
 
   // engine::PeerLinks
   void send(MemberId to, engine::PeerMessage message) override;

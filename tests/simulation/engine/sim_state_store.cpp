@@ -83,7 +83,7 @@ std::vector<mvcc::EventBatchPtr> SimStateStore::batches(Revision from, Revision 
   return found;
 }
 
-void SimStateStore::read_history(std::uint64_t token, Revision from, Revision to, std::size_t bytes_max) {
+void SimStateStore::read_history(std::uint64_t token, const mvcc::WatchSpec&, Revision from, Revision to, std::size_t bytes_max) {
   shared_.answer(microseconds(20), milliseconds(30), "history read", [this, token, from, to, bytes_max] {
     engine::HistoryRead read{token, from, {}, from < floor_};
     std::size_t bytes = 0;
@@ -98,18 +98,30 @@ void SimStateStore::read_history(std::uint64_t token, Revision from, Revision to
   });
 }
 
-void SimStateStore::read_overlay(std::uint64_t token, const mvcc::WatchSpec& keys, Revision at, Revision until) {
-  shared_.answer(microseconds(20), milliseconds(30), "overlay read", [this, token, keys, at, until] {
-    engine::OverlayRead read{token, until, {}, at < floor_};
+void SimStateStore::read_overlay(std::uint64_t token, mvcc::OverlayQuery query) {
+  shared_.answer(microseconds(20), milliseconds(30), "overlay read", [this, token, query = std::move(query)] {
+    engine::OverlayRead read{token, {}, query.at < floor_};
     std::map<std::string, mvcc::KeyValuePtr> before;
-    mvcc::WatchSpec all = keys;
-    all.no_put = all.no_delete = false;
-    for (const auto& batch : batches(at.next(), until))
-      for (const auto& event : batch->events)
-        if (all.wants(event)) before.emplace(std::string(event.kv->key()), event.prev);
-    if (!read.compacted) read.overlay.rows.assign(before.begin(), before.end());
+    for (const auto& batch : batches(query.at.next(), query.until)) {
+      for (const auto& event : batch->events) {
+        if (read.compacted || !query.keys.contains(event.kv->key())) continue;
+        before.emplace(std::string(event.kv->key()), event.prev);
+        read.overlay.growth += (event.kind == mvcc::EventKind::put ? 1 : 0) - (event.prev ? 1 : 0);
+      }
+    }
+    read.overlay.rows.assign(before.begin(), before.end());
+    if (before.size() > query.rows_max) {
+      read.overlay.cut_at = read.overlay.rows[query.rows_max].first;
+      read.overlay.rows.resize(query.rows_max);
+    }
     shared_.owner.deliver(std::move(read));
   });
+}
+
+/// It rises to 1,000 bytes during 200 ms of every four seconds, which is more than some members allow.
+std::size_t SimStateStore::backlog_bytes() const {
+  const auto millis = static_cast<std::size_t>((shared_.world.now() - Instant{}) / milliseconds(1) % 4000);
+  return millis < 3800 ? 0 : 5 * (millis - 3800);
 }
 
 /// A simulation has no clock that people read.

@@ -48,8 +48,10 @@ class SimStateStore final : public engine::StateStore {
   void apply(mvcc::StateDelta delta) override;
   void set_durable(Index durable) override;
   void checkpoint(std::uint64_t data_bytes) override;
-  void read_history(std::uint64_t token, Revision from, Revision to, std::size_t bytes_max) override;
-  void read_overlay(std::uint64_t token, const mvcc::WatchSpec& keys, Revision at, Revision until) override;
+  void read_history(std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from, Revision to, std::size_t bytes_max) override;
+  void read_overlay(std::uint64_t token, mvcc::OverlayQuery query) override;
+  /// The disk is slow now and then.
+  [[nodiscard]] std::size_t backlog_bytes() const override;
   void read_times(std::uint64_t token, Revision from) override;
 
   /// Writes everything allowed to the image. Returns what it stands at then.

@@ -153,13 +153,15 @@ void Workload::read_old() {
   RangeOp op;
   op.keys = Keys::prefix("r");
   op.at = Revision(1 + prng_.below(shared_.store.reference().size()));
+  op.limit = prng_.below(4);
   Read request;
   request.query = op;
-  client_.submit(request, seconds(3), [this, at = op.at](const Result<Reply>& outcome) {
+  client_.submit(request, seconds(3), [this, at = op.at, limit = op.limit](const Result<Reply>& outcome) {
     if (!outcome) return;
     const auto rows = shared_.store.rows_at("r", at);
     const auto& kvs = std::get<RangeResult>(outcome->body).kvs;
-    bool same = kvs.size() == rows.size();
+    bool same = std::get<RangeResult>(outcome->body).count == rows.size() &&
+                kvs.size() == (limit == 0 ? rows.size() : std::min<std::size_t>(limit, rows.size()));
     for (const auto& kv : kvs) {
       const auto row = rows.find(kv.key);
       same =

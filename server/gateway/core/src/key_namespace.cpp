@@ -113,6 +113,23 @@ void KeyNamespace::lease_out(mvcc::LeaseInfo& lease) const {
   for (std::string& key : lease.keys) key.erase(0, prefix_.size());
 }
 
+void KeyNamespace::puts_out(mvcc::TxnResult& result) const {
+  for (mvcc::OpResult& part : result.results) {
+    if (auto* put = std::get_if<mvcc::PutResult>(&part.body)) result_out(*put);
+    if (auto* txn = std::get_if<mvcc::TxnResult>(&part.body)) puts_out(*txn);
+  }
+}
+
+engine::ReplyBody KeyNamespace::hide_prefix(const mvcc::ResponsePtr& response) const {
+  // The engine counts the memory of a response for as long as the original lives.
+  const auto both = std::make_shared<std::pair<mvcc::ResponsePtr, mvcc::Response>>(response, *response);
+  mvcc::Response& hidden = both->second;
+  hidden.hidden_key_bytes = prefix_.size();
+  if (auto* put = std::get_if<mvcc::PutResult>(&hidden.body)) result_out(*put);
+  if (auto* txn = std::get_if<mvcc::TxnResult>(&hidden.body)) puts_out(*txn);
+  return mvcc::ResponsePtr(both, &hidden);
+}
+
 engine::ReplyBody KeyNamespace::strip_prefix(const engine::ReplyBody& body) const {
   engine::ReplyBody out = body;
   if (auto* lease = std::get_if<mvcc::LeaseInfo>(&out)) lease_out(*lease);

@@ -67,11 +67,13 @@ Bytes events_without_prefix(const KeyNamespace& space, const Bytes& events) {
 
 /// The answer for the client where it differs from the engine's. To who came with a token, not being known means that the token is
 /// not valid any more.
-std::optional<engine::ReplyBody> retold(const EngineLine& line, const engine::ReplyBody& body) {
+std::optional<engine::ReplyBody> retold(const EngineLine& line, const engine::ReplyBody& body, EngineLink::Rows rows) {
   if (!line.identity.token.empty() && is_unauthenticated(body))
     return mvcc::Refused{Errc::unauthenticated, std::string(mvcc::access_text::invalid_token), {}};
-  if (line.key_namespace) return line.key_namespace->strip_prefix(body);
-  return std::nullopt;
+  if (!line.key_namespace) return std::nullopt;
+  const auto* response = std::get_if<mvcc::ResponsePtr>(&body);
+  if (response != nullptr && rows == EngineLink::Rows::streamed) return line.key_namespace->hide_prefix(*response);
+  return line.key_namespace->strip_prefix(body);
 }
 
 }  // namespace
@@ -166,33 +168,34 @@ void EngineLink::refuse_later(const EngineLine& line, RequestId request, mvcc::R
   });
 }
 
-void EngineLink::ask_on_line(const LinePtr& line, engine::ClientBody body, Done done) {
+void EngineLink::ask_on_line(const LinePtr& line, engine::ClientBody body, Done done, Rows rows) {
   ++line->waiting;
   last_request_ = last_request_.next();
-  waiting_.emplace(last_request_, Waiting{line, std::move(done)});
+  waiting_.emplace(last_request_, Waiting{line, std::move(done), rows});
   send(*line, last_request_, std::move(body));
 }
 
-void EngineLink::ask(const Identity& identity, engine::ClientBody body, Done done) {
-  ask_on_line(line_of(identity), std::move(body), std::move(done));
+void EngineLink::ask(const Identity& identity, engine::ClientBody body, Done done, Rows rows) {
+  ask_on_line(line_of(identity), std::move(body), std::move(done), rows);
 }
 
 void EngineLink::log_in(const std::string& from, engine::LoginRequest login, Done done) {
-  ask_on_line(connect({{}, {}, from}), std::move(login), std::move(done));
+  ask_on_line(connect({{}, {}, from}), std::move(login), std::move(done), Rows::copied);
 }
 
-void EngineLink::ask_patiently(const Identity& identity, Make make, Done done) {
-  try_again(identity, std::move(make), std::move(done), tries_max - 1);
+void EngineLink::ask_patiently(const Identity& identity, Make make, Done done, Rows rows) {
+  try_again(identity, std::move(make), std::move(done), rows, tries_max - 1);
 }
 
-void EngineLink::try_again(const Identity& identity, Make make, Done done, int tries_left) {
+void EngineLink::try_again(const Identity& identity, Make make, Done done, Rows rows, int tries_left) {
   engine::ClientBody body = make();
   ask(identity, std::move(body),
-      [this, identity, make = std::move(make), done = std::move(done), tries_left](const engine::ReplyHeader& header,
+      [this, identity, make = std::move(make), done = std::move(done), rows, tries_left](const engine::ReplyHeader& header,
                                                                                    const engine::ReplyBody& answer) mutable {
         if (tries_left == 0 || !is_worth_another_try(answer)) return done(header, answer);
-        try_again(identity, std::move(make), std::move(done), tries_left - 1);
-      });
+        try_again(identity, std::move(make), std::move(done), rows, tries_left - 1);
+      },
+      rows);
 }
 
 // --- Streams
@@ -241,18 +244,18 @@ void EngineLink::on_reply(ConnectionId connection, RequestId request, const engi
   if (request == login_request) return on_login(connection, body);
   if (const auto stream = streams_.find(connection); stream != streams_.end()) {
     const auto [line, sink] = stream->second;
-    const auto other = retold(*line, body);
+    const auto other = retold(*line, body, Rows::copied);
     return sink->on_reply(request, header, other ? *other : body);
   }
   const auto asked = waiting_.find(request);
   // Streams number their requests alike: this may be for one that is closed.
   if (asked == waiting_.end() || asked->second.line->connection != connection) return;
   const auto found = waiting_.extract(asked);
-  const auto& [line, done] = found.mapped();
+  const auto& [line, done, rows] = found.mapped();
   --line->waiting;
   if (line->identity.is_named() && is_unauthenticated(body)) forget(*line);
   end_if_unused(*line);
-  const auto other = retold(*line, body);
+  const auto other = retold(*line, body, rows);
   done(header, other ? *other : body);
 }
 

@@ -69,6 +69,11 @@ class EngineLink {
   using Deliver = std::function<void(std::vector<engine::Event>)>;
   using Done = std::function<void(const engine::ReplyHeader&, const engine::ReplyBody&)>;
   using Make = std::function<engine::ClientBody()>;
+  /// How lists of rows lose the prefix of a user's home.
+  enum class Rows : std::uint8_t {
+    copied,
+    streamed,  ///< the caller honours mvcc::Response::hidden_key_bytes
+  };
 
   /// `deliver` hands events to the engine, on whatever thread that runs. What one pass of `io`, the gateway's, has for it goes
   /// together: the engine would otherwise be woken for the first of many requests and make an entry of that one.
@@ -80,10 +85,10 @@ class EngineLink {
   [[nodiscard]] static bool owns(engine::ConnectionId connection) { return connection.value() >= first_connection; }
 
   /// Asks once; `done` is called exactly once, later, unless the process ends.
-  void ask(const Identity& identity, engine::ClientBody body, Done done);
+  void ask(const Identity& identity, engine::ClientBody body, Done done, Rows rows = Rows::copied);
   /// Asks again, with what `make` gives, when nothing happened because there was no leader or another than thought: an election
   /// is waited for as long as clients of etcd expect.
-  void ask_patiently(const Identity& identity, Make make, Done done);
+  void ask_patiently(const Identity& identity, Make make, Done done, Rows rows = Rows::copied);
   /// Logs somebody in who has said a name and a password, for the token in the answer; `from` is the client's address.
   void log_in(const std::string& from, engine::LoginRequest login, Done done);
 
@@ -110,6 +115,7 @@ class EngineLink {
   struct Waiting {
     LinePtr line;
     Done done;
+    Rows rows = Rows::copied;
   };
   struct Stream {
     LinePtr line;
@@ -122,11 +128,11 @@ class EngineLink {
   void forget_idle();
   void forget(EngineLine& line);
   void end_if_unused(const EngineLine& line);
-  void ask_on_line(const LinePtr& line, engine::ClientBody body, Done done);
+  void ask_on_line(const LinePtr& line, engine::ClientBody body, Done done, Rows rows);
   void send(EngineLine& line, engine::RequestId request, engine::ClientBody body);
   void refuse_later(const EngineLine& line, engine::RequestId request, mvcc::Refused why);
   void on_login(engine::ConnectionId connection, const engine::ReplyBody& body);
-  void try_again(const Identity& identity, Make make, Done done, int tries_left);
+  void try_again(const Identity& identity, Make make, Done done, Rows rows, int tries_left);
 
   asio::io_context& io_;
   Deliver deliver_;

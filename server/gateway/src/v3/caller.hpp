@@ -4,11 +4,8 @@
 #include <memory>
 
 #include "conclave/gateway_core/api_error.hpp"
+#include "conclave/gateway_core/kv_answer.hpp"
 #include "identity.hpp"
-
-namespace google::protobuf {
-class Message;
-}
 
 namespace conclave::gateway {
 
@@ -18,6 +15,8 @@ class Caller {
   virtual ~Caller() = default;
   [[nodiscard]] virtual const Identity& identity() const = 0;
   virtual void respond(const google::protobuf::Message& response) = 0;
+  /// Responds as fast as the client reads. The arguments are those of StreamedResponse.
+  virtual void stream(google::protobuf::Message& response, const DeferredRows& rows, mvcc::ResponsePtr result) = 0;
   virtual void refuse(const ApiError& why) = 0;
   /// Calls `then` once if the client disconnects or times out before the response. A later callback replaces an earlier one.
   virtual void on_gone(std::function<void()> then) = 0;

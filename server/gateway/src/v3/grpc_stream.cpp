@@ -51,15 +51,16 @@ void GrpcStream::take(const std::string& request) {
   task().take(*message);
 }
 
-void GrpcStream::write(const std::string& message) {
-  if (!closing() && !call_->write(message)) close();
+void GrpcStream::write(std::string message) {
+  if (!closing() && !call_->write(std::move(message))) close();
 }
 
 void GrpcStream::send(const google::protobuf::Message& message) { write(message.SerializeAsString()); }
 
 /// Concatenated protobuf messages parse as one merged message, so the encoded events can simply be appended.
-void GrpcStream::send_events(const etcdserverpb::WatchResponse& rest, std::string_view batch) {
-  write(rest.SerializeAsString().append(batch));
+void GrpcStream::send_events(const etcdserverpb::WatchResponse& rest, std::string batch) {
+  rest.AppendToString(&batch);
+  write(std::move(batch));
 }
 
 void GrpcStream::finish() {

@@ -19,7 +19,8 @@ class GrpcStream final : public StreamSession {
 
   void send(const google::protobuf::Message& message) override;
   void add_events(std::string& batch, EventForms& events) override { batch.append(events.wire()); }
-  void send_events(const etcdserverpb::WatchResponse& rest, std::string_view batch) override;
+  void send_events(const etcdserverpb::WatchResponse& rest, std::string batch) override;
+  [[nodiscard]] std::size_t batch_bytes_max() const override { return context_.settings.limits.streamed_bytes_max - 1024; }
   void finish() override;
   void fail(const ApiError& why) override;
 
@@ -29,7 +30,7 @@ class GrpcStream final : public StreamSession {
   void read_all();
   void on_message(const grpc::Call::Incoming& message);
   void take(const std::string& request);
-  void write(const std::string& message);
+  void write(std::string message);
 
   const CallContext& context_;
   const StreamMethod& method_;

@@ -8,6 +8,7 @@
 
 #include "caller.hpp"
 #include "conclave/base/time.hpp"
+#include "conclave/gateway_core/streamed_response.hpp"
 #include "conclave/http/exchange.hpp"
 
 namespace conclave::gateway {
@@ -23,16 +24,19 @@ class JsonCaller final : public Caller, public std::enable_shared_from_this<Json
 
   [[nodiscard]] const Identity& identity() const override { return identity_; }
   void respond(const google::protobuf::Message& response) override;
+  void stream(google::protobuf::Message& response, const DeferredRows& rows, mvcc::ResponsePtr result) override;
   void refuse(const ApiError& why) override;
   void on_gone(std::function<void()> then) override;
 
  private:
   void reply(int status, std::string body);
+  void write_more();
 
   Identity identity_;
   http::ExchangePtr exchange_;
   asio::steady_timer deadline_;
   std::function<void()> on_gone_;
+  std::optional<StreamedResponse> pieces_;
 };
 
 }  // namespace conclave::gateway

@@ -64,7 +64,7 @@ void JsonStream::add_events(std::string& batch, EventForms& events) {
   batch.append(events.json());
 }
 
-void JsonStream::send_events(const etcdserverpb::WatchResponse& rest, std::string_view batch) {
+void JsonStream::send_events(const etcdserverpb::WatchResponse& rest, std::string batch) {
   std::string line = to_json(rest);
   line.pop_back();  // drop the closing brace; the header is always there, so a comma may follow
   send_line(line.append(",\"events\":[").append(batch).append("]}"));

@@ -7,99 +7,50 @@
 namespace conclave::gateway {
 namespace {
 
-/// Large ranges are read in pages of this size, so that one read blocks the engine's loop only briefly.
-constexpr std::uint64_t page_bytes = 256 * 1024;
-constexpr std::size_t response_bytes_max = 64 << 20;
+/// Beyond this size a response is streamed. A smaller one is quicker to build as a message.
+constexpr std::size_t built_bytes_max = 32 << 10;
+constexpr auto streamed = EngineLink::Rows::streamed;
 
-bool by_key(const mvcc::RangeOp& op) {
-  return op.sort_target == mvcc::SortTarget::key && op.sort_order == mvcc::SortOrder::ascending && !op.count_only;
+/// Responds with the message that `fill(message, deferred_rows)` makes of `result`.
+template <class Response, class Fill>
+void respond(const CallerPtr& caller, const Head& head, const mvcc::ResponsePtr& result, const Fill& fill) {
+  auto response = answer_of<Response>(head);
+  if (result->hidden_key_bytes == 0 && mvcc::size_of(*result) <= built_bytes_max) {
+    fill(response, nullptr);
+    return caller->respond(response);
+  }
+  DeferredRows rows;
+  fill(response, &rows);
+  caller->stream(response, rows, result);
 }
 
-/// Executes one range request. etcd does not limit the size of a response, so a large one is read page by page, all at the revision
-/// of the first page.
-class RangeJob : public std::enable_shared_from_this<RangeJob> {
- public:
-  RangeJob(const CallContext& context, RequestPtr<etcdserverpb::RangeRequest> request, CallerPtr caller, const mvcc::RangeOp& op)
-      : context_(context), request_(std::move(request)), caller_(std::move(caller)), op_(op), left_(op.limit) {}
+/// Makes a read whose result may have any size, and calls `then(head, result)` unless it fails. `keep` may be destroyed on the
+/// engine's thread, so it must not own anything of this thread.
+template <class Query, class Then>
+void read_whole(const CallContext& context, const CallerPtr& caller, std::shared_ptr<const void> keep, const Query& query,
+                bool serializable, Then then) {
+  context.link.ask_patiently(
+      caller->identity(),
+      [keep = std::move(keep), query, serializable] {
+        engine::ClientBody read = read_of(keep, query, serializable);
+        std::get<engine::ReadRequest>(read).streamed = true;
+        return read;
+      },
+      [&context, caller, then = std::move(then)](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
+        if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
+        const auto* result = std::get_if<mvcc::ResponsePtr>(&body);
+        if (result == nullptr) return caller->refuse(unexpected_reply());
+        then(context.head(header, (*result)->revision), *result);
+      },
+      streamed);
+}
 
-  void start() { read(request_, op_, request_->serializable()); }
-
- private:
-  /// `keep` may be destroyed on the engine's thread, so it must not own anything of this thread.
-  void read(const std::shared_ptr<const void>& keep, mvcc::RangeOp op, bool serializable) {
-    if (by_key(op)) op.limit_bytes = page_bytes;
-    context_.link.ask_patiently(
-        caller_->identity(), [op, serializable, keep] { return read_of(keep, op, serializable); },
-        [self = shared_from_this()](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
-          self->on_reply(header, body);
-        });
-  }
-
-  void on_reply(const engine::ReplyHeader& header, const engine::ReplyBody& body) {
-    if (const auto* refused = refused_in(body)) return caller_->refuse(api_error(*refused));
-    const mvcc::Response* result = response_in(body);
-    const auto* page = result == nullptr ? nullptr : std::get_if<mvcc::RangeResult>(&result->body);
-    if (page == nullptr) return caller_->refuse(unexpected_reply());
-    if (counting_) return finish(page->count);
-    if (!response_.has_header()) {
-      write(context_.head(header, result->revision), *response_.mutable_header());
-      at_ = op_.at.is_zero() ? result->revision : op_.at;
-      count_ = page->count;
-    }
-    take(*page);
-  }
-
-  void take(const mvcc::RangeResult& page) {
-    add_rows(page, response_);
-    for (const auto& kv : page.kvs) bytes_ += kv->key().size() + (page.keys_only ? 0 : kv->value().size());
-    if (bytes_ > response_bytes_max)
-      return caller_->refuse(
-          {Code::resource_exhausted, "conclave: the response would exceed 64 MiB; set a limit and read the range in pages"});
-    const bool limited = op_.limit != 0;
-    if (limited) left_ -= std::min<std::uint64_t>(left_, page.kvs.size());
-    response_.set_more(page.more);
-    if (page.more && !page.next_key.empty() && by_key(op_) && !(limited && left_ == 0)) return next_page(page.next_key);
-    if (!is_counted_apart(*request_)) return finish(count_);
-    counting_ = true;
-    mvcc::RangeOp count = count_op(op_);
-    count.at = at_;
-    read(request_, count, true);
-  }
-
-  void next_page(const std::string& next_key) {
-    const auto keep = std::make_shared<const std::pair<RequestPtr<etcdserverpb::RangeRequest>, std::string>>(request_, next_key);
-    mvcc::RangeOp op = op_;
-    op.keys.begin = keep->second;
-    op.at = at_;
-    op.limit = left_;
-    read(keep, op, true);  // this member has reached the revision
-  }
-
-  void finish(std::uint64_t count) {
-    response_.set_count(static_cast<std::int64_t>(count));
-    caller_->respond(response_);
-  }
-
-  const CallContext& context_;
-  RequestPtr<etcdserverpb::RangeRequest> request_;
-  CallerPtr caller_;
-  mvcc::RangeOp op_;
-  std::uint64_t left_;
-  etcdserverpb::RangeResponse response_;
-  std::size_t bytes_ = 0;
-  Revision at_;
-  std::uint64_t count_ = 0;
-  bool counting_ = false;
-};
-
-/// Proposes a command and responds with its result, which has the type `Result`.
-template <class Result, class Response>
-void change(const CallContext& context, const mvcc::CommandBody& command, const CallerPtr& caller) {
-  carry_out(context, caller->identity(), command, [caller](const Outcome& outcome) {
-    if (!outcome.has_value()) return caller->refuse(outcome.error());
-    auto response = answer_of<Response>(outcome->head);
-    write(std::get<Result>(outcome->body), response);
-    caller->respond(response);
+void respond_range(const CallerPtr& caller, const Head& head, const mvcc::ResponsePtr& result, std::uint64_t count) {
+  respond<etcdserverpb::RangeResponse>(caller, head, result, [&](etcdserverpb::RangeResponse& response, DeferredRows* deferred) {
+    const auto& rows = std::get<mvcc::RangeResult>(result->body);
+    add_rows(rows, response, deferred);
+    response.set_more(rows.more);
+    response.set_count(static_cast<std::int64_t>(count));
   });
 }
 
@@ -111,27 +62,23 @@ struct PlannedTxn {
 };
 using PlannedTxnPtr = std::shared_ptr<PlannedTxn>;
 
-void respond_txn(const PlannedTxn& planned, const Head& head, const mvcc::ResponseBody& outcome, const CallerPtr& caller) {
-  auto response = answer_of<etcdserverpb::TxnResponse>(head);
-  write(std::get<mvcc::TxnResult>(outcome), *planned.request, head.revision, response);
-  caller->respond(response);
+void respond_txn(const PlannedTxn& planned, const Head& head, const mvcc::ResponsePtr& result, const CallerPtr& caller) {
+  respond<etcdserverpb::TxnResponse>(caller, head, result, [&](etcdserverpb::TxnResponse& response, DeferredRows* deferred) {
+    write(std::get<mvcc::TxnResult>(result->body), *planned.request, head.revision, response, deferred);
+  });
 }
 
 void read_txn(const CallContext& context, const PlannedTxnPtr& planned, const CallerPtr& caller) {
-  context.link.ask_patiently(
-      caller->identity(), [planned] { return read_of(planned, planned->plan.op, planned->plan.serializable); },
-      [&context, planned, caller](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
-        if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
-        const mvcc::Response* response = response_in(body);
-        respond_txn(*planned, context.head(header, response->revision), response->body, caller);
-      });
+  read_whole(context, caller, planned, planned->plan.op, planned->plan.serializable,
+             [planned, caller](const Head& head, const mvcc::ResponsePtr& result) { respond_txn(*planned, head, result, caller); });
 }
 
 void write_txn(const CallContext& context, const PlannedTxnPtr& planned, const CallerPtr& caller) {
-  carry_out(context, caller->identity(), mvcc::Op{planned->plan.op}, [planned, caller](const Outcome& outcome) {
+  const auto then = [planned, caller](const Outcome& outcome) {
     if (!outcome.has_value()) return caller->refuse(outcome.error());
-    respond_txn(*planned, outcome->head, outcome->body, caller);
-  });
+    respond_txn(*planned, outcome->head, outcome->response, caller);
+  };
+  carry_out(context, caller->identity(), mvcc::Op{planned->plan.op}, then, streamed);
 }
 
 /// A transaction that goes through the log cannot read past revisions. For a compacted or future revision, use etcd's error.
@@ -153,14 +100,29 @@ void range(const CallContext& context, const RequestPtr<etcdserverpb::RangeReque
   Problem problem;
   const mvcc::RangeOp op = range_op(*request, problem);
   if (problem) return caller->refuse(*problem);
-  std::make_shared<RangeJob>(context, request, caller, op)->start();
+  read_whole(context, caller, request, op, request->serializable(),
+             [&context, request, caller, op](const Head& head, const mvcc::ResponsePtr& result) {
+               if (!is_counted_apart(*request))
+                 return respond_range(caller, head, result, std::get<mvcc::RangeResult>(result->body).count);
+               mvcc::RangeOp count = count_op(op);
+               count.at = op.at.is_zero() ? result->revision : op.at;
+               read_whole(context, caller, request, count, true,
+                          [caller, head, result](const Head&, const mvcc::ResponsePtr& counted) {
+                            respond_range(caller, head, result, std::get<mvcc::RangeResult>(counted->body).count);
+                          });
+             });
 }
 
 void put(const CallContext& context, const RequestPtr<etcdserverpb::PutRequest>& request, const CallerPtr& caller) {
   Problem problem;
   const mvcc::PutOp op = put_op(*request, problem);
   if (problem) return caller->refuse(*problem);
-  change<mvcc::PutResult, etcdserverpb::PutResponse>(context, mvcc::Op{op}, caller);
+  carry_out(context, caller->identity(), mvcc::Op{op}, [caller](const Outcome& outcome) {
+    if (!outcome.has_value()) return caller->refuse(outcome.error());
+    auto response = answer_of<etcdserverpb::PutResponse>(outcome->head);
+    write(std::get<mvcc::PutResult>(outcome->body), response);
+    caller->respond(response);
+  });
 }
 
 void delete_range(const CallContext& context, const RequestPtr<etcdserverpb::DeleteRangeRequest>& request,
@@ -168,7 +130,13 @@ void delete_range(const CallContext& context, const RequestPtr<etcdserverpb::Del
   Problem problem;
   const mvcc::DeleteOp op = delete_op(*request, problem);
   if (problem) return caller->refuse(*problem);
-  change<mvcc::DeleteResult, etcdserverpb::DeleteRangeResponse>(context, mvcc::Op{op}, caller);
+  const auto then = [caller](const Outcome& outcome) {
+    if (!outcome.has_value()) return caller->refuse(outcome.error());
+    respond<etcdserverpb::DeleteRangeResponse>(
+        caller, outcome->head, outcome->response,
+        [&](auto& response, DeferredRows* deferred) { write(std::get<mvcc::DeleteResult>(outcome->body), response, deferred); });
+  };
+  carry_out(context, caller->identity(), mvcc::Op{op}, then, streamed);
 }
 
 void txn(const CallContext& context, const RequestPtr<etcdserverpb::TxnRequest>& request, const CallerPtr& caller) {

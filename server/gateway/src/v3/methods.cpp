@@ -4,6 +4,7 @@
 #include <array>
 #include <unordered_map>
 
+#include "conclave/gateway_core/streamed_response.hpp"
 #include "election_observer.hpp"
 #include "grpc_stream.hpp"
 #include "keep_alive.hpp"
@@ -98,6 +99,10 @@ class GrpcCaller final : public Caller {
 
   [[nodiscard]] const Identity& identity() const override { return identity_; }
   void respond(const google::protobuf::Message& response) override { call_->reply(response.SerializeAsString()); }
+  void stream(Message& response, const DeferredRows& rows, mvcc::ResponsePtr result) override {
+    const auto pieces = std::make_shared<StreamedResponse>(StreamedResponse::Encoding::protobuf, response, rows, std::move(result));
+    call_->reply_in_pieces(pieces->size(), [pieces](std::size_t bytes) { return pieces->next(bytes); });
+  }
   void refuse(const ApiError& why) override { call_->finish(why); }
   void on_gone(std::function<void()> then) override { call_->on_gone(std::move(then)); }
 

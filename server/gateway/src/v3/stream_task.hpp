@@ -17,8 +17,9 @@ class MessageSink {
   virtual void send(const google::protobuf::Message& message) = 0;
   /// Appends the events to `batch`, in this stream's encoding.
   virtual void add_events(std::string& batch, EventForms& events) = 0;
-  /// Sends `rest` together with a batch from add_events().
-  virtual void send_events(const etcdserverpb::WatchResponse& rest, std::string_view batch) = 0;
+  /// Sends `rest` together with a batch from add_events(), of at most batch_bytes_max().
+  virtual void send_events(const etcdserverpb::WatchResponse& rest, std::string batch) = 0;
+  [[nodiscard]] virtual std::size_t batch_bytes_max() const = 0;
   /// Records the flow-control credit of the messages sent so far. StreamTask::written() gets it back once they have been written.
   virtual void owe(std::size_t credit) = 0;
   /// Ends the stream successfully.

@@ -8,9 +8,8 @@
 namespace conclave::gateway {
 namespace {
 
-constexpr std::size_t watches_max = 10'000;          // of one stream
-constexpr std::size_t partial_bytes_max = 64 << 20;  // of one revision's events, for a client that does not take fragments
-constexpr std::int64_t no_watch = -1;                // a declined one, or news for all of them
+constexpr std::size_t watches_max = 10'000;  // of one stream
+constexpr std::int64_t no_watch = -1;        // a declined one, or news for all of them
 
 /// Numbers of watches begin at zero here and at one in the engine.
 engine::WatchId engine_id(std::int64_t id) { return engine::WatchId(static_cast<std::uint64_t>(id) + 1); }
@@ -128,6 +127,7 @@ void WatchStream::on_reply(engine::RequestId request, const engine::ReplyHeader&
   if (needs_leader_ && header.leaderless) return fail(api_error(Errc::no_leader, {}));
   if (const auto* created = std::get_if<Created>(&what)) return on_created(created->id, body);
   if (const auto* refused = refused_in(body)) return fail(api_error(*refused));
+  if (std::holds_alternative<Dropped>(what)) return;
   if (const auto* cancelled = std::get_if<Cancelled>(&what)) {
     watches_.erase(cancelled->id);
     auto message = message_to(cancelled->id, revision_);
@@ -169,15 +169,20 @@ void WatchStream::on_created(std::int64_t id, const engine::ReplyBody& body) {
 
 void WatchStream::push(Watch& watch, std::int64_t id, const PushedEvents& pushed) {
   out_.add_events(watch.partial, context_.events);
-  if (pushed.more && !watch.fragment) {
-    if (watch.partial.size() > partial_bytes_max)
-      fail({Code::resource_exhausted, "conclave: the events of one revision exceed 64 MiB; create the watch with fragment=true"});
-    return;
-  }
+  if (watch.partial.size() > out_.batch_bytes_max()) return cancel_too_large(id);
+  if (pushed.more && !watch.fragment) return;
   auto rest = message_to(id, pushed.revision);
   rest.set_fragment(pushed.more);
-  out_.send_events(rest, watch.partial);
-  watch.partial.clear();
+  out_.send_events(rest, std::exchange(watch.partial, {}));
+}
+
+void WatchStream::cancel_too_large(std::int64_t id) {
+  watches_.erase(id);
+  ask(Dropped{}, engine::WatchCancel{engine_id(id)});
+  auto message = message_to(id, revision_);
+  message.set_canceled(true);
+  message.set_cancel_reason("conclave: the events of one revision are too large for one message; create the watch with fragment=true");
+  send(message);
 }
 
 void WatchStream::on_events(const PushedEvents& pushed) {

@@ -42,6 +42,8 @@ class WatchStream final : public StreamTask, public StreamSink {
     std::int64_t id = 0;
   };
   struct Progress {};
+  /// The client has been told already.
+  struct Dropped {};
   struct Declined {
     std::string reason;
   };
@@ -49,7 +51,7 @@ class WatchStream final : public StreamTask, public StreamSink {
   struct TooOld {
     std::int64_t id = 0;
   };
-  using Asked = std::variant<Created, Cancelled, Progress, Declined, TooOld>;
+  using Asked = std::variant<Created, Cancelled, Progress, Dropped, Declined, TooOld>;
 
   void create(const etcdserverpb::WatchCreateRequest& ask);
   void cancel(std::int64_t id);
@@ -58,6 +60,7 @@ class WatchStream final : public StreamTask, public StreamSink {
   void decline(std::string reason);
   [[nodiscard]] std::int64_t take_id(std::int64_t wanted);
   void push(Watch& watch, std::int64_t id, const PushedEvents& pushed);
+  void cancel_too_large(std::int64_t id);
   void send_compacted(std::int64_t id, Revision oldest);
   void send_declined(const std::string& reason);
   void send(const etcdserverpb::WatchResponse& message);

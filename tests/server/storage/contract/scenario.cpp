@@ -109,6 +109,8 @@ Driver::Driver(Member& member) : member_(member), machine_(std::move(member.reco
 void Driver::put(const std::vector<std::pair<std::string, std::string>>& pairs) { run({pairs, std::nullopt, 0, std::nullopt}); }
 void Driver::erase(const std::string& key) { run({{}, key, 0, std::nullopt}); }
 void Driver::compact(std::uint64_t revision) { run({{}, std::nullopt, revision, std::nullopt}); }
+void Driver::erase_prefix(const std::string& prefix) { run({{}, prefix, 0, std::nullopt, true}); }
+void Driver::raise_version() { run({{}, std::nullopt, 0, std::nullopt, false, true}); }
 void Driver::no_op() { run({}); }
 
 void Driver::change_membership(const raft::Membership& membership) { run({{}, std::nullopt, 0, membership}); }
@@ -132,11 +134,13 @@ void Driver::apply(std::uint64_t index) {
   if (step.erased) {
     mvcc::DeleteOp erase;
     erase.keys.begin = *step.erased;
+    if (step.erases_prefix) erase.keys.kind = mvcc::KeySelector::Kind::prefix;
     ops.push_back({erase});
   }
   std::vector<mvcc::Command> commands;
   for (const auto& op : ops) commands.push_back({{}, {}, op});
   if (step.compacted != 0) commands.push_back({{}, {}, mvcc::Compact{Revision(step.compacted)}});
+  if (step.raises_version) commands.push_back({{}, {}, mvcc::SetMachineVersion{mvcc::machine_version_max}});
   const mvcc::Batch batch{MachineVersion(1), cluster_time_from_millis(static_cast<std::int64_t>(index)), commands};
   auto result = machine_->apply(Index(index), Term(1), batch);
   for (const auto& response : result.responses) REQUIRE_FALSE(response.refused());

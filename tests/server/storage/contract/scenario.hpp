@@ -22,6 +22,9 @@ namespace conclave::contract {
 /// The entries as texts "index/term payload-size", so that a difference can be read.
 [[nodiscard]] std::vector<std::string> texts(const std::vector<raft::EntryPtr>& entries);
 
+/// Wants all events in full.
+inline const mvcc::WatchSpec every_event{mvcc::KeySelector::Kind::prefix, "", "", false, false, true, false};
+
 /// A medium with its open stores. Completions that a test does not wait for are kept for the next one that does.
 class Member {
  public:
@@ -67,7 +70,10 @@ class Driver {
   /// One entry that puts these pairs, each in a revision of its own.
   void put(const std::vector<std::pair<std::string, std::string>>& pairs);
   void erase(const std::string& key);
+  void erase_prefix(const std::string& prefix);
   void compact(std::uint64_t revision);
+  /// To the newest machine version, after a put: on an empty store it would make a revision.
+  void raise_version();
   /// An entry of another kind, which still has a delta.
   void no_op();
   /// A membership entry, committed and told to the snapshot store.
@@ -92,6 +98,8 @@ class Driver {
     std::optional<std::string> erased;
     std::uint64_t compacted = 0;
     std::optional<raft::Membership> membership;
+    bool erases_prefix = false;
+    bool raises_version = false;
   };
   void run(Step step);
   void apply(std::uint64_t index);

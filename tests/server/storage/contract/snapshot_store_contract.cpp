@@ -232,7 +232,7 @@ void receiving(const Factory& factory) {
     store_all(target, chunks);
     install(target, meta);
     CHECK(load(target, meta)->revision() == driver.machine().revision());
-    target.state().read_history(1, Revision(1), driver.machine().revision(), 1 << 20);
+    target.state().read_history(1, every_event, Revision(1), driver.machine().revision(), 1 << 20);
     CHECK(target.wait<engine::HistoryRead>().batches.size() == driver.machine().revision().value());
   }
   SECTION("an installed snapshot can be sent on") {

@@ -85,7 +85,7 @@ void checkpoints(const Factory& factory) {
 }
 
 engine::HistoryRead read(Member& member, std::uint64_t from, std::uint64_t to, std::size_t bytes_max) {
-  member.state().read_history(77, Revision(from), Revision(to), bytes_max);
+  member.state().read_history(77, every_event, Revision(from), Revision(to), bytes_max);
   auto answer = member.wait<engine::HistoryRead>();
   CHECK(answer.token == 77);
   CHECK(answer.from == Revision(from));
@@ -182,7 +182,7 @@ void overlays(const Factory& factory) {
   driver.put({{"p/c", "1"}, {"p/a", "3"}});  // 6, 7
   driver.erase("p/b");                       // 8
   const auto overlay = [&](mvcc::WatchSpec keys, std::uint64_t at, std::uint64_t until) {
-    member.state().read_overlay(9, keys, Revision(at), Revision(until));
+    member.state().read_overlay(9, {mvcc::KeyRange::of({keys.kind, keys.begin, keys.end}), Revision(at), Revision(until)});
     auto answer = member.wait<engine::OverlayRead>();
     CHECK(answer.token == 9);
     CHECK_FALSE(answer.compacted);
@@ -220,7 +220,7 @@ void overlays(const Factory& factory) {
   }
   SECTION("a revision that was compacted is told so") {
     driver.compact(6);
-    member.state().read_overlay(9, prefix, Revision(5), Revision(8));
+    member.state().read_overlay(9, {{"p/", "p0"}, Revision(5), Revision(8)});
     CHECK(member.wait<engine::OverlayRead>().compacted);
     CHECK(overlay(prefix, 6, 8) == Rows{"p/a=2", "p/b=1"});
   }

@@ -13,7 +13,7 @@
 
 namespace conclave::recipes::core {
 
-/// The parts of one member are attached to one lease, which has room for 10,000 keys.
+/// The parts of one member are attached to one lease, which has room for 10,000 keys before machine version 6.
 inline constexpr std::size_t parts_max = 8192;
 
 struct PartitionRequest {

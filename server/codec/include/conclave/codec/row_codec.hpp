@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "conclave/base/result.hpp"
 #include "conclave/mvcc/state_row.hpp"
@@ -39,8 +40,27 @@ using ChangeBytes = std::variant<RowBytes, RowErase, RowsEraseBelow>;
 /// Total: bytes that no encoder made are Errc::corruption, a format byte from the future Errc::version_mismatch.
 [[nodiscard]] Result<mvcc::Row> decode_row(Table table, ByteView key, ByteView value);
 
+/// The storage may put references in place of large values. It marks such a row, which decode_row() then refuses.
+void mark_references(std::string& value);
+[[nodiscard]] bool has_references(ByteView value);
+/// decode_row() that also takes marked rows.
+[[nodiscard]] Result<mvcc::Row> decode_stored_row(Table table, ByteView key, ByteView value);
+
+/// An event in the value of a history row; the views point into that.
+struct EventSpan {
+  Revision revision;
+  mvcc::EventKind kind = mvcc::EventKind::put;
+  ByteView key;
+  ByteView previous;  ///< empty: the key did not exist
+};
+[[nodiscard]] Result<std::vector<EventSpan>> event_spans(ByteView value);
+/// Null if `bytes` are no EventSpan::previous.
+[[nodiscard]] mvcc::KeyValuePtr decode_previous(ByteView key, ByteView bytes);
+
 /// The key of the first history row that may contain `revision` (rows are keyed by their last revision).
 [[nodiscard]] std::string history_key(Revision revision);
+/// The last revision of the history row with this key. A further part of a revision has its number behind that, in four bytes.
+[[nodiscard]] Result<Revision> last_revision_of(ByteView history_row_key);
 /// A number as 8 bytes that sort like it.
 [[nodiscard]] std::string sortable(std::uint64_t number);
 /// Errc::corruption if it has not 8 bytes.

@@ -46,7 +46,9 @@ class Engine {
   [[nodiscard]] StatusReply status() const;
   [[nodiscard]] const Counters& counters() const;
   [[nodiscard]] const raft::Core& core() const;
+  /// While is_applying_long(), it is a stand-in with nothing but the meta row.
   [[nodiscard]] const mvcc::Machine& machine() const;
+  [[nodiscard]] bool is_applying_long() const;
   /// As applied, and so committed.
   [[nodiscard]] const raft::Timeline& timeline() const;
 

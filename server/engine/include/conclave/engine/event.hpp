@@ -11,6 +11,7 @@
 #include "conclave/base/time.hpp"
 #include "conclave/engine/types.hpp"
 #include "conclave/mvcc/machine.hpp"
+#include "conclave/mvcc/overlay.hpp"
 #include "conclave/raft/ready.hpp"
 
 /// Everything that can happen to an engine, as one variant.
@@ -71,10 +72,10 @@ struct HistoryRead {
   Revision from;
   std::vector<mvcc::EventBatchPtr> batches;
   bool compacted = false;  ///< `from` is gone
+  Revision covered{};      ///< if not zero: the watch wants no other event up to here
 };
 struct OverlayRead {
   std::uint64_t token = 0;
-  Revision until;
   mvcc::HistoryOverlay overlay;
   bool compacted = false;
 };
@@ -119,6 +120,8 @@ struct PasswordDone {
   bool ok = false;
   std::string verifier{};  ///< of make()
 };
+/// What the Worker was given has run.
+struct WorkDone {};
 /// The disk failed: the engine stops taking work and asks to be ended.
 struct StorageFailed {
   Error error;
@@ -129,6 +132,6 @@ struct ShutdownAsked {};
 using Event =
     std::variant<ClientConnected, ClientClosed, ClientAsked, ClientWritten, PeerConnected, PeerClosed, PeerUnreachable, PeerSaid,
                  LogDurable, LogEntries, CheckpointDone, HistoryRead, OverlayRead, TimesRead, SnapshotChunkRead, SnapshotStored,
-                 MachineLoaded, DiskSpace, MemorySpace, BackupNews, PasswordDone, StorageFailed, ShutdownAsked>;
+                 MachineLoaded, DiskSpace, MemorySpace, BackupNews, PasswordDone, WorkDone, StorageFailed, ShutdownAsked>;
 
 }  // namespace conclave::engine

@@ -2,12 +2,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "conclave/engine/types.hpp"
+#include "conclave/mvcc/overlay.hpp"
 #include "conclave/mvcc/state_row.hpp"
 #include "conclave/raft/ready.hpp"
 
@@ -45,10 +47,12 @@ class StateStore {
   /// is done as well. `data_bytes` is what current keys and values take: what the store holds beyond that is old.
   virtual void checkpoint(std::uint64_t data_bytes) = 0;
   /// Event batches with revisions in [from, to], ascending, up to `bytes_max` but at least one. Answered by HistoryRead. What was
-  /// handed over by apply() counts, on disk or not.
-  virtual void read_history(std::uint64_t token, Revision from, Revision to, std::size_t bytes_max) = 0;
-  /// The values at revision `at` of keys within the selector that changed in (at, until]. Answered by OverlayRead.
-  virtual void read_overlay(std::uint64_t token, const mvcc::WatchSpec& keys, Revision at, Revision until) = 0;
+  /// handed over by apply() counts, on disk or not. Events and values that `wanted` has no use for may be left out.
+  virtual void read_history(std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from, Revision to, std::size_t bytes_max) = 0;
+  /// Answered by OverlayRead.
+  virtual void read_overlay(std::uint64_t token, mvcc::OverlayQuery query) = 0;
+  /// The memory of history that was handed over and is not written yet, about. It does not wait.
+  [[nodiscard]] virtual std::size_t backlog_bytes() const { return 0; }
   /// When revisions came, about one note a second while they do, from the last one at or before `from` on. They are notes of this
   /// machine's clock, not part of the state, and may be lost in a crash. Answered by TimesRead.
   virtual void read_times(std::uint64_t token, Revision from) = 0;
@@ -162,6 +166,14 @@ class Passwords {
   [[nodiscard]] virtual std::string sign(ByteView key, ByteView text) const = 0;
 };
 
+/// Runs long work on another thread. The engine gives it one piece at a time.
+class Worker {
+ public:
+  virtual ~Worker() = default;
+  /// Answered by WorkDone. `work` owns all that it uses.
+  virtual void run(std::function<void()> work) = 0;
+};
+
 /// The ports of one engine; all outlive it.
 struct Ports {
   LogStore& log;
@@ -172,6 +184,7 @@ struct Ports {
   const BatchCodec& batches;
   const EventEncoder& events;
   Passwords& passwords;
+  Worker* worker = nullptr;  ///< null: all entries are applied on the engine's thread
 };
 
 }  // namespace conclave::engine

@@ -75,6 +75,7 @@ struct ReadRequest {
   Duration age{};
   std::span<const mvcc::Guard> guards;
   std::variant<mvcc::RangeOp, mvcc::TxnOp, LeaseTimeToLive, LeaseList, AccessListAsk> query;
+  bool streamed = false;  ///< the response is never cut, and may take up to mvcc::Limits::streamed_bytes_max
 };
 
 struct WatchCreate {

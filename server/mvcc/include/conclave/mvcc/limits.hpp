@@ -14,10 +14,13 @@ struct Limits {
   std::size_t txn_operations_max = 128;  ///< all operations of a command together, nested ones included; and compares likewise
   std::size_t txn_depth_max = 4;
   std::size_t guards_max = 16;
-  std::size_t keys_changed_max = 10'000;   ///< by one command
-  std::size_t keys_scanned_max = 100'000;  ///< by one command
-  std::size_t lease_keys_max = 10'000;
-  std::size_t response_bytes_max = 4 * 1024 * 1024;
+  std::size_t keys_changed_max = 10'000;   ///< by one command, until machine version 6
+  std::size_t keys_scanned_max = 100'000;  ///< by one command; from machine version 6 on, beyond four times all keys
+  std::size_t lease_keys_max = 10'000;     ///< until machine version 6
+  std::size_t response_bytes_max = 4 * 1024 * 1024;  ///< what a frame of the binary protocol holds
+  /// Of a response that is streamed, as over gRPC, whose clients take no larger message. From machine version 6 on it is the limit of
+  /// commands outside of sessions.
+  std::size_t streamed_bytes_max = (std::size_t{2} << 30) - 1;
   std::size_t renew_ids_max = 65'536;  ///< in one command
   std::size_t expire_ids_max = 4'096;  ///< in one command
   std::size_t owner_bytes_max = 256;   ///< owner name of a lease

@@ -17,9 +17,11 @@
 namespace conclave::mvcc {
 
 /// The newest rules this code knows. Batches above it must not be applied (the member stops).
-inline constexpr MachineVersion machine_version_max{5};
+inline constexpr MachineVersion machine_version_max{6};
 /// From here on apply keeps the quota that comes with a batch.
 inline constexpr MachineVersion quota_in_apply{2};
+/// From here on a command may change any number of keys, and the history of a revision may take several rows.
+inline constexpr MachineVersion large_changes{6};
 
 struct MachineConfig {
   Limits limits;
@@ -30,14 +32,6 @@ struct ApplyResult {
   std::vector<Response> responses;  ///< one for each command of the batch, in order
   StateDelta delta;
   std::vector<EventBatchPtr> events;  ///< ascending revisions; one a command that changed keys (ExpireLeases: one a lease)
-};
-
-/// Values of keys as they were at an old revision, read from history on disk: an entry for each key of the range that changed
-/// between that revision and the start of the window in memory; entries for keys that changed later do no harm. Null: it did not
-/// exist. The window moves on with every apply: who reads an overlay must begin again if window_start() has grown past what was
-/// read.
-struct HistoryOverlay {
-  std::vector<std::pair<std::string, KeyValuePtr>> rows;  ///< sorted by key
 };
 
 struct LeaseListPage {
@@ -65,11 +59,13 @@ class Machine {
   /// Applies one entry. `index` must be applied().next(); batch.version must not exceed machine_version_max. An empty batch (a
   /// no-op or membership entry) still advances applied and, if its stamp is greater, cluster time.
   [[nodiscard]] ApplyResult apply(Index index, Term term, const Batch& batch);
+  /// Whether applying the batch may visit more than so many keys of ranges and leases. An estimate that costs little.
+  [[nodiscard]] bool visits_more_than(const Batch& batch, std::uint64_t keys_max) const;
 
   // --- Reads (of the state after the last apply) ---------------------------------------------------------------------------------
-  /// Errors: compacted, future_revision, too_large, invalid_argument; a revision with history_needed() is unsupported without
-  /// overlay.
-  [[nodiscard]] Result<RangeResult> range(const RangeOp& op, const HistoryOverlay* overlay = nullptr) const;
+  /// Errors: compacted, future_revision, too_large, invalid_argument; a revision with history_needed() is unsupported.
+  /// SlicedRead has neither that limit nor one of keys to look at.
+  [[nodiscard]] Result<RangeResult> range(const RangeOp& op) const;
   /// Asks the processor for the memory of keys that are read next, so that it waits for all of them at once. A hint: no result
   /// depends on it.
   void expect(std::span<const ByteView> keys) const;
@@ -135,6 +131,7 @@ class Machine {
   void check_invariants() const;
 
  private:
+  friend class SlicedRead;
   struct Parts;
   std::unique_ptr<Parts> parts_;
 };

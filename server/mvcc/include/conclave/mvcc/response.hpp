@@ -79,6 +79,8 @@ using ResponseBody = std::variant<Refused, RangeResult, PutResult, DeleteResult,
 struct Response {
   Revision revision;  ///< of the store after the command (of a repeat: as it was when it was applied)
   ResponseBody body;
+  /// The keys in the lists of ranges and deletes begin with so many bytes that the client is not to see. Zero in the machine.
+  std::size_t hidden_key_bytes = 0;
   [[nodiscard]] bool refused() const { return std::holds_alternative<Refused>(body); }
 };
 using ResponsePtr = std::shared_ptr<const Response>;

@@ -42,6 +42,8 @@ struct OutcomeRow {
 struct HistoryRow {
   Revision last;
   std::vector<EventBatchPtr> batches;  ///< ascending, at least one
+  /// Not zero: its only batch has further events of the revision that the row before ends with. Parts count from one.
+  std::uint32_t part = 0;
 };
 struct KeyErase {
   std::string key;

@@ -18,8 +18,10 @@ class BatchCodec;
 
 namespace conclave::storage {
 
-/// The newest layout of a data directory that this code can read and the one it writes (docs/storage.md).
-inline constexpr std::uint32_t directory_format = 4;
+/// The layouts of a data directory that this code reads (docs/storage.md). A directory has the oldest until its state needs the
+/// newest, so that its member can be rolled back as long as the cluster can.
+inline constexpr std::uint32_t directory_format = 5;
+inline constexpr std::uint32_t directory_format_oldest = 4;
 
 /// Whose data a directory holds. Written once, when the directory is created.
 struct Owner {

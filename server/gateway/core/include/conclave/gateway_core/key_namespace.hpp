@@ -20,6 +20,8 @@ class KeyNamespace {
   [[nodiscard]] engine::ClientBody add_prefix(engine::ClientBody body) const;
 
   [[nodiscard]] engine::ReplyBody strip_prefix(const engine::ReplyBody& body) const;
+  /// The same without copying lists of rows, which keep the prefix: the response says how long it is.
+  [[nodiscard]] engine::ReplyBody hide_prefix(const mvcc::ResponsePtr& response) const;
   [[nodiscard]] mvcc::KeyValuePtr strip_prefix(ByteView key, ByteView value, const mvcc::KeyValue::Versions& versions) const;
 
  private:
@@ -35,6 +37,7 @@ class KeyNamespace {
   void result_out(mvcc::PutResult& result) const;
   void result_out(mvcc::DeleteResult& result) const;
   void result_out(mvcc::TxnResult& result) const;
+  void puts_out(mvcc::TxnResult& result) const;
   template <class Other>
   void result_out(Other&) const {}  // other results have no keys
   void lease_out(mvcc::LeaseInfo& lease) const;

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <map>
+#include <span>
 #include <vector>
 
 #include "conclave/base/ids.hpp"
@@ -34,11 +36,19 @@ struct KeyValueFields {
 void write(const KeyValueFields& kv, mvccpb::KeyValue& out);
 void write(const mvcc::KeyValue& kv, mvccpb::KeyValue& out);
 
-/// Appends the rows; not the rest, since a large answer is made of several pages.
-void add_rows(const mvcc::RangeResult& page, etcdserverpb::RangeResponse& out);
+struct RowList {
+  std::span<const mvcc::KeyValuePtr> kvs;
+  bool keys_only = false;
+};
+/// The lists of rows that were left out of messages, for StreamedResponse. Without one, the functions below copy the rows.
+using DeferredRows = std::map<const google::protobuf::Message*, RowList>;
+
+/// Appends the rows, and nothing else.
+void add_rows(const mvcc::RangeResult& page, etcdserverpb::RangeResponse& out, DeferredRows* deferred = nullptr);
 void write(const mvcc::PutResult& result, etcdserverpb::PutResponse& out);
-void write(const mvcc::DeleteResult& result, etcdserverpb::DeleteRangeResponse& out);
+void write(const mvcc::DeleteResult& result, etcdserverpb::DeleteRangeResponse& out, DeferredRows* deferred = nullptr);
 /// `ask`: what plan_txn() planned.
-void write(const mvcc::TxnResult& result, const etcdserverpb::TxnRequest& ask, Revision revision, etcdserverpb::TxnResponse& out);
+void write(const mvcc::TxnResult& result, const etcdserverpb::TxnRequest& ask, Revision revision, etcdserverpb::TxnResponse& out,
+           DeferredRows* deferred = nullptr);
 
 }  // namespace conclave::gateway

@@ -1,0 +1,64 @@
+#include "long_apply.hpp"
+
+#include "conclave/base/assert.hpp"
+#include "parts.hpp"
+
+namespace conclave::engine {
+namespace {
+
+std::unique_ptr<mvcc::Machine> stand_in_for(const mvcc::Machine& machine) {
+  auto stand_in = std::make_unique<mvcc::Machine>();
+  const bool made = stand_in->restore(machine.meta()).has_value() && stand_in->finish_restore().has_value();
+  CONCLAVE_ASSERT(made);
+  return stand_in;
+}
+
+/// Whether handling the event needs nothing of the machine but its meta row, and changes no watch.
+bool concerns_only_raft(const Event& event) {
+  if (const auto* said = std::get_if<PeerSaid>(&event))
+    return std::holds_alternative<raft::Message>(said->message) || std::holds_alternative<ReadIndexAsk>(said->message);
+  return std::holds_alternative<LogDurable>(event) || std::holds_alternative<LogEntries>(event) ||
+         std::holds_alternative<StorageFailed>(event);
+}
+
+}  // namespace
+
+void LongApply::run() {
+  result = machine->apply(entry->id.index, entry->id.term, batch);
+  for (const mvcc::EventBatchPtr& events : result.events) {
+    events_by_group.push_back(watches->split(*events));
+    history_bytes += events->size();
+  }
+}
+
+void Engine::Parts::begin_long_apply(raft::EntryPtr entry, const mvcc::Batch& batch) {
+  const mvcc::Machine& machine = *context.machine;
+  const LongApply::Sizes sizes{machine.key_count(), machine.data_bytes(), machine.lease_count()};
+  auto stand_in = stand_in_for(machine);
+  long_apply = std::make_shared<LongApply>(LongApply{std::move(entry), std::exchange(arena, {}), batch,
+                                                     std::exchange(context.machine, std::move(stand_in)), watches.index(), sizes});
+  context.ports.worker->run([work = long_apply] { work->run(); });
+}
+
+void Engine::Parts::handle_or_defer(Event& event) {
+  if (long_apply && std::holds_alternative<WorkDone>(event)) {
+    end_long_apply();
+  } else if (long_apply && !concerns_only_raft(event)) {
+    deferred.push_back(std::move(event));
+  } else {
+    handle(event);
+  }
+}
+
+void Engine::Parts::end_long_apply() {
+  const std::shared_ptr<LongApply> done = std::exchange(long_apply, nullptr);
+  context.machine = std::move(done->machine);
+  on_applied(*done->entry, done->batch, std::move(done->result), done.get());
+  load_if_installed();
+  apply_queued();
+  if (!long_apply) reads.answer();  // before a tick finds that they have waited too long
+  // One of them may begin the next long apply, which defers the rest again.
+  for (Event& event : std::exchange(deferred, {})) handle_or_defer(event);
+}
+
+}  // namespace conclave::engine

@@ -1,0 +1,145 @@
+#include "place_reader.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <future>
+#include <numeric>
+#include <string>
+#include <thread>
+#include <tuple>
+#include <vector>
+
+#include "conclave/base/crc32c.hpp"
+#include "direct_buffer.hpp"
+
+namespace conclave::storage {
+namespace {
+
+constexpr std::uint64_t extent_bytes_max = 1 << 20;
+/// Reading a gap of this size costs less than another read.
+constexpr std::uint64_t cached_gap_max = 2 << 10;
+constexpr std::uint64_t direct_gap_max = 64 << 10;
+/// Also on few processors, so that some threads compute while others wait for the disk.
+constexpr unsigned bulk_threads_min = 4;
+constexpr unsigned bulk_threads_max = 16;
+
+/// Places that one read covers.
+struct Extent {
+  const File* file = nullptr;
+  std::uint64_t begin = 0;
+  std::uint64_t end = 0;
+  std::span<const std::size_t> indexes;
+};
+
+class PlaceReader {
+ public:
+  PlaceReader(std::span<const HistoryPlace> places, std::string_view noun, const HistoryFiles::Take& take)
+      : places_(places), order_(places.size()), noun_(noun), take_(take) {
+    std::iota(order_.begin(), order_.end(), std::size_t{0});
+    std::ranges::sort(order_, {}, [&](std::size_t index) { return std::tuple(places[index].file, places[index].offset); });
+  }
+
+  Result<void> plan(const std::map<std::uint64_t, File>& files, std::uint64_t gap_max) {
+    Result<std::uint64_t> file_size = 0;
+    for (const std::size_t& index : order_) {
+      const HistoryPlace& place = places_[index];
+      const File* const file = &files.at(place.file);
+      Extent* const last = extents_.empty() ? nullptr : &extents_.back();
+      if (last == nullptr || last->file != file) file_size = file->size();
+      if (!file_size) return fail(file_size.error());
+      if (place.offset > *file_size || place.bytes > *file_size - place.offset) return damaged(*file, place, beyond_the_end);
+      const std::uint64_t end = place.offset + place.bytes;
+      if (last != nullptr && last->file == file && place.offset <= last->end + gap_max && end - last->begin <= extent_bytes_max) {
+        last->end = std::max(last->end, end);
+        last->indexes = {last->indexes.data(), last->indexes.size() + 1};
+      } else {
+        extents_.push_back({file, place.offset, end, {&index, 1}});
+      }
+    }
+    return {};
+  }
+
+  /// What the page cache lacks is requested all at once, so that the disk works on many reads while this waits for the first.
+  Result<void> read_cached() const {
+    DirectBuffer buffer;
+    std::vector<const Extent*> missing;
+    for (const Extent& extent : extents_) {
+      const auto bytes = static_cast<std::size_t>(extent.end - extent.begin);
+      if (extent.file->read_if_cached(buffer.hold(bytes), extent.begin, bytes)) {
+        if (auto taken = hand_out(extent, extent.begin, buffer.view()); !taken) return taken;
+        continue;
+      }
+      extent.file->will_read(extent.begin, bytes);
+      missing.push_back(&extent);
+    }
+    for (const Extent* const extent : missing) {
+      if (auto taken = read(*extent, 1, buffer); !taken) return taken;
+    }
+    return {};
+  }
+
+  Result<void> read_in_bulk() const {
+    std::atomic<std::size_t> next = 0;
+    const auto work = [&]() -> Result<void> {
+      DirectBuffer buffer;
+      for (std::size_t at = next++; at < extents_.size(); at = next++) {
+        if (auto taken = read(extents_[at], block_bytes, buffer); !taken) return taken;
+      }
+      return {};
+    };
+    const std::size_t threads = std::clamp(std::thread::hardware_concurrency(), bulk_threads_min, bulk_threads_max);
+    std::vector<std::future<Result<void>>> others;
+    while (others.size() + 1 < std::min(threads, extents_.size())) others.push_back(std::async(std::launch::async, work));
+    Result<void> outcome = work();
+    for (auto& other : others) {
+      if (auto theirs = other.get(); outcome) outcome = std::move(theirs);
+    }
+    return outcome;
+  }
+
+ private:
+  static constexpr const char* beyond_the_end = " is beyond the end of the file";
+
+  Unexpected damaged(const File& file, const HistoryPlace& place, const char* what) const {
+    return fail(Errc::corruption,
+                file.path().string() + ": the " + std::string(noun_) + " at offset " + std::to_string(place.offset) + what);
+  }
+
+  Result<void> read(const Extent& extent, std::uint64_t alignment, DirectBuffer& buffer) const {
+    const std::uint64_t begin = extent.begin / alignment * alignment;
+    const auto bytes = static_cast<std::size_t>((extent.end - begin + alignment - 1) / alignment * alignment);
+    const auto got = extent.file->read_into(buffer.hold(bytes), begin, bytes);
+    if (!got) return fail(got.error());
+    return hand_out(extent, begin, buffer.view().substr(0, *got));
+  }
+
+  /// `bytes` are those of the file from `begin` on.
+  Result<void> hand_out(const Extent& extent, std::uint64_t begin, ByteView bytes) const {
+    for (const std::size_t index : extent.indexes) {
+      const HistoryPlace& place = places_[index];
+      if (place.offset - begin + place.bytes > bytes.size()) return damaged(*extent.file, place, beyond_the_end);
+      const ByteView found = bytes.substr(place.offset - begin, place.bytes);
+      if (crc32c(found) != place.checksum) return damaged(*extent.file, place, " has a wrong checksum");
+      take_(index, found);
+    }
+    return {};
+  }
+
+  std::span<const HistoryPlace> places_;
+  std::vector<std::size_t> order_;
+  std::string_view noun_;
+  const HistoryFiles::Take& take_;
+  std::vector<Extent> extents_;
+};
+
+}  // namespace
+
+Result<void> read_places(const std::map<std::uint64_t, File>& files, std::span<const HistoryPlace> places,
+                         HistoryFiles::Reading reading, std::string_view noun, const HistoryFiles::Take& take) {
+  const bool cached = reading == HistoryFiles::Reading::cached;
+  PlaceReader reader(places, noun, take);
+  if (auto planned = reader.plan(files, cached ? cached_gap_max : direct_gap_max); !planned) return planned;
+  return cached ? reader.read_cached() : reader.read_in_bulk();
+}
+
+}  // namespace conclave::storage

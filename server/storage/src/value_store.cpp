@@ -1,0 +1,283 @@
+#include "value_store.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <system_error>
+#include <utility>
+
+#include "conclave/base/little_endian.hpp"
+#include "conclave/codec/row_codec.hpp"
+#include "own_rows.hpp"
+
+namespace conclave::storage {
+namespace {
+
+/// In the version of a reference, whose value is the u32 size of the real one.
+constexpr std::uint64_t reference_bit = std::uint64_t{1} << 63;
+
+constexpr std::size_t releases_per_step = 2048;
+constexpr std::size_t places_per_step = 16'384;
+/// A file is evacuated when at most one in so many bytes is live. That copies a value a third of a time, on average.
+constexpr std::uint64_t evacuate_at_one_in = 4;
+/// A pass reads all places, so it must free this much, and a sixteenth of all.
+constexpr std::uint64_t evacuate_dead_bytes_min = std::uint64_t{32} << 20;
+constexpr std::uint64_t evacuate_room_bytes = std::uint64_t{256} << 20;
+
+bool is_large(const mvcc::KeyValuePtr& kv) { return kv && kv->value().size() >= large_value_bytes; }
+std::string id_of(const mvcc::KeyValue& kv) { return codec::sortable(kv.mod_revision().value()).append(kv.key()); }
+
+mvcc::KeyValuePtr reference_to(const mvcc::KeyValue& kv) {
+  mvcc::KeyValue::Versions versions = kv.versions();
+  versions.version |= reference_bit;
+  std::string size;
+  put_little_endian(size, static_cast<std::uint32_t>(kv.value().size()));
+  return mvcc::make_key_value(kv.key(), size, versions);
+}
+
+mvcc::KeyValuePtr with_value(const mvcc::KeyValue& reference, ByteView value) {
+  mvcc::KeyValue::Versions versions = reference.versions();
+  versions.version &= ~reference_bit;
+  return mvcc::make_key_value(reference.key(), value, versions);
+}
+
+Unexpected bad_value_row() { return fail(Errc::corruption, "a row that locates large values is invalid"); }
+
+}  // namespace
+
+bool is_reference(const mvcc::KeyValue& kv) { return (kv.version() & reference_bit) != 0 && kv.value().size() == 4; }
+
+std::size_t resolved_size(const mvcc::KeyValuePtr& kv) {
+  if (!kv) return 0;
+  return is_reference(*kv) ? kv->size() - 4 + get_little_endian<std::uint32_t>(kv->value(), 0) : kv->size();
+}
+
+void drop_reference(mvcc::KeyValuePtr& kv) {
+  if (kv && is_reference(*kv)) kv = with_value(*kv, {});
+}
+
+void find_references(mvcc::Row& row, std::vector<mvcc::KeyValuePtr*>& references) {
+  const auto note = [&](mvcc::KeyValuePtr& kv) {
+    if (kv && is_reference(*kv)) references.push_back(&kv);
+  };
+  if (auto* key = std::get_if<mvcc::KeyRow>(&row)) note(key->kv);
+  auto* history = std::get_if<mvcc::HistoryRow>(&row);
+  if (history == nullptr) return;
+  for (mvcc::EventBatchPtr& shared : history->batches) {
+    const auto batch = std::make_shared<mvcc::EventBatch>(*shared);
+    shared = batch;
+    for (mvcc::Event& event : batch->events) {
+      note(event.kv);
+      note(event.prev);
+    }
+  }
+}
+
+Result<ValueStore> ValueStore::open(WtSession& session, const std::string& uri, const std::filesystem::path& directory,
+                                    std::uint64_t generation) {
+  ValueStore store;
+  store.directory_ = directory;
+  auto cursor = session.open(uri);
+  if (!cursor) return fail(cursor.error());
+  store.cursor_ = std::move(*cursor);
+  const auto read = own_rows::scan(store.cursor_, own_rows::value_file, {}, [&](ByteView key, ByteView value) -> Result<bool> {
+    const auto number = codec::number_of(key);
+    if (!number || value.size() != 16) return bad_value_row();
+    store.usage_[*number] = {get_little_endian<std::uint64_t>(value, 0), get_little_endian<std::uint64_t>(value, 8)};
+    store.next_file_ = *number + 1;
+    return true;
+  });
+  if (!read) return fail(read.error());
+  // Crash argument: the table's checkpoint may be in memory only, so files that it does not name go after the next one.
+  auto files = HistoryFiles::open(directory, generation, std::numeric_limits<std::uint64_t>::max(), "value");
+  if (!files) return fail(files.error());
+  store.files_ = std::move(*files);
+  for (const std::uint64_t number : std::deque(store.files_.numbers())) {
+    store.next_file_ = std::max(store.next_file_, number + 1);
+    if (!store.usage_.contains(number)) store.files_.erase(number);
+  }
+  return store;
+}
+
+void ValueStore::append(std::string place_key, ByteView value) {
+  const HistoryPlace place = files_.add(next_file_++, value);
+  usage_[place.file].live += place.bytes;
+  usage_[place.file].total += place.bytes;
+  usage_changed_.insert(place.file);
+  unwritten_[std::move(place_key)] = encode(place);
+}
+
+void ValueStore::forget(const HistoryPlace& place) {
+  usage_[place.file].live -= place.bytes;
+  usage_changed_.insert(place.file);
+}
+
+Result<std::optional<HistoryPlace>> ValueStore::find(const std::string& place_key) {
+  if (const auto found = unwritten_.find(place_key); found != unwritten_.end()) return place_in(found->second);
+  cursor_.set_key(place_key);
+  const auto there = cursor_.search();
+  if (!there) return fail(there.error());
+  if (!*there) return std::optional<HistoryPlace>();
+  const auto place = place_in(cursor_.value());
+  cursor_.reset();
+  if (!place) return bad_value_row();
+  return place;
+}
+
+Result<mvcc::KeyValuePtr> ValueStore::refer_to(const mvcc::KeyValuePtr& kv) {
+  if (!is_large(kv)) return kv;
+  const auto place = find(own_rows::value_place + id_of(*kv));
+  if (!place) return fail(place.error());
+  return *place ? reference_to(*kv) : kv;
+}
+
+Result<bool> ValueStore::store(mvcc::HistoryRow& row) {
+  bool refers = false;
+  for (mvcc::EventBatchPtr& shared : row.batches) {
+    if (std::ranges::none_of(shared->events, [](const mvcc::Event& event) { return is_large(event.kv) || is_large(event.prev); }))
+      continue;
+    const auto batch = std::make_shared<mvcc::EventBatch>(*shared);
+    shared = batch;
+    for (mvcc::Event& event : batch->events) {
+      auto previous = refer_to(event.prev);
+      if (!previous) return fail(previous.error());
+      if (*previous != event.prev)
+        unwritten_[own_rows::value_release + codec::sortable(row.last.value()) + id_of(*event.prev)] = "";
+      refers = refers || *previous != event.prev || is_large(event.kv);
+      event.prev = std::move(*previous);
+      if (!is_large(event.kv)) continue;
+      append(own_rows::value_place + id_of(*event.kv), event.kv->value());
+      event.kv = reference_to(*event.kv);
+    }
+  }
+  return refers;
+}
+
+Result<void> ValueStore::write(WtSession& session) {
+  if (auto written = files_.write(); !written) return written;
+  const std::vector<std::pair<std::string, std::string>> rows(unwritten_.begin(), unwritten_.end());
+  unwritten_.clear();
+  return own_rows::write(session, cursor_, rows, {});
+}
+
+Result<void> ValueStore::resolve(std::vector<mvcc::KeyValuePtr*> references, HistoryFiles::Reading reading) {
+  std::ranges::sort(references, {}, [](const mvcc::KeyValuePtr* kv) { return (*kv)->mod_revision(); });  // as the table is
+  std::vector<HistoryPlace> places;
+  places.reserve(references.size());
+  for (const mvcc::KeyValuePtr* const kv : references) {
+    const auto place = find(own_rows::value_place + id_of(**kv));
+    if (!place) return fail(place.error());
+    if (!*place)
+      return fail(Errc::corruption,
+                  "the value of revision " + to_string((*kv)->mod_revision()) + " is missing in " + directory_.string());
+    places.push_back(**place);
+  }
+  return files_.read_all(places, reading,
+                         [&](std::size_t index, ByteView value) { *references[index] = with_value(**references[index], value); });
+}
+
+Result<bool> ValueStore::release_some(WtSession& session, Revision compacted) {
+  const std::string end = codec::sortable(compacted.value());
+  std::vector<std::string> removals;
+  const auto read = own_rows::scan(cursor_, own_rows::value_release, {}, [&](ByteView key, ByteView) -> Result<bool> {
+    if (key >= end || removals.size() == releases_per_step) return false;
+    removals.push_back(own_rows::value_release + std::string(key));
+    return true;
+  });
+  if (!read) return fail(read.error());
+  const std::size_t count = removals.size();
+  for (std::size_t i = 0; i < count; ++i) {
+    std::string place_key = own_rows::value_place + removals[i].substr(own_rows::value_release.size() + end.size());
+    const auto place = find(place_key);
+    if (!place) return fail(place.error());
+    if (!*place) return bad_value_row();
+    forget(**place);
+    removals.push_back(std::move(place_key));
+  }
+  if (auto removed = own_rows::write(session, cursor_, {}, removals); !removed) return fail(removed.error());
+  return count != 0;
+}
+
+std::set<std::uint64_t> ValueStore::files_to_evacuate() const {
+  std::set<std::uint64_t> files;
+  Usage chosen;
+  std::uint64_t all = 0;
+  for (const auto& [number, usage] : usage_) {
+    all += usage.total;
+    if (files_.is_appended_to(number) || usage.live == 0 || usage.live * evacuate_at_one_in > usage.total) continue;
+    files.insert(number);
+    chosen = {chosen.live + usage.live, chosen.total + usage.total};
+  }
+  if (chosen.total - chosen.live < std::max(evacuate_dead_bytes_min, all / 16)) return {};
+  std::error_code failed;
+  const auto space = std::filesystem::space(directory_, failed);
+  if (failed || space.available < chosen.live + evacuate_room_bytes) return {};
+  return files;
+}
+
+Result<void> ValueStore::evacuate_some(WtSession& session, std::size_t bytes) {
+  std::vector<std::string> keys;
+  std::vector<HistoryPlace> places;
+  std::optional<std::string> next;
+  std::size_t looked = 0;
+  std::size_t taken = 0;
+  const auto read =
+      own_rows::scan(cursor_, own_rows::value_place, evacuation_->next, [&](ByteView key, ByteView value) -> Result<bool> {
+        if (++looked > places_per_step || taken >= bytes) {
+          next = key;
+          return false;
+        }
+        const auto place = place_in(value);
+        if (!place) return bad_value_row();
+        if (!evacuation_->files.contains(place->file)) return true;
+        keys.push_back(own_rows::value_place + std::string(key));
+        places.push_back(*place);
+        taken += place->bytes;
+        return true;
+      });
+  if (!read) return read;
+  if (next) evacuation_->next = std::move(*next);
+  if (!next) evacuation_.reset();
+  auto moved = files_.read_all(places, HistoryFiles::Reading::cached, [&](std::size_t index, ByteView value) {
+    forget(places[index]);
+    append(std::move(keys[index]), value);
+  });
+  return moved ? write(session) : moved;
+}
+
+Result<bool> ValueStore::erase_empty_files(WtSession& session) {
+  std::vector<std::string> removals;
+  std::erase_if(usage_, [&](const auto& file) {
+    if (file.second.live != 0 || files_.is_appended_to(file.first)) return false;
+    files_.erase(file.first);
+    usage_changed_.erase(file.first);
+    removals.push_back(own_rows::value_file + codec::sortable(file.first));
+    return true;
+  });
+  if (auto removed = own_rows::write(session, cursor_, {}, removals); !removed) return fail(removed.error());
+  return !removals.empty();
+}
+
+Result<bool> ValueStore::collect(WtSession& session, Revision compacted, std::size_t bytes) {
+  if (!evacuation_) {
+    if (auto released = release_some(session, compacted); !released || *released) return released;
+    if (auto erased = erase_empty_files(session); !erased || *erased) return erased;
+    std::set<std::uint64_t> files = files_to_evacuate();
+    if (files.empty()) return false;
+    evacuation_ = Evacuation{std::move(files)};
+  }
+  if (auto moved = evacuate_some(session, bytes); !moved) return fail(moved.error());
+  return true;
+}
+
+/// Crash argument: a checkpoint of the table begins after this, and names no value that was not written before.
+Result<void> ValueStore::flush(WtSession& session) {
+  for (const std::uint64_t number : std::exchange(usage_changed_, {})) {
+    std::string& row = unwritten_[own_rows::value_file + codec::sortable(number)];
+    put_little_endian(row, usage_[number].live);
+    put_little_endian(row, usage_[number].total);
+  }
+  if (auto written = write(session); !written) return written;
+  return files_.flush();
+}
+
+}  // namespace conclave::storage

@@ -1,0 +1,226 @@
+#include "version_index.hpp"
+
+#include <algorithm>
+#include <array>
+#include <span>
+#include <utility>
+
+#include "conclave/base/crc32c.hpp"
+#include "conclave/base/little_endian.hpp"
+#include "conclave/codec/row_codec.hpp"
+#include "own_rows.hpp"
+
+namespace conclave::storage {
+namespace {
+
+constexpr std::size_t change_bytes = 33;
+constexpr std::size_t segment_changes_max = 65'536;
+constexpr std::size_t segment_bytes_max = 8 << 20;
+/// A read goes through all changes in memory, so it writes them first if they are more.
+constexpr std::size_t unsorted_changes_max = 4096;
+constexpr std::size_t index_block_bytes = 4096;
+constexpr std::size_t blocks_per_transaction = 256;
+
+/// Keys that a segment creates or deletes have blocks of their own, so that counting reads no others.
+constexpr char updated = 'u';
+constexpr char resized = 'r';
+
+std::string blocks_prefix(std::uint64_t segment) { return own_rows::index_block + codec::sortable(segment); }
+std::string segment_key(std::uint64_t segment) { return own_rows::index_segment + codec::sortable(segment); }
+
+void append_change(std::string& out, const codec::EventSpan& event, ByteView row, const HistoryPlace& place) {
+  const bool has_previous = !event.previous.empty();
+  put_little_endian(out, event.revision.value());
+  out.push_back(event.kind == mvcc::EventKind::erase ? '-' : has_previous ? '=' : '+');
+  put_little_endian(out, place.file);
+  put_little_endian(
+      out, has_previous ? place.offset + static_cast<std::uint64_t>(event.previous.data() - row.data()) : std::uint64_t{0});
+  put_little_endian(out, static_cast<std::uint32_t>(event.previous.size()));
+  put_little_endian(out, crc32c(event.previous));
+}
+
+Unexpected bad_index() { return fail(Errc::corruption, "a row of the index of versions is invalid"); }
+
+}  // namespace
+
+std::size_t VersionIndex::Changes::size() const { return bytes_.size() / change_bytes; }
+
+VersionIndex::Change VersionIndex::Changes::operator[](std::size_t index) const {
+  const ByteView bytes = bytes_.substr(index * change_bytes);
+  Change change{Revision(get_little_endian<std::uint64_t>(bytes, 0)), 0, std::nullopt};
+  if (bytes[8] != '=') change.growth = bytes[8] == '+' ? 1 : -1;
+  const HistoryPlace previous{get_little_endian<std::uint64_t>(bytes, 9), get_little_endian<std::uint64_t>(bytes, 17),
+                              get_little_endian<std::uint32_t>(bytes, 25), get_little_endian<std::uint32_t>(bytes, 29)};
+  if (previous.bytes != 0) change.previous = previous;
+  return change;
+}
+
+std::size_t VersionIndex::Changes::first_after(Revision at) const {
+  std::size_t low = 0;
+  for (std::size_t high = size(); low < high;) {
+    const std::size_t middle = low + (high - low) / 2;
+    if (get_little_endian<std::uint64_t>(bytes_, middle * change_bytes) <= at.value()) {
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  return low;
+}
+
+Result<VersionIndex> VersionIndex::open(WtSession& session, const std::string& uri) {
+  VersionIndex index;
+  for (WtCursor* const cursor : {&index.cursor_, &index.range_end_}) {
+    auto opened = session.open(uri);
+    if (!opened) return fail(opened.error());
+    *cursor = std::move(*opened);
+  }
+  const auto read = own_rows::scan(index.cursor_, own_rows::index_segment, {}, [&](ByteView key, ByteView value) -> Result<bool> {
+    const auto number = codec::number_of(key);
+    if (!number || value.size() < 16) return bad_index();
+    index.sealed_.push_back({*number, Revision(get_little_endian<std::uint64_t>(value, 0)),
+                             Revision(get_little_endian<std::uint64_t>(value, 8)), std::string(value.substr(16))});
+    return true;
+  });
+  if (!read) return fail(read.error());
+  if (!index.sealed_.empty()) index.open_ = {index.sealed_.back().number + 1, {}, {}, index.sealed_.back().last_row};
+  return index;
+}
+
+Result<void> VersionIndex::add(WtSession& session, ByteView row_key, ByteView row, const HistoryPlace& place) {
+  const auto events = codec::event_spans(row);
+  if (!events) return fail(events.error());
+  for (const codec::EventSpan& event : *events) {
+    if (open_offsets_.empty()) open_.first = event.revision;
+    open_.last = event.revision;
+    open_offsets_.push_back(static_cast<std::uint32_t>(open_bytes_.size()));
+    put_little_endian(open_bytes_, static_cast<std::uint32_t>(event.key.size()));
+    open_bytes_.append(event.key);
+    append_change(open_bytes_, event, row, place);
+  }
+  open_.last_row = row_key;
+  open_history_bytes_ += row.size();
+  if (open_offsets_.size() < segment_changes_max && open_bytes_.size() < segment_bytes_max) return {};
+  return seal(session);
+}
+
+ByteView VersionIndex::key_at(std::uint32_t offset) const {
+  return {open_bytes_.data() + offset + 4, get_little_endian<std::uint32_t>(open_bytes_, offset)};
+}
+
+ByteView VersionIndex::change_at(std::uint32_t offset) const {
+  const ByteView key = key_at(offset);
+  return {key.data() + key.size(), change_bytes};
+}
+
+/// A block is stored under its last key. For each key it has: u32 bytes of the key, u32 bytes of the changes, the key, the changes.
+std::vector<std::pair<std::string, std::string>> VersionIndex::blocks_of_open() {
+  std::ranges::stable_sort(open_offsets_, {}, [this](std::uint32_t offset) { return key_at(offset); });
+  struct Part {
+    char kind;
+    std::string block{};
+    ByteView last_key{};
+  };
+  std::array<Part, 2> parts{{{updated}, {resized}}};
+  std::vector<std::pair<std::string, std::string>> blocks;
+  const auto end_block = [&](Part& part) {
+    if (!part.block.empty())
+      blocks.emplace_back((blocks_prefix(open_.number) + part.kind).append(part.last_key), std::exchange(part.block, {}));
+  };
+  for (auto first = open_offsets_.begin(); first != open_offsets_.end();) {
+    const ByteView key = key_at(*first);
+    const auto last = std::find_if(first + 1, open_offsets_.end(), [&](std::uint32_t offset) { return key_at(offset) != key; });
+    const bool resizes = std::any_of(first, last, [&](std::uint32_t offset) { return change_at(offset)[8] != '='; });
+    Part& part = parts[resizes ? 1 : 0];
+    const std::size_t bytes = static_cast<std::size_t>(last - first) * change_bytes;
+    if (bytes >= index_block_bytes) end_block(part);  // so that readers of its neighbours need not load it
+    put_little_endian(part.block, static_cast<std::uint32_t>(key.size()));
+    put_little_endian(part.block, static_cast<std::uint32_t>(bytes));
+    part.block.append(key);
+    for (; first != last; ++first) part.block.append(change_at(*first));
+    part.last_key = key;
+    if (part.block.size() >= index_block_bytes) end_block(part);
+  }
+  for (Part& part : parts) end_block(part);
+  return blocks;
+}
+
+Result<void> VersionIndex::seal(WtSession& session, std::uint64_t history_bytes_min) {
+  if (open_offsets_.empty() || open_history_bytes_ < history_bytes_min) return {};
+  auto rows = blocks_of_open();
+  std::string header;
+  put_little_endian(header, open_.first.value());
+  put_little_endian(header, open_.last.value());
+  rows.emplace_back(segment_key(open_.number), header + open_.last_row);
+  for (std::span rest(rows); !rest.empty(); rest = rest.subspan(std::min(rest.size(), blocks_per_transaction))) {
+    const auto some = rest.first(std::min(rest.size(), blocks_per_transaction));
+    if (auto written = own_rows::write(session, cursor_, some, {}); !written) return written;
+  }
+  sealed_.push_back(open_);
+  ++open_.number;
+  open_bytes_ = std::string();
+  open_offsets_ = {};
+  open_history_bytes_ = 0;
+  return {};
+}
+
+Result<void> VersionIndex::erase_below(WtSession& session, Revision revision) {
+  for (; !sealed_.empty() && sealed_.front().last < revision; sealed_.pop_front()) {
+    const std::uint64_t number = sealed_.front().number;
+    const std::string first = blocks_prefix(number);
+    const std::string behind = blocks_prefix(number + 1);  // no row has this very key
+    const std::string header = segment_key(number);
+    auto erased = in_transaction(session, "cannot remove an old index of versions", [&](WtTransaction& transaction) {
+      transaction.run([&] {
+        cursor_.set_key(first);
+        range_end_.set_key(behind);
+        return session.truncate(cursor_.raw(), range_end_.raw());
+      });
+      transaction.run([&] {
+        cursor_.set_key(header);
+        return cursor_.remove();
+      });
+    });
+    cursor_.reset();
+    range_end_.reset();
+    if (!erased) return erased;
+  }
+  return {};
+}
+
+Result<void> VersionIndex::scan_blocks(const std::string& prefix, const mvcc::KeyRange& keys, const Visit& visit) {
+  return own_rows::scan(cursor_, prefix, keys.begin, [&](ByteView, ByteView block) -> Result<bool> {
+    while (!block.empty()) {
+      if (block.size() < 8) return bad_index();
+      const std::size_t key_bytes = get_little_endian<std::uint32_t>(block, 0);
+      const std::size_t bytes = get_little_endian<std::uint32_t>(block, 4);
+      if (block.size() < 8 + key_bytes + bytes) return bad_index();
+      const ByteView key = block.substr(8, key_bytes);
+      if (keys.is_past(key)) return false;
+      if (key >= keys.begin) visit(key, Changes(block.substr(8 + key_bytes, bytes)));
+      block.remove_prefix(8 + key_bytes + bytes);
+    }
+    return true;
+  });
+}
+
+Result<void> VersionIndex::scan(WtSession& session, const mvcc::KeyRange& keys, Revision at, Revision until, Keys which,
+                                const Visit& visit) {
+  const auto overlaps = [&](const Segment& segment) { return segment.last > at && segment.first <= until; };
+  if (open_offsets_.size() > unsorted_changes_max && overlaps(open_)) {
+    if (auto sealed = seal(session); !sealed) return sealed;
+  }
+  for (const Segment& segment : sealed_) {
+    if (!overlaps(segment)) continue;
+    if (auto scanned = scan_blocks(blocks_prefix(segment.number) + resized, keys, visit); !scanned) return scanned;
+    if (which == Keys::created_or_deleted) continue;
+    if (auto scanned = scan_blocks(blocks_prefix(segment.number) + updated, keys, visit); !scanned) return scanned;
+  }
+  if (!overlaps(open_)) return {};
+  for (const std::uint32_t offset : open_offsets_) {
+    if (keys.contains(key_at(offset))) visit(key_at(offset), Changes(change_at(offset)));
+  }
+  return {};
+}
+
+}  // namespace conclave::storage

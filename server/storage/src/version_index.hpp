@@ -1,0 +1,82 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "conclave/mvcc/overlay.hpp"
+#include "history_files.hpp"
+#include "wt_handle.hpp"
+
+namespace conclave::storage {
+
+/// Finds the changes of keys in the history of one generation (docs/decisions/0150). Its rows are in the state table, so they are
+/// as durable as the history that they index. State thread only.
+///
+/// The index is cut into segments of consecutive history rows. The newest is in memory; each older one was written once, in the
+/// order of its keys, and is removed whole.
+class VersionIndex {
+ public:
+  struct Change {
+    Revision revision;
+    int growth = 0;                        ///< 1: it created the key; -1: it deleted the key
+    std::optional<HistoryPlace> previous;  ///< as codec::decode_previous() takes it; nothing: the key did not exist
+  };
+  /// Some changes of one key, the oldest first.
+  class Changes {
+   public:
+    explicit Changes(ByteView bytes) : bytes_(bytes) {}
+    [[nodiscard]] std::size_t size() const;
+    [[nodiscard]] Change operator[](std::size_t index) const;
+    /// The index of the first one after `at`.
+    [[nodiscard]] std::size_t first_after(Revision at) const;
+
+   private:
+    ByteView bytes_;
+  };
+  using Visit = std::function<void(ByteView key, const Changes& changes)>;
+  enum class Keys : std::uint8_t { all, created_or_deleted };
+
+  [[nodiscard]] static Result<VersionIndex> open(WtSession& session, const std::string& uri);
+
+  /// The key of the newest history row that was added; empty if none was.
+  [[nodiscard]] const std::string& last_row() const { return open_.last_row; }
+  /// Indexes the next history row, which lies at `place`.
+  [[nodiscard]] Result<void> add(WtSession& session, ByteView row_key, ByteView row, const HistoryPlace& place);
+  /// Writes the segment in memory to the table, if it covers at least so many bytes of history. What is not written is indexed
+  /// again after the next start.
+  [[nodiscard]] Result<void> seal(WtSession& session, std::uint64_t history_bytes_min = 0);
+  /// Removes the segments that have only revisions below this.
+  [[nodiscard]] Result<void> erase_below(WtSession& session, Revision revision);
+
+  /// Visits all changes in (at, until] of the keys, and perhaps others of them. A key may be visited several times, older changes
+  /// first. `visit` may lower the end of `keys`.
+  [[nodiscard]] Result<void> scan(WtSession& session, const mvcc::KeyRange& keys, Revision at, Revision until, Keys which,
+                                  const Visit& visit);
+
+ private:
+  struct Segment {
+    std::uint64_t number = 1;
+    Revision first;
+    Revision last;
+    std::string last_row;
+  };
+
+  [[nodiscard]] ByteView key_at(std::uint32_t offset) const;
+  [[nodiscard]] ByteView change_at(std::uint32_t offset) const;
+  [[nodiscard]] std::vector<std::pair<std::string, std::string>> blocks_of_open();
+  [[nodiscard]] Result<void> scan_blocks(const std::string& prefix, const mvcc::KeyRange& keys, const Visit& visit);
+
+  WtCursor cursor_;
+  WtCursor range_end_;
+  std::deque<Segment> sealed_;
+  Segment open_;
+  std::string open_bytes_;  // for each change: u32 bytes of the key, the key, the change
+  std::vector<std::uint32_t> open_offsets_;
+  std::uint64_t open_history_bytes_ = 0;
+};
+
+}  // namespace conclave::storage

@@ -1,0 +1,156 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"math/rand"
+	"sort"
+	"sync/atomic"
+	"time"
+
+	"go.etcd.io/etcd/clientv3"
+	"go.etcd.io/etcd/mvcc/mvccpb"
+)
+
+const offsets = 1 << 16
+
+var noise = func() string {
+	bytes := make([]byte, offsets+2<<20)
+	rand.New(rand.NewSource(1)).Read(bytes)
+	return string(bytes)
+}()
+
+func keyOf(object int) string { return fmt.Sprintf("%sdefault/pod-%08d", prefix, object) }
+
+// valueOf is the value after so many updates, so that a reader can tell from a key's version what it must be.
+func valueOf(object int, updates int64) string {
+	offset := (int64(object)*7919 + updates*104729) % offsets
+	return noise[offset : offset+int64(*valueSize)]
+}
+
+func checkValue(kv *mvccpb.KeyValue, what string) int {
+	object := 0
+	for _, digit := range kv.Key[len(kv.Key)-8:] {
+		object = 10*object + int(digit-'0')
+	}
+	if string(kv.Value) != valueOf(object, kv.Version-1) {
+		check(fmt.Errorf("%s has a wrong value at version %d", kv.Key, kv.Version), what)
+	}
+	return object
+}
+
+// Model has, for each object, the revision that it had at first and those of its acknowledged updates.
+type Model struct {
+	start     int64
+	versions  []int64
+	revisions [][]int64
+}
+
+// Listing has the mod revision of each object in a list.
+type Listing struct {
+	at        int64
+	revisions []int64
+}
+
+func readModel(client *clientv3.Client) *Model {
+	ctx, cancel := call()
+	defer cancel()
+	response, err := client.Get(ctx, prefix, clientv3.WithPrefix(), clientv3.WithKeysOnly())
+	check(err, "keys")
+	model := &Model{start: response.Header.Revision}
+	for _, kv := range response.Kvs {
+		model.versions = append(model.versions, kv.Version)
+		model.revisions = append(model.revisions, []int64{kv.ModRevision})
+	}
+	if len(model.versions) != *objects {
+		check(fmt.Errorf("%d objects instead of %d", len(model.versions), *objects), "keys")
+	}
+	return model
+}
+
+// update makes guarded updates until stop, and gives their number. Each caller has objects of its own, so no guard fails.
+func (m *Model) update(client *clientv3.Client, rate int, stop *atomic.Bool) int64 {
+	var begun, done atomic.Int64
+	began := time.Now()
+	inParallel(callers, func(number int) {
+		random := rand.New(rand.NewSource(m.start + int64(number)))
+		for {
+			if rate != 0 {
+				time.Sleep(time.Until(began.Add(time.Duration(begun.Add(1)) * time.Second / time.Duration(rate))))
+			}
+			if stop.Load() {
+				return
+			}
+			object := number + callers*random.Intn((*objects-number+callers-1)/callers)
+			key, known := keyOf(object), m.revisions[object]
+			ctx, cancel := call()
+			response, err := client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(key), "=", known[len(known)-1])).
+				Then(clientv3.OpPut(key, valueOf(object, m.versions[object]))).Else(clientv3.OpGet(key)).Commit()
+			cancel()
+			check(err, "update")
+			if !response.Succeeded {
+				check(fmt.Errorf("%s was changed by somebody else", key), "update")
+			}
+			m.revisions[object] = append(known, response.Header.Revision)
+			m.versions[object]++
+			done.Add(1)
+		}
+	})
+	return done.Load()
+}
+
+func (m *Model) watch(client *clientv3.Client, count *atomic.Int64) {
+	last := m.start
+	for response := range client.Watch(context.Background(), prefix, clientv3.WithPrefix(), clientv3.WithPrevKV(), clientv3.WithRev(last+1)) {
+		check(response.Err(), "watch")
+		for _, event := range response.Events {
+			if event.Kv.ModRevision <= last || event.PrevKv == nil || event.PrevKv.Version != event.Kv.Version-1 {
+				check(fmt.Errorf("a wrong event at revision %d", event.Kv.ModRevision), "watch")
+			}
+			last = event.Kv.ModRevision
+			checkValue(event.Kv, "watch")
+			checkValue(event.PrevKv, "watch")
+			count.Add(1)
+		}
+	}
+}
+
+// list reads all objects in pages, at the revision of the first.
+func list(client *clientv3.Client, page int64) Listing {
+	var listing Listing
+	for from := prefix; ; {
+		ctx, cancel := call()
+		response, err := client.Get(ctx, from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(prefix)), clientv3.WithLimit(page), clientv3.WithRev(listing.at))
+		cancel()
+		check(err, "list")
+		if listing.at == 0 {
+			listing.at = response.Header.Revision
+		}
+		if left := *objects - len(listing.revisions); response.Count != int64(left) {
+			check(fmt.Errorf("a count of %d where %d are left", response.Count, left), "list")
+		}
+		for _, kv := range response.Kvs {
+			if checkValue(kv, "list") != len(listing.revisions) {
+				check(fmt.Errorf("%s is out of order", kv.Key), "list")
+			}
+			listing.revisions = append(listing.revisions, kv.ModRevision)
+		}
+		if !response.More {
+			return listing
+		}
+		from = string(response.Kvs[len(response.Kvs)-1].Key) + "\x00"
+	}
+}
+
+func (m *Model) agrees(listing Listing) error {
+	if len(listing.revisions) != *objects {
+		return fmt.Errorf("%d objects instead of %d", len(listing.revisions), *objects)
+	}
+	for object, got := range listing.revisions {
+		known := m.revisions[object]
+		if wanted := known[sort.Search(len(known), func(i int) bool { return known[i] > listing.at })-1]; got != wanted {
+			return fmt.Errorf("%s at revision %d has mod revision %d instead of %d", keyOf(object), listing.at, got, wanted)
+		}
+	}
+	return nil
+}

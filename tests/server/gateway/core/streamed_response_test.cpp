@@ -1,0 +1,69 @@
+#include "conclave/gateway_core/streamed_response.hpp"
+
+#include <google/protobuf/util/message_differencer.h>
+
+#include "conclave/gateway_core/message_json.hpp"
+#include "conclave/test/catch.hpp"
+
+namespace conclave::gateway {
+namespace {
+
+std::vector<mvcc::KeyValuePtr> some_rows(const std::string& home, std::uint64_t count) {
+  std::vector<mvcc::KeyValuePtr> rows;
+  for (std::uint64_t i = 0; i < count; ++i) {
+    const mvcc::KeyValue::Versions versions{Revision(i + 1), Revision((i + 1) << (3 * i)), i + 1, LeaseId(i % 2 == 0 ? 0 : ~i)};
+    rows.push_back(mvcc::make_key_value(home + "key" + std::to_string(i), std::string(i * i * 70, 'v'), versions));
+  }
+  return rows;
+}
+
+/// A range, one of keys only, an empty one, a put and a transaction with a delete, as `ask` gets them.
+mvcc::ResponsePtr mixed_result(const std::string& home, etcdserverpb::TxnRequest& ask) {
+  ask.Clear();
+  mvcc::TxnResult result{true, {}};
+  for (const std::uint64_t count : {17U, 2U, 0U}) {
+    ask.add_success()->mutable_request_range();
+    result.results.push_back({mvcc::RangeResult{some_rows(home, count), 40, true, {}, count == 2}});
+  }
+  ask.add_success()->mutable_request_put();
+  result.results.push_back({mvcc::PutResult{{}, some_rows("", 2).back()}});
+  ask.add_success()->mutable_request_txn()->add_failure()->mutable_request_delete_range();
+  result.results.push_back({mvcc::TxnResult{false, {{mvcc::DeleteResult{3, some_rows(home, 3)}}}}});
+  return std::make_shared<const mvcc::Response>(mvcc::Response{Revision(9), std::move(result), home.size()});
+}
+
+}  // namespace
+
+TEST_CASE("a streamed response says the same as the message that is built whole") {
+  const std::string home = GENERATE("", "home/");
+  const std::size_t piece = GENERATE(1U, 1000U, 100'000U);
+  const auto encoding = GENERATE(StreamedResponse::Encoding::protobuf, StreamedResponse::Encoding::json);
+  const Head head{ClusterId(1), MemberId(2), Term(3), Revision(9)};
+  etcdserverpb::TxnRequest ask;
+  const mvcc::ResponsePtr plain = mixed_result("", ask);
+  auto built = answer_of<etcdserverpb::TxnResponse>(head);
+  write(std::get<mvcc::TxnResult>(plain->body), ask, head.revision, built);
+
+  const mvcc::ResponsePtr result = mixed_result(home, ask);
+  auto skeleton = answer_of<etcdserverpb::TxnResponse>(head);
+  DeferredRows rows;
+  write(std::get<mvcc::TxnResult>(result->body), ask, head.revision, skeleton, &rows);
+  StreamedResponse streamed(encoding, skeleton, rows, result);
+  const std::size_t announced = streamed.size();
+  std::string bytes;
+  while (!streamed.done()) bytes += streamed.next(piece);
+
+  etcdserverpb::TxnResponse parsed;
+  if (encoding == StreamedResponse::Encoding::protobuf) {
+    CHECK(bytes.size() == announced);
+    REQUIRE(parsed.ParseFromString(bytes));
+  } else {
+    Problem problem;
+    const JsonDocument document = JsonDocument::parse(bytes, {}, problem);
+    read_message(document.root(problem), parsed);
+    REQUIRE_FALSE(problem);
+  }
+  CHECK(google::protobuf::util::MessageDifferencer::Equals(parsed, built));
+}
+
+}  // namespace conclave::gateway
