@@ -14,6 +14,15 @@ using namespace conclave;
 using std::chrono::seconds;
 
 namespace {
+bool is_child = false;
+}  // namespace
+
+#ifdef __SANITIZE_ADDRESS__
+/// A forked child lacks the parent's other threads, so what only they refer to would count as leaked.
+extern "C" int __lsan_is_turned_off() { return is_child ? 1 : 0; }
+#endif
+
+namespace {
 
 ClientOptions to_nobody() {
   ClientOptions options;
@@ -44,7 +53,8 @@ template <class Body>
 int in_child(Body body) {
   std::fflush(nullptr);
   const pid_t child = fork();
-  if (child == 0) std::exit(body());
+  is_child = child == 0;
+  if (is_child) std::exit(body());
   const auto until = std::chrono::steady_clock::now() + seconds(20);
   int status = 0;
   while (waitpid(child, &status, WNOHANG) == 0) {
