@@ -10,6 +10,7 @@ namespace {
 /// A read ends when it has looked at so many times the bytes that it may give, so that it does not hold up the thread.
 constexpr std::size_t looked_factor = 16;
 constexpr std::size_t key_revisions_max = 256;
+constexpr std::size_t large_batch_bytes = 8 << 20;
 
 /// Gathers the events that a watch wants, in whole revisions.
 class EventGatherer {
@@ -39,7 +40,13 @@ class EventGatherer {
 
   void cover(Revision revision) { covered_ = revision; }
 
-  Result<engine::HistoryRead> finish(std::uint64_t token, Revision from) {
+  Result<engine::HistoryRead> finish(std::uint64_t token, Revision from, LargeBatches& large) {
+    std::erase_if(large, [](const auto& entry) { return entry.second.expired(); });
+    // Only the last revision can have made the answer so large.
+    const bool is_large = bytes_ > large_batch_bytes && !batches_.empty();
+    auto* const known = is_large ? &large[{batches_.back().revision, wanted_}] : nullptr;
+    const mvcc::EventBatchPtr shared = known != nullptr ? known->lock() : nullptr;
+    if (shared) batches_.pop_back();
     std::vector<mvcc::KeyValuePtr*> references;
     for (mvcc::EventBatch& batch : batches_) {
       for (mvcc::Event& event : batch.events) {
@@ -54,6 +61,8 @@ class EventGatherer {
       return fail(done.error());
     engine::HistoryRead answer{token, from, {}, false, covered_};
     for (mvcc::EventBatch& batch : batches_) answer.batches.push_back(std::make_shared<const mvcc::EventBatch>(std::move(batch)));
+    if (shared) answer.batches.push_back(shared);
+    if (known != nullptr) *known = answer.batches.back();
     return answer;
   }
 
@@ -96,6 +105,7 @@ Result<void> gather_one_key(StateWriter& writer, ByteView key, Revision from, Re
     const std::size_t end = changes.first_after(to);
     for (std::size_t i = changes.first_after(from.prev()); i < end && revisions.size() < key_revisions_max; ++i)
       revisions.push_back(changes[i].revision);
+    if (revisions.size() == key_revisions_max) to = revisions.back();  // ends the scan
   });
   if (!done.has_value()) return done;
   for (const Revision revision : revisions) {
@@ -110,7 +120,7 @@ Result<void> gather_one_key(StateWriter& writer, ByteView key, Revision from, Re
 }  // namespace
 
 Result<engine::HistoryRead> read_history(StateWriter& writer, std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from,
-                                         Revision to, std::size_t bytes_max) {
+                                         Revision to, std::size_t bytes_max, LargeBatches& large) {
   if (from < writer.handed().compacted) return engine::HistoryRead{token, from, {}, true};
   const auto& unwritten = writer.recent_history();
   const Revision written = unwritten.empty() ? writer.handed().revision : unwritten.front().batches.front()->revision.prev();
@@ -121,7 +131,7 @@ Result<engine::HistoryRead> read_history(StateWriter& writer, std::uint64_t toke
   } else if (const auto done = gatherer.gather(from, to); !done.has_value()) {
     return fail(done.error());
   }
-  return gatherer.finish(token, from);
+  return gatherer.finish(token, from, large);
 }
 
 std::size_t size_of(const mvcc::HistoryRow& row) {

@@ -1,5 +1,7 @@
 #include "own_rows.hpp"
 
+#include <algorithm>
+
 namespace conclave::storage::own_rows {
 
 Result<void> scan(WtCursor& cursor, const std::string& prefix, ByteView from,
@@ -15,9 +17,14 @@ Result<void> scan(WtCursor& cursor, const std::string& prefix, ByteView from,
   return more ? Result<void>() : fail(more.error());
 }
 
-Result<void> write(WtSession& session, WtCursor& cursor, std::span<const std::pair<std::string, std::string>> puts,
-                   std::span<const std::string> removals) {
-  if (puts.empty() && removals.empty()) return {};
+namespace {
+
+/// The pages that a transaction changes stay in WiredTiger's small cache until it ends. Puts are neighbours, removals are not.
+constexpr std::size_t transaction_put_bytes = 1 << 20;
+constexpr std::size_t transaction_removals = 32;
+
+Result<void> write_together(WtSession& session, WtCursor& cursor, std::span<const std::pair<std::string, std::string>> puts,
+                            std::span<const std::string> removals) {
   auto written = in_transaction(session, "cannot write the state", [&](WtTransaction& transaction) {
     for (const auto& put : puts) {
       transaction.run([&] {
@@ -34,6 +41,22 @@ Result<void> write(WtSession& session, WtCursor& cursor, std::span<const std::pa
   });
   cursor.reset();
   return written;
+}
+
+}  // namespace
+
+Result<void> write(WtSession& session, WtCursor& cursor, std::span<const std::pair<std::string, std::string>> puts,
+                   std::span<const std::string> removals) {
+  while (!puts.empty() || !removals.empty()) {
+    std::size_t count = 0;
+    for (std::size_t bytes = 0; count < puts.size() && bytes < transaction_put_bytes; ++count)
+      bytes += puts[count].first.size() + puts[count].second.size();
+    const auto some_removals = removals.first(std::min(removals.size(), transaction_removals));
+    if (auto written = write_together(session, cursor, puts.first(count), some_removals); !written) return written;
+    puts = puts.subspan(count);
+    removals = removals.subspan(some_removals.size());
+  }
+  return {};
 }
 
 }  // namespace conclave::storage::own_rows

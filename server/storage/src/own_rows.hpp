@@ -22,7 +22,7 @@ inline const std::string value_place = run_list + 'V';
 /// prefix.
 [[nodiscard]] Result<void> scan(WtCursor& cursor, const std::string& prefix, ByteView from,
                                 const std::function<Result<bool>(ByteView key, ByteView value)>& visit);
-/// One transaction.
+/// Not atomic, which is safe because no checkpoint is written meanwhile.
 [[nodiscard]] Result<void> write(WtSession& session, WtCursor& cursor, std::span<const std::pair<std::string, std::string>> puts,
                                  std::span<const std::string> removals);
 

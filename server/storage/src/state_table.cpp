@@ -87,6 +87,7 @@ Result<Runs> StateTable::open_runs(const std::filesystem::path& directory) {
 }
 
 Result<void> StateTable::flush() {
+  if (auto done = write({}); !done.has_value()) return done;  // the list of runs, if an older program left none
   if (auto done = index_.seal(session_, unindexed_bytes_max); !done.has_value()) return done;
   if (auto done = values_.flush(session_); !done.has_value()) return done;
   if (auto done = history_.flush(); !done.has_value()) return done;
@@ -236,7 +237,7 @@ Result<bool> StateTable::index_some(std::size_t bytes) {
   return index_is_behind_;
 }
 
-Result<void> StateTable::scan_changes(const mvcc::KeyRange& keys, Revision at, Revision until, VersionIndex::Keys which,
+Result<void> StateTable::scan_changes(const mvcc::KeyRange& keys, Revision at, const Revision& until, VersionIndex::Keys which,
                                       const VersionIndex::Visit& visit) {
   while (index_is_behind_) {
     if (const auto more = index_some(unindexed_bytes_max); !more.has_value()) return fail(more.error());

@@ -66,7 +66,7 @@ class StateTable {
   [[nodiscard]] Result<std::optional<mvcc::MetaRow>> meta();
 
   /// VersionIndex::scan() over all history in the table.
-  [[nodiscard]] Result<void> scan_changes(const mvcc::KeyRange& keys, Revision at, Revision until, VersionIndex::Keys which,
+  [[nodiscard]] Result<void> scan_changes(const mvcc::KeyRange& keys, Revision at, const Revision& until, VersionIndex::Keys which,
                                           const VersionIndex::Visit& visit);
   [[nodiscard]] Result<void> read_history_bytes(std::span<const HistoryPlace> places, const HistoryFiles::Take& take) {
     return history_.read_all(places, HistoryFiles::Reading::cached, take);

@@ -19,7 +19,6 @@ constexpr std::size_t segment_bytes_max = 8 << 20;
 /// A read goes through all changes in memory, so it writes them first if they are more.
 constexpr std::size_t unsorted_changes_max = 4096;
 constexpr std::size_t index_block_bytes = 4096;
-constexpr std::size_t blocks_per_transaction = 256;
 
 /// Keys that a segment creates or deletes have blocks of their own, so that counting reads no others.
 constexpr char updated = 'u';
@@ -152,10 +151,7 @@ Result<void> VersionIndex::seal(WtSession& session, std::uint64_t history_bytes_
   put_little_endian(header, open_.first.value());
   put_little_endian(header, open_.last.value());
   rows.emplace_back(segment_key(open_.number), header + open_.last_row);
-  for (std::span rest(rows); !rest.empty(); rest = rest.subspan(std::min(rest.size(), blocks_per_transaction))) {
-    const auto some = rest.first(std::min(rest.size(), blocks_per_transaction));
-    if (auto written = own_rows::write(session, cursor_, some, {}); !written) return written;
-  }
+  if (auto written = own_rows::write(session, cursor_, rows, {}); !written) return written;
   sealed_.push_back(open_);
   ++open_.number;
   open_bytes_ = std::string();
@@ -204,7 +200,7 @@ Result<void> VersionIndex::scan_blocks(const std::string& prefix, const mvcc::Ke
   });
 }
 
-Result<void> VersionIndex::scan(WtSession& session, const mvcc::KeyRange& keys, Revision at, Revision until, Keys which,
+Result<void> VersionIndex::scan(WtSession& session, const mvcc::KeyRange& keys, Revision at, const Revision& until, Keys which,
                                 const Visit& visit) {
   const auto overlaps = [&](const Segment& segment) { return segment.last > at && segment.first <= until; };
   if (open_offsets_.size() > unsorted_changes_max && overlaps(open_)) {

@@ -53,8 +53,8 @@ class VersionIndex {
   [[nodiscard]] Result<void> erase_below(WtSession& session, Revision revision);
 
   /// Visits all changes in (at, until] of the keys, and perhaps others of them. A key may be visited several times, older changes
-  /// first. `visit` may lower the end of `keys`.
-  [[nodiscard]] Result<void> scan(WtSession& session, const mvcc::KeyRange& keys, Revision at, Revision until, Keys which,
+  /// first. `visit` may lower the end of `keys`, and `until`.
+  [[nodiscard]] Result<void> scan(WtSession& session, const mvcc::KeyRange& keys, Revision at, const Revision& until, Keys which,
                                   const Visit& visit);
 
  private:

@@ -6,7 +6,6 @@
 
 #include "conclave/base/assert.hpp"
 #include "disk_watch.hpp"
-#include "history_reader.hpp"
 #include "overlay_reader.hpp"
 
 namespace conclave::storage {
@@ -178,7 +177,7 @@ void WtStateStore::checkpoint(std::uint64_t data_bytes) {
 
 void WtStateStore::read_history(std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from, Revision to, std::size_t bytes_max) {
   thread_.post([this, token, wanted, from, to, bytes_max]() -> Result<void> {
-    auto answer = storage::read_history(writer(), token, wanted, from, to, bytes_max);
+    auto answer = storage::read_history(writer(), token, wanted, from, to, bytes_max, large_batches_);
     if (!answer.has_value()) return fail(answer.error());
     completions_.report(std::move(*answer));
     return {};

@@ -7,6 +7,7 @@
 
 #include "completions.hpp"
 #include "conclave/engine/ports.hpp"
+#include "history_reader.hpp"
 #include "revision_times.hpp"
 #include "shared_index.hpp"
 #include "state_thread.hpp"
@@ -63,6 +64,7 @@ class WtStateStore final : public engine::StateStore {
   Progress& progress_;
   StateThread& thread_;
   Completions& completions_;
+  LargeBatches large_batches_;
   std::atomic<std::size_t> posted_bytes_ = 0;  // of history that the thread has not taken yet
 };
 
