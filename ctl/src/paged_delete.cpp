@@ -81,7 +81,18 @@ Result<void> delete_pages(Session& session, const Keys& keys, bool previous, con
   }
 }
 
+void advise_undo(const PagedDelete& done) {
+  std::fprintf(stderr, "conclavectl: deleted %s keys in %s; to undo this, run: %s\n", std::to_string(done.keys).c_str(),
+               text_of(done.revisions).c_str(), undo_command(done).c_str());
+}
+
 }  // namespace
+
+void advise_undo_if_large(const Keys& keys, const Answer<DeleteResult>& answer) {
+  const Revision revision = answer.header.revision;
+  if (answer.deleted > single_delete_keys_max)
+    advise_undo({{revision, revision}, answer.deleted, keys.kind == Keys::Kind::prefix ? keys.begin : ""});
+}
 
 Result<Answer<DeleteResult>> delete_in_pages(Session& session, const Keys& keys, bool previous, const std::vector<Guard>& guards) {
   std::fprintf(stderr, "conclavectl: too many keys for one request; deleting them in batches, which is not atomic\n");
@@ -89,16 +100,15 @@ Result<Answer<DeleteResult>> delete_in_pages(Session& session, const Keys& keys,
   PagedDelete done;
   const auto deleted = delete_pages(session, keys, previous, guards, all, done);
   if (keys.kind == Keys::Kind::prefix) done.prefix = keys.begin;
-  if (done.keys > 0)
-    std::fprintf(stderr, "conclavectl: deleted %s keys in %s; to undo this, run: %s\n", std::to_string(done.keys).c_str(),
-                 text_of(done.revisions).c_str(), undo_command(done).c_str());
+  if (done.keys > 0) advise_undo(done);
   if (!deleted) return fail(deleted.error());
   return all;
 }
 
 std::string undo_command(const PagedDelete& deletion) {
   const std::string prefix = deletion.prefix.empty() ? "" : " --prefix " + command_line::shell_word(deletion.prefix);
-  return "conclavectl undo " + to_string(deletion.revisions.first) + ".." + to_string(deletion.revisions.last) + prefix;
+  const auto [first, last] = deletion.revisions;
+  return "conclavectl undo " + to_string(first) + (first == last ? "" : ".." + to_string(last)) + prefix;
 }
 
 std::optional<PagedDelete> guess_paged_delete(Session& session, const std::string& prefix, Revision revision, Revision now) {

@@ -15,6 +15,8 @@ namespace conclave::ctl {
 /// command.
 [[nodiscard]] Result<Answer<DeleteResult>> delete_in_pages(Session& session, const Keys& keys, bool previous,
                                                            const std::vector<Guard>& guards);
+/// Prints the undo command for a large deletion that one request made.
+void advise_undo_if_large(const Keys& keys, const Answer<DeleteResult>& answer);
 
 struct PagedDelete {
   RevisionRange revisions;

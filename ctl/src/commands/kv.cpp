@@ -205,6 +205,7 @@ int run_del(Session& session, const DelFlags& flags) {
     auto answer = session.client().erase(keys, flags.previous, session.call(*guards));
     const bool many = keys.kind != Keys::Kind::single && !answer && answer.error().code == Errc::too_large;
     if (many) answer = delete_in_pages(session, keys, flags.previous, *guards);
+    if (!many && answer) advise_undo_if_large(keys, *answer);
     return answer ? print_del(session, *answer) : report(answer.error());
   }
   const auto answer = session.client().txn(Txn{compares, {DeleteOp{keys, flags.previous}}, {}}, session.call(std::move(*guards)));
@@ -296,7 +297,7 @@ void add_del(CLI::App& app, Run& run) {
   del->add_option("KEY", flags->key, "Key, or start of the key range")->required();
   del->add_option("END,--range-end", flags->range_end, "End of the key range (exclusive); may be given as --range-end END");
   del->add_flag("--prefix", flags->prefix,
-                "Select all keys that start with KEY; more than 10,000 keys are deleted in batches, not atomically");
+                "Select all keys that start with KEY; if the server refuses so many, they are deleted in batches, not atomically");
   del->add_flag("--from-key", flags->from_key, "Select all keys greater than or equal to KEY");
   del->add_flag("--prev-kv", flags->previous, "Also print the deleted keys and values");
   add_conditions(*del, flags->conditions, false);

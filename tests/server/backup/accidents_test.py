@@ -69,8 +69,8 @@ class SizesTest(Accident):
         self.cluster.ctl("put", "other", "stays")
         before = self.content()
         self.cluster.ctl("snapshot", "save", self.copy)
-        told = self.cluster.ctl("del", "cfg/", "--prefix")
-        self.assertEqual(told.stdout, "100000\n")
+        told = self.cluster.ctl("del", "cfg/", "--prefix", "--prev-kv")  # too large for one response
+        self.assertEqual(told.stdout.partition("\n")[0], "100000")
         last = self.cluster.revision()
         advice = re.search(r"to undo this, run: conclavectl (.*)", told.stderr)[1]
         self.assertEqual(advice, f"undo {last - 99}..{last} --prefix cfg/")
@@ -85,7 +85,9 @@ class SizesTest(Accident):
         self.assert_content(before)
         self.assertEqual(self.cluster.json(*shlex.split(advice))["already_undone"], 100_000)
 
-        self.delete("cfg/")
+        told = self.cluster.ctl("del", "cfg/", "--prefix")
+        self.assertIn(f"to undo this, run: conclavectl undo {self.cluster.revision()} --prefix cfg/", told.stderr)
+        self.assertEqual(len(self.cluster.ctl("undo", self.cluster.revision(), "--dry-run").stdout.splitlines()), 100_000)
         self.assertEqual(len(self.part("cfg/").stdout.splitlines()), 1 + 100_000)
         self.assertIn("wrote 100000 keys in 782 transactions", self.part("cfg/", "--apply").stderr)
         self.assert_content(before)

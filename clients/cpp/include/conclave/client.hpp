@@ -204,7 +204,7 @@ class Client {
   Result<Response<GetResult>> get(std::string key, GetOptions options = {}, CallOptions call = {});
   /// Reads keys in order. When `more` is set, go on at `next_key`, at the revision of the header.
   Result<Response<RangeResult>> range(RangeOp op, GetOptions options = {}, CallOptions call = {});
-  /// Deletes keys, at most 10,000; that there are none is no error.
+  /// Deletes keys, at one revision; that there are none is no error.
   Result<Response<DeleteResult>> erase(Keys keys, bool want_previous = false, CallOptions call = {});
   /// Conditions and what to do if all hold or if not: at one revision, or nothing of it.
   Result<Response<TxnResult>> txn(Txn txn, CallOptions call = {});

@@ -133,7 +133,7 @@ typedef struct conclave_delete_options {
 /// Defaults for conclave_delete_options.
 #define CONCLAVE_DELETE_OPTIONS CONCLAVE_OPTIONS_OF(conclave_delete_options)
 
-/// Deletes keys, at most 10,000. The reply's kind is CONCLAVE_REPLY_DELETE; deleting nothing is no error.
+/// Deletes keys, at one revision. The reply's kind is CONCLAVE_REPLY_DELETE; deleting nothing is no error.
 CONCLAVE_API conclave_code conclave_delete(conclave_client* client, conclave_keys keys, const conclave_delete_options* options,
                                            int64_t timeout_ms, conclave_reply** reply, conclave_error* error);
 /// The same with a callback.
