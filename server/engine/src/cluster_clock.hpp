@@ -22,6 +22,8 @@ class ClusterClock {
   void note_tick(std::uint64_t tick, Instant now);
   /// `confirmed_tick`: raft's quorum_confirmed_tick().
   void advance(Instant now, std::uint64_t confirmed_tick);
+  /// The time up to `now` does not count.
+  void skip_to(Instant now) { at_ = now; }
 
   [[nodiscard]] bool running() const { return running_; }
   [[nodiscard]] ClusterTime time() const;

@@ -70,7 +70,11 @@ void Engine::run_once(Instant now) {
   const bool stalled = now - parts.last_run > parts.context.config.election_timeout / 2;
   parts.last_run = now;
   parts.run_ticks();
-  if (!parts.long_apply) parts.leases.advance(stalled);
+  if (parts.long_apply || parts.throttled) {
+    parts.leases.hold();
+  } else {
+    parts.leases.advance(stalled);
+  }
   parts.work();
 }
 
@@ -252,7 +256,8 @@ StatusReply Engine::Parts::status() const {
   if (context.disk_low) reply.alarms.emplace_back("disk-low");
   if (proposals.disk_stalled()) reply.alarms.emplace_back("disk-stalled");
   if (context.memory_low) reply.alarms.emplace_back("memory-low");
-  if (context.machine->short_of_room() || reply.data_bytes > context.quota_bytes()) reply.alarms.emplace_back("quota");
+  const bool short_of_room = long_apply ? long_apply->before.short_of_room : context.machine->short_of_room();
+  if (short_of_room || reply.data_bytes > context.quota_bytes()) reply.alarms.emplace_back("quota");
   if (reconciler.member_down()) reply.alarms.emplace_back("member-down");
   if (reconciler.spare_missing()) reply.alarms.emplace_back("spare-missing");
   reply.step = reconciler.step();

@@ -168,7 +168,8 @@ void Engine::Parts::handle_write(ConnectionId connection, RequestId request, Wri
                              write.has_session || write.opens_session,
                              write.adds_data,
                              connection,
-                             !write.leased_key.empty() && watches.are_before(write.leased_key)};
+                             !write.leased_key.empty() && watches.are_before(write.leased_key),
+                             write.streamed};
   proposals.submit(std::move(command), [this, connection, request](const Outcome& outcome) {
     if (outcome) {
       context.reply(connection, request, *outcome);
@@ -179,14 +180,22 @@ void Engine::Parts::handle_write(ConnectionId connection, RequestId request, Wri
   });
 }
 
+/// Entries stay in memory until they are applied. The leader sends again what is dropped.
+bool Engine::Parts::has_room_for_entries() const {
+  constexpr std::uint64_t unapplied_max = 256;
+  if (!throttled) return !context.disk_full;
+  const raft::Status raft = context.core.status();
+  return !context.disk_full && raft.committed.value() <= raft.applied.value() + unapplied_max;
+}
+
 void Engine::Parts::handle_peer(PeerSaid& said) {
   std::visit(Overload{
                  [&](raft::Message& message) {
                    const auto* append = std::get_if<raft::AppendRequest>(&message);
-                   if (append != nullptr && !append->entries.empty() && context.disk_full) return;  // no room for entries
+                   if (append != nullptr && !append->entries.empty() && !has_room_for_entries()) return;
                    const bool from_leader = append != nullptr || std::holds_alternative<raft::Heartbeat>(message);
                    context.core.step(said.from, std::move(message));
-                   if (from_leader && context.core.leader() == said.from) reads.on_leader_heard();
+                   if (from_leader && context.core.leader() == said.from && !throttled) reads.on_leader_heard();
                  },
                  [&](Forward& forward) { proposals.on_forward(said.from, forward); },
                  [&](ForwardRefused& refused) { proposals.on_forward_refused(said.from, refused); },

@@ -25,6 +25,8 @@ class LeaseKeeper {
   /// Advances the clock. `stalled`: this pass came so late that frames may wait in the sockets; nothing is expired before they are
   /// read.
   void advance(bool stalled);
+  /// Instead of advance(), while the leader takes no renewals: the time does not count against leases.
+  void hold() { clock_.skip_to(context_.now); }
   void flush_renewals();
   /// The stamp for an entry proposed now.
   [[nodiscard]] ClusterTime time() const { return clock_.running() ? clock_.time() : known(); }

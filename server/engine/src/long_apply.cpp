@@ -33,7 +33,7 @@ void LongApply::run() {
 
 void Engine::Parts::begin_long_apply(raft::EntryPtr entry, const mvcc::Batch& batch) {
   const mvcc::Machine& machine = *context.machine;
-  const LongApply::Sizes sizes{machine.key_count(), machine.data_bytes(), machine.lease_count()};
+  const LongApply::Sizes sizes{machine.key_count(), machine.data_bytes(), machine.lease_count(), machine.short_of_room()};
   auto stand_in = stand_in_for(machine);
   long_apply = std::make_shared<LongApply>(LongApply{std::move(entry), std::exchange(arena, {}), batch,
                                                      std::exchange(context.machine, std::move(stand_in)), watches.index(), sizes});

@@ -21,6 +21,7 @@ struct LongApply {
     std::uint64_t keys = 0;
     std::uint64_t data_bytes = 0;
     std::uint64_t leases = 0;
+    bool short_of_room = false;
   };
 
   /// On the worker's thread.

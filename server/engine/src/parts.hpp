@@ -29,6 +29,7 @@ struct Engine::Parts {
   void handle_request(ClientAsked& asked);
   [[nodiscard]] Result<void> may_ask(ConnectionId connection, const ClientBody& body);
   void handle_write(ConnectionId connection, RequestId request, WriteRequest& write);
+  [[nodiscard]] bool has_room_for_entries() const;
   void handle_peer(PeerSaid& said);
   void handle_durable(const LogDurable& durable);
   void load_if_installed();

@@ -14,12 +14,12 @@ constexpr std::size_t command_overhead = 64;
 
 // Numbers start at a random place: entries of this member's earlier life (same incarnation) are replayed and must not match new
 // requests.
-Proposals::Proposals(Context& context) : context_(context), next_number_(context.prng.next() >> 1) {}
+Proposals::Proposals(Context& context) : context_(context), next_number_(context.prng.next() >> 2) {}
 
 void Proposals::submit(Command command, Done done) {
   if (shut_down_) return done(fail(Errc::shutting_down));
   if (command.adds_data && context_.core.is_leader() && no_room()) return done(fail(Errc::no_space, *no_room()));
-  const std::uint64_t number = next_number_++;
+  const std::uint64_t number = 2 * next_number_++ + (command.streamed ? 1 : 0);
   auto [it, inserted] =
       waiting_.emplace(number, Waiting{std::move(command), std::move(done), context_.now, {}, {}, false, false, 0, false});
   route(number, it->second);

@@ -32,6 +32,7 @@ class Proposals {
     bool adds_data = false;
     std::optional<ConnectionId> connection;  ///< whose closing makes the outcome uninteresting
     bool unhurried = false;                  ///< it may wait for company: see Forward
+    bool streamed = false;                   ///< see mvcc::Envelope::is_streamed()
   };
 
   explicit Proposals(Context& context);

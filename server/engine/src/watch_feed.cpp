@@ -90,7 +90,9 @@ void WatchFeed::forget(const Key& key, Watch& watch) {
     if (group->second.empty()) live_.erase(group);
   }
   behind_.erase(key);
-  connections_.at(key.first).to_serve.erase(key.second);
+  Connection& connection = connections_.at(key.first);
+  connection.to_serve.erase(key.second);
+  if (connection.mid_revision == key.second) connection.mid_revision.reset();
   if (watch.ahead) ahead_.erase({watch.next, key});
   count_for_quotas(index_->spec(watch.group).begin, false);
   index_->release(watch.group);
@@ -173,7 +175,7 @@ void WatchFeed::deliver_live(mvcc::WatchGroupId group, const mvcc::EventBatchPtr
   std::vector<Key> slow;
   for (auto& [id, watches] : members->second) {
     Connection& connection = connections_.at(id);
-    if (!events || !has_room(connection)) {
+    if (!events || !has_room(connection) || connection.mid_revision) {
       for (const WatchId watch : watches) slow.emplace_back(id, watch);
       continue;
     }
@@ -256,7 +258,7 @@ bool WatchFeed::catch_up_one_of(ConnectionId id, Connection& connection, std::si
   --budget;
   if (!has_room(connection) || connection.to_serve.empty()) return false;
   const auto next = connection.to_serve.upper_bound(connection.served_last);
-  const WatchId watch = next == connection.to_serve.end() ? *connection.to_serve.begin() : *next;
+  const WatchId watch = connection.mid_revision.value_or(next == connection.to_serve.end() ? *connection.to_serve.begin() : *next);
   connection.served_last = watch;
   if (!catch_up_one({id, watch}, connection, connection.watches.at(watch), budget)) connection.to_serve.erase(watch);
   return true;
@@ -307,12 +309,14 @@ bool WatchFeed::deliver_past(const Key& key, Connection& connection, Watch& watc
 }
 
 bool WatchFeed::deliver_partial(const Key& key, Connection& connection, Watch& watch) {
+  if (connection.mid_revision.value_or(key.second) != key.second) return false;
   Partial& partial = *watch.partial;
   const mvcc::EventBatch& batch = *partial.batch;
   const mvcc::WatchSpec& spec = index_->spec(watch.group);
   const auto send = [&](bool more) {
     const Bytes frame = encode(partial.frame, batch.user, spec);
     push(key.first, connection, std::span(&key.second, 1), batch.revision, frame, partial.frame.size(), more);
+    connection.mid_revision = more ? std::optional(key.second) : std::nullopt;
     partial.frame.clear();
     partial.frame_bytes = 0;
   };

@@ -101,6 +101,7 @@ class WatchFeed {
     std::size_t queued_bytes = 0;
     std::set<WatchId> to_serve;  ///< who lags and waits for nothing but room
     WatchId served_last;
+    std::optional<WatchId> mid_revision;  ///< it has had some frames of a revision; other watches wait for the last
   };
   using Key = std::pair<ConnectionId, WatchId>;
   struct TurnOwner {

@@ -39,6 +39,7 @@ void carry_out(const CallContext& context, const Identity& identity, const mvcc:
     return then(tl::make_unexpected(request_too_large));
   auto decoded = codec::decode_request(protocol::FrameKind::write, bytes, context.settings.limits);
   if (!decoded.has_value()) return then(tl::make_unexpected(undecodable(decoded.error(), bytes.size(), context.settings.limits)));
+  std::get<engine::WriteRequest>(*decoded).streamed = rows == EngineLink::Rows::streamed;
   context.link.ask_patiently(
       identity, [request = std::get<engine::WriteRequest>(std::move(*decoded))] { return engine::ClientBody(request); },
       [context, then = std::move(then)](const engine::ReplyHeader& header, const engine::ReplyBody& body) {

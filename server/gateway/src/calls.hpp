@@ -9,6 +9,7 @@
 #include "conclave/gateway_core/kv_answer.hpp"
 #include "conclave/mvcc/limits.hpp"
 #include "link/engine_link.hpp"
+#include "v3/batch_budget.hpp"
 #include "v3/event_forms.hpp"
 
 namespace conclave::gateway {
@@ -47,6 +48,7 @@ struct CallContext {
   EngineLink& link;
   const CallSettings& settings;
   EventForms& events;
+  BatchBudget& batches;
 
   [[nodiscard]] Head head(const engine::ReplyHeader& header, Revision revision) const {
     return {settings.cluster, header.member, header.term, revision};

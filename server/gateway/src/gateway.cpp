@@ -118,7 +118,7 @@ struct Gateway::Parts {
         link(io, std::move(deliver), config.limits),
         from_loop(io, link),
         settings{config.cluster, config.limits, {config.peer_tls, config.http.tls.enabled()}, {}, config.scratch_directory},
-        context{link, settings, events},
+        context{link, settings, events, batches},
         logins(link),
         v2(io, context),
         streams([this](std::function<void()> work) { asio::post(io, std::move(work)); }),
@@ -140,6 +140,7 @@ struct Gateway::Parts {
   LoopLinks from_loop;
   CallSettings settings;
   EventForms events;
+  BatchBudget batches;
   CallContext context;
   PasswordLogins logins;
   V2Api v2;

@@ -86,16 +86,18 @@ void add_loop(MetricsPage& page, const Meter& meter, const engine::Counters& cou
   page.counter("conclave_checkpoints_total", "Total number of checkpoints started", number(counters.checkpoints));
 }
 
-void add_state(MetricsPage& page, const engine::StatusReply& status, const mvcc::Machine& machine) {
+void add_state(MetricsPage& page, const engine::StatusReply& status, const engine::Engine& engine) {
   page.gauge("conclave_keys", "Number of keys", number(status.key_count));
   page.gauge("conclave_data_bytes", "Size of current keys and values, as counted against the quota", number(status.data_bytes));
   page.gauge("conclave_db_bytes", "Size of the database on disk after the last checkpoint", number(status.db_size));
-  page.gauge("conclave_history_window_bytes", "Size of the revision history kept in memory", number(machine.window_bytes()));
   page.gauge("conclave_revision", "Current revision of the store", number(status.revision.value()));
   page.gauge("conclave_compacted_revision", "Revision up to which the history has been compacted",
              number(status.compacted.value()));
   page.gauge("conclave_leases", "Number of leases, including sessions", number(status.lease_count));
-  page.gauge("conclave_sessions", "Number of client sessions", number(machine.session_count()));
+  if (!engine.is_applying_long()) {
+    page.gauge("conclave_sessions", "Number of client sessions", number(engine.machine().session_count()));
+    page.gauge("conclave_history_window_bytes", "Size of the revision history kept in memory", number(engine.machine().window_bytes()));
+  }
   page.gauge("conclave_cluster_time_seconds", "Cluster time, the clock by which leases expire",
              static_cast<double>(status.cluster_time_millis) / 1000);
   if (status.backup_behind)
@@ -167,7 +169,7 @@ http::MetricsPage metrics_page(const Sources& sources) {
   add_raft(page, sources.engine.core().status(), counters);
   add_requests(page, sources.meter, counters);
   add_loop(page, sources.meter, counters);
-  add_state(page, status, sources.engine.machine());
+  add_state(page, status, sources.engine);
   add_watches(page, status, counters);
   add_transport(page, sources.transport);
   if (const http::Counters* const http = sources.http()) page.server("conclave", *http);

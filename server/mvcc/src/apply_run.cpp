@@ -119,13 +119,13 @@ Limits ApplyRun::limits_in_force() const {
   if (state_.meta.machine_version < large_changes) return limits;
   limits.keys_changed_max = limits.lease_keys_max = std::numeric_limits<std::size_t>::max();
   limits.keys_scanned_max += 4 * state_.kv.keys().size();
-  // Only the binary protocol has sessions, and its client is better refused than left without the result.
-  if (!has_session_) limits.response_bytes_max = limits.streamed_bytes_max;
+  // A client of the binary protocol is better refused than left without the result.
+  if (is_streamed_) limits.response_bytes_max = limits.streamed_bytes_max;
   return limits;
 }
 
 Response ApplyRun::execute(const Command& command) {
-  has_session_ = !command.envelope.session.is_zero();
+  is_streamed_ = command.envelope.is_streamed();
   if (auto may = check_access(command); !may.has_value()) return {state_.meta.revision, refused(may.error())};
   if (auto valid = validate(command.guards, state_.config.limits); !valid.has_value()) {
     return {state_.meta.revision, refused(valid.error())};

@@ -65,7 +65,7 @@ class ApplyRun {
   Term term_;
   std::uint64_t position_ = 0;  // of the command in the batch
   std::uint64_t quota_bytes_ = 0;
-  bool has_session_ = false;        // the command that is executed
+  bool is_streamed_ = false;        // the command that is executed
   const Rights* rights_ = nullptr;  // of whose command it is; null: access control is off
   ByteView user_;                   // who sent the command, also while access control is off
   std::vector<LeaseId> leases_changed_;

@@ -74,6 +74,7 @@ class FakeState final : public StateStore {
     history_reads.push_back({token, from, to});
   }
   void read_overlay(std::uint64_t, mvcc::OverlayQuery) override {}
+  [[nodiscard]] std::size_t backlog_bytes() const override { return backlog; }
   void read_times(std::uint64_t token, Revision from) override { times_reads.emplace_back(token, from); }
   struct HistoryAsk {
     std::uint64_t token;
@@ -81,6 +82,7 @@ class FakeState final : public StateStore {
   };
   Index applied, durable;
   int checkpoints = 0;
+  std::size_t backlog = 0;
   std::vector<HistoryAsk> history_reads;
   std::vector<std::pair<std::uint64_t, Revision>> times_reads;
 };

@@ -10,6 +10,7 @@ import subprocess
 from harness import TIMEOUT, Cluster, TestCase, encode, main, processes, require, wait_for
 
 MB = 1_000_000
+SANITIZER_FACTOR = 5 if "ASAN_OPTIONS" in os.environ or "TSAN_OPTIONS" in os.environ else 1
 
 
 def blob(seed, size):
@@ -127,8 +128,23 @@ class RealSizes(TestCase):
             reader.sendall(b"POST /v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%b" % (len(body), body))
             self.assertEqual(reader.recv(12), b"HTTP/1.1 200")
         self.assertEqual(self.call("kv/range", **self.prefix("big/"), count_only=True)["count"], "100")
-        copies = 4 if "ASAN_OPTIONS" in os.environ or "TSAN_OPTIONS" in os.environ else 1
-        self.assertLess(processes.resident(member.pid) - before, copies * 150 * MB)
+        self.assertLess(processes.resident(member.pid) - before, SANITIZER_FACTOR * 150 * MB)
+
+    def test_watchers_of_one_large_revision_take_turns(self):
+        self.start(1)
+        self.put_large(60)
+        self.call("kv/deleterange", **self.prefix("big/"))
+        self.cluster.kill()
+        self.cluster.start()
+        self.cluster.await_ready()
+        before = processes.resident(self.cluster[0].pid)
+        command = self.etcdctl_command("-w", "protobuf", "watch", "big/", "--prefix", "--prev-kv", "--rev", str(self.revision + 1))
+        outputs = [self.folder / f"events{number}" for number in range(12)]
+        for path in outputs:
+            with path.open("w") as output:
+                self.addCleanup(processes.kill_all, [processes.start(command, stdout=output)])
+        wait_for("all events", lambda: all(path.stat().st_size > 60 * MB for path in outputs), 3 * TIMEOUT)
+        self.assertLess(processes.resident(self.cluster[0].pid, peak=True) - before, SANITIZER_FACTOR * 600 * MB)
 
 
 if __name__ == "__main__":

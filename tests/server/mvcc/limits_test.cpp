@@ -223,7 +223,7 @@ TEST_CASE("the machine version goes up only, and a batch above it is refused who
   CHECK(machine.meta().machine_version == MachineVersion(7));
 }
 
-TEST_CASE("from machine version 6 on a delete or a lease may cover all keys, and only sessions keep the limit of a response") {
+TEST_CASE("from machine version 6 on a delete or a lease may cover all keys, and a streamed response may be large") {
   World world(with([](Limits& limits) {
     limits.keys_changed_max = limits.keys_scanned_max = limits.lease_keys_max = 2;
     limits.response_bytes_max = 500;
@@ -238,7 +238,10 @@ TEST_CASE("from machine version 6 on a delete or a lease may cover all keys, and
   CHECK(world.machine().visits_more_than({large_changes, {}, erase_all}, 5));
   CHECK_FALSE(world.machine().visits_more_than({large_changes, {}, erase_all}, 6));
   CHECK(errc_of(world.in_session(world.open(), 1, 1, erase(all(), true))) == Errc::too_large);
-  CHECK(std::get<DeleteResult>(world.run(erase(all(), true)).body).prev.size() == 6);
+  CHECK(errc_of(world.run(erase(all(), true))) == Errc::too_large);
+  Command streamed = erase_all.front();
+  streamed.envelope.origin_request = 1;
+  CHECK(std::get<DeleteResult>(world.run(streamed).body).prev.size() == 6);
   fill();
   const Revision before = world.revision();
   CHECK(std::get<LeaseRevoked>(world.run(LeaseRevoke{lease}).body).keys_deleted == 6);

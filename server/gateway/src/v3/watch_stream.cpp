@@ -9,6 +9,7 @@ namespace conclave::gateway {
 namespace {
 
 constexpr std::size_t watches_max = 10'000;  // of one stream
+constexpr std::size_t held_max = 4 * watches_max;
 constexpr std::int64_t no_watch = -1;        // a declined one, or news for all of them
 
 /// Numbers of watches begin at zero here and at one in the engine.
@@ -43,7 +44,20 @@ std::string access_reason(const ApiError& why) {
 WatchStream::WatchStream(const CallContext& context, const StreamOpening& opening, MessageSink& out)
     : context_(context), needs_leader_(opening.needs_leader), out_(out), connection_(context.link.open(opening.identity, *this)) {}
 
-WatchStream::~WatchStream() { context_.link.close(connection_); }
+WatchStream::~WatchStream() {
+  context_.batches.release(this);
+  context_.link.close(connection_);
+}
+
+void WatchStream::stop() {
+  ended_ = true;
+  context_.batches.release(this);
+}
+
+void WatchStream::written(std::size_t credit) {
+  if (!partial_ && std::exchange(in_budget_, false)) context_.batches.release(this);
+  context_.link.written(connection_, credit);
+}
 
 void WatchStream::take(const google::protobuf::Message& ask_in) {
   const auto& wanted = static_cast<const etcdserverpb::WatchRequest&>(ask_in);
@@ -100,7 +114,15 @@ etcdserverpb::WatchResponse WatchStream::message_to(std::int64_t id, Revision re
 }
 
 void WatchStream::send(const etcdserverpb::WatchResponse& message) {
-  if (!ended_) out_.send(message);
+  if (ended_) return;
+  const bool ends_partial = partial_ && message.canceled() && message.watch_id() == partial_->id;
+  if (partial_ && partial_->fragment && !ends_partial) {
+    partial_->held.push_back(message);
+    if (partial_->held.size() > held_max) fail({Code::resource_exhausted, "the client is not reading its responses"});
+    return;
+  }
+  out_.send(message);
+  if (ends_partial) end_partial();
 }
 
 void WatchStream::fail(const ApiError& why) {
@@ -167,13 +189,32 @@ void WatchStream::on_created(std::int64_t id, const engine::ReplyBody& body) {
   send_compacted(id, refused->compacted);
 }
 
-void WatchStream::push(Watch& watch, std::int64_t id, const PushedEvents& pushed) {
-  out_.add_events(watch.partial, context_.events);
-  if (watch.partial.size() > out_.batch_bytes_max()) return cancel_too_large(id);
+void WatchStream::push(const Watch& watch, std::int64_t id, const PushedEvents& pushed) {
+  if (pushed.more && !partial_) partial_ = {id, watch.fragment};
+  std::string frame;
+  std::string& events = partial_ ? partial_->events : frame;
+  out_.add_events(events, context_.events);
+  if (events.size() > out_.batch_bytes_max()) return cancel_too_large(id);
   if (pushed.more && !watch.fragment) return;
   auto rest = message_to(id, pushed.revision);
   rest.set_fragment(pushed.more);
-  out_.send_events(rest, std::exchange(watch.partial, {}));
+  out_.send_events(rest, std::exchange(events, {}));
+  if (partial_ && !pushed.more) end_partial();
+}
+
+/// The credit of a frame is about its size.
+void WatchStream::collect(std::size_t credit) {
+  partial_->credit += credit;
+  in_budget_ = true;
+  context_.batches.add(this, credit, [this] {
+    if (partial_) out_.owe(std::exchange(partial_->credit, 0));
+  });
+}
+
+void WatchStream::end_partial() {
+  const Partial done = *std::exchange(partial_, std::nullopt);
+  for (const etcdserverpb::WatchResponse& message : done.held) send(message);
+  out_.owe(done.credit);
 }
 
 void WatchStream::cancel_too_large(std::int64_t id) {
@@ -193,6 +234,7 @@ void WatchStream::on_events(const PushedEvents& pushed) {
     const auto found = watches_.find(id_of(watch_id));
     if (found != watches_.end() && !ended_) push(found->second, found->first, pushed);
   }
+  if (partial_ && !partial_->fragment && !ended_) return collect(pushed.credit);
   out_.owe(pushed.credit);
 }
 

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "etcd/watch.pb.h"
 #include "stream_task.hpp"
@@ -21,7 +22,8 @@ class WatchStream final : public StreamTask, public StreamSink {
   WatchStream& operator=(const WatchStream&) = delete;
 
   void take(const google::protobuf::Message& ask) override;
-  void written(std::size_t credit) override { context_.link.written(connection_, credit); }
+  void written(std::size_t credit) override;
+  void stop() override;
 
   void on_reply(engine::RequestId request, const engine::ReplyHeader& header, const engine::ReplyBody& body) override;
   void on_events(const PushedEvents& pushed) override;
@@ -33,7 +35,15 @@ class WatchStream final : public StreamTask, public StreamSink {
   struct Watch {
     bool fragment = false;
     bool progress_notify = false;
-    std::string partial{};  ///< events of a revision that has not come whole
+  };
+  /// A revision that has not come whole. The engine sends no other events meanwhile.
+  struct Partial {
+    std::int64_t id = 0;
+    bool fragment = false;
+    std::string events{};  ///< collected, without `fragment`
+    std::size_t credit = 0;  ///< withheld while the budget is spent
+    /// Until the last fragment: etcd's Go client drops or misreads what comes between fragments.
+    std::vector<etcdserverpb::WatchResponse> held{};
   };
   struct Created {
     std::int64_t id = 0;
@@ -59,7 +69,9 @@ class WatchStream final : public StreamTask, public StreamSink {
   void on_created(std::int64_t id, const engine::ReplyBody& body);
   void decline(std::string reason);
   [[nodiscard]] std::int64_t take_id(std::int64_t wanted);
-  void push(Watch& watch, std::int64_t id, const PushedEvents& pushed);
+  void push(const Watch& watch, std::int64_t id, const PushedEvents& pushed);
+  void collect(std::size_t credit);
+  void end_partial();
   void cancel_too_large(std::int64_t id);
   void send_compacted(std::int64_t id, Revision oldest);
   void send_declined(const std::string& reason);
@@ -75,6 +87,8 @@ class WatchStream final : public StreamTask, public StreamSink {
   engine::RequestId last_request_;
   std::map<engine::RequestId, Asked> asked_;
   std::map<std::int64_t, Watch> watches_;
+  std::optional<Partial> partial_;
+  bool in_budget_ = false;  ///< a collected revision counts until it has been written
   std::int64_t next_id_ = 0;
   MemberId member_;
   Term term_;

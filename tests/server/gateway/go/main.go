@@ -323,7 +323,7 @@ func main() {
 	for _, part := range []struct {
 		name string
 		run  func(*clientv3.Client)
-	}{{"keys", keysAndTransactions}, {"leases", leases}, {"watches", watches}, {"maintenance", maintenance}, {"concurrency", concurrent},
+	}{{"keys", keysAndTransactions}, {"leases", leases}, {"watches", watches}, {"large revisions", largeRevisions}, {"maintenance", maintenance}, {"concurrency", concurrent},
 		{"elections", elections}, {"mirrors", mirrors}, {"kubernetes", kubernetes}, {"reflection", describes}} {
 		part.run(client)
 		fmt.Println(part.name, "right")

@@ -47,6 +47,7 @@ struct WriteRequest {
   std::vector<LeaseId> lease_ids;  ///< of a renewal without session and guards
   ByteView leased_key;             ///< in `request`: of the first put with a lease; empty: there is none
   MachineVersion needs{1};         ///< the oldest machine version that knows all it holds: refused until that is in force
+  bool streamed = false;           ///< the response may take up to mvcc::Limits::streamed_bytes_max
 };
 
 enum class Consistency : std::uint8_t {

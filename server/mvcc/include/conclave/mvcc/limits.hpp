@@ -19,7 +19,7 @@ struct Limits {
   std::size_t lease_keys_max = 10'000;     ///< until machine version 6
   std::size_t response_bytes_max = 4 * 1024 * 1024;  ///< what a frame of the binary protocol holds
   /// Of a response that is streamed, as over gRPC, whose clients take no larger message. From machine version 6 on it is the limit of
-  /// commands outside of sessions.
+  /// commands that are Envelope::is_streamed().
   std::size_t streamed_bytes_max = (std::size_t{2} << 30) - 1;
   std::size_t renew_ids_max = 65'536;  ///< in one command
   std::size_t expire_ids_max = 4'096;  ///< in one command
