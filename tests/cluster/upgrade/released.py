@@ -18,7 +18,7 @@ from model import ALL_KEYS, DEFAULT_SETTINGS
 from round import INITIAL_CLUSTER, MEMBERS, Round
 
 OLD, NEW = (str(pathlib.Path(folder).resolve()) for folder in sys.argv[1:3])
-OLD_MACHINE_VERSION, NEW_MACHINE_VERSION = 4, 5
+OLD_MACHINE_VERSION, NEW_MACHINE_VERSION = 4, 6
 
 
 class ReleasedTest(TestCase):

@@ -133,13 +133,14 @@ TEST_CASE("agents, schedulers and members are killed at random, and every job en
 
 TEST_CASE("the report of an agent that stood still for longer than its lease is refused and counted") {
   Park park({});
-  park.submit("job", "sleep 0.5");
+  park.submit("job", "while [ ! -e \"$PARK/go\" ]; do sleep 0.05; done");
   REQUIRE(await(std::chrono::seconds(20), [&] {
     const json job = park.job("job");
     return job.is_object() && (job["phase"] == "accepted" || job["phase"] == "running");
   }));
   const std::size_t first = park.job("job")["agent"] == "a0" ? 0 : 1;
   park.agent(first).signal(SIGSTOP);
+  std::ofstream(park.directory() / "go") << "go";
   CHECK(park.await_phase("job", "succeeded"));
   const json done = park.job("job");
   CHECK(done["epoch"] == 2);
