@@ -126,7 +126,12 @@ Task<Result<Entered>> enter(HubPtr hub, std::shared_ptr<Keeper> keeper, PlaceReq
 
 Error why_wait_failed(Place& place, Error error) {
   place.mark_unused();
-  return error.code == lease_lost && place.lease()->has_expired() ? expired() : error;
+  if (error.code != lease_lost) return error;
+  const KeptLease& lease = *place.lease();
+  if (lease.has_expired()) return expired();
+  // A closing client gives up its leases, and may hear that their keys are gone before its waits are ended.
+  const bool is_given_up = !lease.is_alive() && !lease.lost().raised();
+  return is_given_up ? Error{Errc::shutting_down, "the client is closed"} : error;
 }
 
 Task<Result<Listing>> list_prefix(Store& store, std::string prefix, Call call) {
