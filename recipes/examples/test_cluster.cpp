@@ -15,5 +15,4 @@ int main() {
   std::printf("with a new leader: %s\n", client->put("job", "1", {}, {.guards = {lock->guard()}}) ? "still held" : "lost");
   if (!cluster->expire_lease(lock->guard().lease)) return 1;
   std::printf("without the lease: %s\n", lock->wait_lost({30s}) ? "lost" : "still held");
-  std::printf("the client has %s\n", client->stats().reconnects > 0 ? "reconnected" : "stayed");
 }

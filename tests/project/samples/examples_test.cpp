@@ -77,7 +77,7 @@ TEST_CASE("the examples of recipes print what they should") {
   recipe_prints("accounts", "bank/ann had -10\nbank/bob had 10\n");
   recipe_prints("batches", "100 done, 150 purged\n");
   recipe_prints("awaited", "changed: news/today\nnews/today is sunny\n");
-  recipe_prints("test_cluster", "with a new leader: still held\nwithout the lease: lost\nthe client has reconnected\n");
+  recipe_prints("test_cluster", "with a new leader: still held\nwithout the lease: lost\n");
   recipe_prints("own_recipe", "received: hello\nsecond receive: timed out\n");
   recipe_prints("gates", "all have arrived after 6 laps\n");
   recipe_prints("work_queue", "sent: ann\nsent: bob\ndead after 2 attempts: mail-to-nobody (no such mailbox)\n");
