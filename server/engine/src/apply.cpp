@@ -21,6 +21,7 @@ constexpr std::size_t told_at_once_max = 3;
 void Engine::Parts::queue_to_apply(const std::vector<raft::EntryPtr>& entries) {
   std::size_t bytes = 0;
   for (const raft::EntryPtr& entry : entries) bytes += raft::size_of(*entry);
+  if (!entries.empty()) checkpoints.on_committed(entries.back()->id.index, bytes);
   applied_bytes += bytes;
   to_apply_bytes += bytes;
   to_apply.insert(to_apply.end(), entries.begin(), entries.end());

@@ -59,13 +59,31 @@ void CheckpointKeeper::on_chunk_read(const SnapshotChunkRead& read) {
   if (read.chunk) transfers_[read.peer] = read.chunk->meta.last.index;
 }
 
+void CheckpointKeeper::on_committed(Index index, std::size_t bytes) {
+  constexpr std::uint64_t marks_per_keep = 64;
+  committed_bytes_ += bytes;
+  const std::uint64_t marked = bytes_until_.empty() ? 0 : bytes_until_.rbegin()->second;
+  if (committed_bytes_ - marked >= context_.config.log_keep_bytes / marks_per_keep) bytes_until_[index] = committed_bytes_;
+}
+
+/// The entries after the result are kept for members that are behind or down.
+Index CheckpointKeeper::kept_before(Index limit) const {
+  const std::uint64_t entries = context_.config.log_keep_entries;
+  Index kept = limit.value() > entries ? Index(limit.value() - entries) : Index{};
+  const auto end = bytes_until_.upper_bound(limit);
+  const std::uint64_t bytes = std::max(context_.config.log_keep_bytes, context_.machine->data_bytes());
+  for (auto mark = bytes_until_.begin(); mark != end && std::prev(end)->second - mark->second >= bytes; ++mark)
+    kept = std::max(kept, mark->first);
+  return kept;
+}
+
 Index CheckpointKeeper::cut_limit() const {
   Index limit = last_.index;
   for (const auto& [peer, index] : transfers_) limit = std::min(limit, index);
   const std::uint64_t keep = context_.config.log_keep_entries;
   // Followers that are nearly up to date get the log, not a snapshot; one that is far behind or gone does not hold the log for
   // ever.
-  const Index kept = limit.value() > keep ? Index(limit.value() - keep) : Index{};
+  const Index kept = kept_before(limit);
   if (!context_.core.is_leader()) return kept;
   Index slowest = limit;
   for (const auto& peer : context_.core.status().peers)
@@ -81,6 +99,7 @@ void CheckpointKeeper::cut() {
   const auto term = context_.core.term_at(to);
   if (!term) return;
   cut_ = to;
+  bytes_until_.erase(bytes_until_.begin(), bytes_until_.lower_bound(to));
   const raft::EntryId id{*term, to};
   context_.core.compact(id);
   context_.ports.log.cut(id);

@@ -20,6 +20,7 @@ class CheckpointKeeper {
   CheckpointKeeper(Context& context, const std::optional<raft::EntryId>& last);
 
   void on_log_written(std::size_t bytes) { log_bytes_ += bytes; }
+  void on_committed(Index index, std::size_t bytes);
   void on_done(const CheckpointDone& done);
   void on_chunk_read(const SnapshotChunkRead& read);
   void on_transfer_released(MemberId peer) { transfers_.erase(peer); }
@@ -32,6 +33,7 @@ class CheckpointKeeper {
 
  private:
   [[nodiscard]] std::uint64_t log_bytes_max() const;
+  [[nodiscard]] Index kept_before(Index limit) const;
   [[nodiscard]] Index cut_limit() const;
   void cut();
 
@@ -42,6 +44,8 @@ class CheckpointKeeper {
   Index cut_;
   Instant new_since_;  ///< what the last checkpoint does not hold is as old as that, about
   Duration interval_;
+  std::uint64_t committed_bytes_ = 0;
+  std::map<Index, std::uint64_t> bytes_until_;  ///< committed_bytes_ at some of the entries after cut_
   std::map<MemberId, Index> transfers_;  ///< the snapshot each peer is being sent
 };
 

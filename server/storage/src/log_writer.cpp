@@ -13,6 +13,8 @@ namespace {
 
 /// How much of a new segment is written with zeros at a time, ahead of the records.
 constexpr std::uint64_t ahead_bytes = std::uint64_t{1} << 20;
+/// While records have this size on average, zeros would cost the disk more than the journal does.
+constexpr std::uint64_t large_record_bytes = std::uint64_t{32} << 10;
 
 }  // namespace
 
@@ -136,6 +138,7 @@ Result<void> LogWriter::write_record(const Draft& draft) {
   const auto bytes = record_.finish(segments().back()->number, tail_.checksum, draft.head);
   const auto began = std::chrono::steady_clock::now();
   if (auto done = out_.write_at(tail_.end, bytes); !done.has_value()) return done;
+  average_record_bytes_ = (15 * average_record_bytes_ + bytes.size()) / 16;
   if (auto done = write_ahead(tail_.end + bytes.size()); !done.has_value()) return done;
   if (auto done = out_.sync_data(); !done.has_value()) return done;
   last_flush_ = std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now() - began);
@@ -150,7 +153,7 @@ Result<void> LogWriter::write_record(const Draft& draft) {
 /// The first write of reserved blocks makes a flush wait for the file system's journal too, so many are written at once. They were
 /// zeros before and are zeros afterwards: a crash changes nothing that recovery sees. A segment that is used again has none.
 Result<void> LogWriter::write_ahead(std::uint64_t end) {
-  if (end <= written_until_) return {};
+  if (end <= written_until_ || average_record_bytes_ >= large_record_bytes) return {};
   const auto until = std::min(end + ahead_bytes, segments().back()->bytes / block_bytes * block_bytes);
   written_until_ = segments().back()->bytes;
   if (until <= end) return {};

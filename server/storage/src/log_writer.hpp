@@ -67,6 +67,7 @@ class LogWriter {
   Surroundings around_;
   File out_;                         // the newest segment
   std::uint64_t written_until_ = 0;  // its blocks behind this one are only reserved
+  std::uint64_t average_record_bytes_ = 0;
   LogTail tail_;
   RecordBuilder record_;
   RecordBuilder beginning_;

@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include "bulk_threads.hpp"
 #include "resolved_rows.hpp"
 
 namespace conclave::storage {
@@ -35,26 +36,47 @@ Result<std::unique_ptr<mvcc::Machine>> MachineLoader::finish() {
   return std::move(machine_);
 }
 
-/// Large values are read all together, in the order of their files. Gives the number of keys.
-static Result<std::size_t> load_keys(StateTable& table, MachineLoader& loader) {
+namespace {
+
+struct KeysOfPart {
   std::deque<mvcc::KeyValuePtr> keys;
-  std::vector<mvcc::KeyValuePtr*> references;
-  const auto collect = [&](codec::Table kind, ByteView key, ByteView value) -> Result<bool> {
-    if (kind != codec::Table::keys) return false;
-    auto row = codec::decode_stored_row(kind, key, value);
+  std::vector<mvcc::KeyValuePtr*> references;  // into `keys`
+};
+
+/// From `first` up to `end`, or to the last key if that is null.
+Result<void> read_keys(const Runs& runs, ByteView first, const std::string* end, KeysOfPart& part) {
+  const auto scanned = runs.scan(first, std::numeric_limits<std::uint64_t>::max(), [&](ByteView key, ByteView value) -> Result<bool> {
+    if (end != nullptr && key >= *end) return false;
+    auto row = codec::decode_stored_row(codec::Table::keys, key, value);
     if (!row.has_value()) return fail(row.error());
-    keys.push_back(std::move(std::get<mvcc::KeyRow>(*row).kv));
-    if (codec::has_references(value)) references.push_back(&keys.back());
+    part.keys.push_back(std::move(std::get<mvcc::KeyRow>(*row).kv));
+    if (codec::has_references(value)) part.references.push_back(&part.keys.back());
     return true;
-  };
-  if (auto done = table.scan_stored({}, std::numeric_limits<std::uint64_t>::max(), collect); !done.has_value()) return fail(done.error());
+  });
+  return scanned.has_value() ? Result<void>() : fail(scanned.error());
+}
+
+/// Large values are read all together, in the order of their files. Gives the number of keys.
+Result<std::size_t> load_keys(StateTable& table, MachineLoader& loader) {
+  const std::vector<std::string> firsts = table.runs().parts();
+  std::vector<KeysOfPart> parts(firsts.size());
+  const auto read = run_on_all_processors<std::monostate>(parts.size(), [&](std::size_t number, std::monostate&) {
+    return read_keys(table.runs(), firsts[number], number + 1 < firsts.size() ? &firsts[number + 1] : nullptr, parts[number]);
+  });
+  if (!read.has_value()) return fail(read.error());
+  std::vector<mvcc::KeyValuePtr*> references;
+  for (const KeysOfPart& part : parts) references.insert(references.end(), part.references.begin(), part.references.end());
   if (auto done = table.values().resolve(std::move(references), HistoryFiles::Reading::bulk); !done.has_value()) return fail(done.error());
-  const std::size_t count = keys.size();
-  for (; !keys.empty(); keys.pop_front()) {
-    if (auto done = loader.add(mvcc::KeyRow{std::move(keys.front())}); !done.has_value()) return fail(done.error());
+  std::size_t count = 0;
+  for (KeysOfPart& part : parts) {
+    for (; !part.keys.empty(); part.keys.pop_front(), ++count) {
+      if (auto done = loader.add(mvcc::KeyRow{std::move(part.keys.front())}); !done.has_value()) return fail(done.error());
+    }
   }
   return count;
 }
+
+}  // namespace
 
 Result<std::unique_ptr<mvcc::Machine>> load_machine(StateTable& table, const mvcc::MachineConfig& config) {
   const auto meta = table.meta();

@@ -1,14 +1,12 @@
 #include "place_reader.hpp"
 
 #include <algorithm>
-#include <atomic>
-#include <future>
 #include <numeric>
 #include <string>
-#include <thread>
 #include <tuple>
 #include <vector>
 
+#include "bulk_threads.hpp"
 #include "conclave/base/crc32c.hpp"
 #include "direct_buffer.hpp"
 
@@ -19,9 +17,6 @@ constexpr std::uint64_t extent_bytes_max = 1 << 20;
 /// Reading a gap of this size costs less than another read.
 constexpr std::uint64_t cached_gap_max = 2 << 10;
 constexpr std::uint64_t direct_gap_max = 64 << 10;
-/// Also on few processors, so that some threads compute while others wait for the disk.
-constexpr unsigned bulk_threads_min = 4;
-constexpr unsigned bulk_threads_max = 16;
 
 /// Places that one read covers.
 struct Extent {
@@ -79,22 +74,8 @@ class PlaceReader {
   }
 
   Result<void> read_in_bulk() const {
-    std::atomic<std::size_t> next = 0;
-    const auto work = [&]() -> Result<void> {
-      DirectBuffer buffer;
-      for (std::size_t at = next++; at < extents_.size(); at = next++) {
-        if (auto taken = read(extents_[at], block_bytes, buffer); !taken) return taken;
-      }
-      return {};
-    };
-    const std::size_t threads = std::clamp(std::thread::hardware_concurrency(), bulk_threads_min, bulk_threads_max);
-    std::vector<std::future<Result<void>>> others;
-    while (others.size() + 1 < std::min(threads, extents_.size())) others.push_back(std::async(std::launch::async, work));
-    Result<void> outcome = work();
-    for (auto& other : others) {
-      if (auto theirs = other.get(); outcome) outcome = std::move(theirs);
-    }
-    return outcome;
+    return run_on_all_processors<DirectBuffer>(
+        extents_.size(), [&](std::size_t number, DirectBuffer& buffer) { return read(extents_[number], block_bytes, buffer); });
   }
 
  private:

@@ -234,6 +234,17 @@ Result<void> Runs::end_merge() {
   return {};
 }
 
+std::vector<std::string> Runs::parts() const {
+  constexpr std::size_t blocks_in_part = 64;
+  std::vector<std::string> firsts(1);
+  if (runs_.empty()) return firsts;
+  const auto& blocks = (*std::ranges::max_element(runs_, {}, [](const auto& run) { return run->blocks().size(); }))->blocks();
+  for (std::size_t at = blocks_in_part; at < blocks.size(); at += blocks_in_part) {
+    if (blocks[at].first_key > firsts.back()) firsts.push_back(blocks[at].first_key);
+  }
+  return firsts;
+}
+
 Result<Runs::Scanned> Runs::scan(ByteView from, std::uint64_t bytes_max, const Visit& visit) const {
   MergeCursor rows(runs_);
   auto there = rows.seek(from);

@@ -49,6 +49,9 @@ class Runs {
   };
   [[nodiscard]] Result<Scanned> scan(ByteView from, std::uint64_t bytes_max, const Visit& visit) const;
 
+  /// Ascending keys that cut the rows into parts of some mebibytes; the first is empty. Several threads may scan at once.
+  [[nodiscard]] std::vector<std::string> parts() const;
+
   /// How many runs there are.
   [[nodiscard]] std::size_t count() const { return runs_.size(); }
 

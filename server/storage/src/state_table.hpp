@@ -72,6 +72,7 @@ class StateTable {
     return history_.read_all(places, HistoryFiles::Reading::cached, take);
   }
 
+  [[nodiscard]] const Runs& runs() const { return runs_; }
   [[nodiscard]] ValueStore& values() { return values_; }
   [[nodiscard]] std::uint64_t generation() const { return generation_; }
   [[nodiscard]] WtSession& session() { return session_; }

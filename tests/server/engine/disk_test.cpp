@@ -126,6 +126,22 @@ TEST_CASE("the time until a checkpoint begins with the first change that the las
   CHECK(bench[0].state.checkpoints == 2);
 }
 
+TEST_CASE("the log is kept for other members up to a number of bytes, or as many as the data has") {
+  static const std::size_t entry_bytes = raft::size_of({{}, Bytes(std::string("123"))});  // the bench's entries hold only a number
+  Bench bench(1, [](Config& config) { config.log_keep_bytes = 10 * entry_bytes; });
+  bench.elect();
+  const auto entries_kept_with = [&](std::size_t value_bytes) {
+    for (int count = 0; count < 150; ++count) {
+      bench.write(0, "put a " + std::string(value_bytes, 'v'));
+      bench.settle();
+    }
+    finish_checkpoint(bench);
+    return bench[0].engine->machine().applied().minus(bench[0].log.cut_to.index);
+  };
+  CHECK(entries_kept_with(1) == 10);
+  CHECK(entries_kept_with(50 * entry_bytes - mvcc::KeyValue::overhead_bytes - 1) == 50);
+}
+
 TEST_CASE("the log is kept for a backup that is behind, but not for ever") {
   Bench bench(1, [](Config& config) { config.log_keep_entries = 2; });
   bench.elect();

@@ -32,12 +32,12 @@ TEST_CASE("the log of a new segment is written ahead, and what stands in it is f
   auto options = small_options(scratch.path());
   options.log_file_bytes = 3 * block_mebibyte;
   const auto segment = scratch.path() / "log" / "0000000000000001.segment";
-  constexpr std::uint64_t writes = 8;
+  constexpr std::uint64_t writes = 100;
   {
     auto storage = open_storage(options);
     REQUIRE(storage.has_value());
-    for (std::uint64_t i = 1; i <= writes; ++i) write_entries(*storage, i, {make_entry(1, i, std::string(250'000, 'x'))});
-    const auto used = writes * 250'000;
+    for (std::uint64_t i = 1; i <= writes; ++i) write_entries(*storage, i, {make_entry(1, i, std::string(20'000, 'x'))});
+    const auto used = writes * 20'000;
     CHECK(written_until(segment) >= used + block_mebibyte / 8);
     CHECK(std::filesystem::file_size(segment) == 3 * block_mebibyte);
   }
