@@ -139,6 +139,7 @@ void read(const Frame& frame, Store& store) {
     return store.carry_out(frame);
   if (frame.kind == FrameKind::peer_message) return read_peer(frame);
   if (frame.kind == FrameKind::reply) return static_cast<void>(client::decode_reply(frame));
+  if (frame.kind == FrameKind::reply_rows) return static_cast<void>(client::decode_reply_rows(frame));
   if (frame.kind < FrameKind::write) return read_handshake(frame);
   static_cast<void>(client::decode_push(frame));
 }

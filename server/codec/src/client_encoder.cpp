@@ -216,6 +216,14 @@ Bytes ClientEncoder::reply(RequestId request, const engine::ReplyHeader& header,
   return frame;
 }
 
+Bytes ClientEncoder::reply_rows(RequestId request, std::uint32_t result, std::span<const mvcc::KeyValuePtr> kvs, bool with_values) {
+  Builder& builder = parts_->builder;
+  builder.Finish(wire::CreateReplyRows(builder, result, write_key_values(builder, kvs, with_values)));
+  Bytes frame = protocol::make_frame(FrameKind::reply_rows, request.value(), view_of(builder));
+  parts_->clear();
+  return frame;
+}
+
 protocol::OutFrame ClientEncoder::events_push(std::span<const engine::WatchId> watches, Revision revision, const Bytes& events,
                                               bool more) {
   Builder& builder = parts_->builder;

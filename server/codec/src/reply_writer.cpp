@@ -13,15 +13,6 @@ WrittenBody written_outcome(Offset<Table> offset) {
   return {wire::ReplyBodyTraits<Table>::enum_value, offset.Union()};
 }
 
-Offset<flatbuffers::Vector<Offset<wire::KeyValue>>> write_key_values(Builder& builder, const std::vector<mvcc::KeyValuePtr>& kvs,
-                                                                     bool with_value) {
-  if (kvs.empty()) return 0;
-  std::vector<Offset<wire::KeyValue>> offsets;
-  offsets.reserve(kvs.size());
-  for (const auto& kv : kvs) offsets.push_back(write_key_value(builder, *kv, with_value));
-  return builder.CreateVector(offsets);
-}
-
 /// Writes each alternative of a response as its own table.
 class Writer {
  public:
@@ -98,6 +89,15 @@ Offset<wire::KeyValue> write_key_value(Builder& builder, const mvcc::KeyValue& k
   const auto value = with_value ? bytes_of(builder, kv.value()) : Offset<flatbuffers::Vector<std::uint8_t>>(0);
   return wire::CreateKeyValue(builder, key, value, kv.create_revision().value(), kv.mod_revision().value(), kv.version(),
                               kv.lease().value());
+}
+
+Offset<flatbuffers::Vector<Offset<wire::KeyValue>>> write_key_values(Builder& builder, std::span<const mvcc::KeyValuePtr> kvs,
+                                                                     bool with_value) {
+  if (kvs.empty()) return 0;
+  std::vector<Offset<wire::KeyValue>> offsets;
+  offsets.reserve(kvs.size());
+  for (const auto& kv : kvs) offsets.push_back(write_key_value(builder, *kv, with_value));
+  return builder.CreateVector(offsets);
 }
 
 Offset<wire::LeaseInfo> write_lease(Builder& builder, const mvcc::LeaseInfo& lease) {

@@ -21,6 +21,8 @@ struct WrittenBody {
 
 [[nodiscard]] WrittenBody write_response(Builder& builder, const mvcc::ResponseBody& body, Values values);
 [[nodiscard]] flatbuffers::Offset<wire::KeyValue> write_key_value(Builder& builder, const mvcc::KeyValue& kv, bool with_value);
+[[nodiscard]] flatbuffers::Offset<flatbuffers::Vector<flatbuffers::Offset<wire::KeyValue>>> write_key_values(
+    Builder& builder, std::span<const mvcc::KeyValuePtr> kvs, bool with_value);
 [[nodiscard]] flatbuffers::Offset<wire::LeaseInfo> write_lease(Builder& builder, const mvcc::LeaseInfo& lease);
 
 }  // namespace conclave::codec

@@ -119,7 +119,7 @@ Limits ApplyRun::limits_in_force() const {
   if (state_.meta.machine_version < large_changes) return limits;
   limits.keys_changed_max = limits.lease_keys_max = std::numeric_limits<std::size_t>::max();
   limits.keys_scanned_max += 4 * state_.kv.keys().size();
-  // A client of the binary protocol is better refused than left without the result.
+  // A client that takes only one frame is better refused than left without the result.
   if (is_streamed_) limits.response_bytes_max = limits.streamed_bytes_max;
   return limits;
 }

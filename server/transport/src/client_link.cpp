@@ -1,10 +1,29 @@
 #include "client_link.hpp"
 
+#include <asio/post.hpp>
+
 #include "client_table.hpp"
 
 namespace conclave::transport {
 
 using protocol::FrameKind;
+
+namespace {
+
+constexpr std::size_t rows_frame_bytes = 128 << 10;
+/// A large reply is encoded this far ahead of the socket. Other replies wait behind no more of it.
+constexpr std::size_t large_reply_ahead_bytes = 512 << 10;
+
+/// A range by ascending keys stays in pages, which take bounded memory in the client too.
+void allow_large_reply(engine::ClientBody& body) {
+  if (auto* write = std::get_if<engine::WriteRequest>(&body)) write->streamed = true;
+  auto* read = std::get_if<engine::ReadRequest>(&body);
+  if (read == nullptr) return;
+  const auto* range = std::get_if<mvcc::RangeOp>(&read->query);
+  read->streamed = range == nullptr || range->sort_target != mvcc::SortTarget::key || range->sort_order != mvcc::SortOrder::ascending;
+}
+
+}  // namespace
 
 ClientLink::ClientLink(Hub& hub, ClientTable& table, engine::ConnectionId id, Stream stream)
     : Link(hub, std::move(stream),
@@ -82,6 +101,7 @@ void ClientLink::request(const protocol::Frame& frame) {
     const Error twice{Errc::malformed, "duplicate request id on this connection"};
     return refuse(Refusal::malformed, twice.context, twice);
   }
+  if ((features_ & protocol::feature_reply_rows) != 0) allow_large_reply(*body);
   hub_.emit(engine::ClientAsked{id_, id, std::move(*body)});
 }
 
@@ -91,8 +111,33 @@ void ClientLink::answer_refused(engine::RequestId request, const Error& why) {
 }
 
 void ClientLink::reply(engine::RequestId request, const engine::ReplyHeader& header, const engine::ReplyBody& body) {
+  if ((features_ & protocol::feature_reply_rows) != 0 && codec::LargeReply::is_needed(body)) {
+    large_replies_.emplace_back(request, header, std::get<mvcc::ResponsePtr>(body));
+    return continue_large_replies();
+  }
   in_flight_.erase(request);
   push({hub_.client_encoder.reply(request, header, body), {}}, false);
+}
+
+void ClientLink::continue_large_replies() {
+  while (is_open() && !large_replies_.empty() && queued_bytes() < large_reply_ahead_bytes) {
+    codec::LargeReply& first = large_replies_.front();
+    Bytes frame = first.next(hub_.client_encoder, rows_frame_bytes);
+    if (first.done()) {
+      in_flight_.erase(first.request());
+      large_replies_.pop_front();
+    }
+    push({std::move(frame), {}}, false);
+  }
+}
+
+/// Not at once: a client that reads as fast as this writes would keep the pass from ending.
+void ClientLink::on_written() {
+  if (large_replies_.empty() || std::exchange(will_continue_, true)) return;
+  asio::post(hub_.io, [this, self = shared_from_this()] {
+    will_continue_ = false;
+    continue_large_replies();
+  });
 }
 
 std::size_t ClientLink::push(protocol::OutFrame frame, bool with_credit, Outbox::Order order) {
@@ -110,6 +155,7 @@ void ClientLink::on_credit(std::size_t bytes) { hub_.emit(engine::ClientWritten{
 void ClientLink::on_closed(bool, const std::string& why) {
   hub_.log.debug("client gone", {{"remote", remote()}, {"why", why}});
   if (is_established()) hub_.emit(engine::ClientClosed{id_});
+  large_replies_.clear();
   table_.forget(id_);
 }
 

@@ -2,6 +2,9 @@
 
 #include <absl/container/flat_hash_set.h>
 
+#include <list>
+
+#include "conclave/codec/large_reply.hpp"
 #include "conclave/protocol/handshake.hpp"
 #include "link.hpp"
 
@@ -24,18 +27,22 @@ class ClientLink final : public Link {
   void on_frame(protocol::Frame frame) override;
   void on_closed(bool by_other_side, const std::string& why) override;
   void on_credit(std::size_t bytes) override;
+  void on_written() override;
   [[nodiscard]] bool wants_input() const override { return queued_bytes() < hub_.config.limits.queued_bytes_pause; }
 
   void greet(const protocol::Frame& frame);
   void send_hello();
   void request(const protocol::Frame& frame);
   void answer_refused(engine::RequestId request, const Error& why);
+  void continue_large_replies();
 
   ClientTable& table_;
   engine::ConnectionId id_;
   std::uint16_t version_ = 0;   // as agreed in the handshake
   std::uint64_t features_ = 0;  // likewise
   absl::flat_hash_set<engine::RequestId> in_flight_;  // reads and writes that wait for their reply
+  std::list<codec::LargeReply> large_replies_;        // the first is being sent
+  bool will_continue_ = false;                        // a call of continue_large_replies() is posted
 };
 
 }  // namespace conclave::transport

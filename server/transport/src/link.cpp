@@ -166,6 +166,7 @@ void Link::flush() {
     hub_.counters.bytes_out += result.bytes;
     ++hub_.counters.writes;
     progressed_ = hub_.patience();
+    on_written();
   }
   if (const std::size_t credit = outbox_.take_credit(); credit != 0) on_credit(credit);
   if (result.state == IoState::ended || result.state == IoState::failed) return finish(result.state == IoState::ended, result.why);

@@ -52,6 +52,8 @@ class Link : public std::enable_shared_from_this<Link> {
   virtual void on_closed(bool by_other_side, const std::string& why) = 0;
   /// Bytes of frames with credit left for the network.
   virtual void on_credit(std::size_t) {}
+  /// Some of the queue has left for the network.
+  virtual void on_written() {}
   /// False while the input has to wait.
   [[nodiscard]] virtual bool wants_input() const { return true; }
 

@@ -243,6 +243,10 @@ TEST_CASE("from machine version 6 on a delete or a lease may cover all keys, and
   streamed.envelope.origin_request = 1;
   CHECK(std::get<DeleteResult>(world.run(streamed).body).prev.size() == 6);
   fill();
+  streamed.envelope.session = world.open();
+  streamed.envelope.sequence = RequestSeq(1);
+  CHECK(std::get<DeleteResult>(world.run(streamed).body).prev.size() == 6);
+  fill();
   const Revision before = world.revision();
   CHECK(std::get<LeaseRevoked>(world.run(LeaseRevoke{lease}).body).keys_deleted == 6);
   CHECK(world.revision() == before.next());

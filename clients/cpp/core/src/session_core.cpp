@@ -88,9 +88,14 @@ void SessionCore::on_frame(LinkId link, const protocol::Frame& frame, Instant no
   parts.links.on_control_frame(link, frame);
   parts.follow_link_news();
   const bool serving = parts.links.serving() == link;
-  if (frame.kind == protocol::FrameKind::reply && (serving || parts.links.retired() == link)) parts.on_reply(link, frame);
-  if (serving && frame.kind >= protocol::FrameKind::events_push && frame.kind < protocol::FrameKind::peer_message)
+  const bool answers = serving || parts.links.retired() == link;
+  if (frame.kind == protocol::FrameKind::reply) {
+    if (answers) parts.on_reply(link, frame);
+  } else if (frame.kind == protocol::FrameKind::reply_rows) {
+    if (answers) parts.on_reply_rows(link, frame);
+  } else if (serving && frame.kind >= protocol::FrameKind::events_push && frame.kind < protocol::FrameKind::peer_message) {
     parts.on_push(link, frame);
+  }
   parts.unsettled = true;
 }
 

@@ -18,6 +18,7 @@ void SessionCore::Parts::work() {
   links.on_time();
   follow_link_news();
   const auto serving = links.serving();
+  early_rows.keep_only(serving, links.retired());
   const auto link = serving && log_in(*serving) ? serving : std::nullopt;
   renew_leases(link);
   report_lease_changes();
@@ -176,6 +177,9 @@ void SessionCore::Parts::lose_session() {
 
 void SessionCore::Parts::on_reply(LinkId link, const protocol::Frame& frame) {
   auto reply = decode_reply(frame);
+  if (reply) {
+    if (auto whole = early_rows.move_into(link, frame.id, *reply); !whole) reply = fail(whole.error());
+  }
   if (!reply) {
     operations.on_unreadable(link, frame.id, reply.error());
     links.reject(link, reply.error());
@@ -205,6 +209,14 @@ void SessionCore::Parts::on_reply(LinkId link, const protocol::Frame& frame) {
     case Operations::After::retry:
     case Operations::After::not_ours: return;
   }
+}
+
+void SessionCore::Parts::on_reply_rows(LinkId link, const protocol::Frame& frame) {
+  auto rows = decode_reply_rows(frame);
+  if (rows) return early_rows.add(link, frame.id, std::move(*rows));
+  operations.on_unreadable(link, frame.id, rows.error());
+  links.reject(link, rows.error());
+  follow_link_news();
 }
 
 void SessionCore::Parts::on_internal_reply(InternalRequest request, std::uint64_t wire_id, const WireReply& reply) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "conclave/client/session_core.hpp"
+#include "early_rows.hpp"
 #include "lease_watch.hpp"
 #include "links.hpp"
 #include "login.hpp"
@@ -53,6 +54,7 @@ struct SessionCore::Parts {
   void lose_session();
   void on_replaced(const Error& why);
   void on_reply(LinkId link, const protocol::Frame& frame);
+  void on_reply_rows(LinkId link, const protocol::Frame& frame);
   void on_internal_reply(InternalRequest request, std::uint64_t wire_id, const WireReply& reply);
   void on_push(LinkId link, const protocol::Frame& frame);
 
@@ -61,6 +63,7 @@ struct SessionCore::Parts {
   Login login;
   WatchBook watches;
   Operations operations;
+  EarlyRows early_rows;
   LeaseWatch leases;
   LeaseId session;
   std::uint64_t nonce = 0;  ///< of the session being opened or open

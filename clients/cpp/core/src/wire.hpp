@@ -65,6 +65,13 @@ struct WireReply {
 };
 [[nodiscard]] Result<WireReply> decode_reply(const protocol::Frame& frame);
 
+/// Rows that come ahead of a large reply.
+struct ReplyRows {
+  std::uint32_t result = 0;  ///< counts the reply's results depth first, without those of transactions
+  std::vector<KeyValue> kvs;
+};
+[[nodiscard]] Result<ReplyRows> decode_reply_rows(const protocol::Frame& frame);
+
 struct EventsPush {
   std::vector<std::uint64_t> watches;
   Revision revision;

@@ -284,6 +284,12 @@ Result<WireReply> decode_reply(const protocol::Frame& frame) {
   return reply_of(**reply);
 }
 
+Result<ReplyRows> decode_reply_rows(const protocol::Frame& frame) {
+  const auto rows = verified<wire::ReplyRows>(frame.payload.view());
+  if (!rows) return fail(rows.error());
+  return ReplyRows{(*rows)->result(), key_values((*rows)->kvs())};
+}
+
 Result<Push> decode_push(const protocol::Frame& frame) {
   const ByteView payload = frame.payload.view();
   switch (frame.kind) {

@@ -19,7 +19,7 @@ using Values = std::vector<std::optional<KeyValue>>;
 
 /// A change that depends on what keys hold.
 struct Update {
-  std::vector<std::string> keys;  ///< 1 to 128, with at most 4 MiB of values in all
+  std::vector<std::string> keys;  ///< 1 to 128
   /// Returns the writes, at most 128 and to any keys; none leaves everything as it is. An error ends the update with that error.
   /// It is called again after each conflict, so it should have no other effect.
   std::function<Result<std::vector<Op>>(const Values&)> compute;

@@ -185,6 +185,13 @@ void Bench::answer_put(std::uint64_t id, std::uint64_t revision, const std::stri
     return wire::CreatePutResult(to, to.CreateVector(reinterpret_cast<const std::uint8_t*>(key.data()), key.size()));
   }));
 }
+void Bench::answer_row(std::uint64_t id, std::uint32_t result, const std::string& value) {
+  Builder to;
+  const auto bytes = to.CreateVector(reinterpret_cast<const std::uint8_t*>(value.data()), value.size());
+  const auto row = wire::CreateKeyValue(to, bytes, bytes);
+  to.Finish(wire::CreateReplyRows(to, result, to.CreateVector(&row, 1)));
+  deliver(protocol::make_frame(protocol::FrameKind::reply_rows, id, view(to)));
+}
 void Bench::push_turn(std::uint64_t watch) {
   Builder turn;
   turn.Finish(wire::CreateTurnFired(turn, watch, 5));

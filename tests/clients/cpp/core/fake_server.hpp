@@ -48,6 +48,8 @@ class Bench {
 
   /// `key`: of a sequence put.
   void answer_put(std::uint64_t id, std::uint64_t revision = 5, const std::string& key = {});
+  /// A row ahead of the answer.
+  void answer_row(std::uint64_t id, std::uint32_t result, const std::string& value);
   void push_turn(std::uint64_t watch);
   void answer_opened(std::uint64_t id, std::uint64_t session = 900, std::uint64_t ttl_millis = 15'000);
   void answer_renewed(std::uint64_t id, std::uint64_t lease, std::uint64_t ttl_millis);

@@ -49,6 +49,34 @@ TEST_CASE("a write whose link is lost is sent again with the same sequence over 
   CHECK(bench.outcome(put)->has_value());
 }
 
+TEST_CASE("rows that come ahead of a reply become part of that reply and of no other") {
+  Bench bench;
+  open(bench);
+  const auto previous_of = [&](OperationId put) { return std::get<PutResult>((*bench.outcome(put))->body).previous; };
+  const OperationId large = bench.put("a");
+  const OperationId small = bench.put("b");
+  bench.answer_row(bench.last("put a").id, 0, "before");
+  bench.answer_put(bench.last("put b").id);
+  CHECK_FALSE(previous_of(small).has_value());
+  CHECK(bench.outcome(large) == nullptr);
+  SECTION("the reply follows") {
+    bench.answer_put(bench.last("put a").id);
+    CHECK(previous_of(large).value_or(KeyValue()).value == "before");
+  }
+  SECTION("the link is lost first") {
+    bench.lose_link();
+    bench.run(milliseconds(100));
+    bench.hello(2);
+    bench.answer_put(bench.last("put a").id);
+    CHECK_FALSE(previous_of(large).has_value());
+  }
+  SECTION("the reply has no place for some") {
+    bench.answer_row(bench.last("put a").id, 1, "stray");
+    bench.answer_put(bench.last("put a").id);
+    CHECK(bench.outcome(large)->error().code == Errc::internal);
+  }
+}
+
 TEST_CASE("a session whose opening was cut off is opened again with the same nonce") {
   Bench bench;
   bench.hello();

@@ -48,6 +48,7 @@ enum class FrameKind : std::uint8_t {
   watch_ended_push = 35,  ///< WatchEnded
   turn_fired_push = 36,   ///< TurnFired
   leader_news_push = 37,  ///< LeaderNews
+  reply_rows = 38,        ///< ReplyRows
   peer_message = 64,      ///< PeerMessage, for some a tail
 };
 

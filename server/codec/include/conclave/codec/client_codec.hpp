@@ -25,6 +25,9 @@ class ClientEncoder {
   ClientEncoder& operator=(ClientEncoder&&) noexcept;
 
   [[nodiscard]] Bytes reply(engine::RequestId request, const engine::ReplyHeader& header, const engine::ReplyBody& body);
+  /// A frame for LargeReply.
+  [[nodiscard]] Bytes reply_rows(engine::RequestId request, std::uint32_t result, std::span<const mvcc::KeyValuePtr> kvs,
+                                 bool with_values);
   /// `events` comes from EventEncoder and becomes the tail; it is shared, not copied.
   [[nodiscard]] protocol::OutFrame events_push(std::span<const engine::WatchId> watches, Revision revision, const Bytes& events,
                                                bool more);

@@ -184,7 +184,7 @@ struct Envelope {
   RequestSeq first_outstanding;  ///< outcomes below may be forgotten
 
   /// Whether the origin can send a response that is larger than a frame. The number says so, because older members pass it on as it is.
-  [[nodiscard]] bool is_streamed() const { return origin_request % 2 == 1 && session.is_zero(); }
+  [[nodiscard]] bool is_streamed() const { return origin_request % 2 == 1; }
 };
 
 struct Command {
