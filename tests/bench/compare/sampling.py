@@ -3,6 +3,7 @@
 The bytes are the device's, whoever wrote them, so nothing else should write meanwhile. What /proc/PID/io calls write_bytes is no measure of
 what reaches the disk: it counts whole folios of the page cache as often as one byte of them is written.
 """
+import contextlib
 import dataclasses
 import os
 
@@ -14,10 +15,11 @@ TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 class Sample:
     cpu_seconds: float = 0.0
     resident_bytes: int = 0
+    loop_seconds: float = 0.0  # of cpu_seconds, on the threads that run conclave's loop
 
     def since(self, earlier):
         """What was used since then; memory is not a flow and stays as it is."""
-        return Sample(self.cpu_seconds - earlier.cpu_seconds, self.resident_bytes)
+        return Sample(self.cpu_seconds - earlier.cpu_seconds, self.resident_bytes, self.loop_seconds - earlier.loop_seconds)
 
 
 def parse_stat(text):
@@ -39,18 +41,29 @@ def read(path):
         return file.read()
 
 
+def loop_seconds(pid):
+    """The loop runs on the main thread, or on the one that stands in for it."""
+    seconds = 0.0
+    for thread in os.listdir(f"/proc/{pid}/task"):
+        with contextlib.suppress(OSError):
+            text = read(f"/proc/{pid}/task/{thread}/stat")
+            seconds += parse_stat(text) if thread == str(pid) or "(loop)" in text else 0.0
+    return seconds
+
+
 def sample(pid):
     """An empty sample if the process has ended."""
     try:
-        return Sample(parse_stat(read(f"/proc/{pid}/stat")), 1024 * parse_named(read(f"/proc/{pid}/status"), "VmRSS"))
+        return Sample(parse_stat(read(f"/proc/{pid}/stat")), 1024 * parse_named(read(f"/proc/{pid}/status"), "VmRSS"), loop_seconds(pid))
     except OSError:
         return Sample()
 
 
 def total(samples):
-    """Of several processes together; the memory is that of the largest."""
+    """Of several processes together; memory and the loop's time are the largest of one."""
     samples = list(samples)
-    return Sample(sum(one.cpu_seconds for one in samples), max((one.resident_bytes for one in samples), default=0))
+    return Sample(sum(one.cpu_seconds for one in samples), max((one.resident_bytes for one in samples), default=0),
+                  max((one.loop_seconds for one in samples), default=0.0))
 
 
 def parse_diskstats(text, major, minor):

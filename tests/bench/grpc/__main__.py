@@ -2,7 +2,8 @@
 table of medians.
 
 The members share the CPUs with the load generator, which uses much of them, so the members' CPU
-time per put says more than the throughput.
+time per put says more than the throughput. The time on the busiest loop thread bounds the rate on a
+machine with many CPUs.
 """
 import argparse
 import json
@@ -41,7 +42,8 @@ def measure(members: Any, load: Any, case: Case, options: argparse.Namespace) ->
     if done == 0 or report["errors"] > 0:
         raise loads.LoadFailed(f"{members.name}, {name}: {done} done, {report['errors']} errors: {report['extra']}")
     found = {"rate": done / report["seconds"], "p50": report["p50_us"] / 1000, "p99": report["p99_us"] / 1000,
-             "cpu": report["members"]["cpu_seconds"] / done * 1e6, "memory": report["members"]["resident_bytes"] / 2**20}
+             "cpu": report["members"]["cpu_seconds"] / done * 1e6, "memory": report["members"]["resident_bytes"] / 2**20,
+             "loop": report["members"]["loop_seconds"] / done * 1e6}
     print(f"    {name:26}{found['rate']:10,.0f}/s  p50 {found['p50']:8.2f} ms  p99 {found['p99']:8.2f} ms  {found['cpu']:8.1f} us", file=sys.stderr, flush=True)
     return found
 
@@ -54,11 +56,12 @@ def run_system(members: Any, program: str, cases: list[Case], options: argparse.
 
 def table(found: Found, cases: list[Case]) -> str:
     """Markdown: for each case what both systems did, in the median over the rounds."""
-    lines = ["| | | rate | p50 | p99 | members' processor time of one | largest member |", "|---|---|---|---|---|---|---|"]
+    lines = ["| | | rate | p50 | p99 | members' processor time of one | of it on the busiest loop | largest member |", "|---|---|---|---|---|---|---|---|"]
     for name, _, _ in cases:
         for system, rounds in found.items():
             value = {key: statistics.median(one[name][key] for one in rounds) for key in rounds[0][name]}
-            lines.append(f"| {name} | {system} | {value['rate']:,.0f}/s | {value['p50']:.2f} ms | {value['p99']:.2f} ms | {value['cpu']:.1f} us | {value['memory']:.0f} MiB |")
+            loop = f"{value['loop']:.1f} us" if system == "conclave" else ""
+            lines.append(f"| {name} | {system} | {value['rate']:,.0f}/s | {value['p50']:.2f} ms | {value['p99']:.2f} ms | {value['cpu']:.1f} us | {loop} | {value['memory']:.0f} MiB |")
     return "\n".join(lines)
 
 
@@ -68,6 +71,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--seconds", type=int, default=8, help="Length of each measurement, in seconds (default: %(default)s)")
     parser.add_argument("--only", default="", help="Run only the cases whose name starts with this (default: all)")
     parser.add_argument("--systems", default="conclave,etcd", help="Systems to measure, comma-separated (default: %(default)s)")
+    parser.add_argument("--etcd", default="etcd", help="The etcd program to run (default: %(default)s)")
     parser.add_argument("--programs", default="build/bin", help="Directory of conclave's programs (default: %(default)s)")
     parser.add_argument("--directory", default=None, help="Directory for the members' data (default: a temporary one)")
     parser.add_argument("--json", help="Also write every single result to this file")
@@ -83,7 +87,7 @@ def main() -> None:
     processes.end_on_signals(options.rounds * len(found) * (len(cases) + 1) * (options.seconds + MARGIN_SECONDS))
     with tempfile.TemporaryDirectory(prefix="conclave-bench-", dir=options.directory) as directory:
         options.directory = directory
-        make = {"conclave": lambda: conclave.Conclave(directory, options.programs, http=True), "etcd": lambda: etcd.Etcd(directory)}
+        make = {"conclave": lambda: conclave.Conclave(directory, options.programs, http=True), "etcd": lambda: etcd.Etcd(directory, options.etcd)}
         for number in range(options.rounds):
             print(f"round {number + 1}", file=sys.stderr, flush=True)
             for name in list(found)[::1 if number % 2 == 0 else -1]:

@@ -64,12 +64,23 @@ def measure(members: Any, options: argparse.Namespace, size: int) -> Figures:
     return found
 
 
+def measure_past(members: Any, options: argparse.Namespace, size: int) -> Figures:
+    found = {}
+    with members:
+        run_phase(members, options, size, "--phase", "fill")
+        for changes in (50_000, 500_000):
+            report = run_phase(members, options, size, "--phase", "past", "--page", 200, "--changes", changes)
+            found[f"list in pages of 200 at the revision {changes:,} changes ago, s"] = report["past_seconds"]
+            found[f"the same at the present revision, after {changes:,}, s"] = report["seconds"]
+    return found
+
+
 def table(size: int, found: dict[str, Figures]) -> str:
     ours, theirs = found["conclave"], found.get("etcd")
     lines = [f"| objects of {size:,} bytes | conclave | etcd | conclave / etcd |", "|---|---|---|---|"]
     for name, value in ours.items():
-        others = f"{theirs[name]:,.1f} | {value / theirs[name]:.2f}" if theirs else " | "
-        lines.append(f"| {name} | {value:,.1f} | {others} |")
+        others = f"{theirs[name]:,.2f} | {value / theirs[name]:.2f}" if theirs else " | "
+        lines.append(f"| {name} | {value:,.2f} | {others} |")
     return "\n".join(lines)
 
 
@@ -78,6 +89,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--objects", type=int, default=100_000, help="Number of objects (default: %(default)s)")
     parser.add_argument("--sizes", default="4096,10240", help="Bytes of an object, comma-separated (default: %(default)s)")
     parser.add_argument("--seconds", type=int, default=30, help="Length of the updates at full speed (default: %(default)s)")
+    parser.add_argument("--past", action="store_true", help="Instead, list a revision of 50,000 and of 500,000 changes ago")
     parser.add_argument("--etcd", default="etcd", help="The etcd program, or '' for conclave alone (default: %(default)s)")
     parser.add_argument("--programs", default="build/bin", help="Directory of conclave's programs (default: %(default)s)")
     parser.add_argument("--directory", default=None, help="Directory for the members' data (default: a temporary one)")
@@ -93,9 +105,10 @@ def main() -> None:
         print(processes.output_of([options.etcd, "--version"]).partition("\n")[0])
     with tempfile.TemporaryDirectory(prefix="conclave-bench-", dir=options.directory) as directory:
         for size in sizes:
-            found = {"conclave": measure(conclave.Conclave(directory, options.programs, http=True), options, size)}
+            run, flags = (measure_past, ["--history-bytes", "16GiB"]) if options.past else (measure, [])
+            found = {"conclave": run(conclave.Conclave(directory, options.programs, flags, http=True), options, size)}
             if options.etcd:
-                found["etcd"] = measure(etcd.Etcd(directory, options.etcd), options, size)
+                found["etcd"] = run(etcd.Etcd(directory, options.etcd), options, size)
             print(table(size, found), end="\n\n", flush=True)
 
 

@@ -27,11 +27,12 @@ const (
 
 var (
 	endpoints = flag.String("endpoints", "", "HOST:PORT of the members, comma-separated")
-	phase     = flag.String("phase", "list", "fill, list or update")
+	phase     = flag.String("phase", "list", "fill, list, update or past")
 	objects   = flag.Int("objects", 100000, "number of objects")
 	valueSize = flag.Int("value-size", 10240, "bytes of each object")
 	pageSize  = flag.Int64("page", 500, "list: objects in a page")
 	rate      = flag.Int("rate", 0, "list: guarded updates a second beside it")
+	changes   = flag.Int("changes", 50000, "past: changes between the revision that is listed and the list")
 	duration  = flag.Duration("duration", 20*time.Second, "update: for how long")
 )
 
@@ -40,6 +41,7 @@ type Report struct {
 	Seconds      float64 `json:"seconds"`
 	Updates      int64   `json:"updates"`
 	SmallWriteMs float64 `json:"small_write_p99_ms"`
+	PastSeconds  float64 `json:"past_seconds"`
 }
 
 func check(err error, what string) {
@@ -124,6 +126,19 @@ func besideUpdates(client *clientv3.Client, model *Model, rate int, work func())
 	return report
 }
 
+// pastAndPresent times one list from before the changes, and one after them.
+func pastAndPresent(client *clientv3.Client, model *Model) Report {
+	model.change(client, *changes)
+	timed := func(at int64) float64 {
+		began := time.Now()
+		listed := list(client, *pageSize, at)
+		seconds := time.Since(began).Seconds()
+		check(model.agrees(listed), "list")
+		return seconds
+	}
+	return Report{PastSeconds: timed(model.start), Seconds: timed(0)}
+}
+
 func run(client *clientv3.Client) Report {
 	began := time.Now()
 	if *phase == "fill" {
@@ -134,14 +149,17 @@ func run(client *clientv3.Client) Report {
 	if *phase == "update" {
 		return besideUpdates(client, model, 0, func() { time.Sleep(*duration) })
 	}
+	if *phase == "past" {
+		return pastAndPresent(client, model)
+	}
 	var listed Listing
 	var report Report
 	if *rate == 0 {
 		began = time.Now()
-		listed = list(client, *pageSize)
+		listed = list(client, *pageSize, 0)
 		report.Seconds = time.Since(began).Seconds()
 	} else {
-		report = besideUpdates(client, model, *rate, func() { listed = list(client, *pageSize) })
+		report = besideUpdates(client, model, *rate, func() { listed = list(client, *pageSize, 0) })
 	}
 	check(model.agrees(listed), "list")
 	return report

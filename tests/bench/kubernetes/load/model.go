@@ -99,6 +99,32 @@ func (m *Model) update(client *clientv3.Client, rate int, stop *atomic.Bool) int
 	return done.Load()
 }
 
+// change updates about so many random objects, fifty in a transaction.
+func (m *Model) change(client *clientv3.Client, count int) {
+	const writers, together = 8, 50
+	inParallel(writers, func(number int) {
+		random := rand.New(rand.NewSource(m.start + int64(number)))
+		for done := 0; done < count/writers; done += together {
+			chosen := map[int]bool{}
+			var puts []clientv3.Op
+			for len(puts) < together {
+				if object := number + writers*random.Intn(*objects/writers); !chosen[object] {
+					chosen[object] = true
+					puts = append(puts, clientv3.OpPut(keyOf(object), valueOf(object, m.versions[object])))
+				}
+			}
+			ctx, cancel := call()
+			response, err := client.Txn(ctx).Then(puts...).Commit()
+			cancel()
+			check(err, "change")
+			for object := range chosen {
+				m.revisions[object] = append(m.revisions[object], response.Header.Revision)
+				m.versions[object]++
+			}
+		}
+	})
+}
+
 func (m *Model) watch(client *clientv3.Client, count *atomic.Int64) {
 	last := m.start
 	for response := range client.Watch(context.Background(), prefix, clientv3.WithPrefix(), clientv3.WithPrevKV(), clientv3.WithRev(last+1)) {
@@ -115,9 +141,9 @@ func (m *Model) watch(client *clientv3.Client, count *atomic.Int64) {
 	}
 }
 
-// list reads all objects in pages, at the revision of the first.
-func list(client *clientv3.Client, page int64) Listing {
-	var listing Listing
+// list reads all objects in pages, at the given revision or, for zero, at that of the first page.
+func list(client *clientv3.Client, page int64, at int64) Listing {
+	listing := Listing{at: at}
 	for from := prefix; ; {
 		ctx, cancel := call()
 		response, err := client.Get(ctx, from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(prefix)), clientv3.WithLimit(page), clientv3.WithRev(listing.at))
