@@ -37,6 +37,7 @@ set_property(TEST gateway_priorities gateway_realtime APPEND PROPERTY LABELS lis
 foreach(part v2_waits slow_watcher slow_clients many_waiters)
   conclave_script_test(gateway_${part} gateway/${part}.py ALONE MEMORY ARGS "${conclaved}")
 endforeach()
+conclave_script_test(gateway_threads gateway/threads.py ARGS "${bin}")
 conclave_script_test(gateway_real_sizes gateway/real_sizes.py ALONE TIMEOUT 600 ARGS "${bin}")
 add_library(hanging_disk MODULE gateway/hanging_disk.c)
 target_link_libraries(hanging_disk PRIVATE ${CMAKE_DL_LIBS})

@@ -271,8 +271,7 @@ void Connection::close() {
   present_ = nullptr;
   channel_->close();
   out_.clear();
-  shared_->connections.erase(self);
-  shared_->counters.connections = shared_->connections.size();
+  shared_->remove(self);
   if (auto reader = std::exchange(reader_, nullptr)) reader(fail(Errc::connection_lost, "the client disconnected"));
   if (const auto exchange = exchange_.lock()) notify_gone(*exchange);
   wake_waiters();

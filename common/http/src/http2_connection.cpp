@@ -185,8 +185,7 @@ void Http2Connection::close() {
   if (std::exchange(closed_, true)) return;
   const auto self = shared_from_this();
   channel_->close();
-  shared_->connections.erase(self);
-  shared_->counters.connections = shared_->connections.size();
+  shared_->remove(self);
   const auto streams = std::exchange(streams_, {});
   for (const auto& [id, stream] : streams) stream->record_close();
   for (const auto& [id, stream] : streams) stream->dispatch();

@@ -1,9 +1,14 @@
 #include "conclave/http/server.hpp"
 
+#include <unistd.h>
+
 #include <asio/ip/tcp.hpp>
+#include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
 #include <chrono>
 #include <csignal>
+#include <optional>
+#include <vector>
 
 #include "certificates.hpp"
 #include "conclave/http_core/response.hpp"
@@ -28,6 +33,19 @@ std::string date_now() {
   return http_date(std::chrono::duration_cast<std::chrono::seconds>(now).count());
 }
 
+/// Nothing: the connection has failed meanwhile, and is closed.
+std::optional<tcp::socket> move_to(asio::io_context& io, tcp::socket socket) {
+  std::error_code failed;
+  const tcp protocol = socket.local_endpoint(failed).protocol();
+  const int descriptor = failed ? -1 : socket.release(failed);
+  if (failed) return std::nullopt;
+  tcp::socket moved(io);
+  moved.assign(protocol, descriptor, failed);
+  if (!failed) return moved;
+  ::close(descriptor);
+  return std::nullopt;
+}
+
 }  // namespace
 
 struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
@@ -41,6 +59,7 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
   void accept();
   void pause_accepting(const std::string& why);
   void admit(tcp::socket socket);
+  void serve(std::unique_ptr<Channel> channel, bool is_too_many);
   void sweep();
   void stopped_when_empty();
   void close();
@@ -48,6 +67,7 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
   std::shared_ptr<Shared> shared;
   std::unique_ptr<net::TlsContext> certificates;
   tcp::acceptor acceptor;
+  std::vector<std::shared_ptr<Parts>> others;  // on other threads; this one uses only their io_context and `assigned`
   asio::steady_timer accept_timer;
   asio::steady_timer sweep_timer;
   Instant swept{};
@@ -91,16 +111,34 @@ void Server::Parts::admit(tcp::socket socket) {
   ++shared->counters.accepted;
   std::error_code ignored;
   socket.set_option(tcp::no_delay(true), ignored);
+  std::shared_ptr<Parts> least = shared_from_this();
+  std::size_t all = shared->assigned;
+  for (const auto& other : others) {
+    all += other->shared->assigned;
+    if (other->shared->assigned < least->shared->assigned) least = other;
+  }
   const Limits& limits = shared->options.limits;
-  const bool full = shared->connections.size() >= limits.connections_max;
-  const bool crowded = shared->connections.size() >= limits.connections_max + limits.turned_away_max;
+  const bool full = all >= limits.connections_max;
+  const bool crowded = all >= limits.connections_max + limits.turned_away_max;
   if (crowded || (full && certificates != nullptr)) return shared->refused("too_many_connections");  // no handshake for saying no
+  if (least.get() != this) {
+    auto moved = move_to(least->shared->io, std::move(socket));
+    if (!moved) return;
+    socket = std::move(*moved);
+  }
   auto channel =
       certificates == nullptr ? plain_channel(std::move(socket)) : tls_channel(std::move(socket), certificates->accepting());
+  ++least->shared->assigned;
+  if (least.get() == this) return serve(std::move(channel), full);
+  asio::post(least->shared->io, [least, channel = std::move(channel), full]() mutable { least->serve(std::move(channel), full); });
+}
+
+void Server::Parts::serve(std::unique_ptr<Channel> channel, bool is_too_many) {
+  if (shared->stopping) return static_cast<void>(--shared->assigned);
   const auto connection = std::make_shared<Connection>(shared, std::move(channel));
   shared->connections.insert(connection);
   shared->counters.connections = shared->connections.size();
-  if (full) return connection->turn_away({503, "too_many_connections", "too many connections; retry later"});
+  if (is_too_many) return connection->turn_away({503, "too_many_connections", "too many connections; retry later"});
   connection->start();
 }
 
@@ -132,6 +170,8 @@ void Server::Parts::close() {
   acceptor.close(ignored);
   accept_timer.cancel();
   sweep_timer.cancel();
+  others.clear();
+  shared->stopping = true;
   const auto connections = shared->connections;
   for (const auto& connection : connections) connection->close();
 }
@@ -147,13 +187,21 @@ Result<std::unique_ptr<Server>> Server::open(asio::io_context& io, Options optio
     parts->certificates = std::move(*certificates);
   }
   if (auto bound = parts->bind(); !bound.has_value()) return fail(bound.error());
-  parts->swept = parts->shared->now = steady_now();
-  parts->sweep();
   parts->accept();
   return std::unique_ptr<Server>(new Server(parts));
 }
 
-Server::Server(std::shared_ptr<Parts> parts) : parts_(std::move(parts)) {}
+std::unique_ptr<Server> Server::add_thread(asio::io_context& io, Handler handler) {
+  const auto other = std::make_shared<Parts>(io, parts_->shared->options, std::move(handler), parts_->shared->log);
+  parts_->others.push_back(other);
+  return std::unique_ptr<Server>(new Server(other));
+}
+
+Server::Server(std::shared_ptr<Parts> parts) : parts_(std::move(parts)) {
+  parts_->swept = parts_->shared->now = steady_now();
+  parts_->sweep();
+}
+
 Server::~Server() { parts_->close(); }
 
 std::uint16_t Server::port() const {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <asio/io_context.hpp>
+#include <atomic>
 #include <memory>
 #include <set>
 #include <string>
@@ -23,7 +24,7 @@ class AnyConnection {
   virtual void close() = 0;
 };
 
-/// What all connections of a server have in common.
+/// What the connections on one thread of a server have in common.
 struct Shared {
   Shared(asio::io_context& context, Options chosen, Handler handle, LogSink& sink)
       : io(context), options(std::move(chosen)), handler(std::move(handle)), log(sink) {}
@@ -34,11 +35,16 @@ struct Shared {
   LogSink& log;
   Counters counters;
   std::set<std::shared_ptr<AnyConnection>> connections;
+  std::atomic<std::size_t> assigned = 0;  // connections, also those on their way from the thread that accepts
   bool stopping = false;
   Instant now{};     // goes on with the sweeps, and stands still while the process does: nobody else has become slow then
   std::string date;  // for replies, made once a sweep
 
   void refused(const std::string& kind) { ++counters.refused[kind]; }
+  void remove(const std::shared_ptr<AnyConnection>& connection) {
+    assigned -= connections.erase(connection);
+    counters.connections = connections.size();
+  }
 };
 
 }  // namespace conclave::http

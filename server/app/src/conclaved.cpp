@@ -208,6 +208,7 @@ Result<void> Member::open(const FirstStart& first) {
   if (audit_ != nullptr) driver_->audit(*audit_);
   if (gateway_ != nullptr) {
     add_pages();
+    driver_->serve(*gateway_);
     gateway_->start();
   }
   relay_.attach(*transport_);

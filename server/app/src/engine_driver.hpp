@@ -8,6 +8,7 @@
 #include "audit_tap.hpp"
 #include "backup_feed.hpp"
 #include "conclave/engine/engine.hpp"
+#include "conclave/gateway/gateway.hpp"
 #include "conclave/storage/storage.hpp"
 #include "conclave/monitoring/meter.hpp"
 #include "conclave/transport/transport.hpp"
@@ -35,6 +36,9 @@ class EngineDriver final : public transport::Driven {
   /// From now on it sees what clients ask; it outlives this.
   void audit(AuditTap& tap) { audit_ = &tap; }
 
+  /// From now on it is flushed after each pass; it outlives this.
+  void serve(gateway::Gateway& gateway) { gateway_ = &gateway; }
+
   void deliver(engine::Event event) override {
     if (backup_ != nullptr && backup_->take(event)) return;
     meter_.saw(event);
@@ -49,6 +53,7 @@ class EngineDriver final : public transport::Driven {
     if (const auto news = memory_.poll(now)) deliver(*news);
     meter_.pass_begins();
     engine_.run_once(now);
+    if (gateway_ != nullptr) gateway_->flush();
     meter_.pass_ended(engine_.machine().applied());
     if (backup_ != nullptr) backup_->run_requests(now);
   }
@@ -96,6 +101,7 @@ class EngineDriver final : public transport::Driven {
   MemoryGuard memory_;
   std::function<void()> started_;
   BackupFeed* backup_ = nullptr;  // null: without backup
+  gateway::Gateway* gateway_ = nullptr;  // null: without HTTP
   std::optional<Error> stopped_;
   bool read_asked_ = false;  // since the last pass
   Instant clock_now_{};

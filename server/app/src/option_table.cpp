@@ -283,6 +283,8 @@ std::vector<OptionSpec> tuning_options() {
       bytes("max-request-bytes", "Maximum size of a client request", &Options::max_request_bytes, 4096, 1536 * 1024),
       number("max-concurrent-streams", "Maximum concurrent requests on one gRPC (HTTP/2) connection", &Options::max_concurrent_streams,
              1, 1'000'000),
+      with_default(number("http-threads", "Threads that serve HTTP and gRPC connections", &Options::http_threads, 1, 16),
+                   "half the processors, at most 8"),
       duration("history-retention", "Age at which old revisions are compacted", &Options::history_retention, seconds(1),
                std::chrono::hours(24 * 365)),
       bytes("preallocate-bytes",

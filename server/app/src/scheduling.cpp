@@ -63,4 +63,10 @@ void give_way() {
   request(wanted);
 }
 
+std::size_t usable_processors() {
+  ::cpu_set_t allowed;
+  const bool known = ::sched_getaffinity(0, sizeof(allowed), &allowed) == 0;  // it fails beyond 1,024 processors
+  return known ? static_cast<std::size_t>(CPU_COUNT(&allowed)) : CPU_SETSIZE;
+}
+
 }  // namespace conclave::app

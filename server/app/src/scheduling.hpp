@@ -1,5 +1,7 @@
 #pragma once
 
+#include <cstddef>
+
 #include "conclave/base/result.hpp"
 
 /// What the system is told of the threads of a member. Each function is about the thread that calls it.
@@ -15,5 +17,8 @@ void ask_for_short_turns();
 
 /// It has time: it and the threads that it starts get a tenth of a processor that others want whole, and take it from nobody.
 void give_way();
+
+/// How many processors it may run on; at least one.
+[[nodiscard]] std::size_t usable_processors();
 
 }  // namespace conclave::app

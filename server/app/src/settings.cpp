@@ -10,6 +10,7 @@
 #include "conclave/base/address.hpp"
 #include "conclave/base/assert.hpp"
 #include "conclave/engine/member_id.hpp"
+#include "scheduling.hpp"
 
 namespace conclave::app {
 namespace {
@@ -106,6 +107,8 @@ gateway::Config http_settings(const Options& options, const std::string& version
   config.version = version;
   config.peer_tls = !options.peer_tls.cert_file.empty();
   config.cors = options.cors;
+  // The other processors are for the loop, the disk's threads and the kernel's network work.
+  config.threads = options.http_threads != 0 ? options.http_threads : std::clamp<std::size_t>(usable_processors() / 2, 1, 8);
   config.scratch_directory = full_path(options.data_dir);
   config.limits.value_bytes_max = options.max_request_bytes;
   config.grpc.message_bytes_max = options.max_request_bytes + grpc_room;

@@ -35,6 +35,20 @@ void add_method(http::MetricsPage& page, const MethodCounters& method) {
 
 }  // namespace
 
+void add(Counters& sum, const Counters& more) {
+  const std::size_t known = sum.size();
+  for (std::size_t method = 0; method < more.size(); ++method) {
+    if (method >= known) {
+      sum.push_back(more[method]);
+      continue;
+    }
+    sum[method].started += more[method].started;
+    sum[method].messages_in += more[method].messages_in;
+    sum[method].messages_out += more[method].messages_out;
+    for (std::size_t code = 0; code < codes; ++code) sum[method].handled[code] += more[method].handled[code];
+  }
+}
+
 void add_metrics(http::MetricsPage& page, const Counters& counters) {
   for (const MethodCounters& method : counters) add_method(page, method);
 }

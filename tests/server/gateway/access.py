@@ -274,7 +274,7 @@ def clients_go_on(cluster, command):
 
 
 def main(arguments):
-    with Cluster(arguments[0]) as cluster:
+    with Cluster(arguments[0], flags=["--http-threads", "3"]) as cluster:
         root, ann, eve = add_users(cluster)
         cve_2026_33343_nested_transactions(ann)
         cve_2026_44283_previous_values_and_leases(root, eve)
@@ -288,7 +288,7 @@ def main(arguments):
         the_whole_state_is_for_root(cluster, root)
         etcdctl_manages_users(cluster)
     command = go_program(arguments[1])
-    with Cluster(arguments[0]) as cluster:
+    with Cluster(arguments[0], flags=["--http-threads", "3"]) as cluster:
         clients_go_on(cluster, command)
     return 0
 

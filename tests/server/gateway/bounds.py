@@ -81,7 +81,7 @@ def check_deadlines(cluster, member):
 
 
 def main(arguments):
-    with Cluster(arguments[0]) as cluster:
+    with Cluster(arguments[0], flags=["--http-threads", "3"]) as cluster:
         member = cluster.await_leader()
         cluster.call(member, "/v3/kv/put", {"key": "YQ==", "value": "Yg=="})
         check_large_value(cluster.http_ports[member])

@@ -21,7 +21,7 @@ class Site(Cluster):
     """One member that demands certificates, of clients and of peers."""
 
     def __init__(self, conclaved):
-        super().__init__(conclaved, members=1)
+        super().__init__(conclaved, members=1, flags=["--http-threads", "3"])
         self.folder = self.directory
         self.certificates = Certificates(self.folder, "n1", "root", "ann", "bo", "stranger")
         self.tls = self.certificates.client_context("root")

@@ -41,7 +41,7 @@ def main(arguments):
     failures = 0
     for name, command in (("clientv3", go_program(arguments[1])), ("etcd3", node_program(arguments[1]))):
         for members in (1, 3):
-            with Cluster(arguments[0], members=members) as cluster:
+            with Cluster(arguments[0], members=members, flags=["--http-threads", "3"]) as cluster:
                 endpoints = cluster.http_endpoints()
                 done = subprocess.run([*command, endpoints], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=RUN_SECONDS, check=False)
                 print(f"{name} against {members}: {'right' if done.returncode == 0 else done.stdout.decode(errors='replace')}")

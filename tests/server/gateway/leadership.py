@@ -25,7 +25,7 @@ def text(number):
 
 
 def main(arguments):
-    with Cluster(arguments[0]) as cluster:
+    with Cluster(arguments[0], flags=["--http-threads", "3"]) as cluster:
         leader = cluster.await_leader()
         target = (leader + 1) % 3
         ids = [cluster.status(i)["header"]["member_id"] for i in range(3)]

@@ -146,7 +146,7 @@ def through_a_leader_change(cluster):
 
 
 def main(arguments):
-    with Cluster(arguments[0]) as cluster:
+    with Cluster(arguments[0], flags=["--http-threads", "3"]) as cluster:
         locks(cluster)
         elections(cluster)
         through_a_leader_change(cluster)

@@ -89,7 +89,7 @@ class RealSizes(TestCase):
         self.assertEqual(self.cluster.status(0)["raftTerm"], term)
         self.cluster.kill()
         self.cluster.start()
-        self.cluster.await_ready()
+        self.cluster.await_ready(SANITIZER_FACTOR * TIMEOUT)
         self.assertNotIn("count", self.call("kv/range", key="AA==", range_end="AA==", count_only=True))
         last = self.call("kv/range", **many, revision=full, sort_order="DESCEND", limit=1)
         self.assertEqual((last["kvs"][0]["key"], last["count"]), (encode("many/0109999"), "110000"))

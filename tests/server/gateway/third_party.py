@@ -247,7 +247,7 @@ def main(arguments):
     require_modules(etcd3gw="python3-etcd3gw", tooz="python3-tooz", patroni="patroni", etcd="python3-etcd")
     assert set(arguments[1:]) <= set(dict(PARTS)), f"the parts are {list(dict(PARTS))}"
     logging.disable(logging.CRITICAL)  # what clients say of a member that is gone is no news
-    with Cluster(arguments[0]) as cluster:
+    with Cluster(arguments[0], flags=["--http-threads", "3"]) as cluster:
         for module, part in PARTS:
             if arguments[1:] and module not in arguments[1:]:
                 continue

@@ -134,7 +134,7 @@ def main(arguments):
     assert files, f"no transcripts in {HERE}"
     failures = 0
     for path in files:
-        with Cluster(arguments[0], flags=["--cors", "http://page.example"]) as cluster:
+        with Cluster(arguments[0], flags=["--cors", "http://page.example", "--http-threads", "3"]) as cluster:
             failures += run(cluster, path, update)
     print(f"{len(files)} files, {failures} answers that differ")
     return 1 if failures else 0

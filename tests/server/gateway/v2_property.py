@@ -213,7 +213,7 @@ def main(arguments):
     seed = int(arguments[1]) if len(arguments) > 1 else 7
     steps = int(arguments[2]) if len(arguments) > 2 else 5000 if os.environ.get("CONCLAVE_TEST_FULL") else 800
     rng = random.Random(seed)
-    with Cluster(arguments[0]) as cluster:
+    with Cluster(arguments[0], flags=["--http-threads", "3"]) as cluster:
         model = Model(int(cluster.call(0, "/v3/kv/range", {"key": "AA=="})["header"]["revision"]))
         for step in range(steps):
             method, path, p = random_operation(rng, model.index)

@@ -169,13 +169,13 @@ class Cluster(MemberGroup):
         index = max(applied())
         wait_for(f"all members apply entry {index}", lambda: min(applied()) >= index)
 
-    def await_ready(self) -> None:
+    def await_ready(self, timeout: float = TIMEOUT) -> None:
         """Waits until there is a leader and every member knows the client addresses of all."""
         def ready() -> bool:
             return all(member.check_runs() for member in self.members) and self.leader() is not None and all(
                 "clientURLs" in listed for member in self.members for listed in self.call(member, "/v3/cluster/member/list")["members"])
 
         if self.http_host:
-            wait_for("a leader, and members that know each other's addresses", ready, ignore=OSError)
+            wait_for("a leader, and members that know each other's addresses", ready, timeout, ignore=OSError)
         else:
             super().await_ready()

@@ -56,7 +56,7 @@ class ByteQueue {
   /// Moves bytes to `into` and returns their number.
   [[nodiscard]] std::size_t take(std::span<std::uint8_t> into) {
     const std::size_t size = std::min(into.size(), this->size());
-    std::copy_n(bytes_.data() + taken_, size, into.begin());
+    if (size > 0) std::memcpy(into.data(), bytes_.data() + taken_, size);
     taken_ += size;
     if (taken_ == bytes_.size()) clear();
     return size;

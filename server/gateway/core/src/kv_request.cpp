@@ -156,8 +156,7 @@ class Planner {
   void range(const etcdserverpb::RangeRequest& ask, std::vector<mvcc::Op>& out) {
     const mvcc::RangeOp op = range_op(ask, problem_);
     plan_.serializable = plan_.serializable && ask.serializable();
-    plan_.newest_at = std::max(plan_.newest_at, op.at);
-    if (!op.at.is_zero()) plan_.oldest_at = plan_.oldest_at.is_zero() ? op.at : std::min(plan_.oldest_at, op.at);
+    plan_.reads_past = plan_.reads_past || !op.at.is_zero();
     out.push_back({op});
     if (is_counted_apart(ask)) out.push_back({count_op(op)});
   }

@@ -164,7 +164,7 @@ void EngineLink::send(EngineLine& line, RequestId request, engine::ClientBody bo
 
 void EngineLink::refuse_later(const EngineLine& line, RequestId request, mvcc::Refused why) {
   asio::post(io_, [this, connection = line.connection, request, why = std::move(why)] {
-    on_reply(connection, request, last_header_, why);
+    on_reply(connection, request, last_header(), why);
   });
 }
 
@@ -240,7 +240,6 @@ void EngineLink::on_events(ConnectionId connection, const PushedEvents& pushed) 
 
 void EngineLink::on_reply(ConnectionId connection, RequestId request, const engine::ReplyHeader& header,
                           const engine::ReplyBody& body) {
-  last_header_ = header;
   if (request == login_request) return on_login(connection, body);
   if (const auto stream = streams_.find(connection); stream != streams_.end()) {
     const auto [line, sink] = stream->second;

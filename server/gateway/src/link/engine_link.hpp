@@ -14,6 +14,7 @@
 #include "conclave/engine/ports.hpp"
 #include "conclave/gateway_core/key_namespace.hpp"
 #include "identity.hpp"
+#include "last_header.hpp"
 
 namespace conclave::gateway {
 
@@ -63,7 +64,7 @@ class StreamSink {
 /// Requests of HTTP clients on their way to the engine, and its answers on their way back: to the engine they are connections like
 /// those of the binary protocol, numbered from a range of their own. Requests that have one answer share a connection for each
 /// identity; a stream has its own. Each connection says first whose it is, and what is asked waits for that; the keys of users who
-/// have a home get it here, and lose it here. On the thread of the gateway only; LoopLinks is what the engine sees of it.
+/// have a home get it here, and lose it here. Each HTTP thread has its own; LoopLinks is what the engine sees of it.
 class EngineLink {
  public:
   using Deliver = std::function<void(std::vector<engine::Event>)>;
@@ -77,12 +78,20 @@ class EngineLink {
 
   /// `deliver` hands events to the engine, on whatever thread that runs. What one pass of `io`, the gateway's, has for it goes
   /// together: the engine would otherwise be woken for the first of many requests and make an entry of that one.
-  /// `limits` are what requests are checked against.
-  EngineLink(asio::io_context& io, Deliver deliver, const mvcc::Limits& limits)
-      : io_(io), deliver_(std::move(deliver)), limits_(limits) {}
+  /// `limits` are what requests are checked against. `thread` numbers the HTTP threads from zero.
+  EngineLink(asio::io_context& io, std::size_t thread, Deliver deliver, const mvcc::Limits& limits, const LastHeader& last_header)
+      : io_(io),
+        deliver_(std::move(deliver)),
+        limits_(limits),
+        last_connection_(first_connection + thread * connections_per_thread),
+        last_header_(last_header) {}
 
   /// Whether the connection is one of these.
   [[nodiscard]] static bool owns(engine::ConnectionId connection) { return connection.value() >= first_connection; }
+  /// The thread of a connection that owns() accepts.
+  [[nodiscard]] static std::size_t thread_of(engine::ConnectionId connection) {
+    return (connection.value() - first_connection) / connections_per_thread;
+  }
 
   /// Asks once; `done` is called exactly once, later, unless the process ends.
   void ask(const Identity& identity, engine::ClientBody body, Done done, Rows rows = Rows::copied);
@@ -100,8 +109,7 @@ class EngineLink {
 
   /// Requests without an answer, those of streams apart.
   [[nodiscard]] std::size_t waiting() const { return waiting_.size(); }
-  /// Of the last answer: who leads, and how far this member was.
-  [[nodiscard]] const engine::ReplyHeader& last_header() const { return last_header_; }
+  [[nodiscard]] engine::ReplyHeader last_header() const { return last_header_.get(); }
 
   void on_reply(engine::ConnectionId connection, engine::RequestId request, const engine::ReplyHeader& header,
                 const engine::ReplyBody& body);
@@ -111,6 +119,7 @@ class EngineLink {
 
  private:
   static constexpr std::uint64_t first_connection = 1ULL << 63U;
+  static constexpr std::uint64_t connections_per_thread = 1ULL << 56U;
   using LinePtr = std::shared_ptr<EngineLine>;
   struct Waiting {
     LinePtr line;
@@ -138,9 +147,9 @@ class EngineLink {
   Deliver deliver_;
   const mvcc::Limits& limits_;
   std::vector<engine::Event> leaving_;  // not empty: they leave when what is ready now has run
-  engine::ConnectionId last_connection_{first_connection};
+  engine::ConnectionId last_connection_;
   engine::RequestId last_request_;
-  engine::ReplyHeader last_header_;
+  const LastHeader& last_header_;
   std::map<Identity, LinePtr> shared_;
   std::unordered_map<engine::RequestId, Waiting> waiting_;
   std::unordered_map<engine::ConnectionId, Stream> streams_;

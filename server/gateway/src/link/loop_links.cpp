@@ -1,6 +1,6 @@
 #include "loop_links.hpp"
 
-#include <asio/post.hpp>
+#include <algorithm>
 #include <utility>
 
 namespace conclave::gateway {
@@ -13,45 +13,30 @@ std::size_t credit_of(std::size_t bytes, std::size_t watches) { return (bytes + 
 
 }  // namespace
 
-void LoopLinks::tell(ConnectionId connection, News news) {
-  bool wake = false;
-  {
-    const std::scoped_lock lock(mutex_);
-    wake = queued_.empty();
-    queued_.push_back({connection, std::move(news)});
-  }
-  if (wake) asio::post(io_, [this] { drain(); });
+void LoopLinks::tell(ConnectionId connection, Inbox::News news) {
+  inboxes_[EngineLink::thread_of(connection)]->add(connection, std::move(news));
+  has_news_ = true;
 }
 
-void LoopLinks::drain() {
-  std::vector<Told> all;
-  {
-    const std::scoped_lock lock(mutex_);
-    all.swap(queued_);
-  }
-  for (const Told& told : all) hand_on(told);
-}
-
-void LoopLinks::hand_on(const Told& told) {
-  if (const auto* answer = std::get_if<Answer>(&told.news))
-    return link_.on_reply(told.connection, answer->request, answer->header, answer->body);
-  if (const auto* events = std::get_if<PushedEvents>(&told.news)) return link_.on_events(told.connection, *events);
-  StreamSink* const sink = link_.sink_of(told.connection);
-  if (sink == nullptr) return;
-  if (const auto* bookmark = std::get_if<PushedBookmark>(&told.news)) return sink->on_bookmark(*bookmark);
-  if (const auto* ended = std::get_if<Ended>(&told.news)) return sink->on_watch_ended(ended->watch, ended->why);
-  if (const auto* turn = std::get_if<Turn>(&told.news)) return sink->on_turn(turn->watch, turn->fired);
-  if (const auto* news = std::get_if<LeaderNews>(&told.news)) sink->on_leader_news(news->has_leader);
+/// The header goes first: a client that has been told of a revision may ask any thread next.
+void LoopLinks::flush() {
+  if (!std::exchange(has_news_, false)) return;
+  last_header_.set(header_);
+  for (Inbox* const inbox : inboxes_) inbox->flush();
 }
 
 void LoopLinks::reply(ConnectionId connection, engine::RequestId request, const engine::ReplyHeader& header,
                       const engine::ReplyBody& body) {
-  tell(connection, Answer{request, header, body});
+  const Revision newest = std::max(header_.revision, header.revision);
+  header_ = header;
+  header_.revision = newest;
+  tell(connection, Inbox::Answer{request, header, body});
 }
 
 std::size_t LoopLinks::push_events(ConnectionId connection, std::span<const engine::WatchId> watches, Revision revision,
                                    const Bytes& events, bool more) {
   const std::size_t credit = credit_of(events.size(), watches.size());
+  header_.revision = std::max(header_.revision, revision);
   tell(connection, PushedEvents{{watches.begin(), watches.end()}, revision, events, more, credit});
   return credit;
 }
@@ -63,14 +48,16 @@ std::size_t LoopLinks::push_bookmark(ConnectionId connection, std::span<const en
 }
 
 void LoopLinks::push_watch_ended(ConnectionId connection, engine::WatchId watch, const engine::WatchEnded& why) {
-  tell(connection, Ended{watch, why});
+  tell(connection, Inbox::Ended{watch, why});
 }
 
 void LoopLinks::push_turn(ConnectionId connection, engine::WatchId watch, const mvcc::TurnFired& turn) {
-  tell(connection, Turn{watch, turn});
+  tell(connection, Inbox::Turn{watch, turn});
 }
 
-void LoopLinks::push_leader_news(ConnectionId connection, bool has_leader, MemberId) { tell(connection, LeaderNews{has_leader}); }
+void LoopLinks::push_leader_news(ConnectionId connection, bool has_leader, MemberId) {
+  tell(connection, Inbox::LeaderNews{has_leader});
+}
 
 void LoopLinks::close(ConnectionId, const Error&) {}  // the engine closes no connection for what HTTP requests can do
 

@@ -8,8 +8,8 @@
 
 namespace conclave::gateway {
 
-/// The thread on which everything of HTTP happens: sockets, JSON, TLS. The loop that replicates does none
-/// of it, and takes the processor from this thread when it is woken.
+/// A thread for the sockets, JSON and TLS of HTTP. The loop that replicates does none of that, and takes the processor from such a
+/// thread when it is woken.
 class OwnThread {
  public:
   OwnThread();

@@ -61,8 +61,8 @@ void refuse_v2(const CallContext& context, const http::ExchangePtr& exchange, co
   reply_v2(context, exchange, {500, "{\"message\":\"Internal Server Error\"}\n"});
 }
 
-V2Api::V2Api(asio::io_context& io, const CallContext& context)
-    : io_(io), context_(context), feed_(context), expiry_(io, context, stats_), started_ms_(wall_clock_ms()) {}
+V2Api::V2Api(asio::io_context& io, const CallContext& context, V2Statistics& stats)
+    : io_(io), context_(context), feed_(context), stats_(stats) {}
 
 void V2Api::add_routes(http::Router& router) {
   for (const char* method : {"GET", "HEAD", "PUT", "POST", "DELETE"})
@@ -118,11 +118,12 @@ std::shared_ptr<V2Wait> V2Api::new_wait(const http::ExchangePtr& exchange, const
       if (done == nullptr) return;
       done->release();
       feed_.note_closed();
-      waits_.erase(done);
+      if (waits_.erase(done) != 0) stats_.on_wait_ended();
     });
   });
   *mine = waiting;
   waits_.insert(waiting);
+  stats_.on_wait_begun();
   return waiting;
 }
 
@@ -143,9 +144,9 @@ void V2Api::add_stats(http::Router& router) {
 }
 
 Answer V2Api::self_stats(const engine::StatusReply& status) const {
-  return done(v2::self_json(status, {wall_clock_ms(), started_ms_, expiry_.leader_since_ms()}));
+  return done(v2::self_json(status, stats_.since(wall_clock_ms())));
 }
 
-Answer V2Api::store_stats(const engine::StatusReply&) const { return done(stats_.json(waits_.size())); }
+Answer V2Api::store_stats(const engine::StatusReply&) const { return done(stats_.store_json()); }
 
 }  // namespace conclave::gateway

@@ -6,19 +6,18 @@
 #include <string>
 
 #include "calls.hpp"
-#include "conclave/gateway_core/v2_stats.hpp"
 #include "conclave/gateway_core/v2_tree.hpp"
 #include "conclave/http/router.hpp"
-#include "v2_expiry.hpp"
 #include "v2_feed.hpp"
+#include "v2_statistics.hpp"
 
 namespace conclave::gateway {
 
 /// The v2 keys API over the replicated store, with the members and statistics that its clients ask for.
 class V2Api {
  public:
-  /// `io` and `context` outlive it.
-  V2Api(asio::io_context& io, const CallContext& context);
+  /// The arguments outlive it.
+  V2Api(asio::io_context& io, const CallContext& context, V2Statistics& stats);
 
   void add_routes(http::Router& router);
 
@@ -34,9 +33,7 @@ class V2Api {
   asio::io_context& io_;
   const CallContext& context_;
   V2Feed feed_;
-  v2::StoreStats stats_;
-  V2Expiry expiry_;
-  std::int64_t started_ms_;
+  V2Statistics& stats_;
   std::set<std::shared_ptr<V2Wait>> waits_;
 };
 

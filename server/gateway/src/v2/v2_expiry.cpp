@@ -26,8 +26,8 @@ std::size_t count_rules(const mvcc::AccessList& list) {
 
 }  // namespace
 
-V2Expiry::V2Expiry(asio::io_context& io, const CallContext& context, v2::StoreStats& stats)
-    : context_(context), stats_(stats), timer_(io), leader_since_ms_(wall_clock_ms()) {
+V2Expiry::V2Expiry(asio::io_context& io, const CallContext& context, V2Statistics& stats)
+    : context_(context), stats_(stats), timer_(io) {
   schedule();
 }
 
@@ -63,7 +63,7 @@ void V2Expiry::scan(const std::string& prefix) {
              keep->text(prefix + v2::due_key(wall_clock_ms() + 1, ""))};
   op.limit = expiries_per_tick;
   const auto on_read = [this, prefix](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
-    if (std::exchange(leader_, header.leader) != header.leader) leader_since_ms_ = wall_clock_ms();
+    if (std::exchange(leader_, header.leader) != header.leader) stats_.on_new_leader(wall_clock_ms());
     leads_ = header.leader == header.member;
     const mvcc::RangeResult* due = range_in(body);
     if (due == nullptr || !leads_) return;

@@ -45,7 +45,7 @@ void V2Feed::open() {
 /// through this member is no news.
 void V2Feed::admit(std::shared_ptr<V2Wait> wait) {
   if (wait->closed()) return;
-  const engine::ReplyHeader& header = context_.link.last_header();
+  const engine::ReplyHeader header = context_.link.last_header();
   const std::uint64_t now = std::max(position_, header.revision.value());
   const std::uint64_t asked = wait->request().wait_index;
   const std::uint64_t from = asked == 0 ? now + 1 : asked;

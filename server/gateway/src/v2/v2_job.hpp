@@ -10,7 +10,7 @@ namespace conclave::gateway {
 /// nothing of that has changed; else it is decided again.
 class V2Job : public std::enable_shared_from_this<V2Job> {
  public:
-  V2Job(const CallContext& context, http::ExchangePtr exchange, v2::Request request, v2::StoreStats& stats)
+  V2Job(const CallContext& context, http::ExchangePtr exchange, v2::Request request, V2Statistics& stats)
       : context_(context), exchange_(std::move(exchange)), request_(std::move(request)), stats_(stats) {}
 
   void start();
@@ -26,7 +26,7 @@ class V2Job : public std::enable_shared_from_this<V2Job> {
   const CallContext& context_;
   http::ExchangePtr exchange_;
   v2::Request request_;
-  v2::StoreStats& stats_;
+  V2Statistics& stats_;
   int tries_ = 0;
 };
 

@@ -7,10 +7,10 @@
 namespace conclave::gateway {
 
 /// Bounds the memory of watch streams that must send a large revision as one message, and so collect it first. Beyond the budget
-/// only the stream that began first goes on. On the thread of the gateway.
+/// only the stream that began first goes on. Each HTTP thread has its own.
 class BatchBudget {
  public:
-  explicit BatchBudget(std::size_t bytes_max = std::size_t{128} << 20) : bytes_max_(bytes_max) {}
+  explicit BatchBudget(std::size_t bytes_max) : bytes_max_(bytes_max) {}
 
   /// Counts `bytes` more for `stream`, and calls `go_on` when it may collect more: at once, or in a release(). A later call
   /// replaces a `go_on` that still waits.

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "conclave/gateway_core/kv_request.hpp"
+#include "conclave/gateway_core/past_ranges.hpp"
 #include "services.hpp"
 
 namespace conclave::gateway {
@@ -81,17 +82,22 @@ void write_txn(const CallContext& context, const PlannedTxnPtr& planned, const C
   carry_out(context, caller->identity(), mvcc::Op{planned->plan.op}, then, streamed);
 }
 
-/// A transaction that goes through the log cannot read past revisions. For a compacted or future revision, use etcd's error.
-void refuse_old_ranges(const CallContext& context, const PlannedTxnPtr& planned, const CallerPtr& caller) {
-  context.link.ask(
-      caller->identity(), engine::StatusRequest{},
-      [planned, caller](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
-        const auto* status = std::get_if<engine::StatusReply>(&body);
-        if (planned->plan.newest_at > header.revision) return caller->refuse(api_error(Errc::future_revision, {}));
-        if (status != nullptr && planned->plan.oldest_at < status->compacted) return caller->refuse(api_error(Errc::compacted, {}));
-        caller->refuse({Code::unimplemented,
-                        "conclave: a transaction that writes cannot read at a past revision; send a separate range request"});
-      });
+void write_txn_with_past(const CallContext& context, const PlannedTxnPtr& planned, const CallerPtr& caller) {
+  const SplitTxn split = split_off_past(planned->plan.op, planned->arena);
+  const auto write_present = [&context, planned, caller, present = split.present](const Head&, const mvcc::ResponsePtr& past) {
+    const auto then = [planned, caller, past](const Outcome& outcome) {
+      if (!outcome.has_value()) return caller->refuse(outcome.error());
+      const auto joined = std::make_shared<mvcc::Response>(*outcome->response);
+      auto& result = std::get<mvcc::TxnResult>(joined->body);
+      result = join_results(planned->plan.op, std::get<mvcc::TxnResult>(past->body), std::move(result));
+      joined->hidden_key_bytes = std::max(joined->hidden_key_bytes, past->hidden_key_bytes);
+      // The engine counts the versions from disk for as long as their response lives.
+      const auto both = std::make_shared<std::pair<mvcc::ResponsePtr, mvcc::ResponsePtr>>(joined, past);
+      respond_txn(*planned, outcome->head, mvcc::ResponsePtr(both, joined.get()), caller);
+    };
+    carry_out(context, caller->identity(), mvcc::Op{present}, then, streamed);
+  };
+  read_whole(context, caller, planned, split.past, false, write_present);
 }
 
 }  // namespace
@@ -149,7 +155,7 @@ void txn(const CallContext& context, const RequestPtr<etcdserverpb::TxnRequest>&
     note(problem, Code::invalid_argument, "etcdserver: too many operations in txn request");
   if (problem) return caller->refuse(*problem);
   if (!planned->plan.changes) return read_txn(context, planned, caller);
-  if (!planned->plan.newest_at.is_zero()) return refuse_old_ranges(context, planned, caller);
+  if (planned->plan.reads_past) return write_txn_with_past(context, planned, caller);
   write_txn(context, planned, caller);
 }
 

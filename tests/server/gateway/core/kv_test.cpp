@@ -208,8 +208,7 @@ TEST_CASE("what no transaction may be is refused before it is carried out") {
   CHECK(told(Planned(nested).problem) == "3 conclave: transactions are nested more than 4 levels deep");
   CHECK(told(Planned(R"({"success":[{}]})").problem) == "3 etcdserver: key not found");
   const Planned old(R"({"success":[{"request_range":{"key":"YQ==","revision":3}},{"request_range":{"key":"YQ==","revision":5}}]})");
-  CHECK(old.plan.oldest_at == Revision(3));
-  CHECK(old.plan.newest_at == Revision(5));
+  CHECK(old.plan.reads_past);
 }
 
 TEST_CASE("a range's answer leaves out what is zero and may come in pages") {

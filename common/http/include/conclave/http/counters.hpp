@@ -22,4 +22,17 @@ struct Counters {
   std::map<std::string, std::uint64_t> refused;
 };
 
+/// Adds the counters of another thread.
+inline void add(Counters& sum, const Counters& more) {
+  sum.accepted += more.accepted;
+  sum.connections += more.connections;
+  sum.requests += more.requests;
+  sum.open_replies += more.open_replies;
+  sum.bytes_in += more.bytes_in;
+  sum.bytes_out += more.bytes_out;
+  for (std::size_t family = 0; family < sum.replies.size(); ++family) sum.replies[family] += more.replies[family];
+  sum.certificates_failed += more.certificates_failed;
+  for (const auto& [kind, count] : more.refused) sum.refused[kind] += count;
+}
+
 }  // namespace conclave::http

@@ -28,6 +28,11 @@ class Server {
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
+  /// A further server, on the thread of `io`, for a share of the connections that this one accepts: each goes to the server that
+  /// has the fewest. The limit on connections holds for all together; each has its own counters and is stopped by itself. Call it
+  /// before either io_context runs, and destroy this server first.
+  [[nodiscard]] std::unique_ptr<Server> add_thread(asio::io_context& io, Handler handler);
+
   [[nodiscard]] std::uint16_t port() const;
   [[nodiscard]] const Counters& counters() const;
 

@@ -65,6 +65,7 @@ struct Options {
   std::uint64_t snapshot_entries = 100'000;
   std::uint64_t max_request_bytes = 1536 * 1024;
   std::uint64_t max_concurrent_streams = 2'000;  ///< of one HTTP/2 connection
+  std::uint64_t http_threads = 0;                ///< zero: by the number of processors
   Duration history_retention = std::chrono::hours(1);
   std::uint64_t history_bytes = 2ULL << 30;
   std::uint64_t preallocate_bytes = 64ULL << 20;

@@ -31,24 +31,27 @@ struct Config {
   bool peer_tls = false;          ///< members reach each other with TLS: how their URLs begin
   std::vector<std::string> cors;  ///< origins of pages that may ask; "*": all
   grpc::Limits grpc;
+  std::size_t threads = 1;              ///< that share the connections; at most 128
   std::string scratch_directory = ".";  ///< for what snapshots are put together in
 };
 
 /// What a member serves over HTTP: the interface of etcd v3 as gRPC and as JSON, the v2 keys API and /version (docs/http.md). To
-/// the engine its requests are those of client connections. All of it happens on a thread of its own, which gives way to the
+/// the engine its requests are those of client connections. All of it happens on threads of its own, which give way to the
 /// engine's; the methods here are for the engine's thread.
 class Gateway {
  public:
   using Deliver = std::function<void(std::vector<engine::Event>)>;
   /// Binds the port. `deliver` hands events to the engine for its next pass, from any thread. `loop` is where the engine runs; it
   /// and `log`, which is thread-safe, outlive the gateway.
-  [[nodiscard]] static Result<std::unique_ptr<Gateway>> open(asio::io_context& loop, Config config, Deliver deliver, LogSink& log);
+  [[nodiscard]] static Result<std::unique_ptr<Gateway>> open(asio::io_context& loop, const Config& config, Deliver deliver, LogSink& log);
   ~Gateway();
   Gateway(const Gateway&) = delete;
   Gateway& operator=(const Gateway&) = delete;
 
   /// The engine's way to clients: to those of this gateway, and to all others through `others`, which lives as long.
   [[nodiscard]] engine::ClientLinks& clients(engine::ClientLinks& others);
+  /// After each pass of the engine: hands its output to the threads.
+  void flush();
   /// Further paths, for what else the member serves on this port: their handlers run on the engine's thread, with an exchange that
   /// only replies or refuses. Before start().
   [[nodiscard]] http::Router& router();
@@ -63,7 +66,7 @@ class Gateway {
   /// The member is about to end: clients of gRPC are told to make further calls elsewhere. `then` is called once, on another thread,
   /// when the calls that were under way are answered, or after a second or so.
   void retire(std::function<void()> then);
-  /// Runs `work` on the gateway's thread, for what would hold up the engine's.
+  /// Runs `work` on one of the gateway's threads, for what would hold up the engine's.
   void run_aside(std::function<void()> work);
 
  private:

@@ -26,6 +26,9 @@ struct MethodCounters {
 /// One entry for each registered method. Calls of unknown methods are not counted, so clients cannot make the list grow.
 using Counters = std::deque<MethodCounters>;
 
+/// Adds the counters of another thread that has the same methods. `sum` may be empty.
+void add(Counters& sum, const Counters& more);
+
 /// Adds the grpc_server_*_total metrics of each method, with the labels that etcd's dashboards expect.
 void add_metrics(http::MetricsPage& page, const Counters& counters);
 

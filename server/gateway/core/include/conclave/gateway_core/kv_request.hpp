@@ -27,8 +27,7 @@ struct TxnPlan {
   mvcc::TxnOp op;
   bool changes = false;      ///< an operation other than a range is among them
   bool serializable = true;  ///< every range is
-  Revision oldest_at;        ///< of the ranges that name a revision; zero: none does
-  Revision newest_at;
+  bool reads_past = false;   ///< a range names a revision
   std::size_t operations = 0;  ///< on the longest way through it, as the state machine counts them
 };
 /// `arena` keeps the lists of the plan.

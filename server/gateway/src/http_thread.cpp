@@ -1,0 +1,133 @@
+#include "http_thread.hpp"
+
+#include <asio/post.hpp>
+#include <optional>
+#include <utility>
+
+#include "conclave/gateway_core/json_writer.hpp"
+#include "conclave/gateway_core/message_json.hpp"
+#include "conclave/http_core/grpc_wire.hpp"
+#include "conclave/http_core/origin.hpp"
+#include "v3/json_stream.hpp"
+
+namespace conclave::gateway {
+namespace {
+
+constexpr std::size_t batch_budget_bytes = std::size_t{128} << 20;  // of all threads together
+
+http::Fields cors_fields(const std::string& origin) {
+  return {{"Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE"},
+          {"Access-Control-Allow-Origin", origin},
+          {"Access-Control-Allow-Headers", "accept, content-type, authorization"},
+          {"Access-Control-Expose-Headers", "X-Etcd-Cluster-Id, X-Etcd-Index, X-Raft-Index, X-Raft-Term"},
+          {"Vary", "Origin"}};
+}
+
+/// `/version`: for clients of etcd, and what this is.
+std::string version_answer(std::string_view conclave_version) {
+  return dump({{"etcdserver", etcd_version}, {"etcdcluster", "3.4.0"}, {"conclave", conclave_version}});
+}
+
+void refuse(const http::ExchangePtr& exchange, const ApiError& why) {
+  exchange->reply({static_cast<int>(http_status(why.code)), error_body(why), "application/json", {}});
+}
+
+}  // namespace
+
+HttpThread::HttpThread(Common& common, std::size_t number)
+    : io(*thread.io()),
+      link(io, number, common.deliver, common.config.limits, common.last_header),
+      inbox(io, link),
+      batches(batch_budget_bytes / common.config.threads),
+      context{link, common.settings, events, batches},
+      logins(link),
+      v2(io, context, common.v2_statistics),
+      streams([this](std::function<void()> work) { asio::post(io, std::move(work)); }),
+      services(io, common.config.grpc, common.log),
+      drain(io, services, link),
+      config_(common.config) {
+  add_routes();
+  add_methods(services, context, streams);
+  grpc::add_health(services);
+  grpc::add_reflection(services, io);
+}
+
+void HttpThread::stop() {
+  thread.stop([this] {
+    server.reset();
+    streams.clear();
+  });
+}
+
+void HttpThread::add_routes() {
+  v2.add_routes(router);
+  for (const std::string version : {"/v3", "/v3beta", "/v3alpha"}) {
+    router.add("POST", version + "/{call*}", [this](const http::ExchangePtr& exchange) {
+      std::string path(exchange->request().parts.get("call"));
+      call(exchange, path.insert(0, 1, '/'));
+    });
+  }
+  router.add("GET", "/version", [this](const http::ExchangePtr& exchange) {
+    exchange->reply({200, version_answer(config_.version), "application/json", {}});
+  });
+}
+
+void HttpThread::handle(const http::ExchangePtr& exchange) {
+  if (grpc::Services::accepts(exchange->request())) return services(exchange);
+  const http::RequestHead& head = exchange->request().head;
+  const std::string* const origin = head.fields.find("Origin");
+  const bool listed = origin != nullptr && http::is_listed(config_.cors, *origin);
+  const bool of_dashboard = head.path.starts_with("/ui");  // which says itself who may read it
+  if (listed && !of_dashboard) exchange->add_fields(cors_fields(*origin));
+  if (listed && !of_dashboard && head.method == "OPTIONS") return exchange->reply({200, "", "", {}});
+  // The browser asks nobody before it sends a simple request for a page of whoever: without this it could write.
+  if (http::may_change(head.method) && !listed && http::page_of(head) == http::Page::other) {
+    return exchange->refuse({403, "foreign_page",
+                             "cross-origin request from " + (origin == nullptr ? "another site" : *origin) +
+                                 " rejected; allow the origin with --cors"});
+  }
+  const bool asks_engine = head.path.starts_with("/v2/") || head.path.starts_with("/v3") || head.path == "/ui/state";
+  if (!asks_engine || !PasswordLogins::accepts(exchange->request())) return serve(exchange);
+  logins.resolve(exchange, [this, exchange](const mvcc::Refused* why) {
+    if (why == nullptr) return serve(exchange);
+    const bool v2_asked = exchange->request().head.path.starts_with("/v2/");
+    v2_asked ? refuse_v2(context, exchange, *why) : refuse(exchange, api_error(*why));
+  });
+}
+
+/// The dashboard's numbers are read without the engine being asked, so it is asked before whether they are for the client.
+void HttpThread::serve(const http::ExchangePtr& exchange) {
+  const http::RequestHead& head = exchange->request().head;
+  if (head.path != "/ui/state" || head.method == "OPTIONS") return router(exchange);
+  link.ask(identity_of(exchange->request()), engine::LoginRequest{},
+           [this, exchange](const engine::ReplyHeader&, const engine::ReplyBody& body) {
+             const mvcc::Refused* const refused = refused_in(body);
+             refused == nullptr ? router(exchange) : refuse(exchange, api_error(*refused));
+           });
+}
+
+void HttpThread::call(const http::ExchangePtr& exchange, const std::string& path) {
+  const std::string* const given = exchange->request().head.fields.find("Grpc-Timeout");
+  const std::optional<Duration> timeout = given == nullptr ? std::nullopt : grpc::parse_timeout(*given);
+  if (given != nullptr && !timeout) return refuse(exchange, {Code::invalid_argument, "invalid grpc-timeout: " + *given});
+  if (const StreamMethod* const method = stream_method_at(path))
+    return std::make_shared<JsonStream>(context, *method, io, streams, exchange)->start(timeout);
+  const Method* const method = method_at(path);
+  if (method == nullptr) return refuse(exchange, {Code::not_found, "Not Found"});
+  const auto caller = std::make_shared<JsonCaller>(exchange, io);
+  if (timeout) caller->set_timeout(*timeout);
+  exchange->read_body([this, method, caller](const Result<std::string>& body) {
+    if (body.has_value()) answer(*method, caller, *body);
+  });
+}
+
+void HttpThread::answer(const Method& method, const std::shared_ptr<JsonCaller>& caller, const std::string& body) const {
+  Problem problem;
+  const JsonDocument document = JsonDocument::parse(body, context.settings.json, problem);
+  const auto ask = method.make();
+  if (!problem) read_message(document.root(problem), *ask);
+  if (problem) return caller->refuse(*problem);
+  method.serve(context, ask, caller);
+}
+
+}  // namespace conclave::gateway

@@ -1,0 +1,56 @@
+#pragma once
+
+#include <asio/io_context.hpp>
+#include <mutex>
+#include <variant>
+#include <vector>
+
+#include "engine_link.hpp"
+
+namespace conclave::gateway {
+
+/// Carries the engine's output to one HTTP thread, where it reaches the EngineLink and through it the streams.
+class Inbox {
+ public:
+  struct Answer {
+    engine::RequestId request;
+    engine::ReplyHeader header;
+    engine::ReplyBody body;
+  };
+  struct Ended {
+    engine::WatchId watch;
+    engine::WatchEnded why;
+  };
+  struct LeaderNews {
+    bool has_leader = false;
+  };
+  struct Turn {
+    engine::WatchId watch;
+    mvcc::TurnFired fired;
+  };
+  using News = std::variant<Answer, PushedEvents, PushedBookmark, Ended, LeaderNews, Turn>;
+
+  /// `io` is that of the HTTP thread; both outlive this.
+  Inbox(asio::io_context& io, EngineLink& link) : io_(io), link_(link) {}
+
+  // Both for the loop thread. The HTTP thread is woken once for all that was added before a flush.
+  void add(engine::ConnectionId connection, News news) { added_.push_back({connection, std::move(news)}); }
+  void flush();
+
+ private:
+  struct Item {
+    engine::ConnectionId connection;
+    News news;
+  };
+
+  void drain();
+  void hand_on(const Item& item);
+
+  asio::io_context& io_;
+  EngineLink& link_;
+  std::vector<Item> added_;
+  std::mutex mutex_;
+  std::vector<Item> flushed_;  // guarded by mutex_; not empty: a drain is on its way
+};
+
+}  // namespace conclave::gateway
