@@ -13,8 +13,6 @@
 namespace conclave::gateway {
 namespace {
 
-constexpr std::size_t batch_budget_bytes = std::size_t{128} << 20;  // of all threads together
-
 http::Fields cors_fields(const std::string& origin) {
   return {{"Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE"},
           {"Access-Control-Allow-Origin", origin},
@@ -38,7 +36,7 @@ HttpThread::HttpThread(Common& common, std::size_t number)
     : io(*thread.io()),
       link(io, number, common.deliver, common.config.limits, common.last_header),
       inbox(io, link),
-      batches(batch_budget_bytes / common.config.threads),
+      batches(io, common.batch_pool),
       context{link, common.settings, events, batches},
       logins(link),
       v2(io, context, common.v2_statistics),

@@ -24,6 +24,7 @@ struct Common {
   Gateway::Deliver deliver;
   LogSink& log;
   LastHeader last_header{};
+  BatchBudget::Pool batch_pool{};
   V2Statistics v2_statistics{wall_clock_ms()};
 };
 

@@ -131,7 +131,7 @@ class RealSizes(TestCase):
         self.assertLess(processes.resident(member.pid) - before, SANITIZER_FACTOR * 150 * MB)
 
     def test_watchers_of_one_large_revision_take_turns(self):
-        self.start(1)
+        self.start(1, "--http-threads", "12")
         self.put_large(60)
         self.call("kv/deleterange", **self.prefix("big/"))
         self.cluster.kill()

@@ -23,7 +23,7 @@ void OwnThread::stop(const std::function<void()>& last) {
   if (!thread_.joinable()) return last();
   asio::post(*io_, [this, &last] {
     last();
-    io_->stop();
+    asio::post(*io_, [this] { io_->stop(); });  // after the clean-up that `last` has posted
   });
   thread_.join();
 }
