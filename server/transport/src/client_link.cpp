@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t rows_frame_bytes = 128 << 10;
 /// A large reply is encoded this far ahead of the socket. Other replies wait behind no more of it.
 constexpr std::size_t large_reply_ahead_bytes = 512 << 10;
+/// Each holds a pointer for every row, and keeps replaced values alive. Further reads are refused, and the client repeats them.
+constexpr std::size_t large_replies_max = 8;
 
 /// A range by ascending keys stays in pages, which take bounded memory in the client too.
 void allow_large_reply(engine::ClientBody& body) {
@@ -97,7 +99,7 @@ void ClientLink::request(const protocol::Frame& frame) {
   if (!body.has_value() && body.error().code == Errc::malformed)
     return refuse(Refusal::malformed, body.error().context, body.error());
   if (!body.has_value()) return answer_refused(id, body.error());
-  if (always_answered && !in_flight_.insert(id).second) {
+  if (always_answered && !in_flight_.emplace(id, frame.kind).second) {
     const Error twice{Errc::malformed, "duplicate request id on this connection"};
     return refuse(Refusal::malformed, twice.context, twice);
   }
@@ -112,6 +114,11 @@ void ClientLink::answer_refused(engine::RequestId request, const Error& why) {
 
 void ClientLink::reply(engine::RequestId request, const engine::ReplyHeader& header, const engine::ReplyBody& body) {
   if ((features_ & protocol::feature_reply_rows) != 0 && codec::LargeReply::is_needed(body)) {
+    const auto asked = in_flight_.find(request);
+    if (large_replies_.size() >= large_replies_max && asked != in_flight_.end() && asked->second == FrameKind::read) {
+      in_flight_.erase(asked);
+      return answer_refused(request, {Errc::overloaded, "too many large responses are waiting on this connection"});
+    }
     large_replies_.emplace_back(request, header, std::get<mvcc::ResponsePtr>(body));
     return continue_large_replies();
   }

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <absl/container/flat_hash_set.h>
+#include <absl/container/flat_hash_map.h>
 
 #include <list>
 
@@ -40,7 +40,7 @@ class ClientLink final : public Link {
   engine::ConnectionId id_;
   std::uint16_t version_ = 0;   // as agreed in the handshake
   std::uint64_t features_ = 0;  // likewise
-  absl::flat_hash_set<engine::RequestId> in_flight_;  // reads and writes that wait for their reply
+  absl::flat_hash_map<engine::RequestId, protocol::FrameKind> in_flight_;  // reads and writes that wait for their reply
   std::list<codec::LargeReply> large_replies_;        // the first is being sent
   bool will_continue_ = false;                        // a call of continue_large_replies() is posted
 };

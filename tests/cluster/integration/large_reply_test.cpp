@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <future>
 
 #include "cluster.hpp"
 #include "conclave/test/catch.hpp"
@@ -37,6 +38,15 @@ TEST_CASE("sorted ranges, transactions and deletes are answered whatever their s
   const auto sorted = client.range(all);
   REQUIRE(sorted);
   CHECK((are_megabytes(sorted->kvs, 0, megabyte_keys) && !sorted->more));
+
+  std::vector<std::future<bool>> at_once(12);  // more than a connection queues
+  for (auto& each : at_once) {
+    each = std::async(std::launch::async, [&] {
+      const auto again = client.range(all);
+      return again && are_megabytes(again->kvs, 0, megabyte_keys);
+    });
+  }
+  for (auto& each : at_once) CHECK(each.get());
 
   RangeOp names = all;
   names.keys_only = true;

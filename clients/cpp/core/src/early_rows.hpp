@@ -17,6 +17,7 @@ class EarlyRows {
   void add(LinkId link, std::uint64_t wire_id, ReplyRows rows);
   /// Moves the rows of this request, if any came, into its reply. Errc::malformed: they do not fit it.
   [[nodiscard]] Result<void> move_into(LinkId link, std::uint64_t wire_id, WireReply& reply);
+  void drop(LinkId link, std::uint64_t wire_id) { rows_.erase({link, wire_id}); }
   /// Drops the rows of all other links.
   void keep_only(std::optional<LinkId> serving, std::optional<LinkId> retired);
 

@@ -68,6 +68,12 @@ bool Operations::awaits(LinkId link) const {
   return found != in_flight_.end() && !found->second.empty();
 }
 
+bool Operations::awaits(LinkId link, std::uint64_t wire_id) {
+  InFlight& in_flight = in_flight_[link];
+  const auto found = in_flight.lower_bound({wire_id, OperationId()});
+  return found != in_flight.end() && found->first == wire_id;
+}
+
 /// Writes that a program sends one after the other without waiting mostly take effect in that order, because they go the same way.
 /// Over a new link they could overtake those before them, so they wait for these, but not for long.
 bool Operations::writes_wait() const {

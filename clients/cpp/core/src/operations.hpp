@@ -52,6 +52,8 @@ class Operations {
   [[nodiscard]] bool wants_session() const;
   /// Something is under way on `link`.
   [[nodiscard]] bool awaits(LinkId link) const;
+  /// This request is: it was not answered, given up or cancelled.
+  [[nodiscard]] bool awaits(LinkId link, std::uint64_t wire_id);
   [[nodiscard]] std::optional<Instant> next_deadline() const;
 
  private:

@@ -212,6 +212,7 @@ void SessionCore::Parts::on_reply(LinkId link, const protocol::Frame& frame) {
 }
 
 void SessionCore::Parts::on_reply_rows(LinkId link, const protocol::Frame& frame) {
+  if (!operations.awaits(link, frame.id)) return early_rows.drop(link, frame.id);
   auto rows = decode_reply_rows(frame);
   if (rows) return early_rows.add(link, frame.id, std::move(*rows));
   operations.on_unreadable(link, frame.id, rows.error());
