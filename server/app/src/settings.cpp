@@ -55,6 +55,7 @@ engine::Config engine_settings(const Options& options, const std::string& versio
   config.heartbeat_interval = options.heartbeat_interval;
   config.election_timeout = options.election_timeout;
   config.raft.memory_log_bytes_max = memory_log_bytes;
+  config.raft.snapshot_chunk_doublings = 4;  // up to 4 MiB, half of what a frame and the transport's queue hold
   config.quota_bytes = options.quota_bytes;
   config.client_address = options.advertise_client;
   config.http_address = options.advertise_http;

@@ -1,6 +1,7 @@
 #include "upkeep.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace conclave::engine {
 namespace {
@@ -56,7 +57,18 @@ void CheckpointKeeper::on_done(const CheckpointDone& done) {
 }
 
 void CheckpointKeeper::on_chunk_read(const SnapshotChunkRead& read) {
-  if (read.chunk) transfers_[read.peer] = read.chunk->meta.last.index;
+  if (!read.chunk) return;
+  const raft::SnapshotMeta& meta = read.chunk->meta;
+  if (std::exchange(transfers_[read.peer], meta.last.index) == meta.last.index) return;
+  context_.log.info("sending a snapshot", {{"to", read.peer.value()}, {"index", meta.last.index.value()}, {"bytes", meta.total_bytes}});
+}
+
+/// The peer now needs all that was written during the transfer, or it would get one snapshot after the other. It may fall as far
+/// behind again, because the log is cut only now and then.
+void CheckpointKeeper::on_transfer_released(MemberId peer) {
+  const auto transfer = transfers_.extract(peer);
+  if (transfer.empty() || transfer.mapped() > context_.machine->applied()) return;
+  extra_entries_[peer] = 2 * context_.machine->applied().minus(transfer.mapped());
 }
 
 void CheckpointKeeper::on_committed(Index index, std::size_t bytes) {
@@ -71,26 +83,34 @@ Index CheckpointKeeper::kept_before(Index limit) const {
   const std::uint64_t entries = context_.config.log_keep_entries;
   Index kept = limit.value() > entries ? Index(limit.value() - entries) : Index{};
   const auto end = bytes_until_.upper_bound(limit);
-  const std::uint64_t bytes = std::max(context_.config.log_keep_bytes, context_.machine->data_bytes());
-  for (auto mark = bytes_until_.begin(); mark != end && std::prev(end)->second - mark->second >= bytes; ++mark)
+  for (auto mark = bytes_until_.begin(); mark != end && std::prev(end)->second - mark->second >= context_.config.log_keep_bytes; ++mark)
     kept = std::max(kept, mark->first);
   return kept;
 }
 
-Index CheckpointKeeper::cut_limit() const {
+Index CheckpointKeeper::cut_limit() {
   Index limit = last_.index;
   for (const auto& [peer, index] : transfers_) limit = std::min(limit, index);
   const std::uint64_t keep = context_.config.log_keep_entries;
   // Followers that are nearly up to date get the log, not a snapshot; one that is far behind or gone does not hold the log for
   // ever.
   const Index kept = kept_before(limit);
+  const std::map<MemberId, std::uint64_t> extras = std::exchange(extra_entries_, {});
   if (!context_.core.is_leader()) return kept;
-  Index slowest = limit;
-  for (const auto& peer : context_.core.status().peers)
-    if (peer.active && !peer.snapshotting) slowest = std::min(slowest, peer.match);
-  slowest = std::min(slowest, context_.backup_shipped.value_or(slowest));
+  const auto is_within = [&](Index needed, std::uint64_t entries) { return needed.value() + entries >= limit.value(); };
   const Index bound = limit.value() > 10 * keep ? Index(limit.value() - 10 * keep) : Index{};
-  return std::max(std::min(slowest, kept), bound);
+  Index cut = std::min(kept, std::max(context_.backup_shipped.value_or(kept), bound));
+  for (const auto& peer : context_.core.status().peers) {
+    if (peer.snapshotting) continue;
+    const auto extra = extras.find(peer.id);
+    if (extra != extras.end() && cut_ <= peer.match && peer.match < kept && is_within(peer.match, 10 * keep + extra->second)) {
+      extra_entries_.insert(*extra);
+      cut = std::min(cut, peer.match);
+    } else if (peer.active) {
+      cut = std::min(cut, std::max(peer.match, bound));
+    }
+  }
+  return cut;
 }
 
 void CheckpointKeeper::cut() {

@@ -23,7 +23,7 @@ class CheckpointKeeper {
   void on_committed(Index index, std::size_t bytes);
   void on_done(const CheckpointDone& done);
   void on_chunk_read(const SnapshotChunkRead& read);
-  void on_transfer_released(MemberId peer) { transfers_.erase(peer); }
+  void on_transfer_released(MemberId peer);
   void tick();
   /// A checkpoint should be made and none is under way.
   [[nodiscard]] bool due() const;
@@ -34,7 +34,7 @@ class CheckpointKeeper {
  private:
   [[nodiscard]] std::uint64_t log_bytes_max() const;
   [[nodiscard]] Index kept_before(Index limit) const;
-  [[nodiscard]] Index cut_limit() const;
+  [[nodiscard]] Index cut_limit();
   void cut();
 
   Context& context_;
@@ -47,6 +47,7 @@ class CheckpointKeeper {
   std::uint64_t committed_bytes_ = 0;
   std::map<Index, std::uint64_t> bytes_until_;  ///< committed_bytes_ at some of the entries after cut_
   std::map<MemberId, Index> transfers_;  ///< the snapshot each peer is being sent
+  std::map<MemberId, std::uint64_t> extra_entries_;  ///< that are kept for a peer from its snapshot until it has caught up
 };
 
 /// The leader's compaction of history by age and size: a command that names a revision. It never passes a young catching-up watch

@@ -78,6 +78,12 @@ void Progress::end_snapshot(Index match) {
   enter_stream();
 }
 
+void Progress::give_up_snapshot() {
+  CONCLAVE_ASSERT(state_ == State::snapshot);
+  transfer.reset();
+  enter_probe(next_);
+}
+
 void Progress::enter_probe(Index next) {
   CONCLAVE_ASSERT(next > match_);
   state_ = State::probe;

@@ -27,6 +27,8 @@ enum class Step : std::uint8_t { none, append, append_nothing, read_log, start_s
     return peer.transfer->stage == SnapshotTransfer::Stage::wanted ? Step::snapshot_chunk : Step::none;
   }
   if (peer.next() <= p.log.base().index) {
+    // A transfer keeps the shell from cutting the log, so a member that is down gets none.
+    if (p.ticks - peer.heard_tick > p.config.election_timeout_ticks) return Step::none;
     // The release of the last transfer must reach the shell before the next one starts.
     const auto& released = p.out.snapshot_released;
     return std::find(released.begin(), released.end(), id) == released.end() ? Step::start_snapshot : Step::none;

@@ -10,6 +10,9 @@ namespace {
 
 using Stage = SnapshotTransfer::Stage;
 
+/// After so many election timeouts without a word from the receiver, a transfer ends.
+constexpr std::uint64_t silent_timeouts_max = 30;
+
 void enter(Parts& p, SnapshotTransfer& transfer, Stage stage) {
   transfer.stage = stage;
   transfer.since_tick = p.ticks;
@@ -39,7 +42,7 @@ void ask_for_snapshot_chunk(Parts& p, MemberId id, Progress& peer) {
                                   .meta = transfer.meta,
                                   .at_least = lowest_useful(p, peer),
                                   .offset = transfer.offset,
-                                  .bytes_max = p.config.snapshot_chunk_bytes});
+                                  .bytes_max = p.config.snapshot_chunk_bytes << transfer.doublings});
   enter(p, transfer, Stage::reading);
 }
 
@@ -65,9 +68,16 @@ void on_snapshot_read(Parts& p, MemberId id, std::optional<SnapshotChunk> chunk)
 void tick_snapshots(Parts& p) {
   for (auto& [id, peer] : p.lead->peers) {
     if (!peer.transfer) continue;
+    if (p.ticks - peer.heard_tick > silent_timeouts_max * p.config.election_timeout_ticks) {
+      p.out.snapshot_released.push_back(id);
+      peer.give_up_snapshot();
+      continue;
+    }
     SnapshotTransfer& transfer = *peer.transfer;
     const bool waits = transfer.stage == Stage::sent || transfer.stage == Stage::paused;
-    if (waits && p.ticks - transfer.since_tick >= p.config.snapshot_retry_ticks) enter(p, transfer, Stage::wanted);
+    if (!waits || p.ticks - transfer.since_tick < p.config.snapshot_retry_ticks) continue;
+    transfer.doublings = 0;
+    enter(p, transfer, Stage::wanted);
   }
 }
 
@@ -94,6 +104,9 @@ void handle(Parts& p, MemberId from, const SnapshotReply& m) {
     enter(p, transfer, Stage::paused);  // bytes that never verify must not keep us busy
   } else if (transfer.stage == Stage::sent && m.next_offset <= transfer.meta->total_bytes) {
     const bool complete = m.next_offset == transfer.meta->total_bytes;
+    // Each chunk costs a round trip and waits for both members' disks, so few large ones are much faster.
+    const bool was_quick = m.next_offset > transfer.offset && 4 * (p.ticks - transfer.since_tick) < p.config.snapshot_retry_ticks;
+    if (was_quick && transfer.doublings < p.config.snapshot_chunk_doublings) ++transfer.doublings;
     transfer.offset = m.next_offset;
     enter(p, transfer, complete ? Stage::sent : Stage::wanted);
   }

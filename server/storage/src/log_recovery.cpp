@@ -121,29 +121,6 @@ Result<Head> read_head(const SegmentDirectory& directory) {
   return fail(Errc::corruption, "the log has no valid segment");
 }
 
-/// Crash argument: that of LogWriter::cut_some().
-Result<void> cut_before_recovery(SegmentDirectory& directory, Index checkpoint, std::size_t keep_bytes) {
-  const auto all = directory.numbers();
-  if (!all.has_value()) return fail(all.error());
-  const auto numbers = without_gap(*all);
-  std::vector<std::uint64_t> needless_bytes;  // of the oldest segments
-  std::uint64_t bytes_before = 0;
-  for (const auto number : numbers) {
-    const auto segment = open_segment(directory, number);
-    if (!segment.has_value()) return fail(segment.error());
-    RecordScanner scanner(**segment, 0);
-    const auto first = scanner.next();
-    if (!first.has_value() || !*first || !(*first)->begins() || (*first)->head.last.index > checkpoint) break;
-    if (number != numbers.front()) needless_bytes.push_back(bytes_before);
-    bytes_before = (*segment)->bytes;
-  }
-  for (std::uint64_t kept = 0; !needless_bytes.empty() && kept < keep_bytes; needless_bytes.pop_back()) kept += needless_bytes.back();
-  for (std::size_t i = 0; i < needless_bytes.size(); ++i) {
-    if (auto done = directory.retire(numbers[i], true); !done.has_value()) return done;
-  }
-  return {};
-}
-
 Result<RecoveredLog> recover_log(SegmentDirectory& directory, LogIndex& index, Index settled, std::size_t keep_bytes) {
   const auto all = directory.numbers();
   if (!all.has_value()) return fail(all.error());

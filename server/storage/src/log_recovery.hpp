@@ -33,9 +33,6 @@ struct RecoveredLog {
 
 /// The head after the last record that verifies.
 [[nodiscard]] Result<Head> read_head(const SegmentDirectory& directory);
-/// Cuts the segments that the durable `checkpoint` makes needless, except for about `keep_bytes` of them, so that recover_log()
-/// need not read them. A segment whose beginning does not verify stops the cut.
-[[nodiscard]] Result<void> cut_before_recovery(SegmentDirectory& directory, Index checkpoint, std::size_t keep_bytes);
 /// Reads and verifies the whole log and fills `index`, which is empty. Of entries at or below `settled` it keeps the newest
 /// `keep_bytes` in memory and moves the base up to them. Everything it found is durable then. corruption names file and place:
 /// records that do not follow each other, an entry that does not verify or does not follow.

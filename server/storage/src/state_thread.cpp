@@ -120,7 +120,8 @@ void StateThread::step_job() {
     return {};
   });
   const auto after = Clock::now();
-  next_step_ = after + std::min(after - before, pause_max);
+  const bool pauses = jobs_.empty() || jobs_.front()->needs_pauses();
+  next_step_ = pauses ? after + std::min(after - before, pause_max) : after;
   if (!more && !jobs_.empty()) jobs_.pop_front();
 }
 

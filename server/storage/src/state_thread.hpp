@@ -20,6 +20,8 @@ class Job {
   virtual ~Job() = default;
   /// Does some milliseconds' worth. False: it is done.
   [[nodiscard]] virtual Result<bool> step() = 0;
+  /// False: no flush of the log waits for the disk meanwhile, so its steps need no pauses.
+  [[nodiscard]] virtual bool needs_pauses() const { return true; }
 };
 
 /// The thread that writes the state and does the background work. Tasks run in the order they were posted; one job at a time goes

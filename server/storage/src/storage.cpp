@@ -146,9 +146,6 @@ Result<Found> read_all(const Options& options, Ground& ground) {
   const mvcc::MetaRow meta = found.machine->meta();
   found.checkpoint = {meta.applied_term, meta.applied};
 
-  // The checkpoint that was found may be in memory only.
-  if (auto done = session->checkpoint(); !done.has_value()) return fail(done.error());
-  if (auto done = cut_before_recovery(*ground.segments, meta.applied, keep_log_bytes); !done.has_value()) return fail(done.error());
   found.settled = meta.applied;
   if (options.batches != nullptr) found.settled = std::max(found.settled, std::min(ground.mark.settled(), head->last.index));
   auto log = recover_log(*ground.segments, *found.index, found.settled, keep_log_bytes);
@@ -158,6 +155,7 @@ Result<Found> read_all(const Options& options, Ground& ground) {
                 "the log ends at index " + to_string(log->head.last.index) + ", but the state is at " + to_string(meta.applied));
   }
   found.log = std::move(*log);
+  if (auto done = session->checkpoint(); !done.has_value()) return fail(done.error());
   table->checkpointed();
   for (Result<bool> more = true; more.has_value() && *more;) {
     more = table->remove_some();

@@ -176,6 +176,8 @@ class WtSnapshotStore::LoadJob final : public Job {
         number_(store.receipt_number_),
         loader_(std::in_place, *store.receipt_, std::move(table), store.parts_.machine) {}
 
+  [[nodiscard]] bool needs_pauses() const override { return false; }
+
   Result<bool> step() override {
     if (number_ != store_.receipt_number_) return drop();  // a newer receipt began: this one's bytes are gone
     if (!loaded_) {

@@ -126,20 +126,48 @@ TEST_CASE("the time until a checkpoint begins with the first change that the las
   CHECK(bench[0].state.checkpoints == 2);
 }
 
-TEST_CASE("the log is kept for other members up to a number of bytes, or as many as the data has") {
+TEST_CASE("the log is kept for other members up to a number of bytes") {
   static const std::size_t entry_bytes = raft::size_of({{}, Bytes(std::string("123"))});  // the bench's entries hold only a number
   Bench bench(1, [](Config& config) { config.log_keep_bytes = 10 * entry_bytes; });
   bench.elect();
-  const auto entries_kept_with = [&](std::size_t value_bytes) {
-    for (int count = 0; count < 150; ++count) {
-      bench.write(0, "put a " + std::string(value_bytes, 'v'));
+  for (int count = 0; count < 150; ++count) {
+    bench.write(0, "put a 1");
+    bench.settle();
+  }
+  finish_checkpoint(bench);
+  CHECK(bench[0].engine->machine().applied().minus(bench[0].log.cut_to.index) == 10);
+}
+
+TEST_CASE("what was written during a long snapshot transfer is kept for its receiver, but not for ever") {
+  Bench bench(3, [](Config& config) { config.log_keep_entries = 2; });
+  const std::size_t leader = bench.elect();
+  Engine& engine = *bench[leader].engine;
+  const std::size_t away = (leader + 1) % 3;
+  const MemberId peer(away + 1);
+  const auto applied = [&] { return raft::EntryId{engine.machine().meta().applied_term, engine.machine().applied()}; };
+  const auto cut_after = [&](int puts) {
+    for (; puts > 0; --puts) {
+      bench.write(leader, "put a 1");
       bench.settle();
     }
-    finish_checkpoint(bench);
-    return bench[0].engine->machine().applied().minus(bench[0].log.cut_to.index);
+    engine.deliver(CheckpointDone{applied(), 1});
+    bench.run(milliseconds(10));
+    return bench[leader].log.cut_to.index;
   };
-  CHECK(entries_kept_with(1) == 10);
-  CHECK(entries_kept_with(50 * entry_bytes - mvcc::KeyValue::overhead_bytes - 1) == 50);
+  bench[away].cut_off = true;
+  cut_after(200);
+  engine.deliver(PeerSaid{peer, raft::HeartbeatReply{engine.core().term()}});
+  engine.deliver(PeerSaid{peer, raft::AppendReply{engine.core().term(), false, applied().index, {}}});
+  bench.run(milliseconds(10));
+  REQUIRE(bench[leader].snapshots.reads.size() == 1);
+  const raft::SnapshotMeta snapshot{applied(), engine.core().membership(), 1};
+  engine.deliver(SnapshotChunkRead{peer, raft::SnapshotChunk{{}, snapshot, 0, Bytes("x"), true}});
+  bench.run(milliseconds(10));
+  CHECK(cut_after(100) <= snapshot.last.index);
+  engine.deliver(PeerSaid{peer, raft::SnapshotReply{engine.core().term(), snapshot.last, 1, true}});
+  bench.run(milliseconds(10));
+  CHECK(cut_after(50) == snapshot.last.index);
+  CHECK(cut_after(100) > snapshot.last.index);
 }
 
 TEST_CASE("the log is kept for a backup that is behind, but not for ever") {

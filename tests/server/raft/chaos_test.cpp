@@ -66,6 +66,7 @@ class Chaos {
     Prng limits = prng.split(1);
     options.configure = [tight, limits](Config& config) mutable {
       config.snapshot_chunk_bytes = limits.between(20, 400);
+      config.snapshot_chunk_doublings = tight ? 0 : 2;
       config.snapshot_retry_ticks = 5;
       config.memory_log_bytes_max = limits.between(1, 2000);
       if (!tight) return;

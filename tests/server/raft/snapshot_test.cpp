@@ -8,8 +8,9 @@ using namespace conclave::raft::test;
 namespace {
 
 struct Behind {
-  explicit Behind(std::size_t chunk_bytes = 50)
-      : network({.configure = [chunk_bytes](Config& config) {
+  explicit Behind(std::size_t chunk_bytes = 50, std::uint32_t doublings = 0)
+      : network({.configure = [chunk_bytes, doublings](Config& config) {
+          config.snapshot_chunk_doublings = doublings;
           config.snapshot_chunk_bytes = chunk_bytes;
           config.snapshot_retry_ticks = 5;
         }}) {
@@ -43,6 +44,30 @@ TEST_CASE("a follower whose entries are gone from the log gets a snapshot in chu
   const EntryId more = cluster.network.propose("more");
   CHECK(cluster.network.all_applied({1, 2, 3}, more));
   for (const PeerStatus& peer : cluster.network.status(cluster.leader).peers) CHECK(!peer.snapshotting);
+}
+
+TEST_CASE("chunks grow while they are answered quickly", "[snapshot]") {
+  const auto chunks_with = [](std::uint32_t doublings) {
+    Behind cluster(5, doublings);
+    cluster.network.heal();
+    REQUIRE(cluster.caught_up(600));
+    return cluster.network.snapshot_chunks;
+  };
+  CHECK(4 * chunks_with(3) < chunks_with(0));
+}
+
+TEST_CASE("no snapshot is held for a member that is down, and it gets one when it is back", "[snapshot]") {
+  Behind cluster;
+  const auto is_sending = [&] {
+    const auto peers = cluster.network.status(cluster.leader).peers;
+    return std::any_of(peers.begin(), peers.end(), [](const PeerStatus& peer) { return peer.snapshotting; });
+  };
+  cluster.network.core(cluster.leader).on_unreachable(MemberId(cluster.away));
+  REQUIRE(cluster.network.tick_until(is_sending, 5));
+  CHECK(cluster.network.tick_until([&] { return !is_sending(); }, 1000));
+  CHECK_FALSE(cluster.network.tick_until(is_sending, 1000));
+  cluster.network.heal();
+  CHECK(cluster.caught_up(60));
 }
 
 TEST_CASE("a snapshot arrives through a network that loses every third message", "[snapshot]") {

@@ -1,19 +1,16 @@
-/// Starts of members with much data and a long log.
+/// Starts of members with much data.
 #include <array>
 
 #include "bare_member.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
-#include "directories.hpp"
 
 namespace conclave::storage::test {
 namespace {
 
-constexpr std::uint64_t large_entry_bytes = 500'000;
-
-/// Writes a log entry of `large_entry_bytes`, and applies 500 puts of new keys for it. Every tenth value is large.
+/// Writes a log entry, and applies 500 puts of new keys for it. Every tenth value is large.
 void write_and_apply(OpenStorage& storage, std::uint64_t index) {
-  write_entries(storage, index, {make_entry(1, index, std::string(large_entry_bytes, 'x'))});
+  write_entries(storage, index, {make_entry(1, index, "entry")});
   std::array<std::string, 500> keys;
   const std::string value(2000, 'v');
   std::vector<mvcc::Command> commands;
@@ -32,33 +29,26 @@ void write_and_apply(OpenStorage& storage, std::uint64_t index) {
 
 }  // namespace
 
-TEST_CASE("a start loads all keys in parts, and does not read the log that the checkpoint has made needless") {
+TEST_CASE("a start loads all keys, although it reads them in parts") {
   const conclave::test::ScratchDir scratch;
   Options options = small_options(scratch.path());
-  options.log_file_bytes = 2 << 20;
   options.chunk_bytes = Options().chunk_bytes;
   options.dirty_bytes_max = Options().dirty_bytes_max;
   constexpr std::uint64_t applied = 60;
-  constexpr std::uint64_t written = 70;
   std::uint64_t hash = 0;
   {
     auto storage = open_storage(options);
     REQUIRE(storage.has_value());
     for (std::uint64_t index = 1; index <= applied; ++index) write_and_apply(*storage, index);
-    for (std::uint64_t index = applied + 1; index <= written; ++index)
-      write_entries(*storage, index, {make_entry(1, index, std::string(large_entry_bytes, 'x'))});
     hash = storage->opened.recovered.machine->state_hash();
     storage->opened.storage->state().checkpoint(storage->opened.recovered.machine->data_bytes());
     static_cast<void>(wait_for<engine::CheckpointDone>(*storage->inbox));
   }
-  flip_byte(scratch.path() / "log" / "0000000000000002.segment", large_entry_bytes);
   const auto again = open_storage(options);
   REQUIRE(again.has_value());
   const engine::Recovered& recovered = again->opened.recovered;
   CHECK(recovered.machine->key_count() == applied * 500);
   CHECK(recovered.machine->state_hash() == hash);
-  CHECK(recovered.raft.entries.front()->id.index < Index(applied));
-  CHECK(recovered.raft.entries.back()->id.index == Index(written));
 }
 
 }  // namespace conclave::storage::test

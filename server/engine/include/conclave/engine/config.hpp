@@ -63,7 +63,7 @@ struct Config {
   Duration checkpoint_interval = seconds(60);
   std::uint64_t snapshot_entries = 100'000;  ///< applied entries after which a checkpoint starts, whatever their bytes
   std::uint64_t log_keep_entries = 10'000;   ///< kept for slow followers beyond the checkpoint
-  std::uint64_t log_keep_bytes = 256 << 20;  ///< but no more than this or the data, beyond which a snapshot is cheaper
+  std::uint64_t log_keep_bytes = 128 << 20;  ///< but no more than this: a start reads them
 
   Duration history_retention = std::chrono::hours(1);
   std::uint64_t history_bytes_max = 2ULL << 30;

@@ -21,6 +21,7 @@ struct SnapshotTransfer {
   std::uint64_t offset = 0;
   Stage stage = Stage::wanted;
   std::uint64_t since_tick = 0;  ///< when the stage began
+  std::uint32_t doublings = 0;  ///< of the size of the next chunk
 };
 
 /// What a leader knows of one follower, and how it talks to it.
@@ -57,6 +58,7 @@ class Progress {
   void start_snapshot(std::uint64_t tick);
   /// The follower has everything up to `match` now, or needs no snapshot any more.
   void end_snapshot(Index match);
+  void give_up_snapshot();
 
   // What the activities keep here.
   std::uint64_t heard_tick = 0;              ///< of the last message from it
