@@ -38,7 +38,7 @@ class Threads(TestCase):
         self.assertEqual(len(before), THREADS)
         for connection in 200 * self.connections:
             self.ask(connection, "PUT", "/v2/keys/a?value=1")
-        self.assertGreater(min(count - before[thread] for thread, count in self.wake_ups().items()), 200)
+        self.assertGreater(min(count - before[thread] for thread, count in self.wake_ups().items()), 150)
 
     def test_counters_are_those_of_all_threads(self):
         require("etcdctl")

@@ -14,12 +14,15 @@ func largeRevisions(client *clientv3.Client) {
 	for i := 0; i < keys; i++ {
 		put(client, fmt.Sprint("large/", i), strings.Repeat("x", 700_000))
 	}
+	filled, err := client.Get(ctx, "large/")
+	check(err)
 	watching, stop := context.WithCancel(ctx)
 	defer stop()
 	watch := func(more ...clientv3.OpOption) clientv3.WatchChan {
 		return client.Watch(watching, "large/", append(more, clientv3.WithPrefix(), clientv3.WithPrevKV())...)
 	}
-	watches := []clientv3.WatchChan{watch(clientv3.WithFragment()), watch(), watch(clientv3.WithFragment())}
+	next := clientv3.WithRev(filled.Header.Revision + 1) // the watch's member may not have applied all puts yet
+	watches := []clientv3.WatchChan{watch(next, clientv3.WithFragment()), watch(next), watch(next, clientv3.WithFragment())}
 	deleted, err := client.Delete(ctx, "large/", clientv3.WithPrefix())
 	check(err)
 	for i := 0; i < 3; i++ {
@@ -29,7 +32,7 @@ func largeRevisions(client *clientv3.Client) {
 	for _, events := range watches {
 		first := <-events
 		expect(len(first.Events) == keys, "a whole large revision", len(first.Events), first.Err())
-		next := <-events
-		expect(len(next.Events) == 1 && string(next.Events[0].Kv.Key) == "large/after", "the revision after it", next.Err())
+		second := <-events
+		expect(len(second.Events) == 1 && string(second.Events[0].Kv.Key) == "large/after", "the revision after it", second.Err())
 	}
 }
