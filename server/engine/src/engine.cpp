@@ -44,6 +44,7 @@ Engine::Parts::Parts(const Config& config, Recovered recovered, const Ports& por
       next_tick(now + config.tick),
       last_run(now),
       leader_seen(now) {
+  context.db_size = recovered.db_size;
   CONCLAVE_ASSERT(context.machine != nullptr);
   context.take_timeline(applied_membership);
   ports.peers.set_members(context.core.membership());

@@ -230,6 +230,7 @@ void Engine::Parts::handle_machine(MachineLoaded& loaded) {
   if (!installing || loaded.meta.last != installing->install_snapshot->last) return;  // of an install that another has overtaken
   const Revision before = context.machine->revision();
   context.machine = std::move(loaded.machine);
+  context.db_size = loaded.db_size;
   context.ports.snapshots.set_membership(loaded.meta.last.index, loaded.meta.membership);
   context.take_timeline(loaded.meta.membership);
   installing.reset();

@@ -251,6 +251,8 @@ void Reads::expire_patience() {
       it = group.erase(it);
     }
   };
+  for (auto& [index, group] : at_index_)
+    expire(group, Errc::no_leader, "this member is still catching up with the leader; retry later or use another member");
   for_each_stage([&](Group& group) {
     if (&group == &at_revision_)
       expire(group, Errc::future_revision, "this member has not reached the requested revision; retry later or use another member");

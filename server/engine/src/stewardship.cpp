@@ -153,7 +153,10 @@ void Stewardship::hand_over() {
   const bool wanted = shutdown_since_ || context_.disk_low || proposals_.disk_stalled();
   if (!context_.core.is_leader() || !wanted || context_.now < next_hand_over_) return;
   next_hand_over_ = context_.now + context_.config.election_timeout;
-  if (const auto to = best_successor()) (void)context_.core.transfer_leadership(*to);
+  const auto to = best_successor();
+  if (!to || !context_.core.transfer_leadership(*to) || shutdown_since_) return;
+  context_.log.warning("handing over leadership",
+                       {{"to", to->value()}, {"why", context_.disk_low ? "disk space is low" : "a write of the log is taking too long"}});
 }
 
 void Stewardship::tick() {

@@ -42,7 +42,8 @@ void WatchFeed::create(ConnectionId id, RequestId request, const WatchCreate& cr
   if (!may_watch(id, request, keys) || !quota_admits(id, request, create.spec.begin)) return;
   const Revision next = create.from.is_zero() ? context_.machine->revision().next() : create.from;
   if (next < context_.machine->compacted())
-    return context_.refuse(id, request, Errc::compacted, "revision " + to_string(create.from));
+    return context_.refuse(id, request, Errc::compacted,
+                           "revision " + to_string(create.from) + "; the oldest is " + to_string(context_.machine->compacted()));
   Watch& watch = connection.watches[create.id];
   watch.group = index_->acquire(create.spec);
   watch.next = next;

@@ -176,8 +176,9 @@ raft::Stamp newest_stamp(const Found& found) {
   return raft::Stamp(static_cast<std::uint64_t>(to_millis(newest)));
 }
 
-engine::Recovered recovered_of(Found& found) {
+engine::Recovered recovered_of(Found& found, const std::filesystem::path& root) {
   engine::Recovered recovered;
+  recovered.db_size = disk_usage(root);
   recovered.raft.hard_state = found.log.head.hard_state;
   recovered.raft.snapshot = found.log.base;
   recovered.raft.membership = found.log.base ? found.log.base->membership : found.log.memberships.at(Index(0));
@@ -352,7 +353,7 @@ Result<Opened> Storage::open(Options options, LogSink& log, Sink sink) {
   const bool fresh = found->log.head.sequence == 0;
   auto parts = std::make_unique<Parts>(std::move(*ground), log, std::move(sink));
   if (auto done = parts->build(options, *found, log); !done.has_value()) return fail(done.error());
-  return Opened{std::unique_ptr<Storage>(new Storage(std::move(parts))), recovered_of(*found), incarnation, fresh};
+  return Opened{std::unique_ptr<Storage>(new Storage(std::move(parts))), recovered_of(*found, options.directory), incarnation, fresh};
 }
 
 Storage::Storage(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}

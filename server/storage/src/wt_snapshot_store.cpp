@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "conclave/base/assert.hpp"
+#include "disk_watch.hpp"
 
 namespace conclave::storage {
 
@@ -294,7 +295,7 @@ Result<void> WtSnapshotStore::install(const raft::SnapshotMeta& meta) {
   for (const auto generation : std::exchange(superseded_, {})) {
     if (auto done = drop_table(generation); !done.has_value()) return done;
   }
-  completions_.report(engine::MachineLoaded{meta, std::move(loaded->machine)});
+  completions_.report(engine::MachineLoaded{meta, std::move(loaded->machine), disk_usage(parts_.directory.parent_path())});
   return {};
 }
 

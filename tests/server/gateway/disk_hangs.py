@@ -74,6 +74,7 @@ def hang_once(cluster, puts, hangs):
     try:
         wait_for("a flush", lambda: os.path.getsize(flag) > 0)
         wait_for("another leader", lambda: another_leads(cluster))
+        cluster[0].await_output("handing over leadership")
         wait_for("a write while the disk hangs", lambda: puts.put(1))
         began = time.monotonic()
         for _ in range(20):

@@ -112,6 +112,7 @@ class RealSizes(TestCase):
         self.cluster[2].await_output("snapshot installed")
         for _ in range(2):
             self.cluster.await_ready()
+            self.assertGreater(self.cluster.statuses()[2]["db_size"], 10 * MB)
             self.assert_rows(self.call("kv/range", 2, **self.prefix("big/"), revision=then)["kvs"], old.items())
             self.assert_rows(self.call("kv/range", 2, **self.prefix("big/"))["kvs"], new.items())
             self.cluster.kill(2)

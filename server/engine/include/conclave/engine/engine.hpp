@@ -18,6 +18,7 @@ struct Recovered {
   std::unique_ptr<mvcc::Machine> machine;  ///< at raft.applied
   /// What the newest checkpoint holds, if the machine is further: the next one is due as if this member had gone on since then.
   std::optional<raft::EntryId> checkpoint{};
+  std::uint64_t db_size = 0;  ///< as CheckpointDone::db_size
 };
 
 /// The one loop that joins raft, the state machine, clients and peers. Passive and deterministic: events are delivered, run_once()

@@ -97,6 +97,7 @@ struct SnapshotStored {
 struct MachineLoaded {
   raft::SnapshotMeta meta;
   std::unique_ptr<mvcc::Machine> machine;
+  std::uint64_t db_size = 0;  ///< as CheckpointDone::db_size
 };
 /// Room on the disk passed a mark (architecture, section 4).
 struct DiskSpace {
