@@ -11,6 +11,7 @@ from harness import TIMEOUT, Cluster, TestCase, encode, main, processes, require
 
 MB = 1_000_000
 SANITIZER_FACTOR = 5 if "ASAN_OPTIONS" in os.environ or "TSAN_OPTIONS" in os.environ else 1
+PATIENCE = SANITIZER_FACTOR * TIMEOUT
 
 
 def blob(seed, size):
@@ -23,16 +24,16 @@ class RealSizes(TestCase):
         self.cluster = self.enterContext(Cluster(self.programs, members, flags))
 
     def call(self, path, member=0, **body):
-        return self.cluster.call(member, f"/v3/{path}", body, TIMEOUT)
+        return self.cluster.call(member, f"/v3/{path}", body, PATIENCE)
 
     def prefix(self, text):
         return {"key": encode(text), "range_end": encode(text[:-1] + chr(ord(text[-1]) + 1))}
 
     def etcdctl_command(self, *words):
-        return ["env", "ETCDCTL_API=3", "etcdctl", "--endpoints", self.cluster[0].url, "--command-timeout", "60s", *words]
+        return ["env", "ETCDCTL_API=3", "etcdctl", "--endpoints", self.cluster[0].url, "--command-timeout", f"{PATIENCE:.0f}s", *words]
 
     def etcdctl(self, *words, given=""):
-        ran = subprocess.run(self.etcdctl_command("-w", "json", *words), input=given, capture_output=True, text=True, timeout=TIMEOUT)
+        ran = subprocess.run(self.etcdctl_command("-w", "json", *words), input=given, capture_output=True, text=True, timeout=PATIENCE)
         self.assertEqual(ran.returncode, 0, ran.stderr)
         return json.loads(ran.stdout)
 
@@ -89,7 +90,7 @@ class RealSizes(TestCase):
         self.assertEqual(self.cluster.status(0)["raftTerm"], term)
         self.cluster.kill()
         self.cluster.start()
-        self.cluster.await_ready(SANITIZER_FACTOR * TIMEOUT)
+        self.cluster.await_ready(PATIENCE)
         self.assertNotIn("count", self.call("kv/range", key="AA==", range_end="AA==", count_only=True))
         last = self.call("kv/range", **many, revision=full, sort_order="DESCEND", limit=1)
         self.assertEqual((last["kvs"][0]["key"], last["count"]), (encode("many/0109999"), "110000"))
@@ -104,12 +105,12 @@ class RealSizes(TestCase):
 
         def log_is_long():  # members that lag get the last 10,000 entries from the log
             subprocess.run([self.cluster.program("conclave-bench"), "put", "--clients", "2", "--keys", "10", "--duration", "1", "--warm-up", "0",
-                            "--endpoints", self.cluster[0].endpoint], check=True, capture_output=True, timeout=TIMEOUT)
+                            "--endpoints", self.cluster[0].endpoint], check=True, capture_output=True, timeout=PATIENCE)
             return int(self.cluster.status(0)["raftIndex"]) > 12_000
 
-        wait_for("a long log", log_is_long, 5 * TIMEOUT)
+        wait_for("a long log", log_is_long, 5 * PATIENCE)
         self.cluster[2].start()
-        self.cluster[2].await_output("snapshot installed")
+        wait_for("the snapshot", lambda: "snapshot installed" in self.cluster[2].output(), PATIENCE)
         for _ in range(2):
             self.cluster.await_ready()
             self.assertGreater(self.cluster.statuses()[2]["db_size"], 10 * MB)
@@ -125,7 +126,7 @@ class RealSizes(TestCase):
         before = processes.resident(member.pid)
         body = json.dumps(self.prefix("big/")).encode()
         for _ in range(10):
-            reader = self.enterContext(socket.create_connection(("127.0.0.1", member.http), TIMEOUT))
+            reader = self.enterContext(socket.create_connection(("127.0.0.1", member.http), PATIENCE))
             reader.sendall(b"POST /v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%b" % (len(body), body))
             self.assertEqual(reader.recv(12), b"HTTP/1.1 200")
         self.assertEqual(self.call("kv/range", **self.prefix("big/"), count_only=True)["count"], "100")
@@ -144,7 +145,7 @@ class RealSizes(TestCase):
         for path in outputs:
             with path.open("w") as output:
                 self.addCleanup(processes.kill_all, [processes.start(command, stdout=output)])
-        wait_for("all events", lambda: all(path.stat().st_size > 60 * MB for path in outputs), 3 * TIMEOUT)
+        wait_for("all events", lambda: all(path.stat().st_size > 60 * MB for path in outputs), 3 * PATIENCE)
         self.assertLess(processes.resident(self.cluster[0].pid, peak=True) - before, SANITIZER_FACTOR * 600 * MB)
 
 
