@@ -26,7 +26,7 @@ class Target {
   virtual void fill_disk(Endpoint node, Duration span, bool full) = 0;
 };
 
-/// Draws faults from the swarm's mixture and lets each pass after a while.
+/// Draws faults from the swarm's mixture and lets each pass after a while. It must live as long as the world runs.
 class Nemesis {
  public:
   Nemesis(World& world, Network& network, Target& target, const Swarm& swarm)

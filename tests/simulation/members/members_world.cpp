@@ -70,9 +70,8 @@ class MembersWorld {
   }
 
   void weather_the_storm(Duration duration) {
-    Nemesis nemesis(world_, network_, cluster_, swarm_);
     const Instant end = world_.now() + duration;
-    nemesis.start(end);
+    nemesis_.emplace(world_, network_, cluster_, swarm_).start(end);
     world_.run_until(end + swarm_.fault_lasts_max);
   }
 
@@ -145,6 +144,7 @@ class MembersWorld {
   EngineCluster cluster_;
   MembersOracle oracle_;
   Staff staff_;
+  std::optional<Nemesis> nemesis_;  // its last timer may fire after the storm
   Duration patience_{};
 };
 
