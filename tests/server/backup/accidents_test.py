@@ -69,11 +69,9 @@ class SizesTest(Accident):
         self.cluster.ctl("put", "other", "stays")
         before = self.content()
         self.cluster.ctl("snapshot", "save", self.copy)
-        told = self.cluster.ctl("del", "cfg/", "--prefix", "--prev-kv")  # too large for one response
-        self.assertEqual(told.stdout.partition("\n")[0], "100000")
-        last = self.cluster.revision()
-        advice = re.search(r"to undo this, run: conclavectl (.*)", told.stderr)[1]
-        self.assertEqual(advice, f"undo {last - 99}..{last} --prefix cfg/")
+        for batch in range(100):  # as `del` deletes before machine version 6
+            last = self.delete(f"cfg/{batch:03}")
+        advice = f"undo {last - 99}..{last} --prefix cfg/"
         self.assertEqual(len(self.cluster.ctl(*shlex.split(advice), "--dry-run").stdout.splitlines()), 100_000)
         self.assertEqual(self.cluster.revision(), last)
 
@@ -85,7 +83,8 @@ class SizesTest(Accident):
         self.assert_content(before)
         self.assertEqual(self.cluster.json(*shlex.split(advice))["already_undone"], 100_000)
 
-        told = self.cluster.ctl("del", "cfg/", "--prefix")
+        told = self.cluster.ctl("del", "cfg/", "--prefix", "--prev-kv")  # more than one frame holds
+        self.assertEqual((told.stdout.partition("\n")[0], len(told.stdout.splitlines())), ("100000", 1 + 200_000))
         self.assertIn(f"to undo this, run: conclavectl undo {self.cluster.revision()} --prefix cfg/", told.stderr)
         self.assertEqual(len(self.cluster.ctl("undo", self.cluster.revision(), "--dry-run").stdout.splitlines()), 100_000)
         self.assertEqual(len(self.part("cfg/").stdout.splitlines()), 1 + 100_000)
