@@ -2,6 +2,9 @@
 # ./dev test runs them beside the others. After a fresh clone their programs are compiled in that time too, by the test `build`.
 set(when_idle chrt --idle 0)
 set(idle_properties LABELS idle TIMEOUT 3600)
+if(CONCLAVE_SANITIZE)
+  set(idle_properties LABELS idle TIMEOUT 14400)  # each half of the simulation takes nearly an hour of a processor there
+endif()
 
 # Makes `before_tests` depend on everything that `all` compiles in DIRECTORY and below, except for the programs of idle tests.
 function(conclave_build_before_tests directory)
