@@ -10,7 +10,7 @@ namespace conclave::gateway {
 
 class StreamSession;
 
-/// The streams that are open. On the thread of the gateway.
+/// The streams that are open on one HTTP thread.
 class StreamSessions {
  public:
   /// `post` runs something later on that thread.
