@@ -51,6 +51,17 @@ func get(client clientv3.KV, key string, options ...clientv3.OpOption) *clientv3
 	return found
 }
 
+// awaitApplied returns once every member has applied what was acknowledged so far. As in etcd, a watch or a hash is answered from
+// the member's own state, and the client picks any member.
+func awaitApplied(client *clientv3.Client) {
+	for _, endpoint := range client.Endpoints() {
+		member, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, DialTimeout: patience})
+		check(err)
+		get(member, "x")
+		check(member.Close())
+	}
+}
+
 func keysAndTransactions(client *clientv3.Client) {
 	put(client, "go/a", "1")
 	before := put(client, "go/a", "2", clientv3.WithPrevKV())
@@ -138,6 +149,7 @@ func watches(client *clientv3.Client) {
 
 	_, err = client.Compact(ctx, events[2].Kv.ModRevision)
 	check(err)
+	awaitApplied(client)
 	late := <-client.Watch(ctx, "watch/a", clientv3.WithRev(1))
 	expect(late.Err() == rpctypes.ErrCompacted && late.CompactRevision == events[2].Kv.ModRevision, "a watch from before", late)
 }
@@ -148,6 +160,7 @@ func maintenance(client *clientv3.Client) {
 	check(client.Sync(ctx))
 	hashes := map[uint32]bool{}
 	revision := get(client, "x").Header.Revision
+	awaitApplied(client)
 	for _, member := range members.Members {
 		status, err := client.Status(ctx, member.ClientURLs[0])
 		check(err)
