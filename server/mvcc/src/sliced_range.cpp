@@ -36,12 +36,15 @@ void RemainingCounts::note(Revision at, std::string last_key, KeyRange rest, std
   entries_.push_back({at, std::move(last_key), std::move(rest), count});
 }
 
-std::optional<std::uint64_t> RemainingCounts::find(Revision at, const KeyRange& keys) const {
+std::optional<RemainingCounts::Known> RemainingCounts::find(Revision at, const KeyRange& keys) const {
+  if (keys.is_past(keys.begin)) return std::nullopt;
+  const Entry* nearest = nullptr;
   for (const Entry& entry : entries_) {
-    if (entry.at == at && entry.rest.end == keys.end && entry.last_key < keys.begin && keys.begin <= entry.rest.begin)
-      return entry.count;
+    const bool precedes = entry.at == at && entry.rest.end == keys.end && entry.last_key < keys.begin;
+    if (precedes && (nearest == nullptr || entry.last_key > nearest->last_key)) nearest = &entry;
   }
-  return std::nullopt;
+  if (nearest == nullptr) return std::nullopt;
+  return Known{nearest->count, {nearest->rest.begin, std::max(nearest->rest.begin, keys.begin)}};
 }
 
 bool SlicedRange::Order::operator()(const KeyValuePtr& a, const KeyValuePtr& b) const {
@@ -81,13 +84,16 @@ std::optional<OverlayQuery> SlicedRange::step(const MachineState& state) {
 }
 
 std::optional<OverlayQuery> SlicedRange::count(const MachineState& state) {
-  if (const auto known = counts_.find(at_, keys_)) {
-    end_count(*known);
+  const auto known = counts_.find(at_, keys_);
+  if (known) count_with_skipped_ = known->count;
+  const KeyRange& counted = known ? known->skipped : keys_;
+  if (known && counted.is_past(counted.begin)) {
+    end_count(0);
     return std::nullopt;
   }
   const Revision in_memory = nearest_in_memory(state, at_);
-  result_.count = count_in(view_in_memory(state, in_memory), keys_.selector());
-  if (in_memory != at_) return OverlayQuery{keys_, at_, in_memory, OverlayQuery::Want::growth};
+  result_.count = count_in(view_in_memory(state, in_memory), counted.selector());
+  if (in_memory != at_) return OverlayQuery{counted, at_, in_memory, OverlayQuery::Want::growth};
   end_count(result_.count);
   return std::nullopt;
 }
@@ -144,7 +150,8 @@ void SlicedRange::end_scan() {
   outcome_ = std::move(result_);
 }
 
-void SlicedRange::end_count(std::uint64_t count) {
+void SlicedRange::end_count(std::uint64_t counted) {
+  const std::uint64_t count = count_with_skipped_ ? *count_with_skipped_ - counted : counted;
   result_.count = count;
   if (result_.more)
     counts_.note(at_, std::string(result_.kvs.back()->key()), {result_.next_key, keys_.end}, count - result_.kvs.size());

@@ -36,7 +36,7 @@ class SlicedRange {
   [[nodiscard]] bool add(const KeyValuePtr& kv);
   [[nodiscard]] bool add_sorted(const KeyValuePtr& kv);
   void end_scan();
-  void end_count(std::uint64_t count);
+  void end_count(std::uint64_t counted);
 
   const RangeOp& op_;
   Revision at_;
@@ -46,6 +46,7 @@ class SlicedRange {
   KeyRange keys_;
   KeyScan scan_;
   bool counting_;  // the rows are complete, and the keys that were not looked at are to be counted
+  std::optional<std::uint64_t> count_with_skipped_;  // set: RemainingCounts::Known::skipped is counted instead of the range
   std::size_t least_slice_keys_ = 0;
   RangeResult result_;
   RowTaker rows_;

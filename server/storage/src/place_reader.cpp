@@ -17,6 +17,9 @@ constexpr std::uint64_t extent_bytes_max = 1 << 20;
 /// Reading a gap of this size costs less than another read.
 constexpr std::uint64_t cached_gap_max = 2 << 10;
 constexpr std::uint64_t direct_gap_max = 64 << 10;
+/// A page of the cache holds dozens of places up to this size, and a list will ask for their neighbours in no order.
+constexpr std::uint64_t tiny_extent_bytes = 256;
+constexpr std::uint64_t read_around_bytes = 64 << 10;
 
 /// Places that one read covers.
 struct Extent {
@@ -44,7 +47,9 @@ class PlaceReader {
       if (!file_size) return fail(file_size.error());
       if (place.offset > *file_size || place.bytes > *file_size - place.offset) return damaged(*file, place, beyond_the_end);
       const std::uint64_t end = place.offset + place.bytes;
-      if (last != nullptr && last->file == file && place.offset <= last->end + gap_max && end - last->begin <= extent_bytes_max) {
+      // Two unwanted values between two wanted ones cost less than another request to the disk.
+      const std::uint64_t gap = std::clamp(3 * std::uint64_t{place.bytes}, gap_max, direct_gap_max);
+      if (last != nullptr && last->file == file && place.offset <= last->end + gap && end - last->begin <= extent_bytes_max) {
         last->end = std::max(last->end, end);
         last->indexes = {last->indexes.data(), last->indexes.size() + 1};
       } else {
@@ -64,7 +69,9 @@ class PlaceReader {
         if (auto taken = hand_out(extent, extent.begin, buffer.view()); !taken) return taken;
         continue;
       }
-      extent.file->will_read(extent.begin, bytes);
+      const std::uint64_t around = bytes <= tiny_extent_bytes ? read_around_bytes : 1;
+      const std::uint64_t begin = extent.begin / around * around;
+      extent.file->will_read(begin, static_cast<std::size_t>(std::max(around, extent.end - begin)));
       missing.push_back(&extent);
     }
     for (const Extent* const extent : missing) {

@@ -1,3 +1,5 @@
+#include <array>
+
 #include "conclave/mvcc/sliced_read.hpp"
 #include "conclave/test/catch.hpp"
 #include "model.hpp"
@@ -113,7 +115,7 @@ class Pair {
     }
     const ModelKeys then = keys_at(at);
     if (!world_.machine().history_needed(op.at)) check_answer(op, world_.machine().range(op).value(), then);
-    for (int page = 0; page < 3; ++page) {
+    for (int page = 0; page < 6; ++page) {
       const RangeResult result = std::get<RangeResult>(read_sliced(Op{op}).value().body);
       check_answer(op, result, then);
       if (result.next_key.empty()) break;
@@ -146,7 +148,7 @@ class Pair {
 
   /// In small slices, with changes in between, also while an overlay is being read.
   Result<OpResult> read_sliced(const Op& op) {
-    SlicedRead read(op, world_.machine(), {draw_.random().between(1, 4)}, counts_);
+    SlicedRead read(op, world_.machine(), {draw_.random().between(1, 4)}, counts_.at(draw_.random().below(2)));
     for (int step = 0; !read.result(); ++step) {
       REQUIRE(step < 1000);
       const std::optional<OverlayQuery> query = read.step(world_.machine());
@@ -221,7 +223,7 @@ class Pair {
   RandomCommands draw_;
   Model model_;
   std::vector<LeaseId> leases_;
-  RemainingCounts counts_;
+  std::array<RemainingCounts, 2> counts_;  // of two members, which serve the pages of a list in any order
 };
 
 /// Commands of every kind with sessions, for comparing machines with each other.

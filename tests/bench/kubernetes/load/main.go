@@ -136,6 +136,7 @@ func pastAndPresent(client *clientv3.Client, model *Model) Report {
 		check(model.agrees(listed), "list")
 		return seconds
 	}
+	timed(0) // meanwhile the members finish writing the changes, which would slow down whichever list came first
 	return Report{PastSeconds: timed(model.start), Seconds: timed(0)}
 }
 

@@ -12,12 +12,16 @@
 
 namespace conclave::mvcc {
 
-/// How many keys follow the pages that were read last at past revisions, so that the next page of a list need not count them.
+/// How many keys follow the pages that were read last at past revisions, so that later pages of a list need not count them.
 class RemainingCounts {
  public:
+  struct Known {
+    std::uint64_t count = 0;  ///< of the keys that were asked for and those of `skipped` together
+    KeyRange skipped;         ///< the pages that other members have served; empty if there were none
+  };
   /// `count` keys lie in `rest` at `at`, and none between `last_key` and its begin.
   void note(Revision at, std::string last_key, KeyRange rest, std::uint64_t count);
-  [[nodiscard]] std::optional<std::uint64_t> find(Revision at, const KeyRange& keys) const;
+  [[nodiscard]] std::optional<Known> find(Revision at, const KeyRange& keys) const;
 
  private:
   struct Entry {
