@@ -43,6 +43,13 @@ add_library(hanging_disk MODULE gateway/hanging_disk.c)
 target_link_libraries(hanging_disk PRIVATE ${CMAKE_DL_LIBS})
 conclave_script_test(gateway_disk_hangs gateway/disk_hangs.py ALONE ARGS "${conclaved}" $<TARGET_FILE:hanging_disk>)
 
+# Taking the place of etcd: its data, its options, its tools and its alerts, compared with a real etcd.
+file(GLOB scripts CONFIGURE_DEPENDS etcd/*_test.py)
+foreach(script IN LISTS scripts)
+  string(REGEX REPLACE ".*/(.*)_test.py$" "\\1" part "${script}")
+  conclave_script_test(etcd_${part} "${script}" TIMEOUT 600 ARGS "${bin}")
+endforeach()
+
 # Health and metrics, the dashboard in Chromium, and what is loaded into Prometheus and Grafana.
 conclave_test(dashboard_origins monitoring IDLE FILES origins_test.cpp LAYERS monitoring)
 conclave_test(telemetry monitoring IDLE LAYERS monitoring)

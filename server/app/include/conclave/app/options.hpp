@@ -34,6 +34,7 @@ struct Options {
   std::string listen_client = "127.0.0.1:7400";
   std::string listen_peer = "127.0.0.1:7401";
   std::string listen_http;                     ///< empty: no HTTP
+  std::string listen_metrics;                  ///< empty: no separate port for metrics and probes
   std::string advertise_client;                ///< after parsing: never empty
   std::string advertise_peer;                  ///< after parsing: never empty
   std::string advertise_http;                  ///< after parsing: empty only without HTTP
