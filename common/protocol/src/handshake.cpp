@@ -59,22 +59,24 @@ flatbuffers::Offset<wire::PeerReport> write_report(flatbuffers::FlatBufferBuilde
   for (const PeerReport::Voter& voter : report.voters) {
     const std::size_t bytes = voter_overhead_bytes + voter.name.size() + voter.peer_address.size() + voter.client_address.size();
     if (voters.size() == voters_max || builder.GetSize() + bytes > voter_bytes_max) break;
-    voters.push_back(wire::CreateMemberDirect(builder, 0, voter.incarnation.value(), voter.name.c_str(), voter.peer_address.c_str(),
+    voters.push_back(wire::CreateMemberDirect(builder, voter.id.value(), voter.incarnation.value(), voter.name.c_str(), voter.peer_address.c_str(),
                                               voter.client_address.c_str()));
   }
   const bool founding = report.founding && voters.size() == report.voters.size();
   return wire::CreatePeerReport(builder, report.empty, report.plan, obstacle, report.backup_index.value(), report.leads, founding,
-                                report.asker_listed, report.asker_connected, report.asker_standby, builder.CreateVector(voters));
+                                report.asker_listed, report.asker_connected, report.asker_standby, builder.CreateVector(voters),
+                                report.asker_id.value());
 }
 
 PeerReport read_report(const wire::PeerReport& wire) {
   using flatbuffers::GetString;
   PeerReport report{wire.empty(),    wire.plan(),         GetString(wire.obstacle()), Index(wire.backup_index()), wire.leads(),
                     wire.founding(), wire.asker_listed(), wire.asker_connected(),     wire.asker_standby()};
+  report.asker_id = MemberId(wire.asker_id());
   if (wire.voters() == nullptr) return report;
   for (const wire::Member* voter : *wire.voters()) {
     report.voters.push_back({Incarnation(voter->incarnation()), GetString(voter->name()), GetString(voter->peer_address()),
-                             GetString(voter->client_address())});
+                             GetString(voter->client_address()), MemberId(voter->id())});
   }
   return report;
 }

@@ -13,6 +13,7 @@
 #include <mutex>
 #include <tuple>
 
+#include "conclave/engine/member_id.hpp"
 #include "conclave/storage/storage.hpp"
 #include "settings.hpp"
 
@@ -221,6 +222,15 @@ Result<void> submit_and_wait(Client& client, Ask ask) {
   return {};
 }
 
+/// A member that takes the entry which etcd's API has added for its address keeps that id. The member that responds may lag, but
+/// then it has that entry still, unless the cluster has replaced the id.
+MemberId id_in(const std::vector<conclave::Member>& members, const Options& options, MachineVersion version) {
+  const auto named = std::ranges::find(members, options.name, &conclave::Member::name);
+  if (named != members.end()) return named->id;
+  const auto nameless = std::ranges::find(members, options.advertise_peer, &conclave::Member::name);
+  return nameless != members.end() && version >= engine::stable_ids_since ? nameless->id : MemberId();
+}
+
 /// Adds this member, or updates its address. Does nothing if an operator has already added it with this address.
 Result<void> add_self(Client& client, const Options& options, const std::vector<conclave::Member>& members) {
   const auto known = std::ranges::find(members, options.name, &conclave::Member::name);
@@ -244,7 +254,7 @@ Result<void> join(Options& options, LogSink& log) {
   options.cluster_token = cluster->cluster_token;
   options.initial_cluster.clear();
   for (const conclave::Member& member : cluster->members) {
-    if (member.voter && member.name != options.name) options.initial_cluster.push_back({member.name, member.peer_address});
+    if (member.voter && member.name != options.name) options.initial_cluster.push_back({member.name, member.peer_address, member.id});
   }
   if (options.initial_cluster.empty())
     return fail(Errc::wrong_member, "the cluster's only voter is also named " + options.name + "; choose another --name");
@@ -252,6 +262,9 @@ Result<void> join(Options& options, LogSink& log) {
       "joining",
       {{"cluster", to_string(options.cluster)}, {"token", options.cluster_token}, {"standby", options.standby ? "yes" : "no"}});
   if (auto known = add_self(*client, options, cluster->members); !known.has_value()) return known;
+  const auto joined = client->members();
+  if (!joined.has_value()) return fail(joined.error());
+  options.member = id_in(joined->members, options, status->machine_version);
   if (const auto now = client->status(); now.has_value()) options.let_in_at = now->committed;
   return {};
 }
@@ -266,12 +279,16 @@ FirstStart join_if_expected(Options& options) {
     if (!answer.report || answer.report->empty || !answer.report->asker_listed) continue;
     const bool votes = std::ranges::count(answer.report->voters, options.name, &PeerReport::Voter::name) != 0;
     const bool lost = !answer.known_incarnation.is_zero();
-    if (lost) options.cluster = answer.cluster;  // so that the start probes this cluster, and is rejected
+    if (lost) {  // so that the start probes this cluster as that member, and is rejected
+      options.cluster = answer.cluster;
+      options.member = answer.report->asker_id;
+    }
     if (lost || votes) continue;
     auto bootstrap = engine::joining_membership(options.cluster_token, *answer.report, options.name);
     if (!bootstrap.has_value()) continue;
     options.cluster = answer.cluster;
     options.let_in_at = answer.membership_index;
+    options.member = answer.report->asker_id;
     return {Incarnation(), std::move(*bootstrap)};
   }
   return {};
@@ -306,6 +323,7 @@ Result<FirstStart> find_cluster(Options& options, LogSink& log) {
     if (!options.token_given) options.cluster_token = (*owner)->cluster_token;
     if (options.cluster_token == (*owner)->cluster_token) options.cluster = (*owner)->cluster;
     if (!options.name_given) options.name = (*owner)->name;
+    if (options.cluster_token == (*owner)->cluster_token && options.name == (*owner)->name) options.member = (*owner)->member;
     if (!options.restore_from.empty()) log.info("--restore-from is not used: this member has data");
     return FirstStart{};
   }

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <asio/post.hpp>
 #include <csignal>
 #include <cstdio>
 #include <memory>
@@ -13,6 +14,7 @@
 #include "conclave/app/password_worker.hpp"
 #include "conclave/codec/batch_codec.hpp"
 #include "conclave/codec/event_codec.hpp"
+#include "conclave/engine/member_id.hpp"
 #include "conclave/gateway/gateway.hpp"
 #include "conclave/protocol/version.hpp"
 #include "conclave/storage/check.hpp"
@@ -84,6 +86,8 @@ std::string way_to_one_history(const Options& options) {
 
 /// What helps a member whose cluster went on without it. Its directory may serve again: it has kept its votes.
 std::string way_in(const Options& options) {
+  if (own_id(options) != engine::member_id(options.cluster_token, options.name))
+    return "To add it again, empty " + options.data_dir + ", add the member as before, and start it";
   return "To add it again, run `conclavectl member add " + options.name + "=" + options.advertise_peer +
          "` (with --standby for a spare) and start it";
 }
@@ -135,6 +139,7 @@ class Member {
 
  private:
   void on_signal(int signal);
+  void leave(const Error& outcome);
   Result<void> open_http();
   Result<void> open_backup();
   void add_pages();
@@ -252,11 +257,19 @@ Error Member::run() {
   transport_->on_signals({SIGTERM, SIGINT, SIGHUP}, [this](int signal) { on_signal(signal); });
   transport_->on_disowned([this](transport::Disowned how, const Error& why) {
     const auto advice = how == transport::Disowned::removed ? way_in : how == transport::Disowned::older_history ? way_to_one_history : way_back;
-    driver_->stop({why.code, why.context + ". " + advice(options_)});
+    const Error outcome{why.code, why.context + ". " + advice(options_)};
+    how == transport::Disowned::removed && gateway_ != nullptr ? leave(outcome) : driver_->stop(outcome);
   });
   threads_.run([this] { return transport_->run(*driver_); }, [this] { static_cast<void>(come_first(options_)); });
   feed_->close();
   return driver_->outcome();
+}
+
+/// The client that has removed this member may still wait for the response.
+void Member::leave(const Error& outcome) {
+  if (std::exchange(shutting_down_, true)) return;
+  transport_->post(engine::MemberRemoved{});
+  gateway_->retire([this, outcome] { asio::post(transport_->io(), [this, outcome] { driver_->stop(outcome); }); });
 }
 
 void Member::on_signal(int signal) {

@@ -15,11 +15,14 @@ ClusterId cluster_id(const Options& options) {
   return engine::cluster_id(options.cluster_token, options.initial_cluster, !options.cluster_given);
 }
 
+MemberId own_id(const Options& options) {
+  return options.member.is_zero() ? engine::member_id(options.cluster_token, options.name) : options.member;
+}
+
 Result<raft::Membership> bootstrap_membership(const Options& options) {
   auto membership = engine::founding_membership(options.cluster_token, options.initial_cluster);
   if (!membership.has_value()) return membership;
-  const MemberId self = engine::member_id(options.cluster_token, options.name);
-  const auto own = std::ranges::find(membership->members, self, &raft::Member::id);
+  const auto own = std::ranges::find(membership->members, own_id(options), &raft::Member::id);
   membership->timeline.founding = own != membership->members.end();  // else this member joins
   if (own != membership->members.end()) own->client_address = options.advertise_client;
   return membership;

@@ -119,6 +119,7 @@ ListedStart::Outcome ListedStart::execute(const engine::start::Join& step) {
       {{"cluster", to_string(step.cluster)}, {"token", options_.cluster_token}, {"standby", options_.standby ? "yes" : "no"}});
   options_.cluster = step.cluster;
   options_.let_in_at = step.let_in_at;
+  options_.member = step.self;
   return FirstStart{incarnation_, step.bootstrap};
 }
 

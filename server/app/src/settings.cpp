@@ -47,7 +47,7 @@ engine::Config engine_settings(const Options& options, const std::string& versio
   engine::Config config;
   config.name = options.name;
   config.version = version;
-  config.self = engine::member_id(options.cluster_token, options.name);
+  config.self = own_id(options);
   config.incarnation = incarnation;
   config.cluster = cluster_id(options);
   config.cluster_token = options.cluster_token;
@@ -68,7 +68,7 @@ engine::Config engine_settings(const Options& options, const std::string& versio
 storage::Options storage_settings(const Options& options, raft::Membership bootstrap) {
   storage::Options settings;
   settings.directory = full_path(options.data_dir);
-  settings.owner = {engine::member_id(options.cluster_token, options.name), options.name, cluster_id(options),
+  settings.owner = {own_id(options), options.name, cluster_id(options),
                     options.cluster_token};
   settings.bootstrap = std::move(bootstrap);
   settings.cache_bytes = cache_bytes;
@@ -79,9 +79,10 @@ storage::Options storage_settings(const Options& options, raft::Membership boots
 
 transport::Config transport_settings(const Options& options, Incarnation incarnation, std::uint64_t seed) {
   transport::Config config;
-  config.self = engine::member_id(options.cluster_token, options.name);
+  config.self = own_id(options);
   config.incarnation = incarnation;
   config.cluster = cluster_id(options);
+  config.id_of_name = engine::member_id(options.cluster_token, options.name);
   config.token_hash = token_hash(options.cluster_token);
   config.name = options.name;
   config.address = options.advertise_peer;

@@ -132,8 +132,8 @@ Result<PeerMessage> message(const wire::TimeoutNow& wire, const Bytes&) {
 
 Result<PeerMessage> message(const wire::Forward& wire, const Bytes& tail) {
   if (tail.empty()) return fail(Errc::malformed, "a forwarded request has no command");
-  if (tail.size() > protocol::request_bytes_max)
-    return too_large("a forwarded command", tail.size(), "bytes", protocol::request_bytes_max);
+  if (tail.size() > protocol::large_request_bytes_max)
+    return too_large("a forwarded command", tail.size(), "bytes", protocol::large_request_bytes_max);
   const ByteView identity = view_of(wire.identity());
   if (identity.size() > protocol::identity_bytes_max)
     return too_large("an identity", identity.size(), "bytes", protocol::identity_bytes_max);
@@ -159,7 +159,24 @@ Result<PeerMessage> message(const wire::MemberNews& wire, const Bytes&) {
     return too_large("a member's client address", longest, "bytes", protocol::address_bytes_max);
   return PeerMessage(engine::MemberNews{MachineVersion(wire.machine_version_max()), wire.disk_low(), std::string(address),
                                         wire.checkpoint_due(), MemberId(wire.checkpoint_turn()), std::string(http_address),
-                                        !wire.serves_nobody(), wire.memory_low()});
+                                        !wire.serves_nobody(), wire.memory_low(),
+                                        std::string(view_of(wire.name()).substr(0, protocol::name_bytes_max))});
+}
+Result<PeerMessage> message(const wire::MemberChangeForward& wire, const Bytes&) {
+  if (wire.verb() > wire::MemberVerb::MAX) return fail(Errc::unsupported, "this version does not support the membership change");
+  const ByteView address = view_of(wire.peer_address());
+  // The address is also the member's name until it starts.
+  if (address.size() > protocol::name_bytes_max) return too_large("a peer address", address.size(), "bytes", protocol::name_bytes_max);
+  return PeerMessage(engine::MemberChangeForward{
+      wire.request(), {static_cast<engine::MemberChange::Verb>(wire.verb()), MemberId(wire.member()), std::string(address)}});
+}
+Result<PeerMessage> message(const wire::MemberChangeDone& wire, const Bytes&) {
+  if (wire.code() != 0)
+    return PeerMessage(engine::MemberChangeDone{wire.request(), Error{errc_from_wire(wire.code()), std::string(view_of(wire.text()))}});
+  if (wire.membership() == nullptr) return fail(Errc::malformed, "the result of a membership change has no membership");
+  auto membership = read_membership(*wire.membership());
+  if (!membership) return fail(membership.error());
+  return PeerMessage(engine::MemberChangeDone{wire.request(), std::nullopt, std::move(*membership)});
 }
 
 /// Whether messages of this kind have a tail; one where none belongs is malformed.
@@ -184,6 +201,8 @@ Result<PeerMessage> dispatch(const wire::PeerMessage& wire, const Bytes& tail) {
     case wire::PeerBody::ReadIndexAnswer: return message(*wire.body_as_ReadIndexAnswer(), tail);
     case wire::PeerBody::StateHash: return message(*wire.body_as_StateHash(), tail);
     case wire::PeerBody::MemberNews: return message(*wire.body_as_MemberNews(), tail);
+    case wire::PeerBody::MemberChangeForward: return message(*wire.body_as_MemberChangeForward(), tail);
+    case wire::PeerBody::MemberChangeDone: return message(*wire.body_as_MemberChangeDone(), tail);
     case wire::PeerBody::NONE: break;
   }
   return fail(Errc::unsupported, "this version does not support the peer message type; upgrade this member");

@@ -91,8 +91,20 @@ class MessageWriter {
   Offset<wire::MemberNews> table(const engine::MemberNews& message) {
     const auto address = builder_.CreateString(message.client_address);
     const auto http_address = text_of(builder_, message.http_address);
+    const auto name = text_of(builder_, message.name);
     return wire::CreateMemberNews(builder_, message.machine_version_max.value(), message.disk_low, message.checkpoint_due, address,
-                                  message.checkpoint_turn.value(), http_address, !message.serves_clients, message.memory_low);
+                                  message.checkpoint_turn.value(), http_address, !message.serves_clients, message.memory_low, name);
+  }
+  Offset<wire::MemberChangeForward> table(const engine::MemberChangeForward& message) {
+    const engine::MemberChange& change = message.change;
+    const auto address = text_of(builder_, change.peer_address);
+    return wire::CreateMemberChangeForward(builder_, message.request, static_cast<wire::MemberVerb>(change.verb), change.id.value(),
+                                           address);
+  }
+  Offset<wire::MemberChangeDone> table(const engine::MemberChangeDone& message) {
+    if (!message.refused) return wire::CreateMemberChangeDone(builder_, message.request, 0, 0, write_membership(builder_, message.membership));
+    const auto text = text_of(builder_, message.refused->context);
+    return wire::CreateMemberChangeDone(builder_, message.request, static_cast<std::uint16_t>(message.refused->code), text);
   }
 
  private:

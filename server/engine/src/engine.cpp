@@ -38,6 +38,7 @@ Engine::Parts::Parts(const Config& config, Recovered recovered, const Ports& por
       hashes(context),
       stewardship(context, proposals, checkpoints),
       members(context),
+      member_changes(context, members, stewardship),
       reconciler(context, members),
       client_snapshots(context),
       accounts(context, proposals, reads, leases),
@@ -99,6 +100,7 @@ void Engine::Parts::tick() {
   reads.expire_patience();
   stewardship.tick();
   members.tick();
+  member_changes.tick();
   reconciler.tick();
   client_snapshots.tick();
   accounts.tick(watches);
@@ -193,6 +195,7 @@ void Engine::Parts::leader_changed() {
   proposals.on_leader_changed();
   stewardship.on_leader_changed();
   members.on_leader_changed();
+  member_changes.on_leader_changed();
 }
 
 /// A member without a leader for an election timeout says so, and says when there is one again.
@@ -261,6 +264,7 @@ StatusReply Engine::Parts::status() const {
   if (short_of_room || reply.data_bytes > context.quota_bytes()) reply.alarms.emplace_back("quota");
   if (reconciler.member_down()) reply.alarms.emplace_back("member-down");
   if (reconciler.spare_missing()) reply.alarms.emplace_back("spare-missing");
+  reply.quota_bytes = context.quota_bytes();
   reply.step = reconciler.step();
   reply.timeline = context.timeline.id;
   if (context.backup_status) reply.backup = *context.backup_status;

@@ -22,7 +22,7 @@ Result<raft::Membership> founding_membership(std::string_view token, std::span<c
   raft::Membership membership;
   membership.timeline.founding = true;
   for (const InitialMember& member : members) {
-    const MemberId id = member_id(token, member.name);
+    const MemberId id = member.id.is_zero() ? member_id(token, member.name) : member.id;
     membership.voters.push_back(id);
     membership.members.push_back({id, Incarnation(), member.name, member.peer_address, {}});
   }

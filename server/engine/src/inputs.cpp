@@ -24,6 +24,7 @@ void Engine::Parts::handle(Event& event) {
                    stewardship.on_connection_closed(closed.connection);
                    stewardship.on_clients(context.clients.size());
                    members.on_connection_closed(closed.connection);
+                   member_changes.on_connection_closed(closed.connection);
                    client_snapshots.on_connection_closed(closed.connection);
                  },
                  [&](ClientAsked& asked) { handle_request(asked); },
@@ -69,6 +70,7 @@ void Engine::Parts::handle(Event& event) {
                  [&](PasswordDone& done) { accounts.on_password_done(done); },
                  [](WorkDone&) {},  // handle_or_defer() takes it
                  [&](StorageFailed& failed) { context.finished = std::move(failed.error); },
+                 [&](MemberRemoved&) { member_changes.on_removed(); },
                  [&](ShutdownAsked&) {
                    stewardship.shut_down();
                    reads.refuse_all(Errc::shutting_down);
@@ -125,6 +127,7 @@ void Engine::Parts::handle_request(ClientAsked& asked) {
                  [&](MemberAddRequest& add) { members.add(connection, request, add); },
                  [&](MemberRemoveRequest& remove) { members.remove(connection, request, remove); },
                  [&](MemberUpdateRequest& update) { members.update(connection, request, update); },
+                 [&](MemberChange& change) { handle_member_change(connection, request, std::move(change)); },
                  [&](ClusterApplyRequest& apply) { members.apply(connection, request, apply); },
                  [&](HashRequest&) {
                    context.reply(connection, request,
@@ -143,7 +146,8 @@ Result<void> Engine::Parts::may_ask(ConnectionId connection, const ClientBody& b
   if (const auto admitted = accounts.admit(connection); !admitted) return admitted;
   const mvcc::Caller caller = context.clients.at(connection).caller();
   const auto is_one_of = [&]<class... Kinds>(std::variant<Kinds...>*) { return (std::holds_alternative<Kinds>(body) || ...); };
-  using OfCluster = std::variant<MoveLeaderRequest, MemberAddRequest, MemberRemoveRequest, MemberUpdateRequest, ClusterApplyRequest>;
+  using OfCluster =
+      std::variant<MoveLeaderRequest, MemberAddRequest, MemberRemoveRequest, MemberUpdateRequest, MemberChange, ClusterApplyRequest>;
   if (is_one_of(static_cast<OfCluster*>(nullptr))) return context.machine->permits_all(caller, "change the cluster");
   if (is_one_of(static_cast<std::variant<HashRequest, CopyRequest>*>(nullptr)))
     return context.machine->permits_all(caller, "read the whole state");
@@ -180,6 +184,17 @@ void Engine::Parts::handle_write(ConnectionId connection, RequestId request, Wri
   });
 }
 
+/// The leader trusts this member's check of the permission, so the check is repeated on a state that is up to date.
+void Engine::Parts::handle_member_change(ConnectionId connection, RequestId request, MemberChange change) {
+  reads.ask_then(connection, request, {}, [this, connection, request, change = std::move(change)] {
+    const auto client = context.clients.find(connection);
+    if (client == context.clients.end()) return;
+    if (const auto may = context.machine->permits_all(client->second.caller(), "change the cluster"); !may)
+      return context.refuse(connection, request, may.error().code, may.error().context);
+    member_changes.submit(connection, request, change);
+  });
+}
+
 /// Entries stay in memory until they are applied. The leader sends again what is dropped.
 bool Engine::Parts::has_room_for_entries() const {
   constexpr std::uint64_t unapplied_max = 256;
@@ -206,6 +221,8 @@ void Engine::Parts::handle_peer(PeerSaid& said) {
                  },
                  [&](StateHash& hash) { hashes.on_hash(said.from, hash); },
                  [&](MemberNews& news) { stewardship.on_news(said.from, news); },
+                 [&](MemberChangeForward& forward) { member_changes.on_forward(said.from, forward); },
+                 [&](MemberChangeDone& done) { member_changes.on_done(done); },
              },
              said.message);
 }

@@ -31,9 +31,6 @@ const raft::Member* record_with(const raft::Membership& membership, Field field,
 
 bool votes(const raft::Membership& membership, MemberId id) { return std::ranges::binary_search(membership.voters, id); }
 
-/// It was announced by its address alone, as etcd's clients do, and has not come yet to say its name.
-bool is_nameless(const raft::Member& member) { return member.name == member.peer_address; }
-
 }  // namespace
 
 Roles roles_of(const raft::Membership& membership) {
@@ -44,9 +41,16 @@ Roles roles_of(const raft::Membership& membership) {
   return roles;
 }
 
+MemberId MembershipKeeper::id_for(const MemberAddRequest& wanted) const {
+  const raft::Membership& now = context_.core.membership();
+  if (const raft::Member* known = record_with(now, &raft::Member::name, wanted.name)) return known->id;
+  const raft::Member* occupant = record_with(now, &raft::Member::peer_address, wanted.peer_address);
+  const bool inherits = occupant != nullptr && is_nameless(*occupant) && occupant->incarnation.is_zero() && check_version(stable_ids_since);
+  return inherits ? occupant->id : member_id(context_.config.cluster_token, wanted.name);
+}
+
 void MembershipKeeper::add(ConnectionId connection, RequestId request, const MemberAddRequest& wanted) {
-  const raft::Member* known = record_with(context_.core.membership(), &raft::Member::name, wanted.name);
-  const MemberId id = known != nullptr ? known->id : member_id(context_.config.cluster_token, wanted.name);
+  const MemberId id = id_for(wanted);
   begin({connection, request, id, true, context_.now}, propose_with(wanted, id));
 }
 
@@ -86,7 +90,9 @@ Result<void> MembershipKeeper::propose_with(const MemberAddRequest& wanted, Memb
     return fail(Errc::invalid_argument, "invalid peer address '" + wanted.peer_address + "': expected HOST:PORT");
   }
   const raft::Membership& now = context_.core.membership();
-  if (const raft::Member* known = record_with(now, &raft::Member::id, id)) {
+  const raft::Member* known = record_with(now, &raft::Member::id, id);
+  const bool inherits = known != nullptr && is_nameless(*known) && known->name != wanted.name;
+  if (known != nullptr && !inherits) {
     if (known->name != wanted.name)
       return fail(Errc::invalid_argument, "the name hashes to the member id of " + known->name + "; choose another name");
     if (known->peer_address == wanted.peer_address && known->standby == wanted.standby && !votes(now, id)) return {};
@@ -98,12 +104,12 @@ Result<void> MembershipKeeper::propose_with(const MemberAddRequest& wanted, Memb
   if (occupant != nullptr && (!is_nameless(*occupant) || votes(now, occupant->id)))
     return fail(Errc::invalid_argument, "peer address " + wanted.peer_address + " is already used by member " + occupant->name);
   if (wanted.standby) {
-    if (auto known = check_version(settings_since); !known) return known;
+    if (auto possible = check_version(settings_since); !possible) return possible;
   }
   Roles roles = roles_of(now);
   std::erase_if(roles.learners,
                 [&](const raft::Member& member) { return is_nameless(member) && member.peer_address == wanted.peer_address; });
-  roles.learners.push_back({id, Incarnation(), wanted.name, wanted.peer_address, "", "", wanted.standby});
+  roles.learners.push_back({id, Incarnation(), wanted.name, wanted.peer_address, "", "", wanted.standby || (inherits && known->standby)});
   return propose(std::move(roles));
 }
 
@@ -127,6 +133,9 @@ Result<void> MembershipKeeper::propose_address(const MemberUpdateRequest& wanted
 Result<void> MembershipKeeper::propose_settings(const raft::ClusterSettings& wanted) {
   if (!context_.core.is_leader()) return fail(Errc::not_leader, "only the leader can change the cluster settings");
   if (auto known = check_version(sets_backup(wanted) ? backup_since : settings_since); !known) return known;
+  if (wanted.max_request_bytes != 0 || wanted.max_txn_ops != 0) {
+    if (auto known = check_version(mvcc::large_changes); !known) return known;
+  }
   const raft::ClusterSettings& now = context_.core.membership().settings;
   if (wanted == now) return {};
   if (wanted.version != now.version) {
@@ -148,6 +157,15 @@ Result<void> MembershipKeeper::check_version(MachineVersion needed) const {
                                      ", but the cluster is at version " + to_string(in_force) + "; upgrade all members first");
 }
 
+bool MembershipKeeper::keeps_quorum_without(MemberId id) const {
+  const raft::Membership& now = context_.core.membership();
+  std::size_t alive = id == context_.config.self ? 0 : 1;
+  for (const raft::PeerStatus& peer : context_.core.status().peers) {
+    if (peer.active && peer.id != id && votes(now, peer.id)) ++alive;
+  }
+  return !votes(now, id) || alive > (now.voters.size() - 1) / 2;
+}
+
 Result<void> MembershipKeeper::propose_without(MemberId id) {
   if (!context_.core.is_leader()) return fail(Errc::not_leader, "only the leader can change the membership");
   const raft::Membership& now = context_.core.membership();
@@ -157,11 +175,7 @@ Result<void> MembershipKeeper::propose_without(MemberId id) {
   Roles roles = roles_of(now);
   std::erase_if(roles.voters, [&](const raft::Member& member) { return member.id == id; });
   std::erase_if(roles.learners, [&](const raft::Member& member) { return member.id == id; });
-  std::size_t alive = 1;
-  for (const raft::PeerStatus& peer : context_.core.status().peers) {
-    if (peer.active && peer.id != id && votes(now, peer.id)) ++alive;
-  }
-  if (votes(now, id) && alive <= roles.voters.size() / 2) {
+  if (!keeps_quorum_without(id)) {
     return fail(Errc::invalid_argument, "removing this member would lose quorum; start or remove the unreachable members first");
   }
   return propose(std::move(roles));

@@ -27,6 +27,9 @@ class MembershipKeeper {
   void apply(ConnectionId connection, RequestId request, const ClusterApplyRequest& wanted);
   /// Starts the change to these members. Errors: not_leader, membership_busy, invalid_argument.
   [[nodiscard]] Result<void> propose(Roles roles);
+  [[nodiscard]] Result<void> propose_without(MemberId id);
+  /// Whether a majority of the remaining voters responds to this leader.
+  [[nodiscard]] bool keeps_quorum_without(MemberId id) const;
   void on_leader_changed();
   void on_connection_closed(ConnectionId connection);
   void tick();
@@ -40,8 +43,8 @@ class MembershipKeeper {
     Instant since;
   };
 
+  [[nodiscard]] MemberId id_for(const MemberAddRequest& wanted) const;
   [[nodiscard]] Result<void> propose_with(const MemberAddRequest& wanted, MemberId id);
-  [[nodiscard]] Result<void> propose_without(MemberId id);
   [[nodiscard]] Result<void> propose_address(const MemberUpdateRequest& wanted);
   [[nodiscard]] Result<void> propose_settings(const raft::ClusterSettings& wanted);
   [[nodiscard]] Result<void> check_version(MachineVersion needed) const;

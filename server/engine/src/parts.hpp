@@ -10,6 +10,7 @@
 #include "context.hpp"
 #include "lease_keeper.hpp"
 #include "long_apply.hpp"
+#include "member_changes.hpp"
 #include "membership_keeper.hpp"
 #include "membership_reconciler.hpp"
 #include "proposals.hpp"
@@ -29,6 +30,7 @@ struct Engine::Parts {
   void handle_request(ClientAsked& asked);
   [[nodiscard]] Result<void> may_ask(ConnectionId connection, const ClientBody& body);
   void handle_write(ConnectionId connection, RequestId request, WriteRequest& write);
+  void handle_member_change(ConnectionId connection, RequestId request, MemberChange change);
   [[nodiscard]] bool has_room_for_entries() const;
   void handle_peer(PeerSaid& said);
   void handle_durable(const LogDurable& durable);
@@ -75,6 +77,7 @@ struct Engine::Parts {
   HashKeeper hashes;
   Stewardship stewardship;
   MembershipKeeper members;
+  MemberChanges member_changes;
   MembershipReconciler reconciler;
   ClientSnapshots client_snapshots;
   Accounts accounts;

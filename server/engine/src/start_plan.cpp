@@ -30,7 +30,7 @@ void set_incarnation(raft::Membership& membership, const std::string& name, Inca
 std::vector<InitialMember> voters_without(const PeerReport& report, std::string_view left_out) {
   std::vector<InitialMember> voters;
   for (const PeerReport::Voter& voter : report.voters)
-    if (voter.name != left_out) voters.push_back({voter.name, voter.peer_address});
+    if (voter.name != left_out) voters.push_back({voter.name, voter.peer_address, voter.id});
   return voters;
 }
 
@@ -44,10 +44,11 @@ PeerReport report_to(MemberId asker, const raft::Membership& membership, bool le
   for (const raft::Member& member : membership.members) {
     if (member.id == asker) {
       report.asker_listed = true;
+      report.asker_id = asker;
       report.asker_standby = member.standby;
     }
     if (raft::is_voter(membership, member.id))
-      report.voters.push_back({member.incarnation, member.name, member.peer_address, member.client_address});
+      report.voters.push_back({member.incarnation, member.name, member.peer_address, member.client_address, member.id});
   }
   return report;
 }
@@ -75,7 +76,8 @@ PeerReport StartPlan::report(std::string obstacle, Index backup_index) const {
 /// The leader may be a member that joined later and is not listed.
 void StartPlan::learn_peers(std::span<const PeerAnswer* const> running) {
   peers_.clear();
-  const auto add = [&](const InitialMember& peer) {
+  const auto add = [&](InitialMember peer) {
+    peer.id = {};  // probes address a peer by its name
     if (peer.name != options_.name && peers_.size() < raft::members_max && std::ranges::count(peers_, peer) == 0)
       peers_.push_back(peer);
   };
@@ -140,7 +142,7 @@ start::Step StartPlan::join(const PeerAnswer& answer) const {
   if (!bootstrap) return start::Wait{bootstrap.error().context};
   if (report.founding)
     for (const PeerReport::Voter& voter : report.voters) set_incarnation(*bootstrap, voter.name, voter.incarnation);
-  return start::Join{answer.cluster, std::move(*bootstrap), answer.membership_index};
+  return start::Join{answer.cluster, std::move(*bootstrap), answer.membership_index, report.asker_id};
 }
 
 start::Step StartPlan::among_empty(std::span<const PeerAnswer> answers, const std::string& obstacle) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "conclave/base/member_list.hpp"
+#include "conclave/engine/member_id.hpp"
 #include "mutants.hpp"
 
 namespace conclave::engine {
@@ -10,6 +12,10 @@ namespace {
 
 constexpr Duration quiet_after = seconds(1);
 constexpr MachineVersion timeline_since{5};
+
+bool is_free_name(const raft::Membership& membership, const std::string& name) {
+  return is_name(name) && std::ranges::count(membership.members, name, &raft::Member::name) == 0;
+}
 
 }  // namespace
 
@@ -54,7 +60,7 @@ void Stewardship::on_news(MemberId from, const MemberNews& news) {
 void Stewardship::send_news(MemberId to) const {
   context_.ports.peers.send(
       to, MemberNews{context_.config.machine_version_max, context_.disk_low, context_.config.client_address, turns_.asking(),
-                     turns_.turn(), context_.config.http_address, serves_clients_, context_.memory_low});
+                     turns_.turn(), context_.config.http_address, serves_clients_, context_.memory_low, context_.config.name});
 }
 
 void Stewardship::tell_all() const {
@@ -186,6 +192,10 @@ void Stewardship::record_members() {
     const std::string address = self ? context_.config.client_address : linked ? known->second.news.client_address : std::string();
     if (member.incarnation.is_zero() && !incarnation.is_zero()) {
       member.incarnation = incarnation;
+      learned = true;
+    }
+    if (linked && is_nameless(member) && member.incarnation == incarnation && is_free_name(now, known->second.news.name)) {
+      member.name = known->second.news.name;
       learned = true;
     }
     // A member may come back with another address for its clients; who it is does not change.

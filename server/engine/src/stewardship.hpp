@@ -50,6 +50,8 @@ class Stewardship {
   void tick();
   [[nodiscard]] bool shutting_down() const { return shutdown_since_.has_value(); }
   [[nodiscard]] bool done() const;
+  /// The responsive voter with the longest log that has disk space.
+  [[nodiscard]] std::optional<MemberId> best_successor() const;
 
  private:
   struct Mover {
@@ -75,7 +77,6 @@ class Stewardship {
   void depart();
   void send_news(MemberId to) const;
   void tell_all() const;
-  [[nodiscard]] std::optional<MemberId> best_successor() const;
 
   const TimelineId drawn_timeline_;  // proposed if this member leads a cluster that has none
   Context& context_;

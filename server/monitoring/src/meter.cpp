@@ -23,6 +23,7 @@ RequestKind kind_of(const engine::ClientBody& body) {
                [](const engine::MemberListRequest&) { return RequestKind::members; },
                [](const engine::MemberAddRequest&) { return RequestKind::members; },
                [](const engine::MemberUpdateRequest&) { return RequestKind::members; },
+               [](const engine::MemberChange&) { return RequestKind::members; },
                [](const engine::ClusterApplyRequest&) { return RequestKind::members; },
                [](const engine::MemberRemoveRequest&) { return RequestKind::members; },
                [](const engine::MoveLeaderRequest&) { return RequestKind::move_leader; },

@@ -33,9 +33,14 @@ void PeerInLink::on_frame(protocol::Frame frame) {
 }
 
 void PeerInLink::greet(const protocol::Frame& frame) {
-  const auto hello = protocol::decode_peer_hello(frame.payload);
+  auto hello = protocol::decode_peer_hello(frame.payload);
   if (!hello.has_value()) return refuse(refusal_of(hello.error().code), hello.error().context, hello.error());
-  if (hello->probe && hello->inquiry) return answer_inquiry(*hello);
+  called_by_name_ = hello->probe && !hello->expected_member.is_zero() && hello->expected_member == hub_.config.id_of_name;
+  if (called_by_name_) hello->expected_member = hub_.config.self;
+  if (hello->probe && hello->inquiry) {
+    hello->member = table_.id_of_inquirer(*hello);
+    return answer_inquiry(*hello);
+  }
   if (hub_.waiting) return turn_away(*hello);
   // Only a caller with the certificate of a founder may stop this member.
   if (const auto record = table_.record_of(hello->member); record && check_certificate(record->name, record->peer_address))
@@ -103,7 +108,7 @@ void PeerInLink::welcome(const protocol::PeerHello& hello) {
   welcome.features = hello.features & protocol::features_known;
   welcome.cluster = config.cluster;
   welcome.token_hash = config.token_hash;
-  welcome.member = config.self;
+  welcome.member = called_by_name_ ? config.id_of_name : config.self;
   welcome.incarnation = config.incarnation;
   welcome.known_incarnation = record ? record->incarnation : Incarnation();
   welcome.machine_version_max = mvcc::machine_version_max;

@@ -30,6 +30,7 @@ class PeerInLink final : public Link {
   PeerTable& table_;
   MemberId member_;
   Incarnation incarnation_;
+  bool called_by_name_ = false;  // a probe expects Config::id_of_name
 };
 
 }  // namespace conclave::transport

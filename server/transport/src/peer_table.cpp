@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "conclave/engine/member_id.hpp"
 #include "conclave/engine/start_plan.hpp"
 
 namespace conclave::transport {
@@ -169,6 +170,15 @@ void PeerTable::dropped(MemberId peer) {
 
 void PeerTable::disowned(Disowned how, const Error& why) {
   if (disowned_) disowned_(how, why);
+}
+
+MemberId PeerTable::id_of_inquirer(const protocol::PeerHello& hello) const {
+  const auto& members = membership_.members;
+  const auto named = std::ranges::find(members, hello.name, &raft::Member::name);
+  if (named != members.end()) return named->id;
+  const auto addressed = std::ranges::find(members, hello.address, &raft::Member::peer_address);
+  const bool expected = addressed != members.end() && engine::is_nameless(*addressed);
+  return expected && hub_.member.machine_version >= engine::stable_ids_since ? addressed->id : hello.member;
 }
 
 PeerReport PeerTable::report_to(MemberId asker) const {

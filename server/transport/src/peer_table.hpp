@@ -42,6 +42,8 @@ class PeerTable final : public engine::PeerLinks {
   void check_for_older_history(const protocol::PeerHello& hello);
   /// Disowns this member if the peer that was dialled knows it with another data directory, and is not merely behind.
   void check_own_directory(const protocol::PeerWelcome& welcome, const Error& verdict);
+  /// The id of the record that an inquiry's sender has or is expected for. The sender itself knows only its name and address.
+  [[nodiscard]] MemberId id_of_inquirer(const protocol::PeerHello& hello) const;
   [[nodiscard]] PeerReport report_to(MemberId asker) const;
   /// This member as the membership in force has it; nothing: it is not in it.
   [[nodiscard]] const raft::Member* own_record() const;

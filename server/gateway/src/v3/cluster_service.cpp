@@ -1,19 +1,20 @@
 #include <algorithm>
 
 #include "conclave/base/address.hpp"
+#include "conclave/engine/member_id.hpp"
+#include "conclave/protocol/limits.hpp"
 #include "services.hpp"
 
 namespace conclave::gateway {
 namespace {
 
 const ApiError bad_urls{Code::invalid_argument, "etcdserver: given member URLs are invalid"};
-const ApiError known_urls{Code::failed_precondition, "etcdserver: Peer URLs already exists"};
 
 /// Extracts HOST:PORT from a member's URL. Returns an empty string for an invalid URL.
 std::string address_in(std::string_view url) {
   if (!url.starts_with("http://") && !url.starts_with("https://")) return {};
   url.remove_prefix(url.find("//") + 2);
-  return parse_address(url) ? std::string(url) : std::string();
+  return url.size() <= protocol::name_bytes_max && parse_address(url) ? std::string(url) : std::string();
 }
 
 bool is_voter(const raft::Membership& membership, MemberId id) { return std::ranges::binary_search(membership.voters, id); }
@@ -21,59 +22,57 @@ bool is_voter(const raft::Membership& membership, MemberId id) { return std::ran
 void write_member(const raft::Membership& membership, const raft::Member& member, const MemberUrls& urls,
                   etcdserverpb::Member& out) {
   out.set_id(member.id.value());
-  if (member.name != member.peer_address) out.set_name(member.name);  // a member that has not joined yet has no name
-  out.set_islearner(!is_voter(membership, member.id));
+  if (!engine::is_nameless(member)) out.set_name(member.name);
+  // A member that was added to vote learns first here, which etcd's clients do not expect before it has even started.
+  out.set_islearner(engine::is_nameless(member) ? member.standby : !is_voter(membership, member.id));
   if (!member.peer_address.empty()) out.add_peerurls(urls.peer(member));
   if (!member.http_address.empty()) out.add_clienturls(urls.client(member));
 }
 
-/// Reads the membership and passes it to `then`, or sends the error to the caller.
-template <class Then>
-void with_members(const CallContext& context, const CallerPtr& caller, Then then) {
+template <class Response>
+Response response_with(const CallContext& context, const engine::ReplyHeader& header, const raft::Membership& membership) {
+  auto response = answer_of<Response>(context.head(header));
+  for (const raft::Member& member : membership.members) write_member(membership, member, context.settings.urls, *response.add_members());
+  return response;
+}
+
+void respond_with_members(const CallContext& context, const CallerPtr& caller) {
   context.link.ask(caller->identity(), engine::MemberListRequest{},
-                   [caller, then](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
+                   [&context, caller](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
                      if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
-                     then(header, std::get<engine::MemberListReply>(body).membership);
+                     const raft::Membership& membership = std::get<engine::MemberListReply>(body).membership;
+                     caller->respond(response_with<etcdserverpb::MemberListResponse>(context, header, membership));
                    });
 }
 
-/// Responds with the list of members.
-template <class Response>
-void respond_with_members(const CallContext& context, const CallerPtr& caller) {
-  with_members(context, caller, [&context, caller](const engine::ReplyHeader& header, const raft::Membership& membership) {
-    auto response = answer_of<Response>(context.head(header));
-    for (const raft::Member& member : membership.members)
-      write_member(membership, member, context.settings.urls, *response.add_members());
-    caller->respond(response);
-  });
+ApiError change_error(const mvcc::Refused& refused) {
+  if (refused.code == Errc::key_not_found) return {Code::not_found, "etcdserver: member not found"};
+  if (refused.code == Errc::already_exists) return {Code::failed_precondition, "etcdserver: Peer URLs already exists"};
+  if (refused.context == engine::member_text::not_a_learner || refused.context == engine::member_text::not_in_sync)
+    return {Code::failed_precondition, "etcdserver: " + refused.context};
+  return api_error(refused);
 }
 
-void respond_to_add(const CallContext& context, const std::string& address, const CallerPtr& caller) {
-  with_members(context, caller, [&context, address, caller](const engine::ReplyHeader& header, const raft::Membership& now) {
-    auto response = answer_of<etcdserverpb::MemberAddResponse>(context.head(header));
-    for (const raft::Member& member : now.members) {
-      write_member(now, member, context.settings.urls, *response.add_members());
-      if (member.peer_address == address) *response.mutable_member() = response.members(response.members_size() - 1);
+template <class Response>
+void change_members(const CallContext& context, const engine::MemberChange& change, const CallerPtr& caller) {
+  const auto respond = [&context, address = change.peer_address, caller](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
+    if (const auto* refused = refused_in(body)) return caller->refuse(change_error(*refused));
+    const raft::Membership& membership = std::get<engine::MemberListReply>(body).membership;
+    auto response = response_with<Response>(context, header, membership);
+    if constexpr (std::is_same_v<Response, etcdserverpb::MemberAddResponse>) {
+      const auto added = std::ranges::find(membership.members, address, &raft::Member::peer_address);
+      if (added != membership.members.end()) write_member(membership, *added, context.settings.urls, *response.mutable_member());
     }
     caller->respond(response);
-  });
-}
-
-/// Finds the member with this ID, or fails as etcd does.
-template <class Then>
-void with_member(const CallContext& context, std::uint64_t id, const CallerPtr& caller, Then then) {
-  with_members(context, caller, [id, caller, then](const engine::ReplyHeader&, const raft::Membership& membership) {
-    const auto found = std::ranges::find(membership.members, MemberId(id), &raft::Member::id);
-    if (found == membership.members.end()) return caller->refuse({Code::not_found, "etcdserver: member not found"});
-    then(membership, *found);
-  });
+  };
+  context.link.ask_patiently(caller->identity(), [change] { return engine::ClientBody(change); }, respond);
 }
 
 }  // namespace
 
 /// A linearizable list needs a quorum read first, so that a partitioned member does not report a stale membership.
 void member_list(const CallContext& context, const RequestPtr<etcdserverpb::MemberListRequest>& request, const CallerPtr& caller) {
-  if (!request->linearizable()) return respond_with_members<etcdserverpb::MemberListResponse>(context, caller);
+  if (!request->linearizable()) return respond_with_members(context, caller);
   context.link.ask_patiently(
       caller->identity(),
       [] {
@@ -81,59 +80,32 @@ void member_list(const CallContext& context, const RequestPtr<etcdserverpb::Memb
       },
       [&context, caller](const engine::ReplyHeader&, const engine::ReplyBody& body) {
         if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
-        respond_with_members<etcdserverpb::MemberListResponse>(context, caller);
+        respond_with_members(context, caller);
       });
 }
 
-/// The request has no name, so the member goes by its address until it joins. It starts as a learner and is promoted when it has
-/// caught up, whatever `isLearner` says.
 void member_add(const CallContext& context, const RequestPtr<etcdserverpb::MemberAddRequest>& request, const CallerPtr& caller) {
   const std::string address = request->peerurls_size() == 1 ? address_in(request->peerurls(0)) : "";
   if (address.empty()) return caller->refuse(bad_urls);
-  with_members(context, caller, [&context, address, caller](const engine::ReplyHeader&, const raft::Membership& now) {
-    if (std::ranges::find(now.members, address, &raft::Member::peer_address) != now.members.end())
-      return caller->refuse(known_urls);
-    context.link.ask(caller->identity(), engine::MemberAddRequest{address, address},
-                     [&context, address, caller](const engine::ReplyHeader&, const engine::ReplyBody& body) {
-                       if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
-                       respond_to_add(context, address, caller);
-                     });
-  });
+  const auto verb = request->islearner() ? engine::MemberChange::Verb::add_learner : engine::MemberChange::Verb::add;
+  change_members<etcdserverpb::MemberAddResponse>(context, {verb, MemberId(), address}, caller);
 }
 
 void member_update(const CallContext& context, const RequestPtr<etcdserverpb::MemberUpdateRequest>& request,
                    const CallerPtr& caller) {
   const std::string address = request->peerurls_size() == 1 ? address_in(request->peerurls(0)) : "";
   if (address.empty()) return caller->refuse(bad_urls);
-  with_member(context, request->id(), caller, [&context, address, caller](const raft::Membership& now, const raft::Member& member) {
-    if (std::ranges::any_of(now.members, [&](const auto& one) { return one.id != member.id && one.peer_address == address; }))
-      return caller->refuse(known_urls);
-    context.link.ask(caller->identity(), engine::MemberUpdateRequest{member.name, address},
-                     [&context, caller](const engine::ReplyHeader&, const engine::ReplyBody& body) {
-                       if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
-                       respond_with_members<etcdserverpb::MemberUpdateResponse>(context, caller);
-                     });
-  });
+  change_members<etcdserverpb::MemberUpdateResponse>(context, {engine::MemberChange::Verb::update, MemberId(request->id()), address}, caller);
 }
 
 void member_remove(const CallContext& context, const RequestPtr<etcdserverpb::MemberRemoveRequest>& request,
                    const CallerPtr& caller) {
-  with_member(context, request->id(), caller, [&context, caller](const raft::Membership&, const raft::Member& member) {
-    context.link.ask(caller->identity(), engine::MemberRemoveRequest{member.name},
-                     [&context, caller](const engine::ReplyHeader&, const engine::ReplyBody& body) {
-                       if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
-                       respond_with_members<etcdserverpb::MemberRemoveResponse>(context, caller);
-                     });
-  });
+  change_members<etcdserverpb::MemberRemoveResponse>(context, {engine::MemberChange::Verb::remove, MemberId(request->id())}, caller);
 }
 
-/// Learners are promoted automatically, so a member that is still a learner has not caught up.
 void member_promote(const CallContext& context, const RequestPtr<etcdserverpb::MemberPromoteRequest>& request,
                     const CallerPtr& caller) {
-  with_member(context, request->id(), caller, [caller](const raft::Membership& membership, const raft::Member& member) {
-    const std::string text = "etcdserver: can only promote a learner member";
-    caller->refuse({Code::failed_precondition, is_voter(membership, member.id) ? text : text + " which is in sync with leader"});
-  });
+  change_members<etcdserverpb::MemberPromoteResponse>(context, {engine::MemberChange::Verb::promote, MemberId(request->id())}, caller);
 }
 
 }  // namespace conclave::gateway

@@ -4,6 +4,7 @@
 #include <string_view>
 #include <vector>
 
+#include "conclave/base/ids.hpp"
 #include "conclave/base/result.hpp"
 
 /// Names and lists of members as operators write them, checked alike by every program.
@@ -12,6 +13,7 @@ namespace conclave {
 struct ListedMember {
   std::string name;
   std::string peer_address;  ///< HOST:PORT
+  MemberId id{};             ///< zero: the one that follows from the name
   bool operator==(const ListedMember&) const = default;
 };
 

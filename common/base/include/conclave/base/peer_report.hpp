@@ -15,6 +15,7 @@ struct PeerReport {
     std::string name;
     std::string peer_address;
     std::string client_address;
+    MemberId id{};  ///< zero: the one that follows from the name
     bool operator==(const Voter&) const = default;
   };
 
@@ -31,6 +32,7 @@ struct PeerReport {
   bool asker_connected = false;  ///< it has a link from a running member of that name
   bool asker_standby = false;
   std::vector<Voter> voters{};  ///< as many as fit into a hello
+  MemberId asker_id{};          ///< of a listed asker; zero: the one that follows from its name
 
   bool operator==(const PeerReport&) const = default;
 };

@@ -15,6 +15,8 @@ namespace conclave::app {
 /// The one that is known already, else made from the cluster token and the initial members with their addresses; a member alone
 /// counts without its address. Never zero.
 [[nodiscard]] ClusterId cluster_id(const Options& options);
+/// The id that the cluster has given this member, else the one made from the cluster token and the name.
+[[nodiscard]] MemberId own_id(const Options& options);
 /// The membership of a cluster that starts: all initial members vote. Two names with the same number are invalid_argument.
 [[nodiscard]] Result<raft::Membership> bootstrap_membership(const Options& options);
 

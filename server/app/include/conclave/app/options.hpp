@@ -58,6 +58,7 @@ struct Options {
   bool check = false;         ///< only verify the data directory
   Index let_in_at;            ///< not zero: the cluster has let this member in by that index of its log, and it has heard no more yet
   ClusterId cluster;          ///< zero: what follows from the token and `initial_cluster`
+  MemberId member;            ///< zero: what follows from the token and the name
   TlsPaths client_tls;
   bool client_cert_auth = false;
   TlsPaths peer_tls;

@@ -129,10 +129,13 @@ struct StorageFailed {
 };
 /// Graceful shutdown: a leader hands over first.
 struct ShutdownAsked {};
+/// A peer has reported that the removal of this member is committed.
+struct MemberRemoved {};
 
 using Event =
     std::variant<ClientConnected, ClientClosed, ClientAsked, ClientWritten, PeerConnected, PeerClosed, PeerUnreachable, PeerSaid,
                  LogDurable, LogEntries, CheckpointDone, HistoryRead, OverlayRead, TimesRead, SnapshotChunkRead, SnapshotStored,
-                 MachineLoaded, DiskSpace, MemorySpace, BackupNews, PasswordDone, WorkDone, StorageFailed, ShutdownAsked>;
+                 MachineLoaded, DiskSpace, MemorySpace, BackupNews, PasswordDone, WorkDone, StorageFailed, ShutdownAsked,
+                 MemberRemoved>;
 
 }  // namespace conclave::engine

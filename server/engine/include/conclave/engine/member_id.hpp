@@ -4,6 +4,7 @@
 
 #include "conclave/base/ids.hpp"
 #include "conclave/base/name_hash.hpp"
+#include "conclave/raft/types.hpp"
 
 namespace conclave::engine {
 
@@ -11,5 +12,12 @@ namespace conclave::engine {
 [[nodiscard]] inline MemberId member_id(std::string_view token, std::string_view name) {
   return MemberId(NameHash().add("member").add(token).add(name).value());
 }
+
+/// From this version on, a member that was added by its address alone keeps its id when it starts. Older programs take every
+/// member's id to be member_id().
+inline constexpr MachineVersion stable_ids_since{6};
+
+/// True for a member that was added by its address alone, as etcd's clients do, and has not started yet.
+[[nodiscard]] inline bool is_nameless(const raft::Member& member) { return member.name == member.peer_address; }
 
 }  // namespace conclave::engine

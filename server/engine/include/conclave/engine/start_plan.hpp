@@ -47,6 +47,7 @@ struct Join {
   ClusterId cluster;
   raft::Membership bootstrap;
   Index let_in_at{};  ///< the cluster's membership had this member by that index
+  MemberId self{};    ///< zero: the id that follows from the name
 };
 /// Ask the cluster, as a client, to add this member as a learner; then probe the peers again.
 struct RequestAdmission {

@@ -115,6 +115,25 @@ struct MemberUpdateRequest {
   std::string name;
   std::string peer_address;  ///< HOST:PORT
 };
+/// A change of the membership as etcd's API describes it. Any member accepts it. The reply is a MemberListReply with the result.
+/// Errors: key_not_found for an unknown id, already_exists for an address in use, invalid_argument with a text of member_text.
+struct MemberChange {
+  enum class Verb : std::uint8_t {
+    add,          ///< the member votes once it has caught up
+    add_learner,  ///< the member is a spare until it is promoted
+    remove,
+    update,
+    promote,
+  };
+  Verb verb = Verb::add;
+  MemberId id{};               ///< to remove, update or promote
+  std::string peer_address{};  ///< HOST:PORT to add or update
+};
+/// etcd's clients compare these texts.
+namespace member_text {
+inline constexpr std::string_view not_a_learner = "can only promote a learner member";
+inline constexpr std::string_view not_in_sync = "can only promote a learner member which is in sync with leader";
+}  // namespace member_text
 /// Settings made from those in force, whose version they name.
 struct ClusterApplyRequest {
   raft::ClusterSettings settings;
@@ -154,7 +173,8 @@ struct AccessRequest {
 
 using ClientBody = std::variant<WriteRequest, ReadRequest, WatchCreate, WatchCancel, TurnWatch, StatusRequest, MemberListRequest,
                                 MoveLeaderRequest, MemberAddRequest, MemberRemoveRequest, HashRequest, WatchProgressRequest,
-                                MemberUpdateRequest, ClusterApplyRequest, CopyRequest, TimesRequest, LoginRequest, AccessRequest>;
+                                MemberUpdateRequest, ClusterApplyRequest, CopyRequest, TimesRequest, LoginRequest, AccessRequest,
+                                MemberChange>;
 
 // --- What clients are told
 // --------------------------------------------------------------------------------------------------------
@@ -196,6 +216,7 @@ struct StatusReply {
   std::optional<Duration> backup_behind{};  ///< of the backup that this member keeps, if it does
   TimelineId timeline{};
   std::optional<BackupStatus> backup{};  ///< likewise; clients get it only if they are root
+  std::uint64_t quota_bytes = 0;         ///< not on the wire
 };
 /// Every alarm there is. Each is raised and cleared by the member that has it; those of the cluster are its leader's.
 inline constexpr std::array<std::string_view, 8> alarms_known = {"disk-low", "disk-full",   "disk-stalled",  "memory-low",
@@ -292,8 +313,20 @@ struct MemberNews {
   std::string http_address{};   ///< where it serves HTTP, likewise; empty: it does not
   bool serves_clients = true;   ///< some are connected: it must hear of each commit at once
   bool memory_low = false;      ///< it is about to outgrow its memory: the leader takes nothing that adds
+  std::string name{};           ///< for a record that has none yet
+};
+/// A MemberChange on its way to the leader, which answers with MemberChangeDone.
+struct MemberChangeForward {
+  std::uint64_t request = 0;
+  MemberChange change;
+};
+struct MemberChangeDone {
+  std::uint64_t request = 0;
+  std::optional<Error> refused{};
+  raft::Membership membership{};  ///< with the change, unless it was refused
 };
 
-using PeerMessage = std::variant<raft::Message, Forward, ForwardRefused, ReadIndexAsk, ReadIndexAnswer, StateHash, MemberNews>;
+using PeerMessage = std::variant<raft::Message, Forward, ForwardRefused, ReadIndexAsk, ReadIndexAnswer, StateHash, MemberNews,
+                                 MemberChangeForward, MemberChangeDone>;
 
 }  // namespace conclave::engine

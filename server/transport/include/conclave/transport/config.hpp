@@ -6,7 +6,7 @@
 
 #include "conclave/base/ids.hpp"
 #include "conclave/base/time.hpp"
-#include "conclave/mvcc/limits.hpp"
+#include "conclave/engine/request_limits.hpp"
 #include "conclave/protocol/limits.hpp"
 
 namespace conclave::transport {
@@ -24,7 +24,6 @@ struct Limits {
   std::size_t connections_max = 10'000;                                   ///< of clients; one more is told so and closed
   std::size_t peer_connections_max = 256;                                 ///< accepted from members and strangers together
   std::size_t requests_in_flight_max = protocol::requests_in_flight_max;  ///< of one connection; beyond: refused as overloaded
-  std::size_t request_bytes_max = protocol::request_bytes_max;            ///< payload of one frame of a client
   std::size_t queued_bytes_pause = 4 << 20;      ///< waiting for a slow client: its requests are not read meanwhile
   std::size_t queued_bytes_max = 64 << 20;       ///< waiting for a slow client: it is closed
   std::size_t peer_queue_bytes_max = 64 << 20;   ///< waiting for a peer: frames are dropped
@@ -45,6 +44,7 @@ struct Limits {
 
 struct Config {
   MemberId self;
+  MemberId id_of_name;  ///< what probes call this member, since they know only its name
   Incarnation incarnation;
   ClusterId cluster;
   std::uint64_t token_hash = 0;
@@ -59,8 +59,8 @@ struct Config {
   bool client_cert_auth = false;  ///< refuse clients without a certificate that client_tls.trusted_ca_file vouches for
   TlsFiles peer_tls;              ///< always mutual
   Limits limits;
-  mvcc::Limits command_limits;  ///< what decoding checks
-  std::uint64_t seed = 1;       ///< of the jitter
+  engine::RequestLimits requests;  ///< unless the cluster settings have others
+  std::uint64_t seed = 1;          ///< of the jitter
 };
 
 }  // namespace conclave::transport
