@@ -14,9 +14,11 @@
 
 namespace conclave::gateway {
 
-/// The etcd version whose API this is; clients compare it to choose features. From 3.4.31 on, a progress notification guarantees
-/// that all earlier events were delivered, and Kubernetes checks for that version before it relies on them.
-inline constexpr std::string_view etcd_version = "3.4.31";
+/// The etcd version whose API this is. Clients choose features by it: kubeadm wants 3.5.24, Go's client 3.7 can insist on 3.6, and
+/// Kubernetes trusts progress notifications from 3.5.13 on.
+inline constexpr std::string_view etcd_version = "3.6.14";
+/// The same without the patch level, as etcd reports the version of a cluster and of its storage.
+inline constexpr std::string_view etcd_minor_version = "3.6.0";
 
 /// How members are shown to clients.
 struct MemberUrls {

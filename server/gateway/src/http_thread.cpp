@@ -23,7 +23,7 @@ http::Fields cors_fields(const std::string& origin) {
 
 /// `/version`: for clients of etcd, and what this is.
 std::string version_answer(std::string_view conclave_version) {
-  return dump({{"etcdserver", etcd_version}, {"etcdcluster", "3.4.0"}, {"conclave", conclave_version}});
+  return dump({{"etcdserver", etcd_version}, {"etcdcluster", etcd_minor_version}, {"storage", etcd_minor_version}, {"conclave", conclave_version}});
 }
 
 void refuse(const http::ExchangePtr& exchange, const ApiError& why) {

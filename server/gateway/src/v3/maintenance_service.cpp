@@ -98,6 +98,9 @@ void status(const CallContext& context, const RequestPtr<etcdserverpb::StatusReq
     response.set_version(std::string(etcd_version));
     response.set_dbsize(size_of_data(status));
     response.set_dbsizeinuse(size_of_data(status));
+    response.set_dbsizequota(static_cast<std::int64_t>(status.quota_bytes));
+    response.set_storageversion(std::string(etcd_minor_version));
+    response.mutable_downgradeinfo()->set_enabled(false);
     response.set_leader(status.leader.value());
     response.set_raftindex(status.committed.value());
     response.set_raftterm(status.term.value());
@@ -145,9 +148,10 @@ void hash(const CallContext& context, const RequestPtr<etcdserverpb::HashRequest
 void hash_kv(const CallContext& context, const RequestPtr<etcdserverpb::HashKVRequest>& request, const CallerPtr& caller) {
   const Revision at(request->revision() < 0 ? 0 : static_cast<std::uint64_t>(request->revision()));
   const auto done = [&context, caller](const Head& head, std::uint32_t hash) {
-    with_status(context, caller, [&context, caller, head, hash](const engine::ReplyHeader& header, const engine::StatusReply&) {
+    with_status(context, caller, [&context, caller, head, hash](const engine::ReplyHeader& header, const engine::StatusReply& status) {
       auto response = answer_of<etcdserverpb::HashKVResponse>(context.head(header));
       response.set_hash(hash);
+      response.set_compact_revision(status.compacted.is_zero() ? -1 : static_cast<std::int64_t>(status.compacted.value()));
       response.set_hash_revision(static_cast<std::int64_t>(head.revision.value()));
       caller->respond(response);
     });

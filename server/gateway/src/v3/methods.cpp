@@ -8,6 +8,7 @@
 #include "election_observer.hpp"
 #include "grpc_stream.hpp"
 #include "keep_alive.hpp"
+#include "range_stream.hpp"
 #include "services.hpp"
 #include "snapshot_task.hpp"
 #include "watch_stream.hpp"
@@ -149,6 +150,7 @@ const Method* method_at(std::string_view path) {
 
 std::span<const StreamMethod> stream_methods() {
   static const auto all = std::to_array<StreamMethod>({
+      {"/etcdserverpb.KV/RangeStream", "/kv/rangestream", false, make_request<etcdserverpb::RangeRequest>, open_task<RangeStream>},
       {"/etcdserverpb.Watch/Watch", "/watch", true, make_request<etcdserverpb::WatchRequest>, open_task<WatchStream>},
       {"/etcdserverpb.Lease/LeaseKeepAlive", "/lease/keepalive", true, make_request<etcdserverpb::LeaseKeepAliveRequest>,
        open_task<KeepAliveStream>},

@@ -91,12 +91,12 @@ void WatchStream::create(const etcdserverpb::WatchCreateRequest& ask_in) {
     return decline("conclave: too many watches on one stream (the limit is 10000); open another stream");
   const std::int64_t id = take_id(ask_in.watch_id());
   if (ask_in.start_revision() < 0) return ask(TooOld{id}, engine::StatusRequest{});
-  watches_[id] = {ask_in.fragment(), ask_in.progress_notify()};
   engine::WatchCreate wanted;
   wanted.id = engine_id(id);
   wanted.spec = std::move(spec);
   wanted.from = Revision(static_cast<std::uint64_t>(ask_in.start_revision()));
   wanted.bookmarks = ask_in.progress_notify();
+  watches_[id] = {ask_in.fragment(), ask_in.progress_notify(), wanted.from};
   ask(Created{id}, std::move(wanted));
 }
 
@@ -163,7 +163,13 @@ void WatchStream::on_reply(engine::RequestId request, const engine::ReplyHeader&
     return send_compacted(old->id, std::get<engine::StatusReply>(body).compacted);
   }
   if (const auto* declined = std::get_if<Declined>(&what)) return send_declined(declined->reason);
-  send(message_to(no_watch, revision_));
+  send_progress();
+}
+
+/// A client resumes every watch of the stream after this revision, so it must not lie before the start of any of them.
+void WatchStream::send_progress() {
+  const bool is_ahead = std::ranges::any_of(watches_, [this](const auto& watch) { return watch.second.start > revision_.next(); });
+  if (!is_ahead) send(message_to(no_watch, revision_));
 }
 
 void WatchStream::send_declined(const std::string& reason) {
@@ -242,7 +248,8 @@ void WatchStream::on_bookmark(const PushedBookmark& pushed) {
   revision_ = std::max(revision_, pushed.revision);
   for (const engine::WatchId watch_id : pushed.watches) {
     const auto found = watches_.find(id_of(watch_id));
-    if (found != watches_.end() && found->second.progress_notify) send(message_to(found->first, pushed.revision));
+    if (found != watches_.end() && found->second.progress_notify && found->second.start <= pushed.revision.next())
+      send(message_to(found->first, pushed.revision));
   }
   out_.owe(pushed.credit);
 }

@@ -35,6 +35,7 @@ class WatchStream final : public StreamTask, public StreamSink {
   struct Watch {
     bool fragment = false;
     bool progress_notify = false;
+    Revision start;  ///< zero: what came after its creation
   };
   /// A revision that has not come whole. The engine sends no other events meanwhile.
   struct Partial {
@@ -68,6 +69,7 @@ class WatchStream final : public StreamTask, public StreamSink {
   void ask(Asked what, engine::ClientBody body);
   void on_created(std::int64_t id, const engine::ReplyBody& body);
   void decline(std::string reason);
+  void send_progress();
   [[nodiscard]] std::int64_t take_id(std::int64_t wanted);
   void push(const Watch& watch, std::int64_t id, const PushedEvents& pushed);
   void collect(std::size_t credit);
