@@ -40,7 +40,7 @@ Channel::Channel(asio::io_context& io, net::Lookups& lookups, std::shared_ptr<Tl
       handlers_(std::move(handlers)),
       lookup_timer_(io),
       socket_(io),
-      parser_(protocol::reply_bytes_max) {}
+      parser_(protocol::large_reply_bytes_max) {}
 
 template <class Use>
 void Channel::with_stream(Use use) {

@@ -211,6 +211,7 @@ std::uint16_t Server::port() const {
 }
 
 const Counters& Server::counters() const { return parts_->shared->counters; }
+void Server::set_body_bytes_max(std::size_t bytes) { parts_->shared->options.limits.body_bytes_max = bytes; }
 
 void Server::stop(Duration patience, std::function<void()> then) {
   std::error_code ignored;

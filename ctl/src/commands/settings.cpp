@@ -39,6 +39,16 @@ Result<void> set_number(ClusterSettings& settings, const std::string& text) {
   return {};
 }
 
+template <auto Field>
+std::string count_value(const ClusterSettings& settings) {
+  return settings.*Field == 0 ? "" : number_text<Field>(settings);
+}
+template <auto Field>
+Result<void> set_count(ClusterSettings& settings, const std::string& text) {
+  if (command_line::parse_number(text) == 0U) return fail(Errc::invalid_argument, std::string("a number above zero") + leave_key_out);
+  return set_number<Field>(settings, text);
+}
+
 std::string toml_text(const std::string& text) { return '"' + text + '"'; }
 
 template <auto Field>
@@ -49,7 +59,7 @@ template <auto Field>
 Result<void> set_bytes(ClusterSettings& settings, const std::string& text) {
   const auto bytes = command_line::parse_bytes(text);
   if (!bytes) return fail(Errc::invalid_argument, "a size in bytes, or a whole number with KiB, MiB, GiB or TiB");
-  if (*bytes == 0) return fail(Errc::invalid_argument, std::string("a size of at least 1 MiB") + leave_key_out);
+  if (*bytes == 0) return fail(Errc::invalid_argument, std::string("a size above zero") + leave_key_out);
   settings.*Field = *bytes;
   return {};
 }
@@ -90,7 +100,7 @@ Result<void> set_text(ClusterSettings& settings, const std::string& text) {
   return {};
 }
 
-constexpr std::array<SettingKey, 12> setting_keys = {{
+constexpr std::array<SettingKey, 14> setting_keys = {{
     {"voters", number_text<&ClusterSettings::voters>, set_number<&ClusterSettings::voters>},
     {"spares", number_text<&ClusterSettings::spares>, set_number<&ClusterSettings::spares>},
     {"replace-after", duration_or_never_value<&ClusterSettings::replace_after>,
@@ -100,6 +110,8 @@ constexpr std::array<SettingKey, 12> setting_keys = {{
     {"quota-bytes", bytes_value<&ClusterSettings::quota_bytes>, set_bytes<&ClusterSettings::quota_bytes>},
     {"history-retention", duration_value<&ClusterSettings::history_retention>, set_duration<&ClusterSettings::history_retention>},
     {"history-bytes", bytes_value<&ClusterSettings::history_bytes>, set_bytes<&ClusterSettings::history_bytes>},
+    {"max-request-bytes", bytes_value<&ClusterSettings::max_request_bytes>, set_bytes<&ClusterSettings::max_request_bytes>},
+    {"max-txn-ops", count_value<&ClusterSettings::max_txn_ops>, set_count<&ClusterSettings::max_txn_ops>},
     {"backup-to", text_value<&ClusterSettings::backup_to>, set_text<&ClusterSettings::backup_to>},
     {"backup-endpoint", text_value<&ClusterSettings::backup_endpoint>, set_text<&ClusterSettings::backup_endpoint>},
     {"backup-key-file", text_value<&ClusterSettings::backup_key_file>, set_text<&ClusterSettings::backup_key_file>},

@@ -53,7 +53,10 @@ class EngineDriver final : public transport::Driven {
     if (const auto news = memory_.poll(now)) deliver(*news);
     meter_.pass_begins();
     engine_.run_once(now);
-    if (gateway_ != nullptr) gateway_->flush();
+    if (gateway_ != nullptr) {
+      gateway_->follow(engine_.core().membership().settings);
+      gateway_->flush();
+    }
     meter_.pass_ended(engine_.machine().applied());
     if (backup_ != nullptr) backup_->run_requests(now);
   }
@@ -74,7 +77,8 @@ class EngineDriver final : public transport::Driven {
             core.membership_index(),
             core.membership_committed(),
             engine_.timeline().id,
-            engine_.timeline().restored_from};
+            engine_.timeline().restored_from,
+            engine::RequestLimits::set_in(core.membership().settings)};
   }
 
   /// Ends the loop for a reason of ours.

@@ -15,11 +15,6 @@
 namespace conclave::app {
 namespace {
 
-/// What a frame needs beside the request it carries.
-constexpr std::size_t frame_room = 64 * 1024;
-/// What a message of gRPC may have beyond the largest request, as with etcd: it is then refused in etcd's own words.
-constexpr std::size_t grpc_room = 512 * 1024;
-
 // Memory of a member beside its data: entries for followers that lag (older ones are read from disk) and WiredTiger's cache, which
 // holds only what is on its way to the disk, because reads are answered from memory.
 constexpr std::size_t memory_log_bytes = 8 << 20;
@@ -92,7 +87,7 @@ transport::Config transport_settings(const Options& options, Incarnation incarna
   config.client_tls = files(options.client_tls);
   config.client_cert_auth = options.client_cert_auth;
   config.peer_tls = files(options.peer_tls);
-  config.limits.request_bytes_max = std::min<std::size_t>(options.max_request_bytes + frame_room, protocol::request_bytes_max);
+  config.requests = {options.max_request_bytes, options.max_txn_ops};
   config.seed = seed;
   return config;
 }
@@ -112,8 +107,7 @@ gateway::Config http_settings(const Options& options, const std::string& version
   // The other processors are for the loop, the disk's threads and the kernel's network work.
   config.threads = options.http_threads != 0 ? options.http_threads : std::clamp<std::size_t>(usable_processors() / 2, 1, 8);
   config.scratch_directory = full_path(options.data_dir);
-  config.limits.value_bytes_max = options.max_request_bytes;
-  config.grpc.message_bytes_max = options.max_request_bytes + grpc_room;
+  config.requests = {options.max_request_bytes, options.max_txn_ops};
   config.http.limits.http2.streams_max = static_cast<std::uint32_t>(options.max_concurrent_streams);
   config.http.limits.turned_away_max = std::min(config.http.limits.turned_away_max, descriptors.http / 4);
   config.http.limits.connections_max = descriptors.http - config.http.limits.turned_away_max;

@@ -1,6 +1,7 @@
 #include "command_reader.hpp"
 
 #include "access_flat.hpp"
+#include "conclave/mvcc/machine.hpp"
 
 namespace conclave::codec {
 
@@ -111,8 +112,11 @@ bool adds_data(wire::CommandBody kind, const OpReader& reader) { return reader.s
 
 Result<ReadCommand> read_command(ByteView bytes, Arena& arena, const mvcc::Limits& limits) {
   const auto* request = verified<wire::WriteRequest>(bytes, protocol::request_verify);
+  const bool is_large = request == nullptr || bytes.size() > protocol::request_bytes_max;
+  if (request == nullptr) request = verified<wire::WriteRequest>(bytes, protocol::large_request_verify);
   if (request == nullptr) return fail(Errc::malformed, "cannot decode the write request");
   OpReader reader(bytes.size(), arena, limits);
+  if (is_large) reader.note_version(mvcc::large_changes);
   if (!reader.knows(request, wire::WriteRequest::VT_BODY)) return unknown_field();
   if (request->body() == nullptr) return fail(Errc::malformed, "the write request has no body");
   const auto envelope = envelope_of(*request);

@@ -75,7 +75,8 @@ flatbuffers::Offset<wire::ClusterSettings> write_settings(Builder& builder, cons
   return wire::CreateClusterSettings(builder, settings.version, settings.voters, settings.spares, settings.replace_after_millis,
                                      settings.replace_after_start_millis, settings.quota_bytes, settings.history_retention_millis,
                                      settings.history_bytes, backup_to, backup_endpoint, backup_key_file,
-                                     settings.backup_copy_every_millis, settings.backup_keep_millis);
+                                     settings.backup_copy_every_millis, settings.backup_keep_millis, settings.max_request_bytes,
+                                     settings.max_txn_ops);
 }
 
 raft::ClusterSettings read_settings(const wire::ClusterSettings& wire) {
@@ -91,7 +92,9 @@ raft::ClusterSettings read_settings(const wire::ClusterSettings& wire) {
           std::string(view_of(wire.backup_endpoint())),
           std::string(view_of(wire.backup_key_file())),
           wire.backup_copy_every_millis(),
-          wire.backup_keep_millis()};
+          wire.backup_keep_millis(),
+          wire.max_request_bytes(),
+          wire.max_txn_ops()};
 }
 
 flatbuffers::Offset<wire::Membership> write_membership(Builder& builder, const raft::Membership& membership) {

@@ -1,5 +1,6 @@
 #include "command_reader.hpp"
 #include "conclave/base/limit.hpp"
+#include "conclave/mvcc/machine.hpp"
 
 namespace conclave::codec {
 
@@ -18,6 +19,7 @@ Result<ByteView> OpReader::bytes(const flatbuffers::Vector<std::uint8_t>* bytes,
   if (view.size() > bytes_max) return too_large("a key or value", view.size(), "bytes", bytes_max);
   if (view.size() > bytes_left_) return fail(Errc::malformed, "keys or values of the request overlap in its buffer");
   bytes_left_ -= view.size();
+  if (view.size() > mvcc::default_value_bytes) note_version(mvcc::large_changes);
   return view;
 }
 
@@ -102,7 +104,7 @@ Result<mvcc::Compare> OpReader::compare(const wire::Compare& wire) {
 Result<std::span<const mvcc::Compare>> OpReader::compares(const flatbuffers::Vector<flatbuffers::Offset<wire::Compare>>* wire) {
   if (wire == nullptr) return std::span<const mvcc::Compare>();
   compares_ += wire->size();
-  if (compares_ > limits_.txn_operations_max) note_version(counts_each_way);
+  if (compares_ > mvcc::default_txn_operations) note_version(counts_each_way);
   const auto out = arena_.make_span<mvcc::Compare>(wire->size());
   for (flatbuffers::uoffset_t i = 0; i < wire->size(); ++i) {
     const auto one = compare(*wire->Get(i));
@@ -133,7 +135,7 @@ Result<mvcc::Op> OpReader::op(const wire::Op& op) {
 Result<std::span<const mvcc::Op>> OpReader::ops(const flatbuffers::Vector<flatbuffers::Offset<wire::Op>>* wire) {
   if (wire == nullptr) return std::span<const mvcc::Op>();
   operations_ += wire->size();
-  if (operations_ > limits_.txn_operations_max) note_version(counts_each_way);
+  if (operations_ > mvcc::default_txn_operations) note_version(counts_each_way);
   const auto out = arena_.make_span<mvcc::Op>(wire->size());
   for (flatbuffers::uoffset_t i = 0; i < wire->size(); ++i) {
     const auto one = op(*wire->Get(i));

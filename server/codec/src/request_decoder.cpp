@@ -13,11 +13,46 @@ using engine::ClientBody;
 /// As the last field that is known of a table without any.
 constexpr flatbuffers::voffset_t before_all_fields = 2;
 
+struct TxnSize {
+  std::size_t operations = 0;
+  std::size_t compares = 0;
+};
+
+/// The most that one way through a transaction has, counted as the state machine does. OpReader has bounded the depth.
+TxnSize longest_way(const mvcc::TxnOp& txn) {
+  TxnSize most;
+  for (const auto branch : {txn.success, txn.failure}) {
+    TxnSize way;
+    for (const mvcc::Op& op : branch) {
+      const auto* range = std::get_if<mvcc::RangeOp>(&op.body);
+      const auto* inner = std::get_if<mvcc::TxnOp>(&op.body);
+      const TxnSize below = inner == nullptr ? TxnSize{} : longest_way(*inner);
+      way.operations += below.operations + (range != nullptr && range->count_only ? 0 : 1);
+      way.compares += below.compares;
+    }
+    most = {std::max(most.operations, way.operations), std::max(most.compares, way.compares)};
+  }
+  return {most.operations, most.compares + txn.compares.size()};
+}
+
+Result<void> check_txn_size(const mvcc::TxnOp& txn, const mvcc::Limits& limits) {
+  const TxnSize size = longest_way(txn);
+  const std::string limit = std::to_string(limits.txn_operations_max);
+  if (size.compares > limits.txn_operations_max)
+    return fail(Errc::too_large, std::to_string(size.compares) + " compares; the limit is " + limit);
+  if (size.operations > limits.txn_operations_max) return fail(Errc::too_large, "more operations than the limit of " + limit);
+  return {};
+}
+
 Result<ClientBody> decode_write(const Bytes& payload, const mvcc::Limits& limits) {
   Arena arena;
   const auto read = read_command(payload.view(), arena, limits);
   if (!read) return fail(read.error());
   if (read->internal) return fail(Errc::permission_denied, "only cluster members may send this request");
+  const auto* op = std::get_if<mvcc::Op>(&read->command.body);
+  if (const auto* txn = op == nullptr ? nullptr : std::get_if<mvcc::TxnOp>(&op->body)) {
+    if (const auto fits = check_txn_size(*txn, limits); !fits) return fail(fits.error());
+  }
   engine::WriteRequest request;
   request.request = payload;
   request.has_session = !read->command.envelope.session.is_zero();
@@ -71,7 +106,7 @@ Result<void> read_query(const wire::ReadRequest& wire, OpReader& reader, engine:
 }
 
 Result<ClientBody> decode_read(const Bytes& payload, const mvcc::Limits& limits) {
-  const auto* wire = verified<wire::ReadRequest>(payload.view(), protocol::request_verify);
+  const auto* wire = verified<wire::ReadRequest>(payload.view(), protocol::large_request_verify);
   if (wire == nullptr) return fail(Errc::malformed, "cannot decode the read request");
   if (has_unknown_fields(wire, wire::ReadRequest::VT_QUERY)) return unknown_field();
   if (wire->consistency() > wire::Consistency::MAX)
@@ -91,6 +126,9 @@ Result<ClientBody> decode_read(const Bytes& payload, const mvcc::Limits& limits)
   request.guards = *guards;
   const auto query = read_query(*wire, reader, request);
   if (!query) return fail(query.error());
+  if (const auto* txn = std::get_if<mvcc::TxnOp>(&request.query)) {
+    if (const auto fits = check_txn_size(*txn, limits); !fits) return fail(fits.error());
+  }
   return ClientBody(std::move(request));
 }
 
@@ -156,7 +194,7 @@ Result<ClientBody> member_update(const wire::MemberUpdateAsk& wire) {
 Result<ClientBody> cluster_apply(const wire::ClusterApplyAsk& wire) {
   if (has_unknown_fields(&wire, wire::ClusterApplyAsk::VT_SETTINGS)) return unknown_field();
   if (wire.settings() == nullptr) return fail(Errc::malformed, "the request has no cluster settings");
-  if (has_unknown_fields(wire.settings(), wire::ClusterSettings::VT_BACKUP_KEEP_MILLIS)) return unknown_field();
+  if (has_unknown_fields(wire.settings(), wire::ClusterSettings::VT_MAX_TXN_OPS)) return unknown_field();
   return ClientBody(engine::ClusterApplyRequest{read_settings(*wire.settings())});
 }
 
@@ -226,8 +264,8 @@ Result<ClientBody> decode_ask(const Bytes& payload, const mvcc::Limits& limits) 
 }  // namespace
 
 Result<ClientBody> decode_request(protocol::FrameKind kind, const Bytes& payload, const mvcc::Limits& limits) {
-  if (payload.size() > protocol::request_bytes_max)
-    return too_large("a request", payload.size(), "bytes", protocol::request_bytes_max);
+  if (payload.size() > protocol::large_request_bytes_max)
+    return too_large("a request", payload.size(), "bytes", protocol::large_request_bytes_max);
   if (kind == protocol::FrameKind::write) return decode_write(payload, limits);
   if (kind == protocol::FrameKind::read) return decode_read(payload, limits);
   if (kind == protocol::FrameKind::ask) return decode_ask(payload, limits);

@@ -6,9 +6,6 @@
 namespace conclave::gateway {
 namespace {
 
-/// What a command may have beside the largest value, as on the client port.
-constexpr std::size_t command_room_bytes = 64 * 1024;
-
 /// In the words that clients compare.
 const ApiError request_too_large{Code::invalid_argument, "etcdserver: request is too large"};
 
@@ -35,11 +32,11 @@ void carry_out(const CallContext& context, const Identity& identity, const mvcc:
                std::function<void(const Outcome&)> then, EngineLink::Rows rows) {
   // Decoded again as if it had come from the network: one place decides what may go into the log.
   const Bytes bytes = codec::encode_command(command);
-  if (bytes.size() > context.settings.limits.value_bytes_max + command_room_bytes)
+  if (bytes.size() > context.settings.command_bytes_max)
     return then(tl::make_unexpected(request_too_large));
   auto decoded = codec::decode_request(protocol::FrameKind::write, bytes, context.settings.limits);
   if (!decoded.has_value()) return then(tl::make_unexpected(undecodable(decoded.error(), bytes.size(), context.settings.limits)));
-  std::get<engine::WriteRequest>(*decoded).streamed = rows == EngineLink::Rows::streamed;
+  std::get<engine::WriteRequest>(*decoded).streamed = true;  // one previous value may be more than a frame holds
   context.link.ask_patiently(
       identity, [request = std::get<engine::WriteRequest>(std::move(*decoded))] { return engine::ClientBody(request); },
       [context, then = std::move(then)](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
@@ -56,6 +53,7 @@ engine::ClientBody read_of(const std::shared_ptr<const void>& keep, decltype(eng
   read.backing = Bytes(keep, {});
   read.consistency = serializable ? engine::Consistency::serializable : engine::Consistency::linearizable;
   read.query = query;
+  read.streamed = true;
   return read;
 }
 

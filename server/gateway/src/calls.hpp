@@ -36,6 +36,7 @@ struct CallSettings {
   MemberUrls urls;
   JsonLimits json;
   std::string scratch_directory;  ///< for files that are gone when they are closed
+  std::size_t command_bytes_max = 0;
 };
 
 /// A whole reply of HTTP.
@@ -78,7 +79,7 @@ using Outcome = tl::expected<Applied, ApiError>;
 void carry_out(const CallContext& context, const Identity& identity, const mvcc::CommandBody& command,
                std::function<void(const Outcome&)> then, EngineLink::Rows rows = EngineLink::Rows::copied);
 
-/// A linearizable read, whose views `keep` keeps alive.
+/// A linearizable read, whose views `keep` keeps alive. Its result is never cut short, unless the query has a limit.
 [[nodiscard]] engine::ClientBody read_of(const std::shared_ptr<const void>& keep, decltype(engine::ReadRequest::query) query,
                                          bool serializable = false);
 

@@ -16,8 +16,6 @@
 namespace conclave::gateway {
 namespace {
 
-constexpr std::size_t body_room_bytes = 64 * 1024;  // JSON around a message of the largest size
-
 /// The server's own refusals, in the form that v3 clients read.
 std::string refusal_body(const http::Refusal& refused) {
   const auto code = [&] {
@@ -28,10 +26,6 @@ std::string refusal_body(const http::Refusal& refused) {
     return refused.status < 500 ? Code::invalid_argument : Code::internal;
   };
   return error_body({code(), refused.text});
-}
-
-CallSettings call_settings(const Config& config) {
-  return {config.cluster, config.limits, {config.peer_tls, config.http.tls.enabled()}, {}, config.scratch_directory};
 }
 
 /// The counters of the HTTP threads, added up.
@@ -63,7 +57,7 @@ class JoinedLinks final : public engine::ForwardingLinks {
 
 struct Gateway::Parts {
   Parts(asio::io_context& loop_in, const Config& config, Deliver deliver, LogSink& log)
-      : loop(loop_in), common{config, call_settings(config), std::move(deliver), log}, from_loop(common.last_header) {
+      : loop(loop_in), common{config, std::move(deliver), log}, from_loop(common.last_header) {
     for (std::size_t number = 0; number < config.threads; ++number) from_loop.add_thread(threads.emplace_back(common, number).inbox);
     v2_expiry.emplace(threads.front().io, threads.front().context, common.v2_statistics);
   }
@@ -78,6 +72,7 @@ struct Gateway::Parts {
   LoopLinks from_loop;
   std::optional<JoinedLinks> joined;
   http::Router pages;
+  engine::RequestLimits requests = common.config.requests;  // as the threads were last told
   AllCounters counters;  // as the loop thread last saw them
 };
 
@@ -113,7 +108,6 @@ Gateway::~Gateway() {
 Result<std::unique_ptr<Gateway>> Gateway::open(asio::io_context& loop, const Config& config, Deliver deliver, LogSink& log) {
   auto parts = std::make_unique<Parts>(loop, config, std::move(deliver), log);
   http::Options options = config.http;
-  options.limits.body_bytes_max = parts->common.settings.json.message_bytes_max + body_room_bytes;
   options.error_body = refusal_body;
   options.http2 = true;
   const auto handler_of = [](HttpThread& thread) { return [&thread](const http::ExchangePtr& exchange) { thread.handle(exchange); }; };
@@ -123,6 +117,7 @@ Result<std::unique_ptr<Gateway>> Gateway::open(asio::io_context& loop, const Con
   first.server = std::move(*server);
   for (HttpThread& thread : parts->threads) {
     if (&thread != &first) thread.server = first.server->add_thread(thread.io, handler_of(thread));
+    thread.set_limits(config.requests);
   }
   return std::unique_ptr<Gateway>(new Gateway(std::move(parts)));
 }
@@ -137,6 +132,13 @@ void Gateway::start() {
 }
 
 engine::ClientLinks& Gateway::clients(engine::ClientLinks& others) { return parts_->joined.emplace(parts_->from_loop, others); }
+
+void Gateway::follow(const raft::ClusterSettings& settings) {
+  const auto limits = parts_->common.config.requests.overridden_by(engine::RequestLimits::set_in(settings));
+  if (std::exchange(parts_->requests, limits) == limits) return;
+  for (HttpThread& thread : parts_->threads) asio::post(thread.io, [&thread, limits] { thread.set_limits(limits); });
+}
+
 void Gateway::flush() { parts_->from_loop.flush(); }
 http::Router& Gateway::router() { return parts_->pages; }
 std::uint16_t Gateway::port() const { return parts_->threads.front().server->port(); }

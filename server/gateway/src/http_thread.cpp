@@ -21,6 +21,10 @@ http::Fields cors_fields(const std::string& origin) {
           {"Vary", "Origin"}};
 }
 
+CallSettings call_settings(const Config& config) {
+  return {config.cluster, {}, {config.peer_tls, config.http.tls.enabled()}, {}, config.scratch_directory};
+}
+
 /// `/version`: for clients of etcd, and what this is.
 std::string version_answer(std::string_view conclave_version) {
   return dump({{"etcdserver", etcd_version}, {"etcdcluster", etcd_minor_version}, {"storage", etcd_minor_version}, {"conclave", conclave_version}});
@@ -33,21 +37,33 @@ void refuse(const http::ExchangePtr& exchange, const ApiError& why) {
 }  // namespace
 
 HttpThread::HttpThread(Common& common, std::size_t number)
-    : io(*thread.io()),
-      link(io, number, common.deliver, common.config.limits, common.last_header),
+    : settings(call_settings(common.config)),
+      io(*thread.io()),
+      link(io, number, common.deliver, settings.limits, common.last_header),
       inbox(io, link),
       batches(io, common.batch_pool),
-      context{link, common.settings, events, batches},
+      context{link, settings, events, batches},
       logins(link),
       v2(io, context, common.v2_statistics),
       streams([this](std::function<void()> work) { asio::post(io, std::move(work)); }),
-      services(io, common.config.grpc, common.log),
+      services(io, {}, common.log),
       drain(io, services, link),
       config_(common.config) {
   add_routes();
   add_methods(services, context, streams);
   grpc::add_health(services);
   grpc::add_reflection(services, io);
+}
+
+void HttpThread::set_limits(const engine::RequestLimits& limits) {
+  // As in etcd, a request that is a little too large is still read, so that it gets the error that clients know.
+  constexpr std::size_t grpc_room_bytes = std::size_t{512} << 10U;
+  constexpr std::size_t body_room_bytes = std::size_t{64} << 10U;
+  settings.limits = limits.for_decoding();
+  settings.command_bytes_max = limits.command_bytes();
+  settings.json.message_bytes_max = std::max(JsonLimits().message_bytes_max, 2 * limits.bytes);  // base64, and room
+  services.set_limits({.message_bytes_max = limits.bytes + grpc_room_bytes});
+  server->set_body_bytes_max(settings.json.message_bytes_max + body_room_bytes);
 }
 
 void HttpThread::stop() {

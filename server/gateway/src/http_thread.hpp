@@ -20,7 +20,6 @@ namespace conclave::gateway {
 /// All that the HTTP threads of a member share. It is constant or thread-safe.
 struct Common {
   Config config;
-  CallSettings settings;
   Gateway::Deliver deliver;
   LogSink& log;
   LastHeader last_header{};
@@ -37,9 +36,12 @@ class HttpThread {
 
   /// The handler for `server`.
   void handle(const http::ExchangePtr& exchange);
+  /// Requires `server`.
+  void set_limits(const engine::RequestLimits& limits);
   /// Closes the connections and joins the thread.
   void stop();
 
+  CallSettings settings;
   OwnThread thread;
   asio::io_context& io;
   EngineLink link;

@@ -90,6 +90,8 @@ StreamHandler Services::Parts::with_message(UnaryHandler handler) {
 Services::Services(asio::io_context& io, Limits limits, LogSink& log) : parts_(std::make_unique<Parts>(io, limits, log)) {}
 Services::~Services() = default;
 
+void Services::set_limits(Limits limits) { parts_->limits = limits; }
+
 void Services::unary(std::string_view method, UnaryHandler handler) {
   parts_->add(method, MethodKind::unary, parts_->with_message(std::move(handler)));
 }

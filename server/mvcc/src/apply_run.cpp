@@ -116,7 +116,11 @@ ResponsePtr ApplyRun::refusal(Errc code, std::string context) const {
 
 Limits ApplyRun::limits_in_force() const {
   Limits limits = state_.config.limits;
-  if (state_.meta.machine_version < large_changes) return limits;
+  if (state_.meta.machine_version < large_changes) {
+    limits.value_bytes_max = std::min(limits.value_bytes_max, default_value_bytes);
+    limits.txn_operations_max = std::min(limits.txn_operations_max, default_txn_operations);
+    return limits;
+  }
   limits.keys_changed_max = limits.lease_keys_max = std::numeric_limits<std::size_t>::max();
   limits.keys_scanned_max += 4 * state_.kv.keys().size();
   // A client that takes only one frame is better refused than left without the result.

@@ -29,7 +29,6 @@ LeaseInfo info_of(const LeaseTable::Lease& lease, ClusterTime stamp) {
 }  // namespace
 
 Machine::Machine(MachineConfig config) : parts_(std::make_unique<Parts>()) {
-  CONCLAVE_ASSERT(config.limits.txn_operations_max < 1000);  // a sequence key has three digits for the operation
   parts_->state.config = config;
 }
 Machine::~Machine() = default;

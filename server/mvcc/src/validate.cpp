@@ -37,7 +37,8 @@ Result<void> check_put(const PutOp& op, const Limits& limits) {
   return check_bytes("a value", op.value.size(), limits.value_bytes_max);
 }
 
-/// Of a request, whatever the way through it: a sequence key has three digits for the number of its operation.
+/// Of a request, whatever the way through it: a sequence key has three digits for the number of its operation. Where the
+/// limit on one way is higher, this only bounds the position of such a key.
 constexpr std::size_t operations_all_max = 999;
 
 struct WalkRules {
@@ -53,11 +54,13 @@ class Walk {
 
   [[nodiscard]] Result<void> operation(const Op& op, std::size_t depth) {
     if (counts(op) && ++count_.operations > limits_.txn_operations_max) return too_many(limits_.txn_operations_max);
-    if (++all_operations_ > operations_all_max) return too_many(operations_all_max);
+    const auto* put = std::get_if<PutOp>(&op.body);
+    const bool is_bounded = limits_.txn_operations_max <= operations_all_max || (put != nullptr && put->sequence);
+    if (++all_operations_ > operations_all_max && is_bounded) return too_many(operations_all_max);
     if (const auto* txn = std::get_if<TxnOp>(&op.body)) return transaction(*txn, depth + 1);
     if (const auto* range = std::get_if<RangeOp>(&op.body)) return check_range(*range);
     if (rules_.reads_only) return fail(Errc::invalid_argument, "an operation that writes in a transaction of reads");
-    if (const auto* put = std::get_if<PutOp>(&op.body)) return check_put(*put, limits_);
+    if (put != nullptr) return check_put(*put, limits_);
     return check_keys(std::get<DeleteOp>(op.body).keys, limits_);
   }
 

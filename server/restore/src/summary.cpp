@@ -65,6 +65,8 @@ std::string settings_line(const std::optional<raft::ClusterSettings>& found) {
   add("quota-bytes", &Settings::quota_bytes, command_line::bytes_text);
   add("history-retention", &Settings::history_retention_millis, span);
   add("history-bytes", &Settings::history_bytes, command_line::bytes_text);
+  add("max-request-bytes", &Settings::max_request_bytes, command_line::bytes_text);
+  add("max-txn-ops", &Settings::max_txn_ops, number);
   add("backup-key-file", &Settings::backup_key_file, [](const std::string& path) { return path; });
   add("backup-copy-every", &Settings::backup_copy_every_millis, span);
   add("backup-keep", &Settings::backup_keep_millis, span);

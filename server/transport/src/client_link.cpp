@@ -3,6 +3,7 @@
 #include <asio/post.hpp>
 
 #include "client_table.hpp"
+#include "conclave/base/limit.hpp"
 
 namespace conclave::transport {
 
@@ -63,7 +64,7 @@ void ClientLink::greet(const protocol::Frame& frame) {
   version_ = *version;
   features_ = hello->features & protocol::features_known;
   send_hello();
-  established(hub_.config.limits.request_bytes_max);
+  allow_frames();
   hub_.log.debug("client connected", {{"remote", remote()}, {"program", hello->name}});
   hub_.emit(engine::ClientConnected{id_, ssl() == nullptr ? std::string() : verified_common_name(ssl()), remote()});
 }
@@ -77,15 +78,23 @@ void ClientLink::send_hello() {
   answer.member = config.self;
   answer.member_name = config.name;
   answer.leader = hub_.member.leader;
-  answer.frame_bytes_max = answer.request_bytes_max = static_cast<std::uint32_t>(config.limits.request_bytes_max);
+  answer.frame_bytes_max = answer.request_bytes_max = static_cast<std::uint32_t>(request_limits().command_bytes());
   answer.requests_max = static_cast<std::uint32_t>(config.limits.requests_in_flight_max);
   answer.machine_version = hub_.member.machine_version;
   answer.timeline = hub_.member.timeline;
   send(protocol::encode(answer));
 }
 
-void ClientLink::announce_timeline() {
-  if (is_established() && (features_ & protocol::feature_late_timeline) != 0) send_hello();
+/// The frame limit never shrinks: the client may already be sending what it was told it may.
+void ClientLink::allow_frames() {
+  frame_bytes_max_ = std::max(frame_bytes_max_, request_limits().command_bytes());
+  established(frame_bytes_max_);
+}
+
+void ClientLink::repeat_hello() {
+  if (!is_established()) return;
+  allow_frames();
+  if ((features_ & protocol::feature_late_timeline) != 0) send_hello();
 }
 
 void ClientLink::request(const protocol::Frame& frame) {
@@ -95,7 +104,11 @@ void ClientLink::request(const protocol::Frame& frame) {
     ++hub_.counters.requests_overloaded;
     return answer_refused(id, {Errc::overloaded, "too many requests in flight on this connection"});
   }
-  auto body = codec::decode_request(frame.kind, frame.payload, hub_.config.command_limits);
+  engine::RequestLimits limits = request_limits();
+  if (frame.payload.size() > limits.command_bytes())
+    return answer_refused(id, too_large("a request", frame.payload.size(), "bytes", limits.command_bytes()).value());
+  limits.bytes = std::max(limits.bytes, mvcc::default_value_bytes);  // a lower limit bounds only the frame
+  auto body = codec::decode_request(frame.kind, frame.payload, limits.for_decoding());
   if (!body.has_value() && body.error().code == Errc::malformed)
     return refuse(Refusal::malformed, body.error().context, body.error());
   if (!body.has_value()) return answer_refused(id, body.error());
@@ -155,6 +168,16 @@ std::size_t ClientLink::push(protocol::OutFrame frame, bool with_credit, Outbox:
     return 0;
   }
   return with_credit ? bytes : 0;
+}
+
+std::size_t ClientLink::push_events(std::span<const engine::WatchId> watches, Revision revision, const Bytes& events, bool more) {
+  protocol::OutFrame frame = hub_.client_encoder.events_push(watches, revision, events, more);
+  if ((features_ & protocol::feature_reply_rows) != 0 || frame.size() <= protocol::reply_bytes_max) return push(std::move(frame), true);
+  for (const engine::WatchId watch : watches) {
+    push({hub_.client_encoder.watch_ended_push(watch, {Errc::too_large, {}}), {}}, false);
+    hub_.emit(engine::ClientAsked{id_, engine::RequestId(), engine::WatchCancel{watch}});
+  }
+  return 0;
 }
 
 void ClientLink::on_credit(std::size_t bytes) { hub_.emit(engine::ClientWritten{id_, bytes}); }

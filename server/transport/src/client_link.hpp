@@ -20,8 +20,10 @@ class ClientLink final : public Link {
   void reply(engine::RequestId request, const engine::ReplyHeader& header, const engine::ReplyBody& body);
   /// Queues a frame or, when the client is so slow that its queue is full, ends the link. Gives the bytes queued.
   std::size_t push(protocol::OutFrame frame, bool with_credit, Outbox::Order order = Outbox::Order::usual);
+  /// Like push(). Ends the watches instead if the events are more than this client takes in a frame.
+  std::size_t push_events(std::span<const engine::WatchId> watches, Revision revision, const Bytes& events, bool more);
   /// Repeats the hello, if the client understands that.
-  void announce_timeline();
+  void repeat_hello();
 
  private:
   void on_frame(protocol::Frame frame) override;
@@ -32,6 +34,8 @@ class ClientLink final : public Link {
 
   void greet(const protocol::Frame& frame);
   void send_hello();
+  void allow_frames();
+  [[nodiscard]] engine::RequestLimits request_limits() const { return hub_.config.requests.overridden_by(hub_.member.requests); }
   void request(const protocol::Frame& frame);
   void answer_refused(engine::RequestId request, const Error& why);
   void continue_large_replies();
@@ -40,6 +44,7 @@ class ClientLink final : public Link {
   engine::ConnectionId id_;
   std::uint16_t version_ = 0;   // as agreed in the handshake
   std::uint64_t features_ = 0;  // likewise
+  std::size_t frame_bytes_max_ = 0;
   absl::flat_hash_map<engine::RequestId, protocol::FrameKind> in_flight_;  // reads and writes that wait for their reply
   std::list<codec::LargeReply> large_replies_;        // the first is being sent
   bool will_continue_ = false;                        // a call of continue_large_replies() is posted

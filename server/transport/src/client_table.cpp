@@ -30,8 +30,8 @@ void ClientTable::forget(ConnectionId id) {
   hub_.counters.client_connections = links_.size();
 }
 
-void ClientTable::announce_timeline() {
-  for (const auto& [id, link] : links_) link->announce_timeline();
+void ClientTable::repeat_hellos() {
+  for (const auto& [id, link] : links_) link->repeat_hello();
 }
 
 void ClientTable::close_all(const Error& why) {
@@ -54,7 +54,7 @@ void ClientTable::reply(ConnectionId connection, engine::RequestId request, cons
 std::size_t ClientTable::push_events(ConnectionId connection, std::span<const engine::WatchId> watches, Revision revision,
                                      const Bytes& events, bool more) {
   const auto link = find(connection);
-  return link == nullptr ? 0 : link->push(hub_.client_encoder.events_push(watches, revision, events, more), true);
+  return link == nullptr ? 0 : link->push_events(watches, revision, events, more);
 }
 
 std::size_t ClientTable::push_bookmark(ConnectionId connection, std::span<const engine::WatchId> watches, Revision revision) {

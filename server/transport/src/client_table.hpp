@@ -20,8 +20,8 @@ class ClientTable final : public engine::ClientLinks {
 
   void accept(asio::ip::tcp::socket socket);
   void close_all(const Error& why);
-  /// Tells the clients that connected before this member had a timeline.
-  void announce_timeline();
+  /// Tells the connected clients of a new timeline or request limit.
+  void repeat_hellos();
   void forget(engine::ConnectionId id);
 
   void reply(engine::ConnectionId connection, engine::RequestId request, const engine::ReplyHeader& header,

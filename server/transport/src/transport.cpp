@@ -191,8 +191,9 @@ bool Transport::run(Driven& driven) {
     if (look) parts_->drain_sockets();
     parts_->deliver(driven);
     driven.run_once(clock());
-    const TimelineId timeline = std::exchange(parts_->hub.member, driven.now()).timeline;
-    if (timeline != parts_->hub.member.timeline) parts_->clients->announce_timeline();
+    const MemberNow before = std::exchange(parts_->hub.member, driven.now());
+    const MemberNow& now = parts_->hub.member;
+    if (before.timeline != now.timeline || before.requests != now.requests) parts_->clients->repeat_hellos();
     parts_->hub.flush_dirty();
     if (driven.finished()) break;
     if (!driven.pass_ended()) return false;

@@ -210,7 +210,7 @@ TEST_CASE("a watch without an id is refused") {
 TEST_CASE("a frame of a kind that clients do not send is malformed") {
   CHECK(refusal(FrameKind::reply, test::put_request("k", "v")) == Errc::malformed);
   CHECK(refusal(FrameKind::write, Bytes()) == Errc::malformed);
-  CHECK(refusal(FrameKind::write, Bytes(std::string(protocol::request_bytes_max + 1, 'x'))) == Errc::too_large);
+  CHECK(refusal(FrameKind::write, Bytes(std::string(protocol::large_request_bytes_max + 1, 'x'))) == Errc::too_large);
 }
 
 TEST_CASE("a field of a later version is refused in reads and asks too") {

@@ -121,7 +121,7 @@ TEST_CASE("what a session remembers of what was read is bounded, and what is ack
 }
 
 TEST_CASE("a transaction has as many operations as the limit says; under version 1 it counts as one of them") {
-  const std::size_t limit = Limits{}.txn_operations_max;
+  const std::size_t limit = default_txn_operations;
   World world;
   const auto reads = [&](std::size_t count) { return world.run(world.keep().txn({}, std::vector<Op>(count, get("a")))); };
   CHECK_FALSE(reads(limit - 1).refused());

@@ -12,8 +12,8 @@ namespace conclave::sim {
 namespace {
 
 constexpr std::uint64_t sure_keys = 6;
-constexpr std::size_t sure_value_bytes_max = mvcc::Limits{}.value_bytes_max;
-constexpr std::size_t sure_operations_max = mvcc::Limits{}.txn_operations_max;
+constexpr std::size_t sure_value_bytes_max = mvcc::default_value_bytes;
+constexpr std::size_t sure_operations_max = mvcc::default_txn_operations;
 constexpr std::size_t sure_operation_bytes = 256;  // of a request, beside its value, at most
 constexpr Duration sure_patience = seconds(20);
 

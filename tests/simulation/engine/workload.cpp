@@ -90,7 +90,7 @@ void Workload::put() {
 void Workload::put_many() {
   Txn txn;
   test::Action action;
-  const std::uint64_t count = prng_.between(1, mvcc::Limits{}.txn_operations_max);
+  const std::uint64_t count = prng_.between(1, mvcc::default_txn_operations);
   for (std::uint64_t number = 0; number < count; ++number) {
     PutOp op;
     op.key = "m" + std::to_string(number);

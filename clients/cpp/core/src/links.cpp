@@ -263,14 +263,14 @@ void Links::on_hello(Link& link, const protocol::Frame& frame) {
   }
   shared_.cluster = hello->cluster;
   if (shared_.timeline.is_zero()) shared_.timeline = hello->timeline;
-  if (link.ready) return;  // a hello is repeated only to name the timeline
+  if (hello->request_bytes_max != 0) shared_.request_bytes_max = hello->request_bytes_max;
+  if (link.ready) return;  // a hello is repeated only to name the timeline or a new limit
   link.ready = true;
   ++connections_;
   link.since = shared_.now;
   link.member = hello->member;
   link.features = hello->features;
   requests_max_ = std::max<std::uint32_t>(1, hello->requests_max);
-  if (hello->request_bytes_max != 0) shared_.request_bytes_max = hello->request_bytes_max;
   if (candidate_ && candidate_->id == link.id)
     take_over();
   else if (candidate_)  // a second try, which is not needed any more

@@ -153,7 +153,9 @@ ClusterSettings cluster_settings(const wire::ClusterSettings& from) {
           text(from.backup_endpoint()),
           text(from.backup_key_file()),
           millis(from.backup_copy_every_millis()),
-          millis(from.backup_keep_millis())};
+          millis(from.backup_keep_millis()),
+          from.max_request_bytes(),
+          from.max_txn_ops()};
 }
 
 MemberList member_list(const wire::MemberList& from) {

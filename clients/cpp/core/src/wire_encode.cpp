@@ -24,7 +24,8 @@ Offset<wire::ClusterSettings> encode_settings(FlatBufferBuilder& to, const Clust
   return wire::CreateClusterSettings(to, settings.version, settings.voters, settings.spares, count(settings.replace_after),
                                      count(settings.replace_after_start), settings.quota_bytes, count(settings.history_retention),
                                      settings.history_bytes, backup_to, backup_endpoint, backup_key_file,
-                                     count(settings.backup_copy_every), count(settings.backup_keep));
+                                     count(settings.backup_copy_every), count(settings.backup_keep), settings.max_request_bytes,
+                                     settings.max_txn_ops);
 }
 
 Offset<flatbuffers::Vector<Offset<wire::Guard>>> encode_guards(FlatBufferBuilder& to, const std::vector<Guard>& guards) {

@@ -11,8 +11,6 @@ namespace {
 
 using etcdserverpb::RequestOp;
 
-/// What etcd takes in one branch of a transaction.
-constexpr int operations_max = 128;
 constexpr std::size_t depth_max = 4;
 
 void no_key(Problem& problem) { note(problem, Code::invalid_argument, "etcdserver: key is not provided"); }
@@ -222,9 +220,9 @@ mvcc::RangeOp count_op(const mvcc::RangeOp& range) {
   return count;
 }
 
-TxnPlan plan_txn(const etcdserverpb::TxnRequest& ask, Arena& arena, Problem& problem) {
+TxnPlan plan_txn(const etcdserverpb::TxnRequest& ask, Arena& arena, Problem& problem, std::size_t operations_max) {
   TxnPlan plan;
-  plan.op = Planner(plan, arena, problem).read(ask, operations_max, 1);
+  plan.op = Planner(plan, arena, problem).read(ask, static_cast<int>(operations_max), 1);
   return plan;
 }
 

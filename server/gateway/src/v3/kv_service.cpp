@@ -32,11 +32,7 @@ void read_whole(const CallContext& context, const CallerPtr& caller, std::shared
                 bool serializable, Then then) {
   context.link.ask_patiently(
       caller->identity(),
-      [keep = std::move(keep), query, serializable] {
-        engine::ClientBody read = read_of(keep, query, serializable);
-        std::get<engine::ReadRequest>(read).streamed = true;
-        return read;
-      },
+      [keep = std::move(keep), query, serializable] { return read_of(keep, query, serializable); },
       [&context, caller, then = std::move(then)](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
         if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
         const auto* result = std::get_if<mvcc::ResponsePtr>(&body);
@@ -149,7 +145,7 @@ void txn(const CallContext& context, const RequestPtr<etcdserverpb::TxnRequest>&
   const auto planned = std::make_shared<PlannedTxn>();
   planned->request = request;
   Problem problem;
-  planned->plan = plan_txn(*request, planned->arena, problem);
+  planned->plan = plan_txn(*request, planned->arena, problem, context.settings.limits.txn_operations_max);
   // The state machine adds up what is in the transactions within it; etcd counts each by itself.
   if (!problem && planned->plan.operations > context.settings.limits.txn_operations_max)
     note(problem, Code::invalid_argument, "etcdserver: too many operations in txn request");

@@ -50,6 +50,11 @@ template <class Settings>
   if (!is_span(wanted.replace_after_millis) || !is_span(wanted.replace_after_start_millis) ||
       !is_span(wanted.history_retention_millis))
     return fail(Errc::invalid_argument, "replace-after, replace-after-start and history-retention must be between 1s and 365d");
+  if (wanted.max_request_bytes != 0 && (wanted.max_request_bytes < 4096 || wanted.max_request_bytes > 10ULL << 20))
+    return fail(Errc::invalid_argument, "max-request-bytes must be between 4 KiB and 10 MiB");
+  // The recipes and `conclavectl undo` write transactions of that many operations.
+  if (wanted.max_txn_ops != 0 && (wanted.max_txn_ops < 128 || wanted.max_txn_ops > 10'000))
+    return fail(Errc::invalid_argument, "max-txn-ops must be between 128 and 10000");
   return check_backup(wanted);
 }
 

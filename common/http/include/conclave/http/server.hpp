@@ -36,6 +36,9 @@ class Server {
   [[nodiscard]] std::uint16_t port() const;
   [[nodiscard]] const Counters& counters() const;
 
+  /// Replaces Limits::body_bytes_max for the connections of this thread.
+  void set_body_bytes_max(std::size_t bytes);
+
   /// Accepts nobody more, closes idle connections, lets replies be finished for at most `patience`, then closes the rest and calls
   /// `then`.
   void stop(Duration patience, std::function<void()> then);

@@ -10,7 +10,12 @@ inline constexpr std::size_t hello_bytes_max = 4 * 1024;       ///< payload of a
 inline constexpr std::size_t request_bytes_max = 1600 * 1024;  ///< payload of a frame from a client: a value of 1.5 MiB and room
 inline constexpr std::size_t reply_bytes_max =
     (4 * 1024 + 512) * 1024;                                    ///< payload of a frame to a client: a response of 4 MiB and room
-inline constexpr std::size_t peer_bytes_max = 8 * 1024 * 1024;  ///< payload of a frame between members
+/// From machine version 6 on, the settings may allow a value of 10 MiB and 10,000 operations.
+inline constexpr std::size_t large_request_bytes_max = std::size_t{12} << 20U;
+/// Payload of a frame to a client with feature_reply_rows: an event with such a value and the one before it.
+inline constexpr std::size_t large_reply_bytes_max = std::size_t{24} << 20U;
+/// Payload of a frame between members. Programs before machine version 6 take 8 MiB.
+inline constexpr std::size_t peer_bytes_max = std::size_t{16} << 20U;
 
 inline constexpr std::uint32_t requests_in_flight_max = 1024;  ///< on one connection
 inline constexpr std::size_t name_bytes_max = 256;             ///< of a program, a member
@@ -25,10 +30,11 @@ struct VerifyLimits {
 };
 inline constexpr VerifyLimits hello_verify{8, 16};
 inline constexpr VerifyLimits request_verify{24, 2048};
+inline constexpr VerifyLimits large_request_verify{24, 200'000};  ///< from machine version 6 on
 inline constexpr VerifyLimits reply_verify{24, 1'000'000};
 inline constexpr VerifyLimits peer_verify{8, 256};
 
 static_assert(request_bytes_max < reply_bytes_max);
-static_assert(reply_bytes_max < peer_bytes_max);
+static_assert(large_request_bytes_max < peer_bytes_max);
 
 }  // namespace conclave::protocol

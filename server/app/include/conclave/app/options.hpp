@@ -66,6 +66,7 @@ struct Options {
   Duration election_timeout = seconds(1);
   std::uint64_t snapshot_entries = 100'000;
   std::uint64_t max_request_bytes = 1536 * 1024;
+  std::uint64_t max_txn_ops = 128;
   std::uint64_t max_concurrent_streams = 2'000;  ///< of one HTTP/2 connection
   std::uint64_t http_threads = 0;                ///< zero: by the number of processors
   Duration history_retention = std::chrono::hours(1);

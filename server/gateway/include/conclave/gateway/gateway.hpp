@@ -10,12 +10,12 @@
 #include "conclave/base/result.hpp"
 #include "conclave/engine/event.hpp"
 #include "conclave/engine/ports.hpp"
+#include "conclave/engine/request_limits.hpp"
 #include "conclave/grpc/counters.hpp"
 #include "conclave/grpc/services.hpp"
 #include "conclave/http/counters.hpp"
 #include "conclave/http/options.hpp"
 #include "conclave/http/router.hpp"
-#include "conclave/mvcc/limits.hpp"
 
 namespace asio {
 class io_context;
@@ -26,11 +26,10 @@ namespace conclave::gateway {
 struct Config {
   http::Options http;
   ClusterId cluster;
-  mvcc::Limits limits;            ///< what commands are checked against
+  engine::RequestLimits requests;  ///< unless the cluster settings have others
   std::string version;            ///< of the program
   bool peer_tls = false;          ///< members reach each other with TLS: how their URLs begin
   std::vector<std::string> cors;  ///< origins of pages that may ask; "*": all
-  grpc::Limits grpc;
   std::size_t threads = 1;              ///< that share the connections; at most 128
   std::string scratch_directory = ".";  ///< for what snapshots are put together in
 };
@@ -50,6 +49,8 @@ class Gateway {
 
   /// The engine's way to clients: to those of this gateway, and to all others through `others`, which lives as long.
   [[nodiscard]] engine::ClientLinks& clients(engine::ClientLinks& others);
+  /// Admits requests by the limits of these settings from now on. Cheap if they have not changed.
+  void follow(const raft::ClusterSettings& settings);
   /// After each pass of the engine: hands its output to the threads.
   void flush();
   /// Further paths, for what else the member serves on this port: their handlers run on the engine's thread, with an exchange that

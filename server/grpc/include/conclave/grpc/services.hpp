@@ -39,6 +39,9 @@ class Services {
   void client_stream(std::string_view method, StreamHandler handler);
   void bidi_stream(std::string_view method, StreamHandler handler);
 
+  /// For the calls that begin from now on.
+  void set_limits(Limits limits);
+
   /// Full names of the services that have methods, sorted.
   [[nodiscard]] std::vector<std::string> names() const;
 

@@ -8,10 +8,14 @@
 /// The state machine's limits. They are part of the rules every member applies alike, so they change only with the machine version.
 namespace conclave::mvcc {
 
+/// The limits before machine version 6, and the defaults of what a member admits since.
+inline constexpr std::size_t default_value_bytes = std::size_t{1536} << 10U;
+inline constexpr std::size_t default_txn_operations = 128;
+
 struct Limits {
   std::size_t key_bytes_max = 32 * 1024;
-  std::size_t value_bytes_max = 1536 * 1024;
-  std::size_t txn_operations_max = 128;  ///< all operations of a command together, nested ones included; and compares likewise
+  std::size_t value_bytes_max = std::size_t{10} << 20U;
+  std::size_t txn_operations_max = 10'000;  ///< all operations of a command together, nested ones included; and compares likewise
   std::size_t txn_depth_max = 4;
   std::size_t guards_max = 16;
   std::size_t keys_changed_max = 10'000;   ///< by one command, until machine version 6

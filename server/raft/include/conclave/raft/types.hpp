@@ -52,6 +52,8 @@ struct ClusterSettings {
   std::string backup_key_file{};
   std::uint64_t backup_copy_every_millis = 0;
   std::uint64_t backup_keep_millis = 0;
+  std::uint64_t max_request_bytes = 0;
+  std::uint32_t max_txn_ops = 0;
   bool operator==(const ClusterSettings&) const = default;
 };
 

@@ -32,6 +32,7 @@ struct MemberNow {
   bool membership_committed = false;
   TimelineId timeline{};     ///< as applied; zero: none yet
   Revision restored_from{};  ///< zero: the cluster began empty
+  engine::RequestLimits requests{0, 0};  ///< as RequestLimits::set_in() gives them
 };
 
 /// What a member without a data directory tells those who connect to it.

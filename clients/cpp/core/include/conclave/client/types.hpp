@@ -235,6 +235,8 @@ struct ClusterSettings {
   std::string backup_key_file{};  ///< on every member: what encrypts the backup
   std::chrono::milliseconds backup_copy_every{0};
   std::chrono::milliseconds backup_keep{0};
+  std::uint64_t max_request_bytes = 0;  ///< of the keys and values of one request
+  std::uint32_t max_txn_ops = 0;        ///< operations of one transaction
   bool operator==(const ClusterSettings&) const = default;
 };
 /// All members, and what the cluster is to be.

@@ -5,6 +5,7 @@
 #include "conclave/base/arena.hpp"
 #include "conclave/gateway_core/api_error.hpp"
 #include "conclave/mvcc/command.hpp"
+#include "conclave/mvcc/limits.hpp"
 #include "etcd/kv.pb.h"
 
 /// Requests of etcd's KV service as operations of the state machine. Operations point into the message they were made of. What is
@@ -30,7 +31,8 @@ struct TxnPlan {
   bool reads_past = false;   ///< a range names a revision
   std::size_t operations = 0;  ///< on the longest way through it, as the state machine counts them
 };
-/// `arena` keeps the lists of the plan.
-[[nodiscard]] TxnPlan plan_txn(const etcdserverpb::TxnRequest& ask, Arena& arena, Problem& problem);
+/// `arena` keeps the lists of the plan. `operations_max` is for one branch, as etcd's --max-txn-ops.
+[[nodiscard]] TxnPlan plan_txn(const etcdserverpb::TxnRequest& ask, Arena& arena, Problem& problem,
+                               std::size_t operations_max = mvcc::default_txn_operations);
 
 }  // namespace conclave::gateway
