@@ -1,0 +1,72 @@
+#include "bench.hpp"
+#include "conclave/raft/membership_change.hpp"
+#include "conclave/test/catch.hpp"
+
+namespace conclave::engine::test {
+namespace {
+
+using ChangeVerb = MemberChange::Verb;
+
+struct ChangeBench {
+  ChangeBench() { bench->run(milliseconds(500)); }
+
+  RequestId change(std::size_t node, MemberChange wanted, Duration wait = milliseconds(500)) const {
+    const RequestId request = bench->ask(node, std::move(wanted));
+    bench->run(wait);
+    return request;
+  }
+  [[nodiscard]] const raft::Membership& result(std::size_t node, RequestId request) const {
+    const ReplyBody* reply = bench->reply(node, request);
+    REQUIRE(reply != nullptr);
+    REQUIRE(std::holds_alternative<MemberListReply>(*reply));
+    return std::get<MemberListReply>(*reply).membership;
+  }
+  [[nodiscard]] MemberId id_of(std::size_t node) const { return (*bench)[node].config.self; }
+
+  std::unique_ptr<Bench> bench = Bench::of_newest_version(3);
+  std::size_t leader = bench->elect();
+  std::size_t follower = (leader + 1) % 3;
+  std::size_t third = (leader + 2) % 3;
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(ChangeBench, "a follower passes changes of the membership to the leader, also two at once") {
+  const RequestId first = bench->ask(follower, MemberChange{ChangeVerb::add_learner, {}, "10.0.0.4:7401"});
+  const RequestId second = change(third, {ChangeVerb::add, {}, "10.0.0.5:7401"});
+  CHECK_FALSE(result(follower, first).learners.empty());
+  CHECK(result(third, second).timeline == raft::Timeline{});
+  CHECK((*bench)[leader].engine->core().membership().learners.size() == 2);
+  CHECK(bench->refusal(follower, change(follower, {ChangeVerb::add, {}, "10.0.0.5:7401"})) == Errc::already_exists);
+  CHECK(bench->refusal(follower, change(follower, {ChangeVerb::remove, MemberId(77)})) == Errc::key_not_found);
+}
+
+TEST_CASE_METHOD(ChangeBench, "a member that was added by its address keeps its id and stays a learner when it gets a name") {
+  const MemberId id = result(follower, change(follower, {ChangeVerb::add_learner, {}, "10.0.0.4:7401"})).learners.at(0);
+  static_cast<void>(change(follower, {ChangeVerb::update, id, "10.0.0.5:7401"}));
+  static_cast<void>(bench->ask(leader, MemberAddRequest{"n4", "10.0.0.5:7401"}));
+  bench->run(milliseconds(200));
+  const auto& members = (*bench)[leader].engine->core().membership().members;
+  const auto added = std::ranges::find(members, id, &raft::Member::id);
+  REQUIRE(members.size() == 4);
+  REQUIRE(added != members.end());
+  CHECK(added->name == "n4");
+  CHECK(added->standby);
+  CHECK(bench->refusal(follower, change(follower, {ChangeVerb::promote, id})) == Errc::invalid_argument);  // it never ran
+}
+
+TEST_CASE_METHOD(ChangeBench, "the leader hands over before it is removed") {
+  const raft::Membership& rest = result(follower, change(follower, {ChangeVerb::remove, id_of(leader)}, seconds(1)));
+  CHECK(rest.voters.size() == 2);
+  CHECK_FALSE(raft::is_member(rest, id_of(leader)));
+}
+
+TEST_CASE_METHOD(ChangeBench, "no member is removed if the rest would lack a quorum") {
+  (*bench)[third].cut_off = true;
+  bench->run(seconds(3));
+  for (const std::size_t node : {leader, follower})
+    CHECK(bench->refusal(follower, change(follower, {ChangeVerb::remove, id_of(node)}, seconds(4))) == Errc::membership_busy);
+  CHECK((*bench)[leader].engine->core().membership().voters.size() == 3);
+}
+
+}  // namespace conclave::engine::test
