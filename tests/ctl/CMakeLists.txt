@@ -2,5 +2,5 @@
 foreach(part access commands pipes reach recipes terminal completion help)
   conclave_script_test(ctl_${part} ${part}_test.py TIMEOUT 600 ARGS "${bin}")
 endforeach()
-set_tests_properties(ctl_commands PROPERTIES COST 40)
+set_tests_properties(ctl_commands PROPERTIES COST 40 RUN_SERIAL ON)
 conclave_script_test(ctl_man man_test.py ARGS $<TARGET_FILE:conclavectl> "${conclave_SOURCE_DIR}/ctl/man/conclavectl.1")

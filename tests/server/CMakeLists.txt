@@ -52,7 +52,7 @@ foreach(part secure ipv6)
   conclave_script_test(dashboard_${part} monitoring/dashboard/${part}.py ARGS "${conclaved}")
 endforeach()
 conclave_script_test(deploy monitoring/deploy/check.py ARGS "${conclave_SOURCE_DIR}")
-conclave_script_test(deploy_live monitoring/deploy/live.py ARGS "${conclaved}" "${conclave_SOURCE_DIR}")
+conclave_script_test(deploy_live monitoring/deploy/live.py ALONE ARGS "${conclaved}" "${conclave_SOURCE_DIR}")
 conclave_script_test(deploy_values monitoring/deploy/values.py ALONE ARGS "${conclaved}")
 
 # Backup formats, then backups of real members and the clusters that are restored from them.

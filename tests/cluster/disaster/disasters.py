@@ -17,6 +17,8 @@ def majority(r):
     r.survivors = [member for member in r.all if member not in r.lost]
     for member in r.survivors:
         member.call("/v3/kv/range", {"key": "AA=="}, r.model.token)  # linearizable, so it has everything afterwards
+        applied = member.metrics()["conclave_raft_applied_index"]  # a member may apply an entry before it has written it
+        wait_for(f"{member.name} has everything on its disk", lambda: member.metrics()["conclave_raft_durable_index"] >= applied)
     r.survivor_moment = r.model.newest
     if r.rng.random() < 0.5:
         r.site.kill(*r.survivors)

@@ -106,7 +106,10 @@ TEST_CASE("a member is added to a running cluster and removed again") {
 
   CHECK(names(cluster.ctl({"member", "remove", "n" + std::to_string(leader + 1)}).err, "move-leader"));
   CHECK(cluster.ctl({"member", "remove", "n4"}).code == 0);
-  CHECK_FALSE(names(cluster.ctl({"member", "list"}).out, "n4"));
+  CHECK(await(seconds(30), [&] {
+    const Ran list = cluster.ctl({"member", "list"});
+    return list.code == 0 && !names(list.out, "n4");
+  }));
   CHECK(cluster.ctl({"put", "after", "1"}).code == 0);
 }
 

@@ -194,10 +194,14 @@ def test_etcd(cluster):
     client.set("/v2/file", "three")
     waiting.join(PATIENCE)
     assert heard == ["three"], heard
+
     # A TTL ends by itself, and whoever waits hears of it.
-    client.write("/v2/brief", "x", ttl=1)
-    assert client.read("/v2/brief", quorum=True).ttl == 1
-    event = client.watch("/v2/brief", index=client.read("/v2/brief", quorum=True).modifiedIndex + 1, timeout=PATIENCE)
+    def write_brief():
+        client.write("/v2/brief", "x", ttl=1)
+        brief = client.read("/v2/brief", quorum=True)
+        assert brief.ttl == 1
+        return brief.modifiedIndex
+    event = client.watch("/v2/brief", index=eventually("a read before the TTL ends", write_brief) + 1, timeout=PATIENCE)
     assert event.action == "expire" and event.key == "/v2/brief", event
     lock = etcd.Lock(client, "lock")
     assert lock.acquire(blocking=True, lock_ttl=60)

@@ -85,6 +85,7 @@ class Session:
 
     def step(self, lines):
         words = lines[0].split(" ")
+        self.cluster.settle()
         if words[0] == "open":
             self.streams[words[1]] = Stream(self.port(), words[3])
             return "opened\n"
@@ -96,7 +97,6 @@ class Session:
         if words[0] == "end":
             self.streams[words[1]].end()
             return self.streams[words[1]].read(-1) if words[2:] == ["read"] else "ended\n"
-        self.cluster.settle()
         answer = request(self.port(), [re.sub(r"LOCK_KEY_(\d)", lambda name: self.lock_keys[int(name[1]) - 1], line) for line in lines])
         if words[1] == "/v3/lock/lock":
             self.lock_keys += re.findall(r'"key":"([^"]+)"', answer)

@@ -176,6 +176,7 @@ func access(endpoints string) {
 	put(ann, "team/a", "1")
 	nestedTransactions(ann)
 	previousValuesAndLeases(root, eve)
+	awaitApplied(root) // a member checks the rights to watches, members and alarms against its own state
 	withoutLogin(nobody)
 	openEndedWatches(ann)
 	keysOfLeases(root, ann)

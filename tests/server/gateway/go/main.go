@@ -55,7 +55,7 @@ func get(client clientv3.KV, key string, options ...clientv3.OpOption) *clientv3
 // the member's own state, and the client picks any member.
 func awaitApplied(client *clientv3.Client) {
 	for _, endpoint := range client.Endpoints() {
-		member, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, DialTimeout: patience})
+		member, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, DialTimeout: patience, Username: client.Username, Password: client.Password})
 		check(err)
 		get(member, "x")
 		check(member.Close())
@@ -74,6 +74,7 @@ func keysAndTransactions(client *clientv3.Client) {
 	expect(string(sorted.Kvs[0].Key) == "go/c", "sorted by value", sorted)
 	count := get(client, "go/", clientv3.WithPrefix(), clientv3.WithCountOnly())
 	expect(count.Count == 3 && len(count.Kvs) == 0, "a count", count)
+	awaitApplied(client)
 	old := get(client, "go/a", clientv3.WithRev(before.Header.Revision-1), clientv3.WithSerializable())
 	expect(string(old.Kvs[0].Value) == "1", "an old revision", old)
 	_, err := client.Get(ctx, "go/a", clientv3.WithRev(before.Header.Revision+1000))
