@@ -8,6 +8,7 @@
 #include "conclave/backup/snapshot_file.hpp"
 #include "conclave/backup/times.hpp"
 #include "conclave/restore/archive_source.hpp"
+#include "conclave/restore/etcd_source.hpp"
 #include "conclave/restore/new_cluster.hpp"
 #include "conclave/restore/sources.hpp"
 
@@ -45,13 +46,24 @@ Result<std::optional<Index>> newest_index_in(const std::string& location, const 
 /// Only the member that bootstraps needs to read the backup, so a member that cannot is no obstacle.
 Index restorable_index(const Options& options) {
   if (options.restore_from.empty()) return {};
+  if (restore::is_etcd_source(options.restore_from)) return restore::index_of_etcd(options.restore_from).value_or(Index());
   if (!is_snapshot_file(options.restore_from))
     return newest_index_in(options.restore_from, options).value_or(std::nullopt).value_or(Index());
   const auto labels = backup::read_labels(options.restore_from);
   return labels ? backup::totals_in(*labels).index : Index();
 }
 
+Result<restore::RestoredState> read_etcd_data(const Options& options, const backup::Key* key) {
+  auto state = restore::state_of_etcd(options.restore_from, key);
+  if (!state) return state;
+  if (const auto fits = restore::check_quota(*state, options.quota_bytes); !fits) return fail(fits.error());
+  state->warnings.emplace_back(
+      "revisions go on without a gap; remove --restore-from once the cluster runs, because a second import would use them again");
+  return state;
+}
+
 Result<restore::RestoredState> read_backup(const Options& options, const backup::Key* key) {
+  if (restore::is_etcd_source(options.restore_from)) return read_etcd_data(options, key);
   if (is_snapshot_file(options.restore_from)) return restore::state_of_snapshot(options.restore_from, key);
   const auto archive = archive::open_archive(options.restore_from, options.backup_endpoint);
   if (!archive) return fail(archive.error());
@@ -130,18 +142,20 @@ Result<void> bootstrap_from_backup(const Options& options, const engine::start::
   }
   auto state = read_backup(options, key.get());
   if (!state) {
-    const bool names_option = state.error().context.find(" --") != std::string::npos;
+    const bool names_option =
+        state.error().context.find(" --") != std::string::npos && !restore::is_etcd_source(options.restore_from);
     return fail(state.error().code, state.error().context + (names_option ? " (options of conclave-restore)" : ""));
   }
   if (state->meta.applied < step.backup_index) {
+    const std::string unit = state->is_imported() ? "revision " : "entry ";
     return fail(Errc::invalid_argument,
-                "the backup ends at log entry " + to_string(state->meta.applied) + " on this machine, but reaches entry " +
-                    to_string(step.backup_index) + " on " + step.backup_seen_by +
+                "the backup ends at " + (state->is_imported() ? unit : "log " + unit) + to_string(state->meta.applied) +
+                    " on this machine, but reaches " + unit + to_string(step.backup_index) + " on " + step.backup_seen_by +
                     "; if each machine has its own backup, replace this one with that of " + step.backup_seen_by);
   }
   log_restored(options, *state, log);
-  auto cluster =
-      restore::plan_cluster(options.cluster_token, options.initial_cluster, std::move(*state), restore::default_revision_margin);
+  const std::uint64_t margin = restore::default_margin_of(*state);
+  auto cluster = restore::plan_cluster(options.cluster_token, options.initial_cluster, std::move(*state), margin);
   if (!cluster) return fail(cluster.error());
   // The others get the state from this member, so the id need not follow from it and can be one that never repeats.
   cluster->id = step.cluster;

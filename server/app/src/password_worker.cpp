@@ -1,5 +1,6 @@
 #include "conclave/app/password_worker.hpp"
 
+#include <crypt.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
@@ -13,6 +14,7 @@
 
 #include "conclave/base/assert.hpp"
 #include "conclave/base/hex.hpp"
+#include "conclave/codec/verifier.hpp"
 #include "password_queue.hpp"
 
 namespace conclave::app {
@@ -61,6 +63,41 @@ bool read(const std::string& text, Verifier& out) {
   return found == 5 && out.cost.log_n > 0 && out.cost.log_n < 20 && out.hash.size() == 2 * hash_bytes;
 }
 
+/// bcrypt ignores the rest of a password.
+constexpr std::size_t bcrypt_password_bytes_max = 72;
+/// Four times etcd's default work, so that this hash is not an easier target than the scrypt hash beside it.
+constexpr unsigned long bcrypt_cost = 12;
+
+/// Hashes with the cost and salt in `setting`; empty on failure. Go computes every variant as libcrypt computes $2b$, whereas
+/// libcrypt's $2a$ differs for some bytes above 127. A C string cannot hold a zero byte, and would match by its beginning.
+std::string bcrypt_hash(const std::string& password, const std::string& setting) {
+  const std::string used = password.substr(0, bcrypt_password_bytes_max);
+  if (used.find('\0') != std::string::npos) return {};
+  const auto memory = std::make_unique<crypt_data>();
+  const char* const hash = crypt_rn(used.c_str(), ("$2b" + setting.substr(3)).c_str(), memory.get(), sizeof(crypt_data));
+  return hash == nullptr ? std::string() : setting.substr(0, 3) + (hash + 3);
+}
+
+/// Empty if etcd would check only a part of the password.
+std::string hash_for_etcd(const std::string& password) {
+  if (password.size() > bcrypt_password_bytes_max) return {};
+  const std::string salt = random_bytes(salt_bytes);
+  std::array<char, CRYPT_GENSALT_OUTPUT_SIZE> setting{};
+  const bool made = crypt_gensalt_rn("$2a$", bcrypt_cost, salt.data(), salt_bytes, setting.data(), setting.size()) != nullptr;
+  return made ? bcrypt_hash(password, setting.data()) : std::string();
+}
+
+bool is_password_of_bcrypt(const std::string& verifier, const std::string& password) {
+  const std::string found = bcrypt_hash(password, verifier);
+  if (found.size() == verifier.size() && CRYPTO_memcmp(found.data(), verifier.data(), found.size()) == 0) return true;
+  // At etcd's default cost, bcrypt takes about as long as one of scrypt's passes. The others make up the usual time.
+  Cost rest;
+  rest.p -= found.empty() ? 0U : 1U;
+  Hash hash{};
+  static_cast<void>(derive(password, {}, rest, hash));
+  return false;
+}
+
 }  // namespace
 
 std::string make_verifier(const std::string& password) {
@@ -70,10 +107,11 @@ std::string make_verifier(const std::string& password) {
   const bool derived = derive(password, salt, cost, hash);
   CONCLAVE_ASSERT(derived);
   return "scrypt$" + std::to_string(cost.log_n) + "$" + std::to_string(cost.r) + "$" + std::to_string(cost.p) + "$" + salt + "$" +
-         to_hex(view_of(hash));
+         to_hex(view_of(hash)) + hash_for_etcd(password);
 }
 
 bool is_password_of(const std::string& verifier, const std::string& password) {
+  if (codec::is_bcrypt_hash(verifier)) return is_password_of_bcrypt(verifier, password);
   Verifier known;
   const bool readable = read(verifier, known);
   if (!readable) known = {};

@@ -1,5 +1,6 @@
 #include <variant>
 
+#include "conclave/backup/etcd_file.hpp"
 #include "conclave/backup/read_file.hpp"
 #include "conclave/backup/snapshot_file.hpp"
 #include "conclave/codec/snapshot_codec.hpp"
@@ -75,9 +76,16 @@ Unexpected in_file(const std::filesystem::path& path, const Error& why) {
   return fail(why.code, why.context.find(name) == std::string::npos ? name + ": " + why.context : why.context);
 }
 
+Unexpected has_etcd_format(const std::filesystem::path& path) {
+  return fail(
+      Errc::unsupported,
+      path.string() + " is a snapshot in etcd's format; to verify and show it, run: conclave-restore --from " + path.string());
+}
+
 }  // namespace
 
 Result<Labels> read_labels(const std::filesystem::path& path) {
+  if (is_etcd_file(path)) return has_etcd_format(path);
   const auto tail = read_tail(path, checksummed_header_bytes + checksummed_block_bytes);
   if (!tail) return fail(tail.error());
   auto labels = read_end(tail->bytes, tail->size);
@@ -86,6 +94,7 @@ Result<Labels> read_labels(const std::filesystem::path& path) {
 }
 
 Result<SnapshotTotals> verify_snapshot(const std::filesystem::path& path, const Key* key) {
+  if (is_etcd_file(path)) return has_etcd_format(path);
   ChecksummedReader reader(key);
   SnapshotCheck check;
   const auto on_data = [&](ByteView data) { return check.feed(data); };

@@ -127,7 +127,7 @@ bool lies_within(const std::filesystem::path& inner, const std::filesystem::path
 
 /// Finds the likely mistakes before the first directory is written, so that they leave no half of a cluster behind.
 Result<void> check_destination(const Flags& flags, const Source& source, const std::filesystem::path& directory) {
-  if (source.survivor && lies_within(directory, flags.from))
+  if ((source.survivor || source.state.is_imported()) && lies_within(directory, flags.from))
     return fail(Errc::invalid_argument, "cannot write to " + directory.string() + ": the source " + flags.from +
                                             " must not be modified; choose another directory, or move the source aside first");
   std::error_code ignored;
@@ -154,7 +154,7 @@ int write_directories(const Flags& flags, const Source& source, LogSink& log) {
     owners.emplace_back(destination.directory, source.survivor ? std::optional<std::filesystem::path>(flags.from) : std::nullopt);
   }
   const std::string token = !flags.token.empty() ? flags.token : source.survivor ? source.survivor->token : "conclave";
-  const auto cluster = plan_cluster(token, *founders, source.state, flags.margin);
+  const auto cluster = plan_cluster(token, *founders, source.state, flags.margin.value_or(default_margin_of(source.state)));
   if (!cluster) return report_error(cluster.error());
   command_line::write_output("The new cluster " + to_string(cluster->id) + " begins at revision " +
                              to_string(cluster->state.meta.revision) + ". Start its members with:\n");

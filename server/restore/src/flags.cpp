@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "conclave/base/member_list.hpp"
+#include "conclave/command_line/quantity.hpp"
 
 namespace conclave::restore {
 namespace {
@@ -12,8 +13,9 @@ CLI::Option* repeatable(CLI::Option* option) { return option->expected(1)->multi
 void add_source_flags(CLI::App& app, Flags& flags) {
   app.option_defaults()->group("Source");
   app.add_option("--from", flags.from,
-                 "Backup to read: a file from 'conclavectl snapshot save', a continuous backup (DIR or s3://BUCKET/PREFIX), or the "
-                 "data directory of a stopped member after the cluster has lost quorum permanently")
+                 "Backup to read: a file from 'conclavectl snapshot save', a continuous backup (DIR or s3://BUCKET/PREFIX), the "
+                 "data directory of a stopped member after the cluster has lost quorum permanently, or a snapshot file or data "
+                 "directory of etcd")
       ->type_name("SOURCE")
       ->required();
   auto* revision = app.add_option("--to-revision", flags.to_revision, "Restore a continuous backup up to this revision");
@@ -47,8 +49,11 @@ void add_cluster_flags(CLI::App& app, Flags& flags) {
   app.add_option("--cluster-token", flags.token, "Token of the new cluster (default: the surviving member's token, else conclave)")
       ->type_name("TOKEN");
   app.add_option("--revision-margin", flags.margin,
-                 "Number to add to the restored revision; it must exceed the number of revisions written after the backup")
-      ->capture_default_str();
+                 "Number to add to the restored revision; it must exceed the number of revisions written after the backup "
+                 "(default: " +
+                     std::to_string(default_revision_margin) + "; for etcd's data 0, which keeps the history)");
+  app.add_option("--quota-bytes", flags.quota, "For etcd's data, the quota of the new cluster, such as 8GiB (default: 2GiB)")
+      ->type_name("SIZE");
 }
 
 void add_part_flags(CLI::App& app, Flags& flags) {
@@ -101,6 +106,7 @@ CommandLine::CommandLine()
       "Examples:\n"
       "  conclave-restore --from backup.snapshot\n"
       "  conclave-restore --from s3://backups/production --to-time 10m --data-dir /var/lib/conclave\n"
+      "  conclave-restore --from etcd.db --data-dir /var/lib/conclave\n"
       "  conclave-restore --from /mnt/backup --prefix config/ --apply\n"
       "\n"
       "Exit codes: 0 success, 1 failed or incomplete, 2 invalid usage.");
@@ -109,15 +115,17 @@ CommandLine::CommandLine()
   add_part_flags(app, flags);
   program::add_connection_flags(app, flags.connection);
   // An empty --prefix means all keys, as it does for conclavectl.
-  command_line::refuse_empty(
-      app, {"--from", "--to-time", "--backup-endpoint", "--key-file", "--skip", "--to", "--data-dir", "--members", "--name",
-            "--only", "--cluster-token", "--endpoints", "--user", "--password-file", "--cacert", "--cert", "--key"});
+  command_line::refuse_empty(app, {"--from", "--to-time", "--backup-endpoint", "--key-file", "--skip", "--to", "--data-dir",
+                                   "--members", "--name", "--only", "--cluster-token", "--quota-bytes", "--endpoints", "--user",
+                                   "--password-file", "--cacert", "--cert", "--key"});
 }
 
 Result<void> check_flags(const Flags& flags) {
   if (flags.to_revision == std::uint64_t{0})
     return fail(Errc::invalid_argument, "--to-revision: there is no revision 0; leave the option out to restore the newest state");
   if (const auto options = program::client_options(flags.connection, program_name); !options) return fail(options.error());
+  if (!flags.quota.empty() && command_line::parse_bytes(flags.quota).value_or(0) < (1U << 20))
+    return fail(Errc::invalid_argument, "--quota-bytes: '" + flags.quota + "' is not a size of at least 1MiB, such as 8GiB");
   if (auto good = check_name("--cluster-token", flags.token); !good) return good;
   if (auto good = check_name("--name", flags.name); !good) return good;
   return check_members(flags);

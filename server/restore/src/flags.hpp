@@ -22,7 +22,8 @@ struct Flags {
 
   std::string to, data_dir, token, members, name;
   std::vector<std::string> only;
-  std::uint64_t margin = default_revision_margin;
+  std::optional<std::uint64_t> margin;
+  std::string quota;
 
   std::optional<std::string> prefix;
   bool apply = false, skip_changed = false, with_leases = false;

@@ -37,7 +37,9 @@ Result<NewCluster> plan_cluster(const std::string& token, const std::vector<engi
   NameHash id;
   id.add("restored").add(token).add(to_string(source.cluster)).add(std::to_string(*digest)).add(std::to_string(margin));
   for (const engine::InitialMember& founder : founders) id.add(founder.name).add(founder.peer_address);
-  return NewCluster{token, ClusterId(id.value()), std::move(*membership), renewed(std::move(source), margin)};
+  if (source.is_imported()) id.add(std::to_string(membership->settings.quota_bytes));
+  if (!source.is_imported() || margin > 0) source = renewed(std::move(source), margin);
+  return NewCluster{token, ClusterId(id.value()), std::move(*membership), std::move(source)};
 }
 
 Result<void> write_member(const NewCluster& cluster, const std::string& name, const std::filesystem::path& directory,

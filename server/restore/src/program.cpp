@@ -12,7 +12,10 @@
 #include "conclave/backup/times.hpp"
 #include "conclave/command_line/output.hpp"
 #include "conclave/command_line/parse.hpp"
+#include "conclave/command_line/quantity.hpp"
+#include "conclave/engine/config.hpp"
 #include "conclave/restore/archive_source.hpp"
+#include "conclave/restore/etcd_source.hpp"
 #include "conclave/restore/sources.hpp"
 #include "conclave/restore/survivor.hpp"
 #include "flags.hpp"
@@ -71,6 +74,22 @@ Result<RestoredState> read_archive(const Flags& flags, const backup::Key* key) {
   return state_of_archive(**archive, until, {key, flags.skip, flags.allow_unencrypted});
 }
 
+Result<Source> read_etcd(const Flags& flags, const backup::Key* key) {
+  auto state = state_of_etcd(flags.from, key, flags.allow_unencrypted);
+  if (!state) return fail(state.error());
+  const std::uint64_t quota = command_line::parse_bytes(flags.quota).value_or(engine::Config().quota_bytes);
+  if (!flags.quota.empty()) state->settings.emplace(raft::ClusterSettings{}).quota_bytes = quota;
+  if (const auto fits = check_quota(*state, quota); !fits) {
+    if (flags.writes_directories()) return fail(fits.error());
+    state->warnings.push_back(fits.error().context);
+  }
+  if (flags.writes_directories() && !flags.margin)
+    state->warnings.emplace_back(
+        "revisions go on without a gap; if the old cluster took writes after this state, restore with --revision-margin " +
+        std::to_string(default_revision_margin) + " instead, or clients that saw them miss changes");
+  return Source{std::move(*state)};
+}
+
 /// `key` outlives the state; null: none was given.
 Result<Source> read_source(const Flags& flags, const backup::Key* key, LogSink& log) {
   const bool is_bucket = flags.from.find("://") != std::string::npos;
@@ -78,9 +97,13 @@ Result<Source> read_source(const Flags& flags, const backup::Key* key, LogSink& 
   const bool is_directory = !is_bucket && std::filesystem::is_directory(flags.from, code);
   const bool is_member = is_directory && std::filesystem::exists(std::filesystem::path(flags.from) / "IDENTITY", code);
   if (code) return fail(Errc::io_error, "cannot read " + flags.from + ": " + code.message());
-  const bool is_archive = is_bucket || (is_directory && !is_member);
+  const bool is_etcd = !is_bucket && !is_member && is_etcd_source(flags.from);
+  const bool is_archive = is_bucket || (is_directory && !is_member && !is_etcd);
   if (!is_archive && (flags.to_revision || !flags.to_time.empty()))
     return fail(Errc::invalid_argument, "--to-revision and --to-time need a continuous backup, and " + flags.from + " is not one");
+  if (is_etcd) return read_etcd(flags, key);
+  if (!flags.quota.empty())
+    return fail(Errc::invalid_argument, "--quota-bytes is for etcd's data; other backups bring their cluster settings along");
   if (is_member) return read_survivor(flags, log);
   auto state = is_archive ? read_archive(flags, key) : state_of_snapshot(flags.from, key, flags.allow_unencrypted);
   if (!state) return fail(state.error());

@@ -1,5 +1,6 @@
 #include "actions.hpp"
 
+#include <algorithm>
 #include <variant>
 #include <vector>
 
@@ -80,8 +81,12 @@ Result<std::string> summary_of(const RestoredState& state) {
   if (state.span)
     text += "  backup:    covers " + backup::text_of_time(time_at(state.span->first_millis)) + " (revision " +
             to_string(state.span->first_revision) + ") to " + backup::text_of_time(time_at(state.span->last_millis)) + "\n";
-  text += "  origin:    cluster " + to_string(state.cluster) + ", timeline " +
-          (state.timeline.is_zero() ? "unknown" : to_string(state.timeline)) + "\n";
+  if (state.is_imported())
+    text +=
+        "  origin:    etcd's format, with history from revision " + to_string(std::max(state.meta.compacted, Revision(1))) + "\n";
+  else
+    text += "  origin:    cluster " + to_string(state.cluster) + ", timeline " +
+            (state.timeline.is_zero() ? "unknown" : to_string(state.timeline)) + "\n";
   text += "  data:      " + terminal::count_text(counts->keys, "key") + ", " + terminal::count_text(counts->leases, "lease") + "\n";
   text += std::string("  access:    access control is ") + (counts->access_control ? "on" : "off") + "; " +
           terminal::count_text(counts->users, "user") + ", " + terminal::count_text(counts->roles, "role") + ", " +

@@ -80,6 +80,13 @@ Result<Identity> create_identity(const std::filesystem::path& root, const Owner&
   return identity;
 }
 
+Result<void> check_not_of_etcd(const std::filesystem::path& root) {
+  std::error_code ignored;
+  if (std::filesystem::exists(root / "IDENTITY", ignored) || !std::filesystem::exists(root / "member" / "snap", ignored)) return {};
+  return fail(Errc::unsupported, root.string() + " is a data directory of etcd; import it with `conclave-restore --from " + root.string() +
+                                     " --data-dir NEW`, and start conclaved with --data-dir NEW");
+}
+
 }  // namespace
 
 Incarnation draw_incarnation() {
@@ -141,6 +148,7 @@ Result<Identity> decode_identity(ByteView text, const std::filesystem::path& pat
 }
 
 Result<File> lock_directory(const std::filesystem::path& root) {
+  if (auto own = check_not_of_etcd(root); !own.has_value()) return fail(own.error());
   if (auto done = make_directory(root); !done.has_value()) return fail(done.error());
   auto lock = File::open(root / "LOCK", File::Mode::write);
   if (!lock.has_value()) return fail(lock.error());
@@ -173,6 +181,7 @@ Result<void> raise_format(DataDirectory& directory, MachineVersion version) {
 
 /// What was made before the log is made again by the next start.
 Result<std::optional<Owner>> owner_of(const std::filesystem::path& directory) {
+  if (auto own = check_not_of_etcd(directory); !own.has_value()) return fail(own.error());
   const auto path = directory / "IDENTITY";
   for (const auto& needed : {path, directory / "log"}) {
     const auto there = is_there(needed);

@@ -106,7 +106,7 @@ class Logins(BackupTest):
         text = token.rpartition(".")[0]
         timeline = re.escape(struct.pack("<Q", int(token.split(".")[1])))
         for data in heads_of_files(cluster.folder / "n1"):
-            for verifier in {*verifiers, *re.findall(rb"scrypt[$0-9]{8}[0-9a-f]{32}[$][0-9a-f]{64}", data)}:
+            for verifier in {*verifiers, *re.findall(rb"scrypt[$0-9]{8}[0-9a-f]{32}[$][0-9a-f]{64}(?:[$]2a[$]12[$].{53})?", data)}:
                 for found in re.finditer(timeline, data):
                     for at in range(max(0, found.start() - 256), found.start() + 256):
                         if signed(text, data[at:at + 32] + verifier) == token:

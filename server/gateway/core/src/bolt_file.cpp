@@ -13,8 +13,6 @@ namespace {
 constexpr std::size_t bolt_page_bytes = 4096;
 constexpr std::size_t page_head_bytes = 16;
 constexpr std::size_t item_head_bytes = 16;
-constexpr std::size_t bolt_key_bytes_max = 64;
-constexpr std::size_t branch_children_max = (bolt_page_bytes - page_head_bytes) / (item_head_bytes + bolt_key_bytes_max);
 constexpr std::size_t output_bytes = 64 * 1024;
 constexpr std::uint64_t free_list_page = 2;
 constexpr std::uint64_t first_page = 3;
@@ -31,6 +29,11 @@ void put_page_head(std::string& out, std::uint64_t page, PageKind kind, std::siz
 void fill_page(std::string& out) { out.resize((out.size() + bolt_page_bytes - 1) / bolt_page_bytes * bolt_page_bytes); }
 
 std::size_t pages_for(std::size_t bytes) { return (bytes + bolt_page_bytes - 1) / bolt_page_bytes; }
+
+std::size_t children_per_branch(const BoltBucket& bucket) {
+  CONCLAVE_ASSERT(bucket.key_bytes_max <= bolt_page_bytes / 4);
+  return (bolt_page_bytes - page_head_bytes) / (item_head_bytes + bucket.key_bytes_max);
+}
 
 std::uint64_t fnv_1a(std::string_view bytes) {
   std::uint64_t hash = 14695981039346656037ULL;
@@ -83,6 +86,7 @@ void BoltFile::plan(Tree& tree) {
     ++leaf.items;
   }
   if (leaf.items > 0 || tree.leaves.empty()) close();
+  const std::size_t branch_children_max = children_per_branch(tree.bucket);
   for (std::size_t level = tree.leaves.size(); level > 1;) {
     level = (level + branch_children_max - 1) / branch_children_max;
     end_ += level;
@@ -125,7 +129,7 @@ void BoltFile::put_leaf(std::string& out) {
     key.clear();
     value.clear();
     tree.bucket.read(item_++, key, value);
-    CONCLAVE_ASSERT(key.size() <= bolt_key_bytes_max);
+    CONCLAVE_ASSERT(key.size() <= tree.bucket.key_bytes_max);
     if (i == 0) child.key = key;
     items.add(key, value);
   }
@@ -139,6 +143,7 @@ void BoltFile::put_leaf(std::string& out) {
 
 /// Writes branch pages level by level, up to the root.
 void BoltFile::put_branches(std::string& out) {
+  const std::size_t branch_children_max = children_per_branch(trees_[tree_].bucket);
   while (children_.size() > 1) {
     std::vector<Child> above;
     for (std::size_t from = 0; from < children_.size(); from += branch_children_max) {

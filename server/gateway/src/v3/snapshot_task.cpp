@@ -1,11 +1,15 @@
 #include "snapshot_task.hpp"
 
+#include <openssl/rand.h>
+
 #include <algorithm>
 #include <array>
 #include <utility>
 
 #include "etcd/cluster.pb.h"
 #include "etcd/lease.pb.h"
+#include "etcd/mvcc.pb.h"
+#include "snapshot_access.hpp"
 
 namespace conclave::gateway {
 namespace {
@@ -24,6 +28,17 @@ void put_revision(std::string& out, std::uint64_t revision, std::uint64_t sub_re
 }
 constexpr std::size_t revision_bytes = 17;
 
+std::string stored_key_value(const mvcc::KeyValue& kv) {
+  mvccpb::KeyValue out;
+  out.set_key(kv.key().data(), kv.key().size());
+  out.set_value(kv.value().data(), kv.value().size());
+  out.set_create_revision(static_cast<std::int64_t>(kv.create_revision().value()));
+  out.set_mod_revision(static_cast<std::int64_t>(kv.mod_revision().value()));
+  out.set_version(static_cast<std::int64_t>(kv.version()));
+  out.set_lease(static_cast<std::int64_t>(kv.lease().value()));
+  return out.SerializeAsString();
+}
+
 BoltBucket bucket_of_one(std::string name, const std::string& key, const std::string& value) {
   return {std::move(name), 1, [bytes = key.size() + value.size()](std::size_t) { return bytes; },
           [key, value](std::size_t, std::string& to_key, std::string& to_value) {
@@ -35,11 +50,7 @@ BoltBucket bucket_of_one(std::string name, const std::string& key, const std::st
 }  // namespace
 
 SnapshotTask::SnapshotTask(const CallContext& context, const StreamOpening& opening, MessageSink& out)
-    : context_(context),
-      identity_(opening.identity),
-      reader_(std::make_shared<StateReader>(context, opening.identity, Revision())),
-      out_(&out),
-      digest_(EVP_MD_CTX_new()) {
+    : context_(context), identity_(opening.identity), out_(&out), digest_(EVP_MD_CTX_new()) {
   EVP_DigestInit_ex(digest_.get(), EVP_sha256(), nullptr);
 }
 
@@ -54,48 +65,58 @@ void SnapshotTask::take(const google::protobuf::Message&) {
   auto rows = RowFile::open(context_.settings.scratch_directory);
   if (!rows.has_value()) return fail({Code::resource_exhausted, "conclave: " + rows.error().context});
   rows_ = std::move(*rows);
-  read_leases(LeaseId(), &SnapshotTask::read_keys);
-}
-
-/// Leases are read before and after the keys. Every key's lease is in one of the two lists, unless it was both granted and revoked
-/// in between.
-void SnapshotTask::read_leases(LeaseId from, void (SnapshotTask::*then)()) {
+  if (RAND_bytes(reinterpret_cast<unsigned char*>(&download_id_), sizeof(download_id_)) != 1)
+    return fail({Code::internal, "conclave: cannot draw a random number for the snapshot"});
+  // After any linearizable read, this member has applied every write that was acknowledged before.
   context_.link.ask_patiently(
       identity_,
-      [from] {
-        return read_of(nullptr, engine::LeaseList{from, 0});
+      [] {
+        return read_of(nullptr, engine::LeaseList{LeaseId(), 1});
       },
-      [self = shared_from_this(), then](const engine::ReplyHeader&, const engine::ReplyBody& body) {
-        if (self->out_ == nullptr) return;
+      [self = shared_from_this()](const engine::ReplyHeader&, const engine::ReplyBody& body) {
         if (const auto* refused = refused_in(body)) return self->fail(api_error(*refused));
-        const auto& page = std::get<mvcc::LeaseListPage>(body);
-        for (const mvcc::LeaseInfo& lease : page.leases)
-          self->leases_.emplace(lease.id, std::chrono::duration_cast<seconds>(lease.granted));
-        if (page.next) return self->read_leases(*page.next, then);
-        ((*self).*then)();
+        if (self->out_ != nullptr) self->read_from(0);
       });
 }
 
-void SnapshotTask::read_keys() {
-  reader_->next([self = shared_from_this()](const tl::expected<StateReader::Page, ApiError>& page) {
-    if (self->out_ == nullptr) return;
-    if (!page.has_value()) return self->fail(page.error());
-    if (auto kept = self->keep(*page); !kept.has_value()) {
-      return self->fail({Code::resource_exhausted, "conclave: " + kept.error().context});
-    }
-    if (!page->last) return self->read_keys();
-    self->read_leases(LeaseId(), &SnapshotTask::begin_file);
-  });
+void SnapshotTask::read_from(std::uint64_t offset) {
+  context_.link.ask(identity_, engine::CopyRequest{download_id_, offset, {}},
+                    [self = shared_from_this()](const engine::ReplyHeader&, const engine::ReplyBody& body) {
+                      if (const auto* refused = refused_in(body)) return self->fail(api_error(*refused));
+                      self->on_piece(std::get<engine::CopyPiece>(body));
+                    });
 }
 
-Result<void> SnapshotTask::keep(const StateReader::Page& page) {
-  revision_ = page.head.revision;
-  etcdserverpb::RangeResponse rows;
-  add_rows(page.rows, rows);
-  for (const mvccpb::KeyValue& row : rows.kvs())
-    rows_->add(Revision(static_cast<std::uint64_t>(row.mod_revision())), row.SerializeAsString());
-  if (rows.kvs_size() > 0) last_key_ = rows.kvs(rows.kvs_size() - 1).key();
-  return rows_->flush(page.last);
+/// A request at the end lets the member delete its snapshot, so one is sent after a failure too.
+void SnapshotTask::on_piece(const engine::CopyPiece& piece) {
+  if (piece.offset >= piece.total_bytes) {
+    if (out_ != nullptr) begin_file();
+    return;
+  }
+  const std::uint64_t next = piece.offset + piece.bytes.size();
+  if (out_ != nullptr) {
+    const auto on_row = [this](codec::Table table, ByteView key, ByteView value) { return keep(table, key, value); };
+    const bool is_last = next == piece.total_bytes;
+    if (const auto read = reader_.feed(piece.bytes.view(), on_row); !read || piece.bytes.empty() || is_last != reader_.complete())
+      fail({Code::internal, "conclave: cannot read the member's snapshot: " + (read ? "it is truncated" : read.error().context)});
+    else if (const auto kept = rows_->flush(is_last); !kept)
+      fail({Code::resource_exhausted, "conclave: " + kept.error().context});
+  }
+  read_from(out_ != nullptr ? next : piece.total_bytes);
+}
+
+Result<void> SnapshotTask::keep(codec::Table table, ByteView key, ByteView value) {
+  if (table == codec::Table::history || table == codec::Table::outcomes) return {};
+  auto row = codec::decode_row(table, key, value);
+  if (!row) return conclave::fail(row.error());
+  if (const auto* stored = std::get_if<mvcc::KeyRow>(&*row)) {
+    rows_->add(stored->kv->mod_revision(), stored_key_value(*stored->kv));
+    last_key_ = key;
+  }
+  if (const auto* lease = std::get_if<mvcc::LeaseRow>(&*row)) leases_.emplace(lease->id, std::chrono::ceil<seconds>(lease->ttl));
+  if (const auto* meta = std::get_if<mvcc::MetaRow>(&*row)) revision_ = meta->revision;
+  if (auto* access = std::get_if<mvcc::AccessRow>(&*row)) access_.push_back(std::move(*access));
+  return {};
 }
 
 // --- Sending
@@ -103,8 +124,8 @@ Result<void> SnapshotTask::keep(const StateReader::Page& page) {
 /// Keys that changed at the same revision get sub-revisions in key order.
 BoltBucket SnapshotTask::keys_bucket() {
   const std::size_t rows = rows_->count();
-  // If the last change was a delete, no key has the newest revision, and etcd would use that revision again. A tombstone for a key
-  // that does not exist prevents that.
+  // If the last change was a delete, no key has the newest revision, which etcd's tools take from the last item. A tombstone for a
+  // key that does not exist shows it to them.
   const bool ended_later = rows == 0 ? revision_ > Revision(1) : rows_->revision(rows - 1) < revision_;
   mvccpb::KeyValue end;
   end.set_key(last_key_ + '\0');
@@ -145,15 +166,17 @@ BoltBucket SnapshotTask::leases_bucket() const {
 }
 
 void SnapshotTask::begin_file() {
+  // etcd lets a watch begin at the compacted revision, but the file lacks the deletes of the newest one. So it declares the next
+  // revision compacted, at which etcd then begins: a client that saw everything resumes, and any other gets `compacted`.
   std::string compacted;
-  put_revision(compacted, revision_.value(), 0);
-  std::vector<BoltBucket> buckets;
+  put_revision(compacted, revision_.value() + (revision_ > Revision(1) ? 1 : 0), 0);
+  std::vector<BoltBucket> buckets = access_buckets(std::exchange(access_, {}));
   const auto empty = [&](const char* name) { buckets.push_back({name, 0, {}, {}}); };
-  for (const char* name : {"alarm", "auth", "authRoles", "authUsers", "cluster"}) empty(name);
+  for (const char* name : {"alarm", "cluster", "members", "members_removed"}) empty(name);
   buckets.push_back(keys_bucket());
   buckets.push_back(leases_bucket());
-  for (const char* name : {"members", "members_removed"}) empty(name);
   buckets.push_back(bucket_of_one("meta", "finishedCompactRev", compacted));
+  std::ranges::sort(buckets, {}, &BoltBucket::name);
   file_.emplace(std::move(buckets));
   send_next();
 }

@@ -6,19 +6,20 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "conclave/codec/snapshot_codec.hpp"
 #include "conclave/gateway_core/bolt_file.hpp"
 #include "row_file.hpp"
-#include "state_reader.hpp"
 #include "stream_task.hpp"
 
 namespace conclave::gateway {
 
 /// Streams the store at one revision as an etcd snapshot file, followed by its SHA-256. etcd can restore the file and continue with
-/// the same revisions and leases.
+/// the same revisions, leases and users (docs/decisions/0160).
 ///
-/// The file is ordered by revision, but the store by key. So all keys are first read into a temporary file, and then sent from
-/// there as fast as the client reads.
+/// It reads the member's own snapshot, which has all of that as of one log entry. The file is ordered by revision, but the store by
+/// key. So all keys are first read into a temporary file, and then sent from there as fast as the client reads.
 class SnapshotTask final : public StreamTask, public std::enable_shared_from_this<SnapshotTask> {
  public:
   /// `context` outlives it.
@@ -33,9 +34,9 @@ class SnapshotTask final : public StreamTask, public std::enable_shared_from_thi
     void operator()(EVP_MD_CTX* digest) const { EVP_MD_CTX_free(digest); }
   };
 
-  void read_leases(LeaseId from, void (SnapshotTask::*then)());
-  void read_keys();
-  [[nodiscard]] Result<void> keep(const StateReader::Page& page);
+  void read_from(std::uint64_t offset);
+  void on_piece(const engine::CopyPiece& piece);
+  [[nodiscard]] Result<void> keep(codec::Table table, ByteView key, ByteView value);
   void begin_file();
   [[nodiscard]] BoltBucket keys_bucket();
   [[nodiscard]] BoltBucket leases_bucket() const;
@@ -46,13 +47,15 @@ class SnapshotTask final : public StreamTask, public std::enable_shared_from_thi
 
   const CallContext& context_;
   Identity identity_;
-  std::shared_ptr<StateReader> reader_;
   MessageSink* out_;
   // State of the reading phase.
+  std::uint64_t download_id_ = 0;
+  codec::SnapshotReader reader_;
   std::unique_ptr<RowFile> rows_;
   Revision revision_;
   std::string last_key_;
   std::map<LeaseId, seconds> leases_;
+  std::vector<mvcc::AccessRow> access_;
   // State of the sending phase.
   std::optional<BoltFile> file_;
   std::unique_ptr<EVP_MD_CTX, FreeDigest> digest_;

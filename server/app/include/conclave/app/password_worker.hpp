@@ -40,9 +40,11 @@ class PasswordWorker final : public engine::Passwords {
   std::thread thread_;
 };
 
-/// "scrypt$LOG2(N)$R$P$SALT$HASH", the last two in hexadecimal digits (RFC 7914), with a new salt.
+/// "scrypt$LOG2(N)$R$P$SALT$HASH", the last two in hexadecimal digits (RFC 7914), with a new salt. A bcrypt hash for an export
+/// to etcd follows, if bcrypt can hold the whole password (conclave/codec/verifier.hpp).
 [[nodiscard]] std::string make_verifier(const std::string& password);
-/// A wrong password takes the same time for every verifier, including an empty one and one with an older, lower cost.
+/// A wrong password takes the same time for every verifier, including an empty one and one with an older, lower cost. For a
+/// bcrypt hash from etcd that holds roughly, and only at its default cost.
 [[nodiscard]] bool is_password_of(const std::string& verifier, const std::string& password);
 
 }  // namespace conclave::app

@@ -13,13 +13,17 @@ namespace conclave::restore {
 
 /// How far revisions jump ahead in a restore unless the operator says otherwise.
 inline constexpr std::uint64_t default_revision_margin = 1'000'000'000;
+/// An import is a move, in which no revision is lost, so its clients go on where they were.
+[[nodiscard]] inline std::uint64_t default_margin_of(const RestoredState& state) {
+  return state.is_imported() ? 0 : default_revision_margin;
+}
 
 /// A cluster that begins with a restored state.
 struct NewCluster {
   std::string token;
   ClusterId id;
   raft::Membership membership;  ///< with the settings that come back; a record's incarnation, if set, becomes its directory's
-  RestoredState state;          ///< renewed()
+  RestoredState state;          ///< renewed(), unless it is imported without a margin: then it keeps its history
 };
 
 /// `founders` are sorted by name. The id is derived from the token, the founders' names and the exact state, so machines that

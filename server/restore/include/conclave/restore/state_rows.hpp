@@ -43,6 +43,9 @@ struct RestoredState {
   std::optional<BackupSpan> span{};                 ///< of a continuous backup
   std::vector<std::string> warnings{};              ///< for the operator: why this may not be the state that was asked for
   std::optional<std::uint64_t> digest{};            ///< StateDigest of `rows`, where the source has computed it on the way
+  std::optional<std::uint64_t> imported_bytes{};    ///< only if it comes from etcd's format: what it counts for in the quota
+
+  [[nodiscard]] bool is_imported() const { return imported_bytes.has_value(); }
 };
 
 /// The initial state of a new cluster: no history, and a revision that is `margin` higher, with all earlier ones compacted. A

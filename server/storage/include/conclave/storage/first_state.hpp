@@ -10,7 +10,7 @@
 
 namespace conclave::storage {
 
-/// Passes the rows of a state to its argument, without history and in snapshot order.
+/// Passes the rows of a state to its argument, in snapshot order.
 using GiveRows = std::function<Result<void>(const std::function<Result<void>(codec::Table table, ByteView key, ByteView value)>&)>;
 
 /// Makes a new data directory that begins with a state as of `meta.last`, as if a leader had sent it. The directory is

@@ -16,13 +16,14 @@ struct BoltBucket {
   std::function<std::size_t(std::size_t item)> bytes;
   /// Called once for each item, in order.
   std::function<void(std::size_t item, std::string& key, std::string& value)> read;
+  std::size_t key_bytes_max = 64;  ///< at most 1,024
 };
 
 /// Generates a database file in the format of bbolt, etcd's store: a B+tree for each bucket, and a root bucket that lists them. The
 /// layout is computed from the item sizes first, so the file can be streamed a few pages at a time.
 class BoltFile {
  public:
-  /// `buckets` must be sorted by name. Keys may have at most 64 bytes.
+  /// `buckets` must be sorted by name.
   explicit BoltFile(std::vector<BoltBucket> buckets);
 
   [[nodiscard]] std::uint64_t bytes() const;

@@ -1,0 +1,40 @@
+#include "mapped_file.hpp"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <system_error>
+
+namespace conclave::restore {
+
+Result<std::unique_ptr<MappedFile>> MappedFile::open(const std::filesystem::path& path) {
+  const auto failed = [&] {
+    return fail(Errc::io_error, "cannot read " + path.string() + ": " + std::generic_category().message(errno));
+  };
+  const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  if (descriptor < 0) return failed();
+  std::unique_ptr<MappedFile> file(new MappedFile(descriptor));
+  // A file system without locks has no running etcd either, so other errors do not matter.
+  if (::flock(descriptor, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+    return fail(Errc::already_exists, path.string() + " is in use; stop etcd, or import a file of `etcdctl snapshot save`");
+  struct ::stat status {};
+  if (::fstat(descriptor, &status) != 0) return failed();
+  if (!S_ISREG(status.st_mode)) return fail(Errc::io_error, path.string() + " is not a regular file");
+  const auto size = static_cast<std::size_t>(status.st_size);
+  if (size == 0) return file;
+  void* const start = ::mmap(nullptr, size, PROT_READ, MAP_SHARED, descriptor, 0);
+  if (start == MAP_FAILED) return failed();
+  file->bytes_ = {static_cast<const char*>(start), size};
+  return file;
+}
+
+MappedFile::~MappedFile() {
+  if (!bytes_.empty()) ::munmap(const_cast<char*>(bytes_.data()), bytes_.size());
+  ::close(descriptor_);
+}
+
+}  // namespace conclave::restore

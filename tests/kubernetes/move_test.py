@@ -1,0 +1,165 @@
+#!/usr/bin/env python3
+"""A Kubernetes control plane moves from etcd to conclave and back, with the commands of docs/from-etcd.md.
+
+    move_test.py BIN_DIR
+
+The controller manager runs throughout, as the clients of the API server on the nodes would. There are no nodes, so pods stay pending.
+"""
+import concurrent.futures
+import http.client
+import json
+import os
+import shutil
+import ssl
+import subprocess
+import sys
+import time
+
+from harness import TIMEOUT, Cluster, Etcd, Group, TestCase, decode, free_ports, main, wait_for
+
+PROGRAMS = ("kube-apiserver", "kube-controller-manager", "kubectl", "etcd", "etcdctl", "etcdutl", "openssl")
+FIRST_REVISION = 5_000_000
+OBJECTS = {"configmaps": 3000, "secrets": 1000, "pods": 1000}
+POD = {"containers": [{"name": "main", "image": "none"}]}
+EVENT_TTL_SECONDS = 30
+START_SECONDS = 300
+# A controller that has lost its API server tries again after at most a minute.
+REACTION_SECONDS = 75
+
+
+def run(*words):
+    ran = subprocess.run(list(map(str, words)), capture_output=True, text=True, timeout=2 * TIMEOUT, env={**os.environ, "ETCDCTL_API": "3"})
+    assert ran.returncode == 0, f"{words}: {ran.stderr}"
+    return ran.stdout
+
+
+def stored(endpoints):
+    """The revision, and all keys without their values."""
+    found = json.loads(run("etcdctl", "--endpoints", endpoints, "get", "", "--prefix", "--keys-only", "-w", "json"))
+    return found["header"]["revision"], {decode(kv["key"]): kv for kv in found["kvs"]}
+
+
+class ControlPlane(Group):
+    def __init__(self):
+        super().__init__()
+        self.port, = free_ports(1)
+        self.authority = self.directory / "certs/apiserver.crt"
+        self.config = self.directory / "kubeconfig"
+        run("openssl", "genrsa", "-out", self.directory / "accounts.key", 2048)
+        (self.directory / "tokens").write_text("test-token,admin,1,system:masters\n")
+        self.config.write_text(json.dumps({
+            "apiVersion": "v1", "kind": "Config", "current-context": "test",
+            "clusters": [{"name": "test", "cluster": {"server": f"https://127.0.0.1:{self.port}", "certificate-authority": str(self.authority)}}],
+            "users": [{"name": "admin", "user": {"token": "test-token"}}],
+            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "admin"}}]}))
+
+    def start_api_server(self, endpoints):
+        key = self.directory / "accounts.key"
+        server = self.spawn("api", [
+            "kube-apiserver", "--etcd-servers", ",".join(f"http://{one}" for one in endpoints.split(",")), "--bind-address", "127.0.0.1",
+            "--advertise-address", "127.0.0.1", "--secure-port", self.port, "--cert-dir", self.authority.parent,
+            "--token-auth-file", self.directory / "tokens", "--service-account-key-file", key, "--service-account-signing-key-file", key,
+            "--service-account-issuer", "https://localhost", "--endpoint-reconciler-type", "none", "--service-cluster-ip-range", "10.0.0.0/24",
+            "--disable-admission-plugins", "ServiceAccount", "--event-ttl", f"{EVENT_TTL_SECONDS}s", "--shutdown-watch-termination-grace-period", "1s"])
+        wait_for("the API server is ready", lambda: server.check_runs() and self.request(self.connect(), "GET", "/readyz")[0] == 200,
+                 START_SECONDS, ignore=OSError)
+
+    def connect(self):
+        return http.client.HTTPSConnection("127.0.0.1", self.port, context=ssl.create_default_context(cafile=self.authority), timeout=TIMEOUT)
+
+    @staticmethod
+    def request(connection, method, path, body=None):
+        connection.request(method, path, body and json.dumps(body), {"Authorization": "Bearer test-token", "Content-Type": "application/json"})
+        response = connection.getresponse()
+        return response.status, response.read()
+
+    def create(self, kind, bodies):
+        connection = self.connect()
+        for body in bodies:
+            status, text = self.request(connection, "POST", f"/api/v1/namespaces/default/{kind}", body)
+            assert status == 201, text
+
+    def kubectl(self, *words):
+        return run("kubectl", "--kubeconfig", self.config, "--cache-dir", self.directory / "cache", *words)
+
+    def versions(self):
+        items = json.loads(self.kubectl("get", ",".join(OBJECTS), "-l", "filler", "-o", "json"))["items"]
+        return {(item["kind"], item["metadata"]["name"]): int(item["metadata"]["resourceVersion"]) for item in items}
+
+
+class Move(TestCase):
+    def restored_etcd(self, snapshot, *flags):
+        etcd = self.own(Etcd())
+        run("etcdutl", "snapshot", "restore", snapshot, *etcd[0].identity(), *flags)
+        etcd.start()
+        etcd.await_ready()
+        return etcd, etcd.endpoints()
+
+    def restored_conclave(self, snapshot):
+        cluster = self.own(Cluster(self.programs))
+        for member in cluster.members:
+            run(cluster.program("conclave-restore"), "--from", snapshot, "--data-dir", member.directory, "--name", member.name,
+                "--members", cluster.member_list())
+        cluster.start()
+        cluster.await_ready()
+        return cluster, cluster.http_endpoints()
+
+    def save(self, endpoints, name):
+        run("etcdctl", "--endpoints", endpoints.split(",")[0], "snapshot", "save", self.folder / name)
+        return self.folder / name
+
+    def deploy(self, plane, name):
+        """The seconds until a new Deployment has its pods."""
+        began = time.monotonic()
+        plane.kubectl("create", "deployment", name, "--image", "none", "--replicas", 3)
+        wait_for(f"the pods of {name}", lambda: len(plane.kubectl("get", "pods", "-l", f"app={name}", "-o", "name").split()) == 3, REACTION_SECONDS)
+        return time.monotonic() - began
+
+    def move(self, plane, old, name, restore):
+        versions = plane.versions()
+        plane.create("events", [{"metadata": {"name": name}, "involvedObject": {"namespace": "default"}}])
+        event = f"/registry/events/default/{name}"
+        began = time.monotonic()
+        plane["api"].stop()
+        revision, keys = stored(old[1])
+        snapshot = self.save(old[1], f"{name}.db")
+        old[0].stop()
+        new = restore(snapshot)
+        new_revision, new_keys = stored(new[1])
+        self.assertGreaterEqual(new_revision, revision)
+        self.assertEqual(new_keys[event], keys[event])
+        self.assertIn("lease", new_keys[event])
+        self.assertTrue(all(new_keys.get(key) == kv for key, kv in keys.items() if "lease" not in kv))
+        plane.start_api_server(new[1])
+        outage = time.monotonic() - began
+        reaction = self.deploy(plane, name)
+        self.assertTrue(plane.versions() == versions)
+        wait_for("the event expires", lambda: not run("etcdctl", "--endpoints", new[1], "get", event, "--keys-only").strip(), 3 * EVENT_TTL_SECONDS)
+        plane["controllers"].check_runs()
+        print(f"{name}: {len(keys)} keys at revision {revision}; no API server for {outage:.1f} s; pods after {reaction:.1f} s", flush=True)
+        return new
+
+    def test_a_control_plane_moves_there_and_back(self):
+        with Etcd() as empty:
+            seed = self.save(empty.endpoints(), "empty.db")
+        store = self.restored_etcd(seed, "--bump-revision", FIRST_REVISION, "--mark-compacted")
+        plane = self.own(ControlPlane())
+        plane.start_api_server(store[1])
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            batches = [(kind, [{"metadata": {"name": f"filler-{i}", "labels": {"filler": "yes"}}, **({"spec": POD} if kind == "pods" else {})}
+                               for i in range(first, first + 250)]) for kind, count in OBJECTS.items() for first in range(0, count, 250)]
+            list(pool.map(lambda batch: plane.create(*batch), batches))
+        plane.spawn("controllers", ["kube-controller-manager", "--kubeconfig", plane.config, "--leader-elect=false", "--secure-port", 0])
+        self.deploy(plane, "before")
+        versions = plane.versions()
+        self.assertEqual(len(versions), sum(OBJECTS.values()))
+        self.assertGreater(min(versions.values()), FIRST_REVISION)
+
+        store = self.move(plane, store, "to-conclave", self.restored_conclave)
+        self.move(plane, store, "back-to-etcd", self.restored_etcd)
+
+
+if __name__ == "__main__":
+    if missing := [program for program in PROGRAMS if shutil.which(program) is None]:
+        sys.exit(f"not on PATH: {', '.join(missing)}; this test needs Kubernetes 1.34, and etcd 3.5 with etcdutl")
+    main()

@@ -1,0 +1,191 @@
+#!/usr/bin/env python3
+"""Importing etcd's snapshot files and data directories: clusters, refusals and damage.
+
+    import_test.py BIN_DIR [TEST...]
+"""
+import shutil
+import signal
+import struct
+import urllib.request
+
+from harness import TIMEOUT, Cluster, decode, main, wait_for
+from transfer import TransferCase
+
+
+def content_of(directory):
+    return {path: path.stat().st_mtime_ns for path in directory.rglob("*")}
+
+
+class Snapshots(TransferCase):
+    def test_members_that_import_one_file_form_one_cluster_in_which_leases_expire(self):
+        _, old = self.etcd()
+        old.call("lease/grant", ID=7, TTL=900)
+        old.put(b"held", lease=7)
+        for key in (b"large/1", b"large/2", b"large/3"):
+            old.put(key, key * 100_000)
+        last = int(old.call("kv/deleterange", key=b"large/", range_end=b"large0")["header"]["revision"])  # takes several rows
+        events = old.events(1, last)
+        old.call("lease/grant", ID=8, TTL=5)
+        old.call("lease/keepalive", ID=8)
+        old.put(b"brief", lease=8)
+        cluster, new = self.imported(old.save(self.folder / "etcd.db"), members=3)
+        self.assertTrue(new.events(1, last)[:len(events)] == events)
+        self.assertEqual([(event.get("type"), decode(event["kv"]["key"])) for event in new.events(last + 1, last + 2)],
+                         [(None, "brief"), ("DELETE", "brief")])
+        self.assertEqual([decode(kv["key"]) for kv in new.keys()], ["held"])
+        wait_for("equal hashes", lambda: len({cluster.call(member, "/v3/maintenance/hash")["hash"] for member in cluster.members}) == 1)
+
+    def test_conclaved_imports_and_passes_the_history_on(self):
+        _, old = self.etcd()
+        for value in (b"1", b"2", b"3"):
+            last = old.put(b"k", value)
+        source = old.save(self.folder / "etcd.db")
+        cluster = self.own(Cluster(self.programs))
+        cluster.member_flags = lambda: ["--members", cluster.member_list(), "--restore-from", source]
+        cluster.start()
+        new = self.client_of(cluster)
+        for port in cluster.http_ports:
+            new.address = f"127.0.0.1:{port}"
+            self.assertEqual((new.revision(), new.keys(2), new.events(2, last)), (last, old.keys(2), old.events(2, last)))
+
+    def test_a_margin_ends_old_watches(self):
+        _, old = self.etcd()
+        last = old.put(b"k")
+        source = old.save(self.folder / "etcd.db")
+        self.assertIn("--revision-margin 1000000000", self.restore(source, "--to", self.folder / "plain"))
+        _, new = self.imported(source, "--revision-margin", 1000)
+        self.assertEqual((new.revision(), new.keys(), new.events(last + 1, 0)), (last + 1000, old.keys(), "compacted"))
+
+    def test_a_key_that_one_transaction_changed_twice_has_its_net_change(self):
+        _, old = self.etcd()
+        old.put(b"k", b"before")
+        twice = [{"request_delete_range": {"key": b"a", "range_end": b"\0"}}, {"request_put": {"key": b"k", "value": b"after"}}]
+        last = int(old.call("kv/txn", success=twice)["header"]["revision"])
+        source = old.save(self.folder / "etcd.db")
+        self.assertIn(f"changed a key twice, last at revision {last}", self.restore(source))
+        _, new = self.imported(source)
+        self.assertEqual((new.keys(), new.keys(last - 1)), (old.keys(), old.keys(last - 1)))
+        self.assertEqual([event["kv"] for event in new.events(last, last)], old.keys())
+
+    def test_what_exceeds_a_limit_is_refused_by_name(self):
+        _, old = self.etcd()
+        target = self.folder / "new"
+        old.put(b"long" * 9000)
+        old.call("kv/deleterange", key=b"long" * 9000)
+        self.assertRegex(self.restore(old.save(self.folder / "1.db"), "--to", target, code=1), "'longlong.* has 36000 bytes at revision 2.*compact")
+        old.call("kv/compaction", revision=old.put(b"a", bytes(600_000)))
+        old.put(b"b", bytes(600_000))
+        source = old.save(self.folder / "2.db")
+        self.assertIn("more than the quota of 1MiB", self.restore(source, "--to", target, "--quota-bytes", "1MiB", code=1))
+        self.assertIn("not a size", self.restore(source, "--quota-bytes", "much", code=2))
+        self.assertIn("quota-bytes = 8GiB", self.restore(source, "--quota-bytes", "8GiB"))
+        old.call("auth/role/add", name="r" * 300)
+        self.assertRegex(self.restore(old.save(self.folder / "3.db"), "--to", target, code=1), "the role 'rrr.* has 300 bytes")
+        self.assertFalse(target.exists())
+
+    def test_a_damaged_file_is_refused_and_a_sound_one_is_not_called_corrupt(self):
+        _, old = self.etcd()
+        for i in range(12):
+            old.put(b"k%d" % i, bytes(1500))
+        source = old.save(self.folder / "etcd.db")
+        for verb in ("verify", "status"):
+            said = self.run_program("conclavectl", "snapshot", verb, source, code=1)
+            self.assertRegex(said, "in etcd's format.*conclave-restore --from")
+            self.assertNotIn("corruption", said)
+        key = self.folder / "key"
+        key.write_text("ab" * 32)
+        self.assertIn("--allow-unencrypted", self.restore(source, "--key-file", key, code=1))
+        self.assertIn("12 keys", self.restore(source, "--key-file", key, "--allow-unencrypted"))
+
+        def verdict(data, code=1):
+            (self.folder / "changed.db").write_bytes(data)
+            return self.restore(self.folder / "changed.db", code=code)
+
+        def with_branches(change):
+            """Branch pages that are no longer in use get the change too."""
+            data = bytearray(bare)
+            for page in range(2, len(data) // page_bytes):
+                if struct.unpack_from("<QH", data, page * page_bytes) == (page, 1):
+                    change(data, page, page * page_bytes + 16)
+            return data
+
+        whole = source.read_bytes()
+        bare, page_bytes = whole[:-32], struct.unpack_from("<I", whole, 24)[0]
+        self.assertRegex(verdict(bare, code=0), "(?s)12 keys.*the file has no checksum")
+        self.assertIn("checksum at the end of the file does not match", verdict(whole[:9000] + bytes([whole[9000] ^ 1]) + whole[9001:]))
+        self.assertIn("truncated", verdict(whole[:-1]))
+        self.assertIn("truncated", verdict(bare[:3 * page_bytes]))
+        self.assertIn("page 1 is not a valid meta page", verdict(bare[:page_bytes] + bytes(page_bytes) + bare[2 * page_bytes:]))
+        self.assertIn("part of a cycle", verdict(with_branches(lambda data, page, at: struct.pack_into("<Q", data, at + 8, page))))
+        self.assertIn("outside of the database", verdict(with_branches(lambda data, page, at: struct.pack_into("<Q", data, at + 8, 2**60))))
+        self.assertIn("revision 2 is missing", verdict(with_branches(lambda data, page, at: (
+            struct.pack_into("<H", data, at - 6, 1), struct.pack_into("<Q", data, at + 8, struct.unpack_from("<Q", data, at + 24)[0])))))
+
+
+class Directories(TransferCase):
+    def test_a_clean_stop_is_imported_whatever_requests_came_last(self):
+        etcd, old = self.etcd()
+        directory = etcd.directory / "n1"
+        old.call("lease/grant", ID=1, TTL=900)
+        old.call("kv/compaction", revision=old.put(b"k"))
+        old.call("lease/grant", ID=2, TTL=900)
+        old.call("lease/revoke", ID=1)
+        old.call("kv/deleterange", key=b"none")
+        old.call("kv/txn", compare=[{"key": b"k", "target": "CREATE", "create_revision": 0}], success=[{"request_put": {"key": b"k"}}])
+        self.assert_refused("lease not found", old.put, b"k", lease=3)
+        expected = old.revision(), old.keys(), old.leases()
+        self.assertIn("is in use; stop etcd", self.restore(directory, code=1))
+        etcd.stop()
+        before = content_of(directory)
+        self.assertIn("must not be modified", self.restore(directory, "--data-dir", directory / "new", code=2))
+        for way in ([], ["--members", "default=127.0.0.1:1"]):
+            said = self.run_program("conclaved", "--data-dir", directory, *way, code=1)
+            self.assertRegex(said, "is a data directory of etcd.*conclave-restore --from")
+        _, new = self.imported(directory)
+        self.assertEqual((new.revision(), new.keys(), new.leases()), expected)
+        self.assertEqual(content_of(directory), before)
+
+    def test_writes_that_only_the_log_has_are_not_lost(self):
+        etcd, old = self.etcd()
+        directory = etcd.directory / "n1"
+        database = directory / "member/snap/db"
+        old.put(b"k")
+        etcd.stop()
+        shutil.copy(database, self.folder / "lagging")
+        self.started(etcd)
+        old.call("lease/grant", ID=5, TTL=900)
+        etcd[0].stop(signal.SIGKILL)
+        shutil.copy(self.folder / "lagging", database)
+        self.assertIn("1 key, 1 lease", self.restore(directory))
+
+        self.started(etcd)
+        old.call("kv/txn", compare=[{"key": b"k", "target": "VALUE", "value": b"v"}], success=[{"request_put": {"key": b"late"}}])
+        etcd[0].stop(signal.SIGKILL)
+        shutil.copy(self.folder / "lagging", database)
+        for source in (directory, directory / "member", database):
+            self.assertRegex(self.restore(source, code=1), "has a write that the database may lack.*start etcd")
+        self.started(etcd).stop()
+        self.assertIn("2 keys, 1 lease", self.restore(directory))
+
+        log, = (directory / "member/wal").glob("*.wal")
+        with log.open("r+b") as file:
+            file.seek(file.read(1 << 16).index(b"late"))
+            file.write(b"LATE")
+        self.assertIn("the record is damaged", self.restore(directory, code=1))
+        log.unlink()
+        self.assertIn("--wal-dir", self.restore(directory, code=1))
+
+    def test_v2_data_is_refused_by_name(self):
+        etcd, old = self.etcd("--enable-v2")
+        urllib.request.urlopen(urllib.request.Request(f"http://{old.address}/v2/keys/legacy", b"value=1", method="PUT"), timeout=TIMEOUT).close()
+        etcd.stop()
+        self.assertRegex(self.restore(etcd.directory / "n1", code=1), "wal: .*v2 API, such as '/legacy'")
+        etcd.flags += ["--snapshot-count", 1]
+        self.started(etcd)
+        wait_for("a snapshot of the v2 store", lambda: old.put(b"k") and list(etcd.directory.glob("n1/member/snap/*.snap")))
+        etcd.stop()
+        self.assertRegex(self.restore(etcd.directory / "n1", code=1), r"\.snap: .*v2 API, such as '/legacy'")
+
+
+if __name__ == "__main__":
+    main()
