@@ -1,4 +1,5 @@
-# Alerts for a conclave cluster. Load it with rule_files in prometheus.yml; the members are scraped at /metrics of --listen-http.
+# Alerts for a conclave cluster. Load it with rule_files in prometheus.yml; the members are scraped at /metrics of --listen-http
+# or --listen-metrics.
 # `promtool test rules conclave.rules_test.yml` shows each of them in action.
 groups:
   - name: conclave
@@ -141,3 +142,11 @@ groups:
         annotations:
           summary: "Member {{ $labels.instance }} failed to reload its certificates"
           description: "The member keeps using the old certificates. Its log says what is wrong with the new files."
+
+      - alert: ConclaveCertificateExpiry
+        expr: conclave_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate {{ $labels.subject }} on the {{ $labels.port }} port of {{ $labels.instance }} has expired or expires within 14 days"
+          description: "New connections fail once it has expired. Replace the file, or remove an authority that is no longer used; the member reloads it without a restart."

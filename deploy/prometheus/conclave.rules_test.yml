@@ -352,3 +352,21 @@ tests:
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a"}
             exp_annotations: {"summary": "Member a failed to reload its certificates", "description": "The member keeps using the old certificates. Its log says what is wrong with the new files."}
+  - name: ConclaveCertificateExpiry
+    interval: 1m
+    input_series:
+      # The test's clock starts at 0. The first has 14 days left at 10m, and is replaced at 40m.
+      - {series: "conclave_certificate_expiry_timestamp_seconds{instance=\"a\",port=\"peer\",subject=\"CN=n1\",serial=\"01\"}", values: "1210200x39 stale"}
+      - {series: "conclave_certificate_expiry_timestamp_seconds{instance=\"a\",port=\"peer\",subject=\"CN=n1\",serial=\"02\"}", values: "_x40 31536000x20"}
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: ConclaveCertificateExpiry
+        exp_alerts: []
+      - eval_time: 45m
+        alertname: ConclaveCertificateExpiry
+        exp_alerts: []
+      - eval_time: 20m
+        alertname: ConclaveCertificateExpiry
+        exp_alerts:
+          - exp_labels: {"severity": "warning", "instance": "a", "port": "peer", "subject": "CN=n1", "serial": "01"}
+            exp_annotations: {"summary": "The certificate CN=n1 on the peer port of a has expired or expires within 14 days", "description": "New connections fail once it has expired. Replace the file, or remove an authority that is no longer used; the member reloads it without a restart."}

@@ -3,7 +3,6 @@
 #include <prometheus/metric_family.h>
 #include <prometheus/text_serializer.h>
 
-#include <algorithm>
 #include <limits>
 #include <sstream>
 
@@ -12,25 +11,7 @@ namespace {
 
 double in_seconds(Duration span) { return std::chrono::duration<double>(span).count(); }
 
-prometheus::ClientMetric::Histogram converted(const LatencyHistogram& from) {
-  prometheus::ClientMetric::Histogram to;
-  for (std::size_t i = 0; i < from.counts().size(); ++i) {
-    to.sample_count += from.counts()[i];
-    const bool last = i == LatencyHistogram::bounds.size();
-    to.bucket.push_back(
-        {to.sample_count, last ? std::numeric_limits<double>::infinity() : in_seconds(LatencyHistogram::bounds[i])});
-  }
-  to.sample_sum = in_seconds(from.sum());
-  return to;
-}
-
 }  // namespace
-
-void LatencyHistogram::observe(Duration took) {
-  const auto bucket = std::lower_bound(bounds.begin(), bounds.end(), took);
-  ++counts_[static_cast<std::size_t>(bucket - bounds.begin())];
-  sum_ += took;
-}
 
 void MetricsPage::add(std::string_view name, std::string_view help, Kind kind, Sample sample) {
   const auto [family, is_new] = families_.try_emplace(std::string(name));
@@ -46,8 +27,20 @@ void MetricsPage::gauge(std::string_view name, std::string_view help, double val
   add(name, help, Kind::gauge, {std::move(labels), value, {}});
 }
 
+void MetricsPage::histogram(std::string_view name, std::string_view help, const HistogramView& histogram, Labels labels) {
+  Sample sample{std::move(labels), in_seconds(histogram.sum), {}};
+  sample.buckets.reserve(histogram.counts.size());
+  std::uint64_t count = 0;
+  for (std::size_t i = 0; i < histogram.counts.size(); ++i) {
+    count += histogram.counts[i];
+    const bool last = i == histogram.bounds.size();
+    sample.buckets.emplace_back(last ? std::numeric_limits<double>::infinity() : in_seconds(histogram.bounds[i]), count);
+  }
+  add(name, help, Kind::histogram, std::move(sample));
+}
+
 void MetricsPage::histogram(std::string_view name, std::string_view help, const LatencyHistogram& histogram, Labels labels) {
-  add(name, help, Kind::histogram, {std::move(labels), 0, histogram});
+  this->histogram(name, help, histogram.view(), std::move(labels));
 }
 
 void MetricsPage::server(std::string_view prefix, const Counters& counters) {
@@ -85,7 +78,9 @@ std::string MetricsPage::render() const {
       for (const auto& [label, value] : sample.labels) metric.label.push_back({label, value});
       metric.counter.value = sample.value;
       metric.gauge.value = sample.value;
-      if (sample.histogram) metric.histogram = converted(*sample.histogram);
+      metric.histogram.sample_sum = sample.value;
+      metric.histogram.sample_count = sample.buckets.empty() ? 0 : sample.buckets.back().second;
+      for (const auto& [bound, count] : sample.buckets) metric.histogram.bucket.push_back({count, bound});
       out.metric.push_back(std::move(metric));
     }
     families.push_back(std::move(out));

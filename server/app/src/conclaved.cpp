@@ -18,8 +18,10 @@
 #include "conclave/storage/check.hpp"
 #include "conclave/storage/storage.hpp"
 #include "conclave/monitoring/pages.hpp"
+#include "conclave/monitoring/read_probe.hpp"
 #include "engine_driver.hpp"
 #include "event_relay.hpp"
+#include "metrics_port.hpp"
 #include "scheduling.hpp"
 #include "settings.hpp"
 
@@ -124,9 +126,13 @@ int print_formats() {
 /// The parts of a running member, in the order in which they need each other.
 class Member {
  public:
-  Member(const Options& options, const std::string& version, LogSink& log)
-      : options_(options), version_(version), log_(log), descriptors_(take_descriptors(log)) {}
-  ~Member() { relay_.detach(); }
+  /// `metrics_port` is null without --listen-metrics; it outlives the member.
+  Member(const Options& options, const std::string& version, MetricsPort* metrics_port, LogSink& log)
+      : options_(options), version_(version), metrics_port_(metrics_port), log_(log), descriptors_(take_descriptors(log)) {}
+  ~Member() {
+    leave_metrics_port();
+    relay_.detach();
+  }
   Member(const Member&) = delete;
   Member& operator=(const Member&) = delete;
 
@@ -137,11 +143,16 @@ class Member {
   void on_signal(int signal);
   Result<void> open_http();
   Result<void> open_backup();
+  [[nodiscard]] engine::ClientLinks& client_links();
+  [[nodiscard]] monitoring::Sources page_sources();
   void add_pages();
+  void take_over_metrics_port();
+  void leave_metrics_port();
   void tell_ready() const;
 
   const Options& options_;
   std::string version_;
+  MetricsPort* metrics_port_;
   LogSink& log_;
   Descriptors descriptors_;
   EventRelay relay_;
@@ -151,6 +162,7 @@ class Member {
   monitoring::Meter meter_{transport::Transport::clock};
   std::unique_ptr<storage::Storage> storage_;
   std::unique_ptr<transport::Transport> transport_;
+  std::unique_ptr<monitoring::ReadProbe> probe_;  // null: without a metrics port
   std::unique_ptr<gateway::Gateway> gateway_;  // null: without HTTP
   std::unique_ptr<PasswordWorker> passwords_;
   ApplyWorker worker_{[this](engine::Event event) { relay_.post(std::move(event)); }};
@@ -165,6 +177,7 @@ class Member {
 };
 
 Result<void> Member::open(const FirstStart& first) {
+  if (metrics_port_ != nullptr) metrics_port_->not_running("this member is starting: it loads its data");
   auto opened = open_storage(options_, first, batches_, relay_, log_);
   if (!opened.has_value()) return fail(opened.error());
   storage_ = std::move(opened->storage);
@@ -180,8 +193,7 @@ Result<void> Member::open(const FirstStart& first) {
   if (!transport.has_value()) return fail(transport.error());
   transport_ = std::move(*transport);
   if (auto http = open_http(); !http.has_value()) return http;
-  engine::ClientLinks& clients = gateway_ == nullptr ? transport_->clients() : gateway_->clients(transport_->clients());
-  engine::ClientLinks* measured = &meter_.around(clients);
+  engine::ClientLinks* measured = &meter_.around(client_links());
   if (!options_.audit_log.empty()) {
     auto audit = AuditLog::open(audit_settings(options_), log_);
     if (!audit.has_value()) return fail(audit.error());
@@ -191,7 +203,7 @@ Result<void> Member::open(const FirstStart& first) {
   }
   passwords_ = std::make_unique<PasswordWorker>([this](engine::Event event) { transport_->post(std::move(event)); });
   const engine::Ports ports{meter_.around(storage_->log()),
-                            storage_->state(),
+                            meter_.around(storage_->state()),
                             storage_->snapshots(),
                             transport_->peers(),
                             *measured,
@@ -203,8 +215,10 @@ Result<void> Member::open(const FirstStart& first) {
                                              transport::Transport::clock());
   const std::uint64_t memory_max = options_.memory_max == 0 ? memory_limit() : options_.memory_max;
   log_.info("memory limit", {{"bytes", memory_max}});
-  driver_ =
-      std::make_unique<EngineDriver>(*engine_, *storage_, threads_, meter_, MemoryGuard(memory_max), [this] { tell_ready(); });
+  driver_ = std::make_unique<EngineDriver>(*engine_, *storage_, threads_, meter_, MemoryGuard(memory_max), [this] {
+    if (metrics_port_ != nullptr) take_over_metrics_port();
+    tell_ready();
+  });
   if (audit_ != nullptr) driver_->audit(*audit_);
   if (gateway_ != nullptr) {
     add_pages();
@@ -238,14 +252,54 @@ Result<void> Member::open_http() {
   return {};
 }
 
+/// The engine's way to all who ask it: the binary protocol, the probes of the metrics port, and HTTP. Called once.
+engine::ClientLinks& Member::client_links() {
+  engine::ClientLinks* links = &transport_->clients();
+  if (metrics_port_ != nullptr) {
+    probe_ = std::make_unique<monitoring::ReadProbe>(*links, [this](engine::Event event) { transport_->post(std::move(event)); });
+    links = probe_.get();
+  }
+  return gateway_ == nullptr ? *links : gateway_->clients(*links);
+}
+
+/// What the pages of both ports have in common.
+monitoring::Sources Member::page_sources() {
+  return {.engine = *engine_,
+          .transport = transport_->counters(),
+          .meter = meter_,
+          .read = {},
+          .http = [] { return nullptr; },
+          .tls = !options_.client_tls.cert_file.empty(),
+          .cors = options_.cors,
+          .quota_bytes = options_.quota_bytes,
+          .certificates = [this] { return transport_->certificates(); }};
+}
+
 /// Health, metrics and the dashboard.
 void Member::add_pages() {
-  monitoring::add_pages(gateway_->router(), {*engine_, transport_->counters(), meter_,
-                                             [this](std::function<void(Result<void>)> done) { gateway_->probe(std::move(done)); },
-                                             [this] { return &gateway_->counters(); },
-                                             [this](std::function<void()> work) { gateway_->run_aside(std::move(work)); },
-                                             [this] { return &gateway_->grpc_counters(); },
-                                             !options_.client_tls.cert_file.empty(), options_.cors});
+  monitoring::Sources sources = page_sources();
+  sources.read = [this](std::function<void(Result<void>)> done) { gateway_->probe(std::move(done)); };
+  sources.aside = [this](std::function<void()> work) { gateway_->run_aside(std::move(work)); };
+  sources.http = [this] { return &gateway_->counters(); };
+  sources.grpc = [this] { return &gateway_->grpc_counters(); };
+  monitoring::add_health(gateway_->router(), sources);
+  monitoring::add_metrics(gateway_->router(), sources);
+  monitoring::add_dashboard(gateway_->router(), sources);
+}
+
+/// Called when the loop has begun, so that no probe waits for the rest of the start.
+void Member::take_over_metrics_port() {
+  monitoring::Sources sources = page_sources();
+  sources.read = [this](std::function<void(Result<void>)> done) { probe_->read(std::move(done)); };
+  sources.aside = [this](std::function<void()> work) { metrics_port_->run_aside(std::move(work)); };
+  http::Router pages;
+  monitoring::add_health(pages, sources);
+  monitoring::add_metrics(pages, sources);
+  metrics_port_->running(transport_->io(), std::move(pages));
+}
+
+void Member::leave_metrics_port() {
+  if (metrics_port_ != nullptr) metrics_port_->not_running("this member is stopping");
 }
 
 Error Member::run() {
@@ -255,6 +309,7 @@ Error Member::run() {
     driver_->stop({why.code, why.context + ". " + advice(options_)});
   });
   threads_.run([this] { return transport_->run(*driver_); }, [this] { static_cast<void>(come_first(options_)); });
+  leave_metrics_port();
   feed_->close();
   return driver_->outcome();
 }
@@ -279,7 +334,8 @@ void Member::tell_ready() const {
   const auto with_port = [](const std::string& listen, std::uint16_t port) {
     return listen.substr(0, listen.rfind(':') + 1) + std::to_string(port);
   };
-  const std::string http = gateway_ == nullptr ? "" : " http " + with_port(options_.listen_http, gateway_->port());
+  std::string http = gateway_ == nullptr ? "" : " http " + with_port(options_.listen_http, gateway_->port());
+  if (metrics_port_ != nullptr) http += " metrics " + with_port(options_.listen_metrics, metrics_port_->port());
   std::printf("conclaved ready: %s clients %s peers %s%s data %s\n", options_.name.c_str(),
               with_port(options_.listen_client, transport_->client_port()).c_str(),
               with_port(options_.listen_peer, transport_->peer_port()).c_str(), http.c_str(), options_.data_dir.c_str());
@@ -294,11 +350,17 @@ int run(const Options& given, const std::string& version, LogSink& log) {
   Options options = given;
   exit_on_signals_during_start();
   if (auto may = come_first(options); !may.has_value()) return refuse_to_start(log, may.error());
+  std::unique_ptr<MetricsPort> metrics_port;
+  if (!options.listen_metrics.empty()) {
+    auto opened = MetricsPort::open(options.listen_metrics, log);
+    if (!opened.has_value()) return refuse_to_start(log, opened.error());
+    metrics_port = std::move(*opened);
+  }
   const auto first = find_cluster(options, log);
   if (!first.has_value()) return refuse_to_start(log, first.error());
   log.info("starting",
            {{"version", version}, {"name", options.name}, {"data", options.data_dir}, {"cluster", to_string(cluster_id(options))}});
-  Member member(options, version, log);
+  Member member(options, version, metrics_port.get(), log);
   if (auto opened = member.open(*first); !opened.has_value()) return refuse_to_start(log, opened.error());
   const Error outcome = member.run();
   if (outcome.code == Errc::shutting_down) {

@@ -62,6 +62,7 @@ void WireCall::deliver() {
   if (!waiting_) return;
   if (std::optional<std::string> message = reader_.next()) {
     ++counters_.messages_in;
+    counters_.bytes_in += message->size();
     return std::exchange(waiting_, nullptr)(std::move(message));
   }
   if (reader_.refusal()) return abort(*reader_.refusal());
@@ -108,7 +109,7 @@ bool WireCall::write(std::string message) {
   }
   const bool taken = write_prefix(message.size()) && exchange_->write(message);
   if (taken) {
-    ++counters_.messages_out;
+    count_sent(message.size());
   } else {
     abort(not_reading);
   }
@@ -147,7 +148,7 @@ void WireCall::pump() {
     const bool ends = message.written >= bytes;
     if ((begins && !write_prefix(bytes)) || !exchange_->write(piece)) return abort(not_reading);
     if (!ends) continue;
-    ++counters_.messages_out;
+    count_sent(bytes);
     if (bytes <= small_message_bytes_max) small_bytes_waiting_ -= bytes;
     outbox_.pop_front();
   }
@@ -179,11 +180,16 @@ void WireCall::reply(std::string_view message) {
     return;
   }
   if (!write_prefix(message.size())) return abort(not_reading);
-  ++counters_.messages_out;
+  count_sent(message.size());
   count_end(Code::ok);
   on_gone_ = nullptr;
   waiting_ = nullptr;
   exchange_->finish(message, status_fields({}));
+}
+
+void WireCall::count_sent(std::size_t message_bytes) {
+  ++counters_.messages_out;
+  counters_.bytes_out += message_bytes;
 }
 
 void WireCall::count_end(Code code) {
@@ -192,6 +198,7 @@ void WireCall::count_end(Code code) {
   end_stall_timer();
   if (const auto handle = std::exchange(deadline_, std::nullopt)) deadlines_.remove(*handle);
   ++counters_.handled[static_cast<std::size_t>(code)];
+  counters_.handling.observe(std::chrono::steady_clock::now() - started_);
 }
 
 void WireCall::send_status(const Status& status) {

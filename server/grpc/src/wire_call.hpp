@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <list>
 #include <memory>
@@ -68,6 +69,7 @@ class WireCall final : public Call, private Deadlines::Owner {
   void abort(const Status& status);
   /// Writes the prefix of a response message. Returns false if the client accepts no more data.
   [[nodiscard]] bool write_prefix(std::size_t message_bytes);
+  void count_sent(std::size_t message_bytes);
   void count_end(Code code);
   void send_status(const Status& status);
 
@@ -75,6 +77,7 @@ class WireCall final : public Call, private Deadlines::Owner {
   MethodCounters& counters_;
   Deadlines& deadlines_;
   MessageReader reader_;
+  std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
   std::function<void(Incoming)> waiting_;  // the pending read
   bool reading_ = false;                   // a read of the exchange is pending
   bool ended_ = false;                     // the client has half-closed the stream

@@ -129,4 +129,14 @@ void add_health(http::Router& router, const Sources& sources) {
   router.add("GET", "/health", [sources](const ExchangePtr& exchange) { etcd_health(sources, exchange); });
 }
 
+void add_health_without_engine(http::Router& router, const std::string& reason) {
+  const auto add = [&router](const char* path, const http::Reply& reply) {
+    router.add("GET", path, [reply](const ExchangePtr& exchange) { exchange->reply(reply); });
+  };
+  // A supervisor that restarted the process during a long start would only make it begin again.
+  for (const char* const path : {"/livez", "/livez/{check}"}) add(path, health_reply({}, "livez", false));
+  for (const char* const path : {"/readyz", "/readyz/{check}"}) add(path, health_reply({{"running", reason}}, "readyz", false));
+  add("/health", etcd_health_reply(reason));
+}
+
 }  // namespace conclave::monitoring

@@ -24,8 +24,7 @@ struct Check {
 
 [[nodiscard]] bool has_alarm(const engine::StatusReply& status, std::string_view alarm);
 
-/// The parts of add_pages().
-void add_health(http::Router& router, const Sources& sources);
-void add_dashboard(http::Router& router, const Sources& sources);
+/// The health checks of add_pages_without_engine().
+void add_health_without_engine(http::Router& router, const std::string& reason);
 
 }  // namespace conclave::monitoring

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "conclave/grpc/counters.hpp"
+#include "etcd_metrics.hpp"
 #include "health.hpp"
 
 namespace conclave::monitoring {
@@ -13,10 +14,15 @@ using http::MetricsPage;
 
 double number(std::uint64_t value) { return static_cast<double>(value); }
 
+void add_has_leader(MetricsPage& page, bool has_leader) {
+  for (const char* const name : {"conclave_raft_has_leader", "etcd_server_has_leader"})
+    page.gauge(name, "1 if this member knows a leader, else 0", has_leader ? 1 : 0);
+}
+
 void add_raft(MetricsPage& page, const raft::Status& raft, const engine::Counters& counters) {
   page.gauge("conclave_raft_term", "Current Raft term", number(raft.term.value()));
   page.gauge("conclave_raft_is_leader", "1 if this member is the leader, else 0", raft.role == raft::Role::leader ? 1 : 0);
-  page.gauge("conclave_raft_has_leader", "1 if this member knows a leader, else 0", raft.leader.has_value() ? 1 : 0);
+  add_has_leader(page, raft.leader.has_value());
   using raft::Role;
   for (const Role role : {Role::follower, Role::pre_candidate, Role::candidate, Role::leader, Role::learner}) {
     page.gauge("conclave_raft_role", "1 for this member's current Raft role, 0 for the other roles", raft.role == role ? 1 : 0,
@@ -162,6 +168,14 @@ void add_transport(MetricsPage& page, const transport::Counters& counters) {
   }
 }
 
+void add_certificates(MetricsPage& page, const std::vector<transport::CertificateExpiry>& certificates) {
+  for (const transport::CertificateExpiry& one : certificates) {
+    page.gauge("conclave_certificate_expiry_timestamp_seconds", "Time at which a certificate in use expires, in Unix seconds",
+               static_cast<double>(one.not_after_unix_seconds),
+               {{"port", one.port}, {"kind", one.kind}, {"subject", one.subject}, {"serial", one.serial}});
+  }
+}
+
 http::MetricsPage metrics_page(const Sources& sources) {
   MetricsPage page;
   const engine::StatusReply status = sources.engine.status();
@@ -171,7 +185,9 @@ http::MetricsPage metrics_page(const Sources& sources) {
   add_loop(page, sources.meter, counters);
   add_state(page, status, sources.engine);
   add_watches(page, status, counters);
+  add_certificates(page, sources.certificates());  // first, so that a reload that fails is counted on this page
   add_transport(page, sources.transport);
+  add_etcd_metrics(page, sources, status);
   if (const http::Counters* const http = sources.http()) page.server("conclave", *http);
   if (const grpc::Counters* const counted = sources.grpc()) grpc::add_metrics(page, *counted);
   return page;
@@ -191,12 +207,20 @@ void give_metrics(const Sources& sources, http::LatencyHistogram& held_up, const
 
 }  // namespace
 
-void add_pages(http::Router& router, Sources sources) {
-  add_health(router, sources);
-  add_dashboard(router, sources);
-  router.add("GET", "/metrics",
-             [sources = std::move(sources), held_up = std::make_shared<http::LatencyHistogram>()](
-                 const http::ExchangePtr& exchange) { give_metrics(sources, *held_up, exchange); });
+void add_metrics(http::Router& router, const Sources& sources) {
+  router.add("GET", "/metrics", [sources, held_up = std::make_shared<http::LatencyHistogram>()](const http::ExchangePtr& exchange) {
+    give_metrics(sources, *held_up, exchange);
+  });
+}
+
+void add_pages_without_engine(http::Router& router, const std::string& reason) {
+  add_health_without_engine(router, reason);
+  router.add("GET", "/metrics", [](const http::ExchangePtr& exchange) {
+    MetricsPage page;
+    add_has_leader(page, false);
+    page.process();
+    exchange->reply(page.reply());
+  });
 }
 
 }  // namespace conclave::monitoring

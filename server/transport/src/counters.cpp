@@ -1,5 +1,7 @@
 #include "conclave/transport/counters.hpp"
 
+#include <algorithm>
+
 namespace conclave::transport {
 
 std::string_view name_of(Refusal refusal) {
@@ -19,6 +21,11 @@ std::string_view name_of(Refusal refusal) {
     case Refusal::silent: return "silent";
   }
   return "refused";
+}
+
+void PeerCounters::count_round_trip(Duration took) {
+  ++round_trips[static_cast<std::size_t>(std::ranges::lower_bound(round_trip_bounds, took) - round_trip_bounds.begin())];
+  round_trips_sum += took;
 }
 
 }  // namespace conclave::transport

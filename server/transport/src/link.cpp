@@ -90,6 +90,7 @@ bool Link::take_input(std::size_t& total) {
   if (!first_bytes_seen_ && speaks_other_language(bytes)) return false;
   total += result.bytes;
   hub_.counters.bytes_in += result.bytes;
+  if (PeerCounters* const peer = peer_counters()) peer->bytes_in += result.bytes;
   heard_ = hub_.patience();
   parser_.received(result.bytes);
   take_frames();
@@ -118,10 +119,16 @@ void Link::take_frame(protocol::Frame frame) {
   if (established_ && frame.kind == FrameKind::ping) {
     send(protocol::encode_pong(frame.id), {.urgent = true});
   } else if (established_ && frame.kind == FrameKind::pong) {
-    // Having heard it is all there is to it.
+    take_pong(frame.id);
   } else {
     on_frame(std::move(frame));
   }
+}
+
+void Link::take_pong(std::uint64_t id) {
+  if (!timed_ping_ || timed_ping_->id != id) return;
+  if (PeerCounters* const peer = peer_counters()) peer->count_round_trip(Hub::now() - timed_ping_->sent);
+  timed_ping_.reset();
 }
 
 void Link::continue_reading() {
@@ -164,6 +171,7 @@ void Link::flush() {
   const IoResult result = outbox_.write_to(stream_, hub_.config.limits.write_bytes_per_pass);
   if (result.bytes != 0) {
     hub_.counters.bytes_out += result.bytes;
+    if (PeerCounters* const peer = peer_counters()) peer->bytes_out += result.bytes;
     ++hub_.counters.writes;
     progressed_ = hub_.patience();
     on_written();
@@ -234,10 +242,20 @@ void Link::check_deadlines(Instant now) {
   if (!outbox_.empty() && now - progressed_ > limits.write_stall_max) return refuse(Refusal::slow, "the remote side has stopped reading");
   if (input_held_) return;  // its silence is our doing
   if (now - heard_ > options_.silence_max) return refuse(Refusal::silent, "no response to a ping");
-  if (now - heard_ > options_.ping_interval && now - pinged_ > options_.ping_interval) {
-    pinged_ = now;
-    send(protocol::encode_ping(++ping_id_), {.urgent = true});
-  }
+  const bool wants_ping = options_.times_round_trips || now - heard_ > options_.ping_interval;
+  if (wants_ping && now - pinged_ > options_.ping_interval) ping(now);
+}
+
+void Link::ping(Instant now) {
+  pinged_ = now;
+  const bool queued = send(protocol::encode_ping(++ping_id_), {.urgent = true});
+  if (queued && options_.times_round_trips && !timed_ping_) timed_ping_ = TimedPing{ping_id_, Hub::now()};
+}
+
+PeerCounters* Link::peer_counters() const {
+  if (counted_peer_.is_zero()) return nullptr;
+  const auto found = hub_.counters.peers.find(counted_peer_);
+  return found == hub_.counters.peers.end() ? nullptr : &found->second;
 }
 
 void Link::close(const std::optional<Error>& farewell) {

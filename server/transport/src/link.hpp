@@ -20,6 +20,7 @@ class Link : public std::enable_shared_from_this<Link> {
     std::size_t queue_bytes_max = 0;
     Duration ping_interval{};
     Duration silence_max{};
+    bool times_round_trips = false;  ///< it pings every ping_interval even while it hears the other side
   };
   Link(Hub& hub, Stream stream, Options options);
   virtual ~Link() = default;
@@ -59,16 +60,27 @@ class Link : public std::enable_shared_from_this<Link> {
 
   /// The hellos are done: frames may be as large as this, and silence is watched.
   void established(std::size_t payload_bytes_max);
+  /// From now on the traffic of this link is counted for that member.
+  void count_for(MemberId peer) { counted_peer_ = peer; }
   [[nodiscard]] SSL* ssl() const { return stream_.ssl(); }
 
   Hub& hub_;
 
  private:
+  struct TimedPing {
+    std::uint64_t id = 0;
+    Instant sent;
+  };
+
   void secure();
   void read();
   [[nodiscard]] bool take_input(std::size_t& total);
   void take_frames();
   void take_frame(protocol::Frame frame);
+  void ping(Instant now);
+  void take_pong(std::uint64_t id);
+  /// Null unless the other side is a member.
+  [[nodiscard]] PeerCounters* peer_counters() const;
   /// True if the first bytes show the wrong kind of port; the link is then refused.
   [[nodiscard]] bool speaks_other_language(ByteView first);
   void input_ended(const IoResult& result);
@@ -87,6 +99,8 @@ class Link : public std::enable_shared_from_this<Link> {
   Instant pinged_{};
   Instant progressed_{};  // of output
   std::uint64_t ping_id_ = 0;
+  std::optional<TimedPing> timed_ping_;  // the oldest one without a pong
+  MemberId counted_peer_;
   bool open_ = true;
   bool secured_ = false;
   bool established_ = false;

@@ -55,6 +55,7 @@ void PeerInLink::greet(const protocol::Frame& frame) {
   member_ = hello->member;
   incarnation_ = hello->incarnation;
   established(protocol::peer_bytes_max);
+  count_for(member_);
   table_.heard_from(member_, std::static_pointer_cast<PeerInLink>(shared_from_this()));
 }
 

@@ -34,6 +34,7 @@ class PeerLane : public std::enable_shared_from_this<PeerLane> {
   // --- For the link
   // -----------------------------------------------------------------------------------------------------------------
   [[nodiscard]] const raft::Member& peer() const { return peer_; }
+  [[nodiscard]] Kind kind() const { return kind_; }
   void link_up(Incarnation incarnation);
   void link_down(const PeerOutLink* link, bool was_up, bool by_other_side, const std::string& why);
 

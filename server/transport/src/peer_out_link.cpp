@@ -12,7 +12,8 @@ PeerOutLink::PeerOutLink(Hub& hub, PeerTable& table, PeerLane& lane, Stream stre
             .accepted = false,
             .queue_bytes_max = queue_bytes_max,
             .ping_interval = hub.config.limits.peer_ping_interval,
-            .silence_max = hub.config.limits.peer_silence_max}),
+            .silence_max = hub.config.limits.peer_silence_max,
+            .times_round_trips = lane.kind() == PeerLane::Kind::main}),
       table_(table),
       lane_(&lane) {}
 
@@ -73,6 +74,7 @@ void PeerOutLink::welcomed(const protocol::Frame& frame) {
     return rejected(verdict.error());
   }
   established(protocol::hello_bytes_max);
+  count_for(sent_.expected_member);
   if (lane_ != nullptr) lane_->link_up(welcome->incarnation);
 }
 

@@ -112,11 +112,13 @@ void PeerTable::link_to_members() {
               std::make_shared<PeerLane>(hub_, *this, member, PeerLane::Kind::bulk),
               {}};
     peers_.emplace(member.id, peer);
+    hub_.counters.peers.try_emplace(member.id);
     peer.main->start();
   }
   for (auto& [id, peer] : before) {
     peer.main->stop();
     peer.bulk->stop();
+    if (!peers_.contains(id)) hub_.counters.peers.erase(id);
     hub_.emit(engine::PeerClosed{id, false});
   }
   remove_strangers();
@@ -161,6 +163,7 @@ void PeerTable::dropped(MemberId peer) {
   ++hub_.counters.peer_frames_dropped;
   const auto found = peers_.find(peer);
   if (found == peers_.end()) return;
+  ++hub_.counters.peers[peer].send_failures;
   const Instant now = Hub::now();
   if (now - found->second.told_unreachable < unreachable_interval) return;
   found->second.told_unreachable = now;

@@ -10,6 +10,7 @@
 #include "client_table.hpp"
 #include "hub.hpp"
 #include "listener.hpp"
+#include "loaded_certificates.hpp"
 #include "mailbox.hpp"
 #include "peer_table.hpp"
 #include "tls.hpp"
@@ -177,6 +178,14 @@ void Transport::set_waiting(Waiting waiting) { parts_->hub.waiting = std::move(w
 void Transport::reload_certificates() {
   if (parts_->client_tls != nullptr) parts_->client_tls->reload();
   if (parts_->peer_tls != nullptr) parts_->peer_tls->reload();
+}
+
+std::vector<CertificateExpiry> Transport::certificates() {
+  std::vector<CertificateExpiry> all;
+  if (parts_->client_tls != nullptr) all = loaded_certificates(*parts_->client_tls, "client");
+  if (parts_->peer_tls == nullptr) return all;
+  for (CertificateExpiry& one : loaded_certificates(*parts_->peer_tls, "peer")) all.push_back(std::move(one));
+  return all;
 }
 
 Instant Transport::clock() {

@@ -100,12 +100,37 @@ TEST_CASE("a write is timed until it is durable, its entries until they are appl
   CHECK(bench.meter.log_bytes() == 500);
   CHECK(total(bench.meter.disk_flush()) == 1);
   CHECK(bench.meter.disk_flush().sum() == milliseconds(3));
+  CHECK(bench.meter.wal_fsync().counts()[2] == 1);
   bench.meter.pass_begins();
   bench.meter.pass_ended(Index(15));
   CHECK(total(bench.meter.commit()) == 1);
   bench.meter.pass_ended(Index(20));
   CHECK(total(bench.meter.commit()) == 2);
   CHECK(bench.ports.writes == 2);
+}
+
+TEST_CASE("a checkpoint is timed from its request until it is done") {
+  struct State final : engine::StateStore {
+    std::uint64_t checkpointed_bytes = 0;
+    void apply(mvcc::StateDelta) override {}
+    void set_durable(Index) override {}
+    void checkpoint(std::uint64_t data_bytes) override { checkpointed_bytes = data_bytes; }
+    void read_history(std::uint64_t, const mvcc::WatchSpec&, Revision, Revision, std::size_t) override {}
+    void read_overlay(std::uint64_t, mvcc::OverlayQuery) override {}
+    [[nodiscard]] std::size_t backlog_bytes() const override { return 11; }
+    void read_times(std::uint64_t, Revision) override {}
+  } port;
+  Meter meter(clock);
+  engine::StateStore& state = meter.around(port);
+  pass(seconds(1));
+  state.checkpoint(500);
+  pass(milliseconds(30));
+  meter.saw(engine::CheckpointDone{});
+  meter.saw(engine::CheckpointDone{});
+  CHECK(meter.checkpoint().sum() == milliseconds(30));
+  CHECK(meter.checkpoint().counts()[5] == 1);
+  CHECK(port.checkpointed_bytes == 500);
+  CHECK(state.backlog_bytes() == 11);
 }
 
 TEST_CASE("entries that were cut off again are not timed") {

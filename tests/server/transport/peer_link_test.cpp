@@ -71,6 +71,26 @@ TEST_CASE("what one member sends the other hears, in both directions") {
   CHECK(std::get<engine::ReadIndexAsk>(pair.one.next<engine::PeerSaid>()->message).round == 12);
 }
 
+TEST_CASE("bytes and round trips are counted for each peer, as long as it is a member") {
+  Pair pair;
+  pair.meet();
+  constexpr std::size_t bytes = 100'000;
+  pair.one.send(MemberId(2), engine::Forward{1, {}, {}, false, Bytes(std::string(bytes, 'f'))});
+  pair.one.send(MemberId(2), raft::Message(chunk(bytes)));
+  REQUIRE(pair.two.next<engine::PeerSaid>().has_value());
+  REQUIRE(pair.two.next<engine::PeerSaid>().has_value());
+  const transport::PeerCounters at_one = pair.one.counters().peers.at(MemberId(2));
+  const transport::PeerCounters at_two = pair.two.counters().peers.at(MemberId(1));
+  CHECK(at_one.bytes_out / bytes == 2);
+  CHECK(at_two.bytes_in / bytes == 2);
+  CHECK(at_one.bytes_in < bytes);
+  CHECK(at_one.send_failures == 0);
+  CHECK(pair.one.wait_until([&] { return pair.one.transport().counters().peers.at(MemberId(2)).round_trips_sum > Duration::zero(); }));
+  CHECK(pair.two.wait_until([&] { return pair.two.transport().counters().peers.at(MemberId(1)).round_trips_sum > Duration::zero(); }));
+  pair.one.set_members(membership_of({record_of(1, pair.one.peer_port())}));
+  CHECK(pair.one.counters().peers.empty());
+}
+
 TEST_CASE("a snapshot chunk goes over a connection of its own, opened when it is needed") {
   Pair pair;
   pair.meet();

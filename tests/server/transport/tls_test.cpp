@@ -1,4 +1,6 @@
+#include <ctime>
 #include <filesystem>
+#include <fstream>
 
 #include "conclave/test/catch.hpp"
 #include "conclave/test/certificates.hpp"
@@ -184,6 +186,40 @@ TEST_CASE("changed certificate files are noticed at a handshake, without being t
   bool served = false;
   while (!served && std::chrono::steady_clock::now() < until) served = is_served(node, tls);
   CHECK(served);
+}
+
+TEST_CASE("the certificates in force are listed once each with their expiry, and follow the files that can be used") {
+  Certificates own;
+  own.make_authority("other-ca");
+  const auto append = [&](const std::string& to, const std::string& from) {
+    std::ofstream(own.cert(to), std::ios::app) << std::ifstream(own.cert(from)).rdbuf();
+  };
+  const std::time_t before = std::time(nullptr);
+  own.make("server", "ca", "server", here, 30);
+  own.make("n1", "ca", "n1", here, 3);
+  append("server", "ca");
+  append("server", "ca");
+  append("other-ca", "ca");
+  auto config = config_of(1);
+  config.client_tls = {own.cert("server"), own.key("server"), ""};
+  config.peer_tls = {own.cert("n1"), own.key("n1"), own.cert("other-ca")};
+  Node node(config);
+  const auto listed = [&] {
+    std::string text;
+    node.on_loop([&] {
+      for (const transport::CertificateExpiry& one : node.transport().certificates()) {
+        const std::string days = one.kind == "leaf" ? " " + std::to_string((one.not_after_unix_seconds - before + 3600) / 86400) : "";
+        text += one.port + " " + one.kind + " " + one.subject + days + "; ";
+      }
+    });
+    return text;
+  };
+  const std::string unchanged = "client chain CN=ca; client leaf CN=server 30; peer ca CN=ca; peer ca CN=other-ca; ";
+  CHECK(listed() == unchanged + "peer leaf CN=n1 3; ");
+  own.make("n1", "ca", "n1", here, 90);
+  CHECK(listed() == unchanged + "peer leaf CN=n1 90; ");
+  std::filesystem::resize_file(own.cert("n1"), 10);
+  CHECK(listed() == unchanged + "peer leaf CN=n1 90; ");
 }
 
 TEST_CASE("certificate files that are missing or do not fit are named when the member starts") {

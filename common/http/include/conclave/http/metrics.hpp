@@ -1,10 +1,11 @@
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -18,23 +19,41 @@ namespace conclave::http {
 
 using Labels = std::vector<std::pair<std::string, std::string>>;
 
-/// Counts how long something took, in buckets from 100 microseconds to 30 seconds. Plain integers: for one thread.
-class LatencyHistogram {
- public:
-  static constexpr std::array<Duration, 18> bounds = {
-      microseconds(100), microseconds(250), microseconds(500), milliseconds(1),  milliseconds(2),   milliseconds(4),
-      milliseconds(8),   milliseconds(16),  milliseconds(32),  milliseconds(64), milliseconds(128), milliseconds(256),
-      milliseconds(512), seconds(1),        seconds(2),        seconds(5),       seconds(10),       seconds(30)};
+/// Durations in buckets. `counts` has one for each bound, of that bucket alone, and a last one for what took longer.
+struct HistogramView {
+  std::span<const Duration> bounds;
+  std::span<const std::uint64_t> counts;
+  Duration sum{};
+};
 
-  void observe(Duration took);
+/// Counts how long something took. `Bounds` is an ascending array of the buckets' upper bounds. Plain integers: for one thread.
+template <const auto& Bounds>
+class Histogram {
+ public:
+  void observe(Duration took) {
+    ++counts_[static_cast<std::size_t>(std::ranges::lower_bound(Bounds, took) - Bounds.begin())];
+    sum_ += took;
+  }
+  /// Adds what another thread has counted.
+  void add(const Histogram& more) {
+    for (std::size_t bucket = 0; bucket < counts_.size(); ++bucket) counts_[bucket] += more.counts_[bucket];
+    sum_ += more.sum_;
+  }
   /// Of each bucket alone; the last one has what took longer than every bound.
-  [[nodiscard]] const std::array<std::uint64_t, bounds.size() + 1>& counts() const { return counts_; }
+  [[nodiscard]] const std::array<std::uint64_t, Bounds.size() + 1>& counts() const { return counts_; }
   [[nodiscard]] Duration sum() const { return sum_; }
+  [[nodiscard]] HistogramView view() const { return {Bounds, counts_, sum_}; }
 
  private:
-  std::array<std::uint64_t, bounds.size() + 1> counts_{};
+  std::array<std::uint64_t, Bounds.size() + 1> counts_{};
   Duration sum_{};
 };
+
+inline constexpr std::array<Duration, 18> latency_bounds = {
+    microseconds(100), microseconds(250), microseconds(500), milliseconds(1),  milliseconds(2),   milliseconds(4),
+    milliseconds(8),   milliseconds(16),  milliseconds(32),  milliseconds(64), milliseconds(128), milliseconds(256),
+    milliseconds(512), seconds(1),        seconds(2),        seconds(5),       seconds(10),       seconds(30)};
+using LatencyHistogram = Histogram<latency_bounds>;
 
 /// A page in the text format of Prometheus, put together anew for each scrape, so that counting costs no more than an addition.
 /// Samples of one name may come from several calls; help and kind are those of the first. A page holds copies of what it shows, so
@@ -44,6 +63,7 @@ class MetricsPage {
   void counter(std::string_view name, std::string_view help, double value, Labels labels = {});
   void gauge(std::string_view name, std::string_view help, double value, Labels labels = {});
   /// In seconds.
+  void histogram(std::string_view name, std::string_view help, const HistogramView& histogram, Labels labels = {});
   void histogram(std::string_view name, std::string_view help, const LatencyHistogram& histogram, Labels labels = {});
   /// The server that gives the page: NAME_http_... .
   void server(std::string_view prefix, const Counters& counters);
@@ -57,8 +77,8 @@ class MetricsPage {
   enum class Kind { counter, gauge, histogram };
   struct Sample {
     Labels labels;
-    double value = 0;
-    std::optional<LatencyHistogram> histogram{};
+    double value = 0;                                         ///< of a histogram: the sum
+    std::vector<std::pair<double, std::uint64_t>> buckets{};  ///< upper bounds and cumulative counts
   };
   struct Family {
     std::string help;

@@ -12,6 +12,11 @@ namespace conclave::grpc {
 
 enum class MethodKind : std::uint8_t { unary, client_stream, server_stream, bidi_stream };
 
+/// The buckets that etcd has for grpc_server_handling_seconds.
+inline constexpr std::array<Duration, 11> handling_bounds = {
+    milliseconds(5),   milliseconds(10), milliseconds(25),   milliseconds(50), milliseconds(100), milliseconds(250),
+    milliseconds(500), seconds(1),       milliseconds(2500), seconds(5),       seconds(10)};
+
 /// Counters of one method since the start. They are not atomic, so only one thread may use them.
 struct MethodCounters {
   std::string service;  ///< "etcdserverpb.KV"
@@ -21,6 +26,9 @@ struct MethodCounters {
   std::uint64_t messages_in = 0;
   std::uint64_t messages_out = 0;
   std::array<std::uint64_t, codes> handled{};  ///< by code
+  std::uint64_t bytes_in = 0;                  ///< of messages, without framing
+  std::uint64_t bytes_out = 0;
+  http::Histogram<handling_bounds> handling{};  ///< from the start of a call to its status
 };
 
 /// One entry for each registered method. Calls of unknown methods are not counted, so clients cannot make the list grow.
@@ -29,7 +37,7 @@ using Counters = std::deque<MethodCounters>;
 /// Adds the counters of another thread that has the same methods. `sum` may be empty.
 void add(Counters& sum, const Counters& more);
 
-/// Adds the grpc_server_*_total metrics of each method, with the labels that etcd's dashboards expect.
+/// Adds the grpc_server_* metrics of each method, with the labels that etcd's alerts and dashboards expect.
 void add_metrics(http::MetricsPage& page, const Counters& counters);
 
 }  // namespace conclave::grpc

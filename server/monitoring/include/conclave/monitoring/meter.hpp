@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -33,7 +34,15 @@ enum class RequestKind : std::uint8_t {
 inline constexpr std::size_t request_kinds = 12;
 [[nodiscard]] std::string_view name_of(RequestKind kind);
 
-/// Counts and times what goes in and out of an engine, from outside: it stands around two ports of the engine and sees its events.
+/// The buckets that etcd has for its disk: a millisecond, doubled 13 times.
+inline constexpr std::array<Duration, 14> etcd_disk_bounds = [] {
+  std::array<Duration, 14> bounds{};
+  for (std::size_t i = 0; i < bounds.size(); ++i) bounds[i] = milliseconds(1 << i);
+  return bounds;
+}();
+using EtcdDiskHistogram = http::Histogram<etcd_disk_bounds>;
+
+/// Counts and times what goes in and out of an engine, from outside: it stands around three ports of the engine and sees its events.
 /// It costs the loop an addition or two for each request, and a slot in a table of fixed size; pages are made of it when somebody
 /// asks. Loop thread only.
 class Meter {
@@ -48,6 +57,7 @@ class Meter {
 
   /// The same port, measured. Called once each; `port` outlives the meter's use.
   [[nodiscard]] engine::LogStore& around(engine::LogStore& port);
+  [[nodiscard]] engine::StateStore& around(engine::StateStore& port);
   [[nodiscard]] engine::ClientLinks& around(engine::ClientLinks& port);
 
   /// Before the event is delivered to the engine.
@@ -66,6 +76,10 @@ class Meter {
   [[nodiscard]] const http::LatencyHistogram& log_write() const { return log_write_; }
   /// Each write of the log's file with its flush: the disk alone.
   [[nodiscard]] const http::LatencyHistogram& disk_flush() const { return disk_flush_; }
+  /// The same flushes in etcd's buckets.
+  [[nodiscard]] const EtcdDiskHistogram& wal_fsync() const { return wal_fsync_; }
+  /// From asking for a checkpoint until it is done, with the merging and removal of files that follow it.
+  [[nodiscard]] const EtcdDiskHistogram& checkpoint() const { return checkpoint_; }
   /// From handing entries to the log until they were applied.
   [[nodiscard]] const http::LatencyHistogram& commit() const { return commit_; }
   [[nodiscard]] const http::LatencyHistogram& pass() const { return pass_; }
@@ -73,6 +87,7 @@ class Meter {
 
  private:
   class MeteredLog;
+  class MeteredState;
   class MeteredClients;
   struct Asked {
     engine::ConnectionId connection;
@@ -98,12 +113,16 @@ class Meter {
   std::array<http::LatencyHistogram, request_kinds> latency_{};
   http::LatencyHistogram log_write_;
   http::LatencyHistogram disk_flush_;
+  EtcdDiskHistogram wal_fsync_;
+  EtcdDiskHistogram checkpoint_;
+  std::optional<Instant> checkpoint_began_;  // the engine asks for one at a time
   http::LatencyHistogram commit_;
   http::LatencyHistogram pass_;
   std::uint64_t log_bytes_ = 0;
   std::deque<std::pair<raft::WriteId, Instant>> writes_;
   std::deque<std::pair<Index, Instant>> entries_;
   std::unique_ptr<MeteredLog> log_;
+  std::unique_ptr<MeteredState> state_;
   std::unique_ptr<MeteredClients> clients_;
 };
 

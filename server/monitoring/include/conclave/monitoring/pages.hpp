@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -11,6 +12,7 @@
 #include "conclave/http/counters.hpp"
 #include "conclave/http/router.hpp"
 #include "conclave/monitoring/meter.hpp"
+#include "conclave/transport/certificate_expiry.hpp"
 #include "conclave/transport/counters.hpp"
 
 namespace conclave::monitoring {
@@ -31,11 +33,22 @@ struct Sources {
   std::function<const grpc::Counters*()> grpc = [] { return nullptr; };
   bool tls = false;                 ///< members serve HTTP with TLS
   std::vector<std::string> cors{};  ///< further origins whose pages may read /ui/state; "*": all
+  std::uint64_t quota_bytes = 0;    ///< this member's own, which the cluster's settings override
+  std::function<std::vector<transport::CertificateExpiry>()> certificates{};
 };
 
-/// GET /livez, /readyz (each check alone at /readyz/NAME; ?verbose, ?exclude=NAME), /health as etcd has it, /metrics; the
-/// dashboard at /ui, and this member's state for it at /ui/state. Pages of other members may read that state too, so a dashboard
-/// shows all members and outlives the one that served it.
-void add_pages(http::Router& router, Sources sources);
+/// GET /livez, /readyz (each check alone at /readyz/NAME; ?verbose, ?exclude=NAME), and /health as etcd has it.
+void add_health(http::Router& router, const Sources& sources);
+
+/// GET /metrics. Like the health checks, it shows no key, value or user.
+void add_metrics(http::Router& router, const Sources& sources);
+
+/// The dashboard at /ui, and this member's state for it at /ui/state. Pages of other members may read that state too, so a
+/// dashboard shows all members and outlives the one that served it.
+void add_dashboard(http::Router& router, const Sources& sources);
+
+/// The paths of add_health() and add_metrics() for a process whose engine does not run: it is alive, not ready because of `reason`,
+/// and has no leader. The handlers may run on any thread.
+void add_pages_without_engine(http::Router& router, const std::string& reason);
 
 }  // namespace conclave::monitoring

@@ -6,12 +6,14 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "conclave/base/log_sink.hpp"
 #include "conclave/base/peer_report.hpp"
 #include "conclave/base/result.hpp"
 #include "conclave/engine/event.hpp"
 #include "conclave/engine/ports.hpp"
+#include "conclave/transport/certificate_expiry.hpp"
 #include "conclave/transport/config.hpp"
 #include "conclave/transport/counters.hpp"
 
@@ -95,6 +97,8 @@ class Transport {
   void set_waiting(Waiting waiting);
   /// Reads the certificate files again now, not only when they changed.
   void reload_certificates();
+  /// The certificates in force on both ports. Like a new connection, it reloads files that have changed.
+  [[nodiscard]] std::vector<CertificateExpiry> certificates();
 
   /// The time base of run(): this process's monotonic clock.
   [[nodiscard]] static Instant clock();
