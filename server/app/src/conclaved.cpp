@@ -294,6 +294,15 @@ void Member::take_over_metrics_port() {
   sources.aside = [this](std::function<void()> work) { metrics_port_->run_aside(std::move(work)); };
   http::Router pages;
   monitoring::add_health(pages, sources);
+  if (gateway_ != nullptr) {
+    sources.http = [this] { return &gateway_->counters(); };
+    sources.grpc = [this] { return &gateway_->grpc_counters(); };
+    pages.wrap_further([this](const http::Handler& handler) -> http::Handler {
+      return [this, handler](const http::ExchangePtr& exchange) {
+        gateway_->refresh_counters([handler, exchange] { handler(exchange); });
+      };
+    });
+  }
   monitoring::add_metrics(pages, sources);
   metrics_port_->running(transport_->io(), std::move(pages));
 }

@@ -143,6 +143,10 @@ std::uint16_t Gateway::port() const { return parts_->threads.front().server->por
 const http::Counters& Gateway::counters() const { return parts_->counters.http; }
 const grpc::Counters& Gateway::grpc_counters() const { return parts_->counters.grpc; }
 
+void Gateway::refresh_counters(std::function<void()> then) {
+  run_aside([parts = parts_.get(), then = std::move(then)]() mutable { parts->count_from(0, {}, std::move(then)); });
+}
+
 void Gateway::retire(std::function<void()> then) {
   const auto busy = std::make_shared<std::atomic<std::size_t>>(parts_->threads.size());
   const auto on_drained = [busy, then = std::move(then)] {

@@ -9,6 +9,7 @@ import re
 import subprocess
 
 from harness import TIMEOUT, Cluster, Etcd, TestCase, encode, eventually, http_get, main, require, wait_for
+from monitored import add_metrics_port, scrape
 
 # All that etcd's standard alerts and dashboards read.
 READ_BY_ETCD = """
@@ -41,6 +42,7 @@ class MetricsTest(TestCase):
     def start(self, *flags):
         require("etcdctl")
         cluster = self.own(Cluster(self.programs, 2, flags))
+        add_metrics_port(cluster[0])
         cluster.start()
         cluster.await_ready()
         return cluster
@@ -74,7 +76,7 @@ class MetricsTest(TestCase):
 
         eventually("a put", lambda: etcdctl(member.url, "put", "k", "v" * VALUE_BYTES))
         eventually("a get", lambda: [etcdctl(member.url, "get", "k") for _ in range(2)])
-        now = member.metrics()
+        now = scrape(member)  # the metrics port has the counts of the HTTP port
         puts = now[f"grpc_server_started_total{{{PUT}}}"]
         self.assertEqual(now[f"grpc_server_handling_seconds_count{{{PUT}}}"], puts)
         self.assertGreater(now[f"grpc_server_handling_seconds_sum{{{PUT}}}"], 0)

@@ -61,6 +61,8 @@ class Gateway {
   /// For those handlers: what the server had counted when the request came.
   [[nodiscard]] const http::Counters& counters() const;
   [[nodiscard]] const grpc::Counters& grpc_counters() const;
+  /// Brings both up to date, and then calls `then` on the engine's thread.
+  void refresh_counters(std::function<void()> then);
   /// Makes one linearizable read, for whoever wants to know whether the member can; `done` is called once, later.
   void probe(std::function<void(Result<void>)> done);
   /// The member is about to end: clients of gRPC are told to make further calls elsewhere. `then` is called once, on another thread,
