@@ -21,6 +21,7 @@ Result<std::unique_ptr<net::TlsContext>> open_certificates(const TlsFiles& files
   settings.ca_file = files.trusted_ca_file;
   settings.protocols = http2 ? both_protocols : http1_alone;
   settings.verify_mode = verify_mode_of(files);
+  settings.rules = files.rules;
   settings.reloaded = [file = files.cert_file, &log, &counters](const Result<void>& outcome) {
     if (outcome) return log.info("HTTP certificates reloaded", {{"file", file}});
     ++counters.certificates_failed;

@@ -7,6 +7,7 @@
 #include <asio/steady_timer.hpp>
 #include <chrono>
 #include <csignal>
+#include <deque>
 #include <optional>
 #include <vector>
 
@@ -46,19 +47,25 @@ std::optional<tcp::socket> move_to(asio::io_context& io, tcp::socket socket) {
   return std::nullopt;
 }
 
+struct ListeningSocket {
+  ListeningSocket(asio::io_context& io, bool with_tls) : acceptor(io), pause_timer(io), tls(with_tls) {}
+
+  tcp::acceptor acceptor;
+  asio::steady_timer pause_timer;
+  bool tls;
+};
+
 }  // namespace
 
 struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
   Parts(asio::io_context& io, Options options, Handler handler, LogSink& log)
-      : shared(std::make_shared<Shared>(io, std::move(options), std::move(handler), log)),
-        acceptor(io),
-        accept_timer(io),
-        sweep_timer(io) {}
+      : shared(std::make_shared<Shared>(io, std::move(options), std::move(handler), log)), sweep_timer(io) {}
 
-  [[nodiscard]] Result<void> bind();
-  void accept();
-  void pause_accepting(const std::string& why);
-  void admit(tcp::socket socket);
+  [[nodiscard]] Result<void> bind(const ListenAddress& address);
+  void accept(std::size_t which);
+  void pause_accepting(std::size_t which, const std::string& why);
+  void stop_accepting();
+  void admit(tcp::socket socket, bool tls);
   void serve(std::unique_ptr<Channel> channel, bool is_too_many);
   void sweep();
   void stopped_when_empty();
@@ -66,18 +73,18 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
 
   std::shared_ptr<Shared> shared;
   std::unique_ptr<net::TlsContext> certificates;
-  tcp::acceptor acceptor;
+  std::deque<ListeningSocket> sockets;
   std::vector<std::shared_ptr<Parts>> others;  // on other threads; this one uses only their io_context and `assigned`
-  asio::steady_timer accept_timer;
   asio::steady_timer sweep_timer;
   Instant swept{};
   Instant stop_deadline{};
   std::function<void()> on_stopped;
 };
 
-Result<void> Server::Parts::bind() {
-  const std::string& host = shared->options.host;
-  const std::string port = std::to_string(shared->options.port);
+Result<void> Server::Parts::bind(const ListenAddress& address) {
+  const std::string& host = address.host;
+  const std::string port = std::to_string(address.port);
+  tcp::acceptor& acceptor = sockets.emplace_back(shared->io, certificates != nullptr && !address.plain).acceptor;
   std::error_code failed;
   tcp::resolver resolver(shared->io);
   const auto found = resolver.resolve(host, port, tcp::resolver::passive, failed);
@@ -90,24 +97,32 @@ Result<void> Server::Parts::bind() {
   return {};
 }
 
-void Server::Parts::accept() {
-  acceptor.async_accept([self = shared_from_this()](std::error_code failed, tcp::socket socket) {
-    if (!self->acceptor.is_open()) return;
-    if (failed) return self->pause_accepting(failed.message());
-    self->admit(std::move(socket));
-    self->accept();
+void Server::Parts::accept(std::size_t which) {
+  sockets[which].acceptor.async_accept([self = shared_from_this(), which](std::error_code failed, tcp::socket socket) {
+    if (!self->sockets[which].acceptor.is_open()) return;
+    if (failed) return self->pause_accepting(which, failed.message());
+    self->admit(std::move(socket), self->sockets[which].tls);
+    self->accept(which);
   });
 }
 
-void Server::Parts::pause_accepting(const std::string& why) {
+void Server::Parts::pause_accepting(std::size_t which, const std::string& why) {
   shared->log.warning("cannot accept HTTP connections", {{"why", why}});
-  accept_timer.expires_after(accept_pause);
-  accept_timer.async_wait([self = shared_from_this()](std::error_code cancelled) {
-    if (!cancelled && self->acceptor.is_open()) self->accept();
+  sockets[which].pause_timer.expires_after(accept_pause);
+  sockets[which].pause_timer.async_wait([self = shared_from_this(), which](std::error_code cancelled) {
+    if (!cancelled && self->sockets[which].acceptor.is_open()) self->accept(which);
   });
 }
 
-void Server::Parts::admit(tcp::socket socket) {
+void Server::Parts::stop_accepting() {
+  for (ListeningSocket& socket : sockets) {
+    std::error_code ignored;
+    socket.acceptor.close(ignored);
+    socket.pause_timer.cancel();
+  }
+}
+
+void Server::Parts::admit(tcp::socket socket, bool tls) {
   ++shared->counters.accepted;
   std::error_code ignored;
   socket.set_option(tcp::no_delay(true), ignored);
@@ -120,14 +135,13 @@ void Server::Parts::admit(tcp::socket socket) {
   const Limits& limits = shared->options.limits;
   const bool full = all >= limits.connections_max;
   const bool crowded = all >= limits.connections_max + limits.turned_away_max;
-  if (crowded || (full && certificates != nullptr)) return shared->refused("too_many_connections");  // no handshake for saying no
+  if (crowded || (full && tls)) return shared->refused("too_many_connections");  // no handshake for saying no
   if (least.get() != this) {
     auto moved = move_to(least->shared->io, std::move(socket));
     if (!moved) return;
     socket = std::move(*moved);
   }
-  auto channel =
-      certificates == nullptr ? plain_channel(std::move(socket)) : tls_channel(std::move(socket), certificates->accepting());
+  auto channel = tls ? tls_channel(std::move(socket), certificates->accepting()) : plain_channel(std::move(socket));
   ++least->shared->assigned;
   if (least.get() == this) return serve(std::move(channel), full);
   asio::post(least->shared->io, [least, channel = std::move(channel), full]() mutable { least->serve(std::move(channel), full); });
@@ -166,9 +180,7 @@ void Server::Parts::stopped_when_empty() {
 }
 
 void Server::Parts::close() {
-  std::error_code ignored;
-  acceptor.close(ignored);
-  accept_timer.cancel();
+  stop_accepting();
   sweep_timer.cancel();
   others.clear();
   shared->stopping = true;
@@ -186,8 +198,11 @@ Result<std::unique_ptr<Server>> Server::open(asio::io_context& io, Options optio
     if (!certificates.has_value()) return fail(certificates.error());
     parts->certificates = std::move(*certificates);
   }
-  if (auto bound = parts->bind(); !bound.has_value()) return fail(bound.error());
-  parts->accept();
+  std::vector<ListenAddress> addresses = parts->shared->options.more;
+  addresses.insert(addresses.begin(), ListenAddress{parts->shared->options.host, parts->shared->options.port});
+  for (const ListenAddress& address : addresses)
+    if (auto bound = parts->bind(address); !bound.has_value()) return fail(bound.error());
+  for (std::size_t which = 0; which < addresses.size(); ++which) parts->accept(which);
   return std::unique_ptr<Server>(new Server(parts));
 }
 
@@ -205,17 +220,16 @@ Server::Server(std::shared_ptr<Parts> parts) : parts_(std::move(parts)) {
 Server::~Server() { parts_->close(); }
 
 std::uint16_t Server::port() const {
+  if (parts_->sockets.empty()) return 0;
   std::error_code failed;
-  const auto endpoint = parts_->acceptor.local_endpoint(failed);
+  const auto endpoint = parts_->sockets.front().acceptor.local_endpoint(failed);
   return failed ? std::uint16_t{0} : endpoint.port();
 }
 
 const Counters& Server::counters() const { return parts_->shared->counters; }
 
 void Server::stop(Duration patience, std::function<void()> then) {
-  std::error_code ignored;
-  parts_->acceptor.close(ignored);
-  parts_->accept_timer.cancel();
+  parts_->stop_accepting();
   parts_->shared->stopping = true;
   parts_->stop_deadline = parts_->shared->now + patience;
   parts_->on_stopped = std::move(then);

@@ -42,7 +42,7 @@ class TlsChannel final : public Channel {
   [[nodiscard]] std::string common_name() override {
     SSL* ssl = stream_.native_handle();
     X509* certificate = SSL_get0_peer_certificate(ssl);
-    if (certificate == nullptr || SSL_get_verify_result(ssl) != X509_V_OK) return {};
+    if (certificate == nullptr || SSL_get_verify_result(ssl) != X509_V_OK || !net::common_name_is_user(ssl)) return {};
     X509_NAME* subject = X509_get_subject_name(certificate);
     const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
     if (at < 0) return {};

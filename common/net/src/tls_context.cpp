@@ -12,6 +12,9 @@
 #include <new>
 #include <system_error>
 
+#include "certificate_rules.hpp"
+#include "handshake_rules.hpp"
+
 namespace conclave::net {
 namespace {
 
@@ -28,7 +31,6 @@ int choose_protocol(SSL*, const unsigned char** out, unsigned char* out_size, co
 }
 
 void harden(SSL_CTX* context) {
-  SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context, 0);
   SSL_CTX_set_options(context, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
@@ -144,6 +146,30 @@ int slot() {
   return index;
 }
 
+void free_rules(void*, void* rules, CRYPTO_EX_DATA*, int, long, void*) { delete static_cast<CertificateRules*>(rules); }
+
+/// The ex-data index under which a context owns its CertificateRules. A connection keeps its context alive, also after a reload.
+int rules_slot() {
+  static const int index = SSL_CTX_get_ex_new_index(0, nullptr, nullptr, nullptr, free_rules);
+  return index;
+}
+
+const CertificateRules& rules_of(const SSL* ssl) {
+  return *static_cast<const CertificateRules*>(SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), rules_slot()));
+}
+
+Result<void> attach_rules(SSL_CTX* context, const TlsRules& rules) {
+  constexpr const char* what = "revocation list";
+  if (!rules.crl_file.empty())
+    if (auto readable = check_readable(what, rules.crl_file); !readable) return readable;
+  auto loaded = CertificateRules::load(rules);
+  if (!loaded) return cannot_use(what, rules.crl_file, loaded.error().context);
+  auto owned = std::make_unique<CertificateRules>(std::move(*loaded));
+  if (SSL_CTX_set_ex_data(context, rules_slot(), owned.get()) != 1) throw std::bad_alloc();
+  static_cast<void>(owned.release());
+  return {};
+}
+
 /// The text for a peer's alert about our certificate or protocol; NULL for other errors.
 const char* objection(int reason) {
   switch (reason) {
@@ -153,7 +179,11 @@ const char* objection(int reason) {
     case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
     case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
     case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
-      return "the peer rejected our certificate: it is not valid yet, or is for another host or purpose";
+      return "the peer rejected our certificate: it is not valid yet, or is for another host or purpose, or has a name that is not "
+             "allowed";
+    case SSL_R_TLSV1_ALERT_PROTOCOL_VERSION:
+    case SSL_R_UNSUPPORTED_PROTOCOL: return "the two sides allow no common TLS version";
+    case SSL_R_NO_SHARED_CIPHER: return "the two sides allow no common cipher suite that fits the certificate";
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED: return "the peer requires a client certificate";
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE: return "the peer sent no certificate";
     case SSL_R_TLSV1_ALERT_NO_APPLICATION_PROTOCOL: return "the peer uses another protocol on this port; check the port number";
@@ -163,20 +193,33 @@ const char* objection(int reason) {
   }
 }
 
-/// For SSL_CTX_set_verify(). It changes no verdict, but stores with the connection which certificate was rejected and why, because
-/// OpenSSL cannot say that afterwards.
-int remember_refused_certificate(int accepted, X509_STORE_CTX* store) {
-  if (accepted == 1) return accepted;
+/// For SSL_CTX_set_verify(). Applies the rules to each certificate that OpenSSL has accepted. Stores with the connection which
+/// certificate was rejected and why, because OpenSSL cannot say that afterwards.
+int judge_certificate(int accepted, X509_STORE_CTX* store) {
   auto* ssl = static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
-  if (ssl == nullptr) return accepted;
+  if (ssl == nullptr) return 0;
+  std::string why;
+  if (accepted == 1) {
+    X509* certificate = X509_STORE_CTX_get_current_cert(store);
+    const auto violation = rules_of(ssl).check(certificate, X509_STORE_CTX_get_error_depth(store));
+    if (!violation) return 1;
+    X509_STORE_CTX_set_error(store, violation->verify_error);
+    why = "the certificate of " + name_text(X509_get_subject_name(certificate)) + " " + violation->why;
+  } else {
+    why = why_refused(store);
+  }
   delete static_cast<std::string*>(SSL_get_ex_data(ssl, slot()));
-  SSL_set_ex_data(ssl, slot(), new std::string(why_refused(store)));
-  return accepted;
+  SSL_set_ex_data(ssl, slot(), new std::string(std::move(why)));
+  return 0;
 }
 
 }  // namespace
 
 Result<std::unique_ptr<TlsContext>> TlsContext::open(TlsSettings settings) {
+  const TlsRules& rules = settings.rules;
+  const bool checks_certificates = !rules.crl_file.empty() || !rules.allowed_common_names.empty() || !rules.allowed_hosts.empty();
+  if (checks_certificates && settings.verify_mode == SSL_VERIFY_NONE)
+    return fail(Errc::invalid_argument, "a revocation list or allowed names require a trusted certificate authority");
   std::unique_ptr<TlsContext> made(new TlsContext(std::move(settings)));
   made->stamp_ = made->stamp();
   auto context = made->load(true);
@@ -194,7 +237,8 @@ std::string TlsContext::stamp() const {
                std::to_string(info.st_mtim.tv_nsec);
     stamp += ';';
   };
-  for (const std::string* file : {&settings_.cert_file, &settings_.key_file, &settings_.ca_file}) add(file->c_str());
+  for (const std::string* file : {&settings_.cert_file, &settings_.key_file, &settings_.ca_file, &settings_.rules.crl_file})
+    add(file->c_str());
   if (settings_.system_trust && settings_.ca_file.empty()) {
     add(X509_get_default_cert_file());
     add(X509_get_default_cert_dir());
@@ -211,7 +255,9 @@ Result<SslContextPtr> TlsContext::load(bool may_prompt) const {
   if (!may_prompt) SSL_CTX_set_default_passwd_cb(context.get(), no_pass_phrase);
   if (settings_.protocols != nullptr)
     SSL_CTX_set_alpn_select_cb(context.get(), choose_protocol, const_cast<char*>(settings_.protocols));
-  SSL_CTX_set_verify(context.get(), settings_.verify_mode, remember_refused_certificate);
+  SSL_CTX_set_verify(context.get(), settings_.verify_mode, judge_certificate);
+  if (auto restricted = restrict_handshakes(context.get(), settings_.rules); !restricted) return fail(restricted.error());
+  if (auto attached = attach_rules(context.get(), settings_.rules); !attached) return fail(attached.error());
   if (auto read = read_files(context.get()); !read.has_value()) return fail(read.error());
   return context;
 }
@@ -286,6 +332,8 @@ bool is_address(const std::string& host) {
   ASN1_OCTET_STRING_free(address);
   return true;
 }
+
+bool common_name_is_user(const SSL* ssl) { return rules_of(ssl).rules().common_name_is_user; }
 
 std::string tls_failure(SSL* ssl, unsigned long code) {
   const auto* refused = static_cast<const std::string*>(SSL_get_ex_data(ssl, slot()));

@@ -1,5 +1,8 @@
+#include <unistd.h>
+
 #include <cstdio>
 #include <exception>
+#include <filesystem>
 #include <string>
 #include <vector>
 
@@ -10,13 +13,23 @@
 int main(int argc, char** argv) {
   using namespace conclave;
   const std::string version = CONCLAVE_VERSION;
-  const std::vector<std::string> arguments(argv + 1, argv + argc);
-  const app::Parsed parsed = app::parse_options(arguments, version);
+  std::vector<std::string> arguments(argv + 1, argv + argc);
+  if (std::filesystem::path(argv[0]).filename() == "etcd") arguments.insert(arguments.begin(), "--as-etcd");
+  std::vector<std::string> environment;
+  for (char** variable = environ; *variable != nullptr; ++variable) environment.emplace_back(*variable);
+  const app::Parsed parsed = app::parse_options(arguments, version, environment);
   if (!parsed.options) {
     std::fputs(parsed.output.c_str(), parsed.exit_code == 0 ? stdout : stderr);
     return parsed.exit_code;
   }
   app::StreamLog log(stderr, parsed.options->log_level, parsed.options->log_format, parsed.options->name);
+  // Whatever --log-level says, no option is passed over in silence.
+  app::StreamLog warnings(stderr, LogLevel::warning, parsed.options->log_format, parsed.options->name);
+  for (const std::string& warning : parsed.warnings) warnings.warning("configuration", {{"what", warning}});
+  if (const auto usable = app::check_not_etcd_directory(*parsed.options); !usable) {
+    log.error("cannot start", {{"why", usable.error().context}});
+    return app::exit_failed;
+  }
   try {
     return app::run(*parsed.options, version, log);
   } catch (const std::exception& error) {  // out of memory, or a bug

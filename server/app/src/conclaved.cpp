@@ -21,6 +21,7 @@
 #include "engine_driver.hpp"
 #include "event_relay.hpp"
 #include "scheduling.hpp"
+#include "service_manager.hpp"
 #include "settings.hpp"
 
 namespace conclave::app {
@@ -284,6 +285,7 @@ void Member::tell_ready() const {
               with_port(options_.listen_client, transport_->client_port()).c_str(),
               with_port(options_.listen_peer, transport_->peer_port()).c_str(), http.c_str(), options_.data_dir.c_str());
   std::fflush(stdout);
+  notify_ready();
 }
 
 }  // namespace

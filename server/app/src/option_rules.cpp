@@ -39,12 +39,6 @@ Result<void> check_joining(Options& options) {
   return fill_advertised(options.advertise_peer, options.listen_peer, "peer");
 }
 
-/// What a member was made with counts for its first start only: it may have moved since.
-bool is_first_start(const Options& options) {
-  std::error_code failed;
-  return !std::filesystem::exists(std::filesystem::path(options.data_dir) / "IDENTITY", failed);
-}
-
 Result<void> fill_cluster(Options& options) {
   const bool discovered = !options.discovery.empty() || !options.discovery_srv.empty();
   if (options.members_given && (discovered || options.join || options.cluster_given))
@@ -69,7 +63,8 @@ Result<void> fill_cluster(Options& options) {
     return invalid_value("name", options.name, "a name in " + list + ": " + names);
   }
   if (options.advertise_peer.empty()) options.advertise_peer = self->peer_address;
-  if (options.advertise_peer != self->peer_address && is_first_start(options)) {
+  // What a member was made with counts for its first start only: it may have moved since.
+  if (options.advertise_peer != self->peer_address && is_first_start(options.data_dir)) {
     return invalid_value("advertise-peer", options.advertise_peer,
                          "the address of " + options.name + " in " + list + ", " + self->peer_address);
   }
@@ -91,6 +86,30 @@ Result<void> check_pair(const TlsPaths& paths, const std::string& prefix) {
   return {};
 }
 
+/// A rule that nothing would enforce is an error.
+Result<void> check_tls_rules(const Options& options) {
+  const TlsRules& clients = options.client_tls.rules;
+  const TlsRules& peers = options.peer_tls.rules;
+  if (!clients.crl_file.empty() && (options.client_tls.cert_file.empty() || options.client_tls.trusted_ca_file.empty()))
+    return invalid("--client-crl-file requires --cert-file and --trusted-ca-file");
+  if (!options.client_cert_auth) {
+    if (!clients.allowed_common_names.empty()) return invalid("--client-cert-allowed-cn requires --client-cert-auth");
+    if (!clients.allowed_hosts.empty()) return invalid("--client-cert-allowed-hostname requires --client-cert-auth");
+  }
+  if (options.peer_tls.cert_file.empty()) {
+    if (!peers.crl_file.empty()) return invalid("--peer-crl-file requires --peer-cert-file");
+    if (!peers.allowed_common_names.empty()) return invalid("--peer-cert-allowed-cn requires --peer-cert-file");
+    if (!peers.allowed_hosts.empty()) return invalid("--peer-cert-allowed-hostname requires --peer-cert-file");
+    if (options.client_tls.cert_file.empty() && peers != TlsRules{})
+      return invalid("--tls-min-version, --tls-max-version and --cipher-suites require --cert-file or --peer-cert-file");
+  }
+  if (peers.version_min > peers.version_max) return invalid("--tls-min-version must not be above --tls-max-version");
+  const auto is_of_tls12 = [](const std::string& suite) { return suite.find("_WITH_") != std::string::npos; };
+  if (peers.version_min == TlsVersion::tls1_3 && !peers.cipher_suites.empty() && std::ranges::all_of(peers.cipher_suites, is_of_tls12))
+    return invalid("--cipher-suites has only suites of TLS 1.2, which --tls-min-version turns off");
+  return {};
+}
+
 Result<void> check_tls(const Options& options) {
   if (auto pair = check_pair(options.client_tls, ""); !pair.has_value()) return pair;
   if (auto pair = check_pair(options.peer_tls, "peer-"); !pair.has_value()) return pair;
@@ -103,10 +122,25 @@ Result<void> check_tls(const Options& options) {
     return invalid(cert ? "--peer-cert-file is required with --peer-trusted-ca-file"
                         : "--peer-trusted-ca-file is required with --peer-cert-file");
   }
-  return {};
+  return check_tls_rules(options);
 }
 
 }  // namespace
+
+bool is_first_start(const std::string& data_dir) {
+  std::error_code failed;
+  return !std::filesystem::exists(std::filesystem::path(data_dir) / "IDENTITY", failed);
+}
+
+Result<void> check_not_etcd_directory(const Options& options) {
+  const auto has = [&options](const char* part) {
+    std::error_code failed;
+    return std::filesystem::is_directory(std::filesystem::path(options.data_dir) / "member" / part, failed);
+  };
+  if (options.formats || !is_first_start(options.data_dir) || (!has("snap") && !has("wal"))) return {};
+  return invalid(options.data_dir + " is a data directory of etcd, which conclave must import first: move it aside, and start with "
+                 "--restore-from set to its new path, or run `conclave-restore --from`");
+}
 
 Result<void> complete(Options& options) {
   if (auto filled = fill_advertised(options.advertise_client, options.listen_client, "client"); !filled.has_value()) return filled;

@@ -8,12 +8,15 @@
 #include "conclave/base/duration_text.hpp"
 #include "conclave/base/member_list.hpp"
 #include "conclave/command_line/quantity.hpp"
+#include "conclave/net/cipher_suites.hpp"
+#include "option_limits.hpp"
 
 namespace conclave::app {
 
 using command_line::bytes_text;
 using command_line::parse_bytes;
 using command_line::parse_number;
+namespace bounds = option_limits;
 namespace {
 
 using Setter = std::function<Result<void>(Options&, std::string_view)>;
@@ -129,6 +132,53 @@ bool are_addresses(const std::vector<std::string>& items) {
   return std::ranges::all_of(items, [](const std::string& item) { return parse_address(item).has_value(); });
 }
 
+OptionSpec listen_addresses(std::string name, std::string help, std::string Options::*first,
+                            std::vector<std::string> Options::*more) {
+  return {std::move(name), "HOST:PORT,...", std::move(help), Options{}.*first,
+          "HOST:PORT with a port from 0 (any free port) to 65535, or several separated by commas",
+          [first, more](Options& options, std::string_view value) -> Result<void> {
+            const std::vector<std::string> items = items_of(value);
+            if (!std::ranges::all_of(items, [](const std::string& item) { return parse_address(item, true).has_value(); }))
+              return wrong();
+            options.*first = items.front();
+            options.*more = {items.begin() + 1, items.end()};
+            return {};
+          }};
+}
+
+OptionSpec tls_version(std::string name, const std::string& help, TlsVersion TlsRules::*field) {
+  return {std::move(name), "VERSION", help + " for clients and members: TLS1.2 or TLS1.3",
+          TlsRules{}.*field == TlsVersion::tls1_2 ? "TLS1.2" : "TLS1.3", "TLS1.2 or TLS1.3",
+          [field](Options& options, std::string_view value) -> Result<void> {
+            if (value != "TLS1.2" && value != "TLS1.3") return wrong();
+            const TlsVersion version = value == "TLS1.2" ? TlsVersion::tls1_2 : TlsVersion::tls1_3;
+            options.client_tls.rules.*field = options.peer_tls.rules.*field = version;
+            return {};
+          }};
+}
+
+Result<void> set_cipher_suites(Options& options, std::string_view value) {
+  options.client_tls.rules.cipher_suites = options.peer_tls.rules.cipher_suites = items_of(value);
+  return std::ranges::all_of(options.peer_tls.rules.cipher_suites, net::is_cipher_suite) ? Result<void>() : wrong();
+}
+
+OptionSpec revocation_list(std::string name, const std::string& whose, TlsPaths Options::*side) {
+  return {std::move(name), "FILE", "Revocation lists (PEM or DER) for the certificates of " + whose, "", "the path of a file",
+          [side](Options& options, std::string_view value) -> Result<void> {
+            if (value.empty()) return wrong();
+            (options.*side).rules.crl_file = std::string(value);
+            return {};
+          }};
+}
+
+OptionSpec allowed_names(std::string name, std::string help, TlsPaths Options::*side, std::vector<std::string> TlsRules::*field) {
+  return {std::move(name), "NAME,...", std::move(help), "", "names that are not empty, separated by commas",
+          [side, field](Options& options, std::string_view value) -> Result<void> {
+            const auto& names = (options.*side).rules.*field = items_of(value);
+            return std::ranges::find(names, "") == names.end() ? Result<void>() : wrong();
+          }};
+}
+
 Result<void> set_discovery(Options& options, std::string_view value) {
   constexpr std::string_view scheme = "conclave://";
   options.discovery = std::string(value);
@@ -185,15 +235,15 @@ std::vector<OptionSpec> member_options() {
       {"name", "NAME", "Name of this member: " + name_allowed, Options{}.name, name_allowed, set_name},
       text("data-dir", "DIR", "Data directory; created if missing", &Options::data_dir),
       address("listen-client", "Address to listen on for clients of the native protocol", &Options::listen_client, true),
-      address("listen-peer", "Address to listen on for other members", &Options::listen_peer, true),
-      with_default(address("listen-http",
-                           "Address to listen on for etcd's API (gRPC, v3 JSON, v2 keys), health checks, metrics and the dashboard at "
-                           "/ui; uses the TLS settings of the client port",
-                           &Options::listen_http, true),
+      listen_addresses("listen-peer", "Addresses to listen on for other members", &Options::listen_peer, &Options::more_peer),
+      with_default(listen_addresses("listen-http",
+                                    "Addresses to listen on for etcd's API (gRPC, v3 JSON, v2 keys), health checks, metrics and the "
+                                    "dashboard at /ui; uses the TLS settings of the client port",
+                                    &Options::listen_http, &Options::more_http),
                    "no HTTP or gRPC"),
-      with_default(address("listen-metrics",
-                           "Address to listen on for /metrics, /health, /livez and /readyz only, without TLS or authentication",
-                           &Options::listen_metrics, true),
+      with_default(listen_addresses("listen-metrics",
+                                    "Addresses to listen on for /metrics, /health, /livez and /readyz only, without TLS or authentication",
+                                    &Options::listen_metrics, &Options::more_metrics),
                    "none"),
       with_default(address("advertise-client", "Client address to advertise; required if --listen-client is 0.0.0.0 or [::]",
                            &Options::advertise_client),
@@ -243,12 +293,26 @@ std::vector<OptionSpec> tls_options() {
       file("key-file", "Private key (PEM) for --cert-file", &Options::client_tls, &TlsPaths::key_file),
       file("trusted-ca-file", "CA certificates (PEM) that verify client certificates", &Options::client_tls, &TlsPaths::trusted_ca_file),
       flag("client-cert-auth", "Require clients to present a certificate signed by --trusted-ca-file", &Options::client_cert_auth),
+      revocation_list("client-crl-file", "clients", &Options::client_tls),
+      allowed_names("client-cert-allowed-cn", "Accept only clients whose certificate has one of these common names",
+                    &Options::client_tls, &TlsRules::allowed_common_names),
+      allowed_names("client-cert-allowed-hostname", "Accept only clients whose certificate is valid for one of these hosts",
+                    &Options::client_tls, &TlsRules::allowed_hosts),
       with_default(file("peer-cert-file", "Certificate chain (PEM) presented to other members; must be valid for the host of --advertise-peer",
                         &Options::peer_tls, &TlsPaths::cert_file),
                    "no TLS between members"),
       file("peer-key-file", "Private key (PEM) for --peer-cert-file", &Options::peer_tls, &TlsPaths::key_file),
       file("peer-trusted-ca-file", "CA certificates (PEM) that verify the certificates of other members; required with --peer-cert-file",
            &Options::peer_tls, &TlsPaths::trusted_ca_file),
+      revocation_list("peer-crl-file", "other members", &Options::peer_tls),
+      allowed_names("peer-cert-allowed-cn", "Accept only members whose certificate has one of these common names", &Options::peer_tls,
+                    &TlsRules::allowed_common_names),
+      allowed_names("peer-cert-allowed-hostname", "Accept only members whose certificate is valid for one of these hosts",
+                    &Options::peer_tls, &TlsRules::allowed_hosts),
+      tls_version("tls-min-version", "Lowest TLS version", &TlsRules::version_min),
+      tls_version("tls-max-version", "Highest TLS version", &TlsRules::version_max),
+      {"cipher-suites", "NAME,...", "Cipher suites for clients and members, by their IANA names", "those of OpenSSL",
+       "IANA names as in Go, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, separated by commas", set_cipher_suites},
   };
 }
 
@@ -278,26 +342,30 @@ std::vector<OptionSpec> backup_options() {
 
 std::vector<OptionSpec> tuning_options() {
   return {
-      duration("heartbeat-interval", "Time between the leader's heartbeats", &Options::heartbeat_interval, milliseconds(10),
-               seconds(10)),
+      duration("heartbeat-interval", "Time between the leader's heartbeats", &Options::heartbeat_interval, bounds::heartbeat_min,
+               bounds::heartbeat_max),
       duration("election-timeout", "Time without a heartbeat before followers elect a new leader; at least three heartbeat intervals",
-               &Options::election_timeout, milliseconds(50), seconds(60)),
-      number("snapshot-entries", "Log entries between checkpoints of the state to disk", &Options::snapshot_entries, 100,
-             1'000'000'000),
-      bytes("max-request-bytes", "Maximum size of a client request", &Options::max_request_bytes, 4096, 1536 * 1024),
+               &Options::election_timeout, bounds::election_min, bounds::election_max),
+      number("snapshot-entries", "Log entries between checkpoints of the state to disk", &Options::snapshot_entries, bounds::snapshot_entries_min,
+             bounds::snapshot_entries_max),
+      bytes("max-request-bytes", "Maximum size of a client request", &Options::max_request_bytes, bounds::request_bytes_min,
+            bounds::request_bytes_max),
+      number("max-txn-ops", "Maximum operations in a transaction", &Options::max_txn_ops, 1, bounds::txn_ops_max),
+      duration("watch-progress-notify-interval", "Time between progress notifications to watches that ask for them",
+               &Options::watch_progress_interval, bounds::progress_min, bounds::progress_max),
       number("max-concurrent-streams", "Maximum concurrent requests on one gRPC (HTTP/2) connection", &Options::max_concurrent_streams,
-             1, 1'000'000),
+             1, bounds::streams_max),
       with_default(number("http-threads", "Threads that serve HTTP and gRPC connections", &Options::http_threads, 1, 16),
                    "half the processors, at most 8"),
-      duration("history-retention", "Age at which old revisions are compacted", &Options::history_retention, seconds(1),
-               std::chrono::hours(24 * 365)),
+      duration("history-retention", "Age at which old revisions are compacted", &Options::history_retention, bounds::retention_min,
+               bounds::retention_max),
       bytes("preallocate-bytes",
             "Size of each file of the Raft log, four times which is reserved on disk; lower it only for tests",
             &Options::preallocate_bytes, 1ULL << 20, 64ULL << 20),
-      bytes("history-bytes", "Size of the history above which the oldest revisions are compacted", &Options::history_bytes, 1ULL << 20,
-            1ULL << 40),
-      bytes("quota-bytes", "Size of current keys and values above which writes are rejected", &Options::quota_bytes, 1ULL << 20,
-            1ULL << 40),
+      bytes("history-bytes", "Size of the history above which the oldest revisions are compacted", &Options::history_bytes,
+            bounds::data_bytes_min, bounds::data_bytes_max),
+      bytes("quota-bytes", "Size of current keys and values above which writes are rejected", &Options::quota_bytes,
+            bounds::data_bytes_min, bounds::data_bytes_max),
       with_default(bytes("memory-max", "Memory limit of this process, near which writes that add data are rejected", &Options::memory_max,
                          64ULL << 20, 1ULL << 50),
                    "the cgroup's limit, else the machine's memory"),

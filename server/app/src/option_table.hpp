@@ -29,6 +29,9 @@ inline constexpr const char* general_group = "General";
 /// The error names the flag, the value and what is allowed.
 [[nodiscard]] Unexpected invalid_value(const std::string& name, std::string_view value, const std::string& allowed);
 
+/// True unless `data_dir` belongs to a member already.
+[[nodiscard]] bool is_first_start(const std::string& data_dir);
+
 /// Fills in what was left out and checks what belongs together.
 [[nodiscard]] Result<void> complete(Options& options);
 

@@ -1,6 +1,7 @@
 #include "conclave/app/options.hpp"
 
 #include "command_line.hpp"
+#include "etcd_translation.hpp"
 #include "option_table.hpp"
 
 namespace conclave::app {
@@ -22,7 +23,10 @@ constexpr const char* help_footer =
     "\n"
     "  # Add a member to that cluster\n"
     "  conclaved --name n4 --listen-client 10.0.0.4:7400 --listen-peer 10.0.0.4:7401 \\\n"
-    "    --join 10.0.0.1:7400";
+    "    --join 10.0.0.1:7400\n"
+    "\n"
+    "  # Take the place of etcd, with its flags and ETCD_* variables\n"
+    "  conclaved --as-etcd --name n1 --listen-client-urls http://127.0.0.1:2379";
 
 /// CLI11's callbacks for a switch abort on a value such as "maybe", or skip an empty one. Here both reach the table, which rejects them.
 void read_switches(CommandLine& line) {
@@ -53,6 +57,29 @@ std::string option_list() {
   return lines;
 }
 
+/// etcd has options of the same names with other values: milliseconds, and URLs.
+std::string hint_for_etcd_value(const std::map<std::string, std::string>& given, const std::string& error) {
+  const auto is_wrong = [&](const std::string& name) { return given.contains(name) && error.starts_with("--" + name + ": "); };
+  for (const std::string name : {"heartbeat-interval", "election-timeout"})
+    if (is_wrong(name) && given.at(name).find_first_not_of("0123456789") == std::string::npos)
+      return " (a bare number is seconds; write " + given.at(name) + "ms, or add --as-etcd to take etcd's options)";
+  if (is_wrong("initial-cluster") && given.at("initial-cluster").find("://") != std::string::npos)
+    return " (add --as-etcd to take etcd's URLs)";
+  return {};
+}
+
+Parsed parse_as_etcd(std::span<const std::string> arguments, const std::string& version, std::span<const std::string> environment) {
+  auto read = read_etcd_arguments(arguments, environment);
+  if (!read) return usage_error(read.error().context);
+  if (!read->text_flag.empty()) return parse_options({&read->text_flag, 1}, version);
+  const auto translation = EtcdTranslation::of(std::move(*read));
+  if (!translation) return usage_error(translation.error().context);
+  auto options = assemble(translation->given());
+  if (!options) return usage_error(options.error().context);
+  translation->adjust(*options);
+  return {std::move(*options), {}, 0, translation->warnings()};
+}
+
 }  // namespace
 
 CommandLine::CommandLine(const std::string& version)
@@ -73,11 +100,15 @@ CommandLine::CommandLine(const std::string& version)
   app.add_option("--config", config, "Read options from this TOML file, whose keys are the flags without dashes; flags take precedence")
       ->type_name("FILE")
       ->group(general_group);
+  // parse_options() handles the flag before CLI11 runs, so only a form with a value arrives here.
+  app.add_flag("--as-etcd", "Take etcd's flags and ETCD_* variables, beside the options that etcd does not have")
+      ->group(general_group);
   app.add_flag("--list-options", lists_options)->group("");
   app.set_version_flag("--version", "conclaved " + version, "Print the version and exit")->group(general_group);
 }
 
-Parsed parse_options(std::span<const std::string> arguments, const std::string& version) {
+Parsed parse_options(std::span<const std::string> arguments, const std::string& version, std::span<const std::string> environment) {
+  if (has_as_etcd(arguments)) return parse_as_etcd(arguments, version, environment);
   CommandLine line(version);
   command_line::Sources sources{.files = {{"config"}}};
   try {
@@ -87,13 +118,18 @@ Parsed parse_options(std::span<const std::string> arguments, const std::string& 
   } catch (const CLI::CallForVersion& text) {
     return {std::nullopt, std::string(text.what()) + "\n", 0};
   } catch (const CLI::ParseError& error) {
+    if (const auto of_etcd = explain_etcd_flag(arguments)) return usage_error(*of_etcd);
     return usage_error(command_line::explain(line.app, error) + "; see conclaved --help");
   }
   if (line.lists_options) return {std::nullopt, option_list(), 0};
+  if (line.app.count("--as-etcd") != 0) return usage_error("--as-etcd takes no value, and cannot be set in a file");
   read_switches(line);
   auto options = assemble(line.given);
-  if (!options.has_value()) return usage_error(command_line::with_place(sources.used, options.error().context));
-  return {std::move(*options), {}, 0};
+  if (!options.has_value()) {
+    const std::string& error = options.error().context;
+    return usage_error(command_line::with_place(sources.used, error) + hint_for_etcd_value(line.given, error));
+  }
+  return {std::move(*options), {}, 0, unused_etcd_variables(environment)};
 }
 
 }  // namespace conclave::app

@@ -39,9 +39,19 @@ std::string random_secret() {
   return secret;
 }
 
-transport::TlsFiles files(const TlsPaths& paths) { return {paths.cert_file, paths.key_file, paths.trusted_ca_file}; }
+transport::TlsFiles files(const TlsPaths& paths) { return {paths.cert_file, paths.key_file, paths.trusted_ca_file, paths.rules}; }
 
 }  // namespace
+
+std::vector<http::ListenAddress> http_addresses(const std::vector<std::string>& addresses, bool plain) {
+  std::vector<http::ListenAddress> parsed;
+  for (const std::string& text : addresses) {
+    const auto address = parse_address(text, true);
+    CONCLAVE_ASSERT(address.has_value());
+    parsed.push_back({address->host, address->port, plain});
+  }
+  return parsed;
+}
 
 engine::Config engine_settings(const Options& options, const std::string& version, Incarnation incarnation) {
   engine::Config config;
@@ -60,6 +70,7 @@ engine::Config engine_settings(const Options& options, const std::string& versio
   config.client_address = options.advertise_client;
   config.http_address = options.advertise_http;
   config.snapshot_entries = options.snapshot_entries;
+  config.bookmark_interval = options.watch_progress_interval;
   config.history_retention = options.history_retention;
   config.history_bytes_max = options.history_bytes;
   return config;
@@ -88,6 +99,7 @@ transport::Config transport_settings(const Options& options, Incarnation incarna
   config.let_in_at = options.let_in_at;
   config.listen_client = options.listen_client;
   config.listen_peer = options.listen_peer;
+  config.more_listen_peer = options.more_peer;
   config.client_tls = files(options.client_tls);
   config.client_cert_auth = options.client_cert_auth;
   config.peer_tls = files(options.peer_tls);
@@ -102,8 +114,10 @@ gateway::Config http_settings(const Options& options, const std::string& version
     config.http.host = address->host;
     config.http.port = address->port;
   }
+  config.http.more = http_addresses(options.more_http, false);
+  for (http::ListenAddress& address : http_addresses(options.plain_http, true)) config.http.more.push_back(std::move(address));
   config.http.tls = {options.client_tls.cert_file, options.client_tls.key_file, options.client_tls.trusted_ca_file,
-                     options.client_cert_auth};
+                     options.client_cert_auth, options.client_tls.rules};
   config.cluster = cluster_id(options);
   config.version = version;
   config.peer_tls = !options.peer_tls.cert_file.empty();

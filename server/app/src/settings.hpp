@@ -18,6 +18,8 @@ namespace conclave::app {
 [[nodiscard]] storage::Options storage_settings(const Options& options, raft::Membership bootstrap);
 [[nodiscard]] transport::Config transport_settings(const Options& options, Incarnation incarnation, std::uint64_t seed);
 [[nodiscard]] AuditLog::Options audit_settings(const Options& options);
+/// Requires addresses that the options have accepted.
+[[nodiscard]] std::vector<http::ListenAddress> http_addresses(const std::vector<std::string>& addresses, bool plain);
 /// Only where HTTP is asked for.
 [[nodiscard]] gateway::Config http_settings(const Options& options, const std::string& version, const Descriptors& descriptors);
 /// Those of `members` that are not this one.

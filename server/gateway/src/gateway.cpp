@@ -1,5 +1,6 @@
 #include "conclave/gateway/gateway.hpp"
 
+#include <algorithm>
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
 #include <atomic>
@@ -31,7 +32,9 @@ std::string refusal_body(const http::Refusal& refused) {
 }
 
 CallSettings call_settings(const Config& config) {
-  return {config.cluster, config.limits, {config.peer_tls, config.http.tls.enabled()}, {}, config.scratch_directory};
+  JsonLimits json;
+  json.message_bytes_max = std::max(json.message_bytes_max, 2 * config.limits.value_bytes_max);  // base64, and room
+  return {config.cluster, config.limits, {config.peer_tls, config.http.tls.enabled()}, json, config.scratch_directory};
 }
 
 /// The counters of the HTTP threads, added up.

@@ -64,7 +64,8 @@ void judge_answer(const Status& state, ClusterId cluster, const std::string& add
 
 Result<void> ask_member(const raft::Member& member, ClusterId cluster, const std::optional<TlsOptions>& tls,
                         std::chrono::milliseconds timeout, OtherMember& other) {
-  if (!member.client_address.empty()) {
+  // A member that let the system choose its port has recorded port 0.
+  if (!member.client_address.empty() && !member.client_address.ends_with(":0")) {
     auto link = open_probe(member.client_address, tls, timeout);
     if (!link) return fail(link.error());
     const auto state = state_at(*link, timeout);

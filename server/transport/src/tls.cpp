@@ -29,6 +29,7 @@ Result<std::unique_ptr<net::TlsContext>> open_tls(const TlsFiles& files, TlsPoli
   settings.protocols = protocol_name;
   settings.verify_mode = verify_mode(files, policy);
   settings.host_name_rules = host_name_rules;
+  settings.rules = files.rules;
   settings.reloaded = [file = files.cert_file, &log, &counters](const Result<void>& outcome) {
     ++(outcome ? counters.certificates_loaded : counters.certificates_failed);
     if (outcome) return log.info("certificates reloaded", {{"file", file}});
@@ -41,7 +42,7 @@ Result<std::unique_ptr<net::TlsContext>> open_tls(const TlsFiles& files, TlsPoli
 
 std::string verified_common_name(SSL* ssl) {
   X509* certificate = SSL_get0_peer_certificate(ssl);
-  if (certificate == nullptr || SSL_get_verify_result(ssl) != X509_V_OK) return {};
+  if (certificate == nullptr || SSL_get_verify_result(ssl) != X509_V_OK || !net::common_name_is_user(ssl)) return {};
   std::array<char, protocol::identity_bytes_max> name{};
   const int length =
       X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName, name.data(), static_cast<int>(name.size()));

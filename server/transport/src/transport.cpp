@@ -55,7 +55,7 @@ struct Transport::Parts {
   std::unique_ptr<ClientTable> clients;
   std::unique_ptr<PeerTable> peers;
   std::unique_ptr<Listener> client_listener;
-  std::unique_ptr<Listener> peer_listener;
+  std::vector<std::unique_ptr<Listener>> peer_listeners;
   asio::steady_timer sweeper;
   std::unique_ptr<asio::signal_set> signals;
   std::function<void(int)> on_signal;
@@ -80,24 +80,27 @@ Result<void> Transport::Parts::open() {
                                     [this](asio::ip::tcp::socket socket) { clients->accept(std::move(socket)); });
   if (!for_clients.has_value()) return fail(for_clients.error());
   client_listener = std::move(*for_clients);
-  auto for_peers =
-      Listener::open(hub.io, config.listen_peer, log, [this](asio::ip::tcp::socket socket) { peers->accept(std::move(socket)); });
-  if (!for_peers.has_value()) return fail(for_peers.error());
-  peer_listener = std::move(*for_peers);
+  std::vector<std::string> addresses = config.more_listen_peer;
+  addresses.insert(addresses.begin(), config.listen_peer);
+  for (const std::string& address : addresses) {
+    auto for_peers = Listener::open(hub.io, address, log, [this](asio::ip::tcp::socket socket) { peers->accept(std::move(socket)); });
+    if (!for_peers.has_value()) return fail(for_peers.error());
+    peer_listeners.push_back(std::move(*for_peers));
+  }
   return {};
 }
 
 void Transport::Parts::start() {
   if (std::exchange(started, true)) return;
   client_listener->start();
-  peer_listener->start();
+  for (const auto& listener : peer_listeners) listener->start();
   sweep();
   if (signals != nullptr) wait_for_signal();
 }
 
 void Transport::Parts::stop() {
   client_listener->stop();
-  peer_listener->stop();
+  for (const auto& listener : peer_listeners) listener->stop();
   sweeper.cancel();
   if (signals != nullptr) signals->cancel();
   const Error why{Errc::shutting_down, "this member is shutting down"};
@@ -155,7 +158,7 @@ engine::PeerLinks& Transport::peers() { return *parts_->peers; }
 engine::ClientLinks& Transport::clients() { return *parts_->clients; }
 const Counters& Transport::counters() const { return parts_->counters; }
 std::uint16_t Transport::client_port() const { return parts_->client_listener->port(); }
-std::uint16_t Transport::peer_port() const { return parts_->peer_listener->port(); }
+std::uint16_t Transport::peer_port() const { return parts_->peer_listeners.front()->port(); }
 
 asio::io_context& Transport::io() { return parts_->hub.io; }
 

@@ -39,7 +39,11 @@ TEST_CASE("a wrong value names the flag, the value and what is allowed, and exit
       {{"--heartbeat-interval", "100"}, "--heartbeat-interval", "'100'", "10ms to 10s"},
       {{"--election-timeout", "1h"}, "--election-timeout", "'1h'", "50ms to 1m"},
       {{"--election-timeout", "200ms"}, "--election-timeout", "'200ms'", "300ms"},
-      {{"--max-request-bytes", "4MB"}, "--max-request-bytes", "'4MB'", "4KiB to 1536KiB"},
+      {{"--max-request-bytes", "4MB"}, "--max-request-bytes", "'4MB'", "4KiB to 10MiB"},
+      {{"--max-txn-ops", "10001"}, "--max-txn-ops", "'10001'", "1 to 10000"},
+      {{"--listen-peer", "h:1,,h:2"}, "--listen-peer", "'h:1,,h:2'", "HOST:PORT"},
+      {{"--tls-min-version", "TLS1.1"}, "--tls-min-version", "'TLS1.1'", "TLS1.2 or TLS1.3"},
+      {{"--cipher-suites", "TLS_RSA_WITH_NULL_SHA"}, "--cipher-suites", "'TLS_RSA_WITH_NULL_SHA'", "IANA names"},
       {{"--quota-bytes", "99999999999999999999"}, "--quota-bytes", "'99999999999999999999'", "1MiB to 1TiB"},
       {{"--snapshot-entries", "-1"}, "--snapshot-entries", "'-1'", "100 to 1000000000"},
       {{"--log-level", "loud"}, "--log-level", "'loud'", "debug, info, warning, error"},
@@ -66,6 +70,27 @@ TEST_CASE("a wrong value names the flag, the value and what is allowed, and exit
     CHECK(parsed.output.find(wrong.value) != std::string::npos);
     CHECK(parsed.output.find(wrong.allowed) != std::string::npos);
   }
+}
+
+TEST_CASE("a TLS rule that nothing would enforce is refused") {
+  const auto [flags, error] = GENERATE(table<std::vector<std::string>, std::string>({
+      {{"--client-crl-file=f"}, "--client-crl-file requires"},
+      {{"--trusted-ca-file=f", "--client-cert-allowed-cn=a"}, "--client-cert-allowed-cn requires --client-cert-auth"},
+      {{"--trusted-ca-file=f", "--client-cert-allowed-hostname=a"}, "--client-cert-allowed-hostname requires --client-cert-auth"},
+      {{"--peer-crl-file=f"}, "--peer-crl-file requires"},
+      {{"--peer-cert-allowed-cn=a"}, "--peer-cert-allowed-cn requires"},
+      {{"--peer-cert-allowed-hostname=a"}, "--peer-cert-allowed-hostname requires"},
+      {{"--peer-cert-allowed-cn="}, "names that are not empty"},
+      {{"--tls-min-version=TLS1.3", "--tls-max-version=TLS1.2"}, "must not be above"},
+      {{"--tls-min-version=TLS1.3", "--cipher-suites=TLS_RSA_WITH_AES_128_GCM_SHA256"}, "only suites of TLS 1.2"},
+  }));
+  std::vector<std::string> arguments = flags;
+  arguments.insert(arguments.end(), {"--cert-file=c", "--key-file=k"});
+  const Parsed parsed = parse(arguments);
+  INFO(parsed.output);
+  CHECK(parsed.exit_code == 2);
+  CHECK(parsed.output.find(error) != std::string::npos);
+  CHECK(parse({"--tls-min-version=TLS1.3"}).output.find("require --cert-file or --peer-cert-file") != std::string::npos);
 }
 
 TEST_CASE("an unknown flag is refused by name with exit 2") {

@@ -20,8 +20,19 @@ class Certificates:
         self.ca = self.certificate("ca")
         self._openssl(*NEW, "-subj", "/CN=ca", "-keyout", "ca.key", "-out", "ca.pem")
         for name in names:
-            self._openssl(*NEW, "-subj", f"/CN={name}", "-keyout", f"{name}.key", "-out", f"{name}.pem", "-CA", "ca.pem", "-CAkey", "ca.key",
-                          "-addext", "subjectAltName=IP:127.0.0.1,DNS:localhost", "-addext", "basicConstraints=CA:FALSE")
+            self.issue(name)
+
+    def issue(self, name: str, hosts: str = "IP:127.0.0.1,DNS:localhost") -> None:
+        self._openssl(*NEW, "-subj", f"/CN={name}", "-keyout", f"{name}.key", "-out", f"{name}.pem", "-CA", "ca.pem", "-CAkey", "ca.key",
+                      "-addext", f"subjectAltName={hosts}", "-addext", "basicConstraints=CA:FALSE")
+
+    def revocation_list(self, *names: str, form: str = "PEM") -> bytes:
+        """A list that revokes these certificates, as PEM or DER."""
+        serials = [self._openssl("x509", "-in", f"{name}.pem", "-noout", "-serial").decode().strip().removeprefix("serial=") for name in names]
+        (self.directory / "index").write_text("".join(f"R\t491231000000Z\t200101000000Z\t{serial}\tunknown\t/CN=x\n" for serial in serials))
+        (self.directory / "ca.conf").write_text("[ca]\ndefault_ca=own\n[own]\ndatabase=index\ndefault_md=sha256\ndefault_crl_days=2\n")
+        self._openssl("ca", "-config", "ca.conf", "-gencrl", "-cert", "ca.pem", "-keyfile", "ca.key", "-out", "ca.crl")
+        return self._openssl("crl", "-in", "ca.crl", "-outform", form)
 
     def _openssl(self, *words: str) -> bytes:
         return subprocess.run(["openssl", *words], cwd=self.directory, check=True, capture_output=True, timeout=TIMEOUT).stdout

@@ -4,8 +4,10 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "conclave/base/time.hpp"
+#include "conclave/base/tls_rules.hpp"
 #include "conclave/http_core/http2_session.hpp"
 #include "conclave/http_core/message.hpp"
 #include "conclave/http_core/request_parser.hpp"
@@ -18,6 +20,7 @@ struct TlsFiles {
   std::string key_file;
   std::string trusted_ca_file;       ///< for client certificates; may be empty
   bool require_client_cert = false;  ///< refuse who shows no certificate that trusted_ca_file vouches for
+  TlsRules rules{};
   [[nodiscard]] bool enabled() const { return !cert_file.empty(); }
 };
 
@@ -44,9 +47,17 @@ struct Limits {
   Duration ping_timeout = seconds(20);       ///< for the answer
 };
 
+/// A further address of a server.
+struct ListenAddress {
+  std::string host;
+  std::uint16_t port = 0;
+  bool plain = false;  ///< without TLS, even if the server has certificates
+};
+
 struct Options {
   std::string host = "127.0.0.1";
   std::uint16_t port = 0;  ///< 0: the system chooses
+  std::vector<ListenAddress> more{};  ///< they share the handler and the limits
   TlsFiles tls;
   Limits limits;
   /// Speak HTTP/2, too: with clients that ask for it in the TLS handshake, and with those that begin with its preface.

@@ -21,7 +21,7 @@ namespace conclave::http {
 /// once.
 class Server {
  public:
-  /// Binds the port, loads the certificates and accepts as soon as the io_context runs. `io` and `log` outlive the server.
+  /// Binds the ports, loads the certificates and accepts as soon as the io_context runs. `io` and `log` outlive the server.
   [[nodiscard]] static Result<std::unique_ptr<Server>> open(asio::io_context& io, Options options, Handler handler, LogSink& log);
   /// Closes everything at once.
   ~Server();
@@ -33,6 +33,7 @@ class Server {
   /// before either io_context runs, and destroy this server first.
   [[nodiscard]] std::unique_ptr<Server> add_thread(asio::io_context& io, Handler handler);
 
+  /// Of the first address.
   [[nodiscard]] std::uint16_t port() const;
   [[nodiscard]] const Counters& counters() const;
 

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "conclave/base/result.hpp"
+#include "conclave/base/tls_rules.hpp"
 
 namespace conclave::net {
 
@@ -27,6 +28,7 @@ struct TlsSettings {
   int verify_mode = SSL_VERIFY_NONE;
   bool system_trust = false;         ///< without a ca_file the system's authorities are trusted
   unsigned int host_name_rules = 0;  ///< X509_CHECK_FLAG_...: how a certificate has to name a host
+  TlsRules rules;                    ///< its revocation lists are reloaded with the other files
   /// Called after changed files were reloaded, or failed to load. May be empty.
   std::function<void(const Result<void>&)> reloaded;
 };
@@ -37,7 +39,7 @@ struct TlsSettings {
 /// thread-safe.
 class TlsContext {
  public:
-  /// Errors: io_error, which names the file and what is wrong with it.
+  /// Errors: io_error, which names the file and what is wrong with it; invalid_argument for rules that cannot be enforced.
   [[nodiscard]] static Result<std::unique_ptr<TlsContext>> open(TlsSettings settings);
 
   /// For a connection that was accepted. Never NULL.
@@ -62,6 +64,9 @@ class TlsContext {
 
 /// True if `host` is a literal address and no name.
 [[nodiscard]] bool is_address(const std::string& host);
+
+/// Whether the common name of the other side's certificate names a user, by the rules of the TlsContext that made `ssl`.
+[[nodiscard]] bool common_name_is_user(const SSL* ssl);
 
 /// Why a handshake, a read or a write failed: whose certificate was refused and for what, or what else OpenSSL says. `code`: of its
 /// error queue.

@@ -11,6 +11,7 @@
 #include "conclave/base/member_list.hpp"
 #include "conclave/base/result.hpp"
 #include "conclave/base/time.hpp"
+#include "conclave/base/tls_rules.hpp"
 
 namespace conclave::app {
 
@@ -24,6 +25,7 @@ struct TlsPaths {
   std::string cert_file;
   std::string key_file;
   std::string trusted_ca_file;
+  TlsRules rules{};
   bool operator==(const TlsPaths&) const = default;
 };
 
@@ -38,6 +40,10 @@ struct Options {
   std::string advertise_client;                ///< after parsing: never empty
   std::string advertise_peer;                  ///< after parsing: never empty
   std::string advertise_http;                  ///< after parsing: empty only without HTTP
+  std::vector<std::string> more_peer;          ///< further addresses like `listen_peer`
+  std::vector<std::string> more_http;          ///< further addresses like `listen_http`
+  std::vector<std::string> plain_http;         ///< further addresses that serve HTTP without `client_tls`
+  std::vector<std::string> more_metrics;       ///< further addresses like `listen_metrics`
   std::vector<std::string> cors;               ///< origins whose pages may ask; "*": all
   std::vector<InitialMember> initial_cluster;  ///< after parsing: sorted by name, contains `name` unless this member joins
   bool cluster_given = false;                  ///< --initial-cluster was given; without a list this member is alone
@@ -46,6 +52,7 @@ struct Options {
   bool realtime = false;                       ///< the threads that replicate have a real-time priority
   bool join = false;                           ///< it is added to a cluster that runs and was not one of its first members
   std::vector<std::string> join_endpoints;     ///< where that cluster's clients connect; empty: `initial_cluster` tells who it is
+  bool cluster_exists = false;                 ///< with `join`: `initial_cluster` has the present members, and the token is a guess
   bool standby = false;                        ///< it joins as a spare
   std::string join_user;                       ///< who asks at join_endpoints; empty: nobody, or the certificate's name
   std::string join_password_file;
@@ -65,6 +72,8 @@ struct Options {
   Duration election_timeout = seconds(1);
   std::uint64_t snapshot_entries = 100'000;
   std::uint64_t max_request_bytes = 1536 * 1024;
+  std::uint64_t max_txn_ops = 128;
+  Duration watch_progress_interval = seconds(10);
   std::uint64_t max_concurrent_streams = 2'000;  ///< of one HTTP/2 connection
   std::uint64_t http_threads = 0;                ///< zero: by the number of processors
   Duration history_retention = std::chrono::hours(1);
@@ -88,12 +97,18 @@ struct Parsed {
   std::optional<Options> options;
   std::string output;
   int exit_code = 0;
+  std::vector<std::string> warnings{};  ///< about options and variables that are not used as they were given
 };
 
 inline constexpr int exit_usage = 2;
 
 /// Reads flags (without the program's name) and the file named by --config; a flag wins over the file. A wrong value names the
-/// flag, the value and what is allowed, with exit code 2.
-[[nodiscard]] Parsed parse_options(std::span<const std::string> arguments, const std::string& version);
+/// flag, the value and what is allowed, with exit code 2. With --as-etcd it reads etcd's flags, and the ETCD_* variables among the
+/// NAME=VALUE entries of `environment`.
+[[nodiscard]] Parsed parse_options(std::span<const std::string> arguments, const std::string& version,
+                                   std::span<const std::string> environment = {});
+
+/// Fails, with advice, if a member would be started in a data directory of etcd. Changes nothing.
+[[nodiscard]] Result<void> check_not_etcd_directory(const Options& options);
 
 }  // namespace conclave::app

@@ -3,9 +3,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "conclave/base/ids.hpp"
 #include "conclave/base/time.hpp"
+#include "conclave/base/tls_rules.hpp"
 #include "conclave/mvcc/limits.hpp"
 #include "conclave/protocol/limits.hpp"
 
@@ -16,6 +18,7 @@ struct TlsFiles {
   std::string cert_file;
   std::string key_file;
   std::string trusted_ca_file;  ///< may be empty for clients, never for peers
+  TlsRules rules{};
   [[nodiscard]] bool enabled() const { return !cert_file.empty(); }
 };
 
@@ -55,6 +58,7 @@ struct Config {
   Index let_in_at;
   std::string listen_client;  ///< HOST:PORT; port 0: the system chooses
   std::string listen_peer;
+  std::vector<std::string> more_listen_peer;  ///< further addresses for members
   TlsFiles client_tls;
   bool client_cert_auth = false;  ///< refuse clients without a certificate that client_tls.trusted_ca_file vouches for
   TlsFiles peer_tls;              ///< always mutual

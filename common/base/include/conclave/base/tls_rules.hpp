@@ -1,0 +1,26 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace conclave {
+
+enum class TlsVersion : std::uint8_t { tls1_2, tls1_3 };
+
+/// What one side of TLS demands beyond a certificate from a trusted authority. The defaults demand nothing more.
+struct TlsRules {
+  TlsVersion version_min = TlsVersion::tls1_2;
+  TlsVersion version_max = TlsVersion::tls1_3;
+  /// IANA names; empty: OpenSSL's defaults. TLS 1.3 keeps its defaults unless the list has one of its suites.
+  std::vector<std::string> cipher_suites{};
+  /// Certificate revocation lists, PEM or DER; empty: none. Certificates are matched by serial number.
+  std::string crl_file{};
+  std::vector<std::string> allowed_common_names{};  ///< the other side's certificate has one of them; empty: any
+  std::vector<std::string> allowed_hosts{};         ///< it is valid for one of these names or addresses; empty: any
+  bool common_name_is_user = true;                  ///< false: a certificate admits a client, but does not log it in
+
+  bool operator==(const TlsRules&) const = default;
+};
+
+}  // namespace conclave

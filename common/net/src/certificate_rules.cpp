@@ -1,0 +1,84 @@
+#include "certificate_rules.hpp"
+
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/x509v3.h>
+
+#include <algorithm>
+
+#include "conclave/net/tls_context.hpp"
+
+namespace conclave::net {
+namespace {
+
+/// Of several common names the last one counts, as in Go.
+std::optional<std::string> last_common_name(const X509* certificate) {
+  const X509_NAME* subject = X509_get_subject_name(certificate);
+  int last = -1;
+  for (int at = -1; (at = X509_NAME_get_index_by_NID(subject, NID_commonName, at)) >= 0;) last = at;
+  if (last < 0) return std::nullopt;
+  unsigned char* text = nullptr;
+  const int size = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, last)));
+  if (size < 0) return std::nullopt;
+  std::string name(text, text + size);
+  OPENSSL_free(text);
+  return name;
+}
+
+bool is_valid_for(X509* certificate, const std::string& host) {
+  if (is_address(host)) return X509_check_ip_asc(certificate, host.c_str(), 0) == 1;
+  if (host.starts_with('.')) return false;  // OpenSSL would read it as any host of that domain
+  constexpr unsigned int flags = X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT;
+  return X509_check_host(certificate, host.c_str(), host.size(), flags, nullptr) == 1;
+}
+
+}  // namespace
+
+Result<CertificateRules> CertificateRules::load(const TlsRules& rules) {
+  CertificateRules loaded;
+  loaded.rules_ = rules;
+  if (rules.crl_file.empty()) return loaded;
+  const std::unique_ptr<BIO, decltype(&BIO_free)> file(BIO_new_file(rules.crl_file.c_str(), "rb"), BIO_free);
+  if (file == nullptr) return fail(Errc::io_error, "the file is not readable");
+  ERR_clear_error();
+  while (X509_CRL* list = PEM_read_bio_X509_CRL(file.get(), nullptr, nullptr, nullptr))
+    loaded.lists_.emplace_back(list, X509_CRL_free);
+  // A file that is cut off in its second list must not pass for one that has only the first.
+  bool whole = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
+  if (loaded.lists_.empty() && BIO_ctrl(file.get(), BIO_CTRL_RESET, 0, nullptr) == 0) {
+    if (X509_CRL* list = d2i_X509_CRL_bio(file.get(), nullptr)) loaded.lists_.emplace_back(list, X509_CRL_free);
+    char next = 0;
+    whole = BIO_read(file.get(), &next, 1) <= 0;
+  }
+  ERR_clear_error();
+  if (loaded.lists_.empty()) return fail(Errc::io_error, "the file has no revocation list in PEM or DER");
+  if (!whole) return fail(Errc::io_error, "the file is incomplete or damaged");
+  return loaded;
+}
+
+// OpenSSL's own check would reject everybody once a list has expired, and the certificates of every authority without a list. etcd
+// compares serial numbers only, and its operators' files are made for that.
+bool CertificateRules::is_revoked(const X509* certificate) const {
+  return std::ranges::any_of(lists_, [certificate](const CrlPtr& list) {
+    X509_REVOKED* entry = nullptr;
+    return X509_CRL_get0_by_serial(list.get(), &entry, X509_get0_serialNumber(certificate)) != 0;
+  });
+}
+
+std::optional<CertificateRules::Violation> CertificateRules::check(X509* certificate, int depth) const {
+  // No list revokes a root, but its serial number may equal that of a certificate that it issued.
+  const bool is_root = depth > 0 && (X509_get_extension_flags(certificate) & EXFLAG_SS) != 0;
+  if (!is_root && is_revoked(certificate)) return Violation{X509_V_ERR_CERT_REVOKED, "is revoked by " + rules_.crl_file};
+  if (depth > 0) return std::nullopt;
+  if (const auto& names = rules_.allowed_common_names; !names.empty()) {
+    const auto name = last_common_name(certificate);
+    if (!name || std::ranges::find(names, *name) == names.end())
+      return Violation{X509_V_ERR_CERT_REJECTED, "has none of the allowed common names"};
+  }
+  const auto& hosts = rules_.allowed_hosts;
+  if (!hosts.empty() && std::ranges::none_of(hosts, [&](const std::string& host) { return is_valid_for(certificate, host); }))
+    return Violation{X509_V_ERR_CERT_REJECTED, "is valid for none of the allowed host names"};
+  return std::nullopt;
+}
+
+}  // namespace conclave::net

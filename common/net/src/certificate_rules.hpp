@@ -1,0 +1,40 @@
+#pragma once
+
+#include <openssl/x509.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "conclave/base/result.hpp"
+#include "conclave/base/tls_rules.hpp"
+
+namespace conclave::net {
+
+/// The rules for the other side's certificates, with the revocation lists as they were read. Immutable, so handshakes on several
+/// threads may share it.
+class CertificateRules {
+ public:
+  struct Violation {
+    int verify_error = 0;  ///< X509_V_ERR_..., which chooses the alert
+    std::string why;       ///< continues "the certificate of NAME "
+  };
+
+  /// Errors: io_error, with what is wrong with the file `rules.crl_file`.
+  [[nodiscard]] static Result<CertificateRules> load(const TlsRules& rules);
+
+  /// For a certificate of a verified chain. `depth` is zero for the other side's own.
+  [[nodiscard]] std::optional<Violation> check(X509* certificate, int depth) const;
+  [[nodiscard]] const TlsRules& rules() const { return rules_; }
+
+ private:
+  using CrlPtr = std::unique_ptr<X509_CRL, decltype(&X509_CRL_free)>;
+
+  [[nodiscard]] bool is_revoked(const X509* certificate) const;
+
+  TlsRules rules_;
+  std::vector<CrlPtr> lists_;
+};
+
+}  // namespace conclave::net
