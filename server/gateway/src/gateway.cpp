@@ -1,5 +1,6 @@
 #include "conclave/gateway/gateway.hpp"
 
+#include <algorithm>
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
 #include <atomic>
