@@ -1,5 +1,6 @@
 #include "conclave/gateway_core/kv_answer.hpp"
 
+#include <algorithm>
 #include <span>
 
 #include "conclave/gateway_core/kv_request.hpp"
@@ -25,27 +26,54 @@ void write_range(const etcdserverpb::RangeRequest& ask, Results& left, etcdserve
   out.set_count(number(count));
 }
 
-/// Answers within a transaction name just the revision.
-template <class Answer>
-Answer& with_revision(Answer& answer, Revision revision) {
-  answer.mutable_header()->set_revision(number(revision.value()));
-  return answer;
+bool changed_keys(const mvcc::OpResult& result) {
+  if (const auto* erased = std::get_if<mvcc::DeleteResult>(&result.body)) return erased->deleted != 0;
+  if (const auto* nested = std::get_if<mvcc::TxnResult>(&result.body)) return std::ranges::any_of(nested->results, changed_keys);
+  return std::holds_alternative<mvcc::PutResult>(result.body);
 }
 
-void write_operation(const etcdserverpb::RequestOp& ask, Results& left, Revision revision, etcdserverpb::ResponseOp& out,
-                     DeferredRows* deferred) {
-  if (ask.has_request_range())
-    return write_range(ask.request_range(), left, with_revision(*out.mutable_response_range(), revision), deferred);
-  const auto& body = left.front().body;
-  left = left.subspan(1);
-  if (ask.has_request_put()) {
-    write(std::get<mvcc::PutResult>(body), with_revision(*out.mutable_response_put(), revision));
-  } else if (ask.has_request_delete_range()) {
-    write(std::get<mvcc::DeleteResult>(body), with_revision(*out.mutable_response_delete_range(), revision), deferred);
-  } else {
-    write(std::get<mvcc::TxnResult>(body), ask.request_txn(), revision, with_revision(*out.mutable_response_txn(), revision), deferred);
+/// Writes the responses to the operations of a transaction. As in etcd, their headers have only the revision that the operation
+/// saw, which is the previous one until a key has changed, and the header of a nested transaction is empty.
+class TxnResponseWriter {
+ public:
+  TxnResponseWriter(const mvcc::TxnResult& result, Revision revision, DeferredRows* deferred)
+      : final_(number(revision.value())),
+        seen_(std::ranges::any_of(result.results, changed_keys) ? final_ - 1 : final_),
+        deferred_(deferred) {}
+
+  void transaction(const mvcc::TxnResult& result, const etcdserverpb::TxnRequest& ask, etcdserverpb::TxnResponse& out) {
+    out.set_succeeded(result.succeeded);
+    Results left(result.results);
+    for (const etcdserverpb::RequestOp& each : result.succeeded ? ask.success() : ask.failure()) {
+      if (left.empty()) break;
+      operation(each, left, *out.add_responses());
+    }
   }
-}
+
+ private:
+  void operation(const etcdserverpb::RequestOp& ask, Results& left, etcdserverpb::ResponseOp& out) {
+    if (ask.has_request_range()) return write_range(ask.request_range(), left, with_header(*out.mutable_response_range()), deferred_);
+    const mvcc::OpResult& result = left.front();
+    left = left.subspan(1);
+    if (ask.has_request_txn()) {
+      out.mutable_response_txn()->mutable_header();
+      return transaction(std::get<mvcc::TxnResult>(result.body), ask.request_txn(), *out.mutable_response_txn());
+    }
+    if (changed_keys(result)) seen_ = final_;
+    if (ask.has_request_put()) return write(std::get<mvcc::PutResult>(result.body), with_header(*out.mutable_response_put()));
+    write(std::get<mvcc::DeleteResult>(result.body), with_header(*out.mutable_response_delete_range()), deferred_);
+  }
+
+  template <class Response>
+  Response& with_header(Response& response) const {
+    response.mutable_header()->set_revision(seen_);
+    return response;
+  }
+
+  std::int64_t final_;
+  std::int64_t seen_;
+  DeferredRows* deferred_;
+};
 
 }  // namespace
 
@@ -85,12 +113,7 @@ void write(const mvcc::DeleteResult& result, etcdserverpb::DeleteRangeResponse& 
 
 void write(const mvcc::TxnResult& result, const etcdserverpb::TxnRequest& ask, Revision revision, etcdserverpb::TxnResponse& out,
            DeferredRows* deferred) {
-  out.set_succeeded(result.succeeded);
-  Results left(result.results);
-  for (const etcdserverpb::RequestOp& operation : result.succeeded ? ask.success() : ask.failure()) {
-    if (left.empty()) break;
-    write_operation(operation, left, revision, *out.add_responses(), deferred);
-  }
+  TxnResponseWriter(result, revision, deferred).transaction(result, ask, out);
 }
 
 }  // namespace conclave::gateway

@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "duplicate_keys.hpp"
+
 namespace conclave::gateway {
 namespace {
 
@@ -33,6 +35,7 @@ void read_bounds(const etcdserverpb::RangeRequest& ask, mvcc::RangeOp& op) {
 
 mvcc::SortTarget sort_target(const etcdserverpb::RangeRequest& ask) {
   using etcdserverpb::RangeRequest;
+  if (!RangeRequest::SortOrder_IsValid(ask.sort_order())) return mvcc::SortTarget::key;  // etcd 3.5 does not sort then
   switch (ask.sort_target()) {
     case RangeRequest::VERSION: return mvcc::SortTarget::version;
     case RangeRequest::CREATE: return mvcc::SortTarget::create;
@@ -42,8 +45,10 @@ mvcc::SortTarget sort_target(const etcdserverpb::RangeRequest& ask) {
   }
 }
 
-/// Numbers in the store are never negative, so comparing one with a negative number has one answer for all.
-enum class Constant : std::uint8_t { none, holds, fails };
+/// A compare with a known result. It still names its keys, because the user needs permission to read them.
+mvcc::Compare constant_compare(const mvcc::KeySelector& keys, bool holds) {
+  return {keys, mvcc::CompareTarget::existence, mvcc::CompareRelation::less, holds ? 2U : 0U, {}};
+}
 
 mvcc::CompareRelation relation_of(const etcdserverpb::Compare& ask) {
   switch (ask.result()) {
@@ -65,22 +70,23 @@ std::pair<mvcc::CompareTarget, std::int64_t> target_of(const etcdserverpb::Compa
   }
 }
 
-Constant read_compare(const etcdserverpb::Compare& ask, mvcc::Compare& compare, Problem& problem) {
+mvcc::Compare read_compare(const etcdserverpb::Compare& ask, Problem& problem) {
+  using Relation = mvcc::CompareRelation;
   if (ask.key().empty()) no_key(problem);
-  compare.keys = selector(ask.key(), ask.range_end());
-  compare.relation = relation_of(ask);
+  const mvcc::KeySelector keys = selector(ask.key(), ask.range_end());
+  const Relation relation = relation_of(ask);
   const auto [target, number] = target_of(ask);
-  compare.target = target;
-  if (target == mvcc::CompareTarget::value) {
-    compare.value = ask.value();
-    return Constant::none;
+  // In etcd an unknown relation holds unless there is no value to compare, and an unknown target equals everything.
+  if (!etcdserverpb::Compare::CompareResult_IsValid(ask.result())) {
+    if (target != mvcc::CompareTarget::value) return constant_compare(keys, true);
+    return {keys, mvcc::CompareTarget::existence, Relation::equal, 1, {}};
   }
-  if (number < 0) {
-    const bool holds = compare.relation == mvcc::CompareRelation::greater || compare.relation == mvcc::CompareRelation::not_equal;
-    return holds ? Constant::holds : Constant::fails;
-  }
-  compare.number = static_cast<std::uint64_t>(number);
-  return Constant::none;
+  if (!etcdserverpb::Compare::CompareTarget_IsValid(ask.target())) return constant_compare(keys, relation == Relation::equal);
+  if (target == mvcc::CompareTarget::value) return {keys, target, relation, 0, ask.value()};
+  // Only the ID of a lease can equal a negative number.
+  const bool names_lease = target == mvcc::CompareTarget::lease && (relation == Relation::equal || relation == Relation::not_equal);
+  if (number < 0 && !names_lease) return constant_compare(keys, relation == Relation::greater || relation == Relation::not_equal);
+  return {keys, target, relation, static_cast<std::uint64_t>(number), {}};
 }
 
 template <class T>
@@ -114,16 +120,7 @@ class Planner {
  private:
   std::span<const mvcc::Compare> compares(const etcdserverpb::TxnRequest& ask) {
     std::vector<mvcc::Compare> out;
-    for (const etcdserverpb::Compare& item : ask.compare()) {
-      mvcc::Compare compare;
-      const Constant constant = read_compare(item, compare, problem_);
-      if (constant == Constant::holds) continue;
-      if (constant == Constant::fails) {
-        compare.relation = mvcc::CompareRelation::less;
-        compare.number = 0;
-      }
-      out.push_back(compare);
-    }
+    for (const etcdserverpb::Compare& item : ask.compare()) out.push_back(read_compare(item, problem_));
     return kept(out, arena_);
   }
 
@@ -177,6 +174,8 @@ mvcc::KeySelector selector(ByteView key, ByteView range_end) {
 
 mvcc::RangeOp range_op(const etcdserverpb::RangeRequest& ask, Problem& problem) {
   if (ask.key().empty()) no_key(problem);
+  if (!etcdserverpb::RangeRequest::SortTarget_IsValid(ask.sort_target()))
+    note(problem, Code::invalid_argument, "etcdserver: invalid sort option");
   mvcc::RangeOp op;
   op.keys = selector(ask.key(), ask.range_end());
   op.at = Revision(not_negative(ask.revision()));
@@ -225,6 +224,7 @@ mvcc::RangeOp count_op(const mvcc::RangeOp& range) {
 TxnPlan plan_txn(const etcdserverpb::TxnRequest& ask, Arena& arena, Problem& problem) {
   TxnPlan plan;
   plan.op = Planner(plan, arena, problem).read(ask, operations_max, 1);
+  if (!problem && has_duplicate_keys(ask)) problem = api_error(Errc::duplicate_key, {});
   return plan;
 }
 

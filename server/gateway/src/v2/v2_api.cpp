@@ -52,7 +52,7 @@ void reply_v2(const CallContext& context, const http::ExchangePtr& exchange, Ans
 
 v2::Failure failure_of(const mvcc::Refused& refused, std::uint64_t index) {
   if (is_about_access(refused.code)) return {110, "Insufficient credentials", 0};
-  return {300, api_error(refused).text, index};
+  return {refused.code == Errc::too_large ? 209U : 300U, api_error(refused).text, index};
 }
 
 void refuse_v2(const CallContext& context, const http::ExchangePtr& exchange, const mvcc::Refused& refused) {

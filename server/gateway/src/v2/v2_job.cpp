@@ -106,7 +106,11 @@ void V2Job::change(const v2::Snapshot& snapshot) {
   Keep keep;
   const Bytes bytes = codec::encode_command(mvcc::Op{v2::transaction(change, keep)});
   auto write = codec::decode_request(protocol::FrameKind::write, bytes, context_.settings.limits);
-  if (!write.has_value()) return refuse({300, write.error().message(), 0});
+  if (!write.has_value()) {
+    v2::Failure failure = failure_of({write.error().code, write.error().context, {}}, snapshot.revision);
+    if (write.error().code == Errc::too_large) failure.cause += " (a v2 write stores its value twice and the previous value once)";
+    return refuse(failure);
+  }
   context_.link.ask_patiently(
       identity_of(exchange_->request()),
       [request = std::get<engine::WriteRequest>(std::move(*write))] { return engine::ClientBody(request); },

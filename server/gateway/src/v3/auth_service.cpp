@@ -18,17 +18,6 @@ AccessRequest rule_change(AccessVerb verb, const std::string& user = {}, const s
   return rule;
 }
 
-/// Changes the access rules. The response has only a header.
-template <class Response>
-void change_rules(const CallContext& context, const AccessRequest& rule, const CallerPtr& caller) {
-  context.link.ask_patiently(
-      caller->identity(), [rule] { return engine::ClientBody(rule); },
-      [&context, caller](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
-        if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
-        caller->respond(answer_of<Response>(context.head(header)));
-      });
-}
-
 bool has_root(const mvcc::AccessList::User& user) { return std::ranges::binary_search(user.row.roles, mvcc::root_name); }
 
 /// A user without the root role sees only their own account and roles, so a list that contains a root user is complete.
@@ -57,12 +46,47 @@ ApiError not_listed(const mvcc::AccessList& list, std::string_view text) {
   return api_error(shows_all(list) ? Errc::key_not_found : Errc::permission_denied, text);
 }
 
-/// Members hash passwords in their own format, so they cannot use a client's hash.
-bool refuse_hash(const std::string& hashed, const CallerPtr& caller) {
-  if (hashed.empty()) return false;
-  caller->refuse(
-      {Code::invalid_argument, "conclave: hashedPassword is not supported; send the password, and the member will hash it"});
-  return true;
+/// Rejects an invalid change of the rules. As in etcd, a caller who may not change them is told that instead.
+void reject_change(const CallContext& context, const CallerPtr& caller, const ApiError& why) {
+  read_rules<etcdserverpb::AuthStatusResponse>(
+      context, caller, [why](auto&, const mvcc::AccessList& list) -> Problem { return require_root(list).value_or(why); });
+}
+
+/// The state machine would only say that it cannot decode such a change.
+Problem check_rule_sizes(const AccessRequest& rule, const mvcc::Limits& limits) {
+  if (std::max(rule.user.size(), rule.role.size()) > limits.owner_bytes_max)
+    return api_error(Errc::too_large, "the name of a user or role has at most " + std::to_string(limits.owner_bytes_max) + " bytes");
+  if (std::max(rule.begin.size(), rule.end.size()) > limits.key_bytes_max)
+    return api_error(Errc::too_large, "the key of a grant has at most " + std::to_string(limits.key_bytes_max) + " bytes");
+  return {};
+}
+
+/// Changes the access rules. The response has only a header.
+template <class Response>
+void change_rules(const CallContext& context, const AccessRequest& rule, const CallerPtr& caller) {
+  if (const Problem problem = check_rule_sizes(rule, context.settings.limits)) return reject_change(context, caller, *problem);
+  context.link.ask_patiently(
+      caller->identity(), [rule] { return engine::ClientBody(rule); },
+      [&context, caller](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
+        if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
+        caller->respond(answer_of<Response>(context.head(header)));
+      });
+}
+
+/// Members hash passwords in their own format, so they cannot use a client's hash. etcd ignores it if there is a password.
+template <class Request>
+bool has_only_hash(const Request& request) {
+  return request.password().empty() && !request.hashedpassword().empty();
+}
+
+ApiError hash_not_supported() {
+  return {Code::invalid_argument, "conclave: hashedPassword is not supported; send the password, and the member will hash it"};
+}
+
+/// The state machine would take such a range for its first key.
+bool selects_no_key(const std::string& key, const std::string& range_end) {
+  const mvcc::KeySelector keys = selector(key, range_end);
+  return keys.kind == mvcc::KeySelector::Kind::range && keys.end <= keys.begin;
 }
 
 void show_grant(const mvcc::Grant& grant, authpb::Permission& out) {
@@ -100,7 +124,17 @@ void auth_status(const CallContext& context, const RequestPtr<etcdserverpb::Auth
 
 void authenticate(const CallContext& context, const RequestPtr<etcdserverpb::AuthenticateRequest>& request,
                   const CallerPtr& caller) {
-  if (request->name().empty()) return caller->refuse(api_error(Errc::unauthenticated, mvcc::access_text::login_failed));
+  // The engine takes a login without a name for a question about the present user, so the rules decide which error is due.
+  if (request->name().empty()) {
+    return context.link.ask_patiently(
+        Identity{{}, {}, caller->identity().address}, [] { return read_of(nullptr, engine::AccessListAsk{}); },
+        [caller](const engine::ReplyHeader&, const engine::ReplyBody& body) {
+          const auto* refused = refused_in(body);
+          if (refused != nullptr && !is_about_access(refused->code)) return caller->refuse(api_error(*refused));
+          caller->refuse(api_error(Errc::invalid_argument,
+                                   refused == nullptr ? mvcc::access_text::not_enabled : mvcc::access_text::login_failed));
+        });
+  }
   context.link.log_in(caller->identity().address, {request->name(), request->password(), {}},
                       [&context, caller](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
                         if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
@@ -117,7 +151,7 @@ void authenticate(const CallContext& context, const RequestPtr<etcdserverpb::Aut
 // --- Users
 
 void user_add(const CallContext& context, const RequestPtr<etcdserverpb::AuthUserAddRequest>& request, const CallerPtr& caller) {
-  if (refuse_hash(request->hashedpassword(), caller)) return;
+  if (has_only_hash(*request) && !request->options().no_password()) return reject_change(context, caller, hash_not_supported());
   AccessRequest rule = rule_change(AccessVerb::user_add, request->name());
   rule.password = request->password();
   rule.no_password = request->options().no_password();
@@ -149,7 +183,7 @@ void user_delete(const CallContext& context, const RequestPtr<etcdserverpb::Auth
 
 void user_change_password(const CallContext& context, const RequestPtr<etcdserverpb::AuthUserChangePasswordRequest>& request,
                           const CallerPtr& caller) {
-  if (refuse_hash(request->hashedpassword(), caller)) return;
+  if (has_only_hash(*request)) return reject_change(context, caller, hash_not_supported());
   AccessRequest rule = rule_change(AccessVerb::user_password, request->name());
   rule.password = request->password();
   change_rules<etcdserverpb::AuthUserChangePasswordResponse>(context, rule, caller);
@@ -198,15 +232,25 @@ void role_delete(const CallContext& context, const RequestPtr<etcdserverpb::Auth
 void role_grant_permission(const CallContext& context, const RequestPtr<etcdserverpb::AuthRoleGrantPermissionRequest>& request,
                            const CallerPtr& caller) {
   if (!request->has_perm() || !authpb::Permission::Type_IsValid(request->perm().permtype()))
-    return caller->refuse({Code::invalid_argument, "etcdserver: permission not given"});
+    return reject_change(context, caller, {Code::invalid_argument, "etcdserver: permission not given"});
+  const authpb::Permission& grant = request->perm();
+  if ((grant.key().empty() && grant.range_end().empty()) || selects_no_key(grant.key(), grant.range_end()))
+    return reject_change(context, caller, {Code::invalid_argument, "etcdserver: invalid auth management"});
   AccessRequest rule = rule_change(AccessVerb::role_grant, {}, request->name());
-  name_keys(rule, request->perm().key(), request->perm().range_end());
-  rule.permission = static_cast<mvcc::Permission>(request->perm().permtype());
+  name_keys(rule, grant.key(), grant.range_end());
+  rule.permission = static_cast<mvcc::Permission>(grant.permtype());
   change_rules<etcdserverpb::AuthRoleGrantPermissionResponse>(context, rule, caller);
 }
 
 void role_revoke_permission(const CallContext& context, const RequestPtr<etcdserverpb::AuthRoleRevokePermissionRequest>& request,
                             const CallerPtr& caller) {
+  if (selects_no_key(request->key(), request->range_end())) {
+    return read_rules<etcdserverpb::AuthRoleRevokePermissionResponse>(
+        context, caller, [request](auto&, const mvcc::AccessList& list) -> Problem {
+          const bool has_role = std::ranges::find(list.roles, request->role(), &mvcc::RoleRow::name) != list.roles.end();
+          return not_listed(list, has_role ? mvcc::access_text::permission_not_granted : mvcc::access_text::role_missing);
+        });
+  }
   AccessRequest rule = rule_change(AccessVerb::role_revoke, {}, request->role());
   name_keys(rule, request->key(), request->range_end());
   change_rules<etcdserverpb::AuthRoleRevokePermissionResponse>(context, rule, caller);

@@ -48,8 +48,6 @@ class LeasesJob : public std::enable_shared_from_this<LeasesJob> {
 /// A TTL below the minimum is raised; the response has the granted TTL.
 void lease_grant(const CallContext& context, const RequestPtr<etcdserverpb::LeaseGrantRequest>& request, const CallerPtr& caller) {
   const mvcc::Limits& limits = context.settings.limits;
-  if (request->id() < 0)
-    return caller->refuse({Code::invalid_argument, "invalid value for field ID: a lease ID must not be negative"});
   if (request->ttl() > ttl_max) return caller->refuse({Code::out_of_range, "etcdserver: too large lease TTL"});
   mvcc::LeaseGrant grant;
   grant.id = lease_id(request->id());

@@ -32,6 +32,14 @@ bool is_version(std::string_view text) {
   return digit && (numbers == 2 || numbers == 3);
 }
 
+ApiError downgrade_error(const etcdserverpb::DowngradeRequest& request) {
+  using etcdserverpb::DowngradeRequest;
+  if (!DowngradeRequest::DowngradeAction_IsValid(request.action())) return {Code::unknown, "etcdserver: unknown method"};
+  if (request.action() == DowngradeRequest::CANCEL) return {Code::failed_precondition, "etcdserver: no inflight downgrade job"};
+  if (!is_version(request.version())) return {Code::invalid_argument, "etcdserver: wrong downgrade target version format"};
+  return {Code::invalid_argument, "etcdserver: invalid downgrade target version"};
+}
+
 /// Reads this member's status and passes it to `then`. The engine gives its status to anyone, but etcd requires authentication, so
 /// the login is checked first.
 template <class Then>
@@ -168,12 +176,13 @@ void move_leader(const CallContext& context, const RequestPtr<etcdserverpb::Move
 }
 
 /// Mixed versions need no preparation, and a member cannot become any version of etcd, so every downgrade request fails.
-void downgrade(const CallContext&, const RequestPtr<etcdserverpb::DowngradeRequest>& request, const CallerPtr& caller) {
-  if (request->action() == etcdserverpb::DowngradeRequest::CANCEL)
-    return caller->refuse({Code::failed_precondition, "etcdserver: no inflight downgrade job"});
-  if (!is_version(request->version()))
-    return caller->refuse({Code::invalid_argument, "etcdserver: wrong downgrade target version format"});
-  caller->refuse({Code::invalid_argument, "etcdserver: invalid downgrade target version"});
+void downgrade(const CallContext& context, const RequestPtr<etcdserverpb::DowngradeRequest>& request, const CallerPtr& caller) {
+  // The engine's hash request checks the role root, which etcd does first.
+  context.link.ask(caller->identity(), engine::HashRequest{},
+                   [request, caller](const engine::ReplyHeader&, const engine::ReplyBody& body) {
+                     const auto* refused = refused_in(body);
+                     caller->refuse(refused != nullptr ? api_error(*refused) : downgrade_error(*request));
+                   });
 }
 
 }  // namespace conclave::gateway

@@ -10,8 +10,6 @@ namespace {
 
 using SelectorKind = mvcc::KeySelector::Kind;
 
-/// Of a place that comes without one: as long as etcd's.
-constexpr Duration own_lease = seconds(60);
 /// Members of the version before look for the place of a lease only where etcd has it, and would make it wait behind itself.
 constexpr MachineVersion numbered_keys_since{2};
 
@@ -37,7 +35,7 @@ void QueuePlace::start() {
   });
   if (!wish_.lease.is_zero()) return choose_name();
   mvcc::LeaseGrant grant;
-  grant.ttl = std::chrono::duration_cast<milliseconds>(own_lease);
+  grant.ttl = queue_lease_ttl;
   carry_out(context_, caller_->identity(), grant, [self = shared_from_this()](const Outcome& outcome) {
     if (!outcome.has_value()) return self->refuse(outcome.error());
     self->wish_.lease = std::get<mvcc::LeaseGranted>(outcome->body).id;

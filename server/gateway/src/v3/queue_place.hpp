@@ -10,6 +10,9 @@
 
 namespace conclave::gateway {
 
+/// The TTL of the lease that a request without one gets, as in etcd.
+inline constexpr milliseconds queue_lease_ttl = seconds(60);
+
 /// A place in the queue of a lock or an election.
 struct Place {
   std::string name;  ///< of the queue

@@ -17,7 +17,7 @@ void as_leader(const CallContext& context, const v3electionpb::LeaderKey& leader
   mvcc::Compare still;
   still.keys = just(leader.key());
   still.target = mvcc::CompareTarget::create;
-  still.number = leader.rev() < 0 ? 0 : static_cast<std::uint64_t>(leader.rev());
+  still.number = static_cast<std::uint64_t>(leader.rev());  // a negative one becomes a revision that no key has
   const std::array<mvcc::Compare, 1> compares{still};
   const std::array<mvcc::Op, 1> success{op};
   carry_out(context, caller->identity(), mvcc::Op{mvcc::TxnOp{compares, success, {}}},
@@ -27,9 +27,24 @@ void as_leader(const CallContext& context, const v3electionpb::LeaderKey& leader
             });
 }
 
-/// The text is etcd's.
-void refuse_without_leader(const CallerPtr& caller) {
-  caller->refuse({Code::invalid_argument, "\"leader\" field must be provided"});
+/// The texts are etcd's.
+template <class Request>
+Problem check_leader_key(const Request& request) {
+  if (!request.has_leader()) return ApiError{Code::invalid_argument, "\"leader\" field must be provided"};
+  if (request.leader().key().empty()) return ApiError{Code::invalid_argument, "etcdserver: key is not provided"};
+  return {};
+}
+
+void proclaim_with_lease(const CallContext& context, const v3electionpb::ProclaimRequest& request, LeaseId lease,
+                         const CallerPtr& caller) {
+  mvcc::PutOp put;
+  put.key = request.leader().key();
+  put.value = request.value();
+  put.lease = lease;
+  as_leader(context, request.leader(), mvcc::Op{put}, caller, [caller](const Applied& applied, bool leads) {
+    if (!leads) return caller->refuse({Code::unknown, "election: not leader"});
+    caller->respond(answer_of<v3electionpb::ProclaimResponse>(applied.head));
+  });
 }
 
 }  // namespace
@@ -77,20 +92,20 @@ void campaign(const CallContext& context, const RequestPtr<v3electionpb::Campaig
 }
 
 void proclaim(const CallContext& context, const RequestPtr<v3electionpb::ProclaimRequest>& request, const CallerPtr& caller) {
-  if (!request->has_leader()) return refuse_without_leader(caller);
-  mvcc::PutOp put;
-  put.key = request->leader().key();
-  put.value = request->value();
-  put.lease = lease_of(request->leader().lease());
-  as_leader(context, request->leader(), mvcc::Op{put}, caller, [caller](const Applied& applied, bool leads) {
-    if (!leads) return caller->refuse({Code::unknown, "election: not leader"});
-    caller->respond(answer_of<v3electionpb::ProclaimResponse>(applied.head));
+  if (const Problem problem = check_leader_key(*request)) return caller->refuse(*problem);
+  if (request->leader().lease() != 0) return proclaim_with_lease(context, *request, lease_of(request->leader().lease()), caller);
+  // Without a lease the key would lead for ever. etcd moves it to a new one.
+  mvcc::LeaseGrant grant;
+  grant.ttl = queue_lease_ttl;
+  carry_out(context, caller->identity(), grant, [&context, request, caller](const Outcome& outcome) {
+    if (!outcome.has_value()) return caller->refuse(outcome.error());
+    proclaim_with_lease(context, *request, std::get<mvcc::LeaseGranted>(outcome->body).id, caller);
   });
 }
 
 /// Resigning succeeds even if the caller no longer leads.
 void resign(const CallContext& context, const RequestPtr<v3electionpb::ResignRequest>& request, const CallerPtr& caller) {
-  if (!request->has_leader()) return refuse_without_leader(caller);
+  if (const Problem problem = check_leader_key(*request)) return caller->refuse(*problem);
   mvcc::DeleteOp erase;
   erase.keys = just(request->leader().key());
   as_leader(context, request->leader(), mvcc::Op{erase}, caller,

@@ -82,22 +82,22 @@ std::int64_t WatchStream::take_id(std::int64_t wanted) {
 void WatchStream::create(const etcdserverpb::WatchCreateRequest& ask_in) {
   const std::string key = ask_in.key().empty() ? std::string(1, '\0') : ask_in.key();  // no key is the first there can be
   mvcc::WatchSpec spec = spec_of(ask_in, key);
-  if (ask_in.watch_id() < 0)
-    return fail({Code::invalid_argument, "invalid value for field create_request.watch_id: a watch ID must not be negative"});
+  if (ask_in.watch_id() == no_watch)
+    return fail({Code::invalid_argument, "invalid value for field create_request.watch_id: -1 is reserved for progress responses"});
+  if (ask_in.start_revision() < 0) return decline(api_error(Errc::compacted, {}).text);
   if (spec.kind == mvcc::KeySelector::Kind::range && spec.begin >= spec.end) return decline("mvcc: watcher range is empty");
   if (ask_in.watch_id() != 0 && watches_.contains(ask_in.watch_id()))
     return decline("mvcc: duplicate watch ID provided on the WatchStream");
   if (watches_.size() >= watches_max)
     return decline("conclave: too many watches on one stream (the limit is 10000); open another stream");
   const std::int64_t id = take_id(ask_in.watch_id());
-  if (ask_in.start_revision() < 0) return ask(TooOld{id}, engine::StatusRequest{});
   watches_[id] = {ask_in.fragment(), ask_in.progress_notify()};
   engine::WatchCreate wanted;
   wanted.id = engine_id(id);
   wanted.spec = std::move(spec);
   wanted.from = Revision(static_cast<std::uint64_t>(ask_in.start_revision()));
   wanted.bookmarks = ask_in.progress_notify();
-  ask(Created{id}, std::move(wanted));
+  ask(Created{id, ask_in.watch_id() == 0}, std::move(wanted));
 }
 
 /// The engine is not asked for such a watch, but the answer says at which revision the store is.
@@ -147,20 +147,17 @@ void WatchStream::on_reply(engine::RequestId request, const engine::ReplyHeader&
   asked_.erase(found);
   // An election is no reason to end: the watchers of a dead leader arrive just then, and their clients take the error as final.
   if (needs_leader_ && header.leaderless) return fail(api_error(Errc::no_leader, {}));
-  if (const auto* created = std::get_if<Created>(&what)) return on_created(created->id, body);
-  if (const auto* refused = refused_in(body)) return fail(api_error(*refused));
+  if (const auto* created = std::get_if<Created>(&what)) return on_created(*created, body);
+  if (const auto* refused = refused_in(body)) {
+    const bool declines = std::holds_alternative<Declined>(what) && is_about_access(refused->code);
+    return declines ? send_declined(access_reason(api_error(*refused))) : fail(api_error(*refused));
+  }
   if (std::holds_alternative<Dropped>(what)) return;
   if (const auto* cancelled = std::get_if<Cancelled>(&what)) {
     watches_.erase(cancelled->id);
     auto message = message_to(cancelled->id, revision_);
     message.set_canceled(true);
     return send(message);
-  }
-  if (const auto* old = std::get_if<TooOld>(&what)) {
-    auto message = message_to(old->id, revision_);
-    message.set_created(true);
-    send(message);
-    return send_compacted(old->id, std::get<engine::StatusReply>(body).compacted);
   }
   if (const auto* declined = std::get_if<Declined>(&what)) return send_declined(declined->reason);
   send(message_to(no_watch, revision_));
@@ -174,10 +171,12 @@ void WatchStream::send_declined(const std::string& reason) {
   send(message);
 }
 
-void WatchStream::on_created(std::int64_t id, const engine::ReplyBody& body) {
+void WatchStream::on_created(const Created& created, const engine::ReplyBody& body) {
+  const std::int64_t id = created.id;
   const auto* refused = refused_in(body);
   if (refused != nullptr && is_about_access(refused->code)) {
     watches_.erase(id);
+    if (created.is_automatic && next_id_ == id + 1) next_id_ = id;  // in etcd a refused watch uses up no ID
     return send_declined(access_reason(api_error(*refused)));
   }
   if (refused != nullptr && refused->code != Errc::compacted) return fail(api_error(*refused));

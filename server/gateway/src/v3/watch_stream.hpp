@@ -47,6 +47,7 @@ class WatchStream final : public StreamTask, public StreamSink {
   };
   struct Created {
     std::int64_t id = 0;
+    bool is_automatic = false;  ///< the client did not choose the ID
   };
   struct Cancelled {
     std::int64_t id = 0;
@@ -57,16 +58,12 @@ class WatchStream final : public StreamTask, public StreamSink {
   struct Declined {
     std::string reason;
   };
-  /// It began before all that there is.
-  struct TooOld {
-    std::int64_t id = 0;
-  };
-  using Asked = std::variant<Created, Cancelled, Progress, Dropped, Declined, TooOld>;
+  using Asked = std::variant<Created, Cancelled, Progress, Dropped, Declined>;
 
   void create(const etcdserverpb::WatchCreateRequest& ask);
   void cancel(std::int64_t id);
   void ask(Asked what, engine::ClientBody body);
-  void on_created(std::int64_t id, const engine::ReplyBody& body);
+  void on_created(const Created& created, const engine::ReplyBody& body);
   void decline(std::string reason);
   [[nodiscard]] std::int64_t take_id(std::int64_t wanted);
   void push(const Watch& watch, std::int64_t id, const PushedEvents& pushed);

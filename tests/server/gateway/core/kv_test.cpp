@@ -171,18 +171,53 @@ TEST_CASE("a transaction reads compares of every target, and operations of every
   CHECK_FALSE(txn.plan.serializable);
 }
 
-TEST_CASE("a compare with a negative number has one answer for every key") {
-  const auto relation = [](const std::string& result) {
-    const Planned txn(R"({"compare":[{"key":"YQ==","target":"MOD","mod_revision":"-1","result":")" + result + "\"}]}");
-    if (txn.plan.op.compares.empty()) return std::string("holds");
+TEST_CASE("a compare whose result is known still names its key") {
+  const auto result_of = [](const std::string& fields) {
+    const Planned txn(R"({"compare":[{"key":"YQ==",)" + fields + "}]}");
+    REQUIRE(txn.plan.op.compares.size() == 1);
     const mvcc::Compare& compare = txn.plan.op.compares[0];
-    const bool never = compare.relation == mvcc::CompareRelation::less && compare.number == 0;
-    return std::string(never ? "fails" : "?");
+    CHECK(compare.keys.begin == "a");
+    if (compare.target != mvcc::CompareTarget::existence) return std::string("depends");
+    return std::string(compare.number > 1 ? "holds" : "fails");
   };
-  CHECK(relation("EQUAL") == "fails");
-  CHECK(relation("LESS") == "fails");
-  CHECK(relation("GREATER") == "holds");
-  CHECK(relation("NOT_EQUAL") == "holds");
+  CHECK(result_of(R"("target":"MOD","mod_revision":"-1","result":"EQUAL")") == "fails");
+  CHECK(result_of(R"("target":"MOD","mod_revision":"-1","result":"LESS")") == "fails");
+  CHECK(result_of(R"("target":"MOD","mod_revision":"-1","result":"GREATER")") == "holds");
+  CHECK(result_of(R"("target":"MOD","mod_revision":"-1","result":"NOT_EQUAL")") == "holds");
+  CHECK(result_of(R"("target":"LEASE","lease":"-1","result":"EQUAL")") == "depends");
+}
+
+TEST_CASE("an unknown sort target is rejected") {
+  etcdserverpb::RangeRequest request;
+  request.set_key("a");
+  request.set_sort_target(static_cast<etcdserverpb::RangeRequest::SortTarget>(9));
+  Problem problem;
+  (void)range_op(request, problem);
+  CHECK(told(problem) == "3 etcdserver: invalid sort option");
+}
+
+TEST_CASE("a duplicate key is rejected in either branch, before the transaction runs") {
+  const auto is_rejected = [](const std::string& operations) {
+    const Planned txn(R"({"failure":[)" + operations + "]}");
+    if (txn.problem) CHECK(told(txn.problem) == "3 etcdserver: duplicate key given in txn request");
+    return txn.problem.has_value();
+  };
+  const auto erase = [](const std::string& key, const std::string& end) {
+    return R"({"request_delete_range":{"key":")" + key + R"(","range_end":")" + end + R"("}})";
+  };
+  const auto nested = [](const std::string& success, const std::string& failure) {
+    return R"({"request_txn":{"success":[)" + success + R"(],"failure":[)" + failure + "]}}";
+  };
+  const std::string put_c = R"({"request_put":{"key":"Yw=="}})";
+  CHECK(is_rejected(put_c + "," + put_c));
+  CHECK(is_rejected(put_c + "," + erase("Yw==", "")));
+  CHECK(is_rejected(erase("YQ==", "ZA==") + "," + erase("Yg==", "Yw==") + "," + put_c));  // [a, d) and [b, c)
+  CHECK(is_rejected(nested("", put_c) + "," + put_c));
+  CHECK(is_rejected(nested(put_c + "," + put_c, "")));
+  CHECK_FALSE(is_rejected(erase("YQ==", "Yw==") + "," + erase("ZA==", "YQ==") + "," + put_c));  // [a, c) and [d, a)
+  CHECK_FALSE(is_rejected(erase("Yw==", "") + "," + erase("Yw==", "")));
+  CHECK_FALSE(is_rejected(nested(put_c, put_c)));
+  CHECK_FALSE(is_rejected(nested(erase("Yw==", ""), put_c)));
 }
 
 TEST_CASE("operations are counted for each branch, and each range once") {
@@ -264,12 +299,13 @@ TEST_CASE("a transaction's answer has one response for each operation that was a
     write(outcome, txn.ask, Revision(9), answer);
     return to_json(answer);
   };
+  const std::string eight = R"({"header":{"revision":"8"})";  // before the first change
   const std::string nine = R"({"header":{"revision":"9"})";
   CHECK(
       told_of(result) ==
-      with_head(R"(,"succeeded":true,"responses":[{"response_range":)" + nine +
+      with_head(R"(,"succeeded":true,"responses":[{"response_range":)" + eight +
                 R"(,"kvs":[{"key":"YQ==","create_revision":"2","mod_revision":"2","version":"1","value":"eA=="}],"count":"6"}},)" +
                 R"({"response_put":)" + nine + R"(}},{"response_delete_range":)" + nine + R"(,"deleted":"2"}},)" +
-                R"({"response_txn":)" + nine + "}}]"));
+                R"({"response_txn":{"header":{}}}])"));
   CHECK(told_of({}) == with_head(""));
 }
