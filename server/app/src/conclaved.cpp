@@ -209,7 +209,7 @@ Result<void> Member::open(const FirstStart& first) {
   }
   passwords_ = std::make_unique<PasswordWorker>([this](engine::Event event) { transport_->post(std::move(event)); });
   const engine::Ports ports{meter_.around(storage_->log()),
-                            meter_.around(storage_->state()),
+                            storage_->state(),
                             storage_->snapshots(),
                             transport_->peers(),
                             *measured,

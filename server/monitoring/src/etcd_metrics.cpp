@@ -57,7 +57,7 @@ void add_etcd_storage(http::MetricsPage& page, const Sources& sources, const eng
     page.gauge(name, "Size of current keys and values, as counted against the quota", as_sample(status.data_bytes));
   page.histogram("etcd_disk_wal_fsync_duration_seconds", "Latency of one write and flush of the log file",
                  sources.meter.wal_fsync().view());
-  page.histogram("etcd_disk_backend_commit_duration_seconds", "Duration of a checkpoint of the state",
+  page.histogram("etcd_disk_backend_commit_duration_seconds", "Latency of flushing a checkpoint of the state",
                  sources.meter.checkpoint().view());
 }
 

@@ -58,27 +58,6 @@ class Meter::MeteredLog final : public engine::LogStore {
   engine::LogStore& port_;
 };
 
-class Meter::MeteredState final : public engine::StateStore {
- public:
-  MeteredState(Meter& meter, engine::StateStore& port) : meter_(meter), port_(port) {}
-  void apply(mvcc::StateDelta delta) override { port_.apply(std::move(delta)); }
-  void set_durable(Index durable) override { port_.set_durable(durable); }
-  void checkpoint(std::uint64_t data_bytes) override {
-    meter_.checkpoint_began_ = meter_.clock_();
-    port_.checkpoint(data_bytes);
-  }
-  void read_history(std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from, Revision to, std::size_t bytes_max) override {
-    port_.read_history(token, wanted, from, to, bytes_max);
-  }
-  void read_overlay(std::uint64_t token, mvcc::OverlayQuery query) override { port_.read_overlay(token, std::move(query)); }
-  [[nodiscard]] std::size_t backlog_bytes() const override { return port_.backlog_bytes(); }
-  void read_times(std::uint64_t token, Revision from) override { port_.read_times(token, from); }
-
- private:
-  Meter& meter_;
-  engine::StateStore& port_;
-};
-
 class Meter::MeteredClients final : public engine::ForwardingLinks {
  public:
   MeteredClients(Meter& meter, engine::ClientLinks& port) : ForwardingLinks(port), meter_(meter) {}
@@ -106,11 +85,6 @@ engine::LogStore& Meter::around(engine::LogStore& port) {
   return *log_;
 }
 
-engine::StateStore& Meter::around(engine::StateStore& port) {
-  state_ = std::make_unique<MeteredState>(*this, port);
-  return *state_;
-}
-
 engine::ClientLinks& Meter::around(engine::ClientLinks& port) {
   clients_ = std::make_unique<MeteredClients>(*this, port);
   return *clients_;
@@ -132,9 +106,8 @@ void Meter::saw(const engine::Event& event) {
     for (; !writes_.empty() && writes_.front().first <= durable->id; writes_.pop_front()) {
       log_write_.observe(now_ - writes_.front().second);
     }
-  } else if (checkpoint_began_ && std::holds_alternative<engine::CheckpointDone>(event)) {
-    checkpoint_.observe(now_ - *checkpoint_began_);
-    checkpoint_began_.reset();
+  } else if (const auto* done = std::get_if<engine::CheckpointDone>(&event)) {
+    checkpoint_.observe(done->flush);
   }
 }
 

@@ -41,7 +41,9 @@ class WtStateStore::CheckpointJob final : public Job {
     stage_ = Stage::writes;
     const auto more = store_.step_to_clean();
     if (!more.has_value() || *more) return more;
+    const auto began = std::chrono::steady_clock::now();
     if (auto done = store_.write_checkpoint(); !done.has_value()) return fail(done.error());
+    flush_ = std::chrono::steady_clock::now() - began;
     const auto& meta = store_.writer().meta();
     applied_ = {meta.applied_term, meta.applied};
     compacted_ = meta.compacted;
@@ -84,12 +86,13 @@ class WtStateStore::CheckpointJob final : public Job {
   Result<bool> remove(StateWriter& writer) {
     const auto more = writer.table().remove_some();
     if (!more.has_value() || *more) return more;
-    store_.completions_.report(engine::CheckpointDone{applied_, disk_usage(store_.parts_.root)});
+    store_.completions_.report(engine::CheckpointDone{applied_, disk_usage(store_.parts_.root), flush_});
     return false;
   }
 
   WtStateStore& store_;
   std::uint64_t data_bytes_;
+  Duration flush_{};
   Stage stage_ = Stage::begins;
   raft::EntryId applied_;
   Revision compacted_;  // as of the checkpoint

@@ -109,28 +109,11 @@ TEST_CASE("a write is timed until it is durable, its entries until they are appl
   CHECK(bench.ports.writes == 2);
 }
 
-TEST_CASE("a checkpoint is timed from its request until it is done") {
-  struct State final : engine::StateStore {
-    std::uint64_t checkpointed_bytes = 0;
-    void apply(mvcc::StateDelta) override {}
-    void set_durable(Index) override {}
-    void checkpoint(std::uint64_t data_bytes) override { checkpointed_bytes = data_bytes; }
-    void read_history(std::uint64_t, const mvcc::WatchSpec&, Revision, Revision, std::size_t) override {}
-    void read_overlay(std::uint64_t, mvcc::OverlayQuery) override {}
-    [[nodiscard]] std::size_t backlog_bytes() const override { return 11; }
-    void read_times(std::uint64_t, Revision) override {}
-  } port;
-  Meter meter(clock);
-  engine::StateStore& state = meter.around(port);
-  pass(seconds(1));
-  state.checkpoint(500);
-  pass(milliseconds(30));
-  meter.saw(engine::CheckpointDone{});
-  meter.saw(engine::CheckpointDone{});
-  CHECK(meter.checkpoint().sum() == milliseconds(30));
-  CHECK(meter.checkpoint().counts()[5] == 1);
-  CHECK(port.checkpointed_bytes == 500);
-  CHECK(state.backlog_bytes() == 11);
+TEST_CASE("the flush of a checkpoint is counted in etcd's buckets") {
+  Bench bench;
+  bench.meter.saw(engine::CheckpointDone{{}, 0, milliseconds(30)});
+  CHECK(bench.meter.checkpoint().sum() == milliseconds(30));
+  CHECK(bench.meter.checkpoint().counts()[5] == 1);
 }
 
 TEST_CASE("entries that were cut off again are not timed") {

@@ -66,6 +66,7 @@ struct LogEntries {
 struct CheckpointDone {
   raft::EntryId applied;
   std::uint64_t db_size = 0;  ///< bytes on disk
+  Duration flush{};           ///< what making the written state durable took; zero where nobody measures
 };
 struct HistoryRead {
   std::uint64_t token = 0;

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
-#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -42,7 +41,7 @@ inline constexpr std::array<Duration, 14> etcd_disk_bounds = [] {
 }();
 using EtcdDiskHistogram = http::Histogram<etcd_disk_bounds>;
 
-/// Counts and times what goes in and out of an engine, from outside: it stands around three ports of the engine and sees its events.
+/// Counts and times what goes in and out of an engine, from outside: it stands around two ports of the engine and sees its events.
 /// It costs the loop an addition or two for each request, and a slot in a table of fixed size; pages are made of it when somebody
 /// asks. Loop thread only.
 class Meter {
@@ -57,7 +56,6 @@ class Meter {
 
   /// The same port, measured. Called once each; `port` outlives the meter's use.
   [[nodiscard]] engine::LogStore& around(engine::LogStore& port);
-  [[nodiscard]] engine::StateStore& around(engine::StateStore& port);
   [[nodiscard]] engine::ClientLinks& around(engine::ClientLinks& port);
 
   /// Before the event is delivered to the engine.
@@ -78,7 +76,7 @@ class Meter {
   [[nodiscard]] const http::LatencyHistogram& disk_flush() const { return disk_flush_; }
   /// The same flushes in etcd's buckets.
   [[nodiscard]] const EtcdDiskHistogram& wal_fsync() const { return wal_fsync_; }
-  /// From asking for a checkpoint until it is done, with the merging and removal of files that follow it.
+  /// The flushes that make a checkpoint durable, without the paced writing before and the merging after.
   [[nodiscard]] const EtcdDiskHistogram& checkpoint() const { return checkpoint_; }
   /// From handing entries to the log until they were applied.
   [[nodiscard]] const http::LatencyHistogram& commit() const { return commit_; }
@@ -87,7 +85,6 @@ class Meter {
 
  private:
   class MeteredLog;
-  class MeteredState;
   class MeteredClients;
   struct Asked {
     engine::ConnectionId connection;
@@ -115,14 +112,12 @@ class Meter {
   http::LatencyHistogram disk_flush_;
   EtcdDiskHistogram wal_fsync_;
   EtcdDiskHistogram checkpoint_;
-  std::optional<Instant> checkpoint_began_;  // the engine asks for one at a time
   http::LatencyHistogram commit_;
   http::LatencyHistogram pass_;
   std::uint64_t log_bytes_ = 0;
   std::deque<std::pair<raft::WriteId, Instant>> writes_;
   std::deque<std::pair<Index, Instant>> entries_;
   std::unique_ptr<MeteredLog> log_;
-  std::unique_ptr<MeteredState> state_;
   std::unique_ptr<MeteredClients> clients_;
 };
 
