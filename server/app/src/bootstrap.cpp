@@ -11,6 +11,7 @@
 #include <charconv>
 #include <condition_variable>
 #include <mutex>
+#include <thread>
 #include <tuple>
 
 #include "conclave/engine/member_id.hpp"
@@ -270,12 +271,14 @@ Result<void> join(Options& options, LogSink& log) {
 }
 
 /// The id of a cluster that was restored or founded with --members does not follow from --initial-cluster. A member that has been
-/// added to it, or replaced, learns the id from the others.
-FirstStart join_if_expected(Options& options) {
+/// added to it, or replaced, learns the id from the others. `reasons` gets what each of them has said otherwise.
+FirstStart join_if_expected(Options& options, std::string& reasons) {
   const auto answers = transport::probe_peers(inquiry_settings(options, Incarnation()),
                                               other_members(options, options.initial_cluster), probe_timeout);
+  reasons = answers.has_value() ? "" : answers.error().context;
   if (!answers.has_value()) return {};  // the start reports the certificate error
   for (const engine::PeerAnswer& answer : *answers) {
+    reasons += (reasons.empty() ? "" : "; ") + answer.name + ": " + (answer.failure.empty() ? "expects no such new member" : answer.failure);
     if (!answer.report || answer.report->empty || !answer.report->asker_listed) continue;
     const bool votes = std::ranges::count(answer.report->voters, options.name, &PeerReport::Voter::name) != 0;
     const bool lost = !answer.known_incarnation.is_zero();
@@ -292,6 +295,21 @@ FirstStart join_if_expected(Options& options) {
     return {Incarnation(), std::move(*bootstrap)};
   }
   return {};
+}
+
+/// etcd's list for a running cluster has today's members, so no cluster id follows from it: without a peer that expects this member,
+/// no directory may be made. A follower may not have heard of the addition yet.
+Result<FirstStart> join_existing(Options& options) {
+  constexpr Duration timeout = seconds(10);
+  const Instant until = transport::Transport::clock() + timeout;
+  std::string reasons;
+  do {
+    FirstStart first = join_if_expected(options, reasons);
+    if (!options.cluster.is_zero()) return first;
+    std::this_thread::sleep_for(milliseconds(200));
+  } while (transport::Transport::clock() < until);
+  return fail(Errc::wrong_member, "cannot join the existing cluster (" + reasons + "); run `etcdctl member add` with the peer URL of " +
+                                      options.advertise_peer + " first, and pass the cluster's --initial-cluster-token");
 }
 
 Result<FirstStart> bootstrap_alone(Options& options) {
@@ -336,7 +354,9 @@ Result<FirstStart> find_cluster(Options& options, LogSink& log) {
   if (!options.discovery.empty() || !options.discovery_srv.empty()) {
     if (auto found = discover(options, log); !found.has_value()) return fail(found.error());
   }
-  return options.cluster_given ? join_if_expected(options) : bootstrap_alone(options);
+  if (options.cluster_exists) return join_existing(options);
+  std::string reasons;
+  return options.cluster_given ? join_if_expected(options, reasons) : bootstrap_alone(options);
 }
 
 }  // namespace conclave::app

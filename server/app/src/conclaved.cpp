@@ -26,6 +26,7 @@
 #include "metrics_port.hpp"
 #include "scheduling.hpp"
 #include "service_manager.hpp"
+#include "service_manager.hpp"
 #include "settings.hpp"
 
 namespace conclave::app {
