@@ -365,6 +365,7 @@ void Member::tell_ready() const {
               with_port(options_.listen_peer, transport_->peer_port()).c_str(), http.c_str(), options_.data_dir.c_str());
   std::fflush(stdout);
   notify_ready();
+  notify_ready();
 }
 
 }  // namespace
