@@ -54,6 +54,12 @@ v2::Snapshot snapshot_of(const v2::Request& request, const mvcc::TxnResult& resu
   return snapshot;
 }
 
+v2::Failure write_failure(const Error& error) {
+  v2::Failure failure = failure_of({error.code, error.context, {}}, 0);
+  if (error.code == Errc::too_large) failure.cause += " (a v2 write stores its value twice and the previous value once)";
+  return failure;
+}
+
 }  // namespace
 
 void V2Job::start() {
@@ -105,12 +111,12 @@ void V2Job::change(const v2::Snapshot& snapshot) {
   const auto& change = std::get<v2::Change>(decided);
   Keep keep;
   const Bytes bytes = codec::encode_command(mvcc::Op{v2::transaction(change, keep)});
-  auto write = codec::decode_request(protocol::FrameKind::write, bytes, context_.settings.limits);
-  if (!write.has_value()) {
-    v2::Failure failure = failure_of({write.error().code, write.error().context, {}}, snapshot.revision);
-    if (write.error().code == Errc::too_large) failure.cause += " (a v2 write stores its value twice and the previous value once)";
-    return refuse(failure);
+  if (const std::size_t limit = context_.settings.command_bytes_max; bytes.size() > limit) {
+    const std::string why = "a request of " + std::to_string(bytes.size()) + " bytes; the limit is " + std::to_string(limit);
+    return refuse(write_failure({Errc::too_large, why}));
   }
+  auto write = codec::decode_request(protocol::FrameKind::write, bytes, context_.settings.limits);
+  if (!write.has_value()) return refuse(write_failure(write.error()));
   context_.link.ask_patiently(
       identity_of(exchange_->request()),
       [request = std::get<engine::WriteRequest>(std::move(*write))] { return engine::ClientBody(request); },
