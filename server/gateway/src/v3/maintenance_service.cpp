@@ -169,8 +169,9 @@ void hash_kv(const CallContext& context, const RequestPtr<etcdserverpb::HashKVRe
 
 void move_leader(const CallContext& context, const RequestPtr<etcdserverpb::MoveLeaderRequest>& request, const CallerPtr& caller) {
   const ApiError bad{Code::failed_precondition, "etcdserver: bad leader transferee"};
-  if (request->targetid() == 0) return caller->refuse(bad);
-  context.link.ask(caller->identity(), engine::MoveLeaderRequest{MemberId(request->targetid())},
+  // To the engine zero means any member. An unknown ID gets etcd's errors in etcd's order.
+  const MemberId target(request->targetid() == 0 ? UINT64_MAX : request->targetid());
+  context.link.ask(caller->identity(), engine::MoveLeaderRequest{target},
                    [&context, bad, caller](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
                      const auto* refused = refused_in(body);
                      if (refused != nullptr && refused->code == Errc::invalid_argument) return caller->refuse(bad);
