@@ -48,11 +48,11 @@ class Reach(Bench):
                 self.assertLess(time.monotonic() - began, 20)
 
     def test_what_is_too_large_is_refused_at_once_with_the_limit(self):
-        for size in (2_000_000, 1_600_000):
+        for size, limit in ((11_000_000, 10485760), (2_000_000, 1638400), (1_600_000, 1572864)):
             with self.subTest(size):
                 ran = self.ctl("--timeout", "25s", "put", "large", input=bytes(size))
                 self.assertEqual(ran.returncode, 1)
-                self.assertIn(b"the limit is 1572864 (definite)", ran.stderr)
+                self.assertIn(b"the limit is %d (definite)" % limit, ran.stderr)
 
     def test_without_room_everything_that_adds_is_refused_at_once_and_the_rest_goes_on(self):
         member = self.own(MemberGroup(self.programs)).add("full", "--quota-bytes", "1MiB")

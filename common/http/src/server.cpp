@@ -227,7 +227,11 @@ std::uint16_t Server::port() const {
 }
 
 const Counters& Server::counters() const { return parts_->shared->counters; }
-void Server::set_body_bytes_max(std::size_t bytes) { parts_->shared->options.limits.body_bytes_max = bytes; }
+
+void Server::set_size_limits(std::size_t body_bytes, std::size_t queued_bytes) {
+  parts_->shared->options.limits.body_bytes_max = body_bytes;
+  parts_->shared->options.limits.queued_bytes_max = queued_bytes;
+}
 
 void Server::stop(Duration patience, std::function<void()> then) {
   parts_->stop_accepting();

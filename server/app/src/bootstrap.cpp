@@ -16,6 +16,7 @@
 
 #include "conclave/engine/member_id.hpp"
 #include "conclave/storage/storage.hpp"
+#include "conclave/transport/transport.hpp"
 #include "settings.hpp"
 
 namespace conclave::app {
@@ -265,7 +266,7 @@ Result<void> join(Options& options, LogSink& log) {
   if (auto known = add_self(*client, options, cluster->members); !known.has_value()) return known;
   const auto joined = client->members();
   if (!joined.has_value()) return fail(joined.error());
-  options.member = id_in(joined->members, options, status->machine_version);
+  options.member = id_in(joined->members, options, MachineVersion(status->machine_version));
   if (const auto now = client->status(); now.has_value()) options.let_in_at = now->committed;
   return {};
 }

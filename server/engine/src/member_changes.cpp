@@ -19,7 +19,7 @@ constexpr int change_timeouts = 7;
 /// Under load a learner always lacks the entries that are on their way.
 constexpr std::uint64_t promotion_lag_max = 1000;
 
-bool is_transient(Errc code) { return code == Errc::not_leader || code == Errc::no_leader || code == Errc::membership_busy; }
+bool is_transient(Errc code) { return code == Errc::no_leader || code == Errc::membership_busy; }
 
 bool has_address(const raft::Membership& membership, const std::string& address, MemberId except) {
   return std::ranges::any_of(membership.members,
@@ -31,8 +31,6 @@ bool has_address(const raft::Membership& membership, const std::string& address,
 // --- At the member that has the client
 
 void MemberChanges::submit(ConnectionId connection, RequestId request, MemberChange change) {
-  if (context_.other_leader() && context_.machine->meta().machine_version < stable_ids_since)
-    return context_.refuse(connection, request, Errc::not_leader, "only the leader can change the membership during an upgrade");
   pending_.push_back({connection, request, std::move(change), context_.now, context_.now});
   start_due_attempts();
 }
@@ -46,10 +44,13 @@ void MemberChanges::start_due_attempts() {
     due.push_back({pending.attempt, pending.change});
   }
   for (MemberChangeForward& forward : due) {
-    if (const auto leader = context_.other_leader()) {
-      context_.ports.peers.send(*leader, std::move(forward));
-    } else {
+    const auto leader = context_.other_leader();
+    if (!leader) {
       on_forward(context_.config.self, forward);
+    } else if (context_.machine->meta().machine_version < stable_ids_since) {  // an older program would drop the message
+      on_done({forward.request, Error{Errc::not_leader, "during an upgrade only the leader can change the membership"}});
+    } else {
+      context_.ports.peers.send(*leader, std::move(forward));
     }
   }
 }

@@ -37,6 +37,7 @@ struct CallSettings {
   JsonLimits json;
   std::string scratch_directory;  ///< for files that are gone when they are closed
   std::size_t command_bytes_max = 0;
+  std::size_t json_events_bytes_max = 0;  ///< of one message of a watch
 };
 
 /// A whole reply of HTTP.

@@ -63,7 +63,9 @@ void HttpThread::set_limits(const engine::RequestLimits& limits) {
   settings.command_bytes_max = limits.command_bytes();
   settings.json.message_bytes_max = std::max(JsonLimits().message_bytes_max, 2 * limits.bytes);  // base64, and room
   services.set_limits({.message_bytes_max = limits.bytes + grpc_room_bytes});
-  server->set_body_bytes_max(settings.json.message_bytes_max + body_room_bytes);
+  // An event cannot be split, and may have two values in base64.
+  settings.json_events_bytes_max = std::max(std::size_t{12} << 20U, 3 * limits.bytes);
+  server->set_size_limits(settings.json.message_bytes_max + body_room_bytes, settings.json_events_bytes_max + (std::size_t{4} << 20U));
 }
 
 void HttpThread::stop() {

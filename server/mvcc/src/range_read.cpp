@@ -27,7 +27,10 @@ RowTaker::Outcome RowTaker::take(const KeyValuePtr& kv) {
   if (op_.limit_bytes != 0 && rows != 0 && asked > op_.limit_bytes - std::min<std::uint64_t>(taken_, op_.limit_bytes))
     return Outcome::full;
   if (!budget_.take(row_bytes(*kv, op_.keys_only))) {
-    return budget_.may_cut && by_key(op_) && rows != 0 ? Outcome::full : Outcome::too_large;
+    if (!budget_.may_cut || !by_key(op_)) return Outcome::too_large;
+    if (rows != 0) return Outcome::full;
+    // The settings may allow a value that is larger than a page, and no list could get past it.
+    if (kv->value().size() <= default_value_bytes) return Outcome::too_large;
   }
   taken_ += asked;
   result_.kvs.push_back(kv);

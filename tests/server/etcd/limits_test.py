@@ -3,7 +3,7 @@
 import json
 import urllib.error
 
-from harness import TIMEOUT, Cluster, TestCase, decode, encode, eventually, main, processes, wait_for
+from harness import TIMEOUT, Cluster, Stream, TestCase, decode, encode, eventually, main, processes, wait_for
 
 LARGE = 10 * 2**20 - 100
 
@@ -57,6 +57,11 @@ class LimitsTest(TestCase):
         self.assertTrue(decode(answer["prev_kv"]["value"]) == "a" * LARGE)
         revision = int(answer["header"]["revision"])
         self.assertIn("request is too large", self.refusal(2, "put", {"key": encode("big"), "value": encode("x" * (10 * 2**20 + 1))}))
+        stream = Stream(self.cluster[1].http, "/v3/watch")
+        self.addCleanup(stream.socket.close)
+        stream.send(json.dumps({"create_request": {"key": encode("big"), "start_revision": revision, "prev_kv": True}}).encode())
+        event, = json.loads(stream.read(2).splitlines()[-1])["result"]["events"]
+        self.assertEqual((len(decode(event["kv"]["value"])), len(decode(event["prev_kv"]["value"]))), (LARGE, LARGE))
         self.apply("")
         self.cluster.kill()
         self.cluster.start()

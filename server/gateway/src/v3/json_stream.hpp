@@ -32,7 +32,7 @@ class JsonStream final : public StreamSession {
   void add_events(std::string& batch, EventForms& events) override;
   void send_events(const etcdserverpb::WatchResponse& rest, std::string batch) override;
   /// A line must fit into the connection's queue, beside those before it.
-  [[nodiscard]] std::size_t batch_bytes_max() const override { return std::size_t{12} << 20; }
+  [[nodiscard]] std::size_t batch_bytes_max() const override { return context_.settings.json_events_bytes_max; }
   void finish() override;
   void fail(const ApiError& why) override;
 

@@ -37,8 +37,8 @@ class Server {
   [[nodiscard]] std::uint16_t port() const;
   [[nodiscard]] const Counters& counters() const;
 
-  /// Replaces Limits::body_bytes_max for the connections of this thread.
-  void set_body_bytes_max(std::size_t bytes);
+  /// Replaces Limits::body_bytes_max and Limits::queued_bytes_max for the connections of this thread.
+  void set_size_limits(std::size_t body_bytes, std::size_t queued_bytes);
 
   /// Accepts nobody more, closes idle connections, lets replies be finished for at most `patience`, then closes the rest and calls
   /// `then`.
