@@ -83,6 +83,15 @@ class Snapshots(TransferCase):
         self.assertRegex(self.restore(old.save(self.folder / "3.db"), "--to", target, code=1), "the role 'rrr.* has 300 bytes")
         self.assertFalse(target.exists())
 
+    def test_values_above_the_default_request_size_are_imported_up_to_the_limit(self):
+        _, old = self.etcd("--max-request-bytes", 12 << 20)
+        old.put(b"large", bytes(2 << 20))
+        source = old.save(self.folder / "1.db")
+        self.assertRegex(self.restore(source), "'large' has a value of 2097152 bytes.*max-request-bytes")
+        self.assertTrue(self.imported(source)[1].keys() == old.keys())
+        old.put(b"huge", bytes((10 << 20) + 1))
+        self.assertIn("'huge' has a value of 10485761 bytes", self.restore(old.save(self.folder / "2.db"), code=1))
+
     def test_a_damaged_file_is_refused_and_a_sound_one_is_not_called_corrupt(self):
         _, old = self.etcd()
         for i in range(12):

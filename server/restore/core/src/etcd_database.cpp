@@ -112,12 +112,17 @@ class KeyIndexer {
 
   Result<void> check_keys() {
     std::vector<ByteView> without_lease;
+    VersionView largest;
     for (const EtcdDatabaseView::Key& key : database_.keys) {
       const VersionView version = version_in(key.record);
       if (auto fits = check_sizes(version, limits_); !fits) return fits;
+      if (version.value.size() > largest.value.size()) largest = version;
       database_.data_bytes += version.key.size() + version.value.size() + mvcc::KeyValue::overhead_bytes;
       if (!version.versions.lease.is_zero() && !database_.leases.contains(version.versions.lease)) without_lease.push_back(key.key);
     }
+    if (largest.value.size() > mvcc::default_value_bytes)
+      database_.warnings.push_back("the key " + quoted_name(largest.key) + " has a value of " + std::to_string(largest.value.size()) +
+                                   " bytes; to write values of that size, raise max-request-bytes");
     if (!without_lease.empty())
       database_.warnings.push_back("keys whose lease does not exist never expire in etcd, and are imported without a lease: " +
                                    quoted_name(without_lease.front()) + ", " + std::to_string(without_lease.size()) + " in all");
