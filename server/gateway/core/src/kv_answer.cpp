@@ -52,7 +52,8 @@ class TxnResponseWriter {
 
  private:
   void operation(const etcdserverpb::RequestOp& ask, Results& left, etcdserverpb::ResponseOp& out) {
-    if (ask.has_request_range()) return write_range(ask.request_range(), left, with_header(*out.mutable_response_range()), deferred_);
+    if (ask.has_request_range())
+      return write_range(ask.request_range(), left, with_header(*out.mutable_response_range()), deferred_);
     const mvcc::OpResult& result = left.front();
     left = left.subspan(1);
     if (ask.has_request_txn()) {

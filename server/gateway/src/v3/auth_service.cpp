@@ -55,7 +55,8 @@ void reject_change(const CallContext& context, const CallerPtr& caller, const Ap
 /// The state machine would only say that it cannot decode such a change.
 Problem check_rule_sizes(const AccessRequest& rule, const mvcc::Limits& limits) {
   if (std::max(rule.user.size(), rule.role.size()) > limits.owner_bytes_max)
-    return api_error(Errc::too_large, "the name of a user or role has at most " + std::to_string(limits.owner_bytes_max) + " bytes");
+    return api_error(Errc::too_large,
+                     "the name of a user or role has at most " + std::to_string(limits.owner_bytes_max) + " bytes");
   if (std::max(rule.begin.size(), rule.end.size()) > limits.key_bytes_max)
     return api_error(Errc::too_large, "the key of a grant has at most " + std::to_string(limits.key_bytes_max) + " bytes");
   return {};

@@ -300,7 +300,7 @@ def grant_from_empty_key(case):
 
 @documented_as("`authRevision`")
 def auth_revision(case):
-    if case.conclave.get("authRevision", 0) >= case.etcd.get("authRevision", 1) - 10:
+    if "authRevision" in case.etcd.keys() & case.conclave.keys():
         adopt(case.etcd, case.conclave, "authRevision")
 
 

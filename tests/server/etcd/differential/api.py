@@ -10,7 +10,7 @@ import tempfile
 import threading
 
 import grpc
-from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory, wrappers_pb2
+from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
 from harness import TIMEOUT, Failure
 
@@ -154,12 +154,3 @@ class Client:
         method = METHODS[name]
         call = self.channel.stream_stream(method.path, lambda request: method.request(**request).SerializeToString(), method.response.FromString)
         return Stream(lambda requests: call(requests, metadata=metadata(token)))
-
-    def range_stream(self, request):
-        """The parts of a RangeStream, merged into one response."""
-        method = METHODS["Range"]
-        call = self.channel.unary_stream("/etcdserverpb.KV/RangeStream", method.request.SerializeToString, wrappers_pb2.BytesValue.FromString)
-        try:
-            return as_dict(method.response.FromString(b"".join(part.value for part in call(method.request(**request), timeout=TIMEOUT))))
-        except grpc.RpcError as error:
-            return error_of(error.code().value[0], error.details())

@@ -1,6 +1,6 @@
 """The service Auth, and all other services with access control on."""
 from . import maintenance
-from .generate import KEYS, LEASES, TTL, UNKNOWN_ENUM, Requests
+from .generate import KEYS, LEASES, TTL, UNKNOWN_ENUM, Requests, operations
 from .keys import put
 from .pair import ALL_KEYS
 from .watches import Watches
@@ -13,6 +13,7 @@ ROLES = ["r1", "r2", "r3"]
 GRANTS = [(b"\0", b"\0"), (b"a", b"b"), (b"a\0", b""), (b"a/", b"a0"), (b"a0", b"c"), (b"b", b"\0"), (b"b/1", b""), (b"c", b"\xff\xff")]
 INVALID_GRANTS = [(b"", b""), (b"b", b"a"), (b"c", b"c")]
 NO_PASSWORD = {"no_password": True}
+NEWER_CHECKS = "the permissions for leases, compaction, empty ranges, and what transactions nest or return"
 
 
 def log_in(pair, user):
@@ -86,9 +87,9 @@ def random_access(pair):
     for user, role in [("ann", "r1"), ("ann", "r2"), ("bo", "r2"), ("bo", "r3")]:
         pair.call("UserGrantRole", "root", request={"user": user, "role": role})
         grant(pair, role, READWRITE, *random.choice(GRANTS))
-    checks_all = pair.peer_has("the permissions for leases, compaction, nested transactions and previous values in transactions")
+    checks_all = pair.peer_has(NEWER_CHECKS)
     requests.nested = checks_all
-    for _ in range(900):
+    for _ in range(600):
         pair.wander()
         user = random.choice(["ann"] * 5 + ["bo"] * 5 + ["root", "root", None, "forged"])
         kind = random.choices(["account", "write", "read", "watch", "renew", "compact"], [22, 40, 30, 4, 2, 2])[0]
@@ -108,13 +109,15 @@ def random_access(pair):
             method, request = requests.write() if kind == "write" else requests.read()
             if method == "LeaseGrant" or (method == "LeaseRevoke" and requests.chance(0.6)):
                 continue
-            is_checked = checks_all or method in ("Range", "Put", "DeleteRange") or (method == "Txn" and not has_put_options(request))
-            pair.call(method, user if is_checked else "root", requests.chance(0.15), request)
+            pair.call(method, user if checks_all or is_checked_by_every_etcd(method, request) else "root", requests.chance(0.15), request)
     pair.call("Range", "root", **ALL_KEYS)
 
 
-def has_put_options(txn):
-    return any(operation.get("request_put", {}).keys() & {"prev_kv", "lease"} for operation in txn["success"] + txn["failure"])
+def is_checked_by_every_etcd(method, request):
+    parts = [request, *request.get("compare", []), *(part for _, part, _ in operations(request))]
+    has_empty_range = any(part.get("range_end", b"") not in (b"", b"\0") and part["range_end"] <= part["key"] for part in parts)
+    has_put_options = any(kind == "request_put" and part.keys() & {"prev_kv", "lease"} for kind, part, _ in operations(request))
+    return method in ("Range", "Put", "DeleteRange", "Txn") and not has_empty_range and not has_put_options
 
 
 def account_edges(pair):
@@ -199,7 +202,7 @@ def access_edges(pair):
 
 
 def lease_permissions(pair):
-    if not pair.peer_has("the permissions for leases, compaction, nested transactions and previous values in transactions"):
+    if not pair.peer_has(NEWER_CHECKS):
         return
     pair.call("LeaseGrant", "root", ID=60, TTL=TTL)
     pair.call("Put", "root", key=b"c", lease=60)

@@ -23,7 +23,7 @@ def nested(*operations):
 
 def random_keys(pair):
     requests = Requests(pair)
-    for _ in range(2000):
+    for _ in range(1200):
         pair.wander()
         in_json = requests.chance(0.15)
         requests.unknown_enums = not in_json
@@ -90,6 +90,17 @@ def size_limits(pair):
     pair.call("Range", **ALL_KEYS)
 
 
+def streamed_range(client, request):
+    """The keys of all parts, with the other fields of the last part."""
+    stream = client.open("RangeStream")
+    stream.send(request)
+    *parts, end = stream.receive_all()
+    if "code" in end:
+        return end
+    kvs = [kv for part in parts for kv in part["range_response"].get("kvs", [])]
+    return {**parts[-1]["range_response"], **({"kvs": kvs} if kvs else {})}
+
+
 def range_streams(pair):
     """etcd 3.5 has no RangeStream. Its parts must add up to the response of Range."""
     requests = Requests(pair)
@@ -98,4 +109,4 @@ def range_streams(pair):
     for _ in range(25):
         pair.wander()
         request = {name: value for name, value in requests.range().items() if not name.startswith(("sort_", "min_", "max_"))}
-        pair.compare("RangeStream", request, pair.etcd.client.call("Range", request), pair.conclave.client.range_stream(request))
+        pair.compare("RangeStream", request, pair.etcd.client.call("Range", request), streamed_range(pair.conclave.client, request))

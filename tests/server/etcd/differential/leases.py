@@ -4,9 +4,6 @@ from .pair import ALL_KEYS
 
 
 def lease_edges(pair):
-    for ttl in (INT64_MIN, -1, 0, 1, 2, 3):
-        pair.call("LeaseGrant", ID=7, TTL=ttl)
-        pair.send("LeaseRevoke", {"ID": 7})  # it may have expired
     pair.call("LeaseGrant", ID=8, TTL=9_000_000_000)
     pair.call("LeaseGrant", ID=8, TTL=9_000_000_001)
 
@@ -28,3 +25,7 @@ def lease_edges(pair):
         pair.compare_stream("LeaseKeepAlive", [{"ID": lease}, {"ID": 0}, {"ID": 8}])
         pair.call("LeaseRevoke", ID=lease)
         pair.call("Range", **ALL_KEYS)
+
+    # These come last, because they may expire at any moment.
+    for lease, ttl in enumerate((INT64_MIN, -1, 0, 1, 2, 3), start=70):
+        pair.call("LeaseGrant", ID=lease, TTL=ttl)

@@ -38,7 +38,7 @@ def maintenance_edges(pair):
         # At the revision of a compaction etcd returns a hash that it stored before.
         for revision in (0, pair.revision, pair.revision - 1, pair.compacted - 1, pair.revision + 1, INT64_MAX, -1):
             pair.call("HashKV", revision=revision)
-        for alarm in (0, 1, 2, UNKNOWN_ENUM):
+        for alarm in (0, 1, 2, UNKNOWN_ENUM) if pair.peer_has("Alarm", since=(3, 5, 0)) else ():
             pair.call("Alarm", action="GET", alarm=alarm)
             pair.call("Alarm", action="DEACTIVATE", alarm=alarm, memberID=member)
     # etcd 3.5 panics on an unknown action.

@@ -28,7 +28,7 @@ class Members:
 
     def settle(self, role):
         """etcd drops a change of the membership while its leader has not applied the previous one."""
-        for at in ("leader", role):
+        for at in ("other", "leader", role):
             self.side.client = self.clients[at]
             self.side.call("Put", key=b"settle")
 
@@ -56,7 +56,7 @@ class Memberships:
         self.pair = pair
         self.sides = [Members(side) for side in pair.sides]
 
-    def call(self, role, method, added_as="new", **request):
+    def call(self, role, method, **request):
         """Returns whether etcd and conclave succeeded."""
         results = []
         for members in self.sides:
@@ -64,52 +64,54 @@ class Memberships:
             members.check_term()
             result = members.side.result_of(method, members.resolve(request))
             if "member" in result:
-                members.ids[added_as] = result["member"]["ID"]
+                members.ids["new"] = result["member"]["ID"]
             if "code" in result:
                 members.check_term()
             results.append(members.describe(result))
         self.pair.compare(method, {**request, "sent to": role}, *results)
         return ["code" not in result for result in results]
 
-    def remove_where_added(self, role, added):
+    def remove_where_added(self, added):
         for members, has_it in zip(self.sides, added):
             if has_it:
                 members.settle("leader")
-                assert "code" not in members.side.result_of("MemberRemove", {"ID": members.ids.pop(role)})
+                assert "code" not in members.side.result_of("MemberRemove", {"ID": members.ids.pop("new")})
+
+
+def new_url():
+    """Nothing listens there, so the member never starts. etcd makes an ID of the URL and the time, so a URL is used only once."""
+    return f"http://127.0.0.1:{free_ports(1)[0]}"
 
 
 def member_changes(pair):
-    # Nothing listens at these ports, so the added members never start.
-    first, second, third = (f"http://127.0.0.1:{port}" for port in free_ports(3))
     both = Memberships(pair)
     for role in ("leader", "follower"):
         both.call(role, "MemberList")
         both.call(role, "MemberList", linearizable=True)
-        for urls in ([], [""], ["127.0.0.1:1"], ["ftp://127.0.0.1:1"], ["http://127.0.0.1"], [first + "/path"], "taken"):
+        for urls in ([], [""], ["127.0.0.1:1"], ["ftp://127.0.0.1:1"], ["http://127.0.0.1"], [new_url() + "/path"], "taken"):
             both.call(role, "MemberAdd", peerURLs=urls, isLearner=True)
         for member in (0, UNKNOWN_MEMBER):
             both.call(role, "MemberRemove", ID=member)
-            both.call(role, "MemberUpdate", ID=member, peerURLs=[first])
+            both.call(role, "MemberUpdate", ID=member, peerURLs=[new_url()])
             both.call(role, "MemberPromote", ID=member)
             both.call(role, "MoveLeader", targetID=member)
         both.call(role, "MemberPromote", ID="other")
         both.call(role, "MoveLeader", targetID="leader")
         for is_learner in (True, False):
-            added = both.call(role, "MemberAdd", peerURLs=[first], isLearner=is_learner)
+            added = both.call(role, "MemberAdd", peerURLs=[new_url()], isLearner=is_learner)
             if not all(added):
-                both.remove_where_added("new", added)
+                both.remove_where_added(added)
                 continue
-            both.call(role, "MemberAdd", peerURLs=[first], isLearner=True)
             both.call(role, "MemberUpdate", ID="new", peerURLs="taken")
             if is_learner:
                 both.call(role, "MemberPromote", ID="new")
                 both.call(role, "MoveLeader", targetID="new")
             else:  # after an update etcd 3.5 lists a learner as a voter
-                both.call(role, "MemberUpdate", ID="new", peerURLs=[second])
+                both.call(role, "MemberUpdate", ID="new", peerURLs=[new_url()])
             both.call(role, "MemberList")
             both.call(role, "MemberRemove", ID="new")
             both.call(role, "MemberRemove", ID="new")
-    both.remove_where_added("new", both.call("leader", "MemberAdd", peerURLs=[first, third], isLearner=True))
+    both.remove_where_added(both.call("leader", "MemberAdd", peerURLs=[new_url(), new_url()], isLearner=True))
 
     both.call("leader", "MoveLeader", targetID="follower")
     expected = [members.ids["follower"] for members in both.sides]

@@ -8,7 +8,7 @@ import re
 from harness import http_get, wait_for
 
 from . import accepted
-from .api import BUSY, JSON_PATHS, METHODS, Client, Disturbed
+from .api import BUSY, JSON_PATHS, Client, Disturbed
 
 REFERENCE = (3, 5, 30)
 ALL_KEYS = {"key": b"\0", "range_end": b"\0"}
@@ -172,6 +172,8 @@ class Pair:
         request = request or fields
         in_json = in_json and method in JSON_PATHS
         etcd, conclave = self.send(method, request, user, in_json)
+        if etcd.get("status") == 412 and not self.peer_has("the HTTP status of code 9", since=(3, 5, 0)):
+            etcd["status"] = 400
         self.compare(method, request, etcd, conclave, user, in_json)
         if method == "Compact" and "code" not in etcd:
             self.compacted = request.get("revision", 0)
@@ -190,7 +192,6 @@ class Pair:
         self.compare(method, {"requests": requests}, *(summary(stream.receive_all()) for stream in streams), user)
 
     def compare(self, method, request, etcd, conclave, user=None, in_json=False):
-        assert method in METHODS or method == "RangeStream", method
         self.report.compared[method] += 1
         case = Case(self.scenario, method, request, user, in_json, self.revision, self.compacted, normalized(etcd), normalized(conclave))
         for phrase, rule in accepted.RULES:

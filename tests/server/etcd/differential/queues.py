@@ -1,9 +1,9 @@
 """The services Lock and Election."""
 import contextlib
 
-from harness import wait_for
+from harness import Failure, wait_for
 
-from .api import Client
+from .api import Client, Disturbed
 from .generate import INT64_MAX, TTL
 from .pair import ALL_KEYS, Diverged
 
@@ -33,6 +33,10 @@ class Waiter:
     def give_up(self):
         for future in self.futures:
             future.cancel()
+        try:
+            wait_for("etcd removes the key", lambda: self.pair.etcd.revision() > self.pair.revision, timeout=10)
+        except Failure:
+            raise Disturbed("etcd keeps the key if a call is cancelled just as the key is created") from None
         await_revision(self.pair, self.pair.revision + 1)
 
 
@@ -139,7 +143,7 @@ def queue_edges(pair):
             pair.call(method, leader=leader)
 
     # A waiter whose lease ends.
-    for method in ("Lock", "Campaign"):
+    for method in ("Lock", "Campaign") if pair.peer_has("a lock whose lease ends while it waits", since=(3, 5, 0)) else ("Campaign",):
         holder = Waiter(pair, method, name=b"q", lease=1)
         holder.finish()
         waiter = Waiter(pair, method, name=b"q", lease=2)

@@ -83,11 +83,10 @@ class Watches(contextlib.AbstractContextManager):
         etcd, conclave = (reader.exchange(requests) for reader in self.readers)
         self.pair.compare("Watch", {"requests": list(requests), "compacted": self.ended}, etcd, conclave, self.user)
         creations = (request["create_request"] for request in requests if "create_request" in request)
-        if [response.get("watch_id") for response in etcd.get("responses", [])] != [response.get("watch_id") for response in conclave.get("responses", [])]:
-            return  # only one side has the watch, so nothing may wait for its events
+        created_in_conclave = [response.get("watch_id", 0) for response in conclave.get("responses", []) if "canceled" not in response]
         for response in etcd.get("responses", []):
             request = next(creations) if "created" in response else None
-            if "canceled" not in response:
+            if "canceled" not in response and response.get("watch_id", 0) in created_in_conclave:
                 self.open[response.get("watch_id", 0)] = request
             elif not request:
                 self.open.pop(response.get("watch_id", 0), None)
@@ -178,6 +177,11 @@ def watch_edges(pair):
         watches.create(key=b"a", start_revision=pair.compacted - 1, watch_id=5)
         watches.flush()
         watches.cancel(5)
+        if pair.peer_has("watches from a negative revision"):
+            watches.create(key=b"a", start_revision=-1)
+        watches.create(key=b"a", watch_id=-3)
+        watches.create(key=b"a")
+        watches.flush()
     with Watches(pair) as watches:
         watches.create(key=b"a", watch_id=-1)
     with Watches(pair) as watches:
