@@ -68,7 +68,7 @@ class MembersTest(TestCase):
             self.call(self.follower(), "promote", ID=added)
             self.assertNotIn("isLearner", self.listed()[added])
             self.assertEqual(self.error_of(self.follower(), "promote", ID=added), "etcdserver: can only promote a learner member")
-            member.kill()
+            self.group.kill(member)
             self.start(member, added)
 
     def test_a_member_with_a_drawn_id_is_refused_when_it_has_lost_its_directory(self):
@@ -76,7 +76,7 @@ class MembersTest(TestCase):
         member.flags = ["--initial-cluster", self.group.member_list()]
         self.start(member, added)
         wait_for("n4 votes", lambda: "isLearner" not in self.listed()[added])
-        member.kill()
+        self.group.kill(member)
         shutil.rmtree(member.directory)
         member.start()
         self.assertEqual(member.process.wait(TIMEOUT), 1)
