@@ -40,14 +40,10 @@ class TlsChannel final : public Channel {
     return of_tls ? net::tls_failure(stream_.native_handle(), static_cast<unsigned int>(failed.value())) : failed.message();
   }
   [[nodiscard]] std::string common_name() override {
-    SSL* ssl = stream_.native_handle();
-    X509* certificate = SSL_get0_peer_certificate(ssl);
-    if (certificate == nullptr || SSL_get_verify_result(ssl) != X509_V_OK || !net::common_name_is_user(ssl)) return {};
-    X509_NAME* subject = X509_get_subject_name(certificate);
-    const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-    if (at < 0) return {};
+    const ASN1_STRING* user = net::user_in_certificate(stream_.native_handle());
+    if (user == nullptr) return {};
     unsigned char* text = nullptr;
-    const int size = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+    const int size = ASN1_STRING_to_UTF8(&text, user);
     if (size < 0) return {};
     std::string name(text, text + size);
     OPENSSL_free(text);

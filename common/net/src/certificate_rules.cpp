@@ -11,14 +11,9 @@
 namespace conclave::net {
 namespace {
 
-/// Of several common names the last one counts, as in Go.
-std::optional<std::string> last_common_name(const X509* certificate) {
-  const X509_NAME* subject = X509_get_subject_name(certificate);
-  int last = -1;
-  for (int at = -1; (at = X509_NAME_get_index_by_NID(subject, NID_commonName, at)) >= 0;) last = at;
-  if (last < 0) return std::nullopt;
+std::optional<std::string> utf8_of(const ASN1_STRING* encoded) {
   unsigned char* text = nullptr;
-  const int size = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, last)));
+  const int size = ASN1_STRING_to_UTF8(&text, encoded);
   if (size < 0) return std::nullopt;
   std::string name(text, text + size);
   OPENSSL_free(text);
@@ -33,6 +28,14 @@ bool is_valid_for(X509* certificate, const std::string& host) {
 }
 
 }  // namespace
+
+std::vector<const ASN1_STRING*> common_names(const X509* certificate) {
+  const X509_NAME* subject = X509_get_subject_name(certificate);
+  std::vector<const ASN1_STRING*> names;
+  for (int at = -1; (at = X509_NAME_get_index_by_NID(subject, NID_commonName, at)) >= 0;)
+    names.push_back(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+  return names;
+}
 
 Result<CertificateRules> CertificateRules::load(const TlsRules& rules) {
   CertificateRules loaded;
@@ -71,7 +74,10 @@ std::optional<CertificateRules::Violation> CertificateRules::check(X509* certifi
   if (!is_root && is_revoked(certificate)) return Violation{X509_V_ERR_CERT_REVOKED, "is revoked by " + rules_.crl_file};
   if (depth > 0) return std::nullopt;
   if (const auto& names = rules_.allowed_common_names; !names.empty()) {
-    const auto name = last_common_name(certificate);
+    const auto own = common_names(certificate);
+    // Otherwise one name could admit a client that logs in under another.
+    if (own.size() > 1) return Violation{X509_V_ERR_CERT_REJECTED, "has several common names"};
+    const auto name = own.empty() ? std::nullopt : utf8_of(own.front());
     if (!name || std::ranges::find(names, *name) == names.end())
       return Violation{X509_V_ERR_CERT_REJECTED, "has none of the allowed common names"};
   }

@@ -12,6 +12,9 @@
 
 namespace conclave::net {
 
+/// In the order of the subject. They live as long as the certificate.
+[[nodiscard]] std::vector<const ASN1_STRING*> common_names(const X509* certificate);
+
 /// The rules for the other side's certificates, with the revocation lists as they were read. Immutable, so handshakes on several
 /// threads may share it.
 class CertificateRules {

@@ -59,7 +59,8 @@ Result<void> restrict_handshakes(SSL_CTX* context, const TlsRules& rules) {
     if (!is_cipher_suite(given)) return fail(Errc::invalid_argument, "unknown cipher suite '" + given + "'");
     const std::string name = iana_name(given);
     std::string& list = is_tls13_suite(name) ? tls13 : tls12;
-    list += (list.empty() ? "" : ":") + std::string(OPENSSL_cipher_name(name.c_str()));
+    const std::string in_openssl = OPENSSL_cipher_name(name.c_str());
+    if (in_openssl != "(NONE)") list += (list.empty() ? "" : ":") + in_openssl;
   }
   // A list without a usable suite of TLS 1.2 turns that version off, because OpenSSL would otherwise keep its defaults.
   const bool has_tls12 = rules.cipher_suites.empty() || (!tls12.empty() && SSL_CTX_set_cipher_list(context, tls12.c_str()) == 1);

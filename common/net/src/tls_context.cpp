@@ -333,7 +333,14 @@ bool is_address(const std::string& host) {
   return true;
 }
 
-bool common_name_is_user(const SSL* ssl) { return rules_of(ssl).rules().common_name_is_user; }
+const ASN1_STRING* user_in_certificate(const SSL* ssl) {
+  const X509* certificate = SSL_get0_peer_certificate(ssl);
+  if (certificate == nullptr || SSL_get_verify_result(ssl) != X509_V_OK) return nullptr;
+  const CertificateUser user = rules_of(ssl).rules().user;
+  const auto names = common_names(certificate);
+  if (names.empty() || user == CertificateUser::none) return nullptr;
+  return user == CertificateUser::first_common_name ? names.front() : names.back();
+}
 
 std::string tls_failure(SSL* ssl, unsigned long code) {
   const auto* refused = static_cast<const std::string*>(SSL_get_ex_data(ssl, slot()));

@@ -59,7 +59,7 @@ void EtcdTranslation::adjust(Options& options) const {
   options.cluster_exists = cluster_exists_;
   options.token_given = false;  // as in etcd, the token of an existing data directory wins
   // etcd demands a certificate as soon as it has an authority, but logs its owner in only with --client-cert-auth.
-  options.client_tls.rules.common_name_is_user = text_of("client-cert-auth") == "true";
+  options.client_tls.rules.user = text_of("client-cert-auth") == "true" ? CertificateUser::last_common_name : CertificateUser::none;
 }
 
 const EtcdValue* EtcdTranslation::find(std::string_view flag) const {

@@ -2,7 +2,7 @@
 
 #include <openssl/x509v3.h>
 
-#include <array>
+#include <algorithm>
 
 #include "conclave/protocol/limits.hpp"
 
@@ -41,12 +41,11 @@ Result<std::unique_ptr<net::TlsContext>> open_tls(const TlsFiles& files, TlsPoli
 }
 
 std::string verified_common_name(SSL* ssl) {
-  X509* certificate = SSL_get0_peer_certificate(ssl);
-  if (certificate == nullptr || SSL_get_verify_result(ssl) != X509_V_OK || !net::common_name_is_user(ssl)) return {};
-  std::array<char, protocol::identity_bytes_max> name{};
-  const int length =
-      X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName, name.data(), static_cast<int>(name.size()));
-  return length <= 0 ? std::string() : std::string(name.data(), static_cast<std::size_t>(length));
+  const ASN1_STRING* user = net::user_in_certificate(ssl);
+  if (user == nullptr) return {};
+  const unsigned char* bytes = ASN1_STRING_get0_data(user);
+  const auto size = static_cast<std::size_t>(ASN1_STRING_length(user));
+  return {bytes, bytes + std::min<std::size_t>(size, protocol::identity_bytes_max - 1)};
 }
 
 bool certificate_names(SSL* ssl, const std::string& host) {

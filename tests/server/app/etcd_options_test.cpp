@@ -180,8 +180,9 @@ TEST_CASE("as in etcd, an authority alone demands a certificate, and only --clie
   CHECK_FALSE(as_etcd(https_clients).client_cert_auth);
   const Options authority = as_etcd(https_clients + "--trusted-ca-file ca --client-cert-auth=false");
   CHECK(authority.client_cert_auth);
-  CHECK_FALSE(authority.client_tls.rules.common_name_is_user);
-  CHECK(as_etcd(https_clients + "--trusted-ca-file ca --client-cert-auth").client_tls.rules.common_name_is_user);
+  CHECK(authority.client_tls.rules.user == CertificateUser::none);
+  CHECK(as_etcd(https_clients + "--trusted-ca-file ca --client-cert-auth").client_tls.rules.user ==
+        CertificateUser::last_common_name);
 }
 
 TEST_CASE("etcd's initial cluster bootstraps, joins or restores") {

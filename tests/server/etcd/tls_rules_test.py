@@ -93,6 +93,12 @@ class TlsRules(TestCase):
         ports = self.start("--client-cert-allowed-hostname", "127.0.0.9", "--peer-cert-allowed-cn", "ann")
         self.only_ann_is_accepted(ports, "BAD_CERTIFICATE")
 
+    def test_an_allowed_common_name_does_not_admit_a_second_one(self):
+        ports = self.start("--client-cert-allowed-cn", "ann", "--peer-cert-allowed-cn", "ann")
+        for subject in ("/CN=root/CN=ann", "/CN=ann/CN=root"):
+            self.certificates.issue("bo", subject=subject)
+            self.only_ann_is_accepted(ports, "BAD_CERTIFICATE")
+
     def test_the_rules_of_one_side_leave_the_other_alone(self):
         self.replace_crl(self.certificates.revocation_list("ann"))
         *clients, peer = self.start("--client-cert-allowed-cn", "ann", "--peer-crl-file", self.crl)

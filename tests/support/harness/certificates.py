@@ -22,8 +22,8 @@ class Certificates:
         for name in names:
             self.issue(name)
 
-    def issue(self, name: str, hosts: str = "IP:127.0.0.1,DNS:localhost") -> None:
-        self._openssl(*NEW, "-subj", f"/CN={name}", "-keyout", f"{name}.key", "-out", f"{name}.pem", "-CA", "ca.pem", "-CAkey", "ca.key",
+    def issue(self, name: str, hosts: str = "IP:127.0.0.1,DNS:localhost", subject: str = "") -> None:
+        self._openssl(*NEW, "-subj", subject or f"/CN={name}", "-keyout", f"{name}.key", "-out", f"{name}.pem", "-CA", "ca.pem", "-CAkey", "ca.key",
                       "-addext", f"subjectAltName={hosts}", "-addext", "basicConstraints=CA:FALSE")
 
     def revocation_list(self, *names: str, form: str = "PEM") -> bytes:

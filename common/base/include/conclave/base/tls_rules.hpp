@@ -8,6 +8,9 @@ namespace conclave {
 
 enum class TlsVersion : std::uint8_t { tls1_2, tls1_3 };
 
+/// The user whom a verified certificate logs in. Of several common names, etcd takes the last.
+enum class CertificateUser : std::uint8_t { first_common_name, last_common_name, none };
+
 /// What one side of TLS demands beyond a certificate from a trusted authority. The defaults demand nothing more.
 struct TlsRules {
   TlsVersion version_min = TlsVersion::tls1_2;
@@ -16,9 +19,9 @@ struct TlsRules {
   std::vector<std::string> cipher_suites{};
   /// Certificate revocation lists, PEM or DER; empty: none. Certificates are matched by serial number.
   std::string crl_file{};
-  std::vector<std::string> allowed_common_names{};  ///< the other side's certificate has one of them; empty: any
+  std::vector<std::string> allowed_common_names{};  ///< the other side's only common name is one of them; empty: any
   std::vector<std::string> allowed_hosts{};         ///< it is valid for one of these names or addresses; empty: any
-  bool common_name_is_user = true;                  ///< false: a certificate admits a client, but does not log it in
+  CertificateUser user = CertificateUser::first_common_name;
 
   bool operator==(const TlsRules&) const = default;
 };

@@ -65,8 +65,9 @@ class TlsContext {
 /// True if `host` is a literal address and no name.
 [[nodiscard]] bool is_address(const std::string& host);
 
-/// Whether the common name of the other side's certificate names a user, by the rules of the TlsContext that made `ssl`.
-[[nodiscard]] bool common_name_is_user(const SSL* ssl);
+/// The common name under which the other side's verified certificate logs in, by the rules of the TlsContext that made `ssl`. It
+/// lives as long as `ssl`. Null if there is none.
+[[nodiscard]] const ASN1_STRING* user_in_certificate(const SSL* ssl);
 
 /// Why a handshake, a read or a write failed: whose certificate was refused and for what, or what else OpenSSL says. `code`: of its
 /// error queue.
