@@ -13,9 +13,9 @@ import sys
 
 from harness import TIMEOUT, Group, TestCase, http_get, main, require, require_modules, wait_for
 
+NODE = "192.0.2.1"  # a second address of the loopback interface, because kubeadm advertises none of 127.0.0.0/8
 ISOLATED = ["unshare", "--user", "--map-root-user", "--net", "--mount", "sh", "-c",
-            'ip link set lo up && mount -t tmpfs none /run && mount -t tmpfs none /var/lib && exec "$@"', "sh"]
-NODE = "127.0.0.2"
+            f'ip link set lo up && ip address add {NODE}/32 dev lo && mount -t tmpfs none /run && mount -t tmpfs none /var/lib && exec "$@"', "sh"]
 
 
 class Kubeadm(TestCase):
@@ -23,7 +23,7 @@ class Kubeadm(TestCase):
         version = subprocess.run(["kubeadm", "version", "-o", "short"], capture_output=True, text=True, timeout=TIMEOUT, check=True).stdout.strip()
         api = "kubeadm.k8s.io/v1beta4"
         documents = [{"apiVersion": api, "kind": "InitConfiguration", "localAPIEndpoint": {"advertiseAddress": NODE},
-                      "nodeRegistration": {"name": "node", "criSocket": f"unix://{self.folder}/no-runtime", "imagePullPolicy": "Never"}},
+                      "nodeRegistration": {"name": "localhost", "criSocket": f"unix://{self.folder}/no-runtime"}},
                      {"apiVersion": api, "kind": "ClusterConfiguration", "kubernetesVersion": version, "etcd": etcd,
                       "certificatesDir": str(self.folder / "pki")}]
         (self.folder / "kubeadm.yaml").write_text("\n---\n".join(map(json.dumps, documents)))
@@ -66,15 +66,16 @@ class Kubeadm(TestCase):
 
     def test_preflight_accepts_conclave_as_external_store(self):
         external = {"external": {"endpoints": [f"https://{NODE}:2379"], **self.files}}
+        preflight = ["preflight", "--dry-run"]  # runs all checks, and pulls no images
 
         def failed_checks():
-            output = self.kubeadm(external, "preflight").stdout
+            output = self.kubeadm(external, *preflight).stdout
             return set(re.findall(r"\[ERROR ([^\]]+)\]", output)), output
 
         # This machine is no node: the checks for its kernel, runtime and kubelet may fail.
         of_machine, output = failed_checks()
         self.assertEqual([name for name in of_machine if "Etcd" in name], [], output)
-        ran = self.kubeadm(external, "preflight", *(f"--ignore-preflight-errors={name}" for name in of_machine))
+        ran = self.kubeadm(external, *preflight, *(f"--ignore-preflight-errors={name}" for name in of_machine))
         self.assertEqual(ran.returncode, 0, ran.stdout)
         self.member.stop()
         self.assertIn("ExternalEtcdVersion", *failed_checks())  # so the store was checked

@@ -26,10 +26,6 @@ int main(int argc, char** argv) {
   // Whatever --log-level says, no option is passed over in silence.
   app::StreamLog warnings(stderr, LogLevel::warning, parsed.options->log_format, parsed.options->name);
   for (const std::string& warning : parsed.warnings) warnings.warning("configuration", {{"what", warning}});
-  if (const auto usable = app::check_not_etcd_directory(*parsed.options); !usable) {
-    log.error("cannot start", {{"why", usable.error().context}});
-    return app::exit_failed;
-  }
   try {
     return app::run(*parsed.options, version, log);
   } catch (const std::exception& error) {  // out of memory, or a bug

@@ -26,7 +26,6 @@
 #include "metrics_port.hpp"
 #include "scheduling.hpp"
 #include "service_manager.hpp"
-#include "service_manager.hpp"
 #include "settings.hpp"
 
 namespace conclave::app {
@@ -278,7 +277,6 @@ monitoring::Sources Member::page_sources() {
           .http = [] { return nullptr; },
           .tls = !options_.client_tls.cert_file.empty(),
           .cors = options_.cors,
-          .quota_bytes = options_.quota_bytes,
           .certificates = [this] { return transport_->certificates(); }};
 }
 
@@ -365,7 +363,6 @@ void Member::tell_ready() const {
               with_port(options_.listen_peer, transport_->peer_port()).c_str(), http.c_str(), options_.data_dir.c_str());
   std::fflush(stdout);
   notify_ready();
-  notify_ready();
 }
 
 }  // namespace
@@ -378,7 +375,7 @@ int run(const Options& given, const std::string& version, LogSink& log) {
   if (auto may = come_first(options); !may.has_value()) return refuse_to_start(log, may.error());
   std::unique_ptr<MetricsPort> metrics_port;
   if (!options.listen_metrics.empty()) {
-    auto opened = MetricsPort::open(options.listen_metrics, log);
+    auto opened = MetricsPort::open(options.listen_metrics, options.more_metrics, log);
     if (!opened.has_value()) return refuse_to_start(log, opened.error());
     metrics_port = std::move(*opened);
   }

@@ -9,6 +9,7 @@
 #include "conclave/base/address.hpp"
 #include "conclave/http/hand_over.hpp"
 #include "conclave/monitoring/pages.hpp"
+#include "settings.hpp"
 
 namespace conclave::app {
 namespace {
@@ -19,12 +20,14 @@ constexpr std::size_t metrics_turned_away_max = 4;
 
 }  // namespace
 
-Result<std::unique_ptr<MetricsPort>> MetricsPort::open(const std::string& address, LogSink& log) {
+Result<std::unique_ptr<MetricsPort>> MetricsPort::open(const std::string& address, const std::vector<std::string>& more,
+                                                       LogSink& log) {
   const auto parsed = parse_address(address, true);
   if (!parsed.has_value()) return fail(parsed.error());
   http::Options options;
   options.host = parsed->host;
   options.port = parsed->port;
+  options.more = http_addresses(more, true);
   options.limits.connections_max = metrics_connections_max;
   options.limits.turned_away_max = metrics_turned_away_max;
   std::unique_ptr<MetricsPort> port(new MetricsPort());

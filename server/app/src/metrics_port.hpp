@@ -7,6 +7,7 @@
 #include <mutex>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "conclave/http/router.hpp"
 #include "conclave/http/server.hpp"
@@ -17,8 +18,9 @@ namespace conclave::app {
 /// the process, so it also answers while the member starts or stops. Its methods are thread-safe.
 class MetricsPort {
  public:
-  /// Listens on HOST:PORT and answers that the member is starting. `log` is thread-safe and outlives the result.
-  [[nodiscard]] static Result<std::unique_ptr<MetricsPort>> open(const std::string& address, LogSink& log);
+  /// Listens on each HOST:PORT and answers that the member is starting. `log` is thread-safe and outlives the result.
+  [[nodiscard]] static Result<std::unique_ptr<MetricsPort>> open(const std::string& address, const std::vector<std::string>& more,
+                                                                 LogSink& log);
   ~MetricsPort();
   MetricsPort(const MetricsPort&) = delete;
   MetricsPort& operator=(const MetricsPort&) = delete;

@@ -132,16 +132,6 @@ bool is_first_start(const std::string& data_dir) {
   return !std::filesystem::exists(std::filesystem::path(data_dir) / "IDENTITY", failed);
 }
 
-Result<void> check_not_etcd_directory(const Options& options) {
-  const auto has = [&options](const char* part) {
-    std::error_code failed;
-    return std::filesystem::is_directory(std::filesystem::path(options.data_dir) / "member" / part, failed);
-  };
-  if (options.formats || !is_first_start(options.data_dir) || (!has("snap") && !has("wal"))) return {};
-  return invalid(options.data_dir + " is a data directory of etcd, which conclave must import first: move it aside, and start with "
-                 "--restore-from set to its new path, or run `conclave-restore --from`");
-}
-
 Result<void> complete(Options& options) {
   if (auto filled = fill_advertised(options.advertise_client, options.listen_client, "client"); !filled.has_value()) return filled;
   if (auto http = check_http(options); !http.has_value()) return http;

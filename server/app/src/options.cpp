@@ -101,7 +101,8 @@ CommandLine::CommandLine(const std::string& version)
       ->type_name("FILE")
       ->group(general_group);
   // parse_options() handles the flag before CLI11 runs, so only a form with a value arrives here.
-  app.add_flag("--as-etcd", "Take etcd's flags and ETCD_* variables, beside the options that etcd does not have")
+  app.add_flag("--as-etcd")
+      ->description("Take etcd's flags and ETCD_* variables, beside the options that etcd does not have")
       ->group(general_group);
   app.add_flag("--list-options", lists_options)->group("");
   app.set_version_flag("--version", "conclaved " + version, "Print the version and exit")->group(general_group);

@@ -87,7 +87,8 @@ class AsEtcd(TestCase):
             wait_for(f"{url} is ready", lambda: http_get(f"{url}/readyz")[0] == 200)
 
     def test_an_authority_demands_certificates_on_https_only_and_logs_nobody_in(self):
-        certificates = Certificates(self.folder, "server", "root")
+        certificates = Certificates(self.folder, "server")
+        certificates.issue("root", subject="/CN=other/CN=root")  # etcd takes the last common name
         plain, secure, peer = local_urls(3)
         secure = secure.replace("http", "https")
         flags = ["--listen-client-urls", f"{plain},{secure}", "--listen-peer-urls", peer, "--trusted-ca-file", certificates.ca,
@@ -129,12 +130,12 @@ class AsEtcd(TestCase):
             self.assertEqual(until_done(client, "get", "k"), "k\nv\n")
             wait_for("all client URLs are listed", lambda: all(url in until_done(client, "member", "list") for url in (first, second, third)))
         self.group.stop()
-        ran = subprocess.run([self.programs / "conclave-restore", "--from", self.group.directory / "a.etcd", "--to", self.folder / "new",
+        ran = subprocess.run([self.programs / "conclave-restore", "--from", self.group.directory / "a.etcd", "--data-dir", self.folder / "new",
                               "--cluster-token", "second"], capture_output=True, text=True, timeout=TIMEOUT, check=False)
         self.assertEqual(ran.returncode, 0, ran.stderr)
 
     def test_a_member_joins_with_the_variables_of_member_add(self):
-        (first,) = self.start_cluster("a", ETCD_INITIAL_CLUSTER_TOKEN="not-printed-by-member-add")
+        (first,) = self.start_cluster("a")
         until_done(first, "put", "k", "v")
         client, peer = local_urls(2)
         added = until_done(first, "member", "add", "b", "--peer-urls", peer)
@@ -144,6 +145,14 @@ class AsEtcd(TestCase):
             member = self.start("b", "--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer, **variables)
             self.assertEqual(until_done(client, "get", "k"), "k\nv\n")
             member.stop()
+
+    def test_restore_from_works_beside_the_flags_of_etcd(self):
+        client, member = self.start_alone()
+        until_done(client, "put", "k", "v")
+        until_done(client, "snapshot", "save", self.folder / "backup.db")
+        member.stop()
+        client, _ = self.start_alone("--name", "restored", "--restore-from", self.folder / "backup.db")
+        self.assertEqual(until_done(client, "get", "k"), "k\nv\n")
 
     def test_progress_notifications_come_at_the_given_interval(self):
         client, _ = self.start_alone("--experimental-watch-progress-notify-interval=100ms")

@@ -109,7 +109,4 @@ inline constexpr int exit_usage = 2;
 [[nodiscard]] Parsed parse_options(std::span<const std::string> arguments, const std::string& version,
                                    std::span<const std::string> environment = {});
 
-/// Fails, with advice, if a member would be started in a data directory of etcd. Changes nothing.
-[[nodiscard]] Result<void> check_not_etcd_directory(const Options& options);
-
 }  // namespace conclave::app
