@@ -49,9 +49,8 @@ void add_etcd_server(http::MetricsPage& page, const Sources& sources, const engi
 /// etcd's alerts compare the size with the quota, so the size is what the quota counts and not that of the files. Nothing needs
 /// defragmenting, so all of it is in use.
 void add_etcd_storage(http::MetricsPage& page, const Sources& sources, const engine::StatusReply& status) {
-  const std::uint64_t cluster_quota = sources.engine.core().membership().settings.quota_bytes;
   page.gauge("etcd_server_quota_backend_bytes", "Size of current keys and values above which writes are rejected",
-             as_sample(cluster_quota == 0 ? sources.quota_bytes : cluster_quota));
+             as_sample(status.quota_bytes));
   for (const char* const name : {"etcd_mvcc_db_total_size_in_bytes", "etcd_mvcc_db_total_size_in_use_in_bytes",
                                  "etcd_debugging_mvcc_db_total_size_in_bytes"})
     page.gauge(name, "Size of current keys and values, as counted against the quota", as_sample(status.data_bytes));

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -33,7 +32,6 @@ struct Sources {
   std::function<const grpc::Counters*()> grpc = [] { return nullptr; };
   bool tls = false;                 ///< members serve HTTP with TLS
   std::vector<std::string> cors{};  ///< further origins whose pages may read /ui/state; "*": all
-  std::uint64_t quota_bytes = 0;    ///< this member's own, which the cluster's settings override
   std::function<std::vector<transport::CertificateExpiry>()> certificates{};
 };
 
