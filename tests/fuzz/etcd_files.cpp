@@ -49,10 +49,10 @@ int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::size_t end = input.find(marker);
   const std::string file = with_whole_pages(input.substr(0, end));
   const mvcc::Limits limits;
-  const auto revision = etcd_revision(file);
+  const auto index = etcd_first_index(file);
   auto database = read_etcd_database(file, limits);
   if (!database) return 0;
-  fuzz::demand(!revision || *revision <= database->meta.revision, "the last page has no revision beyond the database's");
+  fuzz::demand(index && *index <= database->meta.applied, "the last page has no revision beyond the database's");
   if (end != ByteView::npos && !settle_log_tail({1, {input.substr(end + marker.size())}}, limits, *database)) return 0;
   demand_a_state(*database);
   return 0;

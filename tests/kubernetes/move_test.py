@@ -6,6 +6,7 @@
 The controller manager runs throughout, as the clients of the API server on the nodes would. There are no nodes, so pods stay pending.
 """
 import concurrent.futures
+import contextlib
 import http.client
 import json
 import os
@@ -23,8 +24,9 @@ OBJECTS = {"configmaps": 3000, "secrets": 1000, "pods": 1000}
 POD = {"containers": [{"name": "main", "image": "none"}]}
 EVENT_TTL_SECONDS = 30
 START_SECONDS = 300
-# A controller that has lost its API server tries again after at most a minute.
-REACTION_SECONDS = 75
+REACTION_SECONDS = 45
+# A controller that has lost its API server doubles its pause between attempts, up to a minute, and resets it only after two quiet minutes.
+BACKOFF_RESET_SECONDS = 125
 
 
 def run(*words):
@@ -61,11 +63,15 @@ class ControlPlane(Group):
             "--token-auth-file", self.directory / "tokens", "--service-account-key-file", key, "--service-account-signing-key-file", key,
             "--service-account-issuer", "https://localhost", "--endpoint-reconciler-type", "none", "--service-cluster-ip-range", "10.0.0.0/24",
             "--disable-admission-plugins", "ServiceAccount", "--event-ttl", f"{EVENT_TTL_SECONDS}s", "--shutdown-watch-termination-grace-period", "1s"])
-        wait_for("the API server is ready", lambda: server.check_runs() and self.request(self.connect(), "GET", "/readyz")[0] == 200,
-                 START_SECONDS, ignore=OSError)
+        wait_for("the API server is ready", lambda: server.check_runs() and self.is_ready(), START_SECONDS, ignore=OSError)
+
+    def is_ready(self):
+        with self.connect() as connection:
+            return self.request(connection, "GET", "/readyz")[0] == 200
 
     def connect(self):
-        return http.client.HTTPSConnection("127.0.0.1", self.port, context=ssl.create_default_context(cafile=self.authority), timeout=TIMEOUT)
+        context = ssl.create_default_context(cafile=self.authority)
+        return contextlib.closing(http.client.HTTPSConnection("127.0.0.1", self.port, context=context, timeout=TIMEOUT))
 
     @staticmethod
     def request(connection, method, path, body=None):
@@ -74,10 +80,10 @@ class ControlPlane(Group):
         return response.status, response.read()
 
     def create(self, kind, bodies):
-        connection = self.connect()
-        for body in bodies:
-            status, text = self.request(connection, "POST", f"/api/v1/namespaces/default/{kind}", body)
-            assert status == 201, text
+        with self.connect() as connection:
+            for body in bodies:
+                status, text = self.request(connection, "POST", f"/api/v1/namespaces/default/{kind}", body)
+                assert status == 201, text
 
     def kubectl(self, *words):
         return run("kubectl", "--kubeconfig", self.config, "--cache-dir", self.directory / "cache", *words)
@@ -156,6 +162,7 @@ class Move(TestCase):
         self.assertGreater(min(versions.values()), FIRST_REVISION)
 
         store = self.move(plane, store, "to-conclave", self.restored_conclave)
+        time.sleep(BACKOFF_RESET_SECONDS)  # nothing shows the reset, so there is no condition to wait for
         self.move(plane, store, "back-to-etcd", self.restored_etcd)
 
 

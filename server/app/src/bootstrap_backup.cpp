@@ -58,7 +58,8 @@ Result<restore::RestoredState> read_etcd_data(const Options& options, const back
   if (!state) return state;
   if (const auto fits = restore::check_quota(*state, options.quota_bytes); !fits) return fail(fits.error());
   state->warnings.emplace_back(
-      "revisions go on without a gap; remove --restore-from once the cluster runs, because a second import would use them again");
+      "revisions go on without a gap; if the old cluster took writes after this state, import it with `conclave-restore "
+      "--revision-margin` instead; remove --restore-from once the cluster runs, because a second import would use them again");
   return state;
 }
 
@@ -147,10 +148,9 @@ Result<void> bootstrap_from_backup(const Options& options, const engine::start::
     return fail(state.error().code, state.error().context + (names_option ? " (options of conclave-restore)" : ""));
   }
   if (state->meta.applied < step.backup_index) {
-    const std::string unit = state->is_imported() ? "revision " : "entry ";
     return fail(Errc::invalid_argument,
-                "the backup ends at " + (state->is_imported() ? unit : "log " + unit) + to_string(state->meta.applied) +
-                    " on this machine, but reaches " + unit + to_string(step.backup_index) + " on " + step.backup_seen_by +
+                "the backup ends at log entry " + to_string(state->meta.applied) + " on this machine, but reaches entry " +
+                    to_string(step.backup_index) + " on " + step.backup_seen_by +
                     "; if each machine has its own backup, replace this one with that of " + step.backup_seen_by);
   }
   log_restored(options, *state, log);

@@ -127,7 +127,7 @@ Result<RestoredState> state_of_etcd(const fs::path& path, const backup::Key* key
 Result<Index> index_of_etcd(const fs::path& path) {
   const auto file = MappedFile::open(etcd_paths(path).value_or(EtcdPaths{path}).database);
   if (!file) return fail(file.error());
-  return etcd_revision((*file)->bytes()).map([](Revision revision) { return Index(revision.value()); });
+  return etcd_first_index((*file)->bytes());
 }
 
 Result<void> check_quota(const RestoredState& state, std::uint64_t quota_bytes) {

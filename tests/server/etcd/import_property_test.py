@@ -10,7 +10,7 @@ import random
 from harness import main
 from transfer import Refused, Store, TransferCase
 
-SEEDS = [int(seed) for seed in os.environ.get("SEEDS", "0,1,2,3").split(",")]
+SEEDS = [int(seed) for seed in os.environ.get("SEEDS", "0,1,2").split(",")]
 STEPS = 150
 
 

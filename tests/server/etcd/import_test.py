@@ -17,6 +17,23 @@ def content_of(directory):
 
 
 class Snapshots(TransferCase):
+    def edited(self, store, old, new):
+        """A snapshot in which some bytes are replaced, without a checksum."""
+        path = store.save(self.folder / "edited.db")
+        data = path.read_bytes()[:-32]
+        self.assertIn(old, data)
+        path.write_bytes(data.replace(old, new))
+        return path
+
+    def test_a_permission_for_the_empty_key_grants_nothing(self):
+        _, old = self.etcd()
+        old.call("auth/role/add", name="r")
+        old.call("auth/role/grant", name="r", perm={"key": b"K", "range_end": b"ZZZ"})
+        # Older versions of etcd store such a permission; newer ones refuse to grant it.
+        source = self.edited(old, b"\x12\x01K\x1a\x03ZZZ", b"\x12\x00\x1a\x04ZZZZ")
+        self.assertIn("the role 'r' has a permission for the empty key", self.restore(source))
+        self.assertEqual(self.imported(source)[1].rules(), ({}, {"r": []}))
+
     def test_members_that_import_one_file_form_one_cluster_in_which_leases_expire(self):
         _, old = self.etcd()
         old.call("lease/grant", ID=7, TTL=900)
@@ -25,10 +42,11 @@ class Snapshots(TransferCase):
             old.put(key, key * 100_000)
         last = int(old.call("kv/deleterange", key=b"large/", range_end=b"large0")["header"]["revision"])  # takes several rows
         events = old.events(1, last)
-        old.call("lease/grant", ID=8, TTL=5)
-        old.call("lease/keepalive", ID=8)
+        old.call("lease/grant", ID=8, TTL=900)
         old.put(b"brief", lease=8)
-        cluster, new = self.imported(old.save(self.folder / "etcd.db"), members=3)
+        # A lease that is short already in etcd could expire before the snapshot. The new TTL is 2, in as many bytes.
+        source = self.edited(old, b"\x08\x08\x10\x84\x07", b"\x08\x08\x10\x82\x00")
+        cluster, new = self.imported(source, members=3)
         self.assertTrue(new.events(1, last)[:len(events)] == events)
         self.assertEqual([(event.get("type"), decode(event["kv"]["key"])) for event in new.events(last + 1, last + 2)],
                          [(None, "brief"), ("DELETE", "brief")])

@@ -97,7 +97,7 @@ class TransferCase(TestCase):
         return group
 
     def etcd(self, *flags, snapshot=""):
-        etcd = self.started(self.own(Etcd(flags=flags, snapshot=str(snapshot))))
+        etcd = self.started(self.own(Etcd(flags=["--heartbeat-interval", 10, "--election-timeout", 100, *flags], snapshot=str(snapshot))))
         return etcd, Store(etcd.endpoints())
 
     def run_program(self, name, *words, code=0):

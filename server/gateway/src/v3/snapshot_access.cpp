@@ -13,20 +13,6 @@
 namespace conclave::gateway {
 namespace {
 
-using BucketItems = std::vector<std::pair<std::string, std::string>>;
-
-BoltBucket bucket_of_items(std::string name, BucketItems sorted) {
-  const auto items = std::make_shared<const BucketItems>(std::move(sorted));
-  BoltBucket bucket{std::move(name), items->size(), {}, {}};
-  bucket.bytes = [items](std::size_t item) { return (*items)[item].first.size() + (*items)[item].second.size(); };
-  bucket.read = [items](std::size_t item, std::string& key, std::string& value) {
-    key = (*items)[item].first;
-    value = (*items)[item].second;
-  };
-  for (const auto& [key, value] : *items) bucket.key_bytes_max = std::max(bucket.key_bytes_max, key.size());
-  return bucket;
-}
-
 /// A verifier without a bcrypt hash goes into the file as it is: etcd then rejects every password, and conclave can import it.
 std::string stored_user(const mvcc::UserRow& user) {
   authpb::User out;
@@ -59,6 +45,18 @@ void add_conclave_item(const mvcc::AccessRow& row, BucketItems& items) {
 }
 
 }  // namespace
+
+BoltBucket bucket_of_items(std::string name, BucketItems sorted) {
+  const auto items = std::make_shared<const BucketItems>(std::move(sorted));
+  BoltBucket bucket{std::move(name), items->size(), {}, {}};
+  bucket.bytes = [items](std::size_t item) { return (*items)[item].first.size() + (*items)[item].second.size(); };
+  bucket.read = [items](std::size_t item, std::string& key, std::string& value) {
+    key = (*items)[item].first;
+    value = (*items)[item].second;
+  };
+  for (const auto& [key, value] : *items) bucket.key_bytes_max = std::max(bucket.key_bytes_max, key.size());
+  return bucket;
+}
 
 std::vector<BoltBucket> access_buckets(const std::vector<mvcc::AccessRow>& rows) {
   BucketItems auth, roles, users, own;

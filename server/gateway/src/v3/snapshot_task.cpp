@@ -39,14 +39,6 @@ std::string stored_key_value(const mvcc::KeyValue& kv) {
   return out.SerializeAsString();
 }
 
-BoltBucket bucket_of_one(std::string name, const std::string& key, const std::string& value) {
-  return {std::move(name), 1, [bytes = key.size() + value.size()](std::size_t) { return bytes; },
-          [key, value](std::size_t, std::string& to_key, std::string& to_value) {
-            to_key = key;
-            to_value = value;
-          }};
-}
-
 }  // namespace
 
 SnapshotTask::SnapshotTask(const CallContext& context, const StreamOpening& opening, MessageSink& out)
@@ -93,6 +85,7 @@ void SnapshotTask::on_piece(const engine::CopyPiece& piece) {
     if (out_ != nullptr) begin_file();
     return;
   }
+  index_ = piece.last.index;
   const std::uint64_t next = piece.offset + piece.bytes.size();
   if (out_ != nullptr) {
     const auto on_row = [this](codec::Table table, ByteView key, ByteView value) { return keep(table, key, value); };
@@ -147,6 +140,8 @@ BoltBucket SnapshotTask::keys_bucket() {
   return bucket;
 }
 
+/// Leases get their full TTL. The file has a field for the time that is left, but an etcd without lease checkpoints never clears
+/// it, and would renew the lease for less time than it tells the client.
 BoltBucket SnapshotTask::leases_bucket() const {
   const auto stored = [](const std::pair<const LeaseId, seconds>& lease) {
     etcdserverpb::StoredLease out;
@@ -175,7 +170,9 @@ void SnapshotTask::begin_file() {
   for (const char* name : {"alarm", "cluster", "members", "members_removed"}) empty(name);
   buckets.push_back(keys_bucket());
   buckets.push_back(leases_bucket());
-  buckets.push_back(bucket_of_one("meta", "finishedCompactRev", compacted));
+  // etcd ignores the index. An import goes on above it, so that it issues no lease id again.
+  buckets.push_back(
+      bucket_of_items("meta", {{"conclaveIndex", codec::sortable(index_.value())}, {"finishedCompactRev", compacted}}));
   std::ranges::sort(buckets, {}, &BoltBucket::name);
   file_.emplace(std::move(buckets));
   send_next();

@@ -53,6 +53,7 @@ class SnapshotTask final : public StreamTask, public std::enable_shared_from_thi
   codec::SnapshotReader reader_;
   std::unique_ptr<RowFile> rows_;
   Revision revision_;
+  Index index_;
   std::string last_key_;
   std::map<LeaseId, seconds> leases_;
   std::vector<mvcc::AccessRow> access_;

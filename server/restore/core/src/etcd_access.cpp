@@ -57,7 +57,7 @@ mvcc::UserRow user_of(const ProtoView& fields, std::uint64_t credential, std::ve
 }
 
 /// etcd may hold several permissions for the same keys, and then grants all of them.
-Result<mvcc::RoleRow> role_of(const ProtoView& fields, const mvcc::Limits& limits) {
+Result<mvcc::RoleRow> role_of(const ProtoView& fields, const mvcc::Limits& limits, std::vector<std::string>& warnings) {
   mvcc::RoleRow role{std::string(fields.bytes(1)), {}};
   std::map<std::pair<ByteView, ByteView>, mvcc::Permission> grants;
   for (const ByteView encoded : fields.repeated(2)) {
@@ -65,9 +65,13 @@ Result<mvcc::RoleRow> role_of(const ProtoView& fields, const mvcc::Limits& limit
     if (!grant || grant->number(1) > static_cast<std::uint64_t>(mvcc::Permission::read_write))
       return fail(Errc::corruption, "a permission of the role " + quoted_name(role.name) + " is damaged");
     const auto permission = static_cast<mvcc::Permission>(grant->number(1));
-    const bool from_first_key = grant->bytes(2).empty() && !grant->bytes(3).empty();
-    const auto place =
-        grants.try_emplace({from_first_key ? ByteView("\0", 1) : grant->bytes(2), grant->bytes(3)}, permission).first;
+    // etcd sorts the empty key after all others, so there such a range has no key. Here it would begin with the first.
+    if (grant->bytes(2).empty()) {
+      warnings.push_back("the role " + quoted_name(role.name) +
+                         " has a permission for the empty key, which grants nothing in etcd, " + "and is not imported");
+      continue;
+    }
+    const auto place = grants.try_emplace({grant->bytes(2), grant->bytes(3)}, permission).first;
     if (place->second != permission) place->second = mvcc::Permission::read_write;
   }
   if (grants.size() > limits.grants_max)
@@ -124,7 +128,7 @@ Result<void> read_access_buckets(EtcdDatabaseView& database, const mvcc::Limits&
   const auto roles = named_items(database.file, "authRoles", "role", limits);
   if (!roles) return fail(roles.error());
   for (const ProtoView& fields : *roles) {
-    auto role = role_of(fields, limits);
+    auto role = role_of(fields, limits, database.warnings);
     if (!role) return fail(role.error());
     add_access_row(database, {std::move(*role)});
   }

@@ -31,6 +31,11 @@ Result<void> read_meta_bucket(EtcdDatabaseView& database) {
       if (!index) return fail(Errc::corruption, "the consistent index is damaged");
       database.consistent_index = *index;
     }
+    if (name == "conclaveIndex") {
+      const auto index = codec::number_of(value);
+      if (!index || *index > std::uint64_t{1} << 62) return fail(Errc::corruption, "the log index of conclave's export is damaged");
+      database.meta.applied = Index(*index);
+    }
     // A compaction that is only scheduled may have removed any part of its versions already.
     if (name == "finishedCompactRev" || name == "scheduledCompactRev") {
       const auto revision = revision_in(value);
@@ -41,6 +46,9 @@ Result<void> read_meta_bucket(EtcdDatabaseView& database) {
   database.meta.revision = std::max(database.meta.compacted, Revision(1));
   return {};
 }
+
+/// Members make lease ids from the log index, so it must not fall below that of an export, which `meta.applied` holds so far.
+Index first_index_of(const mvcc::MetaRow& meta) { return Index(meta.applied.value() + meta.revision.value()); }
 
 Result<void> read_lease_bucket(EtcdDatabaseView& database, const mvcc::Limits& limits) {
   return database.file.scan("lease", [&](ByteView key, ByteView value) -> Result<void> {
@@ -121,7 +129,8 @@ class KeyIndexer {
       if (!version.versions.lease.is_zero() && !database_.leases.contains(version.versions.lease)) without_lease.push_back(key.key);
     }
     if (largest.value.size() > mvcc::default_value_bytes)
-      database_.warnings.push_back("the key " + quoted_name(largest.key) + " has a value of " + std::to_string(largest.value.size()) +
+      database_.warnings.push_back("the key " + quoted_name(largest.key) + " has a value of " +
+                                   std::to_string(largest.value.size()) +
                                    " bytes; to write values of that size, raise max-request-bytes");
     if (!without_lease.empty())
       database_.warnings.push_back("keys whose lease does not exist never expire in etcd, and are imported without a lease: " +
@@ -158,13 +167,13 @@ Result<EtcdDatabaseView> read_etcd_database(ByteView file, const mvcc::Limits& l
   if (auto read = read_access_buckets(database, limits); !read) return fail(read.error());
   if (auto read = KeyIndexer(database, limits).run(); !read) return fail(read.error());
   if (auto read = warn_of_other_buckets(database); !read) return fail(read.error());
-  database.meta.applied = Index(database.meta.revision.value());
+  database.meta.applied = first_index_of(database.meta);
   database.meta.applied_term = Term(1);
   database.meta.machine_version = mvcc::large_changes;
   return database;
 }
 
-Result<Revision> etcd_revision(ByteView file) {
+Result<Index> etcd_first_index(ByteView file) {
   auto bolt = BoltView::open(file);
   if (!bolt) return fail(bolt.error());
   EtcdDatabaseView database{std::move(*bolt)};
@@ -173,7 +182,7 @@ Result<Revision> etcd_revision(ByteView file) {
     return revision_in(key).map([&](Revision revision) { database.meta.revision = std::max(database.meta.revision, revision); });
   });
   if (!read) return fail(read.error());
-  return database.meta.revision;
+  return first_index_of(database.meta);
 }
 
 }  // namespace conclave::restore

@@ -21,7 +21,7 @@ struct EtcdDatabaseView {
   };
 
   BoltView file;
-  /// Its log index equals its revision, so that members of etcd that hold the same data give the same state.
+  /// Its log index follows from its revision, so that members of etcd that hold the same data give the same state.
   mvcc::MetaRow meta{};
   std::uint64_t consistent_index = 0;  ///< the last entry of etcd's log that the database is known to contain
   std::vector<Key> keys{};             ///< those that exist now, sorted
@@ -35,8 +35,8 @@ struct EtcdDatabaseView {
 /// `limits`.
 [[nodiscard]] Result<EtcdDatabaseView> read_etcd_database(ByteView file, const mvcc::Limits& limits);
 
-/// The revision of the database, found without reading its keys.
-[[nodiscard]] Result<Revision> etcd_revision(ByteView file);
+/// The log index in EtcdDatabaseView::meta, found without reading the keys.
+[[nodiscard]] Result<Index> etcd_first_index(ByteView file);
 
 using OnEtcdRow = std::function<Result<void>(codec::Table table, ByteView key, ByteView value)>;
 enum class WithHistory : bool { no, yes };
