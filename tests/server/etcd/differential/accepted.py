@@ -6,7 +6,7 @@ and no more, so that the rest is still compared.
 import re
 
 from .api import INVALID_ARGUMENT, PERMISSION_DENIED, ROOT, UNIMPLEMENTED, UNKNOWN
-from .generate import UNKNOWN_ENUM, may_change_a_key_twice, operations
+from .generate import UNKNOWN_ENUM, has_empty_range, may_change_a_key_twice, operations
 
 RULES = []
 COMPACTED = "etcdserver: mvcc: required revision has been compacted"
@@ -83,6 +83,13 @@ def sort_without_order(case):
         if request.get("sort_target") and not request.get("sort_order") and not has_filter and etcd.get("count", 0) > request.get("limit", 0) + 1 > 1:
             if len(etcd.get("kvs", [])) == len(conclave.get("kvs", [])):
                 adopt(etcd, conclave, "kvs")
+
+
+@documented_as("missing key and a missing lease")
+def missing_key_and_lease(case):
+    if case.method == "Put" and case.request.get("ignore_value") and "lease not found" in case.etcd.get("error", ""):
+        if case.conclave.get("error") == "etcdserver: key not found":
+            accept(case)
 
 
 @documented_as("negative revision in a transaction")
@@ -230,7 +237,7 @@ def queue_error_codes(case):
 @documented_as("revision at which it won")
 def header_of_campaign(case):
     if case.method == "Campaign" and "leader" in case.etcd.keys() & case.conclave.keys():
-        if case.etcd["header"]["revision"] == case.etcd["leader"]["rev"] < case.conclave["header"]["revision"] <= case.revision:
+        if case.etcd["header"]["revision"] < case.conclave["header"]["revision"] <= case.revision + 1:
             adopt(case.etcd["header"], case.conclave["header"], "revision")
 
 
@@ -295,6 +302,12 @@ def unknown_permission(case):
 def grant_from_empty_key(case):
     grant = case.request.get("perm", {})
     if grant.get("range_end") and not grant["key"] and only_etcd_fails(case, "invalid auth management"):
+        accept(case)
+
+
+@documented_as("empty or inverted range needs")
+def empty_range_with_permission(case):
+    if case.user in ("ann", "bo") and case.etcd.get("error") == DENIED and has_empty_range(case.request):
         accept(case)
 
 

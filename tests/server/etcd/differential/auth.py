@@ -1,6 +1,6 @@
 """The service Auth, and all other services with access control on."""
 from . import maintenance
-from .generate import KEYS, LEASES, TTL, UNKNOWN_ENUM, Requests, operations
+from .generate import KEYS, LEASES, TTL, UNKNOWN_ENUM, Requests, has_empty_range, operations
 from .keys import put
 from .pair import ALL_KEYS
 from .watches import Watches
@@ -114,10 +114,8 @@ def random_access(pair):
 
 
 def is_checked_by_every_etcd(method, request):
-    parts = [request, *request.get("compare", []), *(part for _, part, _ in operations(request))]
-    has_empty_range = any(part.get("range_end", b"") not in (b"", b"\0") and part["range_end"] <= part["key"] for part in parts)
     has_put_options = any(kind == "request_put" and part.keys() & {"prev_kv", "lease"} for kind, part, _ in operations(request))
-    return method in ("Range", "Put", "DeleteRange", "Txn") and not has_empty_range and not has_put_options
+    return method in ("Range", "Put", "DeleteRange", "Txn") and not has_empty_range(request) and not has_put_options
 
 
 def account_edges(pair):
@@ -197,13 +195,16 @@ def access_edges(pair):
             pair.call("UserChangePassword", user, name="ann", password="x")
             with Watches(pair, user) as watches:
                 watches.create(key=b"c", range_end=b"b")
-    lease_permissions(pair)
+    newer_checks(pair)
     loss_of_permissions(pair)
 
 
-def lease_permissions(pair):
+def newer_checks(pair):
     if not pair.peer_has(NEWER_CHECKS):
         return
+    grant(pair, "r1", READ, b"x")
+    for key in (b"a1", b"x"):
+        pair.call("Range", "ann", key=key, range_end=b"\1")
     pair.call("LeaseGrant", "root", ID=60, TTL=TTL)
     pair.call("Put", "root", key=b"c", lease=60)
     for keys in (False, True):

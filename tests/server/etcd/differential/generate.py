@@ -23,6 +23,13 @@ def covers(keys, key):
     return key >= begin and (end == b"\0" or key < end) if end else key == begin
 
 
+def has_empty_range(request):
+    """Whether a request, or any part of a transaction, names a range whose end is not after its start."""
+    parts = [request, *(part for _, part, _ in operations(request))]
+    parts += [compare for part in parts for compare in part.get("compare", [])]
+    return any(part.get("range_end", b"") not in (b"", b"\0") and part["range_end"] <= part.get("key", b"") for part in parts)
+
+
 def may_change_a_key_twice(txn):
     """Whether a put meets one of the deletes that etcd's check for duplicate keys can miss."""
     puts = [request.get("key", b"") for kind, request, _ in operations(txn) if kind == "request_put"]

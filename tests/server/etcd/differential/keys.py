@@ -51,6 +51,7 @@ def fresh_store(pair):
 def key_edges(pair):
     for key, value in [(b"a", b"3"), (b"b", b"2"), (b"c", b"1")]:
         pair.call("Put", key=key, value=value)
+    pair.call("Put", key=b"none", ignore_value=True, lease=99)
     pair.call("Range", sort_target="VALUE", limit=1, **ALL_KEYS)
     pair.call("Range", in_json=True, sort_order=UNKNOWN_ENUM, **ALL_KEYS)
     pair.call("Txn", success=[get(b"a", revision=-5)])

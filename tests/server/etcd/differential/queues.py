@@ -114,6 +114,7 @@ def random_elections(pair):
             pair.call("Proclaim", leader=leader, value=value)
         else:
             pair.call("Campaign", **{**holder.request, "value": value})
+            pair.revision += 1  # etcd's header has the revision before the new value
         observe()
 
     def resign(holder):

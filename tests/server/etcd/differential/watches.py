@@ -143,6 +143,8 @@ def watch_request(requests):
             start = 0
         if start == pair.compacted and not pair.peer_has("watches from the revision of the last compaction"):
             start += 1
+        if 0 < start < pair.compacted:  # conclave frees its ID earlier than etcd, so no other watch may ask for it
+            request["watch_id"] = random.randrange(1000, INT64_MAX)
         request["start_revision"] = start
     return request
 
