@@ -45,7 +45,8 @@ std::string count_value(const ClusterSettings& settings) {
 }
 template <auto Field>
 Result<void> set_count(ClusterSettings& settings, const std::string& text) {
-  if (command_line::parse_number(text) == 0U) return fail(Errc::invalid_argument, std::string("a number above zero") + leave_key_out);
+  if (command_line::parse_number(text) == 0U)
+    return fail(Errc::invalid_argument, std::string("a number above zero") + leave_key_out);
   return set_number<Field>(settings, text);
 }
 

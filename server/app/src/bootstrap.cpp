@@ -256,7 +256,8 @@ Result<void> join(Options& options, LogSink& log) {
   options.cluster_token = cluster->cluster_token;
   options.initial_cluster.clear();
   for (const conclave::Member& member : cluster->members) {
-    if (member.voter && member.name != options.name) options.initial_cluster.push_back({member.name, member.peer_address, member.id});
+    if (member.voter && member.name != options.name)
+      options.initial_cluster.push_back({member.name, member.peer_address, member.id});
   }
   if (options.initial_cluster.empty())
     return fail(Errc::wrong_member, "the cluster's only voter is also named " + options.name + "; choose another --name");
@@ -279,7 +280,8 @@ FirstStart join_if_expected(Options& options, std::string& reasons) {
   reasons = answers.has_value() ? "" : answers.error().context;
   if (!answers.has_value()) return {};  // the start reports the certificate error
   for (const engine::PeerAnswer& answer : *answers) {
-    reasons += (reasons.empty() ? "" : "; ") + answer.name + ": " + (answer.failure.empty() ? "expects no such new member" : answer.failure);
+    reasons += (reasons.empty() ? "" : "; ") + answer.name + ": " +
+               (answer.failure.empty() ? "expects no such new member" : answer.failure);
     if (!answer.report || answer.report->empty || !answer.report->asker_listed) continue;
     const bool votes = std::ranges::count(answer.report->voters, options.name, &PeerReport::Voter::name) != 0;
     const bool lost = !answer.known_incarnation.is_zero();
@@ -298,8 +300,8 @@ FirstStart join_if_expected(Options& options, std::string& reasons) {
   return {};
 }
 
-/// etcd's list for a running cluster has today's members, so no cluster id follows from it: without a peer that expects this member,
-/// no directory may be made. A follower may not have heard of the addition yet.
+/// etcd's list for a running cluster has today's members, so no cluster id follows from it: without a peer that expects this
+/// member, no directory may be made. A follower may not have heard of the addition yet.
 Result<FirstStart> join_existing(Options& options) {
   constexpr Duration timeout = seconds(10);
   const Instant until = transport::Transport::clock() + timeout;
@@ -309,8 +311,9 @@ Result<FirstStart> join_existing(Options& options) {
     if (!options.cluster.is_zero()) return first;
     std::this_thread::sleep_for(milliseconds(200));
   } while (transport::Transport::clock() < until);
-  return fail(Errc::wrong_member, "cannot join the existing cluster (" + reasons + "); run `etcdctl member add` with the peer URL of " +
-                                      options.advertise_peer + " first, and pass the cluster's --initial-cluster-token");
+  return fail(Errc::wrong_member, "cannot join the existing cluster (" + reasons +
+                                      "); run `etcdctl member add` with the peer URL of " + options.advertise_peer +
+                                      " first, and pass the cluster's --initial-cluster-token");
 }
 
 Result<FirstStart> bootstrap_alone(Options& options) {

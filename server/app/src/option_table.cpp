@@ -334,8 +334,8 @@ std::vector<OptionSpec> backup_options() {
       duration("backup-keep", "Retention period for point-in-time restores", &Options::backup_keep, seconds(1),
                std::chrono::hours(24 * 3650)),
       text("restore-from", "BACKUP",
-           "Bootstrap the cluster from this snapshot file, backup directory or s3://BUCKET/PREFIX; requires --members, and is ignored "
-           "once the cluster exists",
+           "Bootstrap the cluster from this snapshot file, backup directory or s3://BUCKET/PREFIX, or from etcd's snapshot file or "
+           "data directory; requires --members, and is ignored once the cluster exists",
            &Options::restore_from),
   };
 }

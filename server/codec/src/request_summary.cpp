@@ -95,7 +95,8 @@ RequestSummary summary(const engine::MemberAddRequest& add) { return {"member ad
 RequestSummary summary(const engine::MemberRemoveRequest& remove) { return {"member remove", remove.name, {}, true}; }
 RequestSummary summary(const engine::MemberUpdateRequest& update) { return {"member update", update.name, {}, true}; }
 RequestSummary summary(const engine::MemberChange& change) {
-  constexpr std::array<std::string_view, 5> verbs = {"member add", "member add", "member remove", "member update", "member promote"};
+  constexpr std::array<std::string_view, 5> verbs = {"member add", "member add", "member remove", "member update",
+                                                     "member promote"};
   std::string subject = change.id.is_zero() ? std::string() : to_string(change.id);
   if (!change.peer_address.empty()) subject += (subject.empty() ? "" : " ") + change.peer_address;
   return {std::string(verbs.at(static_cast<std::size_t>(change.verb))), std::move(subject), {}, true};

@@ -159,7 +159,8 @@ Result<void> MemberChanges::propose_addition(const MemberChange& change) {
   // Older programs give the member a new id when it starts, so nobody could promote it.
   const bool waits = change.verb == ChangeVerb::add_learner && context_.machine->meta().machine_version >= stable_ids_since;
   Roles roles = roles_of(now);
-  roles.learners.push_back({MemberId(context_.prng.next() | 1U), Incarnation(), change.peer_address, change.peer_address, "", "", waits});
+  roles.learners.push_back(
+      {MemberId(context_.prng.next() | 1U), Incarnation(), change.peer_address, change.peer_address, "", "", waits});
   return members_.propose(std::move(roles));
 }
 

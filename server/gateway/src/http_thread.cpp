@@ -27,7 +27,10 @@ CallSettings call_settings(const Config& config) {
 
 /// `/version`: for clients of etcd, and what this is.
 std::string version_answer(std::string_view conclave_version) {
-  return dump({{"etcdserver", etcd_version}, {"etcdcluster", etcd_minor_version}, {"storage", etcd_minor_version}, {"conclave", conclave_version}});
+  return dump({{"etcdserver", etcd_version},
+               {"etcdcluster", etcd_minor_version},
+               {"storage", etcd_minor_version},
+               {"conclave", conclave_version}});
 }
 
 void refuse(const http::ExchangePtr& exchange, const ApiError& why) {
@@ -65,7 +68,8 @@ void HttpThread::set_limits(const engine::RequestLimits& limits) {
   services.set_limits({.message_bytes_max = limits.bytes + grpc_room_bytes});
   // An event cannot be split, and may have two values in base64.
   settings.json_events_bytes_max = std::max(std::size_t{12} << 20U, 3 * limits.bytes);
-  server->set_size_limits(settings.json.message_bytes_max + body_room_bytes, settings.json_events_bytes_max + (std::size_t{4} << 20U));
+  server->set_size_limits(settings.json.message_bytes_max + body_room_bytes,
+                          settings.json_events_bytes_max + (std::size_t{4} << 20U));
 }
 
 void HttpThread::stop() {

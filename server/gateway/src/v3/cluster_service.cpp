@@ -32,7 +32,8 @@ void write_member(const raft::Membership& membership, const raft::Member& member
 template <class Response>
 Response response_with(const CallContext& context, const engine::ReplyHeader& header, const raft::Membership& membership) {
   auto response = answer_of<Response>(context.head(header));
-  for (const raft::Member& member : membership.members) write_member(membership, member, context.settings.urls, *response.add_members());
+  for (const raft::Member& member : membership.members)
+    write_member(membership, member, context.settings.urls, *response.add_members());
   return response;
 }
 
@@ -55,7 +56,8 @@ ApiError change_error(const mvcc::Refused& refused) {
 
 template <class Response>
 void change_members(const CallContext& context, const engine::MemberChange& change, const CallerPtr& caller) {
-  const auto respond = [&context, address = change.peer_address, caller](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
+  const auto respond = [&context, address = change.peer_address, caller](const engine::ReplyHeader& header,
+                                                                         const engine::ReplyBody& body) {
     if (const auto* refused = refused_in(body)) return caller->refuse(change_error(*refused));
     const raft::Membership& membership = std::get<engine::MemberListReply>(body).membership;
     auto response = response_with<Response>(context, header, membership);
@@ -65,7 +67,8 @@ void change_members(const CallContext& context, const engine::MemberChange& chan
     }
     caller->respond(response);
   };
-  context.link.ask_patiently(caller->identity(), [change] { return engine::ClientBody(change); }, respond);
+  context.link.ask_patiently(
+      caller->identity(), [change] { return engine::ClientBody(change); }, respond);
 }
 
 }  // namespace
@@ -95,17 +98,20 @@ void member_update(const CallContext& context, const RequestPtr<etcdserverpb::Me
                    const CallerPtr& caller) {
   const std::string address = request->peerurls_size() == 1 ? address_in(request->peerurls(0)) : "";
   if (address.empty()) return caller->refuse(bad_urls);
-  change_members<etcdserverpb::MemberUpdateResponse>(context, {engine::MemberChange::Verb::update, MemberId(request->id()), address}, caller);
+  change_members<etcdserverpb::MemberUpdateResponse>(
+      context, {engine::MemberChange::Verb::update, MemberId(request->id()), address}, caller);
 }
 
 void member_remove(const CallContext& context, const RequestPtr<etcdserverpb::MemberRemoveRequest>& request,
                    const CallerPtr& caller) {
-  change_members<etcdserverpb::MemberRemoveResponse>(context, {engine::MemberChange::Verb::remove, MemberId(request->id())}, caller);
+  change_members<etcdserverpb::MemberRemoveResponse>(context, {engine::MemberChange::Verb::remove, MemberId(request->id())},
+                                                     caller);
 }
 
 void member_promote(const CallContext& context, const RequestPtr<etcdserverpb::MemberPromoteRequest>& request,
                     const CallerPtr& caller) {
-  change_members<etcdserverpb::MemberPromoteResponse>(context, {engine::MemberChange::Verb::promote, MemberId(request->id())}, caller);
+  change_members<etcdserverpb::MemberPromoteResponse>(context, {engine::MemberChange::Verb::promote, MemberId(request->id())},
+                                                      caller);
 }
 
 }  // namespace conclave::gateway

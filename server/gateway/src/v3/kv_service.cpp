@@ -31,8 +31,7 @@ template <class Query, class Then>
 void read_whole(const CallContext& context, const CallerPtr& caller, std::shared_ptr<const void> keep, const Query& query,
                 bool serializable, Then then) {
   context.link.ask_patiently(
-      caller->identity(),
-      [keep = std::move(keep), query, serializable] { return read_of(keep, query, serializable); },
+      caller->identity(), [keep = std::move(keep), query, serializable] { return read_of(keep, query, serializable); },
       [&context, caller, then = std::move(then)](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
         if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
         const auto* result = std::get_if<mvcc::ResponsePtr>(&body);

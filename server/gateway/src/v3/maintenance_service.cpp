@@ -156,13 +156,14 @@ void hash(const CallContext& context, const RequestPtr<etcdserverpb::HashRequest
 void hash_kv(const CallContext& context, const RequestPtr<etcdserverpb::HashKVRequest>& request, const CallerPtr& caller) {
   const Revision at(request->revision() < 0 ? 0 : static_cast<std::uint64_t>(request->revision()));
   const auto done = [&context, caller](const Head& head, std::uint32_t hash) {
-    with_status(context, caller, [&context, caller, head, hash](const engine::ReplyHeader& header, const engine::StatusReply& status) {
-      auto response = answer_of<etcdserverpb::HashKVResponse>(context.head(header));
-      response.set_hash(hash);
-      response.set_compact_revision(status.compacted.is_zero() ? -1 : static_cast<std::int64_t>(status.compacted.value()));
-      response.set_hash_revision(static_cast<std::int64_t>(head.revision.value()));
-      caller->respond(response);
-    });
+    with_status(
+        context, caller, [&context, caller, head, hash](const engine::ReplyHeader& header, const engine::StatusReply& status) {
+          auto response = answer_of<etcdserverpb::HashKVResponse>(context.head(header));
+          response.set_hash(hash);
+          response.set_compact_revision(status.compacted.is_zero() ? -1 : static_cast<std::int64_t>(status.compacted.value()));
+          response.set_hash_revision(static_cast<std::int64_t>(head.revision.value()));
+          caller->respond(response);
+        });
   };
   std::make_shared<HashJob>(context, caller, at, done)->read_next();
 }

@@ -27,7 +27,8 @@ struct RequestLimits {
   [[nodiscard]] std::size_t command_bytes() const {
     constexpr std::size_t room_bytes = std::size_t{64} << 10U;
     constexpr std::size_t operation_bytes = 192;
-    return bytes + room_bytes + operation_bytes * (std::max(txn_operations, mvcc::default_txn_operations) - mvcc::default_txn_operations);
+    return bytes + room_bytes +
+           operation_bytes * (std::max(txn_operations, mvcc::default_txn_operations) - mvcc::default_txn_operations);
   }
   /// What requests are decoded with.
   [[nodiscard]] mvcc::Limits for_decoding() const {
