@@ -168,11 +168,11 @@ TEST_CASE("pings are acknowledged, and too many of them cause GOAWAY") {
 
 TEST_CASE("a client that resets streams too fast gets GOAWAY") {
   http::Options options = with_http2();
-  options.limits.http2.resets_max = 50;
+  options.limits.http2.resets_max = 1500;  // more than nghttp2 allows by default
   options.limits.http2.resets_per_second = 0;
   Site site(options);
   Http2Client client(site.port());
-  for (int i = 0; i < 60; ++i) client.reset(client.ask("GET", "/wait"));
+  for (int i = 0; i < 1510; ++i) client.reset(client.ask("GET", "/wait"));
   CHECK(client.is_closed());
   CHECK(client.goaway() == NGHTTP2_ENHANCE_YOUR_CALM);
   CHECK(site.eventually([](const http::Counters& counters) { return counters.open_replies == 0 && counters.connections == 0; }));

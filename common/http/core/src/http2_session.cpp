@@ -171,6 +171,8 @@ void Http2Session::Parts::open() {
   nghttp2_option_set_no_http_messaging(option, 1);  // Http2Head validates the fields
   nghttp2_option_set_no_auto_window_update(option, 1);
   nghttp2_option_set_no_closed_streams(option, 1);
+  // The library's own limit is lower than Http2Limits::resets_max, and ends the connection without a reason.
+  nghttp2_option_set_stream_reset_rate_limit(option, UINT32_MAX, UINT32_MAX);
   nghttp2_option_set_max_send_header_block_length(option, reply_fields_bytes_max);
   made = nghttp2_session_server_new2(&session, callbacks, this, option) == 0;
   nghttp2_option_del(option);
