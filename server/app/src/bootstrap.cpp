@@ -14,6 +14,7 @@
 #include <thread>
 #include <tuple>
 
+#include "conclave/app/identity.hpp"
 #include "conclave/engine/member_id.hpp"
 #include "conclave/storage/storage.hpp"
 #include "conclave/transport/transport.hpp"
@@ -300,18 +301,50 @@ FirstStart join_if_expected(Options& options, std::string& reasons) {
   return {};
 }
 
+/// An import has conclave's default token unless it was given one, while etcd's flags still have the old one.
+std::vector<std::string> tokens_to_try(const Options& options) {
+  const std::string imported = Options().cluster_token;
+  if (options.cluster_token == imported) return {imported};
+  return {options.cluster_token, imported};
+}
+
+/// With etcd's flags, members without data bootstrap a cluster. Beside a member that has imported the data, that would be a second,
+/// empty one.
+Result<void> check_no_other_cluster(const Options& options) {
+  Options asking = options;
+  for (const std::string& token : tokens_to_try(options)) {
+    asking.cluster_token = token;
+    const auto answers = transport::probe_peers(inquiry_settings(asking, Incarnation()),
+                                                other_members(asking, asking.initial_cluster), probe_timeout);
+    if (!answers.has_value()) return fail(answers.error());
+    for (const engine::PeerAnswer& answer : *answers) {
+      if (!answer.report || answer.report->empty || answer.cluster == cluster_id(options)) continue;
+      if (std::ranges::count(answer.report->voters, options.name, &PeerReport::Voter::name) == 0) continue;
+      return fail(Errc::wrong_cluster, options.data_dir + " is empty, but " + answer.name +
+                                           " has the data of a cluster that lists " + options.name +
+                                           "; import the same file here with conclave-restore, or, if this member has lost " +
+                                           "its data, run `etcdctl member remove` and `member add`");
+    }
+  }
+  return {};
+}
+
 /// etcd's list for a running cluster has today's members, so no cluster id follows from it: without a peer that expects this
 /// member, no directory may be made. A follower may not have heard of the addition yet.
 Result<FirstStart> join_existing(Options& options) {
   constexpr Duration timeout = seconds(10);
   const Instant until = transport::Transport::clock() + timeout;
-  std::string reasons;
+  const std::vector<std::string> tokens = tokens_to_try(options);
+  std::vector<std::string> reasons(tokens.size());
   do {
-    FirstStart first = join_if_expected(options, reasons);
-    if (!options.cluster.is_zero()) return first;
+    for (std::size_t i = 0; i < tokens.size(); ++i) {
+      options.cluster_token = tokens[i];
+      FirstStart first = join_if_expected(options, reasons[i]);
+      if (!options.cluster.is_zero()) return first;
+    }
     std::this_thread::sleep_for(milliseconds(200));
   } while (transport::Transport::clock() < until);
-  return fail(Errc::wrong_member, "cannot join the existing cluster (" + reasons +
+  return fail(Errc::wrong_member, "cannot join the existing cluster (" + reasons.front() +
                                       "); run `etcdctl member add` with the peer URL of " + options.advertise_peer +
                                       " first, and pass the cluster's --initial-cluster-token");
 }
@@ -359,6 +392,9 @@ Result<FirstStart> find_cluster(Options& options, LogSink& log) {
     if (auto found = discover(options, log); !found.has_value()) return fail(found.error());
   }
   if (options.cluster_exists) return join_existing(options);
+  if (options.as_etcd && options.cluster_given) {
+    if (auto alone = check_no_other_cluster(options); !alone.has_value()) return fail(alone.error());
+  }
   std::string reasons;
   return options.cluster_given ? join_if_expected(options, reasons) : bootstrap_alone(options);
 }

@@ -106,6 +106,17 @@ Result<void> ask_whether_known(const Options& options, Incarnation incarnation, 
                                         " is empty: its votes and acknowledgements are lost. " + way_back(options));
 }
 
+/// The list of members counts only for an empty directory. After an import without --members, every listed member would therefore
+/// become a healthy cluster of its own.
+Result<void> check_first_start_of_import(const Options& options, const raft::Recovered& recovered) {
+  const raft::Membership& membership = recovered.membership;
+  const bool is_first = membership.timeline.founding && !membership.timeline.restored_from.is_zero() && recovered.entries.empty();
+  const bool lists_others = !other_members(options, options.initial_cluster).empty();
+  if (!options.as_etcd || !is_first || membership.members.size() != 1 || !lists_others) return {};
+  return fail(Errc::wrong_cluster, options.data_dir + " was restored for a cluster of one member, but --initial-cluster lists others; " +
+                                       "empty it, and run conclave-restore again with --members and the whole list");
+}
+
 /// Verifies the data directory of a stopped member, and returns the exit code.
 int check_data(const Options& options, LogSink& log) {
   const codec::BatchCodec batches;
@@ -190,6 +201,7 @@ Result<void> Member::open(const FirstStart& first) {
   if (opened->fresh) {
     if (auto unknown = ask_whether_known(options_, opened->incarnation, log_); !unknown.has_value()) return unknown;
   }
+  if (auto fits = check_first_start_of_import(options_, opened->recovered.raft); !fits.has_value()) return fits;
   incarnation_ = opened->incarnation;
   auto config = engine_settings(options_, version_, incarnation_);
   if (auto valid = config.validate(); !valid.has_value()) return valid;

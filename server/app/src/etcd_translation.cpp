@@ -55,6 +55,7 @@ Result<EtcdTranslation> EtcdTranslation::of(EtcdArguments arguments) {
 }
 
 void EtcdTranslation::adjust(Options& options) const {
+  options.as_etcd = true;
   options.plain_http = plain_http_;
   options.cluster_exists = cluster_exists_;
   options.token_given = false;  // as in etcd, the token of an existing data directory wins

@@ -20,7 +20,7 @@ Result<std::unique_ptr<MappedFile>> MappedFile::open(const std::filesystem::path
   std::unique_ptr<MappedFile> file(new MappedFile(descriptor));
   // A file system without locks has no running etcd either, so other errors do not matter.
   if (::flock(descriptor, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)
-    return fail(Errc::already_exists, path.string() + " is in use; stop etcd, or import a file of `etcdctl snapshot save`");
+    return fail(Errc::io_error, path.string() + " is in use; stop etcd, or import a file of `etcdctl snapshot save`");
   struct ::stat status {};
   if (::fstat(descriptor, &status) != 0) return failed();
   if (!S_ISREG(status.st_mode)) return fail(Errc::io_error, path.string() + " is not a regular file");

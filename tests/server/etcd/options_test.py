@@ -154,6 +154,43 @@ class AsEtcd(TestCase):
         client, _ = self.start_alone("--name", "restored", "--restore-from", self.folder / "backup.db")
         self.assertEqual(until_done(client, "get", "k"), "k\nv\n")
 
+    def save_snapshot(self):
+        client, member = self.start_alone()
+        until_done(client, "put", "k", "v")
+        until_done(client, "snapshot", "save", self.folder / "backup.db")
+        member.stop()
+
+    def import_into(self, name, *flags):
+        subprocess.run([self.programs / "conclave-restore", "--from", self.folder / "backup.db", "--data-dir", self.group.directory / f"{name}.etcd",
+                        "--name", name, *flags], capture_output=True, timeout=TIMEOUT, check=True)
+
+    @staticmethod
+    def flags_of(name, peers, client):
+        return ["--name", name, "--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peers[name],
+                "--initial-advertise-peer-urls", peers[name], "--initial-cluster", ",".join(map("=".join, peers.items())),
+                "--initial-cluster-token", "prod"]
+
+    def test_an_incomplete_import_starts_no_second_cluster(self):
+        self.save_snapshot()
+        peers = dict(zip("abc", local_urls(3)))
+        self.import_into("a")
+        self.import_into("b", "--members", ",".join(f"{name}={url.removeprefix('http://')}" for name, url in peers.items()))
+        self.start("b", *self.flags_of("b", peers, *local_urls(1)))
+        for name, message in (("a", "restored for a cluster of one member"), ("c", "b has the data of a cluster that lists c")):
+            member = self.spawn(name, *self.flags_of(name, peers, *local_urls(1)))
+            self.assertEqual(member.process.wait(TIMEOUT), 1)
+            self.assertIn(message, member.output())
+
+    def test_a_member_with_the_old_token_joins_after_an_import_without_it(self):
+        self.save_snapshot()
+        first, second, *urls = local_urls(4)
+        peers = dict(zip("ab", urls))
+        self.import_into("a", "--members", f"a={peers['a'].removeprefix('http://')}")
+        self.start("a", *self.flags_of("a", {"a": peers["a"]}, first))
+        until_done(first, "member", "add", "b", "--learner", "--peer-urls", peers["b"])
+        self.start("b", *self.flags_of("b", peers, second), "--initial-cluster-state", "existing")
+        self.assertEqual(until_done(second, "get", "k"), "k\nv\n")
+
     def test_progress_notifications_come_at_the_given_interval(self):
         client, _ = self.start_alone("--experimental-watch-progress-notify-interval=100ms")
         until_done(client, "put", "k", "v")

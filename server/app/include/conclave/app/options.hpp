@@ -52,6 +52,7 @@ struct Options {
   bool realtime = false;                       ///< the threads that replicate have a real-time priority
   bool join = false;                           ///< it is added to a cluster that runs and was not one of its first members
   std::vector<std::string> join_endpoints;     ///< where that cluster's clients connect; empty: `initial_cluster` tells who it is
+  bool as_etcd = false;                        ///< the options came as etcd's
   bool cluster_exists = false;                 ///< with `join`: `initial_cluster` has the present members, and the token is a guess
   bool standby = false;                        ///< it joins as a spare
   std::string join_user;                       ///< who asks at join_endpoints; empty: nobody, or the certificate's name
