@@ -11,9 +11,13 @@
 #include <charconv>
 #include <condition_variable>
 #include <mutex>
+#include <thread>
 #include <tuple>
 
+#include "conclave/app/identity.hpp"
+#include "conclave/engine/member_id.hpp"
 #include "conclave/storage/storage.hpp"
+#include "conclave/transport/transport.hpp"
 #include "settings.hpp"
 
 namespace conclave::app {
@@ -221,6 +225,15 @@ Result<void> submit_and_wait(Client& client, Ask ask) {
   return {};
 }
 
+/// A member that takes the entry which etcd's API has added for its address keeps that id. The member that responds may lag, but
+/// then it has that entry still, unless the cluster has replaced the id.
+MemberId id_in(const std::vector<conclave::Member>& members, const Options& options, MachineVersion version) {
+  const auto named = std::ranges::find(members, options.name, &conclave::Member::name);
+  if (named != members.end()) return named->id;
+  const auto nameless = std::ranges::find(members, options.advertise_peer, &conclave::Member::name);
+  return nameless != members.end() && version >= engine::stable_ids_since ? nameless->id : MemberId();
+}
+
 /// Adds this member, or updates its address. Does nothing if an operator has already added it with this address.
 Result<void> add_self(Client& client, const Options& options, const std::vector<conclave::Member>& members) {
   const auto known = std::ranges::find(members, options.name, &conclave::Member::name);
@@ -244,7 +257,8 @@ Result<void> join(Options& options, LogSink& log) {
   options.cluster_token = cluster->cluster_token;
   options.initial_cluster.clear();
   for (const conclave::Member& member : cluster->members) {
-    if (member.voter && member.name != options.name) options.initial_cluster.push_back({member.name, member.peer_address});
+    if (member.voter && member.name != options.name)
+      options.initial_cluster.push_back({member.name, member.peer_address, member.id});
   }
   if (options.initial_cluster.empty())
     return fail(Errc::wrong_member, "the cluster's only voter is also named " + options.name + "; choose another --name");
@@ -252,29 +266,87 @@ Result<void> join(Options& options, LogSink& log) {
       "joining",
       {{"cluster", to_string(options.cluster)}, {"token", options.cluster_token}, {"standby", options.standby ? "yes" : "no"}});
   if (auto known = add_self(*client, options, cluster->members); !known.has_value()) return known;
+  const auto joined = client->members();
+  if (!joined.has_value()) return fail(joined.error());
+  options.member = id_in(joined->members, options, MachineVersion(status->machine_version));
   if (const auto now = client->status(); now.has_value()) options.let_in_at = now->committed;
   return {};
 }
 
 /// The id of a cluster that was restored or founded with --members does not follow from --initial-cluster. A member that has been
-/// added to it, or replaced, learns the id from the others.
-FirstStart join_if_expected(Options& options) {
+/// added to it, or replaced, learns the id from the others. `reasons` gets what each of them has said otherwise.
+FirstStart join_if_expected(Options& options, std::string& reasons) {
   const auto answers = transport::probe_peers(inquiry_settings(options, Incarnation()),
                                               other_members(options, options.initial_cluster), probe_timeout);
+  reasons = answers.has_value() ? "" : answers.error().context;
   if (!answers.has_value()) return {};  // the start reports the certificate error
   for (const engine::PeerAnswer& answer : *answers) {
+    reasons += (reasons.empty() ? "" : "; ") + answer.name + ": " +
+               (answer.failure.empty() ? "expects no such new member" : answer.failure);
     if (!answer.report || answer.report->empty || !answer.report->asker_listed) continue;
     const bool votes = std::ranges::count(answer.report->voters, options.name, &PeerReport::Voter::name) != 0;
     const bool lost = !answer.known_incarnation.is_zero();
-    if (lost) options.cluster = answer.cluster;  // so that the start probes this cluster, and is rejected
+    if (lost) {  // so that the start probes this cluster as that member, and is rejected
+      options.cluster = answer.cluster;
+      options.member = answer.report->asker_id;
+    }
     if (lost || votes) continue;
     auto bootstrap = engine::joining_membership(options.cluster_token, *answer.report, options.name);
     if (!bootstrap.has_value()) continue;
     options.cluster = answer.cluster;
     options.let_in_at = answer.membership_index;
+    options.member = answer.report->asker_id;
     return {Incarnation(), std::move(*bootstrap)};
   }
   return {};
+}
+
+/// An import has conclave's default token unless it was given one, while etcd's flags still have the old one.
+std::vector<std::string> tokens_to_try(const Options& options) {
+  const std::string imported = Options().cluster_token;
+  if (options.cluster_token == imported) return {imported};
+  return {options.cluster_token, imported};
+}
+
+/// With etcd's flags, members without data bootstrap a cluster. Beside a member that has imported the data, that would be a second,
+/// empty one.
+Result<void> check_no_other_cluster(const Options& options) {
+  Options asking = options;
+  for (const std::string& token : tokens_to_try(options)) {
+    asking.cluster_token = token;
+    const auto answers = transport::probe_peers(inquiry_settings(asking, Incarnation()),
+                                                other_members(asking, asking.initial_cluster), probe_timeout);
+    if (!answers.has_value()) return fail(answers.error());
+    for (const engine::PeerAnswer& answer : *answers) {
+      if (!answer.report || answer.report->empty || answer.cluster == cluster_id(options)) continue;
+      if (std::ranges::count(answer.report->voters, options.name, &PeerReport::Voter::name) == 0) continue;
+      return fail(Errc::wrong_cluster, options.data_dir + " is empty, but " + answer.name +
+                                           " has the data of a cluster that lists " + options.name +
+                                           "; import the same file here with conclave-restore, or, if this member has lost " +
+                                           "its data, run `etcdctl member remove` and `member add`");
+    }
+  }
+  return {};
+}
+
+/// etcd's list for a running cluster has today's members, so no cluster id follows from it: without a peer that expects this
+/// member, no directory may be made. A follower may not have heard of the addition yet.
+Result<FirstStart> join_existing(Options& options) {
+  constexpr Duration timeout = seconds(10);
+  const Instant until = transport::Transport::clock() + timeout;
+  const std::vector<std::string> tokens = tokens_to_try(options);
+  std::vector<std::string> reasons(tokens.size());
+  do {
+    for (std::size_t i = 0; i < tokens.size(); ++i) {
+      options.cluster_token = tokens[i];
+      FirstStart first = join_if_expected(options, reasons[i]);
+      if (!options.cluster.is_zero()) return first;
+    }
+    std::this_thread::sleep_for(milliseconds(200));
+  } while (transport::Transport::clock() < until);
+  return fail(Errc::wrong_member, "cannot join the existing cluster (" + reasons.front() +
+                                      "); run `etcdctl member add` with the peer URL of " + options.advertise_peer +
+                                      " first, and pass the cluster's --initial-cluster-token");
 }
 
 Result<FirstStart> bootstrap_alone(Options& options) {
@@ -306,6 +378,7 @@ Result<FirstStart> find_cluster(Options& options, LogSink& log) {
     if (!options.token_given) options.cluster_token = (*owner)->cluster_token;
     if (options.cluster_token == (*owner)->cluster_token) options.cluster = (*owner)->cluster;
     if (!options.name_given) options.name = (*owner)->name;
+    if (options.cluster_token == (*owner)->cluster_token && options.name == (*owner)->name) options.member = (*owner)->member;
     if (!options.restore_from.empty()) log.info("--restore-from is not used: this member has data");
     return FirstStart{};
   }
@@ -318,7 +391,12 @@ Result<FirstStart> find_cluster(Options& options, LogSink& log) {
   if (!options.discovery.empty() || !options.discovery_srv.empty()) {
     if (auto found = discover(options, log); !found.has_value()) return fail(found.error());
   }
-  return options.cluster_given ? join_if_expected(options) : bootstrap_alone(options);
+  if (options.cluster_exists) return join_existing(options);
+  if (options.as_etcd && options.cluster_given) {
+    if (auto alone = check_no_other_cluster(options); !alone.has_value()) return fail(alone.error());
+  }
+  std::string reasons;
+  return options.cluster_given ? join_if_expected(options, reasons) : bootstrap_alone(options);
 }
 
 }  // namespace conclave::app

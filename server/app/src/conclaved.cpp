@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <asio/post.hpp>
 #include <csignal>
 #include <cstdio>
 #include <memory>
@@ -13,14 +14,18 @@
 #include "conclave/app/password_worker.hpp"
 #include "conclave/codec/batch_codec.hpp"
 #include "conclave/codec/event_codec.hpp"
+#include "conclave/engine/member_id.hpp"
 #include "conclave/gateway/gateway.hpp"
 #include "conclave/protocol/version.hpp"
 #include "conclave/storage/check.hpp"
 #include "conclave/storage/storage.hpp"
 #include "conclave/monitoring/pages.hpp"
+#include "conclave/monitoring/read_probe.hpp"
 #include "engine_driver.hpp"
 #include "event_relay.hpp"
+#include "metrics_port.hpp"
 #include "scheduling.hpp"
+#include "service_manager.hpp"
 #include "settings.hpp"
 
 namespace conclave::app {
@@ -84,6 +89,8 @@ std::string way_to_one_history(const Options& options) {
 
 /// What helps a member whose cluster went on without it. Its directory may serve again: it has kept its votes.
 std::string way_in(const Options& options) {
+  if (own_id(options) != engine::member_id(options.cluster_token, options.name))
+    return "To add it again, empty " + options.data_dir + ", add the member as before, and start it";
   return "To add it again, run `conclavectl member add " + options.name + "=" + options.advertise_peer +
          "` (with --standby for a spare) and start it";
 }
@@ -97,6 +104,17 @@ Result<void> ask_whether_known(const Options& options, Incarnation incarnation, 
   if (verdict.has_value()) return {};
   return fail(verdict.error().code, verdict.error().context + ", and the data directory " + options.data_dir +
                                         " is empty: its votes and acknowledgements are lost. " + way_back(options));
+}
+
+/// The list of members counts only for an empty directory. After an import without --members, every listed member would therefore
+/// become a healthy cluster of its own.
+Result<void> check_first_start_of_import(const Options& options, const raft::Recovered& recovered) {
+  const raft::Membership& membership = recovered.membership;
+  const bool is_first = membership.timeline.founding && !membership.timeline.restored_from.is_zero() && recovered.entries.empty();
+  const bool lists_others = !other_members(options, options.initial_cluster).empty();
+  if (!options.as_etcd || !is_first || membership.members.size() != 1 || !lists_others) return {};
+  return fail(Errc::wrong_cluster, options.data_dir + " was restored for a cluster of one member, but --initial-cluster lists others; " +
+                                       "empty it, and run conclave-restore again with --members and the whole list");
 }
 
 /// Verifies the data directory of a stopped member, and returns the exit code.
@@ -124,9 +142,13 @@ int print_formats() {
 /// The parts of a running member, in the order in which they need each other.
 class Member {
  public:
-  Member(const Options& options, const std::string& version, LogSink& log)
-      : options_(options), version_(version), log_(log), descriptors_(take_descriptors(log)) {}
-  ~Member() { relay_.detach(); }
+  /// `metrics_port` is null without --listen-metrics; it outlives the member.
+  Member(const Options& options, const std::string& version, MetricsPort* metrics_port, LogSink& log)
+      : options_(options), version_(version), metrics_port_(metrics_port), log_(log), descriptors_(take_descriptors(log)) {}
+  ~Member() {
+    leave_metrics_port();
+    relay_.detach();
+  }
   Member(const Member&) = delete;
   Member& operator=(const Member&) = delete;
 
@@ -135,13 +157,19 @@ class Member {
 
  private:
   void on_signal(int signal);
+  void leave(const Error& outcome);
   Result<void> open_http();
   Result<void> open_backup();
+  [[nodiscard]] engine::ClientLinks& client_links();
+  [[nodiscard]] monitoring::Sources page_sources();
   void add_pages();
+  void take_over_metrics_port();
+  void leave_metrics_port();
   void tell_ready() const;
 
   const Options& options_;
   std::string version_;
+  MetricsPort* metrics_port_;
   LogSink& log_;
   Descriptors descriptors_;
   EventRelay relay_;
@@ -151,6 +179,7 @@ class Member {
   monitoring::Meter meter_{transport::Transport::clock};
   std::unique_ptr<storage::Storage> storage_;
   std::unique_ptr<transport::Transport> transport_;
+  std::unique_ptr<monitoring::ReadProbe> probe_;  // null: without a metrics port
   std::unique_ptr<gateway::Gateway> gateway_;  // null: without HTTP
   std::unique_ptr<PasswordWorker> passwords_;
   ApplyWorker worker_{[this](engine::Event event) { relay_.post(std::move(event)); }};
@@ -165,12 +194,14 @@ class Member {
 };
 
 Result<void> Member::open(const FirstStart& first) {
+  if (metrics_port_ != nullptr) metrics_port_->not_running("this member is starting: it loads its data");
   auto opened = open_storage(options_, first, batches_, relay_, log_);
   if (!opened.has_value()) return fail(opened.error());
   storage_ = std::move(opened->storage);
   if (opened->fresh) {
     if (auto unknown = ask_whether_known(options_, opened->incarnation, log_); !unknown.has_value()) return unknown;
   }
+  if (auto fits = check_first_start_of_import(options_, opened->recovered.raft); !fits.has_value()) return fits;
   incarnation_ = opened->incarnation;
   auto config = engine_settings(options_, version_, incarnation_);
   if (auto valid = config.validate(); !valid.has_value()) return valid;
@@ -180,8 +211,7 @@ Result<void> Member::open(const FirstStart& first) {
   if (!transport.has_value()) return fail(transport.error());
   transport_ = std::move(*transport);
   if (auto http = open_http(); !http.has_value()) return http;
-  engine::ClientLinks& clients = gateway_ == nullptr ? transport_->clients() : gateway_->clients(transport_->clients());
-  engine::ClientLinks* measured = &meter_.around(clients);
+  engine::ClientLinks* measured = &meter_.around(client_links());
   if (!options_.audit_log.empty()) {
     auto audit = AuditLog::open(audit_settings(options_), log_);
     if (!audit.has_value()) return fail(audit.error());
@@ -203,8 +233,10 @@ Result<void> Member::open(const FirstStart& first) {
                                              transport::Transport::clock());
   const std::uint64_t memory_max = options_.memory_max == 0 ? memory_limit() : options_.memory_max;
   log_.info("memory limit", {{"bytes", memory_max}});
-  driver_ =
-      std::make_unique<EngineDriver>(*engine_, *storage_, threads_, meter_, MemoryGuard(memory_max), [this] { tell_ready(); });
+  driver_ = std::make_unique<EngineDriver>(*engine_, *storage_, threads_, meter_, MemoryGuard(memory_max), [this] {
+    if (metrics_port_ != nullptr) take_over_metrics_port();
+    tell_ready();
+  });
   if (audit_ != nullptr) driver_->audit(*audit_);
   if (gateway_ != nullptr) {
     add_pages();
@@ -238,25 +270,82 @@ Result<void> Member::open_http() {
   return {};
 }
 
+/// The engine's way to all who ask it: the binary protocol, the probes of the metrics port, and HTTP. Called once.
+engine::ClientLinks& Member::client_links() {
+  engine::ClientLinks* links = &transport_->clients();
+  if (metrics_port_ != nullptr) {
+    probe_ = std::make_unique<monitoring::ReadProbe>(*links, [this](engine::Event event) { transport_->post(std::move(event)); });
+    links = probe_.get();
+  }
+  return gateway_ == nullptr ? *links : gateway_->clients(*links);
+}
+
+/// What the pages of both ports have in common.
+monitoring::Sources Member::page_sources() {
+  return {.engine = *engine_,
+          .transport = transport_->counters(),
+          .meter = meter_,
+          .read = {},
+          .http = [] { return nullptr; },
+          .tls = !options_.client_tls.cert_file.empty(),
+          .cors = options_.cors,
+          .certificates = [this] { return transport_->certificates(); }};
+}
+
 /// Health, metrics and the dashboard.
 void Member::add_pages() {
-  monitoring::add_pages(gateway_->router(), {*engine_, transport_->counters(), meter_,
-                                             [this](std::function<void(Result<void>)> done) { gateway_->probe(std::move(done)); },
-                                             [this] { return &gateway_->counters(); },
-                                             [this](std::function<void()> work) { gateway_->run_aside(std::move(work)); },
-                                             [this] { return &gateway_->grpc_counters(); },
-                                             !options_.client_tls.cert_file.empty(), options_.cors});
+  monitoring::Sources sources = page_sources();
+  sources.read = [this](std::function<void(Result<void>)> done) { gateway_->probe(std::move(done)); };
+  sources.aside = [this](std::function<void()> work) { gateway_->run_aside(std::move(work)); };
+  sources.http = [this] { return &gateway_->counters(); };
+  sources.grpc = [this] { return &gateway_->grpc_counters(); };
+  monitoring::add_health(gateway_->router(), sources);
+  monitoring::add_metrics(gateway_->router(), sources);
+  monitoring::add_dashboard(gateway_->router(), sources);
+}
+
+/// Called when the loop has begun, so that no probe waits for the rest of the start.
+void Member::take_over_metrics_port() {
+  monitoring::Sources sources = page_sources();
+  sources.read = [this](std::function<void(Result<void>)> done) { probe_->read(std::move(done)); };
+  sources.aside = [this](std::function<void()> work) { metrics_port_->run_aside(std::move(work)); };
+  http::Router pages;
+  monitoring::add_health(pages, sources);
+  if (gateway_ != nullptr) {
+    sources.http = [this] { return &gateway_->counters(); };
+    sources.grpc = [this] { return &gateway_->grpc_counters(); };
+    pages.wrap_further([this](const http::Handler& handler) -> http::Handler {
+      return [this, handler](const http::ExchangePtr& exchange) {
+        gateway_->refresh_counters([handler, exchange] { handler(exchange); });
+      };
+    });
+  }
+  monitoring::add_metrics(pages, sources);
+  metrics_port_->running(transport_->io(), std::move(pages));
+}
+
+void Member::leave_metrics_port() {
+  if (metrics_port_ != nullptr) metrics_port_->not_running("this member is stopping");
 }
 
 Error Member::run() {
   transport_->on_signals({SIGTERM, SIGINT, SIGHUP}, [this](int signal) { on_signal(signal); });
   transport_->on_disowned([this](transport::Disowned how, const Error& why) {
     const auto advice = how == transport::Disowned::removed ? way_in : how == transport::Disowned::older_history ? way_to_one_history : way_back;
-    driver_->stop({why.code, why.context + ". " + advice(options_)});
+    const Error outcome{why.code, why.context + ". " + advice(options_)};
+    how == transport::Disowned::removed && gateway_ != nullptr ? leave(outcome) : driver_->stop(outcome);
   });
   threads_.run([this] { return transport_->run(*driver_); }, [this] { static_cast<void>(come_first(options_)); });
+  leave_metrics_port();
   feed_->close();
   return driver_->outcome();
+}
+
+/// The client that has removed this member may still wait for the response.
+void Member::leave(const Error& outcome) {
+  if (std::exchange(shutting_down_, true)) return;
+  transport_->post(engine::MemberRemoved{});
+  gateway_->retire([this, outcome] { asio::post(transport_->io(), [this, outcome] { driver_->stop(outcome); }); });
 }
 
 void Member::on_signal(int signal) {
@@ -279,11 +368,13 @@ void Member::tell_ready() const {
   const auto with_port = [](const std::string& listen, std::uint16_t port) {
     return listen.substr(0, listen.rfind(':') + 1) + std::to_string(port);
   };
-  const std::string http = gateway_ == nullptr ? "" : " http " + with_port(options_.listen_http, gateway_->port());
+  std::string http = gateway_ == nullptr ? "" : " http " + with_port(options_.listen_http, gateway_->port());
+  if (metrics_port_ != nullptr) http += " metrics " + with_port(options_.listen_metrics, metrics_port_->port());
   std::printf("conclaved ready: %s clients %s peers %s%s data %s\n", options_.name.c_str(),
               with_port(options_.listen_client, transport_->client_port()).c_str(),
               with_port(options_.listen_peer, transport_->peer_port()).c_str(), http.c_str(), options_.data_dir.c_str());
   std::fflush(stdout);
+  notify_ready();
 }
 
 }  // namespace
@@ -294,11 +385,17 @@ int run(const Options& given, const std::string& version, LogSink& log) {
   Options options = given;
   exit_on_signals_during_start();
   if (auto may = come_first(options); !may.has_value()) return refuse_to_start(log, may.error());
+  std::unique_ptr<MetricsPort> metrics_port;
+  if (!options.listen_metrics.empty()) {
+    auto opened = MetricsPort::open(options.listen_metrics, options.more_metrics, log);
+    if (!opened.has_value()) return refuse_to_start(log, opened.error());
+    metrics_port = std::move(*opened);
+  }
   const auto first = find_cluster(options, log);
   if (!first.has_value()) return refuse_to_start(log, first.error());
   log.info("starting",
            {{"version", version}, {"name", options.name}, {"data", options.data_dir}, {"cluster", to_string(cluster_id(options))}});
-  Member member(options, version, log);
+  Member member(options, version, metrics_port.get(), log);
   if (auto opened = member.open(*first); !opened.has_value()) return refuse_to_start(log, opened.error());
   const Error outcome = member.run();
   if (outcome.code == Errc::shutting_down) {

@@ -15,11 +15,6 @@
 namespace conclave::app {
 namespace {
 
-/// What a frame needs beside the request it carries.
-constexpr std::size_t frame_room = 64 * 1024;
-/// What a message of gRPC may have beyond the largest request, as with etcd: it is then refused in etcd's own words.
-constexpr std::size_t grpc_room = 512 * 1024;
-
 // Memory of a member beside its data: entries for followers that lag (older ones are read from disk) and WiredTiger's cache, which
 // holds only what is on its way to the disk, because reads are answered from memory.
 constexpr std::size_t memory_log_bytes = 8 << 20;
@@ -39,15 +34,25 @@ std::string random_secret() {
   return secret;
 }
 
-transport::TlsFiles files(const TlsPaths& paths) { return {paths.cert_file, paths.key_file, paths.trusted_ca_file}; }
+transport::TlsFiles files(const TlsPaths& paths) { return {paths.cert_file, paths.key_file, paths.trusted_ca_file, paths.rules}; }
 
 }  // namespace
+
+std::vector<http::ListenAddress> http_addresses(const std::vector<std::string>& addresses, bool plain) {
+  std::vector<http::ListenAddress> parsed;
+  for (const std::string& text : addresses) {
+    const auto address = parse_address(text, true);
+    CONCLAVE_ASSERT(address.has_value());
+    parsed.push_back({address->host, address->port, plain});
+  }
+  return parsed;
+}
 
 engine::Config engine_settings(const Options& options, const std::string& version, Incarnation incarnation) {
   engine::Config config;
   config.name = options.name;
   config.version = version;
-  config.self = engine::member_id(options.cluster_token, options.name);
+  config.self = own_id(options);
   config.incarnation = incarnation;
   config.cluster = cluster_id(options);
   config.cluster_token = options.cluster_token;
@@ -60,6 +65,7 @@ engine::Config engine_settings(const Options& options, const std::string& versio
   config.client_address = options.advertise_client;
   config.http_address = options.advertise_http;
   config.snapshot_entries = options.snapshot_entries;
+  config.bookmark_interval = options.watch_progress_interval;
   config.history_retention = options.history_retention;
   config.history_bytes_max = options.history_bytes;
   return config;
@@ -68,7 +74,7 @@ engine::Config engine_settings(const Options& options, const std::string& versio
 storage::Options storage_settings(const Options& options, raft::Membership bootstrap) {
   storage::Options settings;
   settings.directory = full_path(options.data_dir);
-  settings.owner = {engine::member_id(options.cluster_token, options.name), options.name, cluster_id(options),
+  settings.owner = {own_id(options), options.name, cluster_id(options),
                     options.cluster_token};
   settings.bootstrap = std::move(bootstrap);
   settings.cache_bytes = cache_bytes;
@@ -79,19 +85,21 @@ storage::Options storage_settings(const Options& options, raft::Membership boots
 
 transport::Config transport_settings(const Options& options, Incarnation incarnation, std::uint64_t seed) {
   transport::Config config;
-  config.self = engine::member_id(options.cluster_token, options.name);
+  config.self = own_id(options);
   config.incarnation = incarnation;
   config.cluster = cluster_id(options);
+  config.id_of_name = engine::member_id(options.cluster_token, options.name);
   config.token_hash = token_hash(options.cluster_token);
   config.name = options.name;
   config.address = options.advertise_peer;
   config.let_in_at = options.let_in_at;
   config.listen_client = options.listen_client;
   config.listen_peer = options.listen_peer;
+  config.more_listen_peer = options.more_peer;
   config.client_tls = files(options.client_tls);
   config.client_cert_auth = options.client_cert_auth;
   config.peer_tls = files(options.peer_tls);
-  config.limits.request_bytes_max = std::min<std::size_t>(options.max_request_bytes + frame_room, protocol::request_bytes_max);
+  config.requests = {options.max_request_bytes, options.max_txn_ops};
   config.seed = seed;
   return config;
 }
@@ -102,8 +110,10 @@ gateway::Config http_settings(const Options& options, const std::string& version
     config.http.host = address->host;
     config.http.port = address->port;
   }
+  config.http.more = http_addresses(options.more_http, false);
+  for (http::ListenAddress& address : http_addresses(options.plain_http, true)) config.http.more.push_back(std::move(address));
   config.http.tls = {options.client_tls.cert_file, options.client_tls.key_file, options.client_tls.trusted_ca_file,
-                     options.client_cert_auth};
+                     options.client_cert_auth, options.client_tls.rules};
   config.cluster = cluster_id(options);
   config.version = version;
   config.peer_tls = !options.peer_tls.cert_file.empty();
@@ -111,8 +121,7 @@ gateway::Config http_settings(const Options& options, const std::string& version
   // The other processors are for the loop, the disk's threads and the kernel's network work.
   config.threads = options.http_threads != 0 ? options.http_threads : std::clamp<std::size_t>(usable_processors() / 2, 1, 8);
   config.scratch_directory = full_path(options.data_dir);
-  config.limits.value_bytes_max = options.max_request_bytes;
-  config.grpc.message_bytes_max = options.max_request_bytes + grpc_room;
+  config.requests = {options.max_request_bytes, options.max_txn_ops};
   config.http.limits.http2.streams_max = static_cast<std::uint32_t>(options.max_concurrent_streams);
   config.http.limits.turned_away_max = std::min(config.http.limits.turned_away_max, descriptors.http / 4);
   config.http.limits.connections_max = descriptors.http - config.http.limits.turned_away_max;

@@ -23,6 +23,7 @@ RequestKind kind_of(const engine::ClientBody& body) {
                [](const engine::MemberListRequest&) { return RequestKind::members; },
                [](const engine::MemberAddRequest&) { return RequestKind::members; },
                [](const engine::MemberUpdateRequest&) { return RequestKind::members; },
+               [](const engine::MemberChange&) { return RequestKind::members; },
                [](const engine::ClusterApplyRequest&) { return RequestKind::members; },
                [](const engine::MemberRemoveRequest&) { return RequestKind::members; },
                [](const engine::MoveLeaderRequest&) { return RequestKind::move_leader; },
@@ -101,9 +102,12 @@ void Meter::saw(const engine::Event& event) {
   } else if (const auto* durable = std::get_if<engine::LogDurable>(&event)) {
     log_bytes_ += durable->bytes;
     disk_flush_.observe(durable->flush);
+    wal_fsync_.observe(durable->flush);
     for (; !writes_.empty() && writes_.front().first <= durable->id; writes_.pop_front()) {
       log_write_.observe(now_ - writes_.front().second);
     }
+  } else if (const auto* done = std::get_if<engine::CheckpointDone>(&event)) {
+    checkpoint_.observe(done->flush);
   }
 }
 

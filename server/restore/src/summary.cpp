@@ -1,5 +1,6 @@
 #include "actions.hpp"
 
+#include <algorithm>
 #include <variant>
 #include <vector>
 
@@ -65,6 +66,8 @@ std::string settings_line(const std::optional<raft::ClusterSettings>& found) {
   add("quota-bytes", &Settings::quota_bytes, command_line::bytes_text);
   add("history-retention", &Settings::history_retention_millis, span);
   add("history-bytes", &Settings::history_bytes, command_line::bytes_text);
+  add("max-request-bytes", &Settings::max_request_bytes, command_line::bytes_text);
+  add("max-txn-ops", &Settings::max_txn_ops, number);
   add("backup-key-file", &Settings::backup_key_file, [](const std::string& path) { return path; });
   add("backup-copy-every", &Settings::backup_copy_every_millis, span);
   add("backup-keep", &Settings::backup_keep_millis, span);
@@ -80,8 +83,12 @@ Result<std::string> summary_of(const RestoredState& state) {
   if (state.span)
     text += "  backup:    covers " + backup::text_of_time(time_at(state.span->first_millis)) + " (revision " +
             to_string(state.span->first_revision) + ") to " + backup::text_of_time(time_at(state.span->last_millis)) + "\n";
-  text += "  origin:    cluster " + to_string(state.cluster) + ", timeline " +
-          (state.timeline.is_zero() ? "unknown" : to_string(state.timeline)) + "\n";
+  if (state.is_imported())
+    text +=
+        "  origin:    etcd's format, with history from revision " + to_string(std::max(state.meta.compacted, Revision(1))) + "\n";
+  else
+    text += "  origin:    cluster " + to_string(state.cluster) + ", timeline " +
+            (state.timeline.is_zero() ? "unknown" : to_string(state.timeline)) + "\n";
   text += "  data:      " + terminal::count_text(counts->keys, "key") + ", " + terminal::count_text(counts->leases, "lease") + "\n";
   text += std::string("  access:    access control is ") + (counts->access_control ? "on" : "off") + "; " +
           terminal::count_text(counts->users, "user") + ", " + terminal::count_text(counts->roles, "role") + ", " +

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "conclave/engine/member_id.hpp"
 #include "conclave/engine/start_plan.hpp"
 
 namespace conclave::transport {
@@ -112,11 +113,13 @@ void PeerTable::link_to_members() {
               std::make_shared<PeerLane>(hub_, *this, member, PeerLane::Kind::bulk),
               {}};
     peers_.emplace(member.id, peer);
+    hub_.counters.peers.try_emplace(member.id);
     peer.main->start();
   }
   for (auto& [id, peer] : before) {
     peer.main->stop();
     peer.bulk->stop();
+    if (!peers_.contains(id)) hub_.counters.peers.erase(id);
     hub_.emit(engine::PeerClosed{id, false});
   }
   remove_strangers();
@@ -161,6 +164,7 @@ void PeerTable::dropped(MemberId peer) {
   ++hub_.counters.peer_frames_dropped;
   const auto found = peers_.find(peer);
   if (found == peers_.end()) return;
+  ++hub_.counters.peers[peer].send_failures;
   const Instant now = Hub::now();
   if (now - found->second.told_unreachable < unreachable_interval) return;
   found->second.told_unreachable = now;
@@ -169,6 +173,15 @@ void PeerTable::dropped(MemberId peer) {
 
 void PeerTable::disowned(Disowned how, const Error& why) {
   if (disowned_) disowned_(how, why);
+}
+
+MemberId PeerTable::id_of_inquirer(const protocol::PeerHello& hello) const {
+  const auto& members = membership_.members;
+  const auto named = std::ranges::find(members, hello.name, &raft::Member::name);
+  if (named != members.end()) return named->id;
+  const auto addressed = std::ranges::find(members, hello.address, &raft::Member::peer_address);
+  const bool expected = addressed != members.end() && engine::is_nameless(*addressed);
+  return expected && hub_.member.machine_version >= engine::stable_ids_since ? addressed->id : hello.member;
 }
 
 PeerReport PeerTable::report_to(MemberId asker) const {

@@ -100,12 +100,20 @@ TEST_CASE("a write is timed until it is durable, its entries until they are appl
   CHECK(bench.meter.log_bytes() == 500);
   CHECK(total(bench.meter.disk_flush()) == 1);
   CHECK(bench.meter.disk_flush().sum() == milliseconds(3));
+  CHECK(bench.meter.wal_fsync().counts()[2] == 1);
   bench.meter.pass_begins();
   bench.meter.pass_ended(Index(15));
   CHECK(total(bench.meter.commit()) == 1);
   bench.meter.pass_ended(Index(20));
   CHECK(total(bench.meter.commit()) == 2);
   CHECK(bench.ports.writes == 2);
+}
+
+TEST_CASE("the flush of a checkpoint is counted in etcd's buckets") {
+  Bench bench;
+  bench.meter.saw(engine::CheckpointDone{{}, 0, milliseconds(30)});
+  CHECK(bench.meter.checkpoint().sum() == milliseconds(30));
+  CHECK(bench.meter.checkpoint().counts()[5] == 1);
 }
 
 TEST_CASE("entries that were cut off again are not timed") {

@@ -31,12 +31,7 @@ template <class Query, class Then>
 void read_whole(const CallContext& context, const CallerPtr& caller, std::shared_ptr<const void> keep, const Query& query,
                 bool serializable, Then then) {
   context.link.ask_patiently(
-      caller->identity(),
-      [keep = std::move(keep), query, serializable] {
-        engine::ClientBody read = read_of(keep, query, serializable);
-        std::get<engine::ReadRequest>(read).streamed = true;
-        return read;
-      },
+      caller->identity(), [keep = std::move(keep), query, serializable] { return read_of(keep, query, serializable); },
       [&context, caller, then = std::move(then)](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
         if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
         const auto* result = std::get_if<mvcc::ResponsePtr>(&body);
@@ -149,7 +144,7 @@ void txn(const CallContext& context, const RequestPtr<etcdserverpb::TxnRequest>&
   const auto planned = std::make_shared<PlannedTxn>();
   planned->request = request;
   Problem problem;
-  planned->plan = plan_txn(*request, planned->arena, problem);
+  planned->plan = plan_txn(*request, planned->arena, problem, context.settings.limits.txn_operations_max);
   // The state machine adds up what is in the transactions within it; etcd counts each by itself.
   if (!problem && planned->plan.operations > context.settings.limits.txn_operations_max)
     note(problem, Code::invalid_argument, "etcdserver: too many operations in txn request");
@@ -162,17 +157,16 @@ void txn(const CallContext& context, const RequestPtr<etcdserverpb::TxnRequest>&
 /// The state machine accepts a revision that is already compacted, but etcd rejects it. The response is sent only after the entry
 /// was applied, so `physical` makes no difference.
 void compact(const CallContext& context, const RequestPtr<etcdserverpb::CompactionRequest>& request, const CallerPtr& caller) {
-  if (request->revision() < 0) return caller->refuse(api_error(Errc::compacted, {}));
-  const mvcc::Compact command{Revision(static_cast<std::uint64_t>(request->revision()))};
+  const mvcc::Compact command{Revision(static_cast<std::uint64_t>(std::max<std::int64_t>(request->revision(), 0)))};
   context.link.ask(caller->identity(), engine::StatusRequest{},
                    [&context, command, caller](const engine::ReplyHeader&, const engine::ReplyBody& body) {
                      const auto* status = std::get_if<engine::StatusReply>(&body);
-                     if (status != nullptr && command.revision <= status->compacted)
-                       return caller->refuse(api_error(Errc::compacted, {}));
-                     carry_out(context, caller->identity(), command, [command, caller](const Outcome& outcome) {
+                     // The command changes nothing then, but it checks the permission, which etcd does first.
+                     const bool is_old = status != nullptr && command.revision <= status->compacted;
+                     carry_out(context, caller->identity(), command, [command, is_old, caller](const Outcome& outcome) {
                        if (!outcome.has_value()) return caller->refuse(outcome.error());
                        // Another client compacted further, or this member was behind.
-                       if (std::get<mvcc::Compacted>(outcome->body).revision > command.revision)
+                       if (is_old || std::get<mvcc::Compacted>(outcome->body).revision > command.revision)
                          return caller->refuse(api_error(Errc::compacted, {}));
                        caller->respond(answer_of<etcdserverpb::CompactionResponse>(outcome->head));
                      });

@@ -32,6 +32,14 @@ bool is_version(std::string_view text) {
   return digit && (numbers == 2 || numbers == 3);
 }
 
+ApiError downgrade_error(const etcdserverpb::DowngradeRequest& request) {
+  using etcdserverpb::DowngradeRequest;
+  if (!DowngradeRequest::DowngradeAction_IsValid(request.action())) return {Code::unknown, "etcdserver: unknown method"};
+  if (request.action() == DowngradeRequest::CANCEL) return {Code::failed_precondition, "etcdserver: no inflight downgrade job"};
+  if (!is_version(request.version())) return {Code::invalid_argument, "etcdserver: wrong downgrade target version format"};
+  return {Code::invalid_argument, "etcdserver: invalid downgrade target version"};
+}
+
 /// Reads this member's status and passes it to `then`. The engine gives its status to anyone, but etcd requires authentication, so
 /// the login is checked first.
 template <class Then>
@@ -98,6 +106,9 @@ void status(const CallContext& context, const RequestPtr<etcdserverpb::StatusReq
     response.set_version(std::string(etcd_version));
     response.set_dbsize(size_of_data(status));
     response.set_dbsizeinuse(size_of_data(status));
+    response.set_dbsizequota(static_cast<std::int64_t>(status.quota_bytes));
+    response.set_storageversion(std::string(etcd_minor_version));
+    response.mutable_downgradeinfo()->set_enabled(false);
     response.set_leader(status.leader.value());
     response.set_raftindex(status.committed.value());
     response.set_raftterm(status.term.value());
@@ -145,20 +156,23 @@ void hash(const CallContext& context, const RequestPtr<etcdserverpb::HashRequest
 void hash_kv(const CallContext& context, const RequestPtr<etcdserverpb::HashKVRequest>& request, const CallerPtr& caller) {
   const Revision at(request->revision() < 0 ? 0 : static_cast<std::uint64_t>(request->revision()));
   const auto done = [&context, caller](const Head& head, std::uint32_t hash) {
-    with_status(context, caller, [&context, caller, head, hash](const engine::ReplyHeader& header, const engine::StatusReply&) {
-      auto response = answer_of<etcdserverpb::HashKVResponse>(context.head(header));
-      response.set_hash(hash);
-      response.set_hash_revision(static_cast<std::int64_t>(head.revision.value()));
-      caller->respond(response);
-    });
+    with_status(
+        context, caller, [&context, caller, head, hash](const engine::ReplyHeader& header, const engine::StatusReply& status) {
+          auto response = answer_of<etcdserverpb::HashKVResponse>(context.head(header));
+          response.set_hash(hash);
+          response.set_compact_revision(status.compacted.is_zero() ? -1 : static_cast<std::int64_t>(status.compacted.value()));
+          response.set_hash_revision(static_cast<std::int64_t>(head.revision.value()));
+          caller->respond(response);
+        });
   };
   std::make_shared<HashJob>(context, caller, at, done)->read_next();
 }
 
 void move_leader(const CallContext& context, const RequestPtr<etcdserverpb::MoveLeaderRequest>& request, const CallerPtr& caller) {
   const ApiError bad{Code::failed_precondition, "etcdserver: bad leader transferee"};
-  if (request->targetid() == 0) return caller->refuse(bad);
-  context.link.ask(caller->identity(), engine::MoveLeaderRequest{MemberId(request->targetid())},
+  // To the engine zero means any member. An unknown ID gets etcd's errors in etcd's order.
+  const MemberId target(request->targetid() == 0 ? UINT64_MAX : request->targetid());
+  context.link.ask(caller->identity(), engine::MoveLeaderRequest{target},
                    [&context, bad, caller](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
                      const auto* refused = refused_in(body);
                      if (refused != nullptr && refused->code == Errc::invalid_argument) return caller->refuse(bad);
@@ -168,12 +182,13 @@ void move_leader(const CallContext& context, const RequestPtr<etcdserverpb::Move
 }
 
 /// Mixed versions need no preparation, and a member cannot become any version of etcd, so every downgrade request fails.
-void downgrade(const CallContext&, const RequestPtr<etcdserverpb::DowngradeRequest>& request, const CallerPtr& caller) {
-  if (request->action() == etcdserverpb::DowngradeRequest::CANCEL)
-    return caller->refuse({Code::failed_precondition, "etcdserver: no inflight downgrade job"});
-  if (!is_version(request->version()))
-    return caller->refuse({Code::invalid_argument, "etcdserver: wrong downgrade target version format"});
-  caller->refuse({Code::invalid_argument, "etcdserver: invalid downgrade target version"});
+void downgrade(const CallContext& context, const RequestPtr<etcdserverpb::DowngradeRequest>& request, const CallerPtr& caller) {
+  // The engine's hash request checks the role root, which etcd does first.
+  context.link.ask(caller->identity(), engine::HashRequest{},
+                   [request, caller](const engine::ReplyHeader&, const engine::ReplyBody& body) {
+                     const auto* refused = refused_in(body);
+                     caller->refuse(refused != nullptr ? api_error(*refused) : downgrade_error(*request));
+                   });
 }
 
 }  // namespace conclave::gateway

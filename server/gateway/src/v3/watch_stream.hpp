@@ -35,6 +35,7 @@ class WatchStream final : public StreamTask, public StreamSink {
   struct Watch {
     bool fragment = false;
     bool progress_notify = false;
+    Revision start;  ///< zero: what came after its creation
   };
   /// A revision that has not come whole. The engine sends no other events meanwhile.
   struct Partial {
@@ -47,6 +48,7 @@ class WatchStream final : public StreamTask, public StreamSink {
   };
   struct Created {
     std::int64_t id = 0;
+    bool is_automatic = false;  ///< the client did not choose the ID
   };
   struct Cancelled {
     std::int64_t id = 0;
@@ -57,17 +59,14 @@ class WatchStream final : public StreamTask, public StreamSink {
   struct Declined {
     std::string reason;
   };
-  /// It began before all that there is.
-  struct TooOld {
-    std::int64_t id = 0;
-  };
-  using Asked = std::variant<Created, Cancelled, Progress, Dropped, Declined, TooOld>;
+  using Asked = std::variant<Created, Cancelled, Progress, Dropped, Declined>;
 
   void create(const etcdserverpb::WatchCreateRequest& ask);
   void cancel(std::int64_t id);
   void ask(Asked what, engine::ClientBody body);
-  void on_created(std::int64_t id, const engine::ReplyBody& body);
+  void on_created(const Created& created, const engine::ReplyBody& body);
   void decline(std::string reason);
+  void send_progress();
   [[nodiscard]] std::int64_t take_id(std::int64_t wanted);
   void push(const Watch& watch, std::int64_t id, const PushedEvents& pushed);
   void collect(std::size_t credit);

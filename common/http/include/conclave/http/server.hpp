@@ -21,7 +21,7 @@ namespace conclave::http {
 /// once.
 class Server {
  public:
-  /// Binds the port, loads the certificates and accepts as soon as the io_context runs. `io` and `log` outlive the server.
+  /// Binds the ports, loads the certificates and accepts as soon as the io_context runs. `io` and `log` outlive the server.
   [[nodiscard]] static Result<std::unique_ptr<Server>> open(asio::io_context& io, Options options, Handler handler, LogSink& log);
   /// Closes everything at once.
   ~Server();
@@ -33,8 +33,12 @@ class Server {
   /// before either io_context runs, and destroy this server first.
   [[nodiscard]] std::unique_ptr<Server> add_thread(asio::io_context& io, Handler handler);
 
+  /// Of the first address.
   [[nodiscard]] std::uint16_t port() const;
   [[nodiscard]] const Counters& counters() const;
+
+  /// Replaces Limits::body_bytes_max and Limits::queued_bytes_max for the connections of this thread.
+  void set_size_limits(std::size_t body_bytes, std::size_t queued_bytes);
 
   /// Accepts nobody more, closes idle connections, lets replies be finished for at most `patience`, then closes the rest and calls
   /// `then`.

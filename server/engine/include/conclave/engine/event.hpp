@@ -66,6 +66,7 @@ struct LogEntries {
 struct CheckpointDone {
   raft::EntryId applied;
   std::uint64_t db_size = 0;  ///< bytes on disk
+  Duration flush{};           ///< what making the written state durable took; zero where nobody measures
 };
 struct HistoryRead {
   std::uint64_t token = 0;
@@ -129,10 +130,13 @@ struct StorageFailed {
 };
 /// Graceful shutdown: a leader hands over first.
 struct ShutdownAsked {};
+/// A peer has reported that the removal of this member is committed.
+struct MemberRemoved {};
 
 using Event =
     std::variant<ClientConnected, ClientClosed, ClientAsked, ClientWritten, PeerConnected, PeerClosed, PeerUnreachable, PeerSaid,
                  LogDurable, LogEntries, CheckpointDone, HistoryRead, OverlayRead, TimesRead, SnapshotChunkRead, SnapshotStored,
-                 MachineLoaded, DiskSpace, MemorySpace, BackupNews, PasswordDone, WorkDone, StorageFailed, ShutdownAsked>;
+                 MachineLoaded, DiskSpace, MemorySpace, BackupNews, PasswordDone, WorkDone, StorageFailed, ShutdownAsked,
+                 MemberRemoved>;
 
 }  // namespace conclave::engine

@@ -33,6 +33,14 @@ enum class RequestKind : std::uint8_t {
 inline constexpr std::size_t request_kinds = 12;
 [[nodiscard]] std::string_view name_of(RequestKind kind);
 
+/// The buckets that etcd has for its disk: a millisecond, doubled 13 times.
+inline constexpr std::array<Duration, 14> etcd_disk_bounds = [] {
+  std::array<Duration, 14> bounds{};
+  for (std::size_t i = 0; i < bounds.size(); ++i) bounds[i] = milliseconds(1 << i);
+  return bounds;
+}();
+using EtcdDiskHistogram = http::Histogram<etcd_disk_bounds>;
+
 /// Counts and times what goes in and out of an engine, from outside: it stands around two ports of the engine and sees its events.
 /// It costs the loop an addition or two for each request, and a slot in a table of fixed size; pages are made of it when somebody
 /// asks. Loop thread only.
@@ -66,6 +74,10 @@ class Meter {
   [[nodiscard]] const http::LatencyHistogram& log_write() const { return log_write_; }
   /// Each write of the log's file with its flush: the disk alone.
   [[nodiscard]] const http::LatencyHistogram& disk_flush() const { return disk_flush_; }
+  /// The same flushes in etcd's buckets.
+  [[nodiscard]] const EtcdDiskHistogram& wal_fsync() const { return wal_fsync_; }
+  /// The flushes that make a checkpoint durable, without the paced writing before and the merging after.
+  [[nodiscard]] const EtcdDiskHistogram& checkpoint() const { return checkpoint_; }
   /// From handing entries to the log until they were applied.
   [[nodiscard]] const http::LatencyHistogram& commit() const { return commit_; }
   [[nodiscard]] const http::LatencyHistogram& pass() const { return pass_; }
@@ -98,6 +110,8 @@ class Meter {
   std::array<http::LatencyHistogram, request_kinds> latency_{};
   http::LatencyHistogram log_write_;
   http::LatencyHistogram disk_flush_;
+  EtcdDiskHistogram wal_fsync_;
+  EtcdDiskHistogram checkpoint_;
   http::LatencyHistogram commit_;
   http::LatencyHistogram pass_;
   std::uint64_t log_bytes_ = 0;

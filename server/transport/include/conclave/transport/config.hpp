@@ -3,10 +3,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "conclave/base/ids.hpp"
 #include "conclave/base/time.hpp"
-#include "conclave/mvcc/limits.hpp"
+#include "conclave/base/tls_rules.hpp"
+#include "conclave/engine/request_limits.hpp"
 #include "conclave/protocol/limits.hpp"
 
 namespace conclave::transport {
@@ -16,6 +18,7 @@ struct TlsFiles {
   std::string cert_file;
   std::string key_file;
   std::string trusted_ca_file;  ///< may be empty for clients, never for peers
+  TlsRules rules{};
   [[nodiscard]] bool enabled() const { return !cert_file.empty(); }
 };
 
@@ -24,7 +27,6 @@ struct Limits {
   std::size_t connections_max = 10'000;                                   ///< of clients; one more is told so and closed
   std::size_t peer_connections_max = 256;                                 ///< accepted from members and strangers together
   std::size_t requests_in_flight_max = protocol::requests_in_flight_max;  ///< of one connection; beyond: refused as overloaded
-  std::size_t request_bytes_max = protocol::request_bytes_max;            ///< payload of one frame of a client
   std::size_t queued_bytes_pause = 4 << 20;      ///< waiting for a slow client: its requests are not read meanwhile
   std::size_t queued_bytes_max = 64 << 20;       ///< waiting for a slow client: it is closed
   std::size_t peer_queue_bytes_max = 64 << 20;   ///< waiting for a peer: frames are dropped
@@ -45,6 +47,7 @@ struct Limits {
 
 struct Config {
   MemberId self;
+  MemberId id_of_name;  ///< what probes call this member, since they know only its name
   Incarnation incarnation;
   ClusterId cluster;
   std::uint64_t token_hash = 0;
@@ -55,12 +58,13 @@ struct Config {
   Index let_in_at;
   std::string listen_client;  ///< HOST:PORT; port 0: the system chooses
   std::string listen_peer;
+  std::vector<std::string> more_listen_peer;  ///< further addresses for members
   TlsFiles client_tls;
   bool client_cert_auth = false;  ///< refuse clients without a certificate that client_tls.trusted_ca_file vouches for
   TlsFiles peer_tls;              ///< always mutual
   Limits limits;
-  mvcc::Limits command_limits;  ///< what decoding checks
-  std::uint64_t seed = 1;       ///< of the jitter
+  engine::RequestLimits requests;  ///< unless the cluster settings have others
+  std::uint64_t seed = 1;          ///< of the jitter
 };
 
 }  // namespace conclave::transport
