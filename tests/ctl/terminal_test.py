@@ -107,6 +107,7 @@ class AtATerminal(Bench):
         self.terminal.wait_for("Stopped")
         self.terminal.wait_for("READY> ")
         self.terminal.run("kill %1")
+        wait_for("the job ends, without which the shell refuses to exit", lambda: self.terminal.run("jobs") == "")
         self.terminal.type("exit\n")
         self.terminal.wait_for("exit\n")
         self.terminal.type("\n")
