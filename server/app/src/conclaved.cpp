@@ -89,10 +89,10 @@ std::string way_to_one_history(const Options& options) {
 
 /// What helps a member whose cluster went on without it. Its directory may serve again: it has kept its votes.
 std::string way_in(const Options& options) {
-  if (own_id(options) != engine::member_id(options.cluster_token, options.name))
-    return "To add it again, empty " + options.data_dir + ", add the member as before, and start it";
-  return "To add it again, run `conclavectl member add " + options.name + "=" + options.advertise_peer +
-         "` (with --standby for a spare) and start it";
+  // An id that was drawn for the member is not given again, so its directory fits no new entry.
+  const bool is_drawn = own_id(options) != engine::member_id(options.cluster_token, options.name);
+  return "To add it again, " + (is_drawn ? "empty " + options.data_dir + ", " : "") + "run `conclavectl member add " + options.name + "=" +
+         options.advertise_peer + "` (with --standby for a spare) and start it";
 }
 
 /// A member that the cluster knows and whose directory is empty has forgotten its votes: it must not come back as if nothing
