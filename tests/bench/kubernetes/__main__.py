@@ -71,7 +71,6 @@ def measure_past(members: Any, options: argparse.Namespace, size: int) -> Figure
         for changes in (50_000, 500_000):
             report = run_phase(members, options, size, "--phase", "past", "--page", 200, "--changes", changes)
             found[f"list in pages of 200 at the revision {changes:,} changes ago, s"] = report["past_seconds"]
-            found[f"the same again, after {changes:,}, s"] = report["again_seconds"]
             found[f"the same at the present revision, after {changes:,}, s"] = report["seconds"]
     return found
 

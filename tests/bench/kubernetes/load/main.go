@@ -42,7 +42,6 @@ type Report struct {
 	Updates      int64   `json:"updates"`
 	SmallWriteMs float64 `json:"small_write_p99_ms"`
 	PastSeconds  float64 `json:"past_seconds"`
-	AgainSeconds float64 `json:"again_seconds"`
 }
 
 func check(err error, what string) {
@@ -138,7 +137,7 @@ func pastAndPresent(client *clientv3.Client, model *Model) Report {
 		return seconds
 	}
 	timed(0) // meanwhile the members finish writing the changes, which would slow down whichever list came first
-	return Report{PastSeconds: timed(model.start), AgainSeconds: timed(model.start), Seconds: timed(0)}
+	return Report{PastSeconds: timed(model.start), Seconds: timed(0)}
 }
 
 func run(client *clientv3.Client) Report {
