@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -36,7 +37,11 @@ int fdatasync(int fd) {
   const char* directory = getenv("CONCLAVE_TEST_HANG");
   char path[4096];
   snprintf(path, sizeof path, "%s/%d", directory == NULL ? "" : directory, (int)getpid());
-  if (access(path, F_OK) == 0 && is_of_the_log(fd)) note_thread(path);
-  while (access(path, F_OK) == 0 && is_of_the_log(fd)) nanosleep(&look_every, NULL);
+  struct stat file;
+  for (int noted = 0; stat(path, &file) == 0 && is_of_the_log(fd); noted = 1) {
+    /* A file that is empty again was removed and created anew between two looks. */
+    if (!noted || file.st_size == 0) note_thread(path);
+    nanosleep(&look_every, NULL);
+  }
   return system_call(fd);
 }
