@@ -86,6 +86,9 @@ struct ClientOptions {
   /// lost, writes under way end with an unknown outcome, and watches end with `compacted`. Waits and views go on by themselves.
   /// Revisions and fencing tokens keep growing only if the new cluster was restored from the old one.
   bool follow_restore = false;
+  /// Prefer a member of this zone (conclaved --zone) to the leader. It serves reads and watches, and passes writes on. While no
+  /// member of the zone works, any other serves. Empty: no preference. Needs follow_leader, which learns the members' addresses.
+  std::string zone{};
 };
 
 /// How long a call may take, and what it is conditional on.

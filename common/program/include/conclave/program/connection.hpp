@@ -25,6 +25,7 @@ struct ConnectionFlags {
   std::string server_name{};
   std::string user{};
   std::string password_file{};
+  std::string zone{};
 };
 
 struct ConnectionStyle {
@@ -40,6 +41,7 @@ struct ConnectionStyle {
 ///     --cacert, --ca-file, --etcd-cafile     --server-name
 ///     --cert, --cert-file, --etcd-certfile   --user
 ///     --key, --key-file, --etcd-keyfile      --password-file
+///     --zone
 void add_connection_flags(CLI::App& app, ConnectionFlags& flags, const ConnectionStyle& style = {});
 
 /// Checks the flags without connecting. An endpoint is HOST:PORT, http://HOST:PORT or https://HOST:PORT. An https endpoint, a CA

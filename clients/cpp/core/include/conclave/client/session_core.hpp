@@ -39,11 +39,12 @@ struct SessionOptions {
   std::string user;                            ///< whose requests these are; empty: nobody's, or the certificate's name
   /// Asked for each login with a password, so that it may have changed. Empty: a certificate proves who asks.
   std::function<Result<std::string>()> password;
+  std::string zone{};  ///< with follow_leader: prefer the members of this zone to the leader; empty: none
 };
 
 using LinkId = StrongId<struct LinkIdTag>;  ///< one connection attempt; never reused
 
-/// What the glue has to do. Links are at most three at a time: one that serves, one to a better member, one that only answers.
+/// What the glue has to do. There are few links at a time: one that serves, one that only answers, and some being made.
 struct Connect {
   LinkId link;
   std::string endpoint;
