@@ -7,6 +7,7 @@
 #include "conclave/protocol/common_generated.h"
 #include "conclave/protocol/frame.hpp"
 #include "conclave/protocol/peer_generated.h"
+#include "conclave/protocol/vectors.hpp"
 
 namespace conclave::protocol {
 
@@ -55,6 +56,7 @@ flatbuffers::Offset<wire::PeerReport> write_report(flatbuffers::FlatBufferBuilde
   constexpr std::size_t voter_overhead_bytes = 64;
   constexpr std::size_t voters_max = hello_verify.tables_max - 2;
   const auto obstacle = builder.CreateString(report.obstacle.substr(0, text_bytes_max));
+  const auto declared = report.declared.empty() ? 0 : builder.CreateVector(report.declared);
   std::vector<flatbuffers::Offset<wire::Member>> voters;
   for (const PeerReport::Voter& voter : report.voters) {
     const std::size_t bytes = voter_overhead_bytes + voter.name.size() + voter.peer_address.size() + voter.client_address.size();
@@ -65,7 +67,7 @@ flatbuffers::Offset<wire::PeerReport> write_report(flatbuffers::FlatBufferBuilde
   const bool founding = report.founding && voters.size() == report.voters.size();
   return wire::CreatePeerReport(builder, report.empty, report.plan, obstacle, report.backup_index.value(), report.leads, founding,
                                 report.asker_listed, report.asker_connected, report.asker_standby, builder.CreateVector(voters),
-                                report.asker_id.value());
+                                report.asker_id.value(), report.asker_replica, declared);
 }
 
 PeerReport read_report(const wire::PeerReport& wire) {
@@ -73,6 +75,9 @@ PeerReport read_report(const wire::PeerReport& wire) {
   PeerReport report{wire.empty(),    wire.plan(),         GetString(wire.obstacle()), Index(wire.backup_index()), wire.leads(),
                     wire.founding(), wire.asker_listed(), wire.asker_connected(),     wire.asker_standby()};
   report.asker_id = MemberId(wire.asker_id());
+  report.asker_replica = wire.asker_replica();
+  for (flatbuffers::uoffset_t i = 0; wire.declared() != nullptr && i < wire.declared()->size(); ++i)
+    report.declared.push_back(number_at(*wire.declared(), i));
   if (wire.voters() == nullptr) return report;
   for (const wire::Member* voter : *wire.voters()) {
     report.voters.push_back({Incarnation(voter->incarnation()), GetString(voter->name()), GetString(voter->peer_address()),
@@ -119,7 +124,8 @@ Bytes encode(const PeerWelcome& welcome) {
                                          welcome.member.value(), welcome.incarnation.value(), welcome.known_incarnation.value(),
                                          welcome.machine_version_max.value(), welcome.has_entries, welcome.removed,
                                          welcome.timeline.value(), welcome.restored_from.value(), welcome.membership_index.value(),
-                                         report));
+                                         report, welcome.term.value(), welcome.parent_cluster.value(),
+                                         welcome.parent_timeline.value()));
   return finish(builder, FrameKind::peer_welcome);
 }
 
@@ -222,6 +228,9 @@ Result<PeerWelcome> decode_peer_welcome(const Bytes& payload) {
   welcome.restored_from = Revision(wire.restored_from());
   welcome.membership_index = Index(wire.membership_index());
   if (wire.report() != nullptr) welcome.report = read_report(*wire.report());
+  welcome.term = Term(wire.term());
+  welcome.parent_cluster = ClusterId(wire.parent_cluster());
+  welcome.parent_timeline = TimelineId(wire.parent_timeline());
   return welcome;
 }
 

@@ -48,7 +48,10 @@ bool read_members(const flatbuffers::Vector<flatbuffers::Offset<wire::Member>>* 
     if (!read_text(one->peer_address(), protocol::address_bytes_max, member.peer_address)) return false;
     if (!read_text(one->client_address(), protocol::address_bytes_max, member.client_address)) return false;
     if (!read_text(one->http_address(), protocol::address_bytes_max, member.http_address)) return false;
+    if (!read_text(one->zone(), protocol::name_bytes_max, member.zone)) return false;
     member.standby = one->standby();
+    member.replica = one->replica();
+    member.never_leads = one->never_leads();
     out.push_back(std::move(member));
   }
   return true;
@@ -57,12 +60,13 @@ bool read_members(const flatbuffers::Vector<flatbuffers::Offset<wire::Member>>* 
 flatbuffers::Offset<wire::Timeline> write_timeline(Builder& builder, const raft::Timeline& timeline) {
   if (timeline == raft::Timeline{}) return 0;
   const auto secret = bytes_of(builder, ByteView(timeline.login_secret));
-  return wire::CreateTimeline(builder, timeline.id.value(), timeline.founding, timeline.adopted, timeline.restored_from.value(), secret);
+  return wire::CreateTimeline(builder, timeline.id.value(), timeline.founding, timeline.adopted, timeline.restored_from.value(), secret,
+                              timeline.parent_cluster.value(), timeline.parent.value());
 }
 
 raft::Timeline read_timeline(const wire::Timeline& wire) {
   return {TimelineId(wire.id()), wire.founding(), wire.adopted(), Revision(wire.restored_from()),
-          std::string(view_of(wire.login_secret()))};
+          std::string(view_of(wire.login_secret())), ClusterId(wire.parent_cluster()), TimelineId(wire.parent())};
 }
 
 }  // namespace
@@ -72,11 +76,15 @@ flatbuffers::Offset<wire::ClusterSettings> write_settings(Builder& builder, cons
   const auto backup_to = text_of(builder, settings.backup_to);
   const auto backup_endpoint = text_of(builder, settings.backup_endpoint);
   const auto backup_key_file = text_of(builder, settings.backup_key_file);
+  const auto members = protocol::write_strings(builder, settings.members);
+  const auto spare_members = protocol::write_strings(builder, settings.spare_members);
+  const auto replica_members = protocol::write_strings(builder, settings.replica_members);
+  const auto leader_zone = text_of(builder, settings.leader_zone);
   return wire::CreateClusterSettings(builder, settings.version, settings.voters, settings.spares, settings.replace_after_millis,
                                      settings.replace_after_start_millis, settings.quota_bytes, settings.history_retention_millis,
                                      settings.history_bytes, backup_to, backup_endpoint, backup_key_file,
                                      settings.backup_copy_every_millis, settings.backup_keep_millis, settings.max_request_bytes,
-                                     settings.max_txn_ops);
+                                     settings.max_txn_ops, members, spare_members, replica_members, leader_zone);
 }
 
 raft::ClusterSettings read_settings(const wire::ClusterSettings& wire) {
@@ -94,7 +102,11 @@ raft::ClusterSettings read_settings(const wire::ClusterSettings& wire) {
           wire.backup_copy_every_millis(),
           wire.backup_keep_millis(),
           wire.max_request_bytes(),
-          wire.max_txn_ops()};
+          wire.max_txn_ops(),
+          protocol::read_strings(wire.members()),
+          protocol::read_strings(wire.spare_members()),
+          protocol::read_strings(wire.replica_members()),
+          std::string(view_of(wire.leader_zone()))};
 }
 
 flatbuffers::Offset<wire::Membership> write_membership(Builder& builder, const raft::Membership& membership) {
@@ -105,8 +117,9 @@ flatbuffers::Offset<wire::Membership> write_membership(Builder& builder, const r
     const auto peer_address = text_of(builder, member.peer_address);
     const auto client_address = text_of(builder, member.client_address);
     const auto http_address = text_of(builder, member.http_address);
+    const auto zone = text_of(builder, member.zone);
     members.push_back(wire::CreateMember(builder, member.id.value(), member.incarnation.value(), name, peer_address, client_address,
-                                         http_address, member.standby));
+                                         http_address, member.standby, member.replica, member.never_leads, zone));
   }
   const auto voters = write_ids(builder, membership.voters);
   const auto outgoing = write_ids(builder, membership.outgoing);

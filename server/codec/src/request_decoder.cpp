@@ -179,10 +179,10 @@ Result<void> check_place(const Wire& wire) {
 }
 
 Result<ClientBody> member_add(const wire::MemberAddAsk& wire) {
-  if (has_unknown_fields(&wire, wire::MemberAddAsk::VT_STANDBY)) return unknown_field();
+  if (has_unknown_fields(&wire, wire::MemberAddAsk::VT_REPLICA)) return unknown_field();
   if (auto checked = check_place(wire); !checked) return fail(checked.error());
-  return ClientBody(
-      engine::MemberAddRequest{std::string(view_of(wire.name())), std::string(view_of(wire.peer_address())), wire.standby()});
+  return ClientBody(engine::MemberAddRequest{std::string(view_of(wire.name())), std::string(view_of(wire.peer_address())),
+                                             wire.standby(), wire.replica()});
 }
 
 Result<ClientBody> member_update(const wire::MemberUpdateAsk& wire) {
@@ -194,7 +194,14 @@ Result<ClientBody> member_update(const wire::MemberUpdateAsk& wire) {
 Result<ClientBody> cluster_apply(const wire::ClusterApplyAsk& wire) {
   if (has_unknown_fields(&wire, wire::ClusterApplyAsk::VT_SETTINGS)) return unknown_field();
   if (wire.settings() == nullptr) return fail(Errc::malformed, "the request has no cluster settings");
-  if (has_unknown_fields(wire.settings(), wire::ClusterSettings::VT_MAX_TXN_OPS)) return unknown_field();
+  if (has_unknown_fields(wire.settings(), wire::ClusterSettings::VT_LEADER_ZONE)) return unknown_field();
+  // The strings of a list may all be one long string in the frame, so they are measured before they are copied.
+  for (const auto* names : {wire.settings()->members(), wire.settings()->spare_members(), wire.settings()->replica_members()}) {
+    if (names == nullptr) continue;
+    if (names->size() > protocol::members_max) return fail(Errc::invalid_argument, "a cluster can have at most 64 members");
+    for (const flatbuffers::String* name : *names)
+      if (const auto fits = check_bytes("a member's name", name->size(), protocol::name_bytes_max); !fits) return fail(fits.error());
+  }
   return ClientBody(engine::ClusterApplyRequest{read_settings(*wire.settings())});
 }
 

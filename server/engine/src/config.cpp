@@ -6,6 +6,7 @@ raft::Config Config::raft_config() const {
   raft::Config result = raft;
   result.self = self;
   result.incarnation = incarnation;
+  result.campaigns_last = never_lead;
   result.heartbeat_ticks = static_cast<std::uint32_t>(heartbeat_interval / tick);
   result.election_timeout_ticks = static_cast<std::uint32_t>(election_timeout / tick);
   return result;

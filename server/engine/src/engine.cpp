@@ -39,7 +39,7 @@ Engine::Parts::Parts(const Config& config, Recovered recovered, const Ports& por
       stewardship(context, proposals, checkpoints),
       members(context),
       member_changes(context, members, stewardship),
-      reconciler(context, members),
+      reconciler(context, members, stewardship),
       client_snapshots(context),
       accounts(context, proposals, reads, leases),
       next_tick(now + config.tick),
@@ -264,6 +264,7 @@ StatusReply Engine::Parts::status() const {
   if (short_of_room || reply.data_bytes > context.quota_bytes()) reply.alarms.emplace_back("quota");
   if (reconciler.member_down()) reply.alarms.emplace_back("member-down");
   if (reconciler.spare_missing()) reply.alarms.emplace_back("spare-missing");
+  if (reconciler.zone_at_risk()) reply.alarms.emplace_back("zone-at-risk");
   reply.quota_bytes = context.quota_bytes();
   reply.step = reconciler.step();
   reply.timeline = context.timeline.id;

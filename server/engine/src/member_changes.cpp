@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "conclave/base/address.hpp"
+#include "conclave/engine/declaration.hpp"
 #include "conclave/engine/member_id.hpp"
 #include "conclave/raft/membership_change.hpp"
 
@@ -24,6 +25,10 @@ bool is_transient(Errc code) { return code == Errc::no_leader || code == Errc::m
 bool has_address(const raft::Membership& membership, const std::string& address, MemberId except) {
   return std::ranges::any_of(membership.members,
                              [&](const raft::Member& member) { return member.id != except && member.peer_address == address; });
+}
+
+Result<void> declared_only() {
+  return fail(Errc::invalid_argument, "the members of this cluster are declared; change them with `conclavectl cluster apply`");
 }
 
 }  // namespace
@@ -156,6 +161,7 @@ Result<void> MemberChanges::propose_addition(const MemberChange& change) {
   const raft::Membership& now = context_.core.membership();
   if (!parse_address(change.peer_address)) return fail(Errc::invalid_argument, "the peer address is not HOST:PORT");
   if (has_address(now, change.peer_address, MemberId())) return fail(Errc::already_exists);
+  if (has_declaration(now.settings)) return declared_only();
   // Older programs give the member a new id when it starts, so nobody could promote it.
   const bool waits = change.verb == ChangeVerb::add_learner && context_.machine->meta().machine_version >= stable_ids_since;
   Roles roles = roles_of(now);
@@ -177,6 +183,8 @@ Result<void> MemberChanges::propose_removal(MemberId id) {
 Result<void> MemberChanges::propose_promotion(const raft::Member& member) {
   const raft::Membership& now = context_.core.membership();
   if (raft::is_voter(now, member.id)) return fail(Errc::invalid_argument, std::string(member_text::not_a_learner));
+  if (member.replica) return fail(Errc::invalid_argument, member.name + " is a read replica, which never votes");
+  if (has_declaration(now.settings)) return declared_only();
   if (now.settings.voters != 0 && now.voters.size() >= now.settings.voters) {
     return fail(Errc::invalid_argument, "the cluster settings allow " + std::to_string(now.settings.voters) +
                                             " voters; raise `voters` with `conclavectl cluster apply`");

@@ -7,6 +7,7 @@
 #include "conclave/base/address.hpp"
 #include "conclave/base/member_list.hpp"
 #include "conclave/base/settings_rules.hpp"
+#include "conclave/engine/declaration.hpp"
 #include "conclave/engine/member_id.hpp"
 #include "mutants.hpp"
 
@@ -17,6 +18,8 @@ namespace {
 constexpr MachineVersion settings_since{2};
 /// Those of version 2 forget what is set of the backup.
 constexpr MachineVersion backup_since{3};
+/// Older ones would forget the declaration and the leader's zone, and promote a read replica.
+constexpr MachineVersion declaration_since{6};
 
 bool sets_backup(const raft::ClusterSettings& settings) {
   return !settings.backup_to.empty() || !settings.backup_endpoint.empty() || !settings.backup_key_file.empty() ||
@@ -30,6 +33,14 @@ const raft::Member* record_with(const raft::Membership& membership, Field field,
 }
 
 bool votes(const raft::Membership& membership, MemberId id) { return std::ranges::binary_search(membership.voters, id); }
+
+raft::Member in_declared_role(const raft::ClusterSettings& settings, raft::Member learner) {
+  const Declared role = declared_as(settings, learner.name);
+  if (role == Declared::no) return learner;
+  learner.standby = role != Declared::voter;
+  learner.replica = role == Declared::replica;
+  return learner;
+}
 
 }  // namespace
 
@@ -90,12 +101,18 @@ Result<void> MembershipKeeper::propose_with(const MemberAddRequest& wanted, Memb
     return fail(Errc::invalid_argument, "invalid peer address '" + wanted.peer_address + "': expected HOST:PORT");
   }
   const raft::Membership& now = context_.core.membership();
+  if (has_declaration(now.settings) && declared_as(now.settings, wanted.name) == Declared::no)
+    return fail(Errc::invalid_argument, wanted.name + " is not a declared member; declare it first with `conclavectl cluster apply`");
   const raft::Member* known = record_with(now, &raft::Member::id, id);
   const bool inherits = known != nullptr && is_nameless(*known) && known->name != wanted.name;
+  const bool standby = wanted.standby || wanted.replica || (inherits && known->standby);
+  const raft::Member record =
+      in_declared_role(now.settings, {id, Incarnation(), wanted.name, wanted.peer_address, "", "", standby, wanted.replica});
   if (known != nullptr && !inherits) {
     if (known->name != wanted.name)
       return fail(Errc::invalid_argument, "the name hashes to the member id of " + known->name + "; choose another name");
-    if (known->peer_address == wanted.peer_address && known->standby == wanted.standby && !votes(now, id)) return {};
+    const bool same_role = known->standby == record.standby && known->replica == record.replica;
+    if (known->peer_address == wanted.peer_address && same_role && !votes(now, id)) return {};
     return fail(Errc::already_exists, wanted.name + " is already a member, with peer address " + known->peer_address);
   }
   if (!is_name(wanted.name) && wanted.name != wanted.peer_address)
@@ -103,13 +120,13 @@ Result<void> MembershipKeeper::propose_with(const MemberAddRequest& wanted, Memb
   const raft::Member* occupant = record_with(now, &raft::Member::peer_address, wanted.peer_address);
   if (occupant != nullptr && (!is_nameless(*occupant) || votes(now, occupant->id)))
     return fail(Errc::invalid_argument, "peer address " + wanted.peer_address + " is already used by member " + occupant->name);
-  if (wanted.standby) {
-    if (auto possible = check_version(settings_since); !possible) return possible;
+  if (wanted.standby || wanted.replica) {
+    if (auto possible = check_version(wanted.replica ? declaration_since : settings_since); !possible) return possible;
   }
   Roles roles = roles_of(now);
   std::erase_if(roles.learners,
                 [&](const raft::Member& member) { return is_nameless(member) && member.peer_address == wanted.peer_address; });
-  roles.learners.push_back({id, Incarnation(), wanted.name, wanted.peer_address, "", "", wanted.standby || (inherits && known->standby)});
+  roles.learners.push_back(record);
   return propose(std::move(roles));
 }
 
@@ -135,6 +152,9 @@ Result<void> MembershipKeeper::propose_settings(const raft::ClusterSettings& wan
   if (auto known = check_version(sets_backup(wanted) ? backup_since : settings_since); !known) return known;
   if (wanted.max_request_bytes != 0 || wanted.max_txn_ops != 0) {
     if (auto known = check_version(mvcc::large_changes); !known) return known;
+  }
+  if (has_declaration(wanted) || !wanted.leader_zone.empty()) {
+    if (auto known = check_version(declaration_since); !known) return known;
   }
   const raft::ClusterSettings& now = context_.core.membership().settings;
   if (wanted == now) return {};
@@ -184,13 +204,22 @@ Result<void> MembershipKeeper::propose_without(MemberId id) {
 Result<void> MembershipKeeper::propose(Roles roles) {
   // How many vote is the reconciler's matter where the settings say it.
   std::vector<MemberId> promote;
-  for (const raft::Member& learner : roles.learners) {
-    if (!learner.standby && context_.core.membership().settings.voters == 0) promote.push_back(learner.id);
+  const raft::ClusterSettings& settings = context_.core.membership().settings;
+  for (raft::Member& learner : roles.learners) {
+    learner = in_declared_role(settings, std::move(learner));
+    if (!learner.standby && voters_wanted(settings) == 0) promote.push_back(learner.id);
   }
   const auto id = context_.core.propose_membership(std::move(roles.voters), std::move(roles.learners), std::move(promote));
   if (!id) return fail(id.error());
   promoting_in_ = context_.core.term();
   return {};
+}
+
+void MembershipKeeper::record_declared_roles() {
+  const raft::Membership& now = context_.core.membership();
+  const bool outdated = std::ranges::any_of(
+      now.members, [&](const raft::Member& member) { return !votes(now, member.id) && in_declared_role(now.settings, member) != member; });
+  if (outdated && settled()) (void)propose(roles_of(now));  // what is in the way is over by the next tick
 }
 
 void MembershipKeeper::on_leader_changed() {
@@ -233,7 +262,7 @@ void MembershipKeeper::promote_learners() {
   const raft::Membership& now = context_.core.membership();
   const bool some =
       std::ranges::any_of(now.members, [&](const raft::Member& member) { return !member.standby && !votes(now, member.id); });
-  if (!some || now.settings.voters != 0 || promoting_in_ == context_.core.term() || !settled()) return;
+  if (!some || voters_wanted(now.settings) != 0 || promoting_in_ == context_.core.term() || !settled()) return;
   (void)propose(roles_of(now));  // what is in the way is over by the next tick
 }
 

@@ -25,8 +25,10 @@ class MembershipKeeper {
   void remove(ConnectionId connection, RequestId request, const MemberRemoveRequest& wanted);
   void update(ConnectionId connection, RequestId request, const MemberUpdateRequest& wanted);
   void apply(ConnectionId connection, RequestId request, const ClusterApplyRequest& wanted);
-  /// Starts the change to these members. Errors: not_leader, membership_busy, invalid_argument.
+  /// Starts the change to these members; declared learners get their declared roles. Errors: not_leader, membership_busy, invalid_argument.
   [[nodiscard]] Result<void> propose(Roles roles);
+  /// On the leader: brings the records of learners in line with the declaration.
+  void record_declared_roles();
   [[nodiscard]] Result<void> propose_without(MemberId id);
   /// Whether a majority of the remaining voters responds to this leader.
   [[nodiscard]] bool keeps_quorum_without(MemberId id) const;

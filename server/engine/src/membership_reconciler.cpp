@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "conclave/engine/declaration.hpp"
 #include "conclave/raft/membership_change.hpp"
 
 namespace conclave::engine {
@@ -12,8 +13,8 @@ namespace {
 constexpr Duration check_interval = milliseconds(100);
 /// The time between two checks counts for at most this: a process that was paused could not hear its peers meanwhile.
 constexpr Duration passed_max = seconds(1);
-/// A member that restarts is not down.
-constexpr Duration down_after = seconds(10);
+/// A hand-over that fails holds writes up for one election timeout, so the next one waits for this many.
+constexpr int hand_over_pause_timeouts = 10;
 
 raft::Member take(std::vector<raft::Member>& from, MemberId id) {
   const auto found = std::ranges::find(from, id, &raft::Member::id);
@@ -38,6 +39,15 @@ struct Changed {
     roles.learners.push_back(take(roles.voters, change.voter));
     roles.learners.back().standby = true;
   }
+  void operator()(const Swap& change) {
+    (*this)(Demote{change.voter});
+    (*this)(Promote{change.learner});
+  }
+  void operator()(const Remove& change) {
+    for (auto* role : {&roles.voters, &roles.learners})
+      std::erase_if(*role, [&](const raft::Member& member) { return member.id == change.member; });
+  }
+  void operator()(const HandOver&) {}
 };
 
 }  // namespace
@@ -56,9 +66,16 @@ void MembershipReconciler::tick() {
   update_liveness(std::min(passed, passed_max));
   if (!context_.core.is_leader()) {
     step_.clear();
-    member_down_ = spare_missing_ = false;
+    member_down_ = spare_missing_ = zone_at_risk_ = false;
+    leading_ = short_of_voters_ = {};
+    next_hand_over_ = {};
     return;
   }
+  const raft::Membership& membership = context_.core.membership();
+  leading_ += std::min(passed, passed_max);
+  const bool is_short = membership.voters.size() < voters_wanted(membership.settings);
+  short_of_voters_ = is_short ? short_of_voters_ + std::min(passed, passed_max) : Duration{};
+  members_.record_declared_roles();
   const ClusterSeen cluster = seen();
   note_alarms(cluster);
   execute(next_step(cluster));
@@ -90,10 +107,14 @@ void MembershipReconciler::update_liveness(Duration passed) {
 ClusterSeen MembershipReconciler::seen() const {
   const raft::Membership& membership = context_.core.membership();
   const raft::Status raft = context_.core.status();
-  ClusterSeen cluster{
-      context_.config.self, !context_.core.membership_committed() || !context_.core.is_term_committed(), membership.settings, {}};
+  const bool changing = !context_.core.membership_committed() || !context_.core.is_term_committed() || membership.is_joint();
+  ClusterSeen cluster{context_.config.self, changing, membership.settings, {}, leading_, short_of_voters_};
   for (const raft::Member& member : membership.members) {
     MemberSeen one{member.id, member.name, is_voter(membership, member.id), member.standby};
+    one.replica = member.replica;
+    one.never_leads = member.never_leads;
+    one.disk_low = stewardship_.is_disk_low(member.id);
+    one.zone = member.zone;
     const auto peer_state = liveness_.find(member.id);
     if (peer_state == liveness_.end()) {  // this member
       one.answers = one.was_heard = true;
@@ -116,20 +137,28 @@ void MembershipReconciler::note_alarms(const ClusterSeen& cluster) {
   std::uint32_t spares = 0;
   member_down_ = false;
   for (const MemberSeen& member : cluster.members) {
-    if (!member.votes && member.answers) ++spares;
+    if (!member.votes && !member.replica && member.answers) ++spares;
     // A learner that was added and never started is not down.
     member_down_ = member_down_ || (member.silent >= down_after && (member.votes || member.was_heard));
   }
   spare_missing_ = spares < cluster.wanted.spares;
+  zone_at_risk_ = !engine::zone_at_risk(cluster).empty();
 }
 
 void MembershipReconciler::execute(const NextStep& step) {
   step_ = step.text;
   if (std::holds_alternative<std::monostate>(step.change)) return;
+  if (const auto* successor = std::get_if<HandOver>(&step.change)) return hand_over(successor->to, step.text);
   Changed changed{roles_of(context_.core.membership())};
   std::visit(changed, step.change);
   // A proposal that fails is made again at the next check.
   if (members_.propose(std::move(changed.roles))) context_.log.warning("members changed", {{"why", step.text}});
+}
+
+void MembershipReconciler::hand_over(MemberId to, const std::string& why) {
+  if (context_.now < next_hand_over_ || stewardship_.shutting_down() || !context_.core.transfer_leadership(to)) return;
+  next_hand_over_ = context_.now + hand_over_pause_timeouts * context_.config.election_timeout;
+  context_.log.info("handing over leadership", {{"to", to.value()}, {"why", why}});
 }
 
 }  // namespace conclave::engine

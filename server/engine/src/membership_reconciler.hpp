@@ -7,13 +7,15 @@
 #include "conclave/engine/next_step.hpp"
 #include "context.hpp"
 #include "membership_keeper.hpp"
+#include "stewardship.hpp"
 
 namespace conclave::engine {
 
 /// Tracks which members respond. On the leader it also moves the membership towards the cluster settings, one step at a time.
 class MembershipReconciler {
  public:
-  MembershipReconciler(Context& context, MembershipKeeper& members) : context_(context), members_(members), checked_(context.now) {}
+  MembershipReconciler(Context& context, MembershipKeeper& members, const Stewardship& stewardship)
+      : context_(context), members_(members), stewardship_(stewardship), checked_(context.now) {}
 
   void on_peer_connected(MemberId peer) { liveness_[peer].connected = true; }
   void on_peer_closed(MemberId peer, bool by_other_side);
@@ -24,6 +26,7 @@ class MembershipReconciler {
   [[nodiscard]] const std::string& step() const { return step_; }
   [[nodiscard]] bool member_down() const { return member_down_; }
   [[nodiscard]] bool spare_missing() const { return spare_missing_; }
+  [[nodiscard]] bool zone_at_risk() const { return zone_at_risk_; }
 
  private:
   struct Liveness {
@@ -38,14 +41,20 @@ class MembershipReconciler {
   [[nodiscard]] ClusterSeen seen() const;
   void note_alarms(const ClusterSeen& cluster);
   void execute(const NextStep& step);
+  void hand_over(MemberId to, const std::string& why);
 
   Context& context_;
   MembershipKeeper& members_;
+  const Stewardship& stewardship_;
   std::map<MemberId, Liveness> liveness_;
   Instant checked_;
+  Duration leading_{};
+  Duration short_of_voters_{};
+  Instant next_hand_over_{};
   std::string step_;
   bool member_down_ = false;
   bool spare_missing_ = false;
+  bool zone_at_risk_ = false;
 };
 
 }  // namespace conclave::engine

@@ -26,4 +26,13 @@ CONCLAVE_PLANTED_BUG(raise_unheard);
 /// A majority of empty members founds a cluster although others have not answered.
 CONCLAVE_PLANTED_BUG(found_on_silence);
 
+/// Spares are chosen, and voters left where they are, without regard to zones.
+CONCLAVE_PLANTED_BUG(ignore_zones);
+
+/// A read replica counts as a spare.
+CONCLAVE_PLANTED_BUG(promote_replica);
+
+/// An undeclared voter is removed although the remaining voters that respond are no majority.
+CONCLAVE_PLANTED_BUG(remove_before_quorum);
+
 }  // namespace conclave::engine::mutants

@@ -6,6 +6,7 @@
 #include "conclave/base/member_list.hpp"
 #include "conclave/engine/member_id.hpp"
 #include "mutants.hpp"
+#include "placement.hpp"
 
 namespace conclave::engine {
 namespace {
@@ -60,7 +61,8 @@ void Stewardship::on_news(MemberId from, const MemberNews& news) {
 void Stewardship::send_news(MemberId to) const {
   context_.ports.peers.send(
       to, MemberNews{context_.config.machine_version_max, context_.disk_low, context_.config.client_address, turns_.asking(),
-                     turns_.turn(), context_.config.http_address, serves_clients_, context_.memory_low, context_.config.name});
+                     turns_.turn(), context_.config.http_address, serves_clients_, context_.memory_low, context_.config.name,
+                     context_.config.zone, context_.config.never_lead});
 }
 
 void Stewardship::tell_all() const {
@@ -107,15 +109,24 @@ void Stewardship::on_connection_closed(ConnectionId connection) {
   std::erase_if(movers_, [&](const Mover& mover) { return mover.connection == connection; });
 }
 
+bool Stewardship::is_disk_low(MemberId peer) const {
+  const auto known = peers_.find(peer);
+  return known != peers_.end() && known->second.news.disk_low;
+}
+
 std::optional<MemberId> Stewardship::best_successor() const {
   const raft::Status status = context_.core.status();
   const auto& voters = context_.core.membership().voters;
+  const auto order = [&](const raft::PeerStatus& peer) {
+    const raft::Membership& membership = context_.core.membership();
+    const raft::Member& member = *std::ranges::find(membership.members, peer.id, &raft::Member::id);
+    const std::uint64_t behind = status.last.minus(std::min(peer.match, status.last));
+    return std::tuple(behind > behind_max, leader_rank(membership.settings, member.name, member.never_leads, member.zone), behind);
+  };
   std::optional<raft::PeerStatus> best;
   for (const auto& peer : status.peers) {
-    if (!peer.active || !std::binary_search(voters.begin(), voters.end(), peer.id)) continue;
-    const auto known = peers_.find(peer.id);
-    if (known != peers_.end() && known->second.news.disk_low) continue;
-    if (!best || peer.match > best->match) best = peer;
+    if (!peer.active || !std::binary_search(voters.begin(), voters.end(), peer.id) || is_disk_low(peer.id)) continue;
+    if (!best || order(peer) < order(*best)) best = peer;
   }
   return best ? std::optional(best->id) : std::nullopt;
 }
@@ -125,6 +136,10 @@ void Stewardship::move_leader(ConnectionId connection, RequestId request, Member
   if (to == context_.config.self) return context_.reply(connection, request, Acknowledged{});
   if (to.is_zero()) to = best_successor().value_or(MemberId{});
   if (to.is_zero()) return context_.refuse(connection, request, Errc::invalid_argument, "no other voter is available to become leader");
+  for (const raft::Member& member : context_.core.membership().members) {
+    if (member.id == to && member.never_leads)
+      return context_.refuse(connection, request, Errc::invalid_argument, member.name + " was started with --never-lead");
+  }
   const auto started = context_.core.transfer_leadership(to);
   if (!started) return context_.refuse(connection, request, started.error().code, started.error().context);
   movers_.push_back({connection, request, context_.config.self, context_.now});
@@ -200,10 +215,15 @@ void Stewardship::record_members() {
     }
     // A member may come back with another address for its clients; who it is does not change.
     const std::string http_address = self ? context_.config.http_address : linked ? known->second.news.http_address : std::string();
-    const bool moved = address != member.client_address || http_address != member.http_address;
+    const std::string zone = self ? context_.config.zone : linked ? known->second.news.zone : std::string();
+    const bool never_leads = self ? context_.config.never_lead : linked && known->second.news.never_leads;
+    const bool moved = address != member.client_address || http_address != member.http_address || zone != member.zone ||
+                       never_leads != member.never_leads;
     if (!address.empty() && moved && member.incarnation == incarnation) {
       member.client_address = address;
       member.http_address = http_address;
+      member.zone = zone;
+      member.never_leads = never_leads;
       learned = true;
     }
   }

@@ -50,7 +50,8 @@ class Stewardship {
   void tick();
   [[nodiscard]] bool shutting_down() const { return shutdown_since_.has_value(); }
   [[nodiscard]] bool done() const;
-  /// The responsive voter with the longest log that has disk space.
+  [[nodiscard]] bool is_disk_low(MemberId peer) const;
+  /// Of the responsive voters that have disk space, the one that is fittest to lead, and of those the one with the longest log.
   [[nodiscard]] std::optional<MemberId> best_successor() const;
 
  private:

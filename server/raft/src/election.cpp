@@ -8,6 +8,7 @@ namespace {
 
 /// Campaigns after one closed link, at most: then the ordinary timeout decides.
 constexpr std::uint32_t fast_campaigns_max = 8;
+constexpr std::uint32_t last_campaign_timeouts = 3;
 
 /// A member that replaced a lost directory replays memberships in which that directory voted, perhaps as the only voter. Those votes
 /// are not this directory's: with them it could elect itself without the committed log.
@@ -58,6 +59,7 @@ void start_pre_vote(Parts& p) {
 }
 
 void schedule_fast_campaign(Parts& p, std::uint64_t ticks) {
+  if (p.config.campaigns_last) return;
   if (!may_campaign(p) || p.election.fast_campaigns >= fast_campaigns_max || p.election.fast_campaign_in) return;
   ++p.election.fast_campaigns;
   p.election.fast_campaign_in = static_cast<std::uint32_t>(ticks);
@@ -107,6 +109,7 @@ void answer_pre_vote(Parts& p, MemberId from, const VoteRequest& m) {
 void reset_election_timer(Parts& p) {
   p.election.elapsed = 0;
   p.election.timeout = p.config.election_timeout_ticks + static_cast<std::uint32_t>(p.prng.below(p.config.election_timeout_ticks));
+  if (p.config.campaigns_last) p.election.timeout += (last_campaign_timeouts - 1) * p.config.election_timeout_ticks;
 }
 
 void tick_election(Parts& p) {
@@ -166,7 +169,7 @@ void start_vote(Parts& p, bool transfer) {
 void on_leader_link_closed(Parts& p) {
   p.election.leader_link_closed = true;
   const std::uint64_t ticks = p.prng.below(std::uint64_t{p.config.link_closed_campaign_ticks_max} + 1);
-  if (ticks == 0 && may_campaign(p)) {
+  if (ticks == 0 && may_campaign(p) && !p.config.campaigns_last) {
     ++p.election.fast_campaigns;
     start_pre_vote(p);
   } else {

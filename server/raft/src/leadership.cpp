@@ -195,6 +195,7 @@ Result<EntryId> propose_settings(Parts& p, const ClusterSettings& settings) {
   if (is_membership_busy(p)) return fail(Errc::membership_busy);
   Membership next = p.membership();
   next.settings = settings;
+  p.lead->promote.clear();  // the new settings may not want them to vote
   return propose(p, std::move(next));
 }
 

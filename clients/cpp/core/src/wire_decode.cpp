@@ -155,7 +155,11 @@ ClusterSettings cluster_settings(const wire::ClusterSettings& from) {
           millis(from.backup_copy_every_millis()),
           millis(from.backup_keep_millis()),
           from.max_request_bytes(),
-          from.max_txn_ops()};
+          from.max_txn_ops(),
+          protocol::read_strings(from.members()),
+          protocol::read_strings(from.spare_members()),
+          protocol::read_strings(from.replica_members()),
+          text(from.leader_zone())};
 }
 
 MemberList member_list(const wire::MemberList& from) {
@@ -167,7 +171,8 @@ MemberList member_list(const wire::MemberList& from) {
     if (learners != nullptr)
       for (const std::uint64_t id : *learners) voter = voter && id != member->id();
     list.members.push_back({MemberId(member->id()), text(member->name()), text(member->peer_address()),
-                            text(member->client_address()), voter, member->standby()});
+                            text(member->client_address()), voter, member->standby(), member->replica(), member->never_leads(),
+                            text(member->zone())});
   }
   if (const auto* settings = from.membership()->settings()) list.settings = cluster_settings(*settings);
   list.cluster_token = text(from.cluster_token());

@@ -21,11 +21,15 @@ Offset<wire::ClusterSettings> encode_settings(FlatBufferBuilder& to, const Clust
   const auto backup_to = text(settings.backup_to);
   const auto backup_endpoint = text(settings.backup_endpoint);
   const auto backup_key_file = text(settings.backup_key_file);
+  const auto members = protocol::write_strings(to, settings.members);
+  const auto spare_members = protocol::write_strings(to, settings.spare_members);
+  const auto replica_members = protocol::write_strings(to, settings.replica_members);
+  const auto leader_zone = text(settings.leader_zone);
   return wire::CreateClusterSettings(to, settings.version, settings.voters, settings.spares, count(settings.replace_after),
                                      count(settings.replace_after_start), settings.quota_bytes, count(settings.history_retention),
                                      settings.history_bytes, backup_to, backup_endpoint, backup_key_file,
                                      count(settings.backup_copy_every), count(settings.backup_keep), settings.max_request_bytes,
-                                     settings.max_txn_ops);
+                                     settings.max_txn_ops, members, spare_members, replica_members, leader_zone);
 }
 
 Offset<flatbuffers::Vector<Offset<wire::Guard>>> encode_guards(FlatBufferBuilder& to, const std::vector<Guard>& guards) {
@@ -129,7 +133,8 @@ Bytes Encoder::ask(std::uint64_t id, const Ask& ask) {
   if (const auto* add = std::get_if<Ask::MemberAdd>(&ask.body)) {
     const auto name = to.CreateString(add->name);
     const auto address = to.CreateString(add->peer_address);
-    return ask_frame(to, id, wire::AskBody::MemberAddAsk, wire::CreateMemberAddAsk(to, name, address, add->standby).Union());
+    return ask_frame(to, id, wire::AskBody::MemberAddAsk,
+                     wire::CreateMemberAddAsk(to, name, address, add->standby, add->replica).Union());
   }
   if (const auto* update = std::get_if<Ask::MemberUpdate>(&ask.body)) {
     const auto name = to.CreateString(update->name);

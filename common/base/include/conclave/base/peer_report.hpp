@@ -1,10 +1,12 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
 
 #include "conclave/base/ids.hpp"
+#include "conclave/base/name_hash.hpp"
 
 namespace conclave {
 
@@ -33,7 +35,12 @@ struct PeerReport {
   bool asker_standby = false;
   std::vector<Voter> voters{};  ///< as many as fit into a hello
   MemberId asker_id{};          ///< of a listed asker; zero: the one that follows from its name
+  bool asker_replica = false;
+  /// hash_of() the names of all declared members, which themselves might not fit into a hello; empty: none are declared.
+  std::vector<std::uint64_t> declared{};
 
+  [[nodiscard]] static std::uint64_t hash_of(const std::string& name) { return NameHash().add(name).value(); }
+  [[nodiscard]] bool declares(const std::string& name) const { return std::ranges::count(declared, hash_of(name)) != 0; }
   bool operator==(const PeerReport&) const = default;
 };
 

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <set>
 #include <string>
 
+#include "conclave/base/member_list.hpp"
 #include "conclave/base/result.hpp"
 
 /// Which cluster settings are valid. The leader decides by these rules, and a dry run predicts its answer by them.
@@ -35,6 +37,31 @@ template <class Settings>
   return {};
 }
 
+template <class Settings>
+[[nodiscard]] Result<void> check_declaration(const Settings& wanted) {
+  constexpr std::size_t voters_max = 9;
+  constexpr std::size_t members_max = 64;
+  if (!wanted.leader_zone.empty() && !is_name(wanted.leader_zone))
+    return fail(Errc::invalid_argument, "leader-zone must be 1 to 64 letters, digits, '-', '_' or '.'");
+  const std::size_t others = wanted.spare_members.size() + wanted.replica_members.size();
+  if (wanted.members.empty() && others != 0)
+    return fail(Errc::invalid_argument, "spare-members and replica-members need `members`, the names of the voters");
+  if (!wanted.members.empty() && wanted.voters != 0)
+    return fail(Errc::invalid_argument, "`members` already says how many members vote; remove `voters`");
+  if (wanted.members.size() > voters_max || wanted.members.size() + others > members_max)
+    return fail(Errc::invalid_argument, "a cluster can have at most 9 voters and 64 members in all");
+  std::set<std::string> seen;
+  for (const auto* names : {&wanted.members, &wanted.spare_members, &wanted.replica_members}) {
+    for (const std::string& name : *names) {
+      if (!is_name(name))
+        return fail(Errc::invalid_argument,
+                    "invalid member name '" + name.substr(0, 80) + "': use 1 to 64 letters, digits, '-', '_' or '.'");
+      if (!seen.insert(name).second) return fail(Errc::invalid_argument, "the member " + name + " is declared twice");
+    }
+  }
+  return {};
+}
+
 /// The bounds are those of the members' own flags. `Settings` has the fields of raft::ClusterSettings.
 template <class Settings>
 [[nodiscard]] Result<void> check_settings(const Settings& wanted) {
@@ -55,6 +82,7 @@ template <class Settings>
   // The recipes and `conclavectl undo` write transactions of that many operations.
   if (wanted.max_txn_ops != 0 && (wanted.max_txn_ops < 128 || wanted.max_txn_ops > 10'000))
     return fail(Errc::invalid_argument, "max-txn-ops must be between 128 and 10000");
+  if (auto declared = check_declaration(wanted); !declared) return declared;
   return check_backup(wanted);
 }
 

@@ -77,6 +77,10 @@ struct PeerWelcome {
   Revision restored_from{};
   Index membership_index{};            ///< as of which `known_incarnation` holds; zero from an older program
   std::optional<PeerReport> report{};  ///< answers an inquiry
+  // Only with a report.
+  Term term{};
+  ClusterId parent_cluster{};  ///< the cluster that the sender's was restored from and replaces; zero: none
+  TimelineId parent_timeline{};
   bool operator==(const PeerWelcome&) const = default;
 };
 

@@ -4,7 +4,9 @@
 
 #include <cstdint>
 #include <cstring>
+#include <string>
 #include <type_traits>
+#include <vector>
 
 #include "conclave/base/bytes.hpp"
 
@@ -30,6 +32,20 @@ template <class Struct>
 inline flatbuffers::Offset<flatbuffers::Vector<std::uint8_t>> bytes_of(flatbuffers::FlatBufferBuilder& to, ByteView bytes) {
   if (bytes.empty()) return 0;
   return to.CreateVector(reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
+}
+
+using WireStrings = flatbuffers::Vector<flatbuffers::Offset<flatbuffers::String>>;
+
+/// An empty list is left out, so that a program which does not know the field has no reason to refuse the table.
+inline flatbuffers::Offset<WireStrings> write_strings(flatbuffers::FlatBufferBuilder& to, const std::vector<std::string>& strings) {
+  if (strings.empty()) return 0;
+  return to.CreateVectorOfStrings(strings);
+}
+
+[[nodiscard]] inline std::vector<std::string> read_strings(const WireStrings* from) {
+  std::vector<std::string> strings;
+  for (flatbuffers::uoffset_t i = 0; from != nullptr && i < from->size(); ++i) strings.push_back(from->Get(i)->str());
+  return strings;
 }
 
 }  // namespace conclave::protocol

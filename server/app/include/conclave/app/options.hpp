@@ -49,12 +49,17 @@ struct Options {
   bool cluster_given = false;                  ///< --initial-cluster was given; without a list this member is alone
   bool members_given = false;                  ///< `initial_cluster` is the list of --members
   std::string restore_from;                    ///< with --members: the backup that a new cluster begins with; empty: none
+  InitialMember recover_from;                  ///< the survivor of a lost majority, with its peer address; no name: none
+  std::string recovery_id;                     ///< a recovery happens once for each id
   bool realtime = false;                       ///< the threads that replicate have a real-time priority
   bool join = false;                           ///< it is added to a cluster that runs and was not one of its first members
   std::vector<std::string> join_endpoints;     ///< where that cluster's clients connect; empty: `initial_cluster` tells who it is
   bool as_etcd = false;                        ///< the options came as etcd's
   bool cluster_exists = false;                 ///< with `join`: `initial_cluster` has the present members, and the token is a guess
   bool standby = false;                        ///< it joins as a spare
+  bool replica = false;                        ///< it joins as a read replica
+  bool never_lead = false;
+  std::string zone;                            ///< empty: unknown
   std::string join_user;                       ///< who asks at join_endpoints; empty: nobody, or the certificate's name
   std::string join_password_file;
   std::string cluster_token = "conclave";

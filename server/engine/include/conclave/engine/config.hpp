@@ -21,6 +21,8 @@ struct Config {
   std::string login_secret;    ///< random; becomes the cluster's if this member draws the timeline
   std::string client_address;  ///< HOST:PORT where clients reach this member; recorded in the membership
   std::string http_address;    ///< HOST:PORT where it serves HTTP, recorded likewise; empty: it does not
+  std::string zone;            ///< recorded likewise; empty: unknown
+  bool never_lead = false;     ///< it leads only while no other voter can
   MachineVersion machine_version_max = mvcc::machine_version_max;  ///< less only where an older program is simulated
 
   Duration tick = milliseconds(10);

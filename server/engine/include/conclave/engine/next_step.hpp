@@ -24,6 +24,10 @@ struct MemberSeen {
   Duration silent{};         ///< since it answered last, or since the leader's process began; zero if it answers
   Duration steady{};         ///< how long it has responded without interruption
   std::uint64_t behind = 0;  ///< log entries that it has not confirmed
+  bool replica = false;
+  bool never_leads = false;
+  bool disk_low = false;
+  std::string zone{};  ///< empty: unknown
 };
 
 struct ClusterSeen {
@@ -31,6 +35,8 @@ struct ClusterSeen {
   bool changing = false;  ///< a change of the membership is not done yet
   raft::ClusterSettings wanted;
   std::vector<MemberSeen> members;
+  Duration leading{};          ///< since the leader was elected
+  Duration short_of_voters{};  ///< how long there have been fewer voters than wanted
 };
 
 /// The spare replaces a voter, which is removed from the cluster.
@@ -49,14 +55,35 @@ struct Demote {
   bool operator==(const Demote&) const = default;
 };
 
+/// The two exchange their roles.
+struct Swap {
+  MemberId voter;
+  MemberId learner;
+  bool operator==(const Swap&) const = default;
+};
+struct Remove {
+  MemberId member;
+  bool operator==(const Remove&) const = default;
+};
+struct HandOver {
+  MemberId to;
+  bool operator==(const HandOver&) const = default;
+};
+
 struct NextStep {
-  std::variant<std::monostate, Replace, Promote, Demote> change;  ///< to be made now
+  std::variant<std::monostate, Replace, Promote, Demote, Swap, Remove, HandOver> change;  ///< to be made now
   std::string text;  ///< for the operator: what the leader does or waits for; empty: nothing is to do
 };
 
 /// Returns at most one change, and none that would lose quorum. A voter is replaced when it has been unreachable for the configured
 /// time, a spare has caught up, and nothing suggests a network partition: every other voter has responded steadily for a while or
-/// since its process restarted, or became unreachable at a very different time.
+/// since its process restarted, or became unreachable at a very different time, or is in the same zone.
 [[nodiscard]] NextStep next_step(const ClusterSeen& seen);
+
+/// A member that has been silent for less than this may be restarting, and raises no alarm.
+inline constexpr Duration down_after = seconds(10);
+
+/// A zone without which the voters that are not down would be no majority; empty: there is none.
+[[nodiscard]] std::string zone_at_risk(const ClusterSeen& seen);
 
 }  // namespace conclave::engine

@@ -106,6 +106,7 @@ struct MemberAddRequest {
   std::string name;          ///< its address, if nobody knows the name yet: the member that joins from there takes the place
   std::string peer_address;  ///< HOST:PORT
   bool standby = false;      ///< a spare: it votes only when it takes another's place
+  bool replica = false;      ///< a read replica: it never votes. If members are declared, the declaration decides both
 };
 struct MemberRemoveRequest {
   std::string name;
@@ -219,8 +220,8 @@ struct StatusReply {
   std::uint64_t quota_bytes = 0;         ///< not on the wire
 };
 /// Every alarm there is. Each is raised and cleared by the member that has it; those of the cluster are its leader's.
-inline constexpr std::array<std::string_view, 8> alarms_known = {"disk-low", "disk-full",   "disk-stalled",  "memory-low",
-                                                                 "quota",    "member-down", "spare-missing", "backup-behind"};
+inline constexpr std::array<std::string_view, 9> alarms_known = {
+    "disk-low", "disk-full", "disk-stalled", "memory-low", "quota", "member-down", "spare-missing", "backup-behind", "zone-at-risk"};
 struct MemberListReply {
   raft::Membership membership;
   std::string cluster_token{};
@@ -314,6 +315,8 @@ struct MemberNews {
   bool serves_clients = true;   ///< some are connected: it must hear of each commit at once
   bool memory_low = false;      ///< it is about to outgrow its memory: the leader takes nothing that adds
   std::string name{};           ///< for a record that has none yet
+  std::string zone{};
+  bool never_leads = false;
 };
 /// A MemberChange on its way to the leader, which answers with MemberChangeDone.
 struct MemberChangeForward {

@@ -16,6 +16,9 @@ struct Config {
   std::uint32_t heartbeat_ticks = 10;          ///< >= 1
   std::uint32_t election_timeout_ticks = 100;  ///< > heartbeat_ticks * 2; drawn from [n, 2n) for each term
   std::uint32_t link_closed_campaign_ticks_max = 5;  ///< after the leader's link closed: pre-vote after [0, n] ticks
+  /// Campaigns only after the others have had three timeouts to elect one of themselves. It cannot abstain altogether: it may be the
+  /// only survivor that has every committed entry.
+  bool campaigns_last = false;
 
   std::size_t append_bytes_max = 1 << 20;      ///< of one append message; at least one entry is always sent
   std::size_t append_entries_max = 1024;       ///< of one append message

@@ -34,6 +34,9 @@ struct Member {
   std::string client_address;  ///< HOST:PORT clients connect to
   std::string http_address{};  ///< HOST:PORT where it serves HTTP; empty: it does not
   bool standby{};              ///< a spare: it learns, and votes only when it takes another's place
+  bool replica{};              ///< a read replica: it never votes; `standby` is set too
+  bool never_leads{};          ///< it leads only while no other voter can
+  std::string zone{};          ///< the failure domain it runs in; empty: unknown
   bool operator==(const Member&) const = default;
 };
 
@@ -54,6 +57,10 @@ struct ClusterSettings {
   std::uint64_t backup_keep_millis = 0;
   std::uint64_t max_request_bytes = 0;
   std::uint32_t max_txn_ops = 0;
+  std::vector<std::string> members{};  ///< names of the members that should vote; empty: none are declared, in any role
+  std::vector<std::string> spare_members{};
+  std::vector<std::string> replica_members{};
+  std::string leader_zone{};  ///< empty: any
   bool operator==(const ClusterSettings&) const = default;
 };
 
@@ -64,6 +71,8 @@ struct Timeline {
   bool adopted = false;        ///< the cluster is older than its id, and so may be parts of its backup
   Revision restored_from{};    ///< revision of the state that the cluster was restored from; zero: it began empty
   std::string login_secret{};  ///< signs login tokens; must reach neither a backup nor a client
+  ClusterId parent_cluster{};  ///< the cluster that conclaved restored this one from and that it replaces; zero: none
+  TimelineId parent{};         ///< the timeline of that cluster
   bool operator==(const Timeline&) const = default;
 };
 

@@ -74,6 +74,7 @@ struct Ask {
     std::string name;
     std::string peer_address;  ///< HOST:PORT
     bool standby = false;      ///< a spare: it votes only when it takes another's place
+    bool replica = false;      ///< a read replica: it never votes. If members are declared, the declaration decides both
   };
   /// A member leaves the cluster.
   struct MemberRemove {

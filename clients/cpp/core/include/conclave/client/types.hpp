@@ -218,7 +218,10 @@ struct Member {
   std::string peer_address;
   std::string client_address;
   bool voter = true;
-  bool standby = false;  ///< a spare: it votes only when it takes another's place
+  bool standby = false;      ///< a spare: it votes only when it takes another's place
+  bool replica = false;      ///< a read replica: it never votes; `standby` is set too
+  bool never_leads = false;  ///< it leads only while no other voter can
+  std::string zone{};        ///< the failure domain it runs in; empty: unknown
 };
 /// What operators want of the cluster.
 struct ClusterSettings {
@@ -237,6 +240,11 @@ struct ClusterSettings {
   std::chrono::milliseconds backup_keep{0};
   std::uint64_t max_request_bytes = 0;  ///< of the keys and values of one request
   std::uint32_t max_txn_ops = 0;        ///< operations of one transaction
+  /// Names of the members that should vote. If there are any, the leader removes every member that none of the three lists names.
+  std::vector<std::string> members{};
+  std::vector<std::string> spare_members{};
+  std::vector<std::string> replica_members{};
+  std::string leader_zone{};  ///< where the leader should be; empty: anywhere
   bool operator==(const ClusterSettings&) const = default;
 };
 /// All members, and what the cluster is to be.

@@ -1,0 +1,162 @@
+#include "placement.hpp"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "conclave/engine/declaration.hpp"
+#include "mutants.hpp"
+
+namespace conclave::engine {
+namespace {
+
+/// A change that is only an improvement waits until its members have been steady for this long, so that one which keeps restarting,
+/// or has just given up the leadership, does not draw votes and leadership back and forth.
+constexpr Duration settle_time = seconds(10);
+
+struct VotersCost {
+  std::size_t forbidden = 0;  ///< voters that must not vote
+  std::size_t crowding = 0;   ///< over all zones, the voters beyond what the cluster can afford to lose
+  std::size_t spares = 0;     ///< declared spares that vote
+  auto operator<=>(const VotersCost&) const = default;
+};
+
+/// The cost of the voters after `out` has given its vote to `in`.
+VotersCost cost_after(const ClusterSeen& seen, MemberId out, MemberId in) {
+  VotersCost cost;
+  std::map<std::string, std::size_t> by_zone;
+  std::size_t voters = 0;
+  for (const MemberSeen& member : seen.members) {
+    if (member.id != in && (!member.votes || member.id == out)) continue;
+    ++voters;
+    if (!member.zone.empty() && !mutants::ignore_zones) ++by_zone[member.zone];
+    cost.forbidden += must_not_vote(seen.wanted, member.name) ? 1U : 0U;
+    cost.spares += declared_as(seen.wanted, member.name) == Declared::spare ? 1U : 0U;
+  }
+  // One voter in a zone is as spread as can be, however few there are.
+  const std::size_t affordable = std::max<std::size_t>(1, (voters - 1) / 2);
+  for (const auto& [zone, count] : by_zone) cost.crowding += count - std::min(count, affordable);
+  return cost;
+}
+
+struct Exchange {
+  const MemberSeen* voter;
+  const MemberSeen* learner;
+  VotersCost cost;
+};
+
+/// Whether there is a reason to exchange the two, and no reason to wait.
+bool is_due(const ClusterSeen& seen, const Exchange& exchange, const VotersCost& now) {
+  const MemberSeen& learner = *exchange.learner;
+  if (exchange.cost >= now) return false;
+  const bool spreads = exchange.cost.crowding < now.crowding && !learner.zone.empty();
+  if (declared_as(seen.wanted, learner.name) == Declared::voter) {
+    // Only spreading may take the vote of another declared voter, and an unknown zone is no evidence of that.
+    if (declared_as(seen.wanted, exchange.voter->name) == Declared::voter && !spreads) return false;
+  } else if (!spreads || (!learner.standby && voters_wanted(seen.wanted) == 0)) {
+    return false;
+  }
+  return exchange.cost.forbidden < now.forbidden || learner.steady >= settle_time;
+}
+
+LeaderRank rank_of(const ClusterSeen& seen, const MemberSeen& member) {
+  return leader_rank(seen.wanted, member.name, member.never_leads, member.zone);
+}
+
+const MemberSeen* fittest_successor(const ClusterSeen& seen, Duration steady_min) {
+  const auto order = [&](const MemberSeen& member) {
+    return std::tuple(rank_of(seen, member), declared_as(seen.wanted, member.name) == Declared::spare, member.behind);
+  };
+  const MemberSeen* best = nullptr;
+  for (const MemberSeen& member : seen.members) {
+    if (!member.votes || member.id == seen.leader || !is_caught_up(member) || member.disk_low || member.steady < steady_min)
+      continue;
+    if (best == nullptr || order(member) < order(*best)) best = &member;
+  }
+  return best;
+}
+
+}  // namespace
+
+bool may_be_promoted(const ClusterSeen& seen, const MemberSeen& member) {
+  if (member.votes) return false;
+  if (member.replica && mutants::promote_replica) return true;
+  return !member.replica && !must_not_vote(seen.wanted, member.name);
+}
+
+std::size_t zone_mates(const ClusterSeen& seen, const MemberSeen& member, MemberId leaving) {
+  if (member.zone.empty() || mutants::ignore_zones) return 0;
+  return static_cast<std::size_t>(std::ranges::count_if(seen.members, [&](const MemberSeen& other) {
+    return other.votes && other.zone == member.zone && other.id != member.id && other.id != leaving;
+  }));
+}
+
+LeaderRank leader_rank(const raft::ClusterSettings& wanted, const std::string& name, bool never_leads, const std::string& zone) {
+  return {must_not_vote(wanted, name), never_leads, !wanted.leader_zone.empty() && zone != wanted.leader_zone};
+}
+
+NextStep unless_leading(const ClusterSeen& seen, const MemberSeen& voter, NextStep change) {
+  if (voter.id != seen.leader) return change;
+  const MemberSeen* successor = fittest_successor(seen, {});
+  // Two voters that both must go would only hand the leadership back and forth.
+  if (successor == nullptr || must_not_vote(seen.wanted, successor->name))
+    return {{}, voter.name + " must give up its vote, and waits for a declared voter that can take over as leader"};
+  return {HandOver{successor->id}, voter.name + " must give up its vote, and hands over to " + successor->name};
+}
+
+NextStep better_voters(const ClusterSeen& seen) {
+  const VotersCost now = cost_after(seen, {}, {});
+  const auto order = [&](const Exchange& one) { return std::tuple(one.cost, one.voter->answers, one.voter->id == seen.leader); };
+  std::optional<Exchange> best;
+  for (const MemberSeen& learner : seen.members) {
+    if (!may_be_promoted(seen, learner) || !is_caught_up(learner)) continue;
+    for (const MemberSeen& voter : seen.members) {
+      if (!voter.votes) continue;
+      const Exchange exchange{&voter, &learner, cost_after(seen, voter.id, learner.id)};
+      if (is_due(seen, exchange, now) && (!best || order(exchange) < order(*best))) best = exchange;
+    }
+  }
+  if (!best) return {};
+  const MemberSeen& voter = *best->voter;
+  const MemberSeen& learner = *best->learner;
+  // Nobody else can lead until the learner votes beside the leader; that is one voter too many, which the next steps remove.
+  const MemberSeen* successor = fittest_successor(seen, {});
+  if (voter.id == seen.leader && has_declaration(seen.wanted) &&
+      (successor == nullptr || must_not_vote(seen.wanted, successor->name)))
+    return {Promote{learner.id}, learner.name + " is promoted to voter, to take over from " + voter.name};
+  const bool spreads = best->cost.forbidden == now.forbidden && best->cost.crowding < now.crowding;
+  const std::string why = spreads ? "zone " + voter.zone + " has too many voters" : learner.name + " is declared as a voter";
+  return unless_leading(seen, voter, {Swap{voter.id, learner.id}, why + "; " + learner.name + " takes the vote of " + voter.name});
+}
+
+NextStep better_leader(const ClusterSeen& seen) {
+  const MemberSeen& leader = *std::ranges::find(seen.members, seen.leader, &MemberSeen::id);
+  const auto [forbidden, never_leads, elsewhere] = rank_of(seen, leader);
+  if (!forbidden && !never_leads && !elsewhere) return {};
+  const bool urgent = forbidden || never_leads;
+  const std::string why = forbidden     ? leader.name + " is not declared as a voter"
+                          : never_leads ? leader.name + " was started with --never-lead"
+                                        : "the leader should be in zone " + seen.wanted.leader_zone;
+  const MemberSeen* successor = fittest_successor(seen, urgent ? Duration{} : settle_time);
+  if (successor == nullptr || rank_of(seen, *successor) >= rank_of(seen, leader))
+    return {{}, why + (urgent ? ", but no other voter can take over" : ", but no voter there is ready to lead")};
+  if (!urgent && seen.leading < settle_time) return {{}, why + "; " + successor->name + " takes over in a few seconds"};
+  return {HandOver{successor->id}, why + "; " + successor->name + " takes over"};
+}
+
+std::string zone_at_risk(const ClusterSeen& seen) {
+  std::map<std::string, std::size_t> up_by_zone;
+  std::size_t voters = 0;
+  std::size_t up = 0;
+  for (const MemberSeen& member : seen.members) {
+    voters += member.votes ? 1U : 0U;
+    if (!member.votes || member.silent >= down_after) continue;
+    ++up;
+    if (!member.zone.empty()) ++up_by_zone[member.zone];
+  }
+  const auto fullest = std::ranges::max_element(up_by_zone, {}, [](const auto& zone) { return zone.second; });
+  return fullest != up_by_zone.end() && up - fullest->second <= voters / 2 ? fullest->first : std::string();
+}
+
+}  // namespace conclave::engine
