@@ -175,3 +175,25 @@ TEST_CASE("a voter too many becomes a spare, and takes the place of one that is 
   CHECK(bench[leader].engine->status().alarms.empty());
   CHECK(bench[leader].engine->status().step.empty());
 }
+
+TEST_CASE("a declaration decides who is added, in which role, and who is removed") {
+  Bench bench(3);
+  const std::size_t leader = bench.elect();
+  const std::size_t kept = (leader + 1) % 3;
+  bench.run(milliseconds(100));
+  raft::ClusterSettings settings;
+  settings.members = {name_of(kept)};
+  settings.replica_members = {"r1"};
+  const RequestId applied = bench.ask(leader, ClusterApplyRequest{settings});
+  bench.run(seconds(2));
+  REQUIRE(acknowledged(bench, leader, applied));
+  REQUIRE(bench[kept].engine->core().is_leader());
+  REQUIRE(membership(bench, kept).members.size() == 1);
+
+  const RequestId stranger = bench.ask(kept, MemberAddRequest{"n4", "10.0.0.4:7401"});
+  const RequestId declared = bench.ask(kept, MemberAddRequest{"r1", "10.0.0.5:7401"});
+  bench.run(milliseconds(100));
+  CHECK(bench.refusal(kept, stranger) == Errc::invalid_argument);
+  CHECK(acknowledged(bench, kept, declared));
+  CHECK(std::ranges::count(membership(bench, kept).members, true, &raft::Member::replica) == 1);
+}

@@ -1,5 +1,6 @@
 #include "conclave/engine/next_step.hpp"
 
+#include <iterator>
 #include <sstream>
 
 #include "conclave/test/catch.hpp"
@@ -21,9 +22,17 @@ MemberSeen member_of(const std::string& line, std::uint64_t number) {
   words >> member.name;
   for (std::string word; words >> word;) {
     const auto equals = word.find('=');
-    const auto value = equals == std::string::npos ? 0 : std::stoll(word.substr(equals + 1));
     const std::string what = word.substr(0, equals);
-    if (what == "votes") {
+    const auto value = equals == std::string::npos || what == "zone" ? 0 : std::stoll(word.substr(equals + 1));
+    if (what == "zone") {
+      member.zone = word.substr(equals + 1);
+    } else if (what == "replica") {
+      member.standby = member.replica = true;
+    } else if (what == "never-leads") {
+      member.never_leads = true;
+    } else if (what == "disk-low") {
+      member.disk_low = true;
+    } else if (what == "votes") {
       member.votes = true;
     } else if (what == "spare") {
       member.standby = true;
@@ -53,12 +62,29 @@ std::string text_of(const ClusterSeen& seen, const NextStep& step) {
     change = "replace " + name(replace->gone) + " by " + name(replace->spare);
   if (const auto* promote = std::get_if<Promote>(&step.change)) change = "promote " + name(promote->learner);
   if (const auto* demote = std::get_if<Demote>(&step.change)) change = "demote " + name(demote->voter);
-  return change + "\n" + (step.text.empty() ? "" : step.text + "\n");
+  if (const auto* swap = std::get_if<Swap>(&step.change)) change = "swap " + name(swap->voter) + " for " + name(swap->learner);
+  if (const auto* remove = std::get_if<Remove>(&step.change)) change = "remove " + name(remove->member);
+  if (const auto* hand_over = std::get_if<HandOver>(&step.change)) change = "hand over to " + name(hand_over->to);
+  const std::string zone = zone_at_risk(seen);
+  return change + "\n" + (step.text.empty() ? "" : step.text + "\n") + (zone.empty() ? "" : "alarm for zone " + zone + "\n");
+}
+
+/// "members: n1 n2 n3" and the like. Returns false for any other line.
+bool read_setting(const std::string& line, raft::ClusterSettings& settings) {
+  std::istringstream words(line);
+  std::string key;
+  words >> key;
+  const std::vector<std::string> names{std::istream_iterator<std::string>(words), {}};
+  if (key == "members:") settings.members = names;
+  if (key == "spare-members:") settings.spare_members = names;
+  if (key == "replica-members:") settings.replica_members = names;
+  if (key == "leader-zone:") settings.leader_zone = names.at(0);
+  return key.ends_with(':');
 }
 
 /// The first member leads.
 std::string see(const Command& command) {
-  command.only({"replace-after", "after-start", "voters", "spares", "changing"});
+  command.only({"replace-after", "after-start", "voters", "spares", "changing", "leading", "short-for"});
   ClusterSeen seen;
   seen.leader = MemberId(1);
   seen.changing = command.has("changing");
@@ -66,8 +92,11 @@ std::string see(const Command& command) {
   seen.wanted.replace_after_start_millis = 1000 * command.number_or("after-start", 3600);
   seen.wanted.voters = static_cast<std::uint32_t>(command.number_or("voters", 0));
   seen.wanted.spares = static_cast<std::uint32_t>(command.number_or("spares", 0));
+  seen.leading = seconds(command.number_or("leading", 3600));
+  seen.short_of_voters = seconds(command.number_or("short-for", 0));
   std::istringstream lines(command.input);
-  for (std::string line; std::getline(lines, line);) seen.members.push_back(member_of(line, seen.members.size() + 1));
+  for (std::string line; std::getline(lines, line);)
+    if (!read_setting(line, seen.wanted)) seen.members.push_back(member_of(line, seen.members.size() + 1));
   return text_of(seen, next_step(seen));
 }
 

@@ -179,3 +179,20 @@ TEST_CASE("a configuration with a limit of zero or of a member zero is refused",
   config.election_timeout_ticks = 2 * config.heartbeat_ticks;
   CHECK(!config.validate());
 }
+
+TEST_CASE("a member that campaigns last leads only if no other can", "[election]") {
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+    INFO("seed " << seed);
+    Network network({.seed = seed, .configure = [](Config& config) { config.campaigns_last = config.self == MemberId(3); }});
+    const std::uint64_t first = network.elect();
+    REQUIRE(first != 3);
+    const std::uint64_t other = 3 - first;
+    const bool other_is_behind = seed % 2 == 0;
+    if (other_is_behind) network.isolate(other);
+    network.propose("x");
+    network.crash(first);
+    network.heal();
+    network.core(3).on_link_closed(MemberId(first));
+    CHECK(network.elect() == (other_is_behind ? 3 : other));
+  }
+}
