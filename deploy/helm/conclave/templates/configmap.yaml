@@ -1,0 +1,25 @@
+{{- $peers := include "conclave.peersHost" . -}}
+{{- $members := list -}}
+{{- range include "conclave.pods" (include "conclave.sets" . | fromYaml).member | fromJsonArray -}}
+{{- $members = append $members (printf "%s=%s.%s:7401" . . $peers) -}}
+{{- end -}}
+# The options that count only when a member starts. They are not in the pod template, so a change restarts no pod.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "conclave.fullname" . | quote }}
+  namespace: {{ quote .Release.Namespace }}
+  labels: {{- include "conclave.labels" . | nindent 4 }}
+  annotations:
+    # The next upgrade compares these to decide whether its hook can run.
+    checksum/declaration: {{ include "conclave.declaration" . | sha256sum | quote }}
+    checksum/credentials: {{ include "conclave.credentialsChecksum" . | quote }}
+data:
+  CONCLAVED_MEMBERS: {{ join "," $members | quote }}
+  {{- with .Values.restoreFrom }}
+  CONCLAVED_RESTORE_FROM: {{ quote . }}
+  {{- end }}
+  {{- if .Values.recovery.from }}
+  CONCLAVED_RECOVER_FROM: {{ include "conclave.survivor" . | quote }}
+  CONCLAVED_RECOVERY_ID: {{ include "conclave.text" .Values.recovery.id | quote }}
+  {{- end }}
