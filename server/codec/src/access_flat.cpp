@@ -181,6 +181,8 @@ Result<engine::AccessRequest> read_access_request(const wire::AccessChange& wire
   const mvcc::AccessChange& change = read->change;
   if (change.verb == mvcc::AccessVerb::token_renew)
     return fail(Errc::unsupported, "clients cannot renew a token explicitly; using it renews it");
+  if (change.verb == mvcc::AccessVerb::create_root)
+    return fail(Errc::unsupported, "only members create the user root this way; add the user and enable access control");
   engine::AccessRequest request;
   request.verb = change.verb;
   request.user = change.user;

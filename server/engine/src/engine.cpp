@@ -104,6 +104,7 @@ void Engine::Parts::tick() {
   reconciler.tick();
   client_snapshots.tick();
   accounts.tick(watches);
+  root_setup.tick();
   history.propose_if_due();
   hashes.announce_if_due();
   watches.send_bookmarks();

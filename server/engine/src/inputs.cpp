@@ -67,7 +67,10 @@ void Engine::Parts::handle(Event& event) {
                    context.backup_shipped = news.shipped;
                    context.backup_status = std::move(news.status);
                  },
-                 [&](PasswordDone& done) { accounts.on_password_done(done); },
+                 [&](PasswordDone& done) {
+                   root_setup.on_password_done(done);
+                   accounts.on_password_done(done);
+                 },
                  [](WorkDone&) {},  // handle_or_defer() takes it
                  [&](StorageFailed& failed) { context.finished = std::move(failed.error); },
                  [&](MemberRemoved&) { member_changes.on_removed(); },
@@ -141,6 +144,7 @@ void Engine::Parts::handle_request(ClientAsked& asked) {
 
 /// What is no command and reads no keys: whatever changes the cluster, or shows all of the state, is for root.
 Result<void> Engine::Parts::may_ask(ConnectionId connection, const ClientBody& body) {
+  if (auto secured = root_setup.check_done(); !secured && !std::holds_alternative<StatusRequest>(body)) return secured;
   if (!context.machine->access().enabled || std::holds_alternative<LoginRequest>(body)) return {};
   if (std::holds_alternative<WatchCancel>(body)) return {};  // a watch outlives its token, and must still be able to end
   if (const auto admitted = accounts.admit(connection); !admitted) return admitted;

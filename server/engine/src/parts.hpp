@@ -15,6 +15,7 @@
 #include "membership_reconciler.hpp"
 #include "proposals.hpp"
 #include "reads.hpp"
+#include "root_setup.hpp"
 #include "stewardship.hpp"
 #include "upkeep.hpp"
 #include "watch_feed.hpp"
@@ -81,6 +82,7 @@ struct Engine::Parts {
   MembershipReconciler reconciler;
   ClientSnapshots client_snapshots;
   Accounts accounts;
+  RootSetup root_setup{context, proposals};
 
   std::vector<Event> inbox;
   std::shared_ptr<LongApply> long_apply;  ///< null: none is under way

@@ -128,7 +128,8 @@ Result<void> AccessTable::change(const AccessChange& change, const Limits& limit
       case AccessVerb::role_revoke: return change_role(change, limits, changes);
       case AccessVerb::quota_set:
       case AccessVerb::quota_remove: return change_quota(change, limits, changes);
-      case AccessVerb::token_renew: break;  // see renew_token()
+      case AccessVerb::create_root:
+      case AccessVerb::token_renew: break;  // see ApplyRun::body()
     }
     return fail(Errc::unsupported, "a change of access control of an unknown kind");
   };

@@ -37,6 +37,16 @@ Result<ResponseBody> ApplyRun::body(const AccessChange& change) {
     if (!renewed.has_value()) return fail(renewed.error());
     return Done{};
   }
+  if (change.verb == AccessVerb::create_root && state_.meta.machine_version >= create_root_since) {
+    if (!is_new_cluster(state_.meta.revision, state_.access.settings())) return Done{};
+    AccessChange step = change;
+    step.user = step.role = root_name;
+    for (const AccessVerb verb : {AccessVerb::user_add, AccessVerb::user_grant, AccessVerb::enable}) {
+      step.verb = verb;
+      if (auto done = body(step); !done.has_value()) return done;
+    }
+    return Done{};
+  }
   if (auto done = state_.access.change(change, state_.config.limits, result_.delta.changes); !done.has_value())
     return fail(done.error());
   rights_ = nullptr;

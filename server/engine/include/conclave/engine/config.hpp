@@ -19,6 +19,7 @@ struct Config {
   ClusterId cluster;
   std::string cluster_token;   ///< with a name it gives a member's number
   std::string login_secret;    ///< random; becomes the cluster's if this member draws the timeline
+  std::string root_password;   ///< not empty: a new cluster gets the user root and access control before this member serves it
   std::string client_address;  ///< HOST:PORT where clients reach this member; recorded in the membership
   std::string http_address;    ///< HOST:PORT where it serves HTTP, recorded likewise; empty: it does not
   std::string zone;            ///< recorded likewise; empty: unknown

@@ -56,6 +56,12 @@ struct AccessSettings {
   bool operator==(const AccessSettings&) const = default;
 };
 
+/// Whether no key was ever written and no rule ever changed.
+[[nodiscard]] inline bool is_new_cluster(Revision revision, const AccessSettings& access) {
+  return revision.is_zero() && access.revision == 0;
+}
+inline constexpr MachineVersion create_root_since{6};
+
 /// The expiry of a login token that was renewed. It holds no secret, and tokens that were never renewed have no row.
 struct TokenRow {
   std::string user;

@@ -147,6 +147,7 @@ enum class AccessVerb : std::uint8_t {
   quota_set = 14,     ///< the prefix is keys.begin; bytes, keys_max, leases, watches
   quota_remove = 15,  ///< the prefix is keys.begin
   token_renew = 16,   ///< user; rate is TokenRow::signed_until in milliseconds. Only members send it, and no rule changes
+  create_root = 17,   ///< verifier: adds root and enables, if is_new_cluster(); else nothing happens. Only members send it
 };
 /// A change of the rules of access control. Refusals have the texts of access_text. The codec refuses it from a client: a member
 /// makes it, once it has turned the password into a verifier.

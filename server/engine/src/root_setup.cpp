@@ -1,0 +1,61 @@
+#include "root_setup.hpp"
+
+namespace conclave::engine {
+namespace {
+
+constexpr Duration root_retry_pause = milliseconds(100);
+
+}  // namespace
+
+bool RootSetup::is_due() const {
+  const mvcc::Machine& machine = *context_.machine;
+  return !context_.config.root_password.empty() && mvcc::is_new_cluster(machine.revision(), machine.access());
+}
+
+Result<void> RootSetup::check_done() const {
+  if (!is_due()) return {};
+  const bool lacks_version = context_.machine->meta().machine_version < mvcc::create_root_since;
+  return fail(Errc::no_leader, std::string("this member serves no requests until access control is on (--root-password-file)") +
+                                   (lacks_version ? "; every member of a new cluster must be running, in this version" : "") +
+                                   "; retry later");
+}
+
+void RootSetup::tick() {
+  if (context_.config.root_password.empty() || !context_.core.leader()) return;
+  if (!is_due()) return warn_if_disabled();
+  if (in_flight_ || context_.now < next_try_ || context_.machine->meta().machine_version < mvcc::create_root_since) return;
+  in_flight_ = true;
+  if (!verifier_.empty()) return submit();
+  context_.ports.passwords.make(ticket, context_.config.root_password);
+}
+
+void RootSetup::on_password_done(const PasswordDone& done) {
+  if (done.token != ticket) return;
+  in_flight_ = false;
+  if (done.ok) verifier_ = done.verifier;
+}
+
+void RootSetup::submit() {
+  mvcc::AccessChange change;
+  change.verb = mvcc::AccessVerb::create_root;
+  change.verifier = verifier_;
+  // The outcome does not matter: the state shows whether any member has succeeded.
+  proposals_.submit({Identity::of_member(), context_.ports.batches.access_change(change), true, false, std::nullopt},
+                    [this](const Outcome&) {
+                      in_flight_ = false;
+                      next_try_ = context_.now + root_retry_pause;
+                    });
+}
+
+void RootSetup::warn_if_disabled() {
+  if (context_.machine->access().enabled) warned_ = false;
+  if (context_.machine->access().enabled || warned_) return;
+  // An entry that is still to be applied may turn it on.
+  if (context_.machine->applied() < context_.core.status().last || context_.machine->meta().applied_term < context_.core.term())
+    return;
+  warned_ = true;
+  context_.log.warning("access control is off",
+                       {{"why", "--root-password-file turns it on only in a new cluster; run `conclavectl auth enable`"}});
+}
+
+}  // namespace conclave::engine
