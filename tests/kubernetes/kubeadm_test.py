@@ -6,12 +6,12 @@ It runs in namespaces of its own: the network has only loopback, on which every 
 import json
 import os
 import re
-import shutil
 import ssl
 import subprocess
 import sys
 
 from harness import TIMEOUT, Group, TestCase, http_get, main, require, require_modules, wait_for
+from standin.programs import KUBERNETES, provide
 
 NODE = "192.0.2.1"  # a second address of the loopback interface, because kubeadm advertises none of 127.0.0.0/8
 ISOLATED = ["unshare", "--user", "--map-root-user", "--net", "--mount", "sh", "-c",
@@ -82,8 +82,7 @@ class Kubeadm(TestCase):
 
 
 if __name__ == "__main__":
-    if shutil.which("kubeadm") is None:
-        sys.exit("kubeadm is not on PATH: install it from Kubernetes 1.31 or later")
+    provide(KUBERNETES, "kubeadm")
     require("unshare", "ip")
     require_modules(yaml="python3-yaml")
     if os.environ.get("CONCLAVE_TEST_ISOLATED") != "yes":

@@ -6,24 +6,21 @@
 The controller manager runs throughout, as the clients of the API server on the nodes would. There are no nodes, so pods stay pending.
 """
 import concurrent.futures
-import contextlib
-import http.client
 import json
 import os
 import shutil
-import ssl
 import subprocess
-import sys
 import time
 
-from harness import TIMEOUT, Cluster, Etcd, Group, TestCase, decode, free_ports, main, wait_for
+from harness import TIMEOUT, Cluster, Etcd, TestCase, decode, free_ports, main, skip, wait_for
+from standin.control_plane import ControlPlane
+from standin.programs import provide_kubernetes
 
-PROGRAMS = ("kube-apiserver", "kube-controller-manager", "kubectl", "etcd", "etcdctl", "etcdutl", "openssl")
+PROGRAMS = ("etcd", "etcdctl", "etcdutl")
 FIRST_REVISION = 5_000_000
 OBJECTS = {"configmaps": 3000, "secrets": 1000, "pods": 1000}
 POD = {"containers": [{"name": "main", "image": "none"}]}
 EVENT_TTL_SECONDS = 30
-START_SECONDS = 300
 REACTION_SECONDS = 45
 # A controller that has lost its API server doubles its pause between attempts, up to a minute, and resets it only after two quiet minutes.
 BACKOFF_RESET_SECONDS = 125
@@ -41,52 +38,17 @@ def stored(endpoints):
     return found["header"]["revision"], {decode(kv["key"]): kv for kv in found["kvs"]}
 
 
-class ControlPlane(Group):
+class Plane(ControlPlane):
     def __init__(self):
-        super().__init__()
-        self.port, = free_ports(1)
-        self.authority = self.directory / "certs/apiserver.crt"
-        self.config = self.directory / "kubeconfig"
-        run("openssl", "genrsa", "-out", self.directory / "accounts.key", 2048)
-        (self.directory / "tokens").write_text("test-token,admin,1,system:masters\n")
-        self.config.write_text(json.dumps({
-            "apiVersion": "v1", "kind": "Config", "current-context": "test",
-            "clusters": [{"name": "test", "cluster": {"server": f"https://127.0.0.1:{self.port}", "certificate-authority": str(self.authority)}}],
-            "users": [{"name": "admin", "user": {"token": "test-token"}}],
-            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "admin"}}]}))
+        super().__init__("127.0.0.1", *free_ports(1))
 
     def start_api_server(self, endpoints):
-        key = self.directory / "accounts.key"
-        server = self.spawn("api", [
-            "kube-apiserver", "--etcd-servers", ",".join(f"http://{one}" for one in endpoints.split(",")), "--bind-address", "127.0.0.1",
-            "--advertise-address", "127.0.0.1", "--secure-port", self.port, "--cert-dir", self.authority.parent,
-            "--token-auth-file", self.directory / "tokens", "--service-account-key-file", key, "--service-account-signing-key-file", key,
-            "--service-account-issuer", "https://localhost", "--endpoint-reconciler-type", "none", "--service-cluster-ip-range", "10.0.0.0/24",
-            "--disable-admission-plugins", "ServiceAccount", "--event-ttl", f"{EVENT_TTL_SECONDS}s", "--shutdown-watch-termination-grace-period", "1s"])
-        wait_for("the API server is ready", lambda: server.check_runs() and self.is_ready(), START_SECONDS, ignore=OSError)
-
-    def is_ready(self):
-        with self.connect() as connection:
-            return self.request(connection, "GET", "/readyz")[0] == 200
-
-    def connect(self):
-        context = ssl.create_default_context(cafile=self.authority)
-        return contextlib.closing(http.client.HTTPSConnection("127.0.0.1", self.port, context=context, timeout=TIMEOUT))
-
-    @staticmethod
-    def request(connection, method, path, body=None):
-        connection.request(method, path, body and json.dumps(body), {"Authorization": "Bearer test-token", "Content-Type": "application/json"})
-        response = connection.getresponse()
-        return response.status, response.read()
+        super().start_api_server(endpoints, "--service-cluster-ip-range", "10.0.0.0/24", "--disable-admission-plugins", "ServiceAccount",
+                                 "--event-ttl", f"{EVENT_TTL_SECONDS}s", "--shutdown-watch-termination-grace-period", "1s")
 
     def create(self, kind, bodies):
-        with self.connect() as connection:
-            for body in bodies:
-                status, text = self.request(connection, "POST", f"/api/v1/namespaces/default/{kind}", body)
-                assert status == 201, text
-
-    def kubectl(self, *words):
-        return run("kubectl", "--kubeconfig", self.config, "--cache-dir", self.directory / "cache", *words)
+        for body in bodies:
+            self.api.create(f"/api/v1/namespaces/default/{kind}", body)
 
     def versions(self):
         items = json.loads(self.kubectl("get", ",".join(OBJECTS), "-l", "filler", "-o", "json"))["items"]
@@ -149,13 +111,13 @@ class Move(TestCase):
         with Etcd() as empty:
             seed = self.save(empty.endpoints(), "empty.db")
         store = self.restored_etcd(seed, "--bump-revision", FIRST_REVISION, "--mark-compacted")
-        plane = self.own(ControlPlane())
+        plane = self.own(Plane())
         plane.start_api_server(store[1])
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
             batches = [(kind, [{"metadata": {"name": f"filler-{i}", "labels": {"filler": "yes"}}, **({"spec": POD} if kind == "pods" else {})}
                                for i in range(first, first + 250)]) for kind, count in OBJECTS.items() for first in range(0, count, 250)]
             list(pool.map(lambda batch: plane.create(*batch), batches))
-        plane.spawn("controllers", ["kube-controller-manager", "--kubeconfig", plane.config, "--leader-elect=false", "--secure-port", 0])
+        plane.start_controllers()
         self.deploy(plane, "before")
         versions = plane.versions()
         self.assertEqual(len(versions), sum(OBJECTS.values()))
@@ -168,5 +130,6 @@ class Move(TestCase):
 
 if __name__ == "__main__":
     if missing := [program for program in PROGRAMS if shutil.which(program) is None]:
-        sys.exit(f"not on PATH: {', '.join(missing)}; this test needs Kubernetes 1.34, and etcd 3.5 with etcdutl")
+        skip(f"not on PATH: {', '.join(missing)}; this test needs etcd 3.5 with etcdutl, which Debian 12 does not have")
+    provide_kubernetes()
     main()

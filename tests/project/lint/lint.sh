@@ -42,6 +42,6 @@ added '*.cpp' '*.hpp' '*.c' '*.h' | check clang-format --dry-run --Werror
 # Lines are as long as in the older files beside them.
 added '*.py' | check /usr/bin/python3 -m flake8 --extend-ignore=E501
 added '*.py' ':!tests' | check "${MYPY[@]}"
-added 'tests/bench/*.py' 'tests/project/lint/*.py' 'tests/support/*.py' ':!tests/bench/self_test' | check "${MYPY[@]}"
+added 'tests/bench/*.py' 'tests/project/lint/*.py' 'tests/support/*.py' 'tests/kubernetes/*.py' ':!tests/bench/self_test' ':!tests/kubernetes/*_test.py' | check "${MYPY[@]}"
 added '*.sh' | check shellcheck --severity=warning --shell=bash
 exit "$failed"

@@ -13,7 +13,7 @@ TIMEOUT = 60.0  # seconds that any one step may take on a busy machine
 SKIPPED = 77  # SKIP_RETURN_CODE in cmake/tests.cmake
 # The Debian packages of the programs whose package has another name.
 PACKAGES = {"chromedriver": "chromium-driver", "dig": "bind9-dnsutils", "etcd": "etcd-server", "etcdctl": "etcd-client", "go": "golang-go",
-            "ip": "iproute2", "nginx": "nginx-light", "node": "nodejs", "promtool": "prometheus", "systemd-analyze": "systemd"}
+            "ip": "iproute2", "nft": "nftables", "nginx": "nginx-light", "node": "nodejs", "promtool": "prometheus", "systemd-analyze": "systemd"}
 
 
 class Failure(AssertionError):

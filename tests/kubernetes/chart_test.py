@@ -1,0 +1,384 @@
+#!/usr/bin/env python3
+"""The chart in a stand-in cluster (standin/__init__.py), while clients check their history (history.py).
+
+    chart_test.py BIN_DIR [NUMBER or WORD...]      the tests with one of these numbers, or words in their names; default: all
+"""
+import contextlib
+import os
+import pathlib
+import socket
+import ssl
+import subprocess
+import sys
+import time
+import unittest
+
+from harness import Failure
+from history import History
+from release import BY_CERTIFICATE, CLIENT_PORT, NAME, PEER_PORT, PODS, Release
+from standin import bucket, isolation, programs
+from standin.cluster import StandIn
+
+ELECTION_TIMEOUT_SECONDS = 1  # conclaved's default
+NAME_DELAY_SECONDS = 20
+SMALL = {"volume.size": "4Gi", "memory": "384Mi", "cpu": "10m", "options.preallocate-bytes": "1MiB", "zones": ["zone-a", "zone-b", "zone-c"]}
+QUICK = {**SMALL, "minReadySeconds": 0, "preStopSeconds": 1}
+SPARE = {"spares": 1, "spareZones": ["zone-d"], "replaceAfter": "15s"}  # longer than the 10 s after which the alarm is raised
+
+
+def voters(count):
+    return {f"{NAME}-{number}" for number in range(count)}
+
+
+class ChartTest(unittest.TestCase):
+    """The tests of a class share one release, which each leaves as it found it."""
+
+    cluster: StandIn
+    programs: pathlib.Path
+    values = QUICK
+    name_delay = 0
+
+    @classmethod
+    def setUpClass(cls):
+        cls.release = Release(cls.cluster, cls.programs)
+        cls.release.uninstall()
+        cls.cluster.delay_names(cls.name_delay)
+        try:
+            began = time.monotonic()
+            cls.release.install(cls.values)
+            cls.install_seconds, cls.ready_at_install = time.monotonic() - began, cls.release.ready_pods()
+            assert cls.install_seconds > cls.name_delay, "the members found each other before their names were due"
+            cls.release.add_users()
+        except Exception:
+            print(cls.cluster.describe(), flush=True)
+            raise
+
+    def run(self, result=None):
+        began, earlier = time.monotonic(), len(result.failures) + len(result.errors)
+        self.has_failed = lambda: len(result.failures) + len(result.errors) > earlier
+        print(f"{self.id().rpartition('.')[2]}", flush=True)
+        super().run(result)
+        self.report(f"{'FAILED' if self.has_failed() else 'passed'} in {time.monotonic() - began:.0f} s")
+
+    def tearDown(self):
+        if self.has_failed():
+            print(self.cluster.describe(), flush=True)
+
+    def report(self, text):
+        print(f"    {text}", flush=True)
+
+    @contextlib.contextmanager
+    def history(self, restores=False):
+        """The clients are served before and after the block."""
+        history = History(self.release.login, restores)
+        history.start()
+        try:
+            self.await_service(history)
+            yield history
+            self.await_service(history)
+        finally:
+            history.stop()
+            for call in history.failed_calls[:5]:
+                self.report(f"failed: {call}")
+        self.report(history.summary())
+
+    @contextlib.contextmanager
+    def no_call_fails(self):
+        with self.history() as history:
+            yield
+        self.assertEqual(history.lost_writes(), [])
+        self.assertEqual(history.failed_calls, [])
+
+    def await_service(self, history):
+        now = time.monotonic()
+        self.cluster.wait("the clients are served", lambda: history.served_since(now))
+
+    def await_whole(self, count=3, spares=(), timeout=60):
+        """The declared members, and no others, have ready pods, are in the cluster in their roles, and serve reads."""
+        everybody = voters(count) | set(spares)
+
+        def is_whole():
+            if not self.release.pods().keys() == self.release.ready_pods() == everybody:
+                return False
+            learners = {name: member["isLearner"] for name, member in self.release.members().items()}
+            return learners == {name: name in spares for name in everybody} and self.release.attempt("health", timeout="2s").returncode == 0
+
+        self.cluster.wait(f"the cluster consists of {sorted(everybody)}", is_whole, timeout, details=lambda: self.release.attempt("status", "--cluster"))
+
+    def assert_access_is_controlled(self):
+        for settings, error in ((BY_CERTIFICATE, "permission denied"), ({"user": self.release.login.user}, "unauthenticated")):  # with root's password
+            refused = self.release.attempt("get", "key", **settings)
+            self.assertEqual((refused.returncode, refused.stdout), (1, ""))
+            self.assertIn(error, refused.stderr)
+
+    def uids(self, kind="pods"):
+        return {item["metadata"]["uid"] for item in (self.release.pods() if kind == "pods" else self.cluster.items(kind)).values()}
+
+    def lose_zone(self, zone):
+        """Returns when the zone's pods are silent."""
+        addresses = [pod["status"]["podIP"] for name, pod in self.release.pods().items() if self.release.zone_of(name) == zone]
+        self.addCleanup(self.cluster.set_zone_lost, zone, False)
+        self.cluster.set_zone_lost(zone, True)
+
+        def is_silent(address):
+            try:
+                socket.create_connection((address, CLIENT_PORT), 0.5).close()
+            except TimeoutError:
+                return True
+
+        self.cluster.wait(f"{zone} is silent", lambda: all(map(is_silent, addresses)))
+
+    def lead_from(self, pod):
+        self.cluster.wait(f"{pod} leads", lambda: self.release.status(pod).get("role") == "leader" or self.release.attempt("move-leader", pod) and None)
+
+    # The scenarios that run both with prompt and with late names.
+
+    def upgrade_image(self):
+        old = self.uids()
+        with self.no_call_fails():
+            self.release.upgrade({"image.tag": "next"}, "--wait")
+            self.await_whole()
+            self.assertEqual(self.uids() & old, set())
+            self.assertEqual({pod["spec"]["containers"][0]["image"].partition(":")[2] for pod in self.release.pods().values()}, {"next"})
+
+    def change_certificates(self):
+        def presented():
+            return {self.release.certificate(pod, port) for pod in voters(3) for port in (CLIENT_PORT, PEER_PORT)}
+
+        old, pods = presented(), self.uids()
+        with self.no_call_fails():
+            self.release.upgrade({"tls.generated.serial": 2}, "--wait")
+            new = {ssl.PEM_cert_to_DER_cert(self.release.secret("tls")["tls.crt"].decode())}
+            self.assertNotEqual(new, old)
+            self.cluster.wait("all members present the new certificate", lambda: presented() == new)
+            self.release.fetch_credentials()
+        self.assertEqual(self.uids(), pods)
+
+    def scale(self):
+        pods = self.uids()
+        with self.no_call_fails():
+            self.resize(5)
+            volumes = self.uids("persistentvolumeclaims")
+            self.lead_from(f"{NAME}-4")
+            self.resize(3)
+            self.resize(5)
+            self.assertEqual(self.uids("persistentvolumeclaims"), volumes)
+            self.resize(3)
+        self.assertEqual(self.uids(), pods)
+
+    def resize(self, count):
+        began = time.monotonic()
+        self.release.upgrade({"members": count}, "--wait")
+        self.await_whole(count)
+        self.report(f"{count} members after {time.monotonic() - began:.0f} s")
+
+    def replace_pod_and_volume(self):
+        with self.history() as history:
+            pod, volumes = self.release.leader(), self.uids("persistentvolumeclaims")
+            began = time.monotonic()
+            self.release.destroy(pod)
+            self.await_whole()
+            seconds = time.monotonic() - began
+        self.report(f"whole after {seconds:.0f} s")
+        self.assertLess(seconds, 60)
+        self.assertEqual(len(self.uids("persistentvolumeclaims") - volumes), 1)
+        self.assertEqual(history.lost_writes(), [])
+
+    def lose_the_leaders_zone(self):
+        spare = f"{NAME}-spare-0"
+        self.await_whole(spares=[spare])
+        with self.history() as history:
+            leader = self.release.leader()
+            zone, others = self.release.zone_of(leader), voters(3) - {leader}
+
+            def alarms():
+                return [self.release.status(pod).get("alarms") for pod in others]
+
+            self.cluster.wait("there is no alarm", lambda: alarms() == [[], []])
+            began = time.monotonic()
+            self.lose_zone(zone)
+            self.cluster.wait("the alarm is raised", lambda: ["zone-at-risk"] in alarms())
+            raised = time.monotonic() - began
+            self.cluster.wait("the spare votes, and the alarm has cleared", lambda: alarms() == [[], []] and self.release.voters() == others | {spare}, 120)
+            self.report(f"alarm from {raised:.0f} s to {time.monotonic() - began:.0f} s")
+            self.await_service(history)
+            pause = history.longest_pause()
+            began = time.monotonic()
+            self.cluster.set_zone_lost(zone, False)
+            self.await_whole(spares=[spare], timeout=120)
+            self.report(f"writes paused for {pause:.2f} s; {leader} votes again {time.monotonic() - began:.0f} s after its zone returned")
+            self.cluster.wait("there is no alarm", lambda: alarms() == [[], []])
+        self.assertEqual(history.lost_writes(), [])
+        self.assertLess(pause, 2 * ELECTION_TIMEOUT_SECONDS)
+
+
+class Everyday(ChartTest):
+    def test_1_three_members_in_three_zones_are_ready_within_30_seconds(self):
+        self.report(f"helm install --wait took {self.install_seconds:.1f} s")
+        self.assertLess(self.install_seconds, 30)
+        self.assertEqual(self.ready_at_install, voters(3))
+        zones = {pod: self.release.zone_of(pod) for pod in voters(3)}
+        self.assertEqual(len(set(zones.values())), 3)
+        self.cluster.wait("the members show their zones", lambda: {name: member["zone"] for name, member in self.release.members().items()} == zones)
+        listed = self.release.execute(f"{NAME}-0", "member", "list")
+        self.assertTrue(all(zone in listed.stdout for zone in zones.values()), listed)
+        self.release.helm("test", NAME)
+
+    def test_1_clients_need_a_certificate_and_a_user(self):
+        self.assertEqual(self.release.attempt("put", "key", "value").returncode, 0)
+        refused = self.release.attempt("get", "key", cert=None, key=None, timeout="2s")
+        self.assertEqual((refused.returncode, refused.stdout), (1, ""))
+        self.assertIn("certificate", refused.stderr)
+        self.assert_access_is_controlled()
+
+    def test_1_the_namespace_enforces_the_restricted_policy(self):
+        with self.assertRaisesRegex(Failure, 'violates PodSecurity "restricted'):
+            self.cluster.kubectl("run", "unrestricted", "--image", "conclave")
+
+    def test_2_no_call_fails_in_a_rolling_upgrade(self):
+        self.upgrade_image()
+
+    def test_2_no_call_fails_when_the_certificates_change(self):
+        self.change_certificates()
+
+    def test_2_no_call_fails_when_members_are_added_and_removed(self):
+        self.scale()
+
+    def test_3_a_pod_that_loses_its_volume_is_back_within_a_minute(self):
+        self.replace_pod_and_volume()
+
+
+class LostZone(ChartTest):
+    values = {**QUICK, **SPARE}
+
+    def test_4_writes_go_on_without_the_leaders_zone_and_a_spare_clears_the_alarm(self):
+        self.lose_the_leaders_zone()
+
+
+class LostMajority(ChartTest):
+    def test_5_nothing_is_served_until_the_cluster_is_recovered_from_the_survivor(self):
+        cut_off, destroyed, survivor = sorted(voters(3))
+        zone = self.release.zone_of(cut_off)
+        with self.history(restores=True) as history:
+            self.lose_zone(zone)
+            self.await_service(history)  # from here on the survivor has every acknowledged write, since a majority needs it
+            self.release.destroy(destroyed)
+            self.cluster.wait("the empty pod runs", lambda: self.release.pods().get(destroyed, {}).get("status", {}).get("phase") == "Running")
+            lost = time.monotonic()
+            self.cluster.wait("no pod is ready", lambda: not self.release.ready_pods())
+            for pod in (survivor, destroyed):
+                for words in (["get", "--prefix", ""], ["put", "key", "value"]):
+                    refused = self.release.attempt(*words, timeout="2s", **self.release.endpoint(pod))
+                    self.assertEqual((refused.returncode, refused.stdout), (1, ""))
+            status = self.release.execute(survivor, "status")
+            self.report(f"status says:\n{status.stdout}{status.stderr}")
+            self.assertRegex(status.stdout + status.stderr, "quorum|majority")
+            self.assertLess(max(history.writes[-1].acknowledged, history.reads[-1]), lost)
+
+            began = time.monotonic()
+            self.release.upgrade({"recovery.from": survivor, "recovery.id": "1"}, "--no-hooks")
+            self.cluster.kubectl("delete", "pod", survivor)
+            self.cluster.wait("the clients are served", lambda: history.served_since(began), 120)
+            self.report(f"served again {time.monotonic() - began:.0f} s after the documented step")
+            self.cluster.wait("the empty pod has joined", lambda: self.release.voters() == {survivor, destroyed})
+            self.cluster.set_zone_lost(zone, False)
+            self.await_whole(timeout=120)
+        self.assertEqual(history.lost_writes(), [])
+
+
+class LostCluster(ChartTest):
+    location = f"s3://{bucket.BUCKET}/{NAME}"
+    values = {**QUICK, "backup.to": location, "backup.endpoint": bucket.ENDPOINT, "backup.credentialsSecret": bucket.SECRET}
+
+    @classmethod
+    def setUpClass(cls):
+        bucket.start_bucket(cls.cluster)
+        super().setUpClass()
+
+    def test_6_everything_is_restored_from_the_bucket_up_to_the_last_second(self):
+        users = self.release.ctl("user", "list")
+        with self.history(restores=True) as history:
+            self.cluster.wait("the backup is healthy", lambda: self.release.attempt("backup", "status").returncode == 0)
+            self.cluster.wait("some seconds of writes", lambda: history.writes[-1].sent > history.writes[0].sent + 5)
+            self.release.destroy(*voters(3))
+            self.cluster.wait("empty pods refuse to start a new cluster", lambda: all(self.location in self.log_of(pod) for pod in voters(3)))
+            self.assertEqual(self.release.ready_pods(), set())
+            before = list(history.writes)
+
+            began = time.monotonic()
+            self.release.upgrade({"restoreFrom": self.location}, "--no-hooks")
+            self.cluster.kubectl("delete", "pod", "--selector", PODS)
+            self.await_whole(timeout=120)
+            self.report(f"whole {time.monotonic() - began:.0f} s after the documented step")
+        lost = history.lost_writes()
+        self.assertEqual(lost, before[len(before) - len(lost):])
+        seconds = before[-1].acknowledged - lost[0].acknowledged if lost else 0
+        self.report(f"lost the last {len(lost)} writes, of {seconds:.2f} s")
+        self.assertLess(seconds, 1)
+        self.assertEqual(self.release.ctl("user", "list"), users)
+        self.assert_access_is_controlled()
+        self.cluster.wait("the backup goes on", lambda: self.release.attempt("backup", "status").returncode == 0)
+
+    def log_of(self, pod):
+        return subprocess.run(["kubectl", "logs", pod], capture_output=True, text=True, timeout=60, check=False).stdout
+
+
+class LateNames(ChartTest):
+    """With the chart's own pauses, which are there for this."""
+
+    values = SMALL
+    name_delay = NAME_DELAY_SECONDS
+
+    def test_7_rolling_upgrade(self):
+        self.upgrade_image()
+
+    def test_7_certificates(self):
+        self.change_certificates()
+
+    def test_7_members_are_added_and_removed(self):
+        self.scale()
+
+    def test_7_lost_volume(self):
+        self.replace_pod_and_volume()
+
+
+class LostZoneWithLateNames(ChartTest):
+    values = {**SMALL, **SPARE}
+    name_delay = NAME_DELAY_SECONDS
+
+    def test_7_lost_zone(self):
+        self.lose_the_leaders_zone()
+
+
+def select(words):
+    """In the order of this file."""
+    tests = [kind(name) for kind in ChartTest.__subclasses__() for name in vars(kind) if name.startswith("test_")]
+
+    def matches(test, word):
+        return (f"test_{word}_" if word.isdigit() else word) in test._testMethodName
+
+    if unknown := [word for word in words if not any(matches(test, word) for test in tests)]:
+        sys.exit("\n  ".join([f"no test matches {', '.join(unknown)}; the tests are:", *(test._testMethodName for test in tests)]))
+    return [test for test in tests if not words or any(matches(test, word) for word in words)]
+
+
+def main():
+    if len(sys.argv) < 2 or not os.path.isdir(sys.argv[1]):
+        sys.exit(__doc__)
+    tests = select(sys.argv[2:])
+    if not isolation.is_inside():
+        isolation.require_namespaces()
+        programs.provide_kubernetes()
+        if any(isinstance(test, LostCluster) for test in tests):
+            programs.provide_minio()
+        return isolation.rerun_inside()
+    began, ChartTest.programs = time.monotonic(), pathlib.Path(sys.argv[1]).resolve()
+    with StandIn(ChartTest.programs) as ChartTest.cluster:
+        print(f"the stand-in cluster is ready after {time.monotonic() - began:.0f} s", flush=True)
+        result = unittest.TextTestRunner(sys.stdout, verbosity=0).run(unittest.TestSuite(tests))
+        ChartTest.cluster.check_runs()
+    return 0 if result.wasSuccessful() else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
