@@ -191,7 +191,7 @@ def oci_archive(layer: bytes, version: str) -> bytes:
         return {"mediaType": MEDIA_TYPE + kind, "digest": digest_of(content), "size": len(content)}
 
     architecture = run("dpkg", "--print-architecture").strip()
-    platform = {"os": "linux", "architecture": ARCHITECTURES.get(architecture, architecture)}
+    platform: dict[str, object] = {"os": "linux", "architecture": ARCHITECTURES.get(architecture, architecture)}
     labels = {"org.opencontainers.image.title": "conclave", "org.opencontainers.image.version": version}
     config = to_json({**platform, "created": "1970-01-01T00:00:00Z", "config": {**RUN_CONFIG, "Labels": labels},
                       "rootfs": {"type": "layers", "diff_ids": [digest_of(layer)]}, "history": [{"created_by": "build_image.py"}]})

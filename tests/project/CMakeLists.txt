@@ -79,9 +79,11 @@ conclave_script_test(packaging_library packaging/library.sh COST 50
 set_tests_properties(packaging_library PROPERTIES ${idle_properties})
 conclave_script_test(packaging_examples packaging/examples.py ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${CMAKE_CXX_COMPILER}")
 set_tests_properties(packaging_examples PROPERTIES RESOURCE_LOCK ninja)
+conclave_script_test(packaging_image packaging/image.py COST 15 ARGS "${bin}")
 conclave_script_test(packaging_symbols packaging/symbols.py ARGS $<TARGET_FILE:conclave_package> $<TARGET_FILE:conclave_shared>)
 conclave_script_test(packaging_programs packaging/programs.sh TIMEOUT 600 ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${PROJECT_VERSION}")
-conclave_script_test(packaging_debian packaging/debian.sh TIMEOUT 600 COST 100 ARGS "${conclave_BINARY_DIR}")
+conclave_script_test(packaging_debian packaging/debian.sh TIMEOUT 600 COST 100
+  ARGS "${conclave_BINARY_DIR}" $<IF:$<BOOL:${files_in_memory}>,in-memory,on-disk>)
 
 conclave_script_test(dev_second_clone dev/second_clone.sh IDLE ARGS "${tree}")
 
