@@ -28,7 +28,7 @@ COMPILED_IN = ("libasio-dev", "libcli11-dev", "libexpected-dev", "libflatbuffers
 ARCHITECTURES = {"ppc64el": "ppc64le", "i386": "386", "armhf": "arm"}
 MEDIA_TYPE = "application/vnd.oci.image."
 # The Containerfile repeats this.
-RUN_CONFIG = {
+RUN_CONFIG: dict[str, object] = {
     "User": f"{USER_ID}:{USER_ID}",
     "Env": ["PATH=/usr/bin"],
     "WorkingDir": "/data",
@@ -193,8 +193,8 @@ def oci_archive(layer: bytes, version: str) -> bytes:
     architecture = run("dpkg", "--print-architecture").strip()
     platform: dict[str, object] = {"os": "linux", "architecture": ARCHITECTURES.get(architecture, architecture)}
     labels = {"org.opencontainers.image.title": "conclave", "org.opencontainers.image.version": version}
-    config = to_json({**platform, "created": "1970-01-01T00:00:00Z", "config": {**RUN_CONFIG, "Labels": labels},
-                      "rootfs": {"type": "layers", "diff_ids": [digest_of(layer)]}, "history": [{"created_by": "build_image.py"}]})
+    config = to_json(dict(platform, created="1970-01-01T00:00:00Z", config=dict(RUN_CONFIG, Labels=labels),
+                          rootfs={"type": "layers", "diff_ids": [digest_of(layer)]}, history=[{"created_by": "build_image.py"}]))
     packed = gzip.compress(layer, compresslevel=6, mtime=0)
     manifest = to_json({"schemaVersion": 2, "mediaType": MEDIA_TYPE + "manifest.v1+json",
                         "config": add_blob("config.v1+json", config), "layers": [add_blob("layer.v1.tar+gzip", packed)]})
