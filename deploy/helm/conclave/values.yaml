@@ -101,6 +101,8 @@ options: {}
 minReadySeconds: 35
 # How long a pod that is deleted keeps serving, while Services stop sending new connections to it.
 preStopSeconds: 5
+# Permit an upgrade that restarts a member while the cluster cannot do without it.
+allowDowntime: false
 
 # The Job that tells the cluster which members it should have.
 hook:

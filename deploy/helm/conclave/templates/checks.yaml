@@ -77,3 +77,19 @@
     {{- end -}}
   {{- end -}}
 {{- end -}}
+
+{{/* A rolling update begins with the last pod, even if another one is down. If the last pod is the broken one, that is the repair. */}}
+{{- $voters := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+{{- if and $voters (not .Values.allowDowntime) -}}
+  {{- $count := int $voters.spec.replicas -}}
+  {{- $ready := dig "status" "readyReplicas" 0 $voters | int -}}
+  {{- $restarts := ne (dig "metadata" "annotations" "checksum/pod" "" $voters) (include "conclave.memberPod" (list . "member") | sha256sum) -}}
+  {{- if and $restarts (lt $ready $count) (eq $ready (div $count 2 | add1 | int)) -}}
+    {{- $last := printf "%s-%d" $name (sub $count 1) -}}
+    {{- range lookup "v1" "Pod" .Release.Namespace $last | dig "status" "conditions" list -}}
+      {{- if and (eq .type "Ready") (eq .status "True") -}}
+        {{- fail (printf "only %d of %d members are ready, and this upgrade would restart %s, which costs the majority; wait until all are ready, or set allowDowntime=true" $ready $count $last) -}}
+      {{- end -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}

@@ -1,10 +1,9 @@
 {{- $name := include "conclave.fullname" . -}}
-{{- $secrets := dict "backup-key" .Values.backup.keySecret "backup-ca" .Values.backup.caSecret | merge (include "conclave.loginSecrets" . | fromYaml) -}}
-{{- $roleFlags := dict "member" list "spare" (list "--standby") "replica" (list "--replica") -}}
 {{- range $component, $set := include "conclave.sets" . | fromYaml }}
 {{- if $set.count }}
 {{- with $ }}
 {{- $labels := set (include "conclave.serverLabels" . | fromYaml) "app.kubernetes.io/component" $component }}
+{{- $pod := include "conclave.memberPod" (list . $component) }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -14,6 +13,9 @@ metadata:
   labels:
     {{- include "conclave.labels" . | nindent 4 }}
     app.kubernetes.io/component: {{ $component }}
+  annotations:
+    # The next upgrade compares this to see whether it restarts the pods.
+    checksum/pod: {{ sha256sum $pod | quote }}
 spec:
   replicas: {{ $set.count }}
   serviceName: {{ $name }}-peers
@@ -23,113 +25,7 @@ spec:
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
     matchLabels: {{ toJson $labels }}
-  template:
-    metadata:
-      labels: {{ merge (dict) $labels .Values.podLabels | toJson }}
-      {{- with .Values.podAnnotations }}
-      annotations: {{ toJson . }}
-      {{- end }}
-    spec:
-      {{- include "conclave.podSettings" . | nindent 6 }}
-      serviceAccountName: {{ quote $name }}
-      automountServiceAccountToken: {{ .Values.readNodeZone }}
-      terminationGracePeriodSeconds: {{ add .Values.preStopSeconds 60 }}
-      topologySpreadConstraints:
-        - topologyKey: topology.kubernetes.io/zone
-          maxSkew: 1
-          labelSelector: {matchLabels: {{ toJson $labels }}}
-          {{- if eq .Values.zoneSpread "required" }}
-          whenUnsatisfiable: DoNotSchedule
-          {{- with $set.zones }}
-          # A zone that has no node yet counts too, so that an autoscaler adds one.
-          minDomains: {{ len . }}
-          {{- end }}
-          {{- else }}
-          whenUnsatisfiable: ScheduleAnyway
-          {{- end }}
-      affinity:
-        {{- with $set.zones }}
-        nodeAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            nodeSelectorTerms:
-              - matchExpressions: [{key: topology.kubernetes.io/zone, operator: In, values: {{ toJson . }}}]
-        {{- end }}
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector: {matchLabels: {{ include "conclave.serverLabels" . | fromYaml | toJson }}}
-            {{- if ne $component "replica" }}
-            # Only a spare in a zone without voters can make up for the loss of a zone.
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: topology.kubernetes.io/zone
-                labelSelector:
-                  matchLabels: {{ include "conclave.serverLabels" . | fromYaml | toJson }}
-                  matchExpressions: [{key: app.kubernetes.io/component, operator: In, values: [member, spare]}]
-            {{- end }}
-      containers:
-        - name: conclaved
-          {{- include "conclave.containerSettings" . | nindent 10 }}
-          command: [/usr/bin/conclaved]
-          {{- with concat (get $roleFlags $component) (include "conclave.extraFlags" . | fromJsonArray) }}
-          args: {{ toJson . }}
-          {{- end }}
-          envFrom:
-            - configMapRef: {name: {{ quote $name }}}
-            {{- with .Values.backup.credentialsSecret }}
-            - secretRef: {name: {{ quote . }}}
-            {{- end }}
-          env:
-            {{- include "conclave.serverEnv" . | nindent 12 }}
-            # For `kubectl exec POD -- conclavectl`.
-            - {name: CONCLAVECTL_ENDPOINTS, value: "{{ include "conclave.peersHost" . }}:7400"}
-            {{- include "conclave.loginEnv" . | indent 12 }}
-            {{- range .Values.extraEnv }}
-            - {{ toJson . }}
-            {{- end }}
-          ports:
-            - {name: client, containerPort: 7400}
-            - {name: peer, containerPort: 7401}
-            - {name: http, containerPort: 2379}
-            - {name: metrics, containerPort: 2381}
-          # /livez answers from the first moment, also while the member waits for others, restores or loads its data.
-          startupProbe:
-            httpGet: {path: /livez, port: metrics}
-            periodSeconds: 1
-            timeoutSeconds: 5
-            failureThreshold: 120
-          livenessProbe:
-            httpGet: {path: /livez, port: metrics}
-            periodSeconds: 10
-            timeoutSeconds: 5
-            failureThreshold: 6
-          # /readyz waits up to 2 s for a leader.
-          readinessProbe:
-            httpGet: {path: /readyz, port: metrics}
-            periodSeconds: 2
-            timeoutSeconds: 3
-            failureThreshold: 3
-          {{- with .Values.preStopSeconds }}
-          lifecycle:
-            preStop:
-              sleep: {seconds: {{ int . }}}
-          {{- end }}
-          resources:
-            requests: {cpu: {{ toJson .Values.cpu }}, memory: {{ toJson .Values.memory }}}
-            limits: {memory: {{ toJson .Values.memory }}}
-          volumeMounts:
-            - {name: data, mountPath: /data}
-            {{- include "conclave.secretMounts" $secrets | indent 12 }}
-            {{- range .Values.extraVolumeMounts }}
-            - {{ toJson . }}
-            {{- end }}
-      volumes:
-        {{- include "conclave.secretVolumes" $secrets | indent 8 }}
-        {{- range .Values.extraVolumes }}
-        - {{ toJson . }}
-        {{- end }}
+  template: {{- $pod | nindent 4 }}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
