@@ -14,6 +14,7 @@
 #include "recipes/recipes_world.hpp"
 #include "scheduler/schedule_world.hpp"
 #include "scheduler/scheduler_world.hpp"
+#include "zones/zones_world.hpp"
 
 namespace conclave::sim {
 
@@ -24,7 +25,8 @@ const std::vector<NamedScenario>& scenarios() {
                                               {"scheduler", run_scheduler_world}, {"locksmith", run_locksmith_world},
                                               {"schedules", run_schedule_world},  {"members", run_members_world},
                                               {"replacements", run_replacements_world}, {"founding", run_founding_world},
-                                              {"groups", run_group_world},        {"cancels", run_cancel_world}};
+                                              {"groups", run_group_world},        {"cancels", run_cancel_world},
+                                              {"zones", run_zones_world}};
   return all;
 }
 

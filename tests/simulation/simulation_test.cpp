@@ -2,12 +2,14 @@
 
 #include "founding/founding_world.hpp"
 #include "scenarios.hpp"
+#include "zones/zones_world.hpp"
 
 namespace conclave::sim {
 namespace {
 
 void check_every_world(std::uint64_t first_seed, std::uint64_t last_seed) {
   for (const auto& scenario : scenarios()) {
+    if (scenario.name == "zones") continue;  // its seeds take longer, so it has a case of its own
     for (std::uint64_t seed = first_seed; seed <= last_seed; ++seed) {
       INFO(scenario.name << " seed " << seed);
       RunOptions options;
@@ -42,6 +44,24 @@ TEST_CASE("the founding world really founds, loses directories, rejoins and rest
   CHECK(report.clients_refused >= 50);
   CHECK(report.timelines_refused >= 5);
   CHECK(report.self_repairs >= 20);
+}
+
+TEST_CASE("the zones world keeps its rules, and really removes, replaces, rejoins and raises the alarm") {
+  ZonesReport report;
+  const Scenario counted = [&](World& world, const RunOptions& options) { run_zones(world, options, report); };
+  for (std::uint64_t seed = 1; seed <= 24; ++seed) {
+    CAPTURE(seed);
+    const auto failure = seed <= 4 ? check_seed(counted, seed, RunOptions{}) : run_once(counted, seed, RunOptions{}).violation;
+    REQUIRE(failure.value_or("") == "");
+  }
+  CHECK(report.undeclared_requests >= 100);
+  CHECK(report.undeclared_removed >= 10);
+  CHECK(report.spares_promoted >= 10);
+  CHECK(report.replicas_added >= 10);
+  CHECK(report.rejoins >= 10);
+  CHECK(report.zone_outages >= 10);
+  CHECK(report.alarms_raised >= 500);
+  CHECK(report.alarms_quiet >= 500);
 }
 
 TEST_CASE("seeds that found bugs stay good") {

@@ -68,7 +68,7 @@ client::SessionOptions draw_options(const Swarm& swarm, Prng& prng) {
 }
 
 EngineCluster::EngineCluster(World& world, Network& network, RaftOracle& raft, StoreOracle& store, const Swarm& swarm,
-                             const MakeProgram& make)
+                             const MakeProgram& make, const std::vector<std::string>& endpoints)
     : shared_{{world, network, {}, {}, 0}, swarm, raft, store, codec::BatchCodec(), {}, {}}, mesh_(shared_) {
   Prng draws = world.stream(5);
   raft::Membership membership;
@@ -82,8 +82,10 @@ EngineCluster::EngineCluster(World& world, Network& network, RaftOracle& raft, S
         std::make_unique<EngineNode>(shared_, mesh_, draw_config(swarm, id, draws), membership, draw_drift(swarm, draws));
   const std::size_t clients = draws.between(2, clients_max);
   for (Endpoint endpoint = client_endpoint_first; endpoint < client_endpoint_first + clients; ++endpoint) {
-    shared_.clients[endpoint] =
-        std::make_unique<SimClient>(shared_, endpoint, draw_options(swarm, draws), draw_drift(swarm, draws));
+    const std::int64_t drift_ppm = draw_drift(swarm, draws);
+    client::SessionOptions options = draw_options(swarm, draws);
+    options.endpoints.insert(options.endpoints.end(), endpoints.begin(), endpoints.end());
+    shared_.clients[endpoint] = std::make_unique<SimClient>(shared_, endpoint, options, drift_ppm);
     workloads_.push_back(make(shared_, *shared_.clients[endpoint], history_));
   }
   store.on_lease_ended = [this](LeaseId lease) {
@@ -203,10 +205,11 @@ void EngineCluster::ask(Endpoint node, engine::ClientBody body) {
   at(node).deliver(engine::ClientClosed{operator_link});
 }
 
-EngineNode& EngineCluster::add(MemberId id, const raft::Membership& known) {
+EngineNode& EngineCluster::add(MemberId id, const raft::Membership& known, const std::function<void(engine::Config&)>& configure) {
   Prng draws = shared_.world.stream(id.value());
   engine::Config config = draw_config(shared_.swarm, id, draws);
   config.client_address = record_of(id).client_address;
+  if (configure) configure(config);
   auto& node = shared_.nodes[id];
   node = std::make_unique<EngineNode>(shared_, mesh_, std::move(config), known, draw_drift(shared_.swarm, draws));
   return *node;

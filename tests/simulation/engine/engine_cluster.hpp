@@ -19,14 +19,16 @@ namespace conclave::sim {
 /// A cluster of real engines with real clients.
 class EngineCluster final : public Target {
  public:
-  EngineCluster(World& world, Network& network, RaftOracle& raft, StoreOracle& store, const Swarm& swarm, const MakeProgram& make);
+  /// Begins with `swarm.members` voters. Clients also know the `endpoints` of members that the caller adds.
+  EngineCluster(World& world, Network& network, RaftOracle& raft, StoreOracle& store, const Swarm& swarm, const MakeProgram& make,
+                const std::vector<std::string>& endpoints = {});
   ~EngineCluster() override;
 
   [[nodiscard]] EngineWorld& shared() { return shared_; }
   /// Asks this member something as an operator does, who does not wait for the answer.
   void ask(Endpoint node, engine::ClientBody body);
   /// One more member, which knows of these and does not run yet.
-  EngineNode& add(MemberId id, const raft::Membership& known);
+  EngineNode& add(MemberId id, const raft::Membership& known, const std::function<void(engine::Config&)>& configure = {});
   /// The nemesis wants the members changed.
   std::function<void(Prng&)> on_change_wanted = [](Prng&) {};
 

@@ -96,14 +96,18 @@ EngineNode::EngineNode(EngineWorld& shared, PeerMesh& mesh, engine::Config confi
     : shared_(shared),
       mesh_(mesh),
       config_(std::move(config)),
-      storage_(shared.world, shared.swarm.disk, config_.self.value(), bootstrap),
       door_(shared, config_.self.value(), *this),
       clock_(drift_ppm, Instant{} + seconds(config_.self.value() % 1000)),
       prng_(shared.world.stream(2000 + config_.self.value())),
       address_(record_of(config_.self).peer_address) {
-  storage_.deliver = [this](engine::Event event) { deliver(std::move(event)); };
-  storage_.on_set_durable = [this](Index durable) {
-    shared_.raft.saw_durable(id(), std::min(durable, engine_->core().status().committed), storage_.log_disk().image());
+  add_disk(bootstrap);
+}
+
+void EngineNode::add_disk(const raft::Membership& bootstrap) {
+  disks_.push_back(std::make_unique<SimStorage>(shared_.world, shared_.swarm.disk, id().value() + disks_.size(), bootstrap));
+  storage().deliver = [this](engine::Event event) { deliver(std::move(event)); };
+  storage().on_set_durable = [this](Index durable) {
+    shared_.raft.saw_durable(id(), std::min(durable, engine_->core().status().committed), storage().log_disk().image());
   };
 }
 
@@ -111,15 +115,15 @@ EngineNode::~EngineNode() = default;
 
 void EngineNode::boot() {
   if (gone_) return;
-  auto recovered = storage_.open(config_.machine, shared_.batches);
+  auto recovered = storage().open(config_.machine, shared_.batches);
   require(recovered.has_value(), [&] { return "member " + to_string(id()) + " does not start: " + recovered.error().message(); });
   shared_.raft.booted(id());
   shared_.world.trace().note("boot", {id().value(), recovered->raft.applied.value()});
-  state_watch_ = std::make_unique<WatchedState>(storage_.state(), shared_.store, id());
+  state_watch_ = std::make_unique<WatchedState>(storage().state(), shared_.store, id());
   log_watch_ = std::make_unique<WatchedLog>(
-      storage_.log(), shared_.raft, [this](Index index) { return engine_->core().term_at(index); },
+      storage().log(), shared_.raft, [this](Index index) { return engine_->core().term_at(index); },
       [this](const raft::Write& write) { shared_.on_log_write(*this, write); });
-  const engine::Ports ports{*log_watch_, *state_watch_, storage_.snapshots(), *this, door_, shared_.batches, shared_.events,
+  const engine::Ports ports{*log_watch_, *state_watch_, storage().snapshots(), *this, door_, shared_.batches, shared_.events,
                             passwords_, this};
   engine_ = std::make_unique<engine::Engine>(config_, std::move(*recovered), ports, log_, prng_.split(life_),
                                              clock_.local(shared_.world.now()));
@@ -142,7 +146,7 @@ void EngineNode::crash() {
   engine_.reset();
   state_watch_.reset();
   log_watch_.reset();
-  storage_.crash();
+  storage().crash();
   paused_ = false;
   clock_.thaw(shared_.world.now());
   inbox_.clear();
@@ -159,9 +163,24 @@ void EngineNode::leave() {
   gone_ = true;
 }
 
+void EngineNode::reinstall(const raft::Membership& bootstrap, std::string zone) {
+  require(gone_, [&] { return "member " + to_string(id()) + " is reinstalled while its directory is in use"; });
+  add_disk(bootstrap);
+  config_.incarnation = config_.incarnation.next();
+  config_.zone = std::move(zone);
+  known_.clear();
+  let_in_ = {};
+  gone_ = false;
+}
+
+bool EngineNode::knows(const EngineNode& other) const {
+  const auto known = known_.find(other.id());
+  return known != known_.end() && (known->second.incarnation.is_zero() || known->second.incarnation == other.config_.incarnation);
+}
+
 bool EngineNode::finds(const EngineNode& other) const {
   const auto known = known_.find(other.id());
-  return known == known_.end() || known->second == other.address();
+  return known == known_.end() || known->second.peer_address == other.address();
 }
 
 std::optional<Instant> EngineNode::heard(MemberId other) const {
@@ -243,6 +262,7 @@ void EngineNode::run() {
   engine_->run_once(clock_.local(shared_.world.now()));
   door_.pass_ended();
   observe(before);
+  shared_.on_pass(*this);
   heard_ = raft::Stamp();
   if (const auto finished = engine_->finished()) return end(*finished);
   const Instant deadline = clock_.when(engine_->next_deadline(), shared_.world.now());
@@ -264,7 +284,7 @@ void EngineNode::observe(raft::Stamp before) {
 
 void EngineNode::send(MemberId to, engine::PeerMessage message) {
   if (const auto* raft = std::get_if<raft::Message>(&message))
-    shared_.raft.saw_message(id(), engine_->core(), storage_.log_disk().image(), to, *raft);
+    shared_.raft.saw_message(id(), engine_->core(), storage().log_disk().image(), to, *raft);
   if (mesh_.linked(id(), to) && finds(*shared_.nodes.at(to))) found_on_[to] = mesh_.link(id(), to);
   if (!mesh_.linked(id(), to) || found_on_[to] != mesh_.link(id(), to)) {
     shared_.world.after(Duration(0), "unreachable", [this, to, life = life_] {
@@ -278,9 +298,10 @@ void EngineNode::send(MemberId to, engine::PeerMessage message) {
   // all.
   const std::uint64_t link = std::holds_alternative<raft::Message>(message) ? 0 : mesh_.link(id(), to);
   auto arrived = std::make_shared<bool>(false);
-  shared_.network.send(id().value(), to.value(), [this, to, link, arrived = std::move(arrived), bytes = std::move(frame)] {
-    EngineNode& peer = *shared_.nodes.at(to);
-    if (!peer.is_up() || !mesh_.linked(id(), to)) return;
+  EngineNode& peer = *shared_.nodes.at(to);
+  const std::pair directories(config_.incarnation, peer.config_.incarnation);
+  shared_.network.send(id().value(), to.value(), [this, &peer, to, link, directories, arrived, bytes = std::move(frame)] {
+    if (!peer.is_up() || !mesh_.linked(id(), to) || directories != std::pair(config_.incarnation, peer.config_.incarnation)) return;
     if (link != 0 && (*arrived || mesh_.link(id(), to) != link)) return;
     *arrived = true;
     peer.receive(id(), bytes);
@@ -296,7 +317,7 @@ void EngineNode::receive(MemberId from, const std::string& bytes) {
 
 void EngineNode::set_members(const raft::Membership& membership) {
   known_.clear();
-  for (const auto& member : membership.members) known_[member.id] = member.peer_address;
+  for (const auto& member : membership.members) known_[member.id] = member;
 }
 
 }  // namespace conclave::sim

@@ -33,11 +33,11 @@ class EngineNode final : public engine::PeerLinks, public engine::Worker, public
   [[nodiscard]] bool is_up() const { return engine_ != nullptr; }
   [[nodiscard]] bool is_paused() const override { return paused_; }
   [[nodiscard]] const engine::Engine* engine() const override { return engine_.get(); }
-  [[nodiscard]] SimStorage& storage() { return storage_; }
+  [[nodiscard]] SimStorage& storage() { return *disks_.back(); }
   [[nodiscard]] ClientDoor& door() { return door_; }
   [[nodiscard]] const engine::Config& config() const override { return config_; }
-  /// Whether this member's membership names `other`.
-  [[nodiscard]] bool knows(MemberId other) const { return known_.contains(other); }
+  /// Whether this member's membership names `other`, and no other data directory of it.
+  [[nodiscard]] bool knows(const EngineNode& other) const;
   /// Whether it would find `other` where its membership says. Who is not in there comes by itself.
   [[nodiscard]] bool finds(const EngineNode& other) const;
   /// Where others reach it.
@@ -47,8 +47,10 @@ class EngineNode final : public engine::PeerLinks, public engine::Worker, public
 
   void boot();
   void crash();
-  /// It ends and never comes back: it was removed, or its disk is lost.
+  /// It ends, and its data directory is never used again: it was removed, or its disk is lost.
   void leave();
+  /// A member that has left gets an empty data directory with a new incarnation, and may boot again.
+  void reinstall(const raft::Membership& bootstrap, std::string zone);
   [[nodiscard]] bool is_gone() const { return gone_; }
   /// From its next start on.
   void move_to(std::string address) { address_ = std::move(address); }
@@ -72,6 +74,7 @@ class EngineNode final : public engine::PeerLinks, public engine::Worker, public
   void set_members(const raft::Membership& membership) override;
 
  private:
+  void add_disk(const raft::Membership& bootstrap);
   void receive(MemberId from, const std::string& frame);
   void wake(Instant when);
   void run();
@@ -82,7 +85,7 @@ class EngineNode final : public engine::PeerLinks, public engine::Worker, public
   EngineWorld& shared_;
   PeerMesh& mesh_;
   engine::Config config_;
-  SimStorage storage_;
+  std::vector<std::unique_ptr<SimStorage>> disks_;  // the last is in use; scheduled actions still point to the others
   ClientDoor door_;
   NodeClock clock_;
   Prng prng_;
@@ -95,7 +98,7 @@ class EngineNode final : public engine::PeerLinks, public engine::Worker, public
   std::unique_ptr<engine::Engine> engine_;
   PlainPasswords passwords_{[this](engine::Event event) { deliver(std::move(event)); }};
   std::string address_;
-  std::map<MemberId, std::string> known_;  // and where they are
+  std::map<MemberId, raft::Member> known_;
   std::map<MemberId, Instant> heard_from_;
   std::map<MemberId, std::uint64_t> found_on_;  // this link, which lasts when a new address is announced
   Index let_in_;

@@ -25,6 +25,8 @@ struct EngineWorld : ClientWorld {
   std::map<MemberId, std::unique_ptr<EngineNode>> nodes;
   /// A member is about to write this to its log: a place for an oracle.
   std::function<void(const EngineNode&, const raft::Write&)> on_log_write = [](const EngineNode&, const raft::Write&) {};
+  /// A member's engine has finished a pass: a place for an oracle.
+  std::function<void(const EngineNode&)> on_pass = [](const EngineNode&) {};
 };
 
 [[nodiscard]] raft::Member record_of(MemberId id);

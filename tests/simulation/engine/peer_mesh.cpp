@@ -11,15 +11,15 @@ bool PeerMesh::reachable(MemberId one, MemberId other) const {
 /// As the transport has it: of two members the one with the older membership learns from the other that it joined since, or that it
 /// was removed.
 static bool lets_in(const EngineNode& one, const EngineNode& other) {
-  return one.knows(other.id()) || other.knows_members_since() > one.knows_members_since();
+  return one.knows(other) || other.knows_members_since() > one.knows_members_since();
 }
 
 void PeerMesh::tell_removed(EngineNode& one, const EngineNode& other) {
   const raft::Core& core = other.engine()->core();
   const Index known = one.knows_members_since();
-  const bool was_member = one.knows(one.id()) || !known.is_zero();
+  const bool was_member = one.knows(one) || !known.is_zero();
   const bool newer = core.membership_committed() && core.membership_index() > known;
-  if (was_member && newer && !other.knows(one.id()) && one.finds(other)) one.leave();
+  if (was_member && newer && !other.knows(one) && one.finds(other)) one.leave();
 }
 
 void PeerMesh::look() {
@@ -35,14 +35,14 @@ void PeerMesh::look_at(const Pair& pair) {
     tell_removed(one, other);
     if (one.is_up()) tell_removed(other, one);
   }
-  const bool wanted = one.is_up() && other.is_up() && (one.knows(pair.second) || other.knows(pair.first)) && lets_in(one, other) &&
+  const bool wanted = one.is_up() && other.is_up() && (one.knows(other) || other.knows(one)) && lets_in(one, other) &&
                       lets_in(other, one);
   const bool works = wanted && reachable(pair.first, pair.second) && (one.finds(other) || other.finds(one));
   if (!links_.contains(pair)) {
     if (!works || closing_.contains(pair)) return;
     links_[pair] = ++made_;
-    one.deliver(engine::PeerConnected{pair.second, incarnation_of(pair.second)});
-    other.deliver(engine::PeerConnected{pair.first, incarnation_of(pair.first)});
+    one.deliver(engine::PeerConnected{pair.second, other.config().incarnation});
+    other.deliver(engine::PeerConnected{pair.first, one.config().incarnation});
     return;
   }
   if (works) {
