@@ -1,6 +1,6 @@
 # The chart in a stand-in cluster: installation, upgrades, scaling and a lost volume. ./dev test-kubernetes runs the rest of this folder.
 # The image has no room for a sanitizer's libraries, and Python cannot load a library that needs them.
 if(NOT CONCLAVE_SANITIZE)
-  conclave_script_test(kubernetes chart_test.py ALONE TIMEOUT 900 ARGS "${bin}" 1 2 3)
+  conclave_script_test(kubernetes chart_test.py ALONE TIMEOUT 900 ARGS "${bin}" Everyday)
   conclave_script_test(kubernetes_templates templates_test.py TIMEOUT 900 ARGS "${bin}")
 endif()

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The chart in a stand-in cluster (standin/__init__.py), while clients check their history (history.py).
 
-    chart_test.py BIN_DIR [NUMBER or WORD...]      the tests with one of these numbers, or words in their names; default: all
+    chart_test.py BIN_DIR [NUMBER or WORD...]      the tests with one of these numbers, or words in their or their classes' names; default: all
 """
 import contextlib
 import os
@@ -10,10 +10,11 @@ import socket
 import ssl
 import subprocess
 import sys
+import tempfile
 import time
 import unittest
 
-from harness import Failure
+from harness import Certificates, Failure
 from history import History
 from release import BY_CERTIFICATE, CLIENT_PORT, NAME, PEER_PORT, PODS, Release
 from standin import bucket, isolation, programs
@@ -43,6 +44,7 @@ class ChartTest(unittest.TestCase):
         cls.release = Release(cls.cluster, cls.programs)
         cls.release.uninstall()
         cls.cluster.delay_names(cls.name_delay)
+        cls.prepare()
         try:
             began = time.monotonic()
             cls.release.install(cls.values)
@@ -52,6 +54,10 @@ class ChartTest(unittest.TestCase):
         except Exception:
             print(cls.cluster.describe(), flush=True)
             raise
+
+    @classmethod
+    def prepare(cls):
+        """Makes what `values` refer to."""
 
     def run(self, result=None):
         began, earlier = time.monotonic(), len(result.failures) + len(result.errors)
@@ -93,17 +99,24 @@ class ChartTest(unittest.TestCase):
         now = time.monotonic()
         self.cluster.wait("the clients are served", lambda: history.served_since(now))
 
-    def await_whole(self, count=3, spares=(), timeout=60):
+    def await_whole(self, count=3, learners=(), timeout=60):
         """The declared members, and no others, have ready pods, are in the cluster in their roles, and serve reads."""
-        everybody = voters(count) | set(spares)
+        everybody = voters(count) | set(learners)
 
         def is_whole():
             if not self.release.pods().keys() == self.release.ready_pods() == everybody:
                 return False
-            learners = {name: member["isLearner"] for name, member in self.release.members().items()}
-            return learners == {name: name in spares for name in everybody} and self.release.attempt("health", timeout="2s").returncode == 0
+            roles = {name: member["isLearner"] for name, member in self.release.members().items()}
+            return roles == {name: name in learners for name in everybody} and self.release.attempt("health", timeout="2s").returncode == 0
 
         self.cluster.wait(f"the cluster consists of {sorted(everybody)}", is_whole, timeout, details=lambda: self.release.attempt("status", "--cluster"))
+
+    def await_certificate(self):
+        """Returns the certificate of the members' Secret, once all of them present it to clients and to each other."""
+        wanted = ssl.PEM_cert_to_DER_cert(self.release.secret("tls")["tls.crt"].decode())
+        self.cluster.wait("all members present the certificate",
+                          lambda: all(self.release.certificate(pod, port) == wanted for pod in voters(3) for port in (CLIENT_PORT, PEER_PORT)))
+        return wanted
 
     def assert_access_is_controlled(self):
         for settings, error in ((BY_CERTIFICATE, "permission denied"), ({"user": self.release.login.user}, "unauthenticated")):  # with root's password
@@ -142,15 +155,10 @@ class ChartTest(unittest.TestCase):
             self.assertEqual({pod["spec"]["containers"][0]["image"].partition(":")[2] for pod in self.release.pods().values()}, {"next"})
 
     def change_certificates(self):
-        def presented():
-            return {self.release.certificate(pod, port) for pod in voters(3) for port in (CLIENT_PORT, PEER_PORT)}
-
-        old, pods = presented(), self.uids()
+        old, pods = self.await_certificate(), self.uids()
         with self.no_call_fails():
             self.release.upgrade({"tls.generated.serial": 2}, "--wait")
-            new = {ssl.PEM_cert_to_DER_cert(self.release.secret("tls")["tls.crt"].decode())}
-            self.assertNotEqual(new, old)
-            self.cluster.wait("all members present the new certificate", lambda: presented() == new)
+            self.assertNotEqual(self.await_certificate(), old)
             self.release.fetch_credentials()
         self.assertEqual(self.uids(), pods)
 
@@ -186,7 +194,7 @@ class ChartTest(unittest.TestCase):
 
     def lose_the_leaders_zone(self):
         spare = f"{NAME}-spare-0"
-        self.await_whole(spares=[spare])
+        self.await_whole(learners=[spare])
         with self.history() as history:
             leader = self.release.leader()
             zone, others = self.release.zone_of(leader), voters(3) - {leader}
@@ -205,7 +213,7 @@ class ChartTest(unittest.TestCase):
             pause = history.longest_pause()
             began = time.monotonic()
             self.cluster.set_zone_lost(zone, False)
-            self.await_whole(spares=[spare], timeout=120)
+            self.await_whole(learners=[spare], timeout=120)
             self.report(f"writes paused for {pause:.2f} s; {leader} votes again {time.monotonic() - began:.0f} s after its zone returned")
             self.cluster.wait("there is no alarm", lambda: alarms() == [[], []])
         self.assertEqual(history.lost_writes(), [])
@@ -246,6 +254,52 @@ class Everyday(ChartTest):
 
     def test_3_a_pod_that_loses_its_volume_is_back_within_a_minute(self):
         self.replace_pod_and_volume()
+
+
+class OwnCertificates(ChartTest):
+    values = {**QUICK, "tls.existingSecret": f"{NAME}-tls"}
+
+    @classmethod
+    def prepare(cls):
+        hosts = ",".join(f"DNS:{name}.default.svc.cluster.local" for name in (f"*.{NAME}-peers", f"{NAME}-peers", NAME))
+        cls.old, cls.new = (Certificates(tempfile.mkdtemp(dir=cls.cluster.directory), f"{NAME}-client") for _ in range(2))
+        for authority in (cls.old, cls.new):
+            authority.issue(f"{NAME}-member", hosts)
+        cls.update([cls.old], cls.old)
+
+    @classmethod
+    def update(cls, trusted, issuer):
+        for secret, name in (("tls", f"{NAME}-member"), ("client-tls", f"{NAME}-client")):
+            files = {"ca.crt": [authority.ca for authority in trusted], "tls.crt": [issuer.certificate(name)], "tls.key": [issuer.key(name)]}
+            cls.release.set_secret(secret, {key: "".join(pathlib.Path(path).read_text() for path in paths) for key, paths in files.items()})
+
+    def await_acceptance(self, issuer, accepted):
+        client = {"cert": issuer.certificate(f"{NAME}-client"), "key": issuer.key(f"{NAME}-client"), "timeout": "1s", **BY_CERTIFICATE}
+        for pod in voters(3):
+            self.cluster.wait(f"{pod} has read its Secret", lambda: (self.release.attempt("status", **client, **self.release.endpoint(pod)).returncode == 0) == accepted)
+
+    def test_2_no_call_fails_when_the_authority_changes(self):
+        with self.no_call_fails():
+            self.update([self.old, self.new], self.old)
+            self.release.fetch_credentials()
+            self.await_acceptance(self.new, True)
+            self.update([self.old, self.new], self.new)
+            self.release.fetch_credentials()
+            self.await_certificate()
+            self.update([self.new], self.new)
+            self.release.fetch_credentials()
+            self.await_acceptance(self.old, False)
+            self.cluster.kubectl("delete", "pod", self.release.leader())  # so that the members make new connections
+            self.await_whole()
+
+    def test_2_no_call_fails_when_spares_and_replicas_come_and_go(self):
+        learners = [f"{NAME}-spare-0", f"{NAME}-replica-0", f"{NAME}-replica-1"]
+        with self.no_call_fails():
+            for _ in range(2):  # the second time on the volumes of the first
+                self.release.upgrade({"spares": 1, "replicas": 2}, "--wait")
+                self.await_whole(learners=learners)
+                self.release.upgrade({"spares": 0, "replicas": 0}, "--wait")
+                self.await_whole()
 
 
 class LostZone(ChartTest):
@@ -291,9 +345,8 @@ class LostCluster(ChartTest):
     values = {**QUICK, "backup.to": location, "backup.endpoint": bucket.ENDPOINT, "backup.credentialsSecret": bucket.SECRET}
 
     @classmethod
-    def setUpClass(cls):
+    def prepare(cls):
         bucket.start_bucket(cls.cluster)
-        super().setUpClass()
 
     def test_6_everything_is_restored_from_the_bucket_up_to_the_last_second(self):
         users = self.release.ctl("user", "list")
@@ -355,7 +408,7 @@ def select(words):
     tests = [kind(name) for kind in ChartTest.__subclasses__() for name in vars(kind) if name.startswith("test_")]
 
     def matches(test, word):
-        return (f"test_{word}_" if word.isdigit() else word) in test._testMethodName
+        return (f"test_{word}_" if word.isdigit() else word) in test.id()
 
     if unknown := [word for word in words if not any(matches(test, word) for test in tests)]:
         sys.exit("\n  ".join([f"no test matches {', '.join(unknown)}; the tests are:", *(test._testMethodName for test in tests)]))

@@ -42,6 +42,8 @@ class Login:
     files: pathlib.Path
     user: str
     password: str
+    # Held to change the files, and to open a client, which would fail if it read a certificate and the key of the next one.
+    files_lock: threading.Lock = dataclasses.field(default_factory=threading.Lock)
 
 
 class Client:
@@ -54,7 +56,8 @@ class Client:
                            tls_key_file=key, follow_restore=follow_restore)
         if by_password:  # not for all clients, because checking a password costs a member 0.2 s
             options.user, options.password = login.user.encode(), login.password.encode()
-        self._client = self._make("client_open", byref(options))
+        with login.files_lock:
+            self._client = self._make("client_open", byref(options))
 
     def __enter__(self) -> "Client":
         return self

@@ -32,7 +32,7 @@ def _flags(values: Values) -> list[str]:
 class Release:
     def __init__(self, cluster: StandIn, programs: pathlib.Path) -> None:
         self._cluster, self._programs = cluster, programs
-        self._files = pathlib.Path(tempfile.mkdtemp(dir=cluster.directory))
+        self._files = pathlib.Path(tempfile.mkdtemp(dir=cluster.directory)) / "current"
         self.login = Login(programs.parent / "lib/libconclave.so", f"{NAME}.default.svc.cluster.local:{CLIENT_PORT}", self._files, "writer", "of-the-writer")
 
     def helm(self, *words: object) -> str:
@@ -53,11 +53,19 @@ class Release:
     def secret(self, name: str) -> dict[str, bytes]:
         return {key: base64.b64decode(text) for key, text in self._cluster.items("secrets")[f"{NAME}-{name}"]["data"].items()}
 
+    def set_secret(self, name: str, files: Mapping[str, str]) -> None:
+        """Creates or replaces a Secret that `uninstall` deletes."""
+        self._cluster.kubectl("apply", "-f", "-", stdin=json.dumps({
+            "apiVersion": "v1", "kind": "Secret", "metadata": {"name": f"{NAME}-{name}", "labels": {"app.kubernetes.io/instance": NAME}}, "stringData": files}))
+
     def fetch_credentials(self) -> None:
         """Copies the client certificate and root's password from their Secrets, for the clients of the test."""
+        new = pathlib.Path(tempfile.mkdtemp(dir=self._files.parent))
         for name, data in {**self.secret("client-tls"), **self.secret("root")}.items():
-            (self._files / "new").write_bytes(data)
-            (self._files / "new").rename(self._files / name)
+            (new / name).write_bytes(data)
+        with self.login.files_lock:
+            (self._files.parent / "link").symlink_to(new)
+            (self._files.parent / "link").rename(self._files)
 
     def add_users(self) -> None:
         (self._files / "writer").write_text(self.login.password)

@@ -37,7 +37,7 @@ def is_ready(item: Object) -> bool:
 
 
 class Api:
-    """Uses the only cluster and user of a kubeconfig in JSON. Each thread has its own connection."""
+    """Uses the only cluster and user of a kubeconfig in JSON. Any thread may call it."""
 
     def __init__(self, kubeconfig: pathlib.Path) -> None:
         config = json.loads(kubeconfig.read_text())
@@ -45,22 +45,31 @@ class Api:
         self._address = urllib.parse.urlsplit(cluster["server"]).netloc
         self._tls = ssl.create_default_context(cafile=cluster["certificate-authority"])
         self._headers = {"Authorization": f"Bearer {config['users'][0]['user']['token']}"}
-        self._local = threading.local()
+        self._idle: list[tuple[http.client.HTTPSConnection, float]] = []  # with the time of their last use
 
     def _connect(self, timeout: float | None) -> http.client.HTTPSConnection:
         return http.client.HTTPSConnection(self._address, context=self._tls, timeout=timeout)
 
+    def close(self) -> None:
+        while self._idle:
+            self._idle.pop()[0].close()
+
     def request(self, method: str, path: str, body: Object | None = None) -> bytes:
         """Raises ApiError unless the status is 2xx. A PATCH is a strategic merge."""
-        # The server closes connections that are idle for 90 s.
-        if time.monotonic() > getattr(self._local, "fresh_until", 0):
-            self._local.connection = self._connect(TIMEOUT)
-        self._local.fresh_until = 0
+        try:
+            connection, used = self._idle.pop()
+            if time.monotonic() - used > 30:  # the server closes it after 90 s
+                connection.close()
+        except IndexError:
+            connection = self._connect(TIMEOUT)
         kind = "application/strategic-merge-patch+json" if method == "PATCH" else "application/json"
-        self._local.connection.request(method, path, body and json.dumps(body), {**self._headers, "Content-Type": kind})
-        response = self._local.connection.getresponse()
-        text = response.read()
-        self._local.fresh_until = time.monotonic() + 30
+        with contextlib.ExitStack() as on_error:
+            on_error.callback(connection.close)
+            connection.request(method, path, body and json.dumps(body), {**self._headers, "Content-Type": kind})
+            response = connection.getresponse()
+            text = response.read()
+            on_error.pop_all()
+        self._idle.append((connection, time.monotonic()))
         if response.status >= 300:
             raise ApiError(response.status, f"{method} {path}: {text.decode()}")
         return text

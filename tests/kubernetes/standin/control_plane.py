@@ -45,6 +45,11 @@ class ControlPlane(Group[Process]):
             self.api = Api(self.config)  # fails until the server has written its certificate
         return self.api.request("GET", "/readyz") == b"ok"
 
+    def close(self, failed: bool = False) -> None:
+        if hasattr(self, "api"):
+            self.api.close()
+        super().close(failed)
+
     def start_controllers(self, *flags: object) -> None:
         self.spawn("controllers", ["kube-controller-manager", "--kubeconfig", self.config, "--leader-elect=false", "--secure-port", 0, *flags])
 
