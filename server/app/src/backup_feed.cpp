@@ -149,6 +149,8 @@ uploader::Member::Now BackupFeed::current_state() const {
   now.timeline = engine_.timeline().id;
   now.founding = engine_.timeline().founding;
   now.adopted = engine_.timeline().adopted;
+  now.parent_cluster = engine_.timeline().parent_cluster;
+  now.parent = engine_.timeline().parent;
   for (const raft::Member& member : engine_.core().membership().members) now.incarnations.push_back(member.incarnation);
   now.first_use = status.term == first_use_term_;
   now.stopping = drain_until_.has_value();

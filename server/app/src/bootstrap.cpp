@@ -16,6 +16,7 @@
 
 #include "conclave/app/identity.hpp"
 #include "conclave/engine/member_id.hpp"
+#include "conclave/storage/replacement.hpp"
 #include "conclave/storage/storage.hpp"
 #include "conclave/transport/transport.hpp"
 #include "settings.hpp"
@@ -238,7 +239,7 @@ MemberId id_in(const std::vector<conclave::Member>& members, const Options& opti
 Result<void> add_self(Client& client, const Options& options, const std::vector<conclave::Member>& members) {
   const auto known = std::ranges::find(members, options.name, &conclave::Member::name);
   if (known == members.end())
-    return submit_and_wait(client, Ask{Ask::MemberAdd{options.name, options.advertise_peer, options.standby}});
+    return submit_and_wait(client, Ask{Ask::MemberAdd{options.name, options.advertise_peer, options.standby, options.replica}});
   if (known->voter || known->peer_address == options.advertise_peer) return {};
   return client.member_update(options.name, options.advertise_peer);
 }
@@ -358,6 +359,17 @@ Result<FirstStart> bootstrap_alone(Options& options) {
 
 }  // namespace
 
+std::vector<InitialMember> known_members(const Options& options) {
+  std::vector<InitialMember> members = options.initial_cluster;
+  if (!options.recover_from.name.empty()) members.push_back(options.recover_from);
+  return members;
+}
+
+std::optional<TlsOptions> client_tls_of(const Options& options) {
+  if (options.client_tls.cert_file.empty()) return std::nullopt;
+  return TlsOptions{options.client_tls.trusted_ca_file, options.client_tls.cert_file, options.client_tls.key_file, {}};
+}
+
 Result<Client> join_client(const Options& options, const std::vector<std::string>& endpoints) {
   ClientOptions client;
   client.endpoints = endpoints;
@@ -365,12 +377,13 @@ Result<Client> join_client(const Options& options, const std::vector<std::string
   client.request_timeout = std::chrono::seconds(30);
   client.user = options.join_user;
   client.password_file = options.join_password_file;
-  if (!options.client_tls.cert_file.empty())
-    client.tls = TlsOptions{options.client_tls.trusted_ca_file, options.client_tls.cert_file, options.client_tls.key_file, {}};
+  client.tls = client_tls_of(options);
   return Client::open(std::move(client));
 }
 
-Result<FirstStart> find_cluster(Options& options, LogSink& log) {
+Result<FirstStart> find_cluster(Options& options, MetricsPort* metrics_port, LogSink& log) {
+  if (auto finished = storage::finish_replacement(options.data_dir); !finished.has_value()) return fail(finished.error());
+  if (auto recovered = recover_if_due(options, metrics_port, log); !recovered.has_value()) return fail(recovered.error());
   const auto owner = storage::owner_of(options.data_dir);
   if (!owner.has_value()) return fail(owner.error());
   if (owner->has_value()) {
@@ -382,7 +395,7 @@ Result<FirstStart> find_cluster(Options& options, LogSink& log) {
     if (!options.restore_from.empty()) log.info("--restore-from is not used: this member has data");
     return FirstStart{};
   }
-  if (options.members_given) return start_as_listed(options, log);
+  if (options.members_given) return start_as_listed(options, metrics_port, log);
   if (!options.join_endpoints.empty()) {
     if (auto joined = join(options, log); !joined.has_value())
       return fail(joined.error().code, "--join: " + joined.error().context);

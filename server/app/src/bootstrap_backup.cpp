@@ -3,6 +3,7 @@
 
 #include "bootstrap.hpp"
 #include "conclave/archive/archive.hpp"
+#include "conclave/archive/succession.hpp"
 #include "conclave/backup/archive_names.hpp"
 #include "conclave/backup/key.hpp"
 #include "conclave/backup/snapshot_file.hpp"
@@ -29,17 +30,21 @@ bool is_same_location(const std::string& one, const std::string& other) {
   return trimmed(one) == trimmed(other) || std::filesystem::equivalent(one, other, ignored);
 }
 
-/// The highest index in the names of a continuous backup's files; nothing: it has no files.
+/// The backup of the newest timeline at `location`.
+Result<std::unique_ptr<archive::Archive>> open_newest(const std::string& location, const Options& options) {
+  return archive::newest_location(location, options.backup_endpoint).and_then([&](const std::string& newest) {
+    return archive::open_archive(newest, options.backup_endpoint);
+  });
+}
+
+/// How far that backup reaches; nothing: no cluster has written to `location`.
 Result<std::optional<Index>> newest_index_in(const std::string& location, const Options& options) {
-  const auto archive = archive::open_archive(location, options.backup_endpoint);
+  const auto place = archive::newest_location(location, options.backup_endpoint);
+  if (!place) return fail(place.error());
+  const auto archive = archive::open_archive(*place, options.backup_endpoint);
   if (!archive) return fail(archive.error());
-  const auto names = (*archive)->list();
-  if (!names) return fail(names.error());
-  const backup::ArchiveFiles files(*names);
-  if (files.segments.empty() && files.parts.empty()) return std::nullopt;
-  Index newest = files.segments.empty() ? Index() : std::max(files.segments.back().first, files.segments.back().last);
-  for (const backup::SnapshotPartName& part : files.parts)
-    if (part.end) newest = std::max(newest, part.index);
+  auto newest = archive::newest_index_in(**archive);
+  if (newest && !*newest && *place != location) return std::optional(Index());
   return newest;
 }
 
@@ -66,7 +71,7 @@ Result<restore::RestoredState> read_etcd_data(const Options& options, const back
 Result<restore::RestoredState> read_backup(const Options& options, const backup::Key* key) {
   if (restore::is_etcd_source(options.restore_from)) return read_etcd_data(options, key);
   if (is_snapshot_file(options.restore_from)) return restore::state_of_snapshot(options.restore_from, key);
-  const auto archive = archive::open_archive(options.restore_from, options.backup_endpoint);
+  const auto archive = open_newest(options.restore_from, options);
   if (!archive) return fail(archive.error());
   // Nobody reads a warning of an unattended start.
   const auto discontinued = restore::discontinuation_of(**archive);
@@ -85,24 +90,23 @@ void log_restored(const Options& options, const restore::RestoredState& state, L
                                                      {"cluster", to_string(state.cluster)},
                                                      {"timeline", to_string(state.timeline)}});
   for (const std::string& warning : state.warnings) log.warning("restore", {{"warning", warning}});
-  if (is_same_location(options.backup_to, options.restore_from))
-    log.warning("restore", {{"warning", "the restored cluster cannot continue the old backup; set --backup-to to a new location"}});
 }
 
-/// The restored cluster cannot continue that backup, so its writes are elsewhere or nowhere. After the next disaster the same
-/// options would silently bring back the old state.
+/// If the newest backup has the mark, the cluster that was restored from it never began its own. The same options would silently
+/// bring back the old state, and use that cluster's revisions again.
 std::string obstacle_to_restoring_again(const Options& options) {
-  const auto archive = archive::open_archive(options.backup_to, options.backup_endpoint);
+  const auto archive = open_newest(options.backup_to, options);
   const auto marks = archive ? (*archive)->list_files(restored_mark) : fail(archive.error());
   if (!marks) return "cannot read " + options.backup_to + ": " + marks.error().context;
   if (marks->empty()) return {};
-  return options.backup_to + " was restored before (" + marks->front().name +
-         ") and lacks all later writes; set --backup-to to a new location, and --restore-from to the restored cluster's own "
-         "backup, or to this backup if that cluster had none";
+  return (*archive)->location() +
+         " was restored before and lacks all later writes; set --restore-from to the restored cluster's own backup, or, if it had "
+         "none, delete the file " +
+         marks->front().name + " there";
 }
 
 Result<void> mark_as_restored(const Options& options, ClusterId cluster) {
-  const auto archive = archive::open_archive(options.backup_to, options.backup_endpoint);
+  const auto archive = open_newest(options.backup_to, options);
   if (!archive) return fail(archive.error());
   return (*archive)->put(std::string(restored_mark) + to_string(cluster), "A cluster was founded from this backup.\n");
 }
@@ -129,7 +133,7 @@ BackupCheck check_backups(const Options& options) {
                      " holds the backup of a cluster: its parent directory is missing; mount or create it, or correct --backup-to";
   } else if (*newest) {
     check.obstacle = options.backup_to + " holds the backup of a cluster; to restore it, start every member with --restore-from " +
-                     options.backup_to + " and a new --backup-to; to start an empty cluster, set --backup-to to an empty location";
+                     options.backup_to + "; to start an empty cluster, set --backup-to to an empty location";
   }
   return check;
 }
@@ -155,11 +159,16 @@ Result<void> bootstrap_from_backup(const Options& options, const engine::start::
   }
   log_restored(options, *state, log);
   const std::uint64_t margin = restore::default_margin_of(*state);
+  const backup::History parent{state->cluster, state->timeline};
   auto cluster = restore::plan_cluster(options.cluster_token, options.initial_cluster, std::move(*state), margin);
   if (!cluster) return fail(cluster.error());
   // The others get the state from this member, so the id need not follow from it and can be one that never repeats.
   cluster->id = step.cluster;
   cluster->membership.members = step.membership.members;
+  if (!parent.timeline.is_zero()) {
+    cluster->membership.timeline.parent_cluster = parent.cluster;
+    cluster->membership.timeline.parent = parent.timeline;
+  }
   if (auto written = restore::write_member(*cluster, options.name, options.data_dir, log); !written) return written;
   if (!is_same_location(options.backup_to, options.restore_from)) return {};
   if (const auto marked = mark_as_restored(options, step.cluster); !marked)

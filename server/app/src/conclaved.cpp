@@ -14,6 +14,7 @@
 #include "conclave/app/password_worker.hpp"
 #include "conclave/codec/batch_codec.hpp"
 #include "conclave/codec/event_codec.hpp"
+#include "conclave/credentials.hpp"
 #include "conclave/engine/member_id.hpp"
 #include "conclave/gateway/gateway.hpp"
 #include "conclave/protocol/version.hpp"
@@ -24,9 +25,11 @@
 #include "engine_driver.hpp"
 #include "event_relay.hpp"
 #include "metrics_port.hpp"
+#include "rejoin.hpp"
 #include "scheduling.hpp"
 #include "service_manager.hpp"
 #include "settings.hpp"
+#include "zone.hpp"
 
 namespace conclave::app {
 namespace {
@@ -37,6 +40,29 @@ void exit_on_signals_during_start() {
   for (const int signal : {SIGTERM, SIGINT}) std::signal(signal, [](int) { ::_exit(exit_ok); });
   std::signal(SIGHUP, SIG_IGN);
 }
+
+/// Once the loop has ended, nobody takes the signals that the transport queues, and closing the files may take long.
+void exit_on_signals_during_stop(transport::Transport& transport) {
+  transport.on_signals({}, {});  // else its destructor would restore the default, which process 1 ignores
+  for (const int signal : {SIGTERM, SIGINT}) std::signal(signal, [](int) { ::_exit(exit_failed); });
+  std::signal(SIGHUP, SIG_IGN);
+}
+
+/// Empty without --root-password-file.
+Result<std::string> root_password(const Options& options) {
+  if (options.root_password_file.empty()) return std::string();
+  auto password = read_password(options.root_password_file);
+  if (!password.has_value()) return fail(password.error().code, "--root-password-file: " + password.error().context);
+  return password;
+}
+
+/// The end of a transport restores the default actions of its signals, while closing the storage may still take seconds.
+struct SignalReset {
+  bool is_wanted = false;
+  ~SignalReset() {
+    if (is_wanted) exit_on_signals_during_start();
+  }
+};
 
 std::uint64_t random_seed() {
   std::random_device device;
@@ -154,10 +180,13 @@ class Member {
 
   Result<void> open(const FirstStart& first);
   Error run();
+  /// After run(): set if the member has --members and its cluster has gone on without it, unless it was told to stop.
+  [[nodiscard]] std::optional<Exclusion> exclusion() const { return signalled_ ? std::nullopt : exclusion_; }
 
  private:
   void on_signal(int signal);
   void leave(const Error& outcome);
+  [[nodiscard]] std::unique_ptr<ExclusionWatch> watch_for_exclusion();
   Result<void> open_http();
   Result<void> open_backup();
   [[nodiscard]] engine::ClientLinks& client_links();
@@ -178,8 +207,9 @@ class Member {
   Incarnation incarnation_;
   monitoring::Meter meter_{transport::Transport::clock};
   std::unique_ptr<storage::Storage> storage_;
+  SignalReset signal_reset_;
   std::unique_ptr<transport::Transport> transport_;
-  std::unique_ptr<monitoring::ReadProbe> probe_;  // null: without a metrics port
+  std::unique_ptr<monitoring::ReadProbe> probe_;  // null: no port serves health checks
   std::unique_ptr<gateway::Gateway> gateway_;  // null: without HTTP
   std::unique_ptr<PasswordWorker> passwords_;
   ApplyWorker worker_{[this](engine::Event event) { relay_.post(std::move(event)); }};
@@ -191,6 +221,8 @@ class Member {
   std::unique_ptr<BackupFeed> feed_;
   std::unique_ptr<uploader::Uploader> backup_;
   bool shutting_down_ = false;
+  bool signalled_ = false;
+  std::optional<Exclusion> exclusion_;
 };
 
 Result<void> Member::open(const FirstStart& first) {
@@ -204,6 +236,10 @@ Result<void> Member::open(const FirstStart& first) {
   if (auto fits = check_first_start_of_import(options_, opened->recovered.raft); !fits.has_value()) return fits;
   incarnation_ = opened->incarnation;
   auto config = engine_settings(options_, version_, incarnation_);
+  if (options_.keeps_recorded_zone) config.zone = recorded_zone(opened->recovered.raft, config.self);
+  auto password = root_password(options_);
+  if (!password.has_value()) return fail(password.error());
+  config.root_password = std::move(*password);
   if (auto valid = config.validate(); !valid.has_value()) return valid;
   transport::Config links = transport_settings(options_, incarnation_, random_seed());
   links.limits.connections_max = descriptors_.clients;
@@ -270,10 +306,10 @@ Result<void> Member::open_http() {
   return {};
 }
 
-/// The engine's way to all who ask it: the binary protocol, the probes of the metrics port, and HTTP. Called once.
+/// The engine's way to all who ask it: the binary protocol, the health checks, and HTTP. Called once.
 engine::ClientLinks& Member::client_links() {
   engine::ClientLinks* links = &transport_->clients();
-  if (metrics_port_ != nullptr) {
+  if (metrics_port_ != nullptr || gateway_ != nullptr) {
     probe_ = std::make_unique<monitoring::ReadProbe>(*links, [this](engine::Event event) { transport_->post(std::move(event)); });
     links = probe_.get();
   }
@@ -285,7 +321,7 @@ monitoring::Sources Member::page_sources() {
   return {.engine = *engine_,
           .transport = transport_->counters(),
           .meter = meter_,
-          .read = {},
+          .read = [this](std::function<void(Result<void>)> done) { probe_->read(std::move(done)); },
           .http = [] { return nullptr; },
           .tls = !options_.client_tls.cert_file.empty(),
           .cors = options_.cors,
@@ -295,7 +331,6 @@ monitoring::Sources Member::page_sources() {
 /// Health, metrics and the dashboard.
 void Member::add_pages() {
   monitoring::Sources sources = page_sources();
-  sources.read = [this](std::function<void(Result<void>)> done) { gateway_->probe(std::move(done)); };
   sources.aside = [this](std::function<void()> work) { gateway_->run_aside(std::move(work)); };
   sources.http = [this] { return &gateway_->counters(); };
   sources.grpc = [this] { return &gateway_->grpc_counters(); };
@@ -307,7 +342,6 @@ void Member::add_pages() {
 /// Called when the loop has begun, so that no probe waits for the rest of the start.
 void Member::take_over_metrics_port() {
   monitoring::Sources sources = page_sources();
-  sources.read = [this](std::function<void(Result<void>)> done) { probe_->read(std::move(done)); };
   sources.aside = [this](std::function<void()> work) { metrics_port_->run_aside(std::move(work)); };
   http::Router pages;
   monitoring::add_health(pages, sources);
@@ -333,17 +367,39 @@ Error Member::run() {
   transport_->on_disowned([this](transport::Disowned how, const Error& why) {
     const auto advice = how == transport::Disowned::removed ? way_in : how == transport::Disowned::older_history ? way_to_one_history : way_back;
     const Error outcome{why.code, why.context + ". " + advice(options_)};
-    how == transport::Disowned::removed && gateway_ != nullptr ? leave(outcome) : driver_->stop(outcome);
+    if (options_.members_given && how != transport::Disowned::older_history) exclusion_.emplace();
+    how == transport::Disowned::removed ? leave(outcome) : driver_->stop(outcome);
   });
+  const auto watch = watch_for_exclusion();
   threads_.run([this] { return transport_->run(*driver_); }, [this] { static_cast<void>(come_first(options_)); });
+  exit_on_signals_during_stop(*transport_);
+  if (exclusion_) {
+    exit_on_signals_during_start();  // nobody would see a signal that the loop gets now
+    signal_reset_.is_wanted = true;
+    exclusion_->own = own_directory(options_, incarnation_, *engine_);
+  }
   leave_metrics_port();
   feed_->close();
   return driver_->outcome();
 }
 
+std::unique_ptr<ExclusionWatch> Member::watch_for_exclusion() {
+  if (!options_.members_given) return nullptr;
+  const auto leaderless = [this]() -> std::optional<engine::OwnDirectory> {
+    if (engine_->core().leader() || shutting_down_ || driver_->finished()) return std::nullopt;
+    return own_directory(options_, incarnation_, *engine_);
+  };
+  const auto excluded = [this](Exclusion exclusion) {
+    exclusion_ = std::move(exclusion);
+    leave({Errc::wrong_member, "the cluster has gone on without this member"});
+  };
+  return std::make_unique<ExclusionWatch>(options_, transport_->io(), ExclusionWatch::Callbacks{leaderless, excluded});
+}
+
 /// The client that has removed this member may still wait for the response.
 void Member::leave(const Error& outcome) {
   if (std::exchange(shutting_down_, true)) return;
+  if (gateway_ == nullptr) return driver_->stop(outcome);
   transport_->post(engine::MemberRemoved{});
   gateway_->retire([this, outcome] { asio::post(transport_->io(), [this, outcome] { driver_->stop(outcome); }); });
 }
@@ -353,11 +409,11 @@ void Member::on_signal(int signal) {
     if (audit_log_ != nullptr) audit_log_->reopen();
     return transport_->reload_certificates();
   }
-  if (shutting_down_) {
+  if (std::exchange(signalled_, true)) {
     log_.warning("stopped at once by a second signal");
     ::_exit(exit_failed);
   }
-  shutting_down_ = true;
+  if (std::exchange(shutting_down_, true)) return;  // it is leaving its cluster
   log_.info("shutting down", {{"signal", signal == SIGTERM ? "SIGTERM" : "SIGINT"}});
   const auto end = [this] { transport_->post(engine::ShutdownAsked{}); };
   if (gateway_ == nullptr) return end();
@@ -377,6 +433,31 @@ void Member::tell_ready() const {
   notify_ready();
 }
 
+/// One life of the member, from finding its cluster to its end. Returns the exit code; nothing: it is to start again.
+std::optional<int> run_member(Options options, const std::string& version, MetricsPort* metrics_port, LogSink& log) {
+  const auto first = find_cluster(options, metrics_port, log);
+  if (!first.has_value()) return refuse_to_start(log, first.error());
+  log.info("starting",
+           {{"version", version}, {"name", options.name}, {"data", options.data_dir}, {"cluster", to_string(cluster_id(options))}});
+  auto member = std::make_unique<Member>(options, version, metrics_port, log);
+  if (auto opened = member->open(*first); !opened.has_value()) return refuse_to_start(log, opened.error());
+  const Error outcome = member->run();
+  if (outcome.code == Errc::shutting_down) {
+    log.info("stopped", {{"why", outcome.context}});
+    return exit_ok;
+  }
+  const auto exclusion = member->exclusion();
+  if (exclusion && outcome.code == Errc::wrong_member) {
+    exit_on_signals_during_start();
+    member.reset();
+    const auto again = await_rejoin(options, *exclusion, metrics_port, log);
+    if (!again.has_value()) return refuse_to_start(log, again.error());
+    if (*again) return std::nullopt;
+  }
+  log.error("stopped, cannot go on", {{"why", outcome.message()}});
+  return exit_failed;
+}
+
 }  // namespace
 
 int run(const Options& given, const std::string& version, LogSink& log) {
@@ -385,25 +466,18 @@ int run(const Options& given, const std::string& version, LogSink& log) {
   Options options = given;
   exit_on_signals_during_start();
   if (auto may = come_first(options); !may.has_value()) return refuse_to_start(log, may.error());
+  // Before a directory is made, or other members wait for this one.
+  if (auto password = root_password(options); !password.has_value()) return refuse_to_start(log, password.error());
   std::unique_ptr<MetricsPort> metrics_port;
   if (!options.listen_metrics.empty()) {
     auto opened = MetricsPort::open(options.listen_metrics, options.more_metrics, log);
     if (!opened.has_value()) return refuse_to_start(log, opened.error());
     metrics_port = std::move(*opened);
   }
-  const auto first = find_cluster(options, log);
-  if (!first.has_value()) return refuse_to_start(log, first.error());
-  log.info("starting",
-           {{"version", version}, {"name", options.name}, {"data", options.data_dir}, {"cluster", to_string(cluster_id(options))}});
-  Member member(options, version, metrics_port.get(), log);
-  if (auto opened = member.open(*first); !opened.has_value()) return refuse_to_start(log, opened.error());
-  const Error outcome = member.run();
-  if (outcome.code == Errc::shutting_down) {
-    log.info("stopped", {{"why", outcome.context}});
-    return exit_ok;
+  find_zone(options, log);
+  for (;;) {
+    if (const auto exit_code = run_member(options, version, metrics_port.get(), log)) return *exit_code;
   }
-  log.error("stopped, cannot go on", {{"why", outcome.message()}});
-  return exit_failed;
 }
 
 }  // namespace conclave::app

@@ -2,6 +2,7 @@
 #include <thread>
 
 #include "bootstrap.hpp"
+#include "conclave/storage/replacement.hpp"
 #include "conclave/storage/storage.hpp"
 #include "settings.hpp"
 #include "waiting_ports.hpp"
@@ -13,17 +14,24 @@ constexpr Duration round_pause_min = milliseconds(20);
 constexpr Duration round_pause_max = milliseconds(500);
 /// The pause between expensive attempts: listing or reading a backup, logging in.
 constexpr Duration costly_retry = seconds(5);
-constexpr Duration reminder_interval = seconds(60);
+
+bool is_listed(const Options& options, const std::string& name) {
+  return std::ranges::count(options.initial_cluster, name, &InitialMember::name) != 0;
+}
+
+engine::StartPlan::Options plan_options(const Options& options, Incarnation incarnation) {
+  engine::StartPlan::Options plan{options.cluster_token, options.name, incarnation, options.initial_cluster,
+                                  !options.restore_from.empty()};
+  if (!options.recover_from.name.empty()) plan.contacts.push_back(options.recover_from);
+  return plan;
+}
 
 class ListedStart {
  public:
   ListedStart(Options& options, Incarnation incarnation, LogSink& log)
-      : options_(options),
-        incarnation_(incarnation),
-        log_(log),
-        plan_({options.cluster_token, options.name, incarnation, options.initial_cluster, !options.restore_from.empty()}) {}
+      : options_(options), incarnation_(incarnation), log_(log), plan_(plan_options(options, incarnation)) {}
 
-  Result<FirstStart> run();
+  Result<FirstStart> run(MetricsPort* metrics_port);
 
  private:
   using Outcome = std::optional<FirstStart>;  // nothing: probe again
@@ -46,12 +54,11 @@ class ListedStart {
   BackupCheck backups_{"its backup location has not been checked yet"};
   std::optional<Instant> backups_checked_;
   std::string reason_;
-  Instant logged_{};
   Duration pause_ = round_pause_min;
 };
 
-Result<FirstStart> ListedStart::run() {
-  auto ports = WaitingPorts::open(options_, incarnation_, plan_.report(backups_.obstacle, {}), log_);
+Result<FirstStart> ListedStart::run(MetricsPort* metrics_port) {
+  auto ports = WaitingPorts::open(options_, incarnation_, plan_.report(backups_.obstacle, {}), metrics_port, log_);
   if (!ports) return fail(ports.error());
   ports_ = std::move(*ports);
   for (;;) {
@@ -69,22 +76,19 @@ Result<FirstStart> ListedStart::run() {
 std::string ListedStart::obstacle() const {
   const std::string caller = ports_->recent_caller();
   if (caller.empty()) return backups_.obstacle;
-  return "member " + caller + " is running and connects to " + options_.name + ": add it to --members, or stop it";
+  return "member " + caller + " is running and connects to " + options_.name +
+         ": recover the cluster from it (--recover-from), add it to --members, or stop it";
 }
 
 void ListedStart::check_backups_if_due() {
   if (backups_checked_ && transport::Transport::clock() - *backups_checked_ < costly_retry) return;
-  backups_ = check_backups(options_);
+  backups_ = is_listed(options_, options_.name) ? check_backups(options_) : BackupCheck{};
   backups_checked_ = transport::Transport::clock();
 }
 
 void ListedStart::announce(const std::string& reason) {
-  ports_->update(plan_.report(obstacle(), backups_.restorable), reason);
-  const Instant now = transport::Transport::clock();
-  if (reason == reason_ && now - logged_ < reminder_interval) return;
-  log_.warning("waiting to start", {{"why", reason}});
+  ports_->announce(plan_.report(obstacle(), backups_.restorable), reason);
   reason_ = reason;
-  logged_ = now;
 }
 
 ListedStart::Outcome ListedStart::retry_later(const std::string& reason) {
@@ -124,7 +128,11 @@ ListedStart::Outcome ListedStart::execute(const engine::start::Join& step) {
 }
 
 ListedStart::Outcome ListedStart::execute(const engine::start::RequestAdmission& step) {
-  options_.standby = options_.standby || step.standby;  // kept in case the removal succeeds and the addition does not
+  // The role is kept in case the removal succeeds and the addition does not.
+  if (!options_.standby && !options_.replica) {
+    options_.replica = step.replica;
+    options_.standby = step.standby && !step.replica;
+  }
   announce("requesting cluster " + to_string(step.cluster) +
            (step.replace ? " to replace the lost data directory of " : " to add ") + options_.name);
   const auto done = request_admission(step);
@@ -156,16 +164,22 @@ Result<void> ListedStart::request_admission(const engine::start::RequestAdmissio
   if (step.replace) {
     if (auto removed = client->member_remove(options_.name); !removed) return removed;
   }
-  const auto added = client->submit(Ask{Ask::MemberAdd{options_.name, options_.advertise_peer, options_.standby}}).get();
+  const auto added =
+      client->submit(Ask{Ask::MemberAdd{options_.name, options_.advertise_peer, options_.standby, options_.replica}}).get();
   return added ? Result<void>() : fail(added.error());
 }
 
 }  // namespace
 
-Result<FirstStart> start_as_listed(Options& options, LogSink& log) {
+Result<FirstStart> start_as_listed(Options& options, MetricsPort* metrics_port, LogSink& log) {
   const auto incarnation = storage::reserve_incarnation(options.data_dir);
   if (!incarnation) return fail(incarnation.error());
-  return ListedStart(options, *incarnation, log).run();
+  // The data that this directory is about to get is not what the operator meant to recover from.
+  if (!options.recovery_id.empty()) {
+    if (options.recover_from.name == options.name) log.warning("--recover-from is not used: this member has no data");
+    if (auto marked = storage::mark_recovery_used(options.data_dir, options.recovery_id); !marked) return fail(marked.error());
+  }
+  return ListedStart(options, *incarnation, log).run(metrics_port);
 }
 
 }  // namespace conclave::app

@@ -58,6 +58,9 @@ Result<void> fill_cluster(Options& options) {
   }
   const auto self = std::ranges::find(options.initial_cluster, options.name, &InitialMember::name);
   if (self == options.initial_cluster.end()) {
+    // Such a member only joins. One that has data may be on its way out of a cluster that shrinks.
+    if (options.members_given && (options.standby || options.replica || !is_first_start(options.data_dir)))
+      return fill_advertised(options.advertise_peer, options.listen_peer, "peer");
     std::string names;
     for (const InitialMember& member : options.initial_cluster) names += (names.empty() ? "" : ", ") + member.name;
     return invalid_value("name", options.name, "a name in " + list + ": " + names);
@@ -69,6 +72,36 @@ Result<void> fill_cluster(Options& options) {
                          "the address of " + options.name + " in " + list + ", " + self->peer_address);
   }
   return {};
+}
+
+Result<void> check_role(const Options& options) {
+  if (options.replica && options.standby)
+    return invalid("--replica cannot be combined with --standby: a replica never votes, and a spare may");
+  if (options.replica && !options.members_given && options.join_endpoints.empty())
+    return invalid("--replica requires --members or --join ENDPOINT");
+  const bool finds_others = options.join || !options.discovery.empty() || !options.discovery_srv.empty();
+  const auto is_this = [&](const InitialMember& member) { return member.name == options.name; };
+  if (options.never_lead && !finds_others && std::ranges::all_of(options.initial_cluster, is_this) && is_first_start(options.data_dir))
+    return invalid("--never-lead needs another member that can lead; list it in --members");
+  return {};
+}
+
+/// The login for joining also goes to the cluster behind a discovery URL, which must not learn this one's password.
+void fill_join_login(Options& options) {
+  if (options.root_password_file.empty() || !options.discovery.empty()) return;
+  if (options.join_user.empty()) options.join_user = "root";
+  if (options.join_user == "root" && options.join_password_file.empty()) options.join_password_file = options.root_password_file;
+}
+
+Result<void> check_recovery(Options& options) {
+  InitialMember& survivor = options.recover_from;
+  if (survivor.name.empty() != options.recovery_id.empty()) return invalid("--recover-from and --recovery-id must be given together");
+  if (survivor.name.empty()) return {};
+  if (!options.members_given) return invalid("--recover-from requires --members");
+  const auto listed = std::ranges::find(options.initial_cluster, survivor.name, &InitialMember::name);
+  if (listed != options.initial_cluster.end()) survivor = *listed;
+  if (!survivor.peer_address.empty()) return {};
+  return invalid_value("recover-from", survivor.name, "a name in --members, or NAME=HOST:PORT with the peer address of a spare or replica");
 }
 
 Result<void> check_http(Options& options) {
@@ -135,7 +168,10 @@ bool is_first_start(const std::string& data_dir) {
 Result<void> complete(Options& options) {
   if (auto filled = fill_advertised(options.advertise_client, options.listen_client, "client"); !filled.has_value()) return filled;
   if (auto http = check_http(options); !http.has_value()) return http;
+  if (auto role = check_role(options); !role.has_value()) return role;
+  fill_join_login(options);
   if (auto filled = fill_cluster(options); !filled.has_value()) return filled;
+  if (auto recovery = check_recovery(options); !recovery.has_value()) return recovery;
   if (options.election_timeout < 3 * options.heartbeat_interval) {
     return invalid_value("election-timeout", duration_text(options.election_timeout),
                          "at least three times --heartbeat-interval, " + duration_text(3 * options.heartbeat_interval));

@@ -10,6 +10,7 @@
 #include "conclave/command_line/quantity.hpp"
 #include "conclave/net/cipher_suites.hpp"
 #include "option_limits.hpp"
+#include "zone.hpp"
 
 namespace conclave::app {
 
@@ -35,6 +36,14 @@ Setter text_setter(std::string Options::*field) {
 
 OptionSpec text(std::string name, std::string value_name, std::string help, std::string Options::*field) {
   return {std::move(name), std::move(value_name), std::move(help), Options{}.*field, "a value that is not empty", text_setter(field)};
+}
+
+OptionSpec checked_text(OptionSpec spec, bool (*is_valid)(std::string_view), std::string allowed) {
+  spec.allowed = std::move(allowed);
+  spec.set = [is_valid, set = std::move(spec.set)](Options& options, std::string_view value) {
+    return is_valid(value) ? set(options, value) : wrong();
+  };
+  return spec;
 }
 
 OptionSpec address(std::string name, std::string help, std::string Options::*field, bool any_port = false) {
@@ -112,6 +121,14 @@ Setter list_setter(bool Options::*given) {
     options.*given = true;
     return {};
   };
+}
+
+Result<void> set_recover_from(Options& options, std::string_view value) {
+  const auto members = is_name(value) ? std::vector<InitialMember>{{std::string(value), {}}}
+                                      : parse_member_list(value).value_or(std::vector<InitialMember>());
+  if (members.size() != 1) return wrong();
+  options.recover_from = members.front();
+  return {};
 }
 
 OptionSpec flag(std::string name, std::string help, bool Options::*field) {
@@ -255,6 +272,16 @@ std::vector<OptionSpec> member_options() {
                    "the listen address"),
       {"cors", "ORIGIN,...", "Origins allowed to make cross-origin HTTP requests (CORS), or * for all", "",
        "* or http(s)://HOST[:PORT], separated by commas", set_cors},
+      checked_text(text("zone", "NAME", "Zone (failure domain) that this member runs in", &Options::zone), is_zone_name,
+                   "1 to 63 letters, digits, '-', '_' or '.', with a letter or digit at both ends"),
+      checked_text(text("kubernetes-node", "NODE",
+                        "Without --zone, take the zone from the label `topology.kubernetes.io/zone` of this Kubernetes Node; the "
+                        "member also starts if the Node cannot be read",
+                        &Options::kubernetes_node),
+                   is_node_name, "the name of a Node: at most 253 lowercase letters, digits, '-' or '.'"),
+      text("kubernetes-account-dir", "DIR", "Directory with the service account's `token` and `ca.crt`, for --kubernetes-node",
+           &Options::kubernetes_account_dir),
+      flag("never-lead", "Vote, but lead only while no other voter can", &Options::never_lead),
   };
 }
 
@@ -276,6 +303,12 @@ std::vector<OptionSpec> cluster_options() {
        "", "HOST:PORT endpoints separated by commas, true or false", set_join},
       flag("standby", "Join as a spare: a learner that is promoted to replace a failed voter; requires --members or --join ENDPOINT",
            &Options::standby),
+      flag("replica", "Join as a read replica: a learner that is never promoted; requires --members or --join ENDPOINT",
+           &Options::replica),
+      text("root-password-file", "FILE",
+           "Give a new cluster the user root with the password in this file, and serve no client until access control is on; "
+           "never changes a cluster that has keys or users. Also the default login for joining",
+           &Options::root_password_file),
       text("join-user", "NAME", "User to join the cluster as if authentication is enabled; needs the root role", &Options::join_user),
       text("join-password-file", "FILE", "File with the password of --join-user", &Options::join_password_file),
       {"discovery", "URL", "Bootstrap a new cluster by finding its members through this URL from `conclavectl discovery new`", "",
@@ -337,6 +370,12 @@ std::vector<OptionSpec> backup_options() {
            "Bootstrap the cluster from this snapshot file, backup directory or s3://BUCKET/PREFIX, or from etcd's snapshot file or "
            "data directory; requires --members, and is ignored once the cluster exists",
            &Options::restore_from),
+      {"recover-from", "NAME[=HOST:PORT]",
+       "After the loss of a majority, restart the cluster from the data of this member, once for each --recovery-id; requires "
+       "--members, and the peer address of a member that is not listed there",
+       "", "the name of a member, or NAME=HOST:PORT", set_recover_from},
+      checked_text(text("recovery-id", "NAME", "Names one recovery, so that --recover-from may stay set", &Options::recovery_id), is_name,
+                   "1 to 64 letters, digits, '-', '_' or '.'"),
   };
 }
 

@@ -8,9 +8,14 @@
 
 namespace conclave::app {
 
+PeerReport report_with_data(ClusterId cluster) {
+  return {.empty = true,
+          .obstacle = "it has data of cluster " + to_string(cluster) + "; recover from it (--recover-from), or delete that data"};
+}
+
 Result<std::unique_ptr<WaitingPorts>> WaitingPorts::open(const Options& options, Incarnation incarnation, PeerReport report,
-                                                         LogSink& log) {
-  std::unique_ptr<WaitingPorts> ports(new WaitingPorts());
+                                                         MetricsPort* metrics_port, LogSink& log) {
+  std::unique_ptr<WaitingPorts> ports(new WaitingPorts(metrics_port, log));
   WaitingPorts* const self = ports.get();
   auto transport = transport::Transport::open(inquiry_settings(options, incarnation), log);
   if (!transport) return fail(transport.error());
@@ -43,12 +48,23 @@ WaitingPorts::~WaitingPorts() {
 }
 
 void WaitingPorts::update(PeerReport report, std::string reason) {
+  if (metrics_port_ != nullptr) metrics_port_->not_running("waiting to start: " + reason);
   {
     const std::scoped_lock lock(mutex_);
     waiting_.report = std::move(report);
     waiting_.reason = std::move(reason);
   }
   transport_->post(engine::ShutdownAsked{});
+}
+
+void WaitingPorts::announce(PeerReport report, const std::string& reason) {
+  constexpr Duration reminder_interval = seconds(60);
+  update(std::move(report), reason);
+  const Instant now = transport::Transport::clock();
+  if (reason == logged_reason_ && now - logged_ < reminder_interval) return;
+  log_.warning("waiting to start", {{"why", reason}});
+  logged_reason_ = reason;
+  logged_ = now;
 }
 
 std::string WaitingPorts::recent_caller() const {

@@ -8,24 +8,31 @@
 #include "conclave/app/options.hpp"
 #include "conclave/http/server.hpp"
 #include "conclave/transport/transport.hpp"
+#include "metrics_port.hpp"
 
 namespace conclave::app {
 
-/// The ports of a member that has no data directory yet, served by a thread of their own. Peers get its report; clients and
+/// The report of a waiting member that still has the data of `cluster`. It keeps the others from founding a cluster.
+[[nodiscard]] PeerReport report_with_data(ClusterId cluster);
+
+/// The ports of a member that has no data directory open, served by a thread of their own. Peers get its report; clients and
 /// /readyz get the reason why it waits; /livez succeeds. Destroying it closes the ports.
 class WaitingPorts final : private transport::Driven {
  public:
-  /// `log` is thread-safe and outlives the result. Errors name the address or certificate file.
+  /// `log` is thread-safe; it and `metrics_port`, which may be null, outlive the result. Errors name the address or certificate
+  /// file.
   [[nodiscard]] static Result<std::unique_ptr<WaitingPorts>> open(const Options& options, Incarnation incarnation,
-                                                                  PeerReport report, LogSink& log);
+                                                                  PeerReport report, MetricsPort* metrics_port, LogSink& log);
   ~WaitingPorts() override;
 
   void update(PeerReport report, std::string reason);
+  /// The same, and logs the reason when it changes and once a minute.
+  void announce(PeerReport report, const std::string& reason);
   /// Describes a member with data that has connected in the last seconds; empty: none.
   [[nodiscard]] std::string recent_caller() const;
 
  private:
-  WaitingPorts() = default;
+  WaitingPorts(MetricsPort* metrics_port, LogSink& log) : metrics_port_(metrics_port), log_(log) {}
   void serve_http(const http::ExchangePtr& exchange) const;
   void deliver(engine::Event) override {}
   void run_once(Instant) override;
@@ -33,6 +40,10 @@ class WaitingPorts final : private transport::Driven {
   [[nodiscard]] bool finished() const override;
   [[nodiscard]] transport::MemberNow now() const override { return {}; }
 
+  MetricsPort* metrics_port_;
+  LogSink& log_;
+  std::string logged_reason_;
+  Instant logged_{};
   std::unique_ptr<transport::Transport> transport_;
   std::unique_ptr<http::Server> http_;  // null: without HTTP
   std::thread thread_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "conclave/base/name_hash.hpp"
+#include "conclave/engine/declaration.hpp"
 #include "conclave/engine/member_id.hpp"
 #include "conclave/raft/membership_change.hpp"
 #include "mutants.hpp"
@@ -36,16 +37,31 @@ std::vector<InitialMember> voters_without(const PeerReport& report, std::string_
 
 }  // namespace
 
+bool succeeds(const PeerAnswer& answer, ClusterId cluster, TimelineId timeline) {
+  return answer.report && !cluster.is_zero() && answer.parent_cluster == cluster &&
+         (timeline.is_zero() || answer.parent_timeline == timeline);
+}
+
+std::string exclusion_of(const std::string& name, const PeerReport& report) {
+  if (report.declared.empty() || report.declares(name)) return {};
+  return name + " is not declared in the cluster settings; add it to members, spare-members or replica-members with " +
+         "`conclavectl cluster apply`, or stop it";
+}
+
 PeerReport report_to(MemberId asker, const raft::Membership& membership, bool leads, bool connected) {
   PeerReport report;
   report.leads = leads;
   report.founding = membership.timeline.founding && membership.timeline.restored_from.is_zero();
   report.asker_connected = connected;
+  if (has_declaration(membership.settings)) {
+    for (const std::string& name : declared_names(membership.settings)) report.declared.push_back(PeerReport::hash_of(name));
+  }
   for (const raft::Member& member : membership.members) {
     if (member.id == asker) {
       report.asker_listed = true;
       report.asker_id = asker;
       report.asker_standby = member.standby;
+      report.asker_replica = member.replica;
     }
     if (raft::is_voter(membership, member.id))
       report.voters.push_back({member.incarnation, member.name, member.peer_address, member.client_address, member.id});
@@ -82,14 +98,18 @@ void StartPlan::learn_peers(std::span<const PeerAnswer* const> running) {
       peers_.push_back(peer);
   };
   std::ranges::for_each(options_.members, add);
+  std::ranges::for_each(options_.contacts, add);
   for (const PeerAnswer* answer : running)
     if (answer->report) std::ranges::for_each(voters_without(*answer->report, options_.name), add);
 }
 
 start::Step StartPlan::next(std::span<const PeerAnswer> answers, const std::string& obstacle) {
   std::vector<const PeerAnswer*> running;
-  for (const PeerAnswer& answer : answers)
-    if (has_data(answer)) running.push_back(&answer);
+  for (const PeerAnswer& answer : answers) {
+    // A member of a cluster that was replaced is about to join its successor, too.
+    const auto replaces_it = [&](const PeerAnswer& other) { return succeeds(other, answer.cluster, answer.timeline); };
+    if (has_data(answer) && std::ranges::none_of(answers, replaces_it)) running.push_back(&answer);
+  }
   const std::size_t asked = peers_.size();
   learn_peers(running);
   if (running.empty() && asked == peers_.size()) return among_empty(answers, obstacle);
@@ -119,15 +139,16 @@ start::Step StartPlan::among_running(std::span<const PeerAnswer* const> running)
     return start::Wait{
         history_of(*running.front()) +
         ", which has no leader to admit this member; start the other members that have data, or, if a majority is lost, "
-        "restore from a survivor or the backup (conclave-restore)"};
+        "restore from a survivor (--recover-from) or from the backup"};
   }
   const PeerReport& report = *leader->report;
   // A voter may have voted and acknowledged before its incarnation was recorded, so only a learner's entry may be reused.
   const bool votes = std::ranges::count(report.voters, options_.name, &PeerReport::Voter::name) != 0;
   if (report.asker_connected)
     return start::Wait{"another member named " + options_.name + " is running in this cluster: stop it, or choose another --name"};
+  if (std::string excluded = exclusion_of(options_.name, report); !excluded.empty()) return start::Wait{std::move(excluded)};
   if (report.asker_listed && !votes && leader->known_incarnation.is_zero()) return join(*leader);
-  start::RequestAdmission request{leader->cluster, {}, report.asker_listed, report.asker_standby};
+  start::RequestAdmission request{leader->cluster, {}, report.asker_listed, report.asker_standby, report.asker_replica};
   for (const PeerReport::Voter& voter : report.voters)
     if (voter.name != options_.name && !voter.client_address.empty()) request.endpoints.push_back(voter.client_address);
   if (request.endpoints.empty()) return start::Wait{leader->name + " has not recorded its client address yet"};
@@ -147,6 +168,8 @@ start::Step StartPlan::join(const PeerAnswer& answer) const {
 
 start::Step StartPlan::among_empty(std::span<const PeerAnswer> answers, const std::string& obstacle) {
   const std::vector<Incarnation> before = std::exchange(empty_before_, {});
+  if (std::ranges::count(options_.members, options_.name, &InitialMember::name) == 0)
+    return start::Wait{"none of --members has a cluster that this member could join, or none that has one responds"};
   std::string silent;
   std::size_t answered = 1;
   for (const PeerAnswer& answer : answers) {
@@ -162,7 +185,8 @@ start::Step StartPlan::among_empty(std::span<const PeerAnswer> answers, const st
   for (const PeerAnswer& answer : answers) {
     now.push_back(answer.incarnation);
     if (!answer.report) continue;
-    if (answer.report->plan != plan_)
+    // A member that keeps the data of a cluster has an obstacle and no plan.
+    if (answer.report->plan != plan_ && (answer.report->plan != 0 || answer.report->obstacle.empty()))
       return start::Wait{answer.name +
                          " was started with different --members or --restore-from; use the same values on every member"};
     if (!answer.report->obstacle.empty())

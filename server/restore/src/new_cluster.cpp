@@ -23,6 +23,16 @@ Result<std::uint64_t> digest_of_state(const RestoredState& state) {
 
 }  // namespace
 
+raft::ClusterSettings settings_for(const std::vector<engine::InitialMember>& members, raft::ClusterSettings old) {
+  const auto is_declared = [&](const engine::InitialMember& member) { return std::ranges::count(old.members, member.name) != 0; };
+  if (old.members.size() != members.size() || !std::ranges::all_of(members, is_declared)) {
+    old.members.clear();
+    old.spare_members.clear();
+    old.replica_members.clear();
+  }
+  return codec::restorable(std::move(old));
+}
+
 Result<NewCluster> plan_cluster(const std::string& token, const std::vector<engine::InitialMember>& founders, RestoredState source,
                                 std::uint64_t margin) {
   constexpr std::uint64_t revision_max = std::uint64_t{1} << 62;  // etcd's revisions are signed, and writes must still fit
@@ -30,7 +40,7 @@ Result<NewCluster> plan_cluster(const std::string& token, const std::vector<engi
     return fail(Errc::invalid_argument, "the revision margin " + std::to_string(margin) + " is too large; use a smaller one");
   auto membership = engine::founding_membership(token, founders);
   if (!membership) return fail(membership.error());
-  membership->settings = codec::restorable(source.settings.value_or(raft::ClusterSettings{}));
+  membership->settings = settings_for(founders, source.settings.value_or(raft::ClusterSettings{}));
   membership->timeline.restored_from = std::max(source.meta.revision, Revision(1));
   const auto digest = digest_of_state(source);
   if (!digest) return fail(digest.error());

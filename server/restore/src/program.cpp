@@ -8,6 +8,7 @@
 
 #include "actions.hpp"
 #include "conclave/archive/archive.hpp"
+#include "conclave/archive/succession.hpp"
 #include "conclave/backup/key.hpp"
 #include "conclave/backup/times.hpp"
 #include "conclave/command_line/output.hpp"
@@ -69,7 +70,13 @@ Result<RestoredState> read_archive(const Flags& flags, const backup::Key* key) {
     if (!time) return fail(Errc::invalid_argument, "--to-time: " + time.error().context);
     until.millis = time->time_since_epoch().count();
   }
-  const auto archive = archive::open_archive(flags.from, flags.endpoint);
+  const bool follows = std::ranges::count(flags.skip, archive::successor_prefix) == 0;
+  const auto location = follows ? archive::newest_location(flags.from, flags.endpoint) : Result<std::string>(flags.from);
+  if (!location) return fail(location.error());
+  if (*location != flags.from)
+    print_note("reading the newest timeline, in " + *location +
+               "; for an earlier one name its location, or for the first one add --skip " + std::string(archive::successor_prefix));
+  const auto archive = archive::open_archive(*location, flags.endpoint);
   if (!archive) return fail(archive.error());
   return state_of_archive(**archive, until, {key, flags.skip, flags.allow_unencrypted});
 }

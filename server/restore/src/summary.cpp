@@ -58,7 +58,16 @@ std::string settings_line(const std::optional<raft::ClusterSettings>& found) {
   const auto span = [](std::uint64_t millis) {
     return millis == 0 ? "never" : duration_text(std::chrono::milliseconds(static_cast<std::int64_t>(millis)));
   };
+  const auto names = [](const std::vector<std::string>& list) {
+    std::string text;
+    for (const std::string& name : list) text += (text.empty() ? "" : ", ") + name;
+    return "[" + text + "]";
+  };
   using Settings = raft::ClusterSettings;
+  add("members", &Settings::members, names);
+  add("spare-members", &Settings::spare_members, names);
+  add("replica-members", &Settings::replica_members, names);
+  add("leader-zone", &Settings::leader_zone, [](const std::string& zone) { return zone; });
   add("voters", &Settings::voters, number);
   add("spares", &Settings::spares, number);
   add("replace-after", &Settings::replace_after_millis, span);

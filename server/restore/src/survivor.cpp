@@ -107,9 +107,9 @@ RestoredState state_of_machine(std::unique_ptr<mvcc::Machine> machine, ClusterId
           }};
 }
 
-Result<Survivor> open_survivor(const std::filesystem::path& directory, LogSink& log) {
+Result<Survivor> open_survivor(const std::filesystem::path& directory, LogSink& log, const std::filesystem::path& scratch) {
   const codec::BatchCodec batches;
-  auto member = storage::read_stopped_member(directory, batches, log);
+  auto member = storage::read_stopped_member(directory, batches, log, scratch);
   if (!member) return fail(member.error());
   if (member->fresh)
     return fail(Errc::invalid_argument, directory.string() + " has no data to restore: its member never received any state");

@@ -136,10 +136,11 @@ Result<void> check_directory(const std::filesystem::path& directory, const engin
   return {};
 }
 
-Result<StoppedMember> read_stopped_member(const std::filesystem::path& directory, const engine::BatchCodec& batches, LogSink& log) {
+Result<StoppedMember> read_stopped_member(const std::filesystem::path& directory, const engine::BatchCodec& batches, LogSink& log,
+                                          const std::filesystem::path& scratch) {
   auto owner = owner_in(directory);
   if (!owner.has_value()) return fail(owner.error());
-  const auto copy = ScratchCopy::of(directory);
+  const auto copy = ScratchCopy::of(directory, scratch);
   if (!copy.has_value()) return fail(copy.error());
   auto member = read_log_and_state(copy->path(), ReplayTo::end, batches, log, {});
   if (!member.has_value()) return fail(copy->in_terms_of_original(member.error()));

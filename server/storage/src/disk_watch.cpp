@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "file.hpp"
+#include "identity.hpp"
 
 namespace conclave::storage {
 namespace {
@@ -66,6 +67,7 @@ std::uint64_t disk_usage(const std::filesystem::path& root) {
   std::uint64_t bytes = 0;
   std::error_code code;
   for (std::filesystem::recursive_directory_iterator it(root, code), end; !code && it != end; it.increment(code)) {
+    if (it.depth() == 0 && outlives_data(it->path().filename())) it.disable_recursion_pending();
     struct ::stat status {};
     if (it->path().filename() == ballast_name || ::lstat(it->path().c_str(), &status) != 0 || !S_ISREG(status.st_mode)) continue;
     bytes += static_cast<std::uint64_t>(status.st_blocks) * 512;

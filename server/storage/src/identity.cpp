@@ -7,6 +7,7 @@
 
 #include "conclave/base/crc32c.hpp"
 #include "conclave/base/hex.hpp"
+#include "conclave/storage/replacement.hpp"
 #include "conclave/storage/storage.hpp"
 
 namespace conclave::storage {
@@ -96,12 +97,15 @@ Incarnation draw_incarnation() {
   return Incarnation(value);
 }
 
+bool outlives_data(const std::filesystem::path& name) {
+  return name == "LOCK" || name == "lost+found" || name == set_aside_name || name.string().starts_with(recoveries_name);
+}
+
 Result<bool> counts_as_empty(const std::filesystem::path& root) {
   std::error_code code;
   for (std::filesystem::directory_iterator it(root, code), end; !code && it != end; it.increment(code)) {
     const auto name = it->path().filename();
-    if (name != "LOCK" && name != "IDENTITY.new" && name != "lost+found" && !name.string().starts_with("INCARNATION"))
-      return false;
+    if (!outlives_data(name) && name != "IDENTITY.new" && !name.string().starts_with("INCARNATION")) return false;
   }
   if (code) return fail(Errc::io_error, "cannot list " + root.string() + ": " + code.message());
   return true;

@@ -35,6 +35,10 @@ struct DataDirectory {
 
 /// Creates the directory if it is missing, and locks it for as long as the file is open. Another process in it: already_exists.
 [[nodiscard]] Result<File> lock_directory(const std::filesystem::path& root);
+/// The file with the ids of used recoveries.
+inline constexpr const char* recoveries_name = "RECOVERIES";
+/// Whether this entry of a data directory is no part of the member's data, and stays when that is removed.
+[[nodiscard]] bool outlives_data(const std::filesystem::path& name);
 /// True if it holds nothing but what precedes the file IDENTITY.
 [[nodiscard]] Result<bool> counts_as_empty(const std::filesystem::path& root);
 [[nodiscard]] Incarnation draw_incarnation();

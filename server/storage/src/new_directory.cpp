@@ -13,21 +13,11 @@ namespace {
 /// Without IDENTITY beside it, it marks everything in the directory as the remains of an interrupted restore.
 constexpr const char* staging_name = "restoring.part";
 
-Result<std::vector<std::filesystem::path>> names_in_directory(const std::filesystem::path& directory) {
-  std::vector<std::filesystem::path> names;
-  std::error_code code;
-  for (std::filesystem::directory_iterator it(directory, code), end; !code && it != end; it.increment(code))
-    names.push_back(it->path().filename());
-  if (code) return fail(Errc::io_error, "cannot list " + directory.string() + ": " + code.message());
-  return names;
-}
-
 /// Crash argument: `marker`, which says that the rest may be removed, goes last.
 Result<void> clear_directory(const std::filesystem::path& root, const std::filesystem::path& marker) {
   auto names = names_in_directory(root);
   if (!names) return fail(names.error());
-  std::erase_if(
-      *names, [&](const auto& name) { return name == marker || name == "LOCK" || name == "lost+found" || name == "INCARNATION"; });
+  std::erase_if(*names, [&](const auto& name) { return name == marker || outlives_data(name) || name == "INCARNATION"; });
   names->push_back(marker);
   for (const auto& name : *names) {
     std::error_code code;
@@ -73,6 +63,17 @@ Result<Incarnation> reserved_incarnation(const std::filesystem::path& path) {
   return Incarnation(value);
 }
 
+}  // namespace
+
+Result<std::vector<std::filesystem::path>> names_in_directory(const std::filesystem::path& directory) {
+  std::vector<std::filesystem::path> names;
+  std::error_code code;
+  for (std::filesystem::directory_iterator it(directory, code), end; !code && it != end; it.increment(code))
+    names.push_back(it->path().filename());
+  if (code) return fail(Errc::io_error, "cannot list " + directory.string() + ": " + code.message());
+  return names;
+}
+
 /// Crash argument: IDENTITY moves last, after the others are durable in their places. Until then the staging directory marks them.
 Result<void> move_into_place(const std::filesystem::path& staging, const std::filesystem::path& root) {
   const auto names = names_in_directory(staging);
@@ -87,8 +88,6 @@ Result<void> move_into_place(const std::filesystem::path& staging, const std::fi
   std::filesystem::remove_all(staging, ignored);
   return sync_directory(root);
 }
-
-}  // namespace
 
 Result<void> fill_directory(const std::filesystem::path& root,
                             const std::function<Result<void>(const std::filesystem::path&)>& fill) {

@@ -16,9 +16,9 @@ struct ScratchPart {
 constexpr std::array<ScratchPart, 5> scratch_parts = {
     {{"db", false}, {"log", true}, {"db/history", true}, {"db/runs", true}, {"db/values", true}}};
 
-Result<std::filesystem::path> make_private_directory() {
+Result<std::filesystem::path> make_private_directory(std::filesystem::path parent) {
   const char* const chosen = std::getenv("TMPDIR");
-  const std::filesystem::path parent = chosen != nullptr && *chosen != '\0' ? chosen : "/tmp";
+  if (parent.empty()) parent = chosen != nullptr && *chosen != '\0' ? chosen : "/tmp";
   std::error_code ignored;
   std::string pattern = std::filesystem::absolute(parent / "conclave-read-XXXXXX", ignored).string();
   if (::mkdtemp(pattern.data()) != nullptr) return std::filesystem::path(pattern);
@@ -55,12 +55,12 @@ Result<void> mirror_files(const std::filesystem::path& from, const std::filesyst
 
 }  // namespace
 
-Result<ScratchCopy> ScratchCopy::of(const std::filesystem::path& original) {
+Result<ScratchCopy> ScratchCopy::of(const std::filesystem::path& original, const std::filesystem::path& parent) {
   std::error_code code;
   ScratchCopy copy(std::filesystem::absolute(original, code));
   if (code) return fail(Errc::io_error, "cannot resolve " + original.string() + ": " + code.message());
   if (auto locked = copy.lock_original(); !locked.has_value()) return fail(locked.error());
-  if (auto filled = copy.fill(); !filled.has_value()) return fail(filled.error());
+  if (auto filled = copy.fill(parent); !filled.has_value()) return fail(filled.error());
   return copy;
 }
 
@@ -85,8 +85,8 @@ Result<void> ScratchCopy::lock_original() {
   return {};
 }
 
-Result<void> ScratchCopy::fill() {
-  auto made = make_private_directory();
+Result<void> ScratchCopy::fill(const std::filesystem::path& parent) {
+  auto made = make_private_directory(parent);
   if (!made.has_value()) return fail(made.error());
   path_ = std::move(*made);
   for (const auto& [name, linked] : scratch_parts) {

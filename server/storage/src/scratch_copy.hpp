@@ -15,8 +15,8 @@ namespace conclave::storage {
 /// never write to or truncate a linked file. The original stays locked against a start of its member while this object lives.
 class ScratchCopy {
  public:
-  /// Errors: already_exists (a member has the directory open), io_error.
-  [[nodiscard]] static Result<ScratchCopy> of(const std::filesystem::path& original);
+  /// `parent`, unless empty, is used in the place of $TMPDIR. Errors: already_exists (a member has the directory open), io_error.
+  [[nodiscard]] static Result<ScratchCopy> of(const std::filesystem::path& original, const std::filesystem::path& parent = {});
   ScratchCopy(ScratchCopy&& other) noexcept
       : original_(std::move(other.original_)), path_(std::exchange(other.path_, {})), lock_(std::move(other.lock_)) {}
   ScratchCopy& operator=(ScratchCopy&&) = delete;
@@ -29,7 +29,7 @@ class ScratchCopy {
  private:
   explicit ScratchCopy(std::filesystem::path original) : original_(std::move(original)) {}
   [[nodiscard]] Result<void> lock_original();
-  [[nodiscard]] Result<void> fill();
+  [[nodiscard]] Result<void> fill(const std::filesystem::path& parent);
 
   std::filesystem::path original_;
   std::filesystem::path path_;

@@ -118,7 +118,12 @@ void PeerInLink::welcome(const protocol::PeerHello& hello) {
   welcome.timeline = hub_.member.timeline;
   welcome.restored_from = hub_.member.restored_from;
   welcome.membership_index = hub_.member.membership;
-  if (hello.inquiry) welcome.report = hub_.waiting ? hub_.waiting->report : table_.report_to(hello.member);
+  if (hello.inquiry) {
+    welcome.report = hub_.waiting ? hub_.waiting->report : table_.report_to(hello.member);
+    welcome.term = hub_.member.term;
+    welcome.parent_cluster = table_.timeline().parent_cluster;
+    welcome.parent_timeline = table_.timeline().parent;
+  }
   send(protocol::encode(welcome));
 }
 

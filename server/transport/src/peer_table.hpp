@@ -45,6 +45,7 @@ class PeerTable final : public engine::PeerLinks {
   /// The id of the record that an inquiry's sender has or is expected for. The sender itself knows only its name and address.
   [[nodiscard]] MemberId id_of_inquirer(const protocol::PeerHello& hello) const;
   [[nodiscard]] PeerReport report_to(MemberId asker) const;
+  [[nodiscard]] const raft::Timeline& timeline() const { return membership_.timeline; }
   /// This member as the membership in force has it; nothing: it is not in it.
   [[nodiscard]] const raft::Member* own_record() const;
   /// Whoever says hello may have joined later than this member's log tells. It is let in and dialled until the log tells: else the

@@ -15,7 +15,7 @@ ROOT_PASSWORD = "root's secret"
 def fingerprint(folder):
     """Changes when any file of the backup in `folder` does."""
     return {path.name: hashlib.sha256(path.read_bytes()).hexdigest() for path in folder.iterdir()
-            if not path.name.startswith("restored-as-cluster-")}
+            if path.is_file() and not path.name.startswith(("restored-as-cluster-", "successor-"))}
 
 
 class Machine(Member):

@@ -159,7 +159,7 @@ class ListedTest(TestCase):
         self.lose(n4)
         self.serve(n4)
         self.fleet.await_members(**{node.name: "voter" for node in nodes})
-        self.fleet.ctl("move-leader", "n4")
+        self.fleet.hand_over("n4")
         self.fleet.ctl("put", "k", "v")
         self.serve(n5)
         self.assertEqual(self.value(n5), "v")
@@ -242,7 +242,7 @@ class ListedTest(TestCase):
         self.fleet.start(*nodes)
         self.await_waiting(nodes[0], f"{second} holds the backup of a cluster")
 
-    def test_a_backup_that_is_source_and_location_is_restored_only_once(self):
+    def test_a_backup_that_is_source_and_location_is_never_restored_to_an_older_timeline(self):
         node, = self.cluster(count=1)
         place = self.folder / "share/backup"
         self.list("--members", "--backup-to", place)
@@ -256,9 +256,16 @@ class ListedTest(TestCase):
         self.serve(node)
         self.assertEqual(self.value(node), "old")
         self.fleet.ctl("put", "k", "new")
+        self.await_backup(place)
+        self.assertIn("of revision 2.", self.restore(place, "--skip", "successor-").stdout)
         self.lose(node)
+        successor, = place.glob("successor-*")
+        successor.rename(self.folder / "hidden")  # as if the restored cluster had never reached its backup
         node.start()
         self.await_waiting(node, "was restored before")
+        (self.folder / "hidden").rename(successor)
+        wait_for("it is ready", lambda: node.get("/readyz")[0] == 200)
+        self.assertEqual(self.value(node), "new")
 
     def test_a_backup_that_was_moved_away_points_to_its_successor(self):
         node, = self.cluster(count=1)

@@ -201,6 +201,50 @@ TEST_CASE("an empty member does not take the place of a running member with its 
   CHECK(mentions(lasting_wait(plan_of(3), {leader, silent_peer(2)}), "another member named n3 is running"));
 }
 
+TEST_CASE("a member that is not listed founds nothing, and asks to be added") {
+  const StartPlan::Options options{"t", "n3", Incarnation(13), listed(2)};
+  CHECK(mentions(lasting_wait(StartPlan(options), {empty_peer(1), empty_peer(2)}), "none of --members has a cluster"));
+  StartPlan plan(options);
+  CHECK_FALSE(step_of_kind<start::RequestAdmission>(plan, {peer_with_data(1, running_membership(2), true), silent_peer(2)}).replace);
+}
+
+TEST_CASE("an empty member waits while the cluster declares only others") {
+  raft::Membership membership = running_membership(2);
+  membership.settings.members = {"n1", "n2"};
+  CHECK(mentions(lasting_wait(plan_of(3), {peer_with_data(1, membership, true), silent_peer(2)}), "n3 is not declared"));
+  membership.settings.replica_members = {"n3"};
+  StartPlan plan = plan_of(3);
+  step_of_kind<start::RequestAdmission>(plan, {peer_with_data(1, membership, true), silent_peer(2)});
+}
+
+TEST_CASE("a replica that lost its directory asks for its role again") {
+  raft::Membership membership = running_membership();
+  std::erase(membership.voters, listed_id(3));
+  membership.learners = {listed_id(3)};
+  record_of(membership, 3).standby = record_of(membership, 3).replica = true;
+  StartPlan plan = plan_of(3);
+  const auto request = step_of_kind<start::RequestAdmission>(plan, {peer_with_data(1, membership, true), silent_peer(2)});
+  CHECK(request.replace);
+  CHECK(request.replica);
+}
+
+TEST_CASE("an empty member joins a recovered cluster although a member of the old one runs") {
+  PeerAnswer recovered = peer_with_data(1, running_membership(1), true);
+  recovered.parent_cluster = std::exchange(recovered.cluster, ClusterId(501));
+  recovered.parent_timeline = std::exchange(recovered.timeline, TimelineId(601));
+  StartPlan plan = plan_of(3);
+  CHECK(step_of_kind<start::RequestAdmission>(plan, {recovered, peer_with_data(2, running_membership(), false)}).cluster ==
+        ClusterId(501));
+}
+
+TEST_CASE("nothing is founded while a waiting member has data, or an unlisted survivor is silent") {
+  PeerAnswer keeper = empty_peer(3);
+  keeper.report = PeerReport{.empty = true, .obstacle = "it has data"};
+  CHECK(mentions(lasting_wait(plan_of(1), {empty_peer(2), keeper}), "it has data"));
+  const StartPlan plan({"t", "n1", Incarnation(11), listed(), false, {{"n4", "n4:7401"}}});
+  CHECK(mentions(lasting_wait(plan, {empty_peer(2), empty_peer(3), silent_peer(4)}), "no response from n4"));
+}
+
 TEST_CASE("an empty member finds a leader that is not listed") {
   const raft::Membership membership = running_membership(4);
   StartPlan plan = plan_of(3);

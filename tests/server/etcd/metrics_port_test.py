@@ -50,7 +50,7 @@ class MetricsPortTest(TestCase):
         add_metrics_port(first)
         first.start()
         first.await_output("waiting to start")
-        self.check_starting(first, "waits for other members")
+        self.check_starting(first, "waiting to start")
         second.start()
         self.await_ready_without_gap(first)
         wait_for("n1 is healthy", lambda: probe(first, "/health") == (200, '{"health":"true","reason":""}'))
@@ -90,7 +90,7 @@ class MetricsPortTest(TestCase):
         self.assertEqual(status_of_readyz(), 503)
         hang.unlink()
         wait_for("the same connection says ready", lambda: status_of_readyz() == 200)
-        self.assertIn(f" metrics {member.metrics_address} ", member.output())
+        member.await_output(f" metrics {member.metrics_address} ")
         self.assertEqual(member.stop(), 0)
 
     def test_needs_no_credentials_and_shows_no_keys(self):

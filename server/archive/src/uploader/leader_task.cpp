@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "conclave/archive/succession.hpp"
 #include "conclave/backup/archive_names.hpp"
 #include "conclave/backup/times.hpp"
 #include "conclave/base/duration_text.hpp"
@@ -79,12 +80,19 @@ Unexpected LeaderTask::refuse(const Conflict& conflict) {
 }
 
 void LeaderTask::order_snapshot() {
-  context_.snapshots.begin({self_, first_.plan, target_.key_name(), false, 0});
+  context_.snapshots.begin({self_, plan_, target_.key_name(), false, 0});
   awaits_snapshot_ = true;
 }
 
 Result<void> LeaderTask::begin(const Member::Now& now) {
-  auto opened = open_target(first_.plan, &context_.over);
+  plan_ = first_.plan;
+  if (!first_.parent.is_zero()) {
+    auto place =
+        archive::continue_at(plan_.to, plan_.endpoint, self_.timeline, {first_.parent_cluster, first_.parent}, &context_.over);
+    if (!place) return fail(place.error());
+    status_.place = plan_.to = std::move(*place);
+  }
+  auto opened = open_target(plan_, &context_.over);
   if (!opened) return fail(opened.error());
   target_ = std::move(*opened);
   status_.key = target_.key_name();
@@ -101,14 +109,14 @@ Result<void> LeaderTask::begin(const Member::Now& now) {
   if (inspection->conflict) return refuse(*inspection->conflict);
   if (auto warned = warn_if_unexpected(*inspection); !warned) return warned;
   if (auto removed = remove_discontinued_mark(); !removed) return removed;
-  auto auditor = Auditor::start({self_, now.adopted, first_.plan, target_.key, context_.tuning});
+  auto auditor = Auditor::start({self_, now.adopted, plan_, target_.key, context_.tuning});
   if (!auditor) return fail(auditor.error());
   auditor_ = std::move(*auditor);
   valid_round_ = 1;
   log_upload_.emplace(self_, context_.member, target_, inspection->end, now);
   awaits_snapshot_ = inspection->needs_snapshot;
   if (!inspection->log_continues) log_upload_->restart_chain(now);
-  context_.snapshots.begin({self_, first_.plan, target_.key_name(), !inspection->needs_snapshot, inspection->snapshot_millis});
+  context_.snapshots.begin({self_, plan_, target_.key_name(), !inspection->needs_snapshot, inspection->snapshot_millis});
   context_.log.info("backup", {{"to", status_.place},
                                {"continued", inspection->end ? "yes" : "no"},
                                {"encrypted", target_.key ? "with the key " + target_.key->name() : "no"}});

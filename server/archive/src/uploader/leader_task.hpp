@@ -57,6 +57,7 @@ class LeaderTask {
   const Context context_;
   const Member::Now first_;  // the member's state when the task began
   const backup::History self_;
+  Plan plan_;  // that of `first_`, with the place of this timeline at its location
   Target target_;
   std::optional<Conflict> conflict_;
   std::optional<LogUpload> log_upload_;  // none until the location was inspected, and during a conflict

@@ -62,6 +62,10 @@ struct Options {
   std::string zone;                            ///< empty: unknown
   std::string join_user;                       ///< who asks at join_endpoints; empty: nobody, or the certificate's name
   std::string join_password_file;
+  std::string root_password_file;  ///< a new cluster gets the user root with this password, and access control; empty: neither
+  std::string kubernetes_node;     ///< its label gives `zone`, if that is empty
+  std::string kubernetes_account_dir = "/var/run/secrets/kubernetes.io/serviceaccount";
+  bool keeps_recorded_zone = false;  ///< the Node could not be read, so the zone is the one in this member's own record
   std::string cluster_token = "conclave";
   bool token_given = false;
   bool name_given = false;
@@ -109,9 +113,9 @@ struct Parsed {
 
 inline constexpr int exit_usage = 2;
 
-/// Reads flags (without the program's name) and the file named by --config; a flag wins over the file. A wrong value names the
-/// flag, the value and what is allowed, with exit code 2. With --as-etcd it reads etcd's flags, and the ETCD_* variables among the
-/// NAME=VALUE entries of `environment`.
+/// Reads flags (without the program's name), the CONCLAVED_* variables among the NAME=VALUE entries of `environment`, and the file
+/// named by --config, in this order of precedence. A wrong value names the flag, its origin, the value and what is allowed, with
+/// exit code 2. With --as-etcd it also reads etcd's flags and the ETCD_* variables.
 [[nodiscard]] Parsed parse_options(std::span<const std::string> arguments, const std::string& version,
                                    std::span<const std::string> environment = {});
 

@@ -56,6 +56,8 @@ class Member {
     std::vector<Incarnation> incarnations{};  ///< of all members
     bool first_use = false;                   ///< no leader of an earlier term can have written to the plan's location
     bool stopping = false;                    ///< the member takes no more writes and waits for drained()
+    ClusterId parent_cluster{};               ///< as in raft::Timeline
+    TimelineId parent{};
   };
   [[nodiscard]] virtual Result<Now> now() = 0;
   /// Blocks until a backup location may be configured.

@@ -24,7 +24,16 @@ struct PeerAnswer {
   Incarnation known_incarnation{};  ///< the prober's, as the peer's membership records it; zero: none
   Index membership_index{};
   std::optional<PeerReport> report{};  ///< nothing: the peer has an older program
+  Term term{};
+  ClusterId parent_cluster{};  ///< the cluster that the peer's was restored from and replaces; zero: none
+  TimelineId parent_timeline{};
 };
+
+/// Whether the peer belongs to a cluster that was restored from this cluster and timeline, to replace it. A zero `timeline` is that
+/// of a member that has applied none.
+[[nodiscard]] bool succeeds(const PeerAnswer& answer, ClusterId cluster, TimelineId timeline);
+/// Why the declaration in `report` keeps `name` out of the cluster; empty: it has the name, or there is none.
+[[nodiscard]] std::string exclusion_of(const std::string& name, const PeerReport& report);
 
 /// The response of a member with data to a probe by `asker`. `leads`: the member leads and `membership` is committed. `connected`:
 /// it has a connection from `asker`.
@@ -54,7 +63,8 @@ struct RequestAdmission {
   ClusterId cluster;
   std::vector<std::string> endpoints;
   bool replace = false;  ///< its name is taken by a directory that is lost: remove that member first
-  bool standby = false;  ///< that member was a spare
+  bool standby = false;  ///< that member was a spare or a replica
+  bool replica = false;  ///< that member was a replica
 };
 using Step = std::variant<Wait, Found, Join, RequestAdmission>;
 
@@ -68,8 +78,10 @@ class StartPlan {
     /// The incarnation of the future directory. It must survive a restart and be lost with the disk, and never serve a second
     /// directory.
     Incarnation incarnation;
-    std::vector<InitialMember> members;  ///< sorted by name, with this member
+    std::vector<InitialMember> members;  ///< sorted by name. A member that is not among them only joins
     bool restores = false;               ///< a new cluster begins with a backup
+    /// Unlisted members that may have a cluster to join. They found none, but must be running and empty before one is founded.
+    std::vector<InitialMember> contacts{};
   };
   explicit StartPlan(Options options);
 

@@ -26,6 +26,10 @@ struct NewCluster {
   RestoredState state;          ///< renewed(), unless it is imported without a margin: then it keeps its history
 };
 
+/// The settings of a cluster that is restored for `members`: without the backup location, and without the declared members unless
+/// the declared voters are exactly these. Any other declaration would remove the new members or keep them out.
+[[nodiscard]] raft::ClusterSettings settings_for(const std::vector<engine::InitialMember>& members, raft::ClusterSettings old);
+
 /// `founders` are sorted by name. The id is derived from the token, the founders' names and the exact state, so machines that
 /// restore the same state one by one get the same cluster, and machines that restore different states refuse each other.
 [[nodiscard]] Result<NewCluster> plan_cluster(const std::string& token, const std::vector<engine::InitialMember>& founders,

@@ -23,8 +23,9 @@ struct Survivor {
   RestoredState state;
 };
 /// Reads the directory and changes nothing in it. `log` is thread-safe. Errors: those of storage::read_stopped_member(), and
-/// invalid_argument (the member never held anything).
-[[nodiscard]] Result<Survivor> open_survivor(const std::filesystem::path& directory, LogSink& log);
+/// invalid_argument (the member never held anything). `scratch`, unless empty, is used in the place of $TMPDIR.
+[[nodiscard]] Result<Survivor> open_survivor(const std::filesystem::path& directory, LogSink& log,
+                                             const std::filesystem::path& scratch = {});
 
 enum class Presence : std::uint8_t {
   gone,     ///< nothing answers at its addresses, or only a member without this cluster's data

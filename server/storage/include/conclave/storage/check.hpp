@@ -33,7 +33,8 @@ struct StoppedMember {
   /// When the member last noted a new revision, in milliseconds since 1970. It does so about once a second.
   std::optional<std::int64_t> last_write_millis;
 };
+/// `scratch`, unless empty, is used in the place of $TMPDIR.
 [[nodiscard]] Result<StoppedMember> read_stopped_member(const std::filesystem::path& directory, const engine::BatchCodec& batches,
-                                                        LogSink& log);
+                                                        LogSink& log, const std::filesystem::path& scratch = {});
 
 }  // namespace conclave::storage

@@ -1,0 +1,113 @@
+#include "rejoin.hpp"
+
+#include <pthread.h>
+
+#include <algorithm>
+#include <asio/post.hpp>
+#include <utility>
+
+#include "bootstrap.hpp"
+#include "conclave/app/identity.hpp"
+#include "conclave/engine/declaration.hpp"
+#include "conclave/storage/replacement.hpp"
+#include "settings.hpp"
+#include "waiting_ports.hpp"
+
+namespace conclave::app {
+namespace {
+
+namespace rejoin = engine::rejoin;
+
+Result<std::vector<engine::PeerAnswer>> probe_for_leader(const Options& options, const engine::OwnDirectory& own,
+                                                         const std::vector<engine::PeerAnswer>& previous) {
+  return transport::probe_peers(inquiry_settings(options, own.incarnation),
+                                other_members(options, engine::peers_to_ask(own, known_members(options), previous)), probe_timeout);
+}
+
+Result<rejoin::Step> await_verdict(const Options& options, const engine::OwnDirectory& own, MetricsPort* metrics_port,
+                                   LogSink& log) {
+  const PeerReport report = report_with_data(own.cluster);
+  const auto ports = WaitingPorts::open(options, own.incarnation, report, metrics_port, log);
+  if (!ports) return fail(ports.error());
+  for (std::vector<engine::PeerAnswer> answers;;) {
+    auto probed = probe_for_leader(options, own, answers);
+    if (!probed) return fail(probed.error());
+    answers = std::move(*probed);
+    rejoin::Step step = engine::judge_directory(own, answers);
+    const auto* wait = std::get_if<rejoin::Wait>(&step);
+    if (wait != nullptr) (*ports)->announce(report, wait->reason);
+    // Also before a restart, since a peer that lags may reject the member again.
+    if (wait != nullptr || std::holds_alternative<rejoin::Resume>(step)) std::this_thread::sleep_for(options.election_timeout);
+    if (wait == nullptr) return step;
+  }
+}
+
+}  // namespace
+
+engine::OwnDirectory own_directory(const Options& options, Incarnation incarnation, const engine::Engine& engine) {
+  const raft::Core& core = engine.core();
+  engine::OwnDirectory own{options.name, own_id(options), incarnation, cluster_id(options), engine.timeline().id, core.term()};
+  own.membership_index = std::max(core.membership_index(), options.let_in_at);
+  own.has_declaration = engine::has_declaration(core.membership().settings);
+  for (const raft::Member& member : core.membership().members) own.members.push_back({member.name, member.peer_address});
+  return own;
+}
+
+Result<bool> await_rejoin(const Options& options, const Exclusion& exclusion, MetricsPort* metrics_port, LogSink& log) {
+  const auto step =
+      exclusion.verdict ? Result<rejoin::Step>(*exclusion.verdict) : await_verdict(options, exclusion.own, metrics_port, log);
+  if (!step) return fail(step.error());
+  const auto start_again = [] { return true; };
+  if (const auto* discard = std::get_if<rejoin::Discard>(&*step)) {
+    log.warning("discarding the data to join again", {{"why", discard->reason}, {"data", options.data_dir}});
+    return storage::discard_data(options.data_dir).map(start_again);
+  }
+  if (const auto* aside = std::get_if<rejoin::SetAside>(&*step)) {
+    log.warning("setting the data aside to join again",
+                {{"why", aside->reason}, {"to", options.data_dir + "/" + storage::set_aside_name}});
+    return storage::set_data_aside(options.data_dir).map(start_again);
+  }
+  return std::holds_alternative<rejoin::Resume>(*step);
+}
+
+ExclusionWatch::ExclusionWatch(const Options& options, asio::io_context& loop, Callbacks callbacks)
+    : options_(options), loop_(loop), callbacks_(std::move(callbacks)), thread_([this] { run(); }) {}
+
+ExclusionWatch::~ExclusionWatch() {
+  {
+    const std::scoped_lock lock(mutex_);
+    *closed_ = true;
+  }
+  wake_.notify_one();
+  thread_.join();
+}
+
+void ExclusionWatch::run() {
+  ::pthread_setname_np(::pthread_self(), "exclusion");
+  for (std::vector<engine::PeerAnswer> answers;;) {
+    asio::post(loop_, [this, closed = closed_, answers] {
+      if (!*closed) judge(answers);
+    });
+    std::unique_lock lock(mutex_);
+    if (wake_.wait_for(lock, options_.election_timeout, [this] { return closed_->load(); })) return;
+    const auto own = std::exchange(leaderless_, std::nullopt);
+    lock.unlock();
+    // The transport reports certificate files that cannot be read.
+    auto probed = own ? probe_for_leader(options_, *own, answers) : std::vector<engine::PeerAnswer>();
+    answers = probed ? std::move(*probed) : std::vector<engine::PeerAnswer>();
+  }
+}
+
+/// Judges by what the member knows now, which may be more than when the probes were sent.
+void ExclusionWatch::judge(const std::vector<engine::PeerAnswer>& answers) {
+  auto own = callbacks_.leaderless();
+  if (own) {
+    rejoin::Step step = engine::judge_directory(*own, answers);
+    if (std::holds_alternative<rejoin::Discard>(step) || std::holds_alternative<rejoin::SetAside>(step))
+      return callbacks_.excluded({std::move(*own), std::move(step)});
+  }
+  const std::scoped_lock lock(mutex_);
+  leaderless_ = std::move(own);
+}
+
+}  // namespace conclave::app

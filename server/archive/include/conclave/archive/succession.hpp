@@ -1,0 +1,31 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "conclave/archive/archive.hpp"
+#include "conclave/backup/history.hpp"
+
+/// One backup location through several timelines. A cluster that replaces the one whose backup a location holds writes to
+/// LOCATION/timeline-ID, and announces that with a file in LOCATION:
+///
+///     successor-NUMBER-TIMELINE-INDEX   NUMBER counts from 1; the backup before it then ended at log entry INDEX
+namespace conclave::archive {
+
+inline constexpr std::string_view successor_prefix = "successor-";
+
+/// The highest log index in the names of a backup's files; nothing: it has no files.
+[[nodiscard]] Result<std::optional<Index>> newest_index_in(Archive& archive);
+
+/// The place of the newest timeline's backup: `location` itself, or a place below it. Errors beside the archive's: wrong_cluster if
+/// an earlier timeline went on writing beside its successor, so that only an operator can tell which one counts.
+[[nodiscard]] Result<std::string> newest_location(const std::string& location, const std::string& endpoint);
+
+/// Where the cluster with the timeline `self`, which replaces `parent`, keeps its backup. It becomes the successor if the newest
+/// backup at `location` is the parent's. If the location has nothing of either, the result is `location`. `over` as in
+/// open_archive().
+[[nodiscard]] Result<std::string> continue_at(const std::string& location, const std::string& endpoint, TimelineId self,
+                                              const backup::History& parent, const std::atomic<bool>* over);
+
+}  // namespace conclave::archive

@@ -1,0 +1,115 @@
+#include "conclave/archive/succession.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <vector>
+
+#include "conclave/backup/archive_names.hpp"
+
+namespace conclave::archive {
+namespace {
+
+struct Successor {
+  std::uint64_t number = 0;
+  TimelineId timeline;
+  Index predecessor_end;
+
+  [[nodiscard]] std::string file() const {
+    return std::string(successor_prefix) + std::to_string(number) + "-" + to_string(timeline) + "-" + to_string(predecessor_end);
+  }
+  [[nodiscard]] std::string place_in(const std::string& location) const {
+    return location.substr(0, location.find_last_not_of('/') + 1) + "/timeline-" + to_string(timeline);
+  }
+};
+
+std::optional<Successor> parse_successor(const std::string& name) {
+  std::array<std::uint64_t, 3> numbers{};
+  const char* next = name.data() + successor_prefix.size();
+  const char* const end = name.data() + name.size();
+  for (std::uint64_t& number : numbers) {
+    next = std::from_chars(next, end, number).ptr;
+    if (next != end) ++next;
+  }
+  const Successor successor{numbers[0], TimelineId(numbers[1]), Index(numbers[2])};
+  return successor.file() == name ? std::optional(successor) : std::nullopt;
+}
+
+/// Oldest first.
+Result<std::vector<Successor>> successors_in(Archive& root) {
+  const auto files = root.list_files(successor_prefix);
+  if (!files) return fail(files.error());
+  std::vector<Successor> successors;
+  for (const FileInfo& file : *files)
+    if (const auto successor = parse_successor(file.name)) successors.push_back(*successor);
+  std::ranges::sort(successors, {}, &Successor::number);
+  return successors;
+}
+
+Result<Index> end_of_backup(const std::string& location, const std::string& endpoint, const std::atomic<bool>* over) {
+  const auto archive = open_archive(location, endpoint, over);
+  if (!archive) return fail(archive.error());
+  return newest_index_in(**archive).map([](const std::optional<Index>& index) { return index.value_or(Index()); });
+}
+
+Error parallel_timelines(const std::string& location, const std::string& earlier, const Successor& successor) {
+  return {Errc::wrong_cluster, "two clusters have written backups side by side, to " + earlier + " and to " +
+                                   successor.place_in(location) + "; to restore the second, name its location; to restore the " +
+                                   "first, delete the file " + successor.file() + " and those with higher numbers in " + location};
+}
+
+}  // namespace
+
+Result<std::optional<Index>> newest_index_in(Archive& archive) {
+  const auto names = archive.list();
+  if (!names) return fail(names.error());
+  const backup::ArchiveFiles files(*names);
+  if (!files.has_data()) return std::nullopt;
+  Index newest;
+  for (const backup::SegmentName& segment : files.segments) newest = std::max({newest, segment.first, segment.last});
+  for (const backup::SnapshotPartName& part : files.parts)
+    if (part.end) newest = std::max(newest, part.index);
+  return newest;
+}
+
+Result<std::string> newest_location(const std::string& location, const std::string& endpoint) {
+  const auto root = open_archive(location, endpoint);
+  if (!root) return fail(root.error());
+  const auto successors = successors_in(**root);
+  if (!successors) return fail(successors.error());
+  std::string place = location;
+  std::uint64_t number = 0;
+  for (const Successor& successor : *successors) {
+    const auto end = end_of_backup(place, endpoint, nullptr);
+    if (!end) return fail(end.error());
+    if (*end > successor.predecessor_end || successor.number == number) return fail(parallel_timelines(location, place, successor));
+    place = successor.place_in(location);
+    number = successor.number;
+  }
+  return place;
+}
+
+Result<std::string> continue_at(const std::string& location, const std::string& endpoint, TimelineId self,
+                                const backup::History& parent, const std::atomic<bool>* over) {
+  const auto root = open_archive(location, endpoint, over);
+  if (!root) return fail(root.error());
+  const auto successors = successors_in(**root);
+  if (!successors) return fail(successors.error());
+  if (const auto own = std::ranges::find(*successors, self, &Successor::timeline); own != successors->end())
+    return own->place_in(location);
+  if (successors->empty()) {
+    const auto claim = (*root)->list_files(backup::claim_name(parent));
+    if (!claim) return fail(claim.error());
+    if (claim->empty()) return location;
+  } else if (successors->back().timeline != parent.timeline) {
+    return location;
+  }
+  const auto end = end_of_backup(successors->empty() ? location : successors->back().place_in(location), endpoint, over);
+  if (!end) return fail(end.error());
+  const Successor own{successors->empty() ? 1 : successors->back().number + 1, self, *end};
+  const std::string place = own.place_in(location);
+  if (auto put = (*root)->put(own.file(), "The backup continues in " + place + "\n"); !put) return fail(put.error());
+  return place;
+}
+
+}  // namespace conclave::archive

@@ -1,0 +1,82 @@
+#include "conclave/engine/rejoin_plan.hpp"
+
+#include <algorithm>
+
+#include "conclave/raft/membership_change.hpp"
+
+namespace conclave::engine {
+namespace {
+
+bool shares_history(const OwnDirectory& own, const PeerAnswer& answer) {
+  return answer.report && answer.cluster == own.cluster && !answer.timeline.is_zero() &&
+         (own.timeline.is_zero() || answer.timeline == own.timeline);
+}
+
+/// A deposed leader may not have noticed yet, and its membership may be older than this member's admission. Either test rules that
+/// out, and each alone could fail for good: this member may have an uncommitted membership, or a term that nobody else has reached.
+bool is_current(const OwnDirectory& own, const PeerAnswer& leader) {
+  return leader.membership_index >= own.membership_index || (!own.term.is_zero() && leader.term >= own.term);
+}
+
+const PeerAnswer* current_leader(const OwnDirectory& own, std::span<const PeerAnswer> answers) {
+  const PeerAnswer* leader = nullptr;
+  for (const PeerAnswer& answer : answers) {
+    if (!shares_history(own, answer) || !answer.report->leads) continue;
+    if (leader == nullptr || answer.term > leader->term) leader = &answer;
+  }
+  return leader != nullptr && is_current(own, *leader) ? leader : nullptr;
+}
+
+rejoin::Step judge_by_leader(const OwnDirectory& own, const PeerAnswer& leader) {
+  const PeerReport& report = *leader.report;
+  if (report.declared.empty()) return rejoin::Exit{};
+  if (report.asker_listed) {
+    const bool is_vacant = leader.known_incarnation.is_zero() && report.asker_id == own.id;
+    if (is_vacant || leader.known_incarnation == own.incarnation) return rejoin::Resume{};
+    if (report.asker_connected)
+      return rejoin::Wait{"another member named " + own.name + " is running in this cluster: stop one of the two"};
+  }
+  if (const std::string excluded = exclusion_of(own.name, report); !excluded.empty())
+    return rejoin::Wait{"this member was removed, and " + excluded};
+  std::string reason = "the leader " + leader.name + " reports that " + own.name + " is declared, and that " +
+                       (report.asker_listed ? "the name belongs to another data directory" : "it is no longer a member");
+  // Without a timeline nothing proves that the data is of the leader's history.
+  if (own.timeline.is_zero() && !own.term.is_zero()) return rejoin::SetAside{std::move(reason)};
+  return rejoin::Discard{std::move(reason)};
+}
+
+}  // namespace
+
+rejoin::Step judge_directory(const OwnDirectory& own, std::span<const PeerAnswer> answers) {
+  if (const PeerAnswer* leader = current_leader(own, answers)) return judge_by_leader(own, *leader);
+  bool has_declaration = own.has_declaration;
+  for (const PeerAnswer& answer : answers) {
+    if (shares_history(own, answer) && !answer.report->declared.empty()) has_declaration = true;
+    if (!succeeds(answer, own.cluster, own.timeline) || !answer.report->leads) continue;
+    const std::string replaced = "this member's cluster " + to_string(own.cluster) + " was replaced by cluster " +
+                                 to_string(answer.cluster) + ", which " + answer.name + " leads";
+    const std::string excluded = exclusion_of(own.name, *answer.report);
+    if (excluded.empty()) return rejoin::SetAside{replaced};
+    return rejoin::Wait{std::string(replaced).append(", and ").append(excluded)};
+  }
+  if (!has_declaration) return rejoin::Exit{};
+  return rejoin::Wait{"this member was removed or replaced; it keeps its data until it hears from the leader of cluster " +
+                      to_string(own.cluster)};
+}
+
+std::vector<InitialMember> peers_to_ask(const OwnDirectory& own, std::span<const InitialMember> listed,
+                                        std::span<const PeerAnswer> answers) {
+  std::vector<InitialMember> peers;
+  const auto add = [&](const auto& member) {
+    const InitialMember peer{member.name, member.peer_address};
+    if (peer.name != own.name && peers.size() < 2 * raft::members_max && std::ranges::count(peers, peer) == 0)
+      peers.push_back(peer);
+  };
+  std::ranges::for_each(listed, add);
+  std::ranges::for_each(own.members, add);
+  for (const PeerAnswer& answer : answers)
+    if (answer.report) std::ranges::for_each(answer.report->voters, add);
+  return peers;
+}
+
+}  // namespace conclave::engine

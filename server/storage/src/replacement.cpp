@@ -1,0 +1,141 @@
+#include "conclave/storage/replacement.hpp"
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <system_error>
+
+#include "identity.hpp"
+#include "new_directory.hpp"
+
+namespace conclave::storage {
+namespace {
+
+// The old data moves into one of these, whose name says what becomes of it.
+constexpr const char* discarding_name = "discarding.part";
+constexpr const char* setting_aside_name = "setting-aside.part";
+
+constexpr const char* replacement_name = "replacement.part";
+constexpr const char* scratch_name = "scratch.part";
+
+bool is_members_file(const std::filesystem::path& name) {
+  constexpr std::array<std::string_view, 8> stems = {"IDENTITY", "INCARNATION", "MARK", "TIMES",
+                                                     "BALLAST",  "log",         "db",   "snapshots"};
+  const bool is_whole_or_new = !name.has_extension() || name.extension() == ".new";
+  return outlives_data(name) || (is_whole_or_new && std::ranges::count(stems, name.stem().string()) != 0);
+}
+
+Result<void> remove_tree(const std::filesystem::path& path) {
+  std::error_code code;
+  std::filesystem::remove_all(path, code);
+  if (code) return fail(Errc::io_error, "cannot remove " + path.string() + ": " + code.message());
+  return sync_directory(path.parent_path());
+}
+
+/// Requires that IDENTITY has moved to `target`. Crash argument: `target` keeps its name until the rest has followed.
+Result<void> move_out_rest(const std::filesystem::path& root, const char* target) {
+  const auto names = names_in_directory(root);
+  if (!names) return fail(names.error());
+  for (const auto& name : *names) {
+    if (outlives_data(name) || name == target || name == replacement_name) continue;
+    if (auto moved = rename_file(root / name, root / target / name); !moved) return moved;
+  }
+  if (auto freed = remove_file(root / target / "BALLAST"); !freed) return freed;
+  if (auto synced = sync_directory(root / target); !synced) return synced;
+  if (auto synced = sync_directory(root); !synced) return synced;
+  if (std::string_view(target) == discarding_name) return remove_tree(root / target);
+  if (auto removed = remove_tree(root / set_aside_name); !removed) return removed;
+  if (auto moved = rename_file(root / target, root / set_aside_name); !moved) return moved;
+  return sync_directory(root);
+}
+
+/// Crash argument: IDENTITY moves first. Before that nothing has changed, and afterwards no member opens what is left.
+Result<void> move_out(const std::filesystem::path& root, const char* target) {
+  if (auto made = make_directory(root / target); !made) return made;
+  if (auto synced = sync_directory(root); !synced) return synced;
+  if (auto moved = rename_file(root / "IDENTITY", root / target / "IDENTITY"); !moved) return moved;
+  if (auto synced = sync_directory(root / target); !synced) return synced;
+  if (auto synced = sync_directory(root); !synced) return synced;
+  return move_out_rest(root, target);
+}
+
+/// A replacement is complete before the old IDENTITY moves, so it is used if that has moved and dropped otherwise.
+Result<void> finish_part(const std::filesystem::path& root, const char* part) {
+  const auto has_data = is_there(root / "IDENTITY");
+  if (!has_data) return fail(has_data.error());
+  if (*has_data || std::string_view(part) == scratch_name) return remove_tree(root / part);
+  return std::string_view(part) == replacement_name ? move_into_place(root / part, root) : move_out_rest(root, part);
+}
+
+/// One on each line.
+Result<std::string> used_recoveries(const std::filesystem::path& root) {
+  const auto there = is_there(root / recoveries_name);
+  if (!there) return fail(there.error());
+  return *there ? read_file(root / recoveries_name) : Result<std::string>();
+}
+
+Result<void> write_recoveries(const std::filesystem::path& root, const std::string& added, const std::filesystem::path& target) {
+  const auto used = used_recoveries(root);
+  if (!used) return fail(used.error());
+  return write_file_atomically(target / recoveries_name, *used + added + "\n");
+}
+
+}  // namespace
+
+Result<void> finish_replacement(const std::filesystem::path& directory) {
+  for (const char* part : {scratch_name, discarding_name, setting_aside_name, replacement_name}) {
+    // Whoever opens the directory next reports why it cannot be read.
+    if (!is_there(directory / part).value_or(false)) continue;
+    const auto lock = lock_directory(directory);
+    if (!lock) return fail(lock.error());
+    if (auto finished = finish_part(directory, part); !finished) return finished;
+  }
+  return {};
+}
+
+Result<void> discard_data(const std::filesystem::path& directory) {
+  const auto lock = lock_directory(directory);
+  if (!lock) return fail(lock.error());
+  const auto names = names_in_directory(directory);
+  if (!names) return fail(names.error());
+  return move_out(directory, std::ranges::all_of(*names, is_members_file) ? discarding_name : setting_aside_name);
+}
+
+Result<void> set_data_aside(const std::filesystem::path& directory) {
+  const auto lock = lock_directory(directory);
+  if (!lock) return fail(lock.error());
+  return move_out(directory, setting_aside_name);
+}
+
+Result<void> replace_data(const std::filesystem::path& directory, const std::string& recovery_id,
+                          const std::function<Result<void>(const std::filesystem::path&)>& fill) {
+  const auto lock = lock_directory(directory);
+  if (!lock) return fail(lock.error());
+  const auto replacement = directory / replacement_name;
+  auto filled = fill(replacement);
+  if (filled) filled = write_recoveries(directory, recovery_id, replacement);
+  if (!filled) {
+    static_cast<void>(remove_tree(replacement));
+    return filled;
+  }
+  if (auto moved = move_out(directory, setting_aside_name); !moved) return moved;
+  return move_into_place(replacement, directory);
+}
+
+Result<bool> is_recovery_used(const std::filesystem::path& directory, const std::string& recovery_id) {
+  return used_recoveries(directory).map(
+      [&](const std::string& used) { return ("\n" + used).find("\n" + recovery_id + "\n") != std::string::npos; });
+}
+
+Result<void> mark_recovery_used(const std::filesystem::path& directory, const std::string& recovery_id) {
+  const auto used = is_recovery_used(directory, recovery_id);
+  if (!used) return fail(used.error());
+  return *used ? Result<void>() : write_recoveries(directory, recovery_id, directory);
+}
+
+Result<std::filesystem::path> make_scratch_directory(const std::filesystem::path& directory) {
+  if (auto made = make_directory(directory / scratch_name); !made) return fail(made.error());
+  return directory / scratch_name;
+}
+
+}  // namespace conclave::storage

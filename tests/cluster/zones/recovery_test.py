@@ -1,0 +1,193 @@
+#!/usr/bin/env python3
+"""recovery_test.py BIN_DIR [TEST...]: members with unchanging options return after removal, a lost majority and the loss of all data."""
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+
+from harness import TIMEOUT, MemberGroup, TestCase, free_ports, http_get, main, wait_for
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "server/backup"))
+from minio_server import CREDENTIALS, Minio, find_minio  # noqa: E402
+
+MARGIN = 1_000_000_000
+
+
+def incarnation_of(member):
+    return re.search(r"incarnation (\d+)", (member.directory / "IDENTITY").read_text())[1]
+
+
+class RecoveryTest(TestCase):
+    def deploy(self, *flags):
+        """Three voters, a spare and a replica, with access control. They are not started yet."""
+        self.group = group = self.own(MemberGroup(self.programs, http_host=None))
+        self.password = group.directory / "password"
+        self.password.write_text("secret\n")
+        self.voters = [self.add(name) for name in ("n1", "n2", "n3")]
+        self.spare, self.replica = self.add("s1", "--standby"), self.add("r1", "--replica")
+        self.all = [*self.voters, self.spare, self.replica]
+        group.flags = ["--members", group.member_list(self.voters), "--root-password-file", self.password, "--preallocate-bytes", "1MiB",
+                       "--heartbeat-interval", "50ms", "--election-timeout", "300ms", *flags]
+        return self.voters
+
+    def add(self, name, *flags):
+        port, = free_ports(1)
+        member = self.group.add(name, "--listen-metrics", f"127.0.0.1:{port}", *flags)
+        member.probe = lambda path: http_get(f"http://127.0.0.1:{port}{path}")
+        (member.directory / "lost+found").mkdir(parents=True)
+        return member
+
+    def ctl(self, *words, at=None):
+        """Repeats the command, which an election may interrupt."""
+        endpoints = ",".join(member.endpoint for member in ([at] if at else self.group.running()))
+        login = ("--user", "root", "--password-file", self.password)
+        return wait_for(f"conclavectl {words}", lambda: [self.group.ctl(*login, *words, endpoints=endpoints).stdout], ignore=AssertionError)[0]
+
+    def put(self, value):
+        return int(json.loads(self.ctl("-w", "json", "put", "k", value))["header"]["revision"])
+
+    def declare(self, members, **more):
+        settings = {"members": [member.name for member in members], "spare-members": ["s1"], "replica-members": ["r1"], **more}
+        path = self.group.directory / "cluster.toml"
+        path.write_text("".join(f"{key} = {json.dumps(value)}\n" for key, value in settings.items()))
+        self.ctl("cluster", "apply", path)
+
+    def await_serving(self, value, *members):
+        for member in members:
+            wait_for(f"{member.name} is ready", lambda: member.check_runs() and member.probe("/readyz")[0] == 200)
+            self.assertEqual(self.ctl("get", "k", "--print-value-only", at=member).strip(), value)
+
+    def await_waiting(self, member, reason):
+        wait_for(f"{member.name} says '{reason}'", lambda: member.check_runs() and reason in member.probe("/readyz")[1])
+        self.assertEqual((member.probe("/livez")[0], member.probe("/readyz")[0]), (200, 503))
+
+    def await_roles(self, *voters, spares=("s1",), replicas=("r1",)):
+        def roles():
+            members = json.loads(self.ctl("-w", "json", "member", "list"))["members"]
+            return {member["name"]: (not member["isLearner"], member.get("replica", False)) for member in members}
+
+        wanted = {member.name: (True, False) for member in voters} | dict.fromkeys(spares, (False, False)) | dict.fromkeys(replicas, (False, True))
+        wait_for(f"the members are {wanted}", lambda: roles() == wanted, details=roles)
+
+    def lose(self, *members):
+        self.group.kill(*members)
+        for member in members:
+            shutil.rmtree(member.directory)
+
+    def await_backup(self, revision, *source):
+        command = [self.programs / "conclave-restore", "--from", *source]
+        wait_for(f"the backup has revision {revision}", lambda: f"of revision {revision}." in subprocess.run(
+            command, capture_output=True, text=True, timeout=TIMEOUT, env=CREDENTIALS).stdout)
+
+    def test_removed_members_wait_and_join_again_when_they_are_declared(self):
+        n1, n2, n3 = self.deploy()
+        self.group.start(self.spare, self.replica)
+        self.await_waiting(self.spare, "none of --members has a cluster")
+        self.group.start(n1, n2, n3)
+        self.declare(self.voters)
+        self.put("first")
+        n4, n5 = self.add("n4"), self.add("n5")
+        five = [*self.voters, n4, n5]
+        self.group.flags[1] = self.group.member_list(five)
+        self.group.start(n4, n5)
+        self.await_waiting(n4, "n4 is not declared")
+        self.declare(five)
+        self.await_roles(*five)
+        self.await_serving("first", n4, n5)
+
+        incarnation = incarnation_of(n4)
+        self.declare(self.voters)
+        for member in (n4, n5):
+            self.await_waiting(member, f"this member was removed, and {member.name} is not declared")
+        self.assertEqual(n4.stop(), 0)
+        n4.start()
+        self.await_waiting(n4, "n4 is not declared")
+        self.assertEqual(incarnation_of(n4), incarnation)
+        self.put("second")
+        self.declare(five)
+        self.await_roles(*five)
+        self.await_serving("second", n4, n5)
+        self.assertNotEqual(incarnation_of(n4), incarnation)
+        self.assertEqual([(n4.directory / name).exists() for name in ("lost+found", "set-aside")], [True, False])
+
+    def test_a_survivor_recovers_once_and_the_lost_zone_joins_later(self):
+        n1, n2, n3 = self.deploy()
+        backup = self.group.directory / "backup"
+        self.group.flags += ["--backup-to", backup]
+        self.group.start(n1, n2, n3)
+        self.declare(self.voters)
+        self.ctl("user", "add", "ann", "--password-file", self.password)
+        before = self.put("old")
+        self.await_serving("old", n1, n2, n3)
+        self.await_backup(before, backup)
+
+        self.group.kill(n2)
+        n2.flags += ["--recover-from", "n2", "--recovery-id", "mistake"]
+        n2.start()
+        n2.await_output("recovery refused")
+        self.await_serving("old", n2)
+
+        self.group.kill(n3)
+        self.lose(n1)
+        self.assertEqual(n2.stop(), 0)
+        n1.start()
+        self.await_waiting(n1, "no response from")
+        n2.flags[-1] = "1"
+        n2.start()
+        self.await_roles(n1, n2, spares=(), replicas=())
+        self.await_serving("old", n1, n2)
+        self.assertIn("ann", self.ctl("user", "list"))
+        self.assertRegex(self.ctl("cluster", "show"), r"(?m)^members = .*n3")
+        after = self.put("new")
+        self.assertGreater(after, before + MARGIN)
+        self.await_backup(after, backup)
+
+        n3.start()
+        self.await_roles(n1, n2, n3, spares=(), replicas=())
+        self.await_serving("new", n3)
+        self.assertTrue((n3.directory / "set-aside/IDENTITY").exists())
+
+        # The option stays set while the survivor loses its directory, and later starts alone.
+        self.lose(n2)
+        n2.start()
+        self.await_serving("new", n2)
+        self.group.kill(n1, n2, n3)
+        n2.start()
+        n2.await_output("has seen that --recovery-id before")
+        self.group.start(n1, n3)
+        self.assertLess(self.put("newest"), after + MARGIN)
+
+    def test_the_same_options_restore_from_a_bucket_after_every_total_loss(self):
+        minio = self.own(Minio(find_minio(self.programs.parent)))
+        minio.start()
+        minio.await_ready()
+        minio.make_bucket("backups")
+        source = ("s3://backups/production", "--backup-endpoint", minio.endpoint)
+        n1, _, _ = self.deploy("--backup-to", *source)
+        self.group.start_options["env"] = CREDENTIALS
+        self.group.start(*self.all)
+        self.declare(self.voters)
+        self.ctl("user", "add", "ann", "--password-file", self.password)
+        revision = self.put("0")
+        self.await_backup(revision, *source)
+        self.lose(*self.all)
+        self.group.start(*self.all)
+        self.await_waiting(n1, "holds the backup of a cluster")
+
+        self.group.flags += ["--restore-from", source[0]]
+        for number in range(2):
+            self.lose(*self.all)
+            self.group.start(*self.all)
+            self.await_serving(str(number), *self.all)
+            self.await_roles(*self.voters)
+            self.assertIn("ann", self.ctl("user", "list"))
+            self.assertNotEqual(self.group.ctl("get", "k", code=None).returncode, 0)
+            earlier, revision = revision, self.put(str(number + 1))
+            self.assertGreater(revision, earlier + MARGIN)
+            self.await_backup(revision, *source)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,126 @@
+/// What becomes of the data directory of a member whose cluster may have gone on without it.
+#include "conclave/engine/rejoin_plan.hpp"
+
+#include "conclave/test/catch.hpp"
+
+namespace conclave::engine {
+namespace {
+
+OwnDirectory removed_member() {
+  return {"n4", MemberId(4), Incarnation(44), ClusterId(500), TimelineId(600), Term(7), Index(90), true};
+}
+
+/// It declares n4, which is no member.
+PeerAnswer declaring_leader() {
+  PeerAnswer answer{"n1", {}, ClusterId(500), TimelineId(600), Incarnation(11), {}, Index(100), PeerReport{}, Term(7)};
+  answer.report->leads = true;
+  answer.report->declared = {PeerReport::hash_of("n1"), PeerReport::hash_of("n4")};
+  return answer;
+}
+
+PeerAnswer successors_leader() {
+  PeerAnswer answer = declaring_leader();
+  answer.parent_cluster = std::exchange(answer.cluster, ClusterId(501));
+  answer.parent_timeline = std::exchange(answer.timeline, TimelineId(601));
+  return answer;
+}
+
+template <class Kind>
+bool is_judged(const OwnDirectory& own, const std::vector<PeerAnswer>& answers) {
+  return std::holds_alternative<Kind>(judge_directory(own, answers));
+}
+
+}  // namespace
+
+TEST_CASE("a removed member discards its data only on the word of its own cluster's leader that it is declared") {
+  const OwnDirectory own = removed_member();
+  PeerAnswer answer = declaring_leader();
+  CHECK(is_judged<rejoin::Discard>(own, {{"n2", "timed out"}, answer}));
+
+  SECTION("no response") { answer = {"n1", "timed out"}; }
+  SECTION("a follower") { answer.report->leads = false; }
+  SECTION("another cluster") { answer.cluster = ClusterId(501); }
+  SECTION("another timeline") { answer.timeline = TimelineId(601); }
+  SECTION("a leader without a timeline") { answer.timeline = {}; }
+  SECTION("an undeclared name") { answer.report->declared.pop_back(); }
+  SECTION("a deposed leader from before the member's admission") {
+    answer.term = Term(6);
+    answer.membership_index = Index(80);
+  }
+  CHECK(is_judged<rejoin::Wait>(own, {answer}));
+}
+
+TEST_CASE("neither an uncommitted membership nor a term of its own keeps a removed member out") {
+  OwnDirectory own = removed_member();
+  SECTION("membership") { own.membership_index = Index(120); }
+  SECTION("term") { own.term = Term(9); }
+  CHECK(is_judged<rejoin::Discard>(own, {declaring_leader()}));
+}
+
+TEST_CASE("a member that was just admitted does not believe a leader with an older membership") {
+  OwnDirectory own = removed_member();
+  own.timeline = {};
+  own.term = {};
+  CHECK(is_judged<rejoin::Discard>(own, {declaring_leader()}));
+  own.membership_index = Index(101);
+  CHECK(is_judged<rejoin::Wait>(own, {declaring_leader()}));
+}
+
+TEST_CASE("a member whose name is in the membership keeps its data unless the name is another directory's") {
+  const OwnDirectory own = removed_member();
+  PeerAnswer answer = declaring_leader();
+  answer.report->asker_listed = true;
+  answer.report->asker_id = own.id;
+  CHECK(is_judged<rejoin::Resume>(own, {answer}));
+  answer.known_incarnation = own.incarnation;
+  CHECK(is_judged<rejoin::Resume>(own, {answer}));
+  answer.known_incarnation = Incarnation(45);
+  CHECK(is_judged<rejoin::Discard>(own, {answer}));
+  answer.report->asker_connected = true;
+  CHECK(is_judged<rejoin::Wait>(own, {answer}));
+}
+
+TEST_CASE("without a declaration a removed member exits") {
+  OwnDirectory own = removed_member();
+  PeerAnswer answer = declaring_leader();
+  answer.report->declared.clear();
+  CHECK(is_judged<rejoin::Exit>(own, {answer}));
+  own.has_declaration = false;
+  CHECK(is_judged<rejoin::Exit>(own, {}));
+  PeerAnswer follower = declaring_leader();
+  follower.report->leads = false;
+  CHECK(is_judged<rejoin::Wait>(own, {follower}));
+}
+
+TEST_CASE("data that the running cluster may lack is set aside, not discarded") {
+  OwnDirectory own = removed_member();
+  PeerAnswer successor = successors_leader();
+  CHECK(is_judged<rejoin::SetAside>(own, {successor}));
+  successor.report->declared.pop_back();
+  CHECK(is_judged<rejoin::Wait>(own, {successor}));
+  successor.report->declared.clear();
+  CHECK(is_judged<rejoin::SetAside>(own, {successor}));
+  successor.parent_timeline = TimelineId(599);
+  CHECK(is_judged<rejoin::Wait>(own, {successor}));
+  own.timeline = {};
+  CHECK(is_judged<rejoin::SetAside>(own, {declaring_leader()}));
+}
+
+TEST_CASE("a member stays with its own cluster while that has a leader") {
+  PeerAnswer leader = declaring_leader();
+  leader.report->asker_listed = true;
+  leader.known_incarnation = removed_member().incarnation;
+  CHECK(is_judged<rejoin::Resume>(removed_member(), {successors_leader(), leader}));
+}
+
+TEST_CASE("a removed member asks the listed members, those that it knew, and the voters that they name") {
+  OwnDirectory own = removed_member();
+  own.members = {{"n1", "n1:1"}, {"n4", "n4:1"}, {"n5", "n5:1"}};
+  PeerAnswer answer = declaring_leader();
+  answer.report->voters.push_back({Incarnation(1), "s1", "s1:1", "s1:2"});
+  const std::vector<InitialMember> listed{{"n1", "n1:1"}};
+  CHECK(peers_to_ask(own, listed, std::vector{answer}) ==
+        std::vector<InitialMember>{{"n1", "n1:1"}, {"n5", "n5:1"}, {"s1", "s1:1"}});
+}
+
+}  // namespace conclave::engine
