@@ -9,7 +9,7 @@ constexpr Duration root_retry_pause = milliseconds(100);
 
 bool RootSetup::is_due() const {
   const mvcc::Machine& machine = *context_.machine;
-  return !context_.config.root_password.empty() && mvcc::is_new_cluster(machine.revision(), machine.access());
+  return !context_.config.root_password.empty() && mvcc::is_new_cluster(machine.revision(), machine.key_count(), machine.access());
 }
 
 Result<void> RootSetup::check_done() const {
