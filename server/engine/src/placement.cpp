@@ -122,7 +122,8 @@ NextStep better_voters(const ClusterSeen& seen) {
   const MemberSeen& learner = *best->learner;
   // Nobody else can lead until the learner votes beside the leader; that is one voter too many, which the next steps remove.
   const MemberSeen* successor = fittest_successor(seen, {});
-  if (voter.id == seen.leader && has_declaration(seen.wanted) &&
+  if (voter.id == seen.leader && declared_as(seen.wanted, learner.name) == Declared::voter &&
+      declared_as(seen.wanted, voter.name) != Declared::voter &&
       (successor == nullptr || must_not_vote(seen.wanted, successor->name)))
     return {Promote{learner.id}, learner.name + " is promoted to voter, to take over from " + voter.name};
   const bool spreads = best->cost.forbidden == now.forbidden && best->cost.crowding < now.crowding;

@@ -12,6 +12,7 @@ namespace conclave::engine {
 namespace {
 
 constexpr Duration quiet_after = seconds(1);
+constexpr Duration stall_remembered = std::chrono::minutes(5);
 constexpr MachineVersion timeline_since{5};
 
 bool is_free_name(const raft::Membership& membership, const std::string& name) {
@@ -60,9 +61,9 @@ void Stewardship::on_news(MemberId from, const MemberNews& news) {
 
 void Stewardship::send_news(MemberId to) const {
   context_.ports.peers.send(
-      to, MemberNews{context_.config.machine_version_max, context_.disk_low, context_.config.client_address, turns_.asking(),
-                     turns_.turn(), context_.config.http_address, serves_clients_, context_.memory_low, context_.config.name,
-                     context_.config.zone, context_.config.never_lead});
+      to, MemberNews{context_.config.machine_version_max, context_.disk_low || stalled_, context_.config.client_address,
+                     turns_.asking(), turns_.turn(), context_.config.http_address, serves_clients_, context_.memory_low,
+                     context_.config.name, context_.config.zone, context_.config.never_lead});
 }
 
 void Stewardship::tell_all() const {
@@ -85,6 +86,16 @@ void Stewardship::look_at_clients() {
   if (!serves_clients_ || !clients_left_ || context_.now - *clients_left_ < quiet_after) return;
   serves_clients_ = false;
   tell_all();
+}
+
+/// A member of the leader's zone that handed over for a stalled disk would get the leadership straight back. So for a while it tells
+/// the others that its disk is unfit.
+void Stewardship::note_stalls() {
+  const bool told = stalled_.has_value();
+  const std::string& preferred = context_.core.membership().settings.leader_zone;
+  if (!preferred.empty() && preferred == context_.config.zone && proposals_.disk_stalled()) stalled_ = context_.now;
+  if (stalled_ && context_.now - *stalled_ >= stall_remembered) stalled_.reset();
+  if (stalled_.has_value() != told) tell_all();
 }
 
 /// What a member that is gone said last does not stop the others: it may be gone for good.
@@ -183,6 +194,7 @@ void Stewardship::hand_over() {
 void Stewardship::tick() {
   if (turns_.tick()) tell_all();
   look_at_clients();
+  note_stalls();
   hand_over();
   depart();
   record_members();

@@ -69,6 +69,7 @@ class Stewardship {
   };
 
   void look_at_clients();
+  void note_stalls();
   void record_members();
   [[nodiscard]] raft::Timeline next_timeline() const;
   /// The newest version that every member knows; nothing: one has not said yet.
@@ -90,6 +91,7 @@ class Stewardship {
   MachineVersion version_proposed_;  ///< in this leadership; zero: none
   Instant leader_since_{};           ///< since when there is this leader
   Instant next_hand_over_{};
+  std::optional<Instant> stalled_;       ///< when the disk of this member of the leader's zone last stalled, if that was recently
   bool serves_clients_ = true;           ///< what the others were told
   std::optional<Instant> clients_left_;  ///< nothing: some are there
 };

@@ -17,13 +17,20 @@ constexpr Duration stale_after = seconds(3);
 /// For a term of which the backup has nothing at all.
 constexpr Duration stale_term_after = seconds(1);
 
-/// Backups hold no login secret, and older programs drop the whole timeline.
+/// Backups hold no login secret, and older programs drop the whole timeline and what members say of their zones.
 bool is_same_entry(const raft::Entry& ours, const raft::Entry& theirs) {
   if (!std::holds_alternative<raft::Membership>(ours.body) || !std::holds_alternative<raft::Membership>(theirs.body))
     return ours == theirs;
-  raft::Entry comparable = ours;
-  std::get<raft::Membership>(comparable.body).timeline = std::get<raft::Membership>(theirs.body).timeline;
-  return comparable == theirs;
+  const auto comparable = [](raft::Entry entry) {
+    auto& membership = std::get<raft::Membership>(entry.body);
+    membership.timeline = {};
+    for (raft::Member& member : membership.members) {
+      member.zone.clear();
+      member.never_leads = false;
+    }
+    return entry;
+  };
+  return comparable(ours) == comparable(theirs);
 }
 
 /// The data directories that the segment's entries name.
