@@ -161,18 +161,4 @@ void Gateway::retire(std::function<void()> then) {
 
 void Gateway::run_aside(std::function<void()> work) { asio::post(parts_->threads.front().io, std::move(work)); }
 
-void Gateway::probe(std::function<void(Result<void>)> done) {
-  HttpThread& thread = parts_->threads.front();
-  asio::post(thread.io, [&loop = parts_->loop, &thread, done = std::move(done)]() mutable {
-    engine::ReadRequest read;
-    read.query = engine::LeaseList{LeaseId(), 1};
-    thread.link.ask(identity_of_member(), std::move(read),
-                    [&loop, done = std::move(done)](const engine::ReplyHeader&, const engine::ReplyBody& body) {
-                      const mvcc::Refused* const refused = refused_in(body);
-                      const Result<void> read_well = refused == nullptr ? Result<void>() : fail(refused->code, refused->context);
-                      asio::post(loop, [done, read_well] { done(read_well); });
-                    });
-  });
-}
-
 }  // namespace conclave::gateway

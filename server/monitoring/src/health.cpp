@@ -18,11 +18,14 @@ Checks local_checks(const engine::Engine& engine) {
   const auto unless = [](bool holds, std::string trouble) {
     return holds ? std::nullopt : std::optional<std::string>(std::move(trouble));
   };
-  const bool learner = engine.core().status().role == raft::Role::learner;
+  // A spare or a replica remains a learner. Whether it has caught up shows in the linearizable read.
+  const auto& members = engine.core().membership().members;
+  const auto own = std::ranges::find(members, status.member, &raft::Member::id);
+  const bool learner = engine.core().status().role == raft::Role::learner && (own == members.end() || !own->standby);
   return {{"data_corruption", finished && finished->code == Errc::corruption ? std::optional(finished->message()) : std::nullopt},
           {"serializable_read", unless(!finished, "this member is stopping")},
           {"leader", unless(!status.leader.is_zero(), "no leader is known")},
-          {"non_learner", unless(!learner, "this member is a learner that has not caught up")},
+          {"non_learner", unless(!learner, "this member is a learner that has not been promoted yet")},
           {"disk", unless(!has_alarm(status, "disk-full"), "the disk is full")}};
 }
 

@@ -64,8 +64,6 @@ class Gateway {
   [[nodiscard]] const grpc::Counters& grpc_counters() const;
   /// Brings both up to date, and then calls `then` on the engine's thread.
   void refresh_counters(std::function<void()> then);
-  /// Makes one linearizable read, for whoever wants to know whether the member can; `done` is called once, later.
-  void probe(std::function<void(Result<void>)> done);
   /// The member is about to end: clients of gRPC are told to make further calls elsewhere. `then` is called once, on another thread,
   /// when the calls that were under way are answered, or after a second or so.
   void retire(std::function<void()> then);
