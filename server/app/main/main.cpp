@@ -1,5 +1,6 @@
 #include <unistd.h>
 
+#include <csignal>
 #include <cstdio>
 #include <exception>
 #include <filesystem>
@@ -12,6 +13,10 @@
 
 int main(int argc, char** argv) {
   using namespace conclave;
+  // The kernel drops a signal for process 1 unless there is a handler. These last until a member starts, and through --check.
+  if (::getpid() == 1) {
+    for (const int signal : {SIGTERM, SIGINT}) std::signal(signal, [](int number) { ::_exit(128 + number); });
+  }
   const std::string version = CONCLAVE_VERSION;
   std::vector<std::string> arguments(argv + 1, argv + argc);
   if (std::filesystem::path(argv[0]).filename() == "etcd") arguments.insert(arguments.begin(), "--as-etcd");

@@ -3,6 +3,7 @@
 #include "command_line.hpp"
 #include "etcd_translation.hpp"
 #include "option_table.hpp"
+#include "variables.hpp"
 
 namespace conclave::app {
 namespace {
@@ -11,7 +12,8 @@ Parsed usage_error(const std::string& text) { return {std::nullopt, "conclaved: 
 
 constexpr const char* help_footer =
     "A DURATION is a number of seconds, or has units, as in 250ms or 1h30m. A SIZE is a number of bytes, or has the unit KiB, MiB, GiB "
-    "or TiB.\n"
+    "or TiB. Each option can also be set by a variable, such as CONCLAVED_DATA_DIR for --data-dir. A flag takes precedence over its "
+    "variable, and a variable over the --config file.\n"
     "\n"
     "Examples:\n"
     "  # A single member that also serves etcd's API and the dashboard\n"
@@ -68,14 +70,18 @@ std::string hint_for_etcd_value(const std::map<std::string, std::string>& given,
   return {};
 }
 
-Parsed parse_as_etcd(std::span<const std::string> arguments, const std::string& version, std::span<const std::string> environment) {
+Parsed parse_as_etcd(std::span<const std::string> arguments, const std::string& version, std::span<const std::string> environment,
+                     const Variables& variables) {
   auto read = read_etcd_arguments(arguments, environment);
   if (!read) return usage_error(read.error().context);
   if (!read->text_flag.empty()) return parse_options({&read->text_flag, 1}, version);
+  read->warnings.insert(read->warnings.end(), variables.warnings().begin(), variables.warnings().end());
+  const auto origins = variables.add_to(*read);
+  if (!origins) return usage_error(origins.error().context);
   const auto translation = EtcdTranslation::of(std::move(*read));
-  if (!translation) return usage_error(translation.error().context);
+  if (!translation) return usage_error(with_origins(*origins, translation.error().context));
   auto options = assemble(translation->given());
-  if (!options) return usage_error(options.error().context);
+  if (!options) return usage_error(with_origins(*origins, options.error().context));
   translation->adjust(*options);
   return {std::move(*options), {}, 0, translation->warnings()};
 }
@@ -97,7 +103,7 @@ CommandLine::CommandLine(const std::string& version)
     option->type_name(spec.value_name)->group(spec.group);
     if (spec.value_name.front() == '[') option->option_text(spec.value_name)->expected(0, 1)->default_str("true");
   }
-  app.add_option("--config", config, "Read options from this TOML file, whose keys are the flags without dashes; flags take precedence")
+  app.add_option("--config", config, "Read options from this TOML file, whose keys are the flags without dashes")
       ->type_name("FILE")
       ->group(general_group);
   // parse_options() handles the flag before CLI11 runs, so only a form with a value arrives here.
@@ -109,9 +115,15 @@ CommandLine::CommandLine(const std::string& version)
 }
 
 Parsed parse_options(std::span<const std::string> arguments, const std::string& version, std::span<const std::string> environment) {
-  if (has_as_etcd(arguments)) return parse_as_etcd(arguments, version, environment);
+  const Variables variables(environment);
+  const Result<bool> as_etcd = has_as_etcd(arguments) ? Result<bool>(true) : variables.as_etcd();
+  if (!as_etcd) return usage_error(as_etcd.error().context);
+  if (*as_etcd) return parse_as_etcd(arguments, version, environment, variables);
   CommandLine line(version);
-  command_line::Sources sources{.files = {{"config"}}};
+  command_line::Sources sources{.files = {{"config"}}, .known = {.prefix = variable_prefix}};
+  sources.environment = [&variables](const std::string& name) {
+    return name == "CONCLAVED_AS_ETCD" ? std::nullopt : variables.find(name);  // it is off
+  };
   try {
     command_line::parse(line.app, {arguments.begin(), arguments.end()}, sources);
   } catch (const CLI::CallForHelp&) {
@@ -128,9 +140,11 @@ Parsed parse_options(std::span<const std::string> arguments, const std::string& 
   auto options = assemble(line.given);
   if (!options.has_value()) {
     const std::string& error = options.error().context;
-    return usage_error(command_line::with_place(sources.used, error) + hint_for_etcd_value(line.given, error));
+    return usage_error(with_origins(sources.used, error) + hint_for_etcd_value(line.given, error));
   }
-  return {std::move(*options), {}, 0, unused_etcd_variables(environment)};
+  std::vector<std::string> warnings = unused_etcd_variables(environment);
+  warnings.insert(warnings.end(), variables.warnings().begin(), variables.warnings().end());
+  return {std::move(*options), {}, 0, std::move(warnings)};
 }
 
 }  // namespace conclave::app

@@ -64,6 +64,8 @@ engine::Config engine_settings(const Options& options, const std::string& versio
   config.quota_bytes = options.quota_bytes;
   config.client_address = options.advertise_client;
   config.http_address = options.advertise_http;
+  config.zone = options.zone;
+  config.never_lead = options.never_lead;
   config.snapshot_entries = options.snapshot_entries;
   config.bookmark_interval = options.watch_progress_interval;
   config.history_retention = options.history_retention;
