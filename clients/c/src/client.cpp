@@ -42,6 +42,7 @@ ClientOptions client_options(Arguments& in, const conclave_client_options* given
   to.exactly_once = !from.without_session;
   to.follow_leader = !from.stay;
   to.follow_restore = from.follow_restore;
+  to.zone = Arguments::text(from.zone);
   to.user = Arguments::text(from.user);
   to.password = Arguments::text(from.password);
   to.password_file = Arguments::text(from.password_file);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client_impl.hpp"
+#include "conclave/base/member_list.hpp"
 #include "conclave/credentials.hpp"
 
 namespace conclave {
@@ -24,6 +25,10 @@ Result<void> validate(const ClientOptions& options) {
     if (const auto parts = client::split_endpoint(endpoint); !parts) return fail(parts.error());
   if (options.session_ttl < std::chrono::seconds(2)) return fail(Errc::invalid_argument, "session_ttl must be at least 2 s");
   if (options.name.size() > 256) return fail(Errc::invalid_argument, "the client name is longer than 256 bytes");
+  if (!options.zone.empty() && !is_name(options.zone))
+    return fail(Errc::invalid_argument, "invalid zone '" + options.zone + "': use 1 to 64 letters, digits, '-', '_' or '.'");
+  if (!options.zone.empty() && !options.follow_leader)
+    return fail(Errc::invalid_argument, "a client that stays with its endpoints cannot prefer a zone");
   return validate_login(options);
 }
 

@@ -36,6 +36,7 @@ client::SessionOptions core_options(const ClientOptions& from) {
   to.connect_timeout = client::clamp_span(from.connect_timeout);
   to.user = from.user;
   to.password = password_source({from.user, from.password, from.password_file});
+  to.zone = from.zone;
   return to;
 }
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "conclave/base/address.hpp"
+#include "conclave/base/member_list.hpp"
 #include "conclave/command_line/parse.hpp"
 
 namespace conclave::program {
@@ -67,6 +68,8 @@ void add_connection_flags(CLI::App& app, ConnectionFlags& flags, const Connectio
            "Name to verify in the members' certificates instead of the endpoint's host");
   add_text({"user"}, flags.user, "NAME", "User name for authentication");
   add_text({"password-file"}, flags.password_file, "FILE", "File that contains the user's password");
+  if (style.with_zone && app.get_option_no_throw("--zone") == nullptr)
+    add_text({"zone"}, flags.zone, "NAME", "Prefer the members of this zone for reads and watches");
 }
 
 Result<ClientOptions> client_options(const ConnectionFlags& flags, std::string name) {
@@ -87,6 +90,9 @@ Result<ClientOptions> client_options(const ConnectionFlags& flags, std::string n
     return fail(Errc::invalid_argument, "the client certificate (--cert) and its private key (--key) must be given together");
   if (has_https || !flags.ca_file.empty() || !flags.cert_file.empty())
     options.tls = TlsOptions{flags.ca_file, flags.cert_file, flags.key_file, flags.server_name};
+  if (!flags.zone.empty() && !is_name(flags.zone))
+    return fail(Errc::invalid_argument, "--zone: invalid zone '" + flags.zone + "': use 1 to 64 letters, digits, '-', '_' or '.'");
+  options.zone = flags.zone;
   options.request_timeout = flags.timeout;
   options.connect_timeout = std::min(options.connect_timeout, flags.timeout);
   options.name = std::move(name);

@@ -44,6 +44,13 @@ TEST_CASE("a flag wins over the program's variable, and that over the shared one
   CHECK_THROWS_WITH(parsed({}, {{"CONCLAVE_TIMEOUT", "soon"}}), Catch::StartsWith("CONCLAVE_TIMEOUT: --timeout: "));
 }
 
+TEST_CASE("the zone comes from a flag or a variable, and must be a name") {
+  CHECK(program::client_options(parsed({"--zone", "eu-1a"}), "tool")->zone == "eu-1a");
+  CHECK(parsed({}, {{"CONCLAVE_ZONE", "b"}}).zone == "b");
+  CHECK(parsed({}, {{"CONCLAVE_ZONE", "b"}}, {.with_zone = false}).zone.empty());
+  CHECK_THAT(program::client_options(parsed({"--zone", "a,b"}), "tool").error().context, Catch::StartsWith("--zone: invalid zone"));
+}
+
 TEST_CASE("a name that the program already uses keeps its meaning") {
   CLI::App app("", "tool");
   std::string backup_key;

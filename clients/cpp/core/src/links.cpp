@@ -4,7 +4,9 @@
 
 namespace conclave::client {
 namespace {
-constexpr Duration move_pause = seconds(5);  // after a failed move to the leader
+constexpr Duration move_pause = seconds(1);              // between two moves
+constexpr Duration failed_avoided_for = seconds(5);      // a member that could not be reached
+constexpr Duration leaderless_avoided_for = seconds(15);  // one that let requests wait in vain, which each return would repeat
 
 // A member answers everything within seconds, if only by a refusal. One that has a leader may take as long as the program's
 // patience lasts; of one that has none, a little more than the two seconds after which it refuses is waited for.
@@ -12,54 +14,129 @@ constexpr Duration retired_max = seconds(30);
 constexpr Duration abandoned_max = seconds(3);
 constexpr Duration second_try_after = milliseconds(250);  // a member that is slower is not waited for alone
 constexpr Duration outage_told_after = seconds(1);        // a change of leader or a restart is none
+constexpr Duration same_address_again_after = milliseconds(500);
+constexpr Duration zone_awaited_for = milliseconds(250);
+constexpr Duration leader_wanted_for = seconds(5);
+constexpr std::size_t attempts_max = 8;
+
+// When a zone is cut off, its members close no connection. The others elect a leader after a second at the earliest, and the
+// client should have arrived at one of them by then.
+constexpr Duration waiting_ping_after = milliseconds(250);
+constexpr Duration silent_after = milliseconds(750);
+// A large request on a slow network looks like silence, too. Its repeat must get the whole of silence_max.
+constexpr Duration patient_for = seconds(5);
 }  // namespace
 
-std::optional<LinkId> Links::serving() const { return main_ && main_->ready ? std::optional(main_->id) : std::nullopt; }
+std::optional<LinkId> Links::serving() const { return main_ ? std::optional(main_->id) : std::nullopt; }
 std::optional<LinkId> Links::retired() const { return retired_ ? std::optional(retired_->id) : std::nullopt; }
 
-Links::Link Links::start(const std::string& endpoint) {
-  Link link{LinkId(next_link_++), endpoint, false, {}, 0, shared_.now, shared_.now, {}, {}};
-  shared_.act(Connect{link.id, endpoint});
-  return link;
+void Links::start(const std::string& endpoint, MemberId target) {
+  attempts_.push_back({LinkId(next_link_++), endpoint, target, shared_.now});
+  shared_.act(Connect{attempts_.back().id, endpoint});
 }
 
-std::string Links::next_endpoint() {
-  const auto& endpoints = shared_.options.endpoints;
-  if (!started_) {
-    next_endpoint_ = shared_.prng.below(endpoints.size());  // clients spread over the members
-    started_ = true;
-  }
-  // Every few rounds the addresses that members told of are tried too: the configured ones may all be gone.
-  std::vector<std::string> all = endpoints;
-  if (failures_ >= endpoints.size())
+/// The addresses that members told of count as soon as the configured ones fail or are slow: those may all be gone.
+std::vector<std::string> Links::endpoints_to_try() const {
+  std::vector<std::string> all = shared_.options.endpoints;
+  if (failures_ >= all.size() || main_ || !attempts_.empty())
     for (const auto& [member, address] : addresses_)
       if (std::find(all.begin(), all.end(), address) == all.end()) all.push_back(address);
+  return all;
+}
+
+/// When another connection to `endpoint` may begin: at once if it has an address that is not in use. A single address may be a load
+/// balancer, which sends the next connection to another member, so it is tried again, too, but later.
+Instant Links::free_from(const std::string& endpoint) const {
+  const bool serves = main_ && main_->endpoint == endpoint;
+  std::size_t in_use = serves ? 1 : 0;
+  Instant newest = serves ? stalled_from().value_or(shared_.now) : Instant{};
+  for (const Attempt& attempt : attempts_) {
+    if (attempt.endpoint != endpoint) continue;
+    ++in_use;
+    newest = std::max(newest, attempt.since);
+  }
+  if (in_use < address_count(endpoint)) return {};
+  return shared_.options.fail_fast ? Instant::max() : newest + same_address_again_after;
+}
+
+/// Only after next_try() has found that there is one.
+std::string Links::next_endpoint() {
+  if (!std::exchange(started_, true))
+    next_endpoint_ = shared_.prng.below(shared_.options.endpoints.size());  // clients spread over the members
+  const std::vector<std::string> all = endpoints_to_try();
+  for (std::size_t skipped = 0; skipped < all.size() && !is_due(free_from(all[next_endpoint_ % all.size()])); ++skipped)
+    ++next_endpoint_;
   return all[next_endpoint_++ % all.size()];
 }
 
 std::optional<Links::Link>* Links::find(LinkId id) {
-  for (std::optional<Link>* link : {&main_, &candidate_, &retired_})
+  for (std::optional<Link>* link : {&main_, &retired_})
     if (*link && (*link)->id == id) return link;
   return nullptr;
+}
+
+const Links::Attempt* Links::find_attempt(LinkId id) const {
+  const auto found = std::ranges::find(attempts_, id, &Attempt::id);
+  return found == attempts_.end() ? nullptr : &*found;
+}
+
+void Links::drop_attempt(LinkId id) {
+  shared_.act(Disconnect{id});
+  std::erase_if(attempts_, [id](const Attempt& attempt) { return attempt.id == id; });
+}
+
+void Links::drop_attempts() {
+  while (!attempts_.empty()) drop_attempt(attempts_.front().id);
 }
 
 void Links::on_time() {
   if (closed_) return;
   allow_for_own_pause();
-  for (std::optional<Link>* link : {&main_, &candidate_, &retired_}) {
+  for (std::optional<Link>* link : {&main_, &retired_}) {
     check(*link);
     ping(*link);
   }
-  if (const auto due = next_try(); due && shared_.now >= *due) (main_ ? candidate_ : main_) = start(next_endpoint());
+  check_attempts();
+  if (is_due(next_try())) start(next_endpoint(), MemberId());
   move_if_useful();
   tell_outage();
 }
 
+void Links::on_waiting(bool waiting) {
+  if (!main_) return;
+  if (!waiting) return main_->waiting_since.reset();
+  if (!main_->waiting_since) main_->waiting_since = shared_.now;
+  if (!main_->unanswered_since) main_->unanswered_since = shared_.now;
+}
+
+/// When the serving member counts as silent, unless it answers before.
+std::optional<Instant> Links::silent_from() const {
+  if (!main_ || !main_->unanswered_since) return std::nullopt;
+  return std::max(*main_->unanswered_since + silent_after, patient_until_);
+}
+
+/// When to look for a member to replace the serving one, because that is silent or lets requests wait for a leader.
+std::optional<Instant> Links::stalled_from() const {
+  if (main_ && !main_->has_leader && main_->waiting_since) return *main_->waiting_since + second_try_after;
+  return silent_from();
+}
+
 /// When the next endpoint is to be tried. One that is dead, or whose name is not found, holds up the others for a moment only.
 std::optional<Instant> Links::next_try() const {
-  if (!main_) return next_attempt_;
-  if (main_->ready || candidate_ || targets() < 2) return std::nullopt;
-  return std::max(next_attempt_, main_->since + second_try_after);
+  Instant due = next_attempt_;
+  if (main_) {
+    const auto stalled = stalled_from();
+    if (!stalled) return std::nullopt;
+    due = std::max(due, *stalled);
+    if (shared_.now < due) return due;  // as after nearly every request: spare it the search below
+  }
+  Instant free = Instant::max();
+  for (const std::string& endpoint : endpoints_to_try()) free = std::min(free, free_from(endpoint));
+  if (attempts_.size() >= attempts_max || free == Instant::max()) return std::nullopt;
+  due = std::max(due, free);
+  for (const Attempt& attempt : attempts_)
+    if (attempt.target.is_zero()) due = std::max(due, attempt.since + second_try_after);
+  return due;
 }
 
 std::size_t Links::address_count(const std::string& endpoint) const {
@@ -101,14 +178,15 @@ void Links::forget_cluster() {
   shared_.timeline = TimelineId();
   shared_.replaced = false;
   foreign_.clear();
-  addresses_.clear();
+  learn({});
   leader_ = MemberId();
   failures_ = 0;
   next_attempt_ = shared_.now;
-  for (std::optional<Link>* link : {&main_, &candidate_, &retired_}) {  // they lead to members that were left behind, or named those
+  drop_attempts();
+  for (std::optional<Link>* link : {&main_, &retired_}) {  // they lead to members that were left behind, or named those
     if (!*link) continue;
     shared_.act(Disconnect{(*link)->id});
-    if ((*link)->ready) news_.push_back({LinkNews::Kind::lost, (*link)->id, "the cluster was replaced"});
+    news_.push_back({LinkNews::Kind::lost, (*link)->id, "the cluster was replaced"});
     link->reset();
   }
 }
@@ -141,25 +219,27 @@ void Links::tell_outage() {
 
 void Links::on_leader(MemberId leader) {
   leader_ = leader;
-  if (!leader.is_zero()) note_use(true);
+  if (main_) main_->has_leader = !leader.is_zero();
+  if (leader.is_zero()) return;
+  if (main_ && shared_.now - main_->since >= shared_.options.backoff_max) failures_ = 0;
+  note_use(true);
 }
 
 /// Who was stopped or got no processor for long finds what came meanwhile still in its sockets: no member was silent for that.
 void Links::allow_for_own_pause() {
   const Duration interval = shared_.options.ping_interval;
   const bool was_away = shared_.now - std::exchange(looked_, shared_.now) >= 2 * interval;
-  for (std::optional<Link>* link : {&main_, &candidate_, &retired_})
-    if (was_away && *link) (*link)->last_received = std::max((*link)->last_received, shared_.now - interval);
+  for (std::optional<Link>* link : {&main_, &retired_}) {
+    if (!was_away || !*link) continue;
+    (*link)->last_received = std::max((*link)->last_received, shared_.now - interval);
+    (*link)->unanswered_since.reset();
+  }
 }
 
-/// Why a link is to be given up: an attempt takes too long, it is silent, or it retired long ago.
+/// Why a link is to be given up: it is silent, or it retired long ago.
 std::optional<Error> Links::fault_of(const Link& link) const {
-  const SessionOptions& options = shared_.options;
-  if (!link.ready) {
-    if (shared_.now - link.since < options.connect_timeout) return std::nullopt;
-    return Error{Errc::not_sent, link.endpoint + " did not respond within the connect timeout"};
-  }
-  if (shared_.now - link.last_received >= options.silence_max) return Error{Errc::connection_lost, link.endpoint + " stopped responding"};
+  if (shared_.now - link.last_received >= shared_.options.silence_max)
+    return Error{Errc::connection_lost, link.endpoint + " stopped responding"};
   if (retired_ && retired_->id == link.id && shared_.now >= link.until)
     return Error{Errc::connection_lost, link.endpoint + " did not respond to all pending requests"};
   return std::nullopt;
@@ -170,9 +250,23 @@ void Links::check(const std::optional<Link>& link) {
   if (const std::optional<Error> fault = fault_of(*link)) cut(link->id, *fault);
 }
 
+/// Ends the attempts that take too long, and those for a replacement that the serving member no longer needs.
+void Links::check_attempts() {
+  for (const Attempt& attempt : std::vector(attempts_)) {
+    if (shared_.now - attempt.since >= shared_.options.connect_timeout)
+      cut(attempt.id, {Errc::not_sent, attempt.endpoint + " did not respond within the connect timeout"});
+    else if (main_ && attempt.target.is_zero() && !is_due(stalled_from()))
+      drop_attempt(attempt.id);
+  }
+}
+
+Instant Links::next_ping(const Link& link) const {
+  const Instant regular = link.pinged.value_or(link.last_received) + shared_.options.ping_interval;
+  return link.unanswered_since && !link.pinged ? std::min(regular, *link.unanswered_since + waiting_ping_after) : regular;
+}
+
 void Links::ping(std::optional<Link>& link) {
-  const Duration interval = shared_.options.ping_interval;
-  if (!link || !link->ready || shared_.now - link->pinged.value_or(link->last_received) < interval) return;
+  if (!link || shared_.now < next_ping(*link)) return;
   link->pinged = shared_.now;
   shared_.act(Send{link->id, protocol::encode_ping(0)});
 }
@@ -184,20 +278,31 @@ void Links::cut(LinkId id, const Error& why) {
 }
 
 void Links::on_closed(LinkId id, const Error& why) {
+  if (const Attempt* const attempt = find_attempt(id)) {
+    const Attempt failed = *attempt;
+    std::erase_if(attempts_, [id](const Attempt& one) { return one.id == id; });
+    return on_attempt_failed(failed, why);
+  }
   std::optional<Link>* const link = find(id);
   if (link == nullptr) return;
-  const bool was_ready = (*link)->ready;
-  const bool lasted = was_ready && shared_.now - (*link)->since >= shared_.options.backoff_max;
+  const bool lasted = shared_.now - (*link)->since >= shared_.options.backoff_max;
   const std::string endpoint = (*link)->endpoint;
   link->reset();
   if (link == &main_) note_use(false);
   if (useless_since_) note_failure(endpoint, why);
-  if (link == &candidate_ && main_ && main_->ready)
-    next_move_ = shared_.now + move_pause;
-  else if (link != &retired_)
-    fail_attempt(why, lasted);
-  if (!main_ && !candidate_ && link != &retired_) failure_ = why;
-  if (was_ready) news_.push_back({LinkNews::Kind::lost, id, why.message()});
+  if (link == &main_) fail_attempt(why, lasted);
+  if (link == &main_ && attempts_.empty()) failure_ = why;
+  news_.push_back({LinkNews::Kind::lost, id, why.message()});
+}
+
+void Links::on_attempt_failed(const Attempt& attempt, const Error& why) {
+  if (useless_since_) note_failure(attempt.endpoint, why);
+  if (!attempt.target.is_zero()) avoid(attempt.target, failed_avoided_for);
+  if (!main_)
+    fail_attempt(why, false);
+  else if (attempt.target.is_zero())
+    back_off();
+  if (!main_ && attempts_.empty()) failure_ = why;
 }
 
 /// A link that worked for some time is replaced at once. Else the next attempt follows after a pause that grows while nothing
@@ -209,23 +314,58 @@ void Links::fail_attempt(const Error& why, bool lasted) {
     next_attempt_ = shared_.now;
     return;
   }
+  back_off();
+}
+
+void Links::back_off() {
   ++failures_;
   const std::uint32_t rounds = failures_ / static_cast<std::uint32_t>(std::max<std::size_t>(1, targets()));
   next_attempt_ = shared_.now + shared_.pause(rounds);
 }
 
+bool Links::is_in_zone(MemberId member) const { return std::ranges::count(zone_members_, member) != 0; }
+
+bool Links::is_avoided(MemberId member) const {
+  const auto found = avoided_until_.find(member);
+  return found != avoided_until_.end() && shared_.now < found->second;
+}
+
+void Links::avoid(MemberId member, Duration span) {
+  std::erase_if(avoided_until_, [this](const auto& item) { return item.second <= shared_.now; });
+  avoided_until_[member] = shared_.now + span;
+}
+
+/// Any member of the preferred zone, so that clients spread over them; without one, the leader. Zero: the serving one is as good.
+MemberId Links::better_member() {
+  const bool by_zone = shared_.now >= leader_wanted_until_;
+  if (by_zone && is_in_zone(main_->member)) return {};
+  std::vector<MemberId> nearby;
+  for (const MemberId member : zone_members_)
+    if (by_zone && !is_avoided(member)) nearby.push_back(member);
+  if (!nearby.empty()) return nearby[shared_.prng.below(nearby.size())];
+  return leader_ != main_->member && addresses_.contains(leader_) && !is_avoided(leader_) ? leader_ : MemberId();
+}
+
 void Links::move_if_useful() {
-  if (!shared_.options.follow_leader || !main_ || !main_->ready || candidate_ || retired_ || shared_.now < next_move_) return;
-  if (leader_.is_zero() || leader_ == main_->member) return;
-  const auto address = addresses_.find(leader_);
-  if (address == addresses_.end()) return;
-  candidate_ = start(address->second);
+  if (!shared_.options.follow_leader || !main_ || !attempts_.empty() || retired_ || shared_.now < next_move_) return;
+  if (const MemberId better = better_member(); !better.is_zero()) start(addresses_.at(better), better);
+}
+
+void Links::want_leader() {
+  if (shared_.options.zone.empty()) return;
+  if (shared_.now >= leader_wanted_until_) next_move_ = shared_.now;
+  leader_wanted_until_ = shared_.now + leader_wanted_for;
+}
+
+bool Links::looks_for_zone() {
+  if (!shared_.options.follow_leader || !is_outside_zone()) return false;
+  if (!zone_deadline_) zone_deadline_ = shared_.now + zone_awaited_for;
+  const auto leads_there = [this](const Attempt& attempt) { return is_in_zone(attempt.target); };
+  return shared_.now < *zone_deadline_ && (addresses_.empty() || std::ranges::any_of(attempts_, leads_there));
 }
 
 void Links::on_connected(LinkId id) {
-  std::optional<Link>* const link = find(id);
-  if (link == nullptr) return;
-  (*link)->last_received = shared_.now;
+  if (find_attempt(id) == nullptr) return;
   protocol::ClientHello hello;
   hello.cluster = shared_.cluster;
   hello.timeline = shared_.timeline;
@@ -234,59 +374,70 @@ void Links::on_connected(LinkId id) {
 }
 
 void Links::on_control_frame(LinkId id, const protocol::Frame& frame) {
-  std::optional<Link>* const found = find(id);
-  if (found == nullptr) return;
-  Link& link = **found;
-  link.last_received = shared_.now;
-  link.pinged.reset();
+  if (std::optional<Link>* const link = find(id)) {
+    (*link)->last_received = shared_.now;
+    (*link)->pinged.reset();
+    (*link)->unanswered_since.reset();
+  } else if (find_attempt(id) == nullptr) {
+    return;
+  }
   switch (frame.kind) {
     case protocol::FrameKind::ping: return shared_.act(Send{id, protocol::encode_pong(frame.id)});
     case protocol::FrameKind::farewell: {
       const auto why = protocol::decode_farewell(frame.payload);
       return cut(id, why ? *why : why.error());
     }
-    case protocol::FrameKind::server_hello: return on_hello(link, frame);
+    case protocol::FrameKind::server_hello: return on_hello(id, frame);
     default: return;
   }
 }
 
-void Links::on_hello(Link& link, const protocol::Frame& frame) {
+void Links::on_hello(LinkId id, const protocol::Frame& frame) {
+  const Attempt* const attempt = find_attempt(id);
+  const std::string endpoint = attempt != nullptr ? attempt->endpoint : (*find(id))->endpoint;
   const auto hello = protocol::decode_server_hello(frame.payload);
-  if (!hello) return cut(link.id, hello.error());
+  if (!hello) return cut(id, hello.error());
   if (!shared_.cluster.is_zero() && hello->cluster != shared_.cluster)
-    return cut(link.id, {Errc::wrong_cluster, link.endpoint + " belongs to cluster " + to_string(hello->cluster)});
+    return cut(id, {Errc::wrong_cluster, endpoint + " belongs to cluster " + to_string(hello->cluster)});
   // The timeline may have been learned on another link after this one's hello was sent.
   if (!shared_.timeline.is_zero() && !hello->timeline.is_zero() && hello->timeline != shared_.timeline) {
-    return cut(link.id, {Errc::wrong_cluster, link.endpoint + " has timeline " + to_string(hello->timeline) + ", not " +
-                                                  to_string(shared_.timeline) +
-                                                  ": the cluster was recreated or restored; restart the client to use it"});
+    return cut(id, {Errc::wrong_cluster, endpoint + " has timeline " + to_string(hello->timeline) + ", not " +
+                                             to_string(shared_.timeline) +
+                                             ": the cluster was recreated or restored; restart the client to use it"});
   }
   shared_.cluster = hello->cluster;
   if (shared_.timeline.is_zero()) shared_.timeline = hello->timeline;
   if (hello->request_bytes_max != 0) shared_.request_bytes_max = hello->request_bytes_max;
-  if (link.ready) return;  // a hello is repeated only to name the timeline or a new limit
-  link.ready = true;
-  ++connections_;
-  link.since = shared_.now;
-  link.member = hello->member;
-  link.features = hello->features;
-  requests_max_ = std::max<std::uint32_t>(1, hello->requests_max);
-  if (candidate_ && candidate_->id == link.id)
-    take_over();
-  else if (candidate_)  // a second try, which is not needed any more
-    shared_.act(Disconnect{std::exchange(candidate_, std::nullopt)->id});
-  if (!hello->leader.is_zero()) return on_leader(hello->leader);
-  shared_.last_link_error = main_->endpoint + " has no leader";
+  if (attempt == nullptr) return;  // a hello is repeated only to name the timeline or a new limit
+  if (!is_better(*attempt, *hello)) return cut(id, {Errc::no_leader, endpoint + " is no better than the member that serves"});
+  take_over(Attempt(*attempt), *hello);
 }
 
-/// The candidate serves from now on.
-void Links::take_over() {
-  if (main_ && main_->ready)
+/// A stale name may lead to another member than the one it stands for.
+bool Links::is_better(const Attempt& attempt, const protocol::ServerHello& hello) const {
+  if (!main_ || is_due(silent_from())) return true;
+  if (hello.leader.is_zero()) return false;
+  if (is_due(stalled_from())) return true;
+  return !attempt.target.is_zero() && (!is_in_zone(attempt.target) || is_in_zone(hello.member));
+}
+
+/// The attempt's link serves from now on.
+void Links::take_over(const Attempt& attempt, const protocol::ServerHello& hello) {
+  std::erase_if(attempts_, [&](const Attempt& one) { return one.id == attempt.id; });
+  drop_attempts();
+  if (main_) next_move_ = shared_.now + move_pause;
+  if (is_due(stalled_from())) {
+    avoid(main_->member, failed_avoided_for);
+    if (is_due(silent_from())) patient_until_ = shared_.now + patient_for;
+    retire(LinkNews::Kind::stalled, retired_max);
+  } else if (main_) {
     retire(LinkNews::Kind::retired, retired_max);
-  else if (main_)
-    shared_.act(Disconnect{main_->id});
-  main_ = std::exchange(candidate_, std::nullopt);
-  next_move_ = shared_.now + move_pause / 5;
+  }
+  main_ = Link{attempt.id, attempt.endpoint, hello.member, hello.features, false, shared_.now, shared_.now};
+  ++connections_;
+  requests_max_ = std::max<std::uint32_t>(1, hello.requests_max);
+  if (!hello.leader.is_zero()) return on_leader(hello.leader);
+  shared_.last_link_error = main_->endpoint + " has no leader";
 }
 
 /// Only one link at a time is retired: the one before is cut.
@@ -304,25 +455,33 @@ void Links::let_go() {
 void Links::abandon(const Error& why) {
   shared_.last_link_error = why.context.empty() ? why.message() : why.context;
   if (why.code == Errc::no_leader) note_use(false);
-  if (!main_ || !main_->ready || targets() + addresses_.size() < 2) return;
+  if (!main_ || targets() + addresses_.size() < 2) return;
+  if (is_in_zone(main_->member)) avoid(main_->member, why.code == Errc::no_leader ? leaderless_avoided_for : failed_avoided_for);
   const bool lasted = shared_.now - main_->since >= shared_.options.backoff_max;
   retire(LinkNews::Kind::abandoned, abandoned_max);
   fail_attempt(why, lasted);
 }
 
 void Links::reject(LinkId id, const Error& why) {
-  if (find(id) != nullptr) cut(id, why);
+  if (find(id) != nullptr || find_attempt(id) != nullptr) cut(id, why);
 }
 
+/// A learner that is neither a spare nor a replica is still catching up, so it is not preferred.
 void Links::learn(const std::vector<Member>& members) {
   addresses_.clear();
-  for (const Member& member : members)
-    if (!member.client_address.empty()) addresses_[member.id] = member.client_address;
+  zone_members_.clear();
+  for (const Member& member : members) {
+    if (member.client_address.empty()) continue;
+    addresses_[member.id] = member.client_address;
+    if (!member.zone.empty() && member.zone == shared_.options.zone && (member.voter || member.standby))
+      zone_members_.push_back(member.id);
+  }
 }
 
 void Links::close_all() {
   closed_ = true;
-  for (std::optional<Link>* link : {&main_, &candidate_, &retired_}) {
+  drop_attempts();
+  for (std::optional<Link>* link : {&main_, &retired_}) {
     if (*link) shared_.act(Disconnect{(*link)->id});
     link->reset();
   }
@@ -337,13 +496,11 @@ std::optional<Instant> Links::next_deadline() const {
   if (const auto due = next_try()) consider(*due);
   if (retired_) consider(retired_->until);
   if (useless_since_ && !outage_told_) consider(*useless_since_ + outage_told_after);
-  for (const std::optional<Link>* link : {&main_, &candidate_, &retired_}) {
+  if (zone_deadline_ && *zone_deadline_ > shared_.now) consider(*zone_deadline_);
+  for (const Attempt& attempt : attempts_) consider(attempt.since + shared_.options.connect_timeout);
+  for (const std::optional<Link>* link : {&main_, &retired_}) {
     if (!*link) continue;
-    if (!(*link)->ready) {
-      consider((*link)->since + shared_.options.connect_timeout);
-      continue;
-    }
-    consider((*link)->pinged.value_or((*link)->last_received) + shared_.options.ping_interval);
+    consider(next_ping(**link));
     consider((*link)->last_received + shared_.options.silence_max);
   }
   return earliest;

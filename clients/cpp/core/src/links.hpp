@@ -17,15 +17,17 @@ struct LinkNews {
     lost,       ///< it is closed: nothing more is answered on it
     retired,    ///< nothing new goes over it, but what is under way there is still answered
     abandoned,  ///< the same, but its member is of little use at the moment: what may be asked twice is better asked elsewhere
+    stalled,    ///< abandoned for a member that answers: what may be sent twice need not wait for it at all
   };
   Kind kind = Kind::lost;
   LinkId link;
   std::string why;
 };
 
-/// Which member to be connected to. One link serves; when the leader is another member and its address is known, a second link is
-/// made to it and takes over. The one that served before retires: it stays until it is let go because everything was answered,
-/// until it breaks, or at most for a while. Links are checked with pings and replaced with a jittered, growing pause.
+/// Which member to be connected to. One link serves. Another one is made and takes over when a better member is known (one of the
+/// preferred zone, else the leader), or when requests wait at a member that is silent or has no leader. The one that served before
+/// retires: it stays until it is let go because everything was answered, until it breaks, or at most for a while. Links are
+/// checked with pings and replaced with a jittered, growing pause.
 class Links {
  public:
   explicit Links(Shared& shared) : shared_(shared), looked_(shared.now), useless_since_(shared.now) {}
@@ -45,7 +47,16 @@ class Links {
   void learn(const std::vector<Member>& members);
   /// The serving member says who leads; zero: nobody that it knows of.
   void on_leader(MemberId leader);
+  /// A request was refused that only the leader carries out: for a while the leader is preferred to the zone.
+  void want_leader();
+  /// Whether responses are due on the serving link.
+  void on_waiting(bool waiting);
   void close_all();
+
+  /// Whether the first requests should wait, because a member of the preferred zone may serve in a moment.
+  [[nodiscard]] bool looks_for_zone();
+  /// A zone is preferred, but the serving member is in another one.
+  [[nodiscard]] bool is_outside_zone() const { return main_ && !shared_.options.zone.empty() && !is_in_zone(main_->member); }
 
   /// The link that requests go over; nothing while there is none.
   [[nodiscard]] std::optional<LinkId> serving() const;
@@ -66,35 +77,61 @@ class Links {
   [[nodiscard]] std::optional<Instant> next_deadline() const;
   [[nodiscard]] std::uint32_t requests_max() const { return requests_max_; }
   /// What both sides of the serving link know (protocol/version.hpp); nothing while there is none.
-  [[nodiscard]] std::uint64_t features() const { return main_ && main_->ready ? main_->features : 0; }
+  [[nodiscard]] std::uint64_t features() const { return main_ ? main_->features : 0; }
 
  private:
+  /// A connection whose member has not said hello yet.
+  struct Attempt {
+    LinkId id;
+    std::string endpoint;
+    MemberId target;  ///< the better member that it is made for; zero: any member that works
+    Instant since;
+  };
   struct Link {
     LinkId id;
     std::string endpoint;
-    bool ready = false;
     MemberId member;
     std::uint64_t features = 0;
-    Instant since;  ///< when the attempt started, then when it was ready
+    bool has_leader = false;
+    Instant since;
     Instant last_received;
-    std::optional<Instant> pinged;
-    Instant until{};  ///< retired: for how long at most
+    std::optional<Instant> pinged{};
+    std::optional<Instant> waiting_since{};     ///< responses have been due without a break
+    std::optional<Instant> unanswered_since{};  ///< a response was due then, and nothing has been received since
+    Instant until{};                            ///< retired: for how long at most
   };
 
-  Link start(const std::string& endpoint);
+  void start(const std::string& endpoint, MemberId target);
   [[nodiscard]] std::optional<Link>* find(LinkId id);
+  [[nodiscard]] const Attempt* find_attempt(LinkId id) const;
+  void drop_attempt(LinkId id);
+  void drop_attempts();
   void allow_for_own_pause();
+  [[nodiscard]] std::optional<Instant> silent_from() const;
+  [[nodiscard]] std::optional<Instant> stalled_from() const;
+  [[nodiscard]] bool is_due(std::optional<Instant> at) const { return at && shared_.now >= *at; }
   [[nodiscard]] std::optional<Instant> next_try() const;
+  [[nodiscard]] std::vector<std::string> endpoints_to_try() const;
+  [[nodiscard]] Instant free_from(const std::string& endpoint) const;
+  [[nodiscard]] std::string next_endpoint();
   void cut(LinkId id, const Error& why);
   void retire(LinkNews::Kind kind, Duration longest);
+  void on_attempt_failed(const Attempt& attempt, const Error& why);
   void fail_attempt(const Error& why, bool lasted);
+  void back_off();
   [[nodiscard]] std::optional<Error> fault_of(const Link& link) const;
   void check(const std::optional<Link>& link);
+  void check_attempts();
+  [[nodiscard]] Instant next_ping(const Link& link) const;
   void ping(std::optional<Link>& link);
+  [[nodiscard]] bool is_in_zone(MemberId member) const;
+  [[nodiscard]] bool is_avoided(MemberId member) const;
+  void avoid(MemberId member, Duration span);
+  [[nodiscard]] MemberId better_member();
   void move_if_useful();
-  [[nodiscard]] std::string next_endpoint();
-  void on_hello(Link& link, const protocol::Frame& frame);
-  void take_over();
+  void on_hello(LinkId id, const protocol::Frame& frame);
+  [[nodiscard]] bool is_better(const Attempt& attempt, const protocol::ServerHello& hello) const;
+  void take_over(const Attempt& attempt, const protocol::ServerHello& hello);
   void note_use(bool of_use);
   void tell_outage();
   [[nodiscard]] std::size_t address_count(const std::string& endpoint) const;
@@ -104,8 +141,8 @@ class Links {
 
   Shared& shared_;
   std::optional<Link> main_;
-  std::optional<Link> candidate_;  ///< to the leader; while main_ is being made, to another member
   std::optional<Link> retired_;    ///< was main_
+  std::vector<Attempt> attempts_;  ///< oldest first
   std::uint64_t next_link_ = 1;
   std::size_t next_endpoint_ = 0;
   std::uint32_t failures_ = 0;
@@ -114,8 +151,13 @@ class Links {
   bool outage_told_ = false;
   Instant next_attempt_{};
   Instant next_move_{};
+  Instant patient_until_{};               ///< no member is left early for its silence until then
+  Instant leader_wanted_until_{};
+  std::optional<Instant> zone_deadline_;  ///< of looks_for_zone()
   MemberId leader_;
   std::map<MemberId, std::string> addresses_;
+  std::vector<MemberId> zone_members_;         ///< of the preferred zone, with an address
+  std::map<MemberId, Instant> avoided_until_;  ///< members that have failed lately: the client does not move to them
   std::uint32_t requests_max_ = 1024;
   std::vector<LinkNews> news_;
   std::optional<Error> failure_;

@@ -74,6 +74,16 @@ bool Operations::awaits(LinkId link, std::uint64_t wire_id) {
   return found != in_flight.end() && found->first == wire_id;
 }
 
+bool Operations::may_repeat_all(LinkId link) const {
+  const auto found = in_flight_.find(link);
+  return found == in_flight_.end() || std::all_of(found->second.begin(), found->second.end(), [&](const auto& item) {
+           const Operation& operation = operations_.at(item.second);
+           const auto* ask = std::get_if<Ask>(&operation.request);
+           if (ask == nullptr) return repeatable(operation);
+           return std::holds_alternative<Ask::Status>(ask->body) || std::holds_alternative<Ask::MemberList>(ask->body);
+         });
+}
+
 /// Writes that a program sends one after the other without waiting mostly take effect in that order, because they go the same way.
 /// Over a new link they could overtake those before them, so they wait for these, but not for long.
 bool Operations::writes_wait() const {
@@ -204,6 +214,7 @@ Operations::After Operations::on_refused(OperationId id, Operation& operation, c
   }
   if (worth_retrying(code) && !about_one_member) {
     retry_later(id, operation);
+    if (code == Errc::not_leader && std::holds_alternative<Ask>(operation.request)) return After::at_leader;
     return code == Errc::no_leader || code == Errc::shutting_down ? After::elsewhere : After::retry;
   }
   if (code == Errc::session_expired && !operation.sequence.is_zero()) {

@@ -34,7 +34,7 @@ class Operations {
   /// What was under way on `link` is sent again.
   void on_link_lost(LinkId link, const std::string& why);
   /// True if the id was of an operation.
-  enum class After { done, retry, elsewhere, log_in, session_gone, not_ours };
+  enum class After { done, retry, elsewhere, at_leader, log_in, session_gone, not_ours };
   [[nodiscard]] After on_reply(LinkId link, std::uint64_t wire_id, WireReply&& reply);
   /// There is an answer, but it cannot be read: a repeat would get the same.
   void on_unreadable(LinkId link, std::uint64_t wire_id, const Error& why);
@@ -54,6 +54,8 @@ class Operations {
   [[nodiscard]] bool awaits(LinkId link) const;
   /// This request is: it was not answered, given up or cancelled.
   [[nodiscard]] bool awaits(LinkId link, std::uint64_t wire_id);
+  /// Nothing that is under way on `link` would fail or change its meaning if it were sent to another member now.
+  [[nodiscard]] bool may_repeat_all(LinkId link) const;
   [[nodiscard]] std::optional<Instant> next_deadline() const;
 
  private:

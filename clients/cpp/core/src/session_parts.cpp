@@ -7,14 +7,28 @@
 namespace conclave::client {
 namespace {
 constexpr Duration members_refresh_interval = std::chrono::minutes(1);  // members are added, removed and moved
+constexpr Duration zone_refresh_interval = seconds(10);                 // while no member of the preferred zone serves
 }  // namespace
 
 void SessionCore::Parts::settle() {
-  if (std::exchange(unsettled, false) && !closed) work();
+  if (!std::exchange(unsettled, false) || closed) return;
+  work();
+  note_waiting();
+}
+
+/// The member list is left out: nobody waits for it.
+void SessionCore::Parts::note_waiting() {
+  const auto link = links.serving();
+  if (!link) return;
+  const auto is_awaited = [&](const auto& item) {
+    return item.second.link == *link && item.second.kind != InternalRequest::Kind::members;
+  };
+  links.on_waiting(operations.awaits(*link) || watches.awaits(*link) || std::ranges::any_of(internal_requests, is_awaited));
 }
 
 void SessionCore::Parts::work() {
   if (const auto before = links.retired(); before && !awaits(*before)) links.let_go();
+  note_waiting();
   links.on_time();
   follow_link_news();
   const auto serving = links.serving();
@@ -23,10 +37,12 @@ void SessionCore::Parts::work() {
   renew_leases(link);
   report_lease_changes();
   if (!link) return;
-  const bool members_old = members_requested != *link || shared.now - members_requested_at >= members_refresh_interval;
+  const Duration refresh_interval = links.is_outside_zone() ? zone_refresh_interval : members_refresh_interval;
+  const bool members_old = members_requested != *link || shared.now - members_requested_at >= refresh_interval;
   // Only responses name the leader, and a client that just watches gets none.
   const bool probes = links.is_in_outage() && shared.now - members_requested_at >= shared.options.ping_interval;
   if ((shared.options.follow_leader && members_old) || probes) request_members(*link);
+  if (links.looks_for_zone()) return;
   if (session.is_zero() && operations.wants_session()) open_session(*link);
   shared.features = links.features();
   operations.flush(
@@ -37,6 +53,7 @@ void SessionCore::Parts::work() {
 }
 
 void SessionCore::Parts::follow_link_news() {
+  bool give_up_retired = false;
   for (const auto& [kind, link, why] : links.take_news()) {
     const bool lost = kind == LinkNews::Kind::lost || (mutants::resend_on_living_link && kind == LinkNews::Kind::retired);
     if (kind != LinkNews::Kind::retired) forget_internal_requests(link);  // all of them are safe to repeat
@@ -47,6 +64,11 @@ void SessionCore::Parts::follow_link_news() {
       watches.on_link_retired(link, kind == LinkNews::Kind::retired);
       operations.on_link_retired(link);
     }
+    if (kind == LinkNews::Kind::stalled && links.retired() == link) give_up_retired = operations.may_repeat_all(link);
+  }
+  if (give_up_retired) {
+    links.let_go();
+    return follow_link_news();
   }
   if (const auto failure = links.take_failure(); failure && shared.options.fail_fast) operations.fail_all(*failure);
   if (!shared.replaced) replacement_reported = false;
@@ -204,6 +226,7 @@ void SessionCore::Parts::on_reply(LinkId link, const protocol::Frame& frame) {
       if (session == session_before && !session.is_zero()) lose_session();
       return;
     case Operations::After::elsewhere: return leave(link, {Errc::no_leader, "the member has no leader"});
+    case Operations::After::at_leader: return links.want_leader();
     case Operations::After::log_in: return login.on_unknown_caller(link, frame.id);
     case Operations::After::done:
     case Operations::After::retry:

@@ -38,6 +38,7 @@ struct SessionCore::Parts {
 
   void settle();
   void work();
+  void note_waiting();
   /// Whether requests may go over `link`; starts a login if the link needs one.
   [[nodiscard]] bool log_in(LinkId link);
   [[nodiscard]] bool wants_login() const { return operations.has_to_send() || watches.has_to_ask() || leases.next_deadline(); }

@@ -36,7 +36,7 @@ std::vector<std::string> modern_words_of(int argc, const char* const* argv) {
                        "key",      "etcd-keyfile", "etcd-username", "etcd-password",  "server-name", "timeout", "output",
                        "machine",  "boot",         "debug",         "version",        "help",        "reason",  "wait",
                        "force",    "priority",     "count",         "reboot-command", "check",
-                       "user",     "password-file", "ca-file", "cert-file", "key-file"});
+                       "user",     "password-file", "ca-file", "cert-file", "key-file", "zone"});
 }
 
 }  // namespace conclave::locksmith::ctl

@@ -264,7 +264,7 @@ CommandLine::CommandLine()
   app.add_option("--environment-file", environment_file,
                  "File of NAME=VALUE lines for variables that the environment does not set; ignored if missing")
       ->type_name("FILE");
-  program::add_connection_flags(app, connection, {.variable_prefix = "LOCKSMITHD_", .file_names = true});
+  program::add_connection_flags(app, connection, {.variable_prefix = "LOCKSMITHD_", .file_names = true, .with_zone = false});
   std::string heading;
   const auto add = [&](const std::string& name, const std::string& type, const std::string& help, Values familiar) {
     if (headings.contains(name)) heading = headings.at(name);

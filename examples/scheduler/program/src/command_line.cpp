@@ -25,9 +25,9 @@ constexpr FlagsVariable flags_variables[] = {{"GLOBAL_FLAGS", "global-flags", ""
 
 command_line::KnownSettings known_settings() {
   command_line::KnownSettings known{
-      .flags = {"endpoints", "scheduler", "timeout", "cacert", "cert", "key", "server-name", "user", "password-file"},
+      .flags = {"endpoints", "scheduler", "timeout", "cacert", "cert", "key", "server-name", "user", "password-file", "zone"},
       .prefix = "CONCLAVE_",
-      .foreign = {"TIMEOUT", "CACERT", "CERT", "KEY", "SERVER_NAME", "USER"}};  // too common to be taken for misspellings
+      .foreign = {"TIMEOUT", "CACERT", "CERT", "KEY", "SERVER_NAME", "USER", "ZONE"}};  // too common to be taken for misspellings
   for (const FlagsVariable& one : flags_variables) {
     known.flags.emplace_back(one.setting);
     known.also.emplace_back(one.name, one.setting);

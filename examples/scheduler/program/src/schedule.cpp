@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "conclave/command_line/output.hpp"
+#include "conclave/command_line/parse.hpp"
 #include "conclave/command_line/text.hpp"
 #include "conclave/command_line/zones.hpp"
 #include "spec_flags.hpp"
@@ -236,7 +237,9 @@ void add_schedule(CLI::App& app, Verb& verb) {
                    "Five cron fields (minute, hour, day of month, month, day of week), or a shorthand such as @daily or @hourly")
       ->type_name("EXPRESSION")
       ->required();
-  adds->add_option("--time-zone", flags->time_zone, "Time zone of --cron, such as Europe/Berlin (default: this machine's)")
+  // Without the alias, `--zone CET` would pass as the connection's zone, and the schedule would run at the wrong time.
+  command_line::hide_aliases(adds->add_option("--time-zone,--zone", flags->time_zone,
+                                              "Time zone of --cron, such as Europe/Berlin (default: this machine's)"))
       ->type_name("ZONE");
   adds->add_option("--overlap", flags->overlap,
                    "If the previous run is still active: skip the new run, queue it, or kill the old one")

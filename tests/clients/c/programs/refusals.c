@@ -21,6 +21,10 @@ static void wrong_arguments(conclave_client* client) {
   CHECK(conclave_txn_put(NULL, CONCLAVE_THEN, a, a, NULL) == CONCLAVE_INVALID_ARGUMENT);
   CHECK(conclave_watch_open(client, conclave_one(a), NULL, NULL, &error) == CONCLAVE_INVALID_ARGUMENT);
   CHECK(conclave_client_open(NULL, NULL, &error) == CONCLAVE_INVALID_ARGUMENT);
+  conclave_client_options in_zone = CONCLAVE_CLIENT_OPTIONS;
+  conclave_client* other = NULL;
+  in_zone.zone = "two words";
+  CHECK(conclave_client_open(&in_zone, &other, &error) == CONCLAVE_INVALID_ARGUMENT && strstr(error.message, "invalid zone"));
 }
 
 /* A program that was compiled with a later version of the header. */

@@ -55,6 +55,7 @@ void describe_ask(const wire::Ask& ask, Sent& sent) {
     if (turn->with() != 0) sent.what += " with " + std::to_string(turn->with());
   }
   if (ask.body_as_MemberListAsk() != nullptr) sent.what = "members";
+  if (ask.body_as_MemberRemoveAsk() != nullptr) sent.what = "remove";
   if (ask.body_as_StatusAsk() != nullptr) sent.what = "status";
   if (const auto* login = ask.body_as_LoginAsk()) {
     const bool with_token = login->token()->size() > 0;
@@ -133,8 +134,11 @@ void Bench::pump() {
 void Bench::run(Duration time) {
   for (const Instant until = now + time; now < until;) {
     now += milliseconds(10);
+    const std::size_t before = sent.size();
     core.on_time(now);
     pump();
+    for (std::size_t i = before; answers_pings && i < sent.size(); ++i)
+      if (sent[i].what == "ping") over(sent[i].link, [&] { deliver(protocol::encode_pong(0)); });
   }
 }
 
@@ -229,12 +233,14 @@ void Bench::answer_watch(std::uint64_t id, std::uint64_t start) {
   deliver(
       reply_frame(leader, id, 5, wire::ReplyBody::WatchCreated, [&](Builder& to) { return wire::CreateWatchCreated(to, start); }));
 }
-void Bench::answer_members(std::uint64_t id, const std::map<std::uint64_t, std::string>& addresses) {
+void Bench::answer_members(std::uint64_t id, const std::map<std::uint64_t, std::string>& addresses,
+                           const std::map<std::uint64_t, std::string>& zones) {
   deliver(reply_frame(leader, id, 5, wire::ReplyBody::MemberList, [&](Builder& to) {
     std::vector<flatbuffers::Offset<wire::Member>> members;
     for (const auto& [member, address] : addresses) {
       const auto text = to.CreateString(address);
-      members.push_back(wire::CreateMember(to, member, 1, 0, 0, text));
+      const auto zone = to.CreateString(zones.contains(member) ? zones.at(member) : std::string());
+      members.push_back(wire::CreateMember(to, member, 1, 0, 0, text, 0, false, false, false, zone));
     }
     const auto list = to.CreateVector(members);
     return wire::CreateMemberList(to, wire::CreateMembership(to, 0, 0, 0, 0, list));

@@ -58,7 +58,8 @@ class Bench {
   void end_watch(std::uint64_t watch, Errc code);
   void answer_nonsense(std::uint64_t id);
   void answer_watch(std::uint64_t id, std::uint64_t start);
-  void answer_members(std::uint64_t id, const std::map<std::uint64_t, std::string>& addresses);
+  void answer_members(std::uint64_t id, const std::map<std::uint64_t, std::string>& addresses,
+                      const std::map<std::uint64_t, std::string>& zones = {});
   void push_events(std::uint64_t watch, std::uint64_t revision, const std::string& key, bool more = false) {
     push_events(std::vector<std::uint64_t>{watch}, revision, key, more);
   }
@@ -73,6 +74,7 @@ class Bench {
   Instant now{seconds(50)};
   std::uint64_t leader = 1;  ///< as every answer says
   ClusterId cluster{77};     ///< as every hello says
+  bool answers_pings = false;  ///< while time passes: members are slow, but not silent
   SessionCore core;
   std::vector<Sent> sent;
   std::vector<std::string> connects;

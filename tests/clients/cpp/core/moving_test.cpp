@@ -85,6 +85,7 @@ TEST_CASE("what was under way on a link that retired is sent again when that bre
 
 TEST_CASE("a link that retired does not stay for ever, and meanwhile the client does not move again") {
   AtFollower bench;
+  bench.answers_pings = true;
   const LinkId old = bench.move_to_leader([&] { bench.get(seconds(100)); });
   const std::size_t connects = bench.connects.size();
   for (int second = 0; second < 29; ++second) {

@@ -97,6 +97,7 @@ TEST_CASE("a place that is refused for now is tried again with its turn") {
   bench.answer_refused(bench.last("put").id, Errc::dropped);
   bench.answer_refused(turn, Errc::dropped);
   bench.sent.clear();
+  bench.answers_pings = true;
   bench.run(seconds(1));
   CHECK(bench.count("turn") == 1);
   CHECK(bench.last("turn").what == bench.with_place());
@@ -112,7 +113,7 @@ TEST_CASE("a place that the connection refuses for now takes its turn back befor
   const QueuedUp both = bench.queue_up();
   bench.answer_refused(bench.last("put").id, Errc::overloaded);  // nobody looked at the turn
   bench.sent.clear();
-  bench.run(milliseconds(500));
+  bench.run(milliseconds(200));
   CHECK(bench.whats() == std::vector<std::string>{"cancel", bench.with_place(), "put q/me"});
   bench.answer_put(bench.last("put").id);
   bench.answer_watch(bench.last("turn").id, 5);

@@ -115,6 +115,7 @@ TEST_CASE("an acknowledged renewal counts from when it was sent, not from when t
   bench.hello();
   const Instant granted = bench.now;
   bench.core.keep_alive(LeaseId(7), milliseconds(10'000), granted);
+  bench.answers_pings = true;
   bench.run(milliseconds(2'000));
   const Instant sent = bench.now;
   const Sent renewal = bench.last("renew");

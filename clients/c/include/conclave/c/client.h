@@ -50,6 +50,9 @@ typedef struct conclave_client_options {
   /// Go on with the cluster that has replaced the known one on the same endpoints, be it restored or empty. Everything held is lost,
   /// and watches end with CONCLAVE_COMPACTED; waits and views go on by themselves.
   bool follow_restore;
+  /// Prefer a member of this zone (conclaved --zone) to the leader. It serves reads and watches, and passes writes on. While no
+  /// member of the zone works, any other serves. NULL or empty: no preference. Not with `stay`.
+  const char* zone;
 } conclave_client_options;
 
 /// Defaults for conclave_client_options.

@@ -32,6 +32,7 @@ struct ConnectionStyle {
   std::string variable_prefix{};  ///< such as "CONCLAVECTL_": these variables win over the CONCLAVE_* ones
   bool file_names = false;        ///< the help lists --ca-file, --cert-file and --key-file, and not --cacert, --cert and --key
   std::string timeout_name{};     ///< such as "store-timeout": the program's own name for --timeout, which stays valid
+  bool with_zone = true;          ///< false: the program has a --zone of its own, and prefers no zone
 };
 
 /// Adds these options to the help group "Connection". Each reads CONCLAVE_ and its first name in capitals, and `variable_prefix`

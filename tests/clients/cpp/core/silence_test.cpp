@@ -1,0 +1,132 @@
+#include "conclave/test/catch.hpp"
+#include "fake_server.hpp"
+
+/// Members that stop answering without closing their connections, as when a zone is cut off.
+namespace conclave::client::test {
+namespace {
+
+SessionOptions behind_one_name(bool use_session = true) {
+  SessionOptions options;
+  options.endpoints = {"service:1"};
+  options.use_session = use_session;
+  return options;
+}
+
+/// At the leader, member 1 of five, through a name with one address.
+struct AtSilentLeader : Bench {
+  explicit AtSilentLeader(SessionOptions options = behind_one_name()) : Bench(std::move(options)), first(link) {
+    hello(1, 1);
+    answer_members(last("members").id, {{1, "m1:1"}, {2, "m2:1"}, {3, "m3:1"}, {4, "m4:1"}, {5, "m5:1"}});
+    put("warm");
+    if (count("open") > 0) answer_opened(last("open").id);
+    answer_put(last("put warm").id);
+  }
+  LinkId first;
+};
+
+}  // namespace
+
+TEST_CASE("a write that waits at a silent member is sent to another one before an election can end") {
+  AtSilentLeader bench;
+  const OperationId put = bench.put("a");
+  const Sent sent = bench.last("put a");
+  bench.run(milliseconds(740));
+  CHECK(bench.count("ping") == 1);
+  CHECK(bench.connects.size() == 1);
+  bench.run(milliseconds(20));
+  REQUIRE(bench.connects.size() == 2);
+  SECTION("the first other member answers") {}
+  SECTION("two more are silent, and hold it up for 250 ms each") {
+    bench.run(milliseconds(500));
+    REQUIRE(bench.connects.size() == 4);
+  }
+  bench.hello(4, 1);
+  CHECK(bench.links.size() == 1);
+  CHECK(bench.last("put a").link == bench.link);
+  CHECK(bench.last("put a").sequence == sent.sequence);
+  bench.answer_put(bench.last("put a").id);
+  REQUIRE(bench.outcome(put) != nullptr);
+  CHECK(bench.outcome(put)->has_value());
+}
+
+TEST_CASE("a member that is slow but answers pings keeps its requests") {
+  AtSilentLeader bench;
+  bench.put("a");
+  for (int round = 0; round < 10; ++round) {
+    bench.run(milliseconds(300));
+    bench.say_leader();
+  }
+  CHECK(bench.connects.size() == 1);
+  CHECK(bench.count("put a") == 1);
+}
+
+TEST_CASE("a silent member that answers before another one does stays") {
+  AtSilentLeader bench;
+  bench.put("a");
+  bench.run(milliseconds(800));
+  REQUIRE(bench.link != bench.first);
+  bench.over(bench.first, [&] { bench.answer_put(bench.last("put a").id); });
+  CHECK(bench.is_closed(bench.link));
+  CHECK(bench.core.stats().member == MemberId(1));
+}
+
+TEST_CASE("a write without a session stays with a silent member, while new ones go elsewhere") {
+  AtSilentLeader bench(behind_one_name(false));
+  const OperationId put = bench.put("a");
+  bench.run(milliseconds(800));
+  bench.hello(2, 1);
+  bench.put("b");
+  bench.run(milliseconds(110));
+  CHECK(bench.last("put b").link == bench.link);
+  CHECK(bench.count("put a") == 1);
+  bench.over(bench.first, [&] { bench.answer_put(bench.last("put a").id); });
+  REQUIRE(bench.outcome(put) != nullptr);
+  CHECK(bench.outcome(put)->has_value());
+}
+
+TEST_CASE("a request that takes seconds to upload is not moved twice") {
+  AtSilentLeader bench;
+  bench.put("large");
+  bench.run(milliseconds(800));
+  bench.hello(2, 1);
+  bench.run(milliseconds(2'900));
+  CHECK(bench.connects.size() == 2);
+  CHECK(bench.count("put large") == 2);
+}
+
+TEST_CASE("requests do not wait at a member without a leader if another one has a leader") {
+  Bench bench;
+  bench.hello(1, 0);
+  const LinkId leaderless = bench.link;
+  bench.core.submit(Read{RangeOp{Keys::one("a")}}, bench.now + seconds(5), bench.now);
+  bench.pump();
+  bench.run(milliseconds(260));
+  REQUIRE(bench.link != leaderless);
+  bench.hello(2, 0);
+  CHECK(bench.core.stats().member == MemberId(1));
+  bench.run(milliseconds(50));
+  bench.hello(3, 3);
+  CHECK(bench.last("get").link == bench.link);
+  CHECK(bench.is_closed(leaderless));
+}
+
+TEST_CASE("a single address that is silent is tried again beside the first attempt, since it may be a load balancer") {
+  Bench bench(behind_one_name());
+  bench.run(milliseconds(1'010));
+  REQUIRE(bench.connects.size() == 3);
+  bench.hello();
+  CHECK(bench.core.connected());
+  CHECK(bench.links.size() == 1);
+}
+
+TEST_CASE("a name whose first three addresses are silent leads to the fourth within a second") {
+  Bench bench(behind_one_name());
+  bench.core.on_resolved("service:1", 4);
+  bench.run(milliseconds(760));
+  REQUIRE(bench.connects.size() == 4);
+  bench.hello(4, 4);
+  CHECK(bench.core.connected());
+  CHECK(bench.links.size() == 1);
+}
+
+}  // namespace conclave::client::test
