@@ -19,6 +19,7 @@ void add_update(CLI::App& app, Run& run);
 void add_watch(CLI::App& app, Run& run);
 void add_lease(CLI::App& app, Run& run);
 void add_cluster(CLI::App& app, Run& run);
+void add_health(CLI::App& app, Run& run);
 void add_settings(CLI::App& app, Run& run);
 void add_auth(CLI::App& app, Run& run);
 void add_user(CLI::App& app, Run& run);

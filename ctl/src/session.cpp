@@ -57,6 +57,7 @@ Result<Client> Session::client_of(const std::string& endpoint, bool fail_fast) c
   ClientOptions one = options();
   one.endpoints = {endpoint};
   one.follow_leader = false;
+  one.zone.clear();
   one.exactly_once = false;
   one.fail_fast = fail_fast;
   return Client::open(std::move(one));

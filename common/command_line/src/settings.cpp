@@ -24,6 +24,7 @@ struct SettingsLine {
   std::vector<std::string> values;
   std::size_t line = 1;
   bool is_quoted = false;  ///< only for a variable
+  bool is_string_list = false;
 };
 
 Unexpected wrong_line(const std::string& path, std::size_t line, const std::string& cause) {
@@ -89,6 +90,7 @@ Result<std::vector<SettingsLine>> lines_of_toml(std::string_view text, const std
     if (list == nullptr ? !add(node) : !std::all_of(list->begin(), list->end(), add))
       return wrong_line(path, line.line,
                         "'" + line.name + "' must be a quoted string, a number, true or false, or a list of these");
+    line.is_string_list = list != nullptr && (list->empty() || list->is_homogeneous(toml::node_type::string));
     lines.push_back(std::move(line));
   }
   std::sort(lines.begin(), lines.end(), [](const SettingsLine& a, const SettingsLine& b) { return a.line < b.line; });
@@ -217,7 +219,7 @@ Result<Settings> parse_settings(std::string_view bytes, const std::string& path,
                         line.name + ": the value contains '#'; put the comment on its own line, or quote the value");
     if (const auto before = ranks.find(flag); before != ranks.end() && before->second < rank) continue;
     ranks[flag] = rank;
-    settings[flag] = {std::move(line.values), path + ":" + std::to_string(line.line) + ": " + line.name};
+    settings[flag] = {std::move(line.values), path + ":" + std::to_string(line.line) + ": " + line.name, line.is_string_list};
   }
   return settings;
 }

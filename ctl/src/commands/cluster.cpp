@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "commands.hpp"
+#include "members.hpp"
 #include "print.hpp"
 #include "txn_input.hpp"
 
@@ -24,9 +25,9 @@ int run_compact(Session& session, std::uint64_t revision) {
 
 /// Asks every endpoint by itself; those that do not answer are told of on standard error and make the exit code 1.
 template <class T, class Ask, class Use>
-int for_each_endpoint(Session& session, Ask ask, Use use) {
+int for_each_endpoint(Session& session, const std::vector<std::string>& endpoints, Ask ask, Use use) {
   int code = exit_ok;
-  for (const std::string& endpoint : session.endpoints()) {
+  for (const std::string& endpoint : endpoints) {
     auto client = session.client_of(endpoint);
     if (!client) return report(client.error());
     const Result<Answer<T>> answer = ask(*client);
@@ -39,79 +40,142 @@ int for_each_endpoint(Session& session, Ask ask, Use use) {
   return code;
 }
 
-/// Member names by decimal ID.
-using MemberNames = std::map<std::string, std::string>;
+/// What the endpoints say of themselves and of each other.
+struct StatusReport {
+  std::vector<std::pair<std::string, Status>> answers;  ///< with their endpoints
+  std::map<MemberId, Member> members;
+  std::optional<Status> serving;  ///< of the member that serves a client with --zone
 
-/// A member lists the others without a quorum, but not without a user if access control is on. Then the leader has a name only if
-/// it is among the endpoints.
-void learn_names(const Session& session, Client& client, const Status& status, MemberNames& names) {
-  if (!status.member.is_zero()) names[to_string(status.member)] = status.name;
-  if (status.leader.is_zero() || names.contains(to_string(status.leader))) return;
+  [[nodiscard]] std::string zone_of(MemberId id) const { return members.contains(id) ? members.at(id).zone : std::string(); }
+  [[nodiscard]] std::string name_of(MemberId id) const {
+    for (const auto& [endpoint, status] : answers)
+      if (status.member == id && !id.is_zero()) return status.name;
+    return members.contains(id) ? members.at(id).name : to_string(id);
+  }
+};
+
+/// A member lists the others without a quorum, but not without a user if access control is on. Then zones stay unknown, and the
+/// leader has a name only if it is among the endpoints. The leader's list is the newest.
+void learn_members(const Session& session, Client& client, const Status& status, StatusReport& all) {
+  if (all.members.contains(status.member) && status.leader != status.member) return;
   if (const auto list = client.members(session.call()))
-    for (const Member& member : list->members) names[to_string(member.id)] = member.name;
+    for (const Member& member : list->members) all.members[member.id] = member;
 }
 
-int run_status(Session& session) {
-  MemberNames names;
-  Json list = Json::array();
-  std::vector<std::string> steps;
+Json status_json(const StatusReport& all, const std::string& endpoint, const Status& status) {
+  Json json{{"endpoint", endpoint},
+            {"name", status.name},
+            {"member_id", status.member.value()},
+            {"role", status.role},
+            {"term", status.term.value()},
+            {"index", status.index.value()},
+            {"applied", status.applied.value()},
+            {"revision", status.revision.value()},
+            {"db_size", status.db_size},
+            {"leader", status.leader.value()},
+            {"cluster_id", status.cluster.value()},
+            {"timeline_id", status.timeline.value()},
+            {"committed", status.committed.value()},
+            {"durable", status.durable.value()},
+            {"compacted", status.compacted.value()},
+            {"data_bytes", status.data_bytes},
+            {"keys", status.key_count},
+            {"leases", status.lease_count},
+            {"watches", status.watch_count},
+            {"connections", status.connection_count},
+            {"version", status.version},
+            {"machine_version", status.machine_version},
+            {"alarms", status.alarms},
+            {"step", status.step},
+            {"zone", all.zone_of(status.member)}};
+  if (all.members.contains(status.member)) json["kind"] = member_kind(all.members.at(status.member));
+  if (all.serving) json["serves"] = all.serving->member == status.member;
+  if (status.backup && status.backup->failing) json["backup_error"] = status.backup->error;
+  if (status.backup && !status.backup->warning.empty()) json["backup_warning"] = status.backup->warning;
+  return json;
+}
+
+void print_status_table(const StatusReport& all) {
+  const bool with_zones = std::ranges::any_of(all.members, [](const auto& member) { return !member.second.zone.empty(); });
   std::vector<std::vector<std::string>> rows = {
-      {"ENDPOINT", "NAME", "MEMBER", "ROLE", "TERM", "INDEX", "APPLIED", "REVISION", "DB SIZE", "LEADER", "ALARMS"}};
+      {"ENDPOINT", "NAME", "MEMBER", "ROLE", "TERM", "INDEX", "APPLIED", "REVISION", "DB SIZE", "LEADER"}};
+  if (with_zones) rows.back().emplace_back("ZONE");
+  rows.back().emplace_back("ALARMS");
+  for (const auto& [endpoint, status] : all.answers) {
+    rows.push_back({endpoint, status.name, to_string(status.member), status.role, to_string(status.term), to_string(status.index),
+                    to_string(status.applied), to_string(status.revision), std::to_string(status.db_size),
+                    all.name_of(status.leader)});
+    const std::string zone = all.zone_of(status.member);
+    if (with_zones) rows.back().push_back(zone.empty() ? "-" : zone);
+    rows.back().push_back(absl::StrJoin(status.alarms, ","));
+  }
+  print_table(rows);
+}
+
+std::string no_leader_note(const StatusReport& all) {
+  std::vector<std::string> voters;
+  for (const auto& [id, member] : all.members)
+    if (member.voter) voters.push_back(member.name);
+  std::ranges::sort(voters);
+  const std::string quorum = voters.empty() ? "a majority of the voters"
+                                            : std::to_string(voters.size() / 2 + 1) + " of the voters " + absl::StrJoin(voters, ", ");
+  return "no leader: writes and linearizable reads need a quorum, which is " + quorum +
+         "; start the voters that are down, or if they are lost for good, restart a survivor with --recover-from";
+}
+
+/// The lines below the table.
+std::vector<std::string> status_notes(const StatusReport& all, const std::string& zone) {
+  std::vector<std::string> notes;
+  for (const auto& [endpoint, status] : all.answers) {
+    if (!status.step.empty()) notes.push_back(status.step);
+    if (status.backup && status.backup->failing) notes.push_back("backup fails: " + status.backup->error);
+    if (status.backup && !status.backup->warning.empty()) notes.push_back("backup warning: " + status.backup->warning);
+    if (std::ranges::count(status.alarms, "zone-at-risk") != 0)
+      notes.emplace_back("zone-at-risk: the cluster would not survive the loss of a zone; run voters or spares in three zones");
+  }
+  if (std::ranges::all_of(all.answers, [](const auto& answer) { return answer.second.leader.is_zero(); }))
+    notes.push_back(no_leader_note(all));
+  if (all.serving) {
+    const char* const place = all.zone_of(all.serving->member) == zone ? "" : ", which is not in that zone";
+    notes.push_back("clients of zone " + zone + " are served by " + all.serving->name + place);
+  }
+  return notes;
+}
+
+Result<std::vector<std::string>> client_addresses(Session& session) {
+  auto list = session.client().members(session.call());
+  if (!list) return fail(list.error());
+  std::ranges::sort(list->members, {}, &Member::name);
+  std::vector<std::string> addresses;
+  for (const Member& member : list->members)
+    if (!member.client_address.empty()) addresses.push_back(member.client_address);
+  if (addresses.empty()) return fail(Errc::no_leader, "no member has announced its client address yet; leave out --cluster");
+  return addresses;
+}
+
+int run_status(Session& session, bool whole_cluster) {
+  const Result<std::vector<std::string>> endpoints = whole_cluster ? client_addresses(session) : session.endpoints();
+  if (!endpoints) return report(endpoints.error());
+  StatusReport all;
   const int code = for_each_endpoint<Status>(
-      session,
+      session, *endpoints,
       [&](Client& client) {
         auto status = client.status(session.call());
-        if (status && !session.json()) learn_names(session, client, *status, names);
+        if (status) learn_members(session, client, *status, all);
         return status;
       },
-      [&](const std::string& endpoint, const Answer<Status>& status) {
-        list.push_back({{"endpoint", endpoint},
-                        {"name", status.name},
-                        {"member_id", status.member.value()},
-                        {"role", status.role},
-                        {"term", status.term.value()},
-                        {"index", status.index.value()},
-                        {"applied", status.applied.value()},
-                        {"revision", status.revision.value()},
-                        {"db_size", status.db_size},
-                        {"leader", status.leader.value()},
-                        {"cluster_id", status.cluster.value()},
-                        {"timeline_id", status.timeline.value()},
-                        {"committed", status.committed.value()},
-                        {"durable", status.durable.value()},
-                        {"compacted", status.compacted.value()},
-                        {"data_bytes", status.data_bytes},
-                        {"keys", status.key_count},
-                        {"leases", status.lease_count},
-                        {"watches", status.watch_count},
-                        {"connections", status.connection_count},
-                        {"version", status.version},
-                        {"machine_version", status.machine_version},
-                        {"alarms", status.alarms},
-                        {"step", status.step}});
-        if (!status.step.empty()) steps.push_back(status.step);
-        if (status.backup && status.backup->failing) {
-          list.back()["backup_error"] = status.backup->error;
-          steps.push_back("backup fails: " + status.backup->error);
-        }
-        if (status.backup && !status.backup->warning.empty()) {
-          list.back()["backup_warning"] = status.backup->warning;
-          steps.push_back("backup warning: " + status.backup->warning);
-        }
-        rows.push_back({endpoint, status.name, to_string(status.member), status.role, to_string(status.term),
-                        to_string(status.index), to_string(status.applied), to_string(status.revision),
-                        std::to_string(status.db_size), to_string(status.leader), absl::StrJoin(status.alarms, ",")});
-      });
-  // Only now are all names known: the leader may be the last endpoint.
-  constexpr std::size_t leader_column = 9;
-  for (auto& row : rows)
-    if (const auto name = names.find(row[leader_column]); name != names.end()) row[leader_column] = name->second;
-  if (session.json())
+      [&](const std::string& endpoint, const Status& status) { all.answers.emplace_back(endpoint, status); });
+  if (!session.flags().zone.empty() && !all.answers.empty()) {
+    if (const auto status = session.client().status(session.call())) all.serving = static_cast<const Status&>(*status);
+  }
+  if (session.json()) {
+    Json list = Json::array();
+    for (const auto& [endpoint, status] : all.answers) list.push_back(status_json(all, endpoint, status));
     print_json(list);
-  else if (rows.size() > 1)
-    print_table(rows);
-  if (!session.json())
-    for (const std::string& step : steps) std::puts(step.c_str());
+  } else if (!all.answers.empty()) {
+    print_status_table(all);
+    for (const std::string& note : status_notes(all, session.flags().zone)) std::puts(note.c_str());
+  }
   return code;
 }
 
@@ -119,7 +183,7 @@ int run_hash(Session& session) {
   Json list = Json::array();
   std::vector<std::vector<std::string>> rows = {{"ENDPOINT", "APPLIED", "REVISION", "HASH"}};
   const int code = for_each_endpoint<StateHash>(
-      session, [&](Client& client) { return client.hash(session.call()); },
+      session, session.endpoints(), [&](Client& client) { return client.hash(session.call()); },
       [&](const std::string& endpoint, const Answer<StateHash>& hash) {
         list.push_back(
             {{"endpoint", endpoint}, {"applied", hash.applied.value()}, {"revision", hash.revision.value()}, {"hash", hash.hash}});
@@ -161,9 +225,10 @@ void add_cluster(CLI::App& app, Run& run) {
   compact->alias("compaction");  // as etcdctl has it
   compact->callback([revision, &run] { run = [revision](Session& session) { return run_compact(session, *revision); }; });
 
-  app.add_subcommand("status", "Show the role, Raft term, revision, size and alarms of each endpoint")->callback([&run] {
-    run = run_status;
-  });
+  auto whole_cluster = std::make_shared<bool>(false);
+  CLI::App* status = app.add_subcommand("status", "Show the role, Raft term, revision, size, zone and alarms of each endpoint");
+  status->add_flag("--cluster", *whole_cluster, "Ask every member at its client address instead of the endpoints");
+  status->callback([whole_cluster, &run] { run = [whole_cluster](Session& session) { return run_status(session, *whole_cluster); }; });
   app.add_subcommand("hash", "Print a hash of each endpoint's state, to compare members")->callback([&run] { run = run_hash; });
 
   auto target = std::make_shared<std::string>();

@@ -3,26 +3,35 @@
 #include <memory>
 
 #include "commands.hpp"
+#include "members.hpp"
 #include "print.hpp"
 
 namespace conclave::ctl {
 namespace {
-
-std::string kind_of(const Member& member) { return member.voter ? "voter" : member.standby ? "spare" : "learner"; }
 
 int run_member_list(Session& session) {
   const auto answer = session.client().members(session.call());
   if (!answer) return report(answer.error());
   Json list = Json::array();
   std::vector<std::vector<std::string>> rows = {{"MEMBER", "NAME", "PEER ADDRESS", "CLIENT ADDRESS", "KIND"}};
+  const bool with_zones = std::ranges::any_of(answer->members, [](const Member& member) { return !member.zone.empty(); });
+  const bool with_leads = std::ranges::any_of(answer->members, &Member::never_leads);
+  if (with_zones) rows.back().emplace_back("ZONE");
+  if (with_leads) rows.back().emplace_back("LEADS");
   for (const Member& member : answer->members) {
     list.push_back({{"ID", member.id.value()},
                     {"name", member.name},
                     {"peerURLs", {member.peer_address}},
                     {"clientURLs", {member.client_address}},
                     {"isLearner", !member.voter},
-                    {"standby", member.standby}});
-    rows.push_back({to_string(member.id), member.name, member.peer_address, member.client_address, kind_of(member)});
+                    {"standby", member.standby},
+                    {"replica", member.replica},
+                    {"kind", member_kind(member)},
+                    {"zone", member.zone},
+                    {"never_leads", member.never_leads}});
+    rows.push_back({to_string(member.id), member.name, member.peer_address, member.client_address, member_kind(member)});
+    if (with_zones) rows.back().push_back(member.zone.empty() ? "-" : member.zone);
+    if (with_leads) rows.back().emplace_back(member.never_leads || member.replica ? "never" : "may");
   }
   if (session.json())
     print_json({{"header", to_json(answer->header)}, {"members", std::move(list)}});
@@ -45,17 +54,22 @@ Result<void> add_to_cluster(Session& session, Ask::MemberAdd member) {
   return reply ? Result<void>() : fail(reply.error());
 }
 
-const char* when_caught_up(bool standby) {
-  return standby ? "it becomes a spare once it has caught up with the leader"
-                 : "it becomes a voter once it has caught up with the leader";
+/// A declaration decides the role, whatever was asked for.
+std::string when_caught_up(Session& session, const Ask::MemberAdd& added) {
+  Member member{.name = added.name, .peer_address = {}, .client_address = {}, .standby = added.standby, .replica = added.replica};
+  if (const auto list = session.client().members(session.call())) {
+    if (const auto found = std::ranges::find(list->members, added.name, &Member::name); found != list->members.end()) member = *found;
+  }
+  const std::string role = member.replica ? "read replica" : member.standby ? "spare" : "voter";
+  return "it becomes a " + role + " once it has caught up with the leader";
 }
 
-int run_member_add(Session& session, const std::string& member, bool standby) {
+int run_member_add(Session& session, const std::string& member, bool standby, bool replica) {
   const auto equals = member.find('=');
   if (equals == std::string::npos) return usage_error("'" + member + "' is not NAME=HOST:PORT");
-  const std::string name = member.substr(0, equals);
-  const auto added = add_to_cluster(session, {name, member.substr(equals + 1), standby});
-  return report_done(session, added, name + " was added; start it with --join; " + when_caught_up(standby));
+  const Ask::MemberAdd wanted{member.substr(0, equals), member.substr(equals + 1), standby, replica};
+  if (const auto added = add_to_cluster(session, wanted); !added) return report(added.error());
+  return report_done(session, {}, wanted.name + " was added; start it with --join; " + when_caught_up(session, wanted));
 }
 
 int run_member_remove(Session& session, const std::string& name) {
@@ -77,12 +91,14 @@ int run_member_replace(Session& session, const std::string& name) {
     return usage_error("no member is named '" + name + "'; if it was already removed, run: conclavectl member add NAME=HOST:PORT");
   const auto removed = session.client().member_remove(name, session.call());
   if (!removed) return report(removed.error());
-  const auto added = add_to_cluster(session, {name, found->peer_address, found->standby});
-  if (!added)
+  const Ask::MemberAdd wanted{name, found->peer_address, found->standby && !found->replica, found->replica};
+  if (const auto added = add_to_cluster(session, wanted); !added) {
+    const char* const role = wanted.replica ? " --replica" : wanted.standby ? " --standby" : "";
     std::fprintf(stderr, "conclavectl: the member was removed but not added again; run: conclavectl member add %s=%s%s\n",
-                 name.c_str(), found->peer_address.c_str(), found->standby ? " --standby" : "");
-  return report_done(session, added,
-                     name + " was replaced; start it with an empty data directory; " + when_caught_up(found->standby));
+                 name.c_str(), wanted.peer_address.c_str(), role);
+    return report(added.error());
+  }
+  return report_done(session, {}, name + " was replaced; start it with an empty data directory; " + when_caught_up(session, wanted));
 }
 
 }  // namespace
@@ -98,9 +114,13 @@ void add_member(CLI::App& app, Run& run) {
   // CLI11 2.4 allows neither = nor : in the name of an option.
   add->add_option("NEW_MEMBER", *added, "Name and peer address of the new member, as NAME=HOST:PORT; then start it with --join")
       ->required();
-  add->add_flag("--standby", *standby, "Keep the member as a spare (a standby learner) until it replaces a failed voter");
-  add->callback(
-      [added, standby, &run] { run = [added, standby](Session& session) { return run_member_add(session, *added, *standby); }; });
+  CLI::Option* const as_spare =
+      add->add_flag("--standby", *standby, "Keep the member as a spare (a standby learner) until it replaces a failed voter");
+  auto replica = std::make_shared<bool>(false);
+  add->add_flag("--replica", *replica, "Keep the member as a read replica, which never votes")->excludes(as_spare);
+  add->callback([added, standby, replica, &run] {
+    run = [added, standby, replica](Session& session) { return run_member_add(session, *added, *standby, *replica); };
+  });
 
   auto moved = std::make_shared<std::string>();
   auto peer = std::make_shared<std::string>();
@@ -117,7 +137,7 @@ void add_member(CLI::App& app, Run& run) {
     command->callback([name, act, &run] { run = [name, act](Session& session) { return act(session, *name); }; });
   };
   with_name("remove", "Remove a member; to remove the leader, run move-leader first", run_member_remove);
-  with_name("replace", "Remove a member that lost its data directory and add it again", run_member_replace);
+  with_name("replace", "Remove a member that lost its data directory and add it again in the same role", run_member_replace);
 }
 
 }  // namespace conclave::ctl

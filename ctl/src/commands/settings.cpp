@@ -1,3 +1,5 @@
+#include <absl/strings/str_join.h>
+
 #include <algorithm>
 #include <array>
 #include <cstdio>
@@ -11,6 +13,7 @@
 #include "conclave/command_line/quantity.hpp"
 #include "conclave/command_line/settings.hpp"
 #include "print.hpp"
+#include "settings_wait.hpp"
 
 namespace conclave::ctl {
 namespace {
@@ -25,6 +28,8 @@ struct SettingKey {
   std::string_view name;
   std::string (*text)(const ClusterSettings&);
   Result<void> (*set)(ClusterSettings&, const std::string&);
+  std::vector<std::string> ClusterSettings::*names = nullptr;  ///< instead of `set`, for a list
+  const char* if_unset = "each member uses its own option";
 };
 
 template <auto Field>
@@ -101,7 +106,22 @@ Result<void> set_text(ClusterSettings& settings, const std::string& text) {
   return {};
 }
 
-constexpr std::array<SettingKey, 14> setting_keys = {{
+template <auto Field>
+std::string names_value(const ClusterSettings& settings) {
+  const auto quote = [](std::string* out, const std::string& name) { *out += toml_text(name); };
+  return (settings.*Field).empty() ? "" : "[" + absl::StrJoin(settings.*Field, ", ", quote) + "]";
+}
+template <auto Field>
+constexpr SettingKey names_key(std::string_view name) {
+  return {name, names_value<Field>, nullptr, Field, "none are declared"};
+}
+
+Result<void> set_leader_zone(ClusterSettings& settings, const std::string& text) {
+  settings.leader_zone = text;
+  return {};
+}
+
+constexpr std::array<SettingKey, 18> setting_keys = {{
     {"voters", number_text<&ClusterSettings::voters>, set_number<&ClusterSettings::voters>},
     {"spares", number_text<&ClusterSettings::spares>, set_number<&ClusterSettings::spares>},
     {"replace-after", duration_or_never_value<&ClusterSettings::replace_after>,
@@ -118,6 +138,10 @@ constexpr std::array<SettingKey, 14> setting_keys = {{
     {"backup-key-file", text_value<&ClusterSettings::backup_key_file>, set_text<&ClusterSettings::backup_key_file>},
     {"backup-copy-every", duration_value<&ClusterSettings::backup_copy_every>, set_duration<&ClusterSettings::backup_copy_every>},
     {"backup-keep", duration_value<&ClusterSettings::backup_keep>, set_duration<&ClusterSettings::backup_keep>},
+    names_key<&ClusterSettings::members>("members"),
+    names_key<&ClusterSettings::spare_members>("spare-members"),
+    names_key<&ClusterSettings::replica_members>("replica-members"),
+    {"leader-zone", text_value<&ClusterSettings::leader_zone>, set_leader_zone, nullptr, "the leader may be in any zone"},
 }};
 
 Result<void> validate_settings(const ClusterSettings& from) {
@@ -131,6 +155,20 @@ Result<void> validate_settings(const ClusterSettings& from) {
                                                        millis(from.backup_keep)});
 }
 
+Result<void> set_from_file(ClusterSettings& settings, const SettingKey& key, const command_line::Setting& setting) {
+  if (key.names != nullptr) {
+    // `members = 3` would declare a single member named 3, and remove all others.
+    if (!setting.is_string_list)
+      return fail(Errc::invalid_argument, R"(expected a list of quoted names, such as ["n1", "n2", "n3"])");
+    settings.*key.names = setting.values;
+    return {};
+  }
+  if (setting.values.size() != 1) return fail(Errc::invalid_argument, "expected one value, not a list");
+  const std::string& text = setting.values.front();
+  const auto done = key.set(settings, text);
+  return done ? done : fail(Errc::invalid_argument, "'" + text + "' is not " + done.error().context);
+}
+
 /// Omitted settings get their defaults. Errors: invalid_argument, naming the file and the wrong key or line.
 Result<ClusterSettings> read_settings_file(const std::string& path) {
   command_line::KnownSettings known;
@@ -141,11 +179,8 @@ Result<ClusterSettings> read_settings_file(const std::string& path) {
   for (const SettingKey& key : setting_keys) {
     const auto found = file->find(std::string(key.name));
     if (found == file->end()) continue;
-    if (found->second.values.size() != 1)
-      return fail(Errc::invalid_argument, found->second.place + ": expected one value, not a list");
-    const std::string& text = found->second.values.front();
-    if (const auto done = key.set(settings, text); !done)
-      return fail(Errc::invalid_argument, found->second.place + ": '" + text + "' is not " + done.error().context);
+    if (const auto done = set_from_file(settings, key, found->second); !done)
+      return fail(Errc::invalid_argument, found->second.place + ": " + done.error().context);
     // Checked after each key, so that the message can name its line.
     if (const auto valid = validate_settings(settings); !valid)
       return fail(Errc::invalid_argument, found->second.place + ": " + valid.error().context);
@@ -174,11 +209,10 @@ int run_cluster_show(Session& session) {
     print_json({{"header", to_json(answer->header)}, {"settings", settings_json(answer->settings)}});
     return exit_ok;
   }
-  for (const auto& [key, value] : settings_lines(answer->settings)) {
-    if (value.empty())
-      std::printf("# %s is not set: each member uses its own option\n", key.c_str());
-    else
-      std::printf("%s = %s\n", key.c_str(), value.c_str());
+  for (const SettingKey& key : setting_keys) {
+    const std::string value = key.text(answer->settings);
+    const std::string name(key.name);
+    std::puts((value.empty() ? "# " + name + " is not set: " + key.if_unset : name + " = " + value).c_str());
   }
   return exit_ok;
 }
@@ -205,6 +239,41 @@ Result<void> check_may_apply(Session& session) {
   return fail(Errc::permission_denied, "changing the cluster settings needs the role root");
 }
 
+/// What the leader would answer to a declaration or a leader's zone. Older members refuse both.
+Result<void> check_knows_declarations(Session& session, const ClusterSettings& wanted) {
+  constexpr std::uint64_t declarations_since = 6;
+  if (wanted.members.empty() && wanted.leader_zone.empty()) return {};
+  const auto status = session.client().status(session.call());
+  if (!status) return fail(status.error());
+  if (status->machine_version >= declarations_since) return {};
+  return fail(Errc::unsupported, "members and leader-zone need machine version " + std::to_string(declarations_since) +
+                                     ", but the cluster is at version " + std::to_string(status->machine_version) +
+                                     "; upgrade all members first");
+}
+
+int run_cluster_apply_and_wait(Session& session, const std::string& path) {
+  const auto wanted = read_settings_file(path);
+  if (!wanted) return usage_error(wanted.error().context);
+  std::vector<std::string> changes;
+  const auto done = apply_and_wait(session, *wanted, [&](const std::optional<ClusterSettings>& before) {
+    if (before) changes = differences(*before, *wanted);
+    if (session.json()) return;
+    for (const std::string& change : changes) std::puts(change.c_str());
+    std::puts(changes.empty() ? "nothing changes" : "applied");
+    std::fflush(stdout);
+  });
+  if (!done) {
+    // The message says whether the settings are applied; "definite" and "unknown" would be about one request of many.
+    program::print_error("conclavectl", done.error().message());
+    return exit_error;
+  }
+  if (session.json())
+    print_json({{"changes", changes}, {"applied", !changes.empty()}});
+  else if (!wanted->members.empty())
+    std::puts("no undeclared member is left");
+  return exit_ok;
+}
+
 int run_cluster_apply(Session& session, const std::string& path, bool dry_run) {
   auto wanted = read_settings_file(path);
   if (!wanted) return usage_error(wanted.error().context);
@@ -215,10 +284,12 @@ int run_cluster_apply(Session& session, const std::string& path, bool dry_run) {
   if (!session.json())
     for (const std::string& change : changes) std::puts(change.c_str());
   if (!changes.empty() && !dry_run) {
-    if (const auto done = session.client().cluster_apply(*wanted, session.call()); !done) return report(done.error());
+    if (const auto done = session.client().cluster_apply(*wanted, session.call()); !done)
+      return report(with_upgrade_hint(done.error()));
   }
   if (!changes.empty() && dry_run) {
     if (const auto allowed = check_may_apply(session); !allowed) return report(allowed.error());
+    if (const auto known = check_knows_declarations(session, *wanted); !known) return report(known.error());
   }
   const char* outcome = changes.empty() ? "nothing changes" : dry_run ? "not applied: --dry-run" : "applied";
   if (session.json())
@@ -241,9 +312,15 @@ void add_settings(CLI::App& app, Run& run) {
   auto dry_run = std::make_shared<bool>(false);
   CLI::App* apply = cluster->add_subcommand("apply", "Apply the cluster settings in a file and print the changes");
   apply->add_option("FILE", *path, "Settings file in TOML; omitted settings are reset to their defaults")->required();
-  apply->add_flag("--dry-run", *dry_run, "Validate the file and print the changes without applying them");
-  apply->callback(
-      [path, dry_run, &run] { run = [path, dry_run](Session& session) { return run_cluster_apply(session, *path, *dry_run); }; });
+  CLI::Option* const dry = apply->add_flag("--dry-run", *dry_run, "Validate the file and print the changes without applying them");
+  auto wait = std::make_shared<bool>(false);
+  apply->add_flag("--wait", *wait, "Wait up to --timeout for the cluster to start, and until no undeclared member is left")
+      ->excludes(dry);
+  apply->callback([path, dry_run, wait, &run] {
+    run = [path, dry_run, wait](Session& session) {
+      return *wait ? run_cluster_apply_and_wait(session, *path) : run_cluster_apply(session, *path, *dry_run);
+    };
+  });
 }
 
 }  // namespace conclave::ctl
