@@ -20,6 +20,22 @@ groups:
           summary: "The cluster has lost quorum or cannot tolerate another failure"
           description: "Writes and linearizable reads need a majority of the members. Restart the members that are down."
 
+      - alert: ConclaveZoneAtRisk
+        expr: max by (job) (conclave_alarm{alarm="zone-at-risk"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster would lose quorum with the loss of one zone"
+          description: "Start the voters that are down, or run voters or spares in three zones. Run conclavectl status --cluster for details."
+
+      - alert: ConclaveDeclaredMemberMissing
+        expr: min by (job) (conclave_declared_members_missing) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster lacks {{ $value }} of its declared members"
+          description: "Run conclavectl health to see which. Start them, or take them out of the cluster settings."
+
       - alert: ConclaveNoLeader
         expr: conclave_raft_has_leader == 0
         for: 15s

@@ -370,3 +370,38 @@ tests:
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a", "port": "peer", "subject": "CN=n1", "serial": "01"}
             exp_annotations: {"summary": "The certificate CN=n1 on the peer port of a has expired or expires within 14 days", "description": "New connections fail once it has expired. Replace the file, or remove an authority that is no longer used; the member reloads it without a restart."}
+  - name: ConclaveZoneAtRisk, across a change of leader
+    interval: 1m
+    input_series:
+      - {series: "conclave_alarm{job=\"conclave\",instance=\"a\",alarm=\"zone-at-risk\"}", values: "1x3 0x20"}
+      - {series: "conclave_alarm{job=\"conclave\",instance=\"b\",alarm=\"zone-at-risk\"}", values: "0x3 1x5 0x14"}
+      - {series: "conclave_alarm{job=\"conclave\",instance=\"b\",alarm=\"member-down\"}", values: "1x24"}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ConclaveZoneAtRisk
+        exp_alerts: []
+      - eval_time: 7m
+        alertname: ConclaveZoneAtRisk
+        exp_alerts:
+          - exp_labels: {"severity": "warning", "job": "conclave"}
+            exp_annotations: {"summary": "The cluster would lose quorum with the loss of one zone", "description": "Start the voters that are down, or run voters or spares in three zones. Run conclavectl status --cluster for details."}
+      - eval_time: 20m
+        alertname: ConclaveZoneAtRisk
+        exp_alerts: []
+  - name: ConclaveDeclaredMemberMissing, also with a member whose list is out of date
+    interval: 1m
+    input_series:
+      - {series: "conclave_declared_members_missing{job=\"conclave\",instance=\"a\"}", values: "2x20 0x10"}
+      - {series: "conclave_declared_members_missing{job=\"conclave\",instance=\"b\"}", values: "2x31"}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: ConclaveDeclaredMemberMissing
+        exp_alerts: []
+      - eval_time: 18m
+        alertname: ConclaveDeclaredMemberMissing
+        exp_alerts:
+          - exp_labels: {"severity": "warning", "job": "conclave"}
+            exp_annotations: {"summary": "The cluster lacks 2 of its declared members", "description": "Run conclavectl health to see which. Start them, or take them out of the cluster settings."}
+      - eval_time: 25m
+        alertname: ConclaveDeclaredMemberMissing
+        exp_alerts: []

@@ -5,14 +5,15 @@ import { stateOf } from "./api.js";
 
 const ROLES = { pre_candidate: "pre-candidate", candidate: "candidate", leader: "leader", follower: "follower", learner: "learner" };
 
-/** Everything known: by id, {name, http, voter, state, since, blocked}; `since` is when it last answered. */
+/** Everything known: by id, {name, http, voter, kind, zone, neverLeads, state, since, blocked}; `since` is when it last answered. */
 export const members = new Map();
 export let own = null;
 
 function learn(state) {
   for (const member of state.members) {
     const known = members.get(member.id) ?? { id: member.id, state: null, since: 0 };
-    members.set(member.id, Object.assign(known, { name: member.name, http: member.http, voter: member.voter }));
+    members.set(member.id, Object.assign(known, { name: member.name, http: member.http, voter: member.voter, kind: member.kind,
+      zone: member.zone, neverLeads: member.never_leads }));
   }
   for (const id of [...members.keys()]) {
     if (!state.members.some((member) => member.id === id) && id !== own) members.delete(id);
@@ -98,6 +99,8 @@ function cells(member, leader) {
   const alarms = (state?.alarms ?? []).join(", ");
   return [
     el("th", { scope: "row" }, name, member.id === own ? " (serves this page)" : ""), el("td", { class: "role" }, told),
+    el("td", { "data-name": "kind" }, (member.kind ?? (member.voter ? "voter" : "learner")) + (member.neverLeads ? ", never leads" : "")),
+    el("td", { class: member.zone ? "" : "quiet", "data-name": "zone" }, member.zone ?? "–"),
     ...Object.entries(NUMBERS).map(number),
     el("td", { class: alarms ? "alarm" : "quiet", "data-name": "alarms" }, alarms || "none"),
   ];
@@ -111,6 +114,11 @@ function hint() {
   return `The other members reject requests from ${location.origin}: open ${here}/ui, or start them with --cors ${location.origin}.`;
 }
 
+function zoneWarning() {
+  if (!answering().some((member) => member.state.alarms.includes("zone-at-risk"))) return "";
+  return "The cluster would not survive the loss of a zone: run voters or spares in three zones.";
+}
+
 export function showMembers() {
   const leader = leaderNow();
   const focused = document.activeElement?.closest?.("#members tr")?.dataset.member;
@@ -121,5 +129,5 @@ export function showMembers() {
     return row;
   }));
   say(byId("leader-line"), leader ? `${leader.name} is the leader in term ${leader.term}` : "The cluster has no leader");
-  say(byId("hint"), hint());
+  say(byId("hint"), [zoneWarning(), hint()].filter(Boolean).join(" "));
 }

@@ -4,6 +4,7 @@
 
 #include "files.hpp"
 #include "health.hpp"
+#include "member_role.hpp"
 #include "origins.hpp"
 
 namespace conclave::monitoring {
@@ -36,7 +37,9 @@ Json members_json(const Sources& sources) {
   const raft::Status raft = sources.engine.core().status();
   Json members = Json::array();
   for (const raft::Member& member : membership.members) {
-    Json json = {{"id", to_string(member.id)}, {"name", member.name}};
+    Json json = {{"id", to_string(member.id)}, {"name", member.name}, {"kind", member_role(membership, member)}};
+    if (!member.zone.empty()) json["zone"] = member.zone;
+    if (member.never_leads) json["never_leads"] = true;
     if (!member.http_address.empty()) json["http"] = origin_of(member.http_address, sources.tls);
     if (std::ranges::binary_search(membership.voters, member.id)) json["voter"] = true;
     const auto peer = std::ranges::find(raft.peers, member.id, &raft::PeerStatus::id);

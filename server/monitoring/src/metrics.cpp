@@ -1,11 +1,15 @@
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
+#include "conclave/engine/declaration.hpp"
 #include "conclave/grpc/counters.hpp"
 #include "etcd_metrics.hpp"
 #include "health.hpp"
+#include "member_role.hpp"
 
 namespace conclave::monitoring {
 namespace {
@@ -51,6 +55,20 @@ void add_raft(MetricsPage& page, const raft::Status& raft, const engine::Counter
     page.gauge("conclave_raft_peer_snapshotting", "1 while a snapshot is being sent to the peer (leader only)",
                peer.snapshotting ? 1 : 0, label);
   }
+}
+
+void add_membership(MetricsPage& page, const raft::Membership& membership) {
+  std::map<std::pair<std::string, std::string>, std::uint64_t> counts;
+  std::vector<std::string> missing = engine::declared_names(membership.settings);
+  for (const raft::Member& member : membership.members) {
+    ++counts[{member.zone, member_role(membership, member)}];
+    std::erase(missing, member.name);
+  }
+  for (const auto& [place, count] : counts) {
+    page.gauge("conclave_zone_members", "Number of members of the cluster, by zone and role", number(count),
+               {{"zone", place.first}, {"role", place.second}});
+  }
+  page.gauge("conclave_declared_members_missing", "Number of declared members that are not in the cluster", number(missing.size()));
 }
 
 void add_requests(MetricsPage& page, const Meter& meter, const engine::Counters& counters) {
@@ -181,6 +199,7 @@ http::MetricsPage metrics_page(const Sources& sources) {
   const engine::StatusReply status = sources.engine.status();
   const engine::Counters& counters = sources.engine.counters();
   add_raft(page, sources.engine.core().status(), counters);
+  add_membership(page, sources.engine.core().membership());
   add_requests(page, sources.meter, counters);
   add_loop(page, sources.meter, counters);
   add_state(page, status, sources.engine);
