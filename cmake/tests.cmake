@@ -6,10 +6,21 @@
 #   ALONE             runs with no other beside it, because it bounds time or memory or uses short leases
 #   MEMORY            bounds the memory of a program, which a sanitizer multiplies: ./dev asan and tsan leave it out
 #   IDLE              has no clock, so it runs at idle priority beside the others (idle.cmake)
+#   DISK              is about files or flushes, so it keeps its files on a real disk, as ALONE and IDLE tests do
+
+# The other tests keep their files in memory if there is room. On a shared disk one test's writes hold up another's flushes, and a leader
+# whose flush takes half an election timeout hands over.
+execute_process(COMMAND findmnt --noheadings --bytes --output SIZE,OPTIONS --direction backward --first-only --mountpoint /dev/shm
+  OUTPUT_VARIABLE shm ERROR_QUIET)
+string(REGEX MATCH "[0-9]+" shm_bytes "${shm}")
+set(files_in_memory OFF)
+if(shm_bytes GREATER 10000000000 AND NOT shm MATCHES "noexec")  # each member reserves 256 MiB, and tests write scripts
+  set(files_in_memory ON)
+endif()
 
 # conclave_command_test(NAME [OPTION...] COMMAND WORD...). Exit status 77 shows as skipped: it is only for what the system forbids.
 function(conclave_command_test name)
-  cmake_parse_arguments(T "ALONE;MEMORY;IDLE" "TIMEOUT;COST" "COMMAND" ${ARGN})
+  cmake_parse_arguments(T "ALONE;MEMORY;IDLE;DISK" "TIMEOUT;COST" "COMMAND" ${ARGN})
   if(T_IDLE)
     list(PREPEND T_COMMAND ${when_idle})
   endif()
@@ -22,6 +33,9 @@ function(conclave_command_test name)
   add_test(NAME ${name} COMMAND ${T_COMMAND} WORKING_DIRECTORY "${conclave_BINARY_DIR}")
   set_tests_properties(${name} PROPERTIES TIMEOUT ${T_TIMEOUT} RUN_SERIAL ${T_ALONE} SKIP_RETURN_CODE 77
     ENVIRONMENT "PYTHONPATH=${conclave_SOURCE_DIR}/tests/support;PYTHONDONTWRITEBYTECODE=1")
+  if(files_in_memory AND NOT (T_DISK OR T_ALONE OR T_IDLE))
+    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT TMPDIR=/dev/shm)
+  endif()
   if(T_COST)
     set_tests_properties(${name} PROPERTIES COST ${T_COST})
   endif()

@@ -22,7 +22,7 @@ set_tests_properties(members_grow members_heal members_calm PROPERTIES RUN_SERIA
 conclave_script_test(members_listed members/listed.py TIMEOUT 900 COST 100 ARGS "${bin}")
 
 # Two rounds of each disaster; by hand with more (docs/testing.md).
-conclave_script_test(disaster disaster/disaster.py TIMEOUT 600 COST 100 ARGS "${bin}" --seed 0 --rounds 14)
+conclave_script_test(disaster disaster/disaster.py TIMEOUT 600 COST 100 DISK ARGS "${bin}" --seed 0 --rounds 14)
 
 # The quota or the memory runs out.
 foreach(part quota memory)
@@ -31,7 +31,7 @@ endforeach()
 
 # Directories that a release has written open whole.
 file(GLOB released CONFIGURE_DEPENDS upgrade/testdata/*.tar.xz)
-conclave_script_test(upgrade_directory upgrade/directory.py ARGS check "${conclaved}" ${released})
+conclave_script_test(upgrade_directory upgrade/directory.py DISK ARGS check "${conclaved}" ${released})
 # The programs of the last release, built from git once for all presets. The idle test begins early; the fixture waits for it, or builds them.
 set(release d3e0663)
 set(release_dir "${conclave_SOURCE_DIR}/build/releases/${release}")
@@ -41,7 +41,7 @@ set_tests_properties(upgrade_programs_early PROPERTIES RESOURCE_LOCK ninja)
 conclave_script_test(upgrade_programs upgrade/build_release.sh TIMEOUT 3600 ALONE ARGS ${release_arguments})
 set_tests_properties(upgrade_programs PROPERTIES FIXTURES_SETUP release)
 foreach(part rolling released)
-  conclave_script_test(upgrade_${part} upgrade/${part}.py TIMEOUT 600 ARGS "${release_dir}/bin" "${bin}")
+  conclave_script_test(upgrade_${part} upgrade/${part}.py TIMEOUT 600 DISK ARGS "${release_dir}/bin" "${bin}")
   set_tests_properties(upgrade_${part} PROPERTIES FIXTURES_REQUIRED release)
 endforeach()
 set_property(TEST upgrade_released PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_append:${CMAKE_CURRENT_SOURCE_DIR}/disaster")

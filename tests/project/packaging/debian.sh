@@ -1,8 +1,10 @@
 #!/bin/bash
-# debian.sh BUILD_DIR: the Debian packages on a machine that has nothing else. They are installed in a minimal tree, the member is started
-# as its unit says, used, upgraded with changed settings, and removed.
+# debian.sh BUILD_DIR [in-memory]: the Debian packages on a machine that has nothing else. They are installed in a minimal tree, the member
+# is started as its unit says, used, upgraded with changed settings, and removed.
 set -euo pipefail
 [ "$(id -u)" = 0 ] || exec sudo -- "${BASH_SOURCE[0]}" "$@"
+# In a mount namespace of its own, so that the scratch file system goes with the test however it ends.
+[ -n "${CONCLAVE_OWN_MOUNTS:-}" ] || CONCLAVE_OWN_MOUNTS=1 exec unshare --mount -- "${BASH_SOURCE[0]}" "$@"
 tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 readonly build=$1 tree
 scratch=$(mktemp -d)
@@ -10,9 +12,12 @@ readonly scratch root=$scratch/root
 member=
 cleanup() {
   if [ -n "$member" ]; then kill -KILL "$member" 2>/dev/null || true; fi
+  if mountpoint -q "$scratch"; then umount --lazy "$scratch"; fi
   rm -rf --one-file-system "$scratch"
 }
 trap cleanup EXIT
+# Where tests keep their files in memory (cmake/tests.cmake), the tree needs devices too, which /dev/shm forbids.
+[ "${2:-}" != in-memory ] || mount -t tmpfs -o mode=700 none "$scratch"
 
 fail() { printf '%s\n' "$*" >&2; exit 1; }
 quietly() { "$@" >"$scratch/log" 2>&1 || { tail -n 40 "$scratch/log" >&2; fail "failed: $*"; }; }

@@ -27,7 +27,12 @@ def text_of(moment):
     return time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(moment)) + f".{int(moment * 1000) % 1000:03}Z"
 
 
-class ContinuousTest(BackupTest):
+class Continuous(BackupTest):
+    def bucket(self):
+        bucket = Bucket(installed(self.programs.parent), self.folder / "bucket")
+        self.addCleanup(bucket.close)
+        return bucket
+
     def restored(self, place, name, *flags, **how):
         """(revision, keys) of a cluster of one that is made of the backup, and gone again."""
         new = self.members(name, names=["one"], token=name, **how)
@@ -38,6 +43,10 @@ class ContinuousTest(BackupTest):
         new.kill()
         shutil.rmtree(new.folder)
         return revision, keys
+
+
+class Moments(Continuous):
+    """These bound times to a second, and run alone."""
 
     def lose_everything(self, place, seed, flags=(), **how):
         chance = random.Random(seed)
@@ -83,17 +92,30 @@ class ContinuousTest(BackupTest):
             with self.subTest(seed=seed):
                 self.lose_everything(self.folder / f"backup{seed}", seed)
 
-    def bucket(self):
-        bucket = Bucket(installed(self.programs.parent), self.folder / "bucket")
-        self.addCleanup(bucket.close)
-        return bucket
-
     def test_everything_is_lost_but_a_bucket(self):
         bucket = self.bucket()
         for seed in range(SEED, SEED + ROUNDS):
             with self.subTest(seed=seed):
                 self.lose_everything(f"s3://backups/of/{seed}", seed, ("--backup-endpoint", bucket.endpoint), environment=CREDENTIALS)
 
+    def test_a_time_is_that_of_the_writes(self):
+        place = self.folder / "backup"
+        cluster = self.members("timed", names=["n1"], flags=["--backup-to", place]).serve()
+        wait_for("a copy", lambda: any("end" in file.name for file in place.glob("copy-*")))
+        times = []
+        for number in range(4):
+            cluster.ctl("put", "w", number)
+            time.sleep(0.6)  # so that there is a moment between two writes
+            times.append(time.time())
+            time.sleep(0.6)
+        self.await_shipped(place, cluster.revision())
+        cluster.kill()
+        for number, at in enumerate(times):
+            _, keys = self.restored(place, f"then{number}", "--to-time", text_of(at))
+            self.assertEqual(plain(keys, set()), {"w": str(number)})
+
+
+class Faults(Continuous):
     def behind(self, cluster):
         """Infinite while the member keeps no backup."""
         return cluster[0].metrics().get(BEHIND, float("inf"))
@@ -210,22 +232,6 @@ class ContinuousTest(BackupTest):
         self.assertEqual(list(new.folder.iterdir()), [])
         revision, keys = self.restored(place, "rest", "--to-revision", before)
         self.assertEqual((revision, len(keys)), (before, 1))
-
-    def test_a_time_is_that_of_the_writes(self):
-        place = self.folder / "backup"
-        cluster = self.members("timed", names=["n1"], flags=["--backup-to", place]).serve()
-        wait_for("a copy", lambda: any("end" in file.name for file in place.glob("copy-*")))
-        times = []
-        for number in range(4):
-            cluster.ctl("put", "w", number)
-            time.sleep(0.6)  # so that there is a moment between two writes
-            times.append(time.time())
-            time.sleep(0.6)
-        self.await_shipped(place, cluster.revision())
-        cluster.kill()
-        for number, at in enumerate(times):
-            _, keys = self.restored(place, f"then{number}", "--to-time", text_of(at))
-            self.assertEqual(plain(keys, set()), {"w": str(number)})
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""real_sizes.py BIN_DIR: requests that etcd answers whatever their size, and history that is read back from disk."""
+"""real_sizes.py BIN_DIR [CLASS]: requests that etcd answers whatever their size, and history that is read back from disk."""
 import base64
 import json
 import os
@@ -51,6 +51,8 @@ class RealSizes(TestCase):
     def assert_rows(self, rows, values):
         self.assertTrue([(row["key"], row["value"]) for row in rows] == list(values), "other rows than expected")
 
+
+class Answers(RealSizes):
     def test_answers_of_70_mb_in_every_form(self):
         self.start(1)
         values = list(self.put_large(70).items())
@@ -70,6 +72,23 @@ class RealSizes(TestCase):
         wait_for("three revisions", lambda: events.read_bytes().count(b"\n") == 3)
         self.assert_rows([event["prev_kv"] for event in json.loads(events.read_text().splitlines()[1])["Events"]], values)
         self.assert_rows(self.etcdctl("get", "big/", "--prefix", "--rev", str(self.revision))["kvs"], values)
+
+    def test_clients_that_do_not_read_cost_no_copies(self):
+        self.start(1)
+        self.put_large(100)
+        member = self.cluster[0]
+        before = processes.resident(member.pid)
+        body = json.dumps(self.prefix("big/")).encode()
+        for _ in range(10):
+            reader = self.enterContext(socket.create_connection(("127.0.0.1", member.http), PATIENCE))
+            reader.sendall(b"POST /v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%b" % (len(body), body))
+            self.assertEqual(reader.recv(12), b"HTTP/1.1 200")
+        self.assertEqual(self.call("kv/range", **self.prefix("big/"), count_only=True)["count"], "100")
+        self.assertLess(processes.resident(member.pid) - before, SANITIZER_FACTOR * 150 * MB)
+
+
+class Loads(RealSizes):
+    """These must cause no election, or take all processors, and run alone."""
 
     def test_more_than_100000_keys_in_one_request(self):
         self.start(3)
@@ -118,19 +137,6 @@ class RealSizes(TestCase):
             self.assert_rows(self.call("kv/range", 2, **self.prefix("big/"))["kvs"], new.items())
             self.cluster.kill(2)
             self.cluster.start(2)
-
-    def test_clients_that_do_not_read_cost_no_copies(self):
-        self.start(1)
-        self.put_large(100)
-        member = self.cluster[0]
-        before = processes.resident(member.pid)
-        body = json.dumps(self.prefix("big/")).encode()
-        for _ in range(10):
-            reader = self.enterContext(socket.create_connection(("127.0.0.1", member.http), PATIENCE))
-            reader.sendall(b"POST /v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%b" % (len(body), body))
-            self.assertEqual(reader.recv(12), b"HTTP/1.1 200")
-        self.assertEqual(self.call("kv/range", **self.prefix("big/"), count_only=True)["count"], "100")
-        self.assertLess(processes.resident(member.pid) - before, SANITIZER_FACTOR * 150 * MB)
 
     def test_watchers_of_one_large_revision_take_turns(self):
         self.start(1, "--http-threads", "12")

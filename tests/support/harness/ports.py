@@ -5,7 +5,6 @@ import os
 import pathlib
 import random
 import socket
-import tempfile
 
 LOWEST = 12000
 USUAL_END = 32768
@@ -36,7 +35,7 @@ def _reserve(directory: pathlib.Path, port: int) -> bool:
 
 def free_ports(count: int) -> list[int]:
     """Loopback ports that are not in use, and that no other test gets while this process lives."""
-    directory = pathlib.Path(tempfile.gettempdir(), "conclave-test-ports")
+    directory = pathlib.Path("/tmp/conclave-test-ports")  # not below TMPDIR, which differs between tests
     with contextlib.suppress(FileExistsError):
         directory.mkdir()
         directory.chmod(0o777)

@@ -32,7 +32,8 @@ int end_of_ports() {
 
 /// tests/support/harness/ports.py uses the same files. They stay; the lock goes with the process.
 std::filesystem::path lock_directory() {
-  auto path = std::filesystem::temp_directory_path() / "conclave-test-ports";
+  // Not below TMPDIR, which differs between tests.
+  std::filesystem::path path = "/tmp/conclave-test-ports";
   if (::mkdir(path.c_str(), 0777) == 0) ::chmod(path.c_str(), 0777);  // other users run tests, too
   return path;
 }
