@@ -8,7 +8,7 @@ import subprocess
 import time
 
 from bench import Bench
-from harness import main, processes, wait_for
+from harness import MemberGroup, main, processes, wait_for
 
 # All verbs that run a command while something is held, with what follows its name.
 HOLDING = {"lock": [], "rwlock": [], "semaphore": [], "elect": ["me"], "double-barrier": ["1"], "queue pop": []}
@@ -48,21 +48,32 @@ class Commands(Bench):
         self.with_each_verb(check)
 
     def test_cut_off_commands_end_before_another_can_begin(self):
-        def check(verb):
-            holder = self.start(*verb, "--ttl", "4s", "--grace", "1s", "--", "sh", "-c", STUBBORN)
-            wait_for("the command", lambda: self.text("beats"))
-            cut_off = time.time()
-            self.member.pause()
-            try:
-                self.assertEqual(holder.wait(30), 1)
-            finally:
-                self.member.resume()
-            told, last = times_in(self.text("told"))[0], times_in(self.text("beats"))[-1]
-            self.assertLess(last, cut_off + 4.0, "it ran when another could hold it")
-            self.assertGreater(last - told, 0.7, "it had its grace")
-            wait_for("a member that serves again", lambda: self.ctl("get", "ready").returncode == 0)
+        """Each verb has a member of its own, so that all of them wait for their leases at the same time."""
+        group = self.own(MemberGroup(self.programs, http_host=None))
+        members = {verb.split()[0]: group.add(verb.split()[0]) for verb in HOLDING}
+        group.start()
+        group.await_ready()
+        holders = []
 
-        self.with_each_verb(check)
+        def cut_off(verb):
+            member = members[verb[0]]
+            if verb[0] == "queue":
+                group.ctl("queue", "push", verb[2], "work", endpoints=member.endpoint)
+            holder = self.start("--endpoints", member.endpoint, *verb, "--ttl", "4s", "--grace", "1s", "--", "sh", "-c", STUBBORN)
+            wait_for("the command", lambda: self.text("beats"))
+            holders.append((verb, self.here, holder, time.time()))
+            member.pause()
+
+        self.with_each_verb(cut_off)
+        for verb, self.here, holder, cut_off_at in holders:
+            with self.subTest(verb):
+                self.assertEqual(holder.wait(30), 1)
+                told, last = times_in(self.text("told"))[0], times_in(self.text("beats"))[-1]
+                self.assertLess(last, cut_off_at + 4.0, "it ran when another could hold it")
+                self.assertGreater(last - told, 0.7, "it had its grace")
+        for member in members.values():
+            member.resume()
+        group.await_ready()
 
     def test_what_the_command_left_running_is_waited_for(self):
         def check(verb):

@@ -115,7 +115,7 @@ class Recipes(Bench):
         self.assertEqual(self.ctl("partition", "p", "--count", "1", "--", "nonexistent").returncode, 127)
 
     def test_the_command_of_a_part_ends_before_its_next_one_begins(self):
-        script = 'mkdir "$CONCLAVE_PART" || echo >>twice; echo $CONCLAVE_PART >>$0; trap \'rmdir "$CONCLAVE_PART"; exit\' TERM; sleep 600 & wait'
+        script = 'mkdir "$CONCLAVE_PART" || echo >>twice; trap \'rmdir "$CONCLAVE_PART"; exit\' TERM; echo $CONCLAVE_PART >>$0; sleep 600 & wait'
 
         def member(name):
             return self.start("partition", "shards", "--count", "6", "--", "sh", "-c", script, name)

@@ -69,9 +69,10 @@ class AtATerminal(Bench):
         self.terminal.wait_for("\n<me>\nREADY> ")
 
     def test_ctrl_z_stops_both_and_fg_goes_on(self):
+        """The command is bash: sh uses vfork, and never stops if the key catches its child before the exec."""
         for how in ("", "</dev/null", "| cat"):
             with self.subTest(how):
-                self.terminal.type(f"conclavectl lock t --ttl 10m -- sh -c 'echo begun; while [ ! -e over ]; do date +%N >beat; sleep 0.05; done; echo done' {how}\n")
+                self.terminal.type(f"conclavectl lock t --ttl 10m -- bash -c 'echo begun; while [ ! -e over ]; do date +%N >beat; sleep 0.05; done; echo done' {how}\n")
                 self.terminal.wait_for("begun\n")
                 self.terminal.type("\x1a")
                 self.terminal.wait_for("Stopped")

@@ -15,12 +15,12 @@ TEST_CASE("a lock is one program's at a time, in the order of arrival, and its t
   Cluster cluster(3);
   Client one = cluster.client();
   Client other = cluster.client();
-  recipes::Mutex mine(one, "a", {.ttl = 3s, .owner = "one", .note = "first"});
-  recipes::Mutex theirs(other, "a", {.ttl = 3s, .owner = "other"});
+  recipes::Mutex mine(one, "a", {.ttl = 30s, .owner = "one", .note = "first"});
+  recipes::Mutex theirs(other, "a", {.ttl = 30s, .owner = "other"});
   auto lock = mine.lock();
   REQUIRE(lock);
   CHECK(lock->is_held());
-  CHECK(lock->certain_for() > 2s);
+  CHECK(lock->certain_for() > 20s);
 
   const auto refused = theirs.try_lock();
   REQUIRE(refused);

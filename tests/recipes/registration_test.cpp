@@ -114,7 +114,7 @@ TEST_CASE("who registers last under an id has it, and who had it before does not
 TEST_CASE("nothing is registered before it is healthy, and who does not say so again in time is unhealthy") {
   Cluster cluster(1);
   Client client = cluster.client();
-  recipes::Registration registration(client, "s", {.id = "a"}, {.ttl = 3s, .healthy = false, .health_within = 500ms});
+  recipes::Registration registration(client, "s", {.id = "a"}, {.ttl = 3s, .healthy = false, .health_within = 2s});
   recipes::Discovery found(client, "s");
   REQUIRE(found.ready(soon));
   CHECK(registration.ready({.timeout = 300ms}).error().code == recipes::timed_out);

@@ -147,8 +147,8 @@ TEST_CASE("an item is given back when its time is over, unless that is extended"
   REQUIRE(queue.push("work"));
   auto item = queue.take({.hold_for = 300ms}, within_reason);
   REQUIRE(item);
-  item->extend(1500ms);
   const auto start = std::chrono::steady_clock::now();
+  item->extend(1500ms);
   auto second = queue.take({.hold_for = 10s}, within_reason);
   REQUIRE(second);
   CHECK(std::chrono::steady_clock::now() - start > 1400ms);

@@ -20,6 +20,12 @@ std::vector<std::string> with(std::vector<std::string> command, const std::strin
   return command;
 }
 
+/// Every member knows the directories of all three, so each of them would refuse another directory.
+bool await_known_directories(const Cluster& cluster) {
+  const auto knows = [&](std::size_t member) { return names(cluster.log_of(member), "with_known_directory=3"); };
+  return await(seconds(20), [&] { return knows(0) && knows(1) && knows(2); });
+}
+
 }  // namespace
 
 TEST_CASE("a data directory of another member or another cluster, or in use, is refused with those words") {
@@ -43,7 +49,7 @@ TEST_CASE("a data directory of another member or another cluster, or in use, is 
 TEST_CASE("a member whose directory was lost is refused while its cluster knows it, and comes back with the old one") {
   Cluster cluster(3);
   cluster.await_leader();
-  REQUIRE(await(seconds(20), [&] { return names(cluster.log_of(0), "with_known_directory=3"); }));
+  REQUIRE(await_known_directories(cluster));
   cluster.kill(2);
   const auto data = cluster.directory() / "n3";
   const auto aside = cluster.directory() / "n3.aside";
@@ -60,7 +66,7 @@ TEST_CASE("a member whose directory was lost is refused while its cluster knows 
 TEST_CASE("a member whose directory is lost for good is replaced by a command and votes again") {
   Cluster cluster(3);
   cluster.await_leader();
-  REQUIRE(await(seconds(20), [&] { return names(cluster.log_of(0), "with_known_directory=3"); }));
+  REQUIRE(await_known_directories(cluster));
   const std::size_t lost = (cluster.await_leader() + 1) % 3;
   const std::string name = "n" + std::to_string(lost + 1);
   REQUIRE(cluster.ctl({"put", "before", "1"}).code == 0);
@@ -70,12 +76,14 @@ TEST_CASE("a member whose directory is lost for good is replaced by a command an
 
   CHECK(cluster.ctl({"member", "replace", name}).code == 0);
   cluster.start(lost);
+  // A member that lags still lists the lost voter. After a linearizable read this one does not.
+  const std::string endpoint = cluster.endpoint(lost);
+  const Ran got = run({program("conclavectl"), "--endpoints", endpoint, "--timeout", "30s", "get", "before", "--print-value-only"});
+  CHECK(got.out == "1\n");
   CHECK(await(seconds(30), [&] {
-    const Ran list = cluster.ctl({"member", "list"});
+    const Ran list = run({program("conclavectl"), "--endpoints", endpoint, "member", "list"});
     return list.code == 0 && !names(list.out, "learner") && names(list.out, name);
   }));
-  const Ran got = run({program("conclavectl"), "--endpoints", cluster.endpoint(lost), "get", "before", "--print-value-only"});
-  CHECK(got.out == "1\n");
   // Its vote counts: with one of the others gone, the two go on.
   cluster.kill((lost + 1) % 3);
   CHECK(cluster.ctl({"put", "after", "2"}).code == 0);
@@ -83,7 +91,6 @@ TEST_CASE("a member whose directory is lost for good is replaced by a command an
 
 TEST_CASE("a member is added to a running cluster and removed again") {
   Cluster cluster(3);
-  const std::size_t leader = cluster.await_leader();
   const ScratchDir scratch;
   const auto client_port = free_port();
   const auto peer_port = free_port();
@@ -104,6 +111,7 @@ TEST_CASE("a member is added to a running cluster and removed again") {
   const std::string endpoint = "127.0.0.1:" + std::to_string(client_port);
   CHECK(run({program("conclavectl"), "--endpoints", endpoint, "put", "through", "n4"}).code == 0);
 
+  const std::size_t leader = cluster.await_leader();
   CHECK(names(cluster.ctl({"member", "remove", "n" + std::to_string(leader + 1)}).err, "move-leader"));
   CHECK(cluster.ctl({"member", "remove", "n4"}).code == 0);
   CHECK(await(seconds(30), [&] {

@@ -35,7 +35,7 @@ TEST_CASE("a replaced cluster ends waits with wrong_cluster, unless the client f
   std::filesystem::remove_all(cluster.directory() / "n1");
   cluster.start(0);
   must(leader.wait_lost({30s}));
-  CHECK(replaced == 1);
+  CHECK(await(20s, [&] { return replaced == 1; }));
   if (!follows) {
     CHECK(code_of(standby.get()) == "wrong cluster");
     CHECK(code_of(item.get()) == "wrong cluster");

@@ -91,7 +91,7 @@ class HealthTest(BackupTest):
             cluster.start(name)
         wait_for("a cluster that serves", lambda: cluster.ctl("put", "a", 1, code=None).returncode == 0)
         first = await_healthy(cluster)["leader"]
-        cluster.ctl("move-leader")
+        cluster.hand_over(next(name for name in cluster.names if name != first))
         # The command finds the leader also if it is not among the endpoints.
         status = await_status(cluster, lambda status: status.get("leader", first) != first and status.get("warning"), "a warning",
                               endpoints=cluster[first].endpoint)

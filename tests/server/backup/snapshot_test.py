@@ -32,6 +32,7 @@ class SnapshotTest(BackupTest):
         lease = old.json("lease", "grant", "600")["ID"]
         old.ctl("put", "leased", "x", "--lease", lease)
         granted = time.monotonic()
+        left = old.json("lease", "timetolive", lease)["TTL"]  # before the copy, which keeps the time that was left at its moment
         copy = self.folder / "copy"
         shown = old.json("snapshot", "save", copy)
         self.assertEqual(shown["revision"], old.revision())
@@ -40,7 +41,6 @@ class SnapshotTest(BackupTest):
         self.assertEqual(old.json("snapshot", "status", copy), shown)
         self.assertEqual(old.json("snapshot", "verify", copy), shown)
         before = old.keys()
-        left = old.json("lease", "timetolive", lease)["TTL"]
         old.kill()
 
         new = self.members("new", token="after")

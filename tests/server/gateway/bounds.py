@@ -5,6 +5,7 @@ majority that is not there ends in good time.
     bounds.py CONCLAVED
 """
 import base64
+import concurrent.futures
 import http.client
 import json
 import socket
@@ -67,8 +68,8 @@ def check_deadlines(cluster, member):
     for i in range(3):
         if i != member:
             cluster.kill(i)
-    cases = [("/v3/kv/put", {"key": "YQ==", "value": "Yg=="}), ("/v3/kv/range", {"key": "YQ=="}), ("/v3/lease/grant", {"TTL": "60"})]
-    for path, body in cases:
+
+    def check(path, body):
         began = time.monotonic()
         try:
             raise AssertionError((path, cluster.call(member, path, body, timeout=2 * WAIT_SECONDS_MAX)))
@@ -77,6 +78,10 @@ def check_deadlines(cluster, member):
             assert error.code == 503 and text.startswith("etcdserver: "), (path, error.code, text)
             assert took < WAIT_SECONDS_MAX, f"{path} took {took:.1f} s"
             print(f"{path}: {text} after {took:.1f} s")
+
+    check("/v3/kv/put", {"key": "YQ==", "value": "Yg=="})  # the member still leads when this one arrives
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        list(pool.map(check, ("/v3/kv/range", "/v3/lease/grant"), ({"key": "YQ=="}, {"TTL": "60"})))
     assert "kvs" in cluster.call(member, "/v3/kv/range", {"key": "YQ==", "serializable": True})
 
 

@@ -12,7 +12,7 @@ import urllib.error
 import urllib.request
 
 from access import NO_RIGHT
-from harness import Certificates, Cluster, encode, free_ports, require, wait_for
+from harness import ETCDCTL, Certificates, Cluster, encode, free_ports, require, wait_for
 
 PATIENCE = 60
 
@@ -28,7 +28,7 @@ class Site(Cluster):
         self.flags += [*self.certificates.member_flags("n1"), "--client-cert-auth", "--audit-log", self.folder / "audit"]
 
     def run(self, *words, code=0):
-        ran = subprocess.run(words, cwd=self.folder, capture_output=True, text=True, timeout=PATIENCE, env={**os.environ, "ETCDCTL_API": "3"})
+        ran = subprocess.run(words, cwd=self.folder, capture_output=True, text=True, timeout=PATIENCE, env={**os.environ, **ETCDCTL})
         assert ran.returncode == code, ran
         return ran.stderr if code else ran.stdout
 
@@ -40,7 +40,7 @@ class Site(Cluster):
         return self.run(self.program("conclavectl"), "--endpoints", self.endpoints(), "--timeout", "30s", *self.shown(name), *words, code=code)
 
     def etcdctl(self, name, *words, code=0):
-        return self.run("etcdctl", "--endpoints", f"https://127.0.0.1:{self.http_ports[0]}", "--command-timeout", "30s", *self.shown(name), *words, code=code)
+        return self.run("etcdctl", "--endpoints", f"https://127.0.0.1:{self.http_ports[0]}", *self.shown(name), *words, code=code)
 
     def http(self, name, method, path, body=None):
         request = urllib.request.Request(f"https://127.0.0.1:{self.http_ports[0]}{path}", body and json.dumps(body).encode(), method=method)

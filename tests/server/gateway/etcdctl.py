@@ -11,7 +11,7 @@ import re
 import subprocess
 import sys
 
-from harness import Cluster, processes, require, wait_for
+from harness import ETCDCTL, Cluster, processes, require, wait_for
 
 PATIENCE = 60
 FORMATS = ["simple", "json", "fields", "protobuf"]
@@ -22,7 +22,7 @@ class Etcdctl:
     def __init__(self, cluster):
         require("etcdctl")
         self.endpoints = cluster.http_endpoints()
-        self.environment = {**os.environ, "ETCDCTL_API": "3"}
+        self.environment = {**os.environ, **ETCDCTL}
         self.failures = 0
 
     def command(self, arguments, endpoints=None):
@@ -121,8 +121,14 @@ def members(ctl, cluster):
     for form in ["simple", "table", "json", "fields"]:
         ctl.expect(["endpoint", "status", "-w", form], ".+")
         ctl.expect(["endpoint", "health", "--cluster", "-w", form], ".+")
-    status = json.loads(ctl.expect(["endpoint", "status", "--cluster", "-w", "json"], "(.*)").group(1))
-    assert len(status) == 3 and len({member["Status"]["leader"] for member in status}) == 1, status
+
+    def agreed_status():
+        found = json.loads(ctl.expect(["endpoint", "status", "--cluster", "-w", "json"], "(.*)").group(1))
+        leaders = {member["Status"].get("leader") for member in found}
+        return len(leaders) == 1 and None not in leaders and found
+
+    status = wait_for("all members name one leader", agreed_status)
+    assert len(status) == 3, status
     assert all(member["Status"]["dbSize"] > 0 for member in status), status
     ctl.expect(["put", "a", "6"], "OK\n")
     cluster.settle()
@@ -131,7 +137,7 @@ def members(ctl, cluster):
     ctl.expect(["alarm", "list"], "")
     ctl.expect(["alarm", "disarm"], "")
     ctl.expect(["defrag"], r"(Finished defragmenting etcd member\[127.0.0.1:\d+\]\n){3}")
-    to = next(format(member["ID"], "x") for member in listed if member["ID"] != status[0]["Status"]["leader"])
+    to = format(int(cluster.status((cluster.await_leader() + 1) % 3)["header"]["member_id"]), "x")
     ctl.expect(["move-leader", to], r"Leadership transferred from \w+ to \w+\n")
     cluster.await_leader()
 

@@ -10,14 +10,14 @@ import subprocess
 import sys
 from typing import Any
 
-from harness import Cluster, Etcd, require, wait_for
+from harness import ETCDCTL, Cluster, Etcd, require, wait_for
 
 PATIENCE = 60
 KEYS = 3000
 
 
 def ctl(endpoint: str, *arguments: str, text: str | None = None) -> str:
-    done = subprocess.run(["etcdctl", "--endpoints", endpoint, *arguments], env={**os.environ, "ETCDCTL_API": "3"}, input=text, capture_output=True, text=True,
+    done = subprocess.run(["etcdctl", "--endpoints", endpoint, *arguments], env={**os.environ, **ETCDCTL}, input=text, capture_output=True, text=True,
                           timeout=PATIENCE, check=False)
     assert done.returncode == 0, (arguments, done.stderr)
     return done.stdout
@@ -41,7 +41,7 @@ def fill(endpoint: str, prefix: str) -> None:
 
 def mirror(source: str, target: str) -> None:
     """What is there, and what comes while it runs."""
-    process = subprocess.Popen(["etcdctl", "--endpoints", source, "make-mirror", target], env={**os.environ, "ETCDCTL_API": "3"}, stdin=subprocess.DEVNULL,
+    process = subprocess.Popen(["etcdctl", "--endpoints", source, "make-mirror", target], env={**os.environ, **ETCDCTL}, stdin=subprocess.DEVNULL,
                                stdout=subprocess.DEVNULL)
     try:
         ctl(source, "put", "late", source)

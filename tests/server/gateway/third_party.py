@@ -9,13 +9,16 @@ import sys
 import threading
 import time
 
-from harness import Cluster, eventually, require, require_modules
+from harness import Cluster, eventually, require, require_modules, wait_for
 
 PATIENCE = 20
 
 
-def kill_leader(cluster):
-    leader = cluster.await_leader()
+def kill_leader(cluster, leader=None):
+    """`leader` is made the leader first: the leadership may have moved to the member that a client depends on."""
+    if leader is None:
+        leader = cluster.await_leader()
+    cluster.move_leader(leader)
     cluster.kill(leader)
     return leader
 
@@ -73,7 +76,7 @@ def test_etcd3gw(cluster):
         assert lock.is_acquired()
         assert client.lock("mutex", ttl=30).acquire() is False
         watched, stop = client.watch_prefix("after/")
-        gone = kill_leader(cluster)
+        gone = kill_leader(cluster, leader)
         eventually("a put after the leader has gone", lambda: client.put("after/1", "x"))
         assert next(watched)["kv"]["value"] == b"x"
         stop()
@@ -108,7 +111,7 @@ def tooz_locks(cluster, driver, groups):
         lock = first.get_lock(b"tooz")
         assert lock.acquire(blocking=False)
         assert not second.get_lock(b"tooz").acquire(blocking=False)
-        gone = kill_leader(cluster)
+        gone = kill_leader(cluster, leader)
         eventually("a heartbeat after the leader has gone", lambda: first.heartbeat())
         assert not eventually("a try to lock after the leader has gone", lambda: second.get_lock(b"tooz").acquire(blocking=False))
         waiting = threading.Thread(target=lambda: second.get_lock(b"tooz").acquire(blocking=True), daemon=True)
@@ -165,11 +168,10 @@ def test_patroni(cluster):
 def test_etcd(cluster):
     """python-etcd: the v2 keys API."""
     import etcd
-    leader = cluster.await_leader()
     hosts = tuple(("127.0.0.1", port) for port in cluster.http_ports)
     client = etcd.Client(host=hosts, allow_reconnect=True, read_timeout=10)
     assert len(client.machines) == 3 and len(client.members) == 3
-    assert client.leader["clientURLs"] == [f"http://127.0.0.1:{cluster.http_ports[leader]}"]
+    wait_for("the client names the leader", lambda: client.leader["clientURLs"] == [cluster[cluster.await_leader()].url], ignore=etcd.EtcdException)
     client.write("/v2/file", "one")
     assert client.read("/v2/file", quorum=True).value == "one"
     try:
@@ -222,8 +224,8 @@ def test_etcdctl(cluster):
 
     def ctl(*words, code=0):
         cluster.settle()  # reads of v2 are local
-        ran = subprocess.run(["etcdctl", "--endpoints", endpoints, *words], capture_output=True, text=True, timeout=PATIENCE, check=False,
-                             env={"ETCDCTL_API": "2", "PATH": "/usr/bin:/bin"})
+        ran = subprocess.run(["etcdctl", "--endpoints", endpoints, "--timeout", "10s", "--total-timeout", "15s", *words],
+                             capture_output=True, text=True, timeout=PATIENCE, check=False, env={"ETCDCTL_API": "2", "PATH": "/usr/bin:/bin"})
         assert ran.returncode == code, (words, ran)
         return ran.stdout.strip()
     assert ctl("mkdir", "/ctl") == ""

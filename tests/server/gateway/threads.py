@@ -6,7 +6,7 @@ import os
 import pathlib
 import subprocess
 
-from harness import TIMEOUT, Cluster, TestCase, main, require, wait_for
+from harness import ETCDCTL, TIMEOUT, Cluster, TestCase, main, require, wait_for
 
 THREADS = 4
 
@@ -44,7 +44,7 @@ class Threads(TestCase):
         require("etcdctl")
         for connection in self.connections:
             self.ask(connection, "PUT", "/v2/keys/a?value=1")
-            subprocess.run(["etcdctl", "--endpoints", self.member.url, "put", "a", "1"], env={**os.environ, "ETCDCTL_API": "3"},
+            subprocess.run(["etcdctl", "--endpoints", self.member.url, "put", "a", "1"], env={**os.environ, **ETCDCTL},
                            check=True, capture_output=True, timeout=TIMEOUT)
             self.connect()  # the next etcdctl gets another thread
         for connection in self.connections:

@@ -9,9 +9,10 @@ import sys
 import urllib.error
 import urllib.request
 
-from harness import Cluster
+from harness import Cluster, wait_for
 
 MANUAL = pathlib.Path(__file__).resolve().parents[3] / "docs/http.md"
+PROPOSED = "conclave_commands_proposed_total"
 
 
 def documented():
@@ -21,16 +22,17 @@ def documented():
 
 
 def put_without_quorum(cluster, headers):
-    """The leader takes the write into its log, and cannot commit it before it answers."""
+    """The leader takes the write into its log, and cannot commit it before it answers. None if it lost the leadership before the write."""
     leader = cluster.await_leader()
     followers = [member for i, member in enumerate(cluster.members) if i != leader]
     request = urllib.request.Request(f"http://127.0.0.1:{cluster.http_ports[leader]}/v3/kv/put", b'{"key":"YQ=="}', headers)
     for member in followers:
         member.pause()
     try:
+        before = cluster[leader].metrics()[PROPOSED]
         urllib.request.urlopen(request, timeout=60)
     except urllib.error.HTTPError as refused:
-        return refused.code, json.load(refused)
+        return (refused.code, json.load(refused)) if cluster[leader].metrics()[PROPOSED] > before else None
     finally:
         for member in followers:
             member.resume()
@@ -40,8 +42,8 @@ def put_without_quorum(cluster, headers):
 def main(conclaved):
     with Cluster(conclaved) as cluster:
         for headers in ({"Grpc-Timeout": "300m"}, {}):
-            cluster.call(0, "/v3/kv/put", {"key": "Yg=="})
-            status, answer = put_without_quorum(cluster, headers)
+            wait_for("a write with a quorum", lambda: cluster.call(0, "/v3/kv/put", {"key": "Yg=="}), ignore=OSError)
+            status, answer = wait_for("a write in the leader's log", lambda: put_without_quorum(cluster, headers))
             row = (str(answer["code"]), str(status), f"`{answer['message']}`")
             assert row in [(cells[0].split()[0], cells[1], cells[2]) for cells in documented()], row
 

@@ -11,12 +11,12 @@ from .browser import Browser
 from .certificates import Certificates
 from .checks import TIMEOUT, Failure, eventually, require, require_modules, skip, wait_for
 from .cluster import Cluster, Member, MemberGroup
-from .etcd import Etcd
+from .etcd import ETCDCTL, Etcd
 from .ports import free_ports
 from .processes import Group, Process, processor_seconds, resident
 from .unit import TestCase, main
 from .web import Stream, decode, encode, http_get
 
-__all__ = ["TIMEOUT", "Browser", "Certificates", "Cluster", "Etcd", "Failure", "Group", "Member", "MemberGroup", "Process", "Stream", "TestCase",
+__all__ = ["ETCDCTL", "TIMEOUT", "Browser", "Certificates", "Cluster", "Etcd", "Failure", "Group", "Member", "MemberGroup", "Process", "Stream", "TestCase",
            "decode", "encode", "eventually", "free_ports", "http_get", "main", "processor_seconds", "require", "require_modules", "resident",
            "skip", "wait_for"]

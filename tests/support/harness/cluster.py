@@ -110,6 +110,14 @@ class MemberGroup(Group[Member]):
         members = self.json("member", "list", **how)["members"]
         return {member["name"]: "voter" if not member["isLearner"] else "spare" if member["standby"] else "learner" for member in members}
 
+    def hand_over(self, to: str) -> None:
+        """Repeats `conclavectl move-leader`, which fails during an election and while the target is catching up."""
+        def leads() -> bool:
+            self.ctl("move-leader", to, code=None)
+            return any(status.get("name") == to and status.get("role") == "leader" for status in self.statuses())
+
+        wait_for(f"{to} leads", leads, details=self.statuses)
+
     def call(self, which: int | str | Member, path: str, body: object = None, timeout: float = 10) -> Any:
         """The response to a JSON request of etcd's API. Raises urllib.error.HTTPError for an error response."""
         request = urllib.request.Request(self[which].url + path, json.dumps(body or {}).encode(), self.headers)

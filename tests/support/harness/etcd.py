@@ -8,6 +8,9 @@ from .ports import free_ports
 from .processes import Group, Process
 from .web import http_get
 
+# The environment of etcdctl. Its own limits of 2 s and 5 s are too short for a busy machine; it refuses the same flags beside these.
+ETCDCTL = {"ETCDCTL_API": "3", "ETCDCTL_DIAL_TIMEOUT": "30s", "ETCDCTL_COMMAND_TIMEOUT": "30s"}
+
 
 class EtcdMember(Process):
     group: "Etcd"

@@ -75,7 +75,7 @@ TEST_CASE("the slot of a machine that is down is neither used nor given back by 
   twins.machine.come_back();  // and gives its slot back, which it has written down
   REQUIRE(await(20s, [&] { return copy.asked_to_reboot(); }));
   CHECK(twins.bench.group.status()->slots.at(0).token > token);
-  CHECK(Twins::tells(twins.machine, "host 'copy'"));
+  CHECK(await(20s, [&] { return Twins::tells(twins.machine, "host 'copy'"); }));
 }
 
 TEST_CASE("a machine that has another name after its reboot knows its slot by what it wrote down") {

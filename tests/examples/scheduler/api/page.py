@@ -204,7 +204,7 @@ def check_narrow(browser):
 
 def main(arguments):
     flags = ("--grace", "60", "--freeze-window", "10")
-    with Park(arguments[0], agents=4, scheduler_flags=flags) as park, Browser() as browser:
+    with Park(arguments[0], agents=4, scheduler_flags=flags, ttl=5) as park, Browser() as browser:
         park.verb("schedule", "add", "yearly", "--cron", "@yearly", "--time-zone", "Europe/Berlin", "--overlap", "skip", "--", "true")
         browser.open(f"http://127.0.0.1:{park.port}/")
         browser.run("window.loadedOnce = true")

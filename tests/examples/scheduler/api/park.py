@@ -6,26 +6,25 @@ import subprocess
 
 from harness import TIMEOUT, Cluster, Group, free_ports, wait_for
 
-AGENT_TTL = 2
-
 
 class Park(Group):
-    """Starts everything on entering."""
+    """Starts everything on entering. `ttl` is that of all leases, in seconds; only a test that waits for an expiry needs a short one."""
 
-    def __init__(self, bin_dir, members=1, agents=1, slots=4, scheduler_flags=(), api_flags=()):
+    def __init__(self, bin_dir, members=1, agents=1, slots=4, scheduler_flags=(), api_flags=(), ttl=30):
         super().__init__()
         self.cluster = Cluster(bin_dir, members)
         self.program = self.cluster.program("conclave-scheduler")
         self.port = free_ports(1)[0]
         self.agents_wanted = agents
         self.slots = slots
+        self.ttl = str(ttl)
         self.scheduler_flags = list(scheduler_flags)
         self.api_flags = list(api_flags)
 
     def await_ready(self):
         self.cluster.start()
         self.cluster.await_ready()
-        self.start_verb("scheduler", "scheduler", "--ttl", "2", "--agent-ttl", str(AGENT_TTL), *self.scheduler_flags)
+        self.start_verb("scheduler", "scheduler", "--ttl", self.ttl, "--agent-ttl", self.ttl, *self.scheduler_flags)
         self.start_api()
         for number in range(self.agents_wanted):
             self.start_agent(f"a{number}")
@@ -49,7 +48,7 @@ class Park(Group):
         return subprocess.run([self.program, "--endpoints", self.cluster.endpoints(), *words], capture_output=True, text=True, timeout=TIMEOUT, check=True).stdout
 
     def start_agent(self, name):
-        self.start_verb(name, "agent", "--agent", name, "--state", self.path(name), "--ttl", str(AGENT_TTL), "--slots", str(self.slots),
+        self.start_verb(name, "agent", "--agent", name, "--state", self.path(name), "--ttl", self.ttl, "--slots", str(self.slots),
                         "--leave-within", "1", "--label", "zone=" + name)
 
     def start_api(self):

@@ -32,7 +32,7 @@ def take(browser, directory, name, scheme):
 def main(arguments):
     bin_dir, directory = arguments
     flags = ("--grace", "60", "--freeze-window", "10")
-    with Park(bin_dir, agents=5, slots=3, scheduler_flags=flags) as park, Browser(size=(1240, 1040)) as browser:
+    with Park(bin_dir, agents=5, slots=3, scheduler_flags=flags, ttl=2) as park, Browser(size=(1240, 1040)) as browser:
         fill(park)
         for job, phase in (("flaky", "dead"), ("nightly-report", "succeeded"), ("reindex", "running"), ("thumbnails.8", "running")):
             park.await_phase(job, phase)
