@@ -177,10 +177,10 @@ TEST_CASE("a voter too many becomes a spare, and takes the place of one that is 
 }
 
 TEST_CASE("a declaration decides who is added, in which role, and who is removed") {
-  Bench bench(3);
+  Bench bench(3, {}, 0, true);
   const std::size_t leader = bench.elect();
   const std::size_t kept = (leader + 1) % 3;
-  bench.run(milliseconds(100));
+  bench.run(seconds(1));
   raft::ClusterSettings settings;
   settings.members = {name_of(kept)};
   settings.replica_members = {"r1"};
