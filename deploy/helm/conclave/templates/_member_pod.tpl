@@ -9,7 +9,9 @@
 {{- $labels := set (include "conclave.serverLabels" . | fromYaml) "app.kubernetes.io/component" $component -}}
 metadata:
   labels: {{ merge (dict) $labels .Values.podLabels | toJson }}
-  {{- with .Values.podAnnotations }}
+  {{- /* A new id restarts the pods of a healthy cluster. That uses it up, so it cannot take effect in a later outage. */}}
+  {{- $recovery := ternary (dict "conclave/recovery-id" (include "conclave.text" .Values.recovery.id)) (dict) (not (empty .Values.recovery.from)) }}
+  {{- with merge $recovery .Values.podAnnotations }}
   annotations: {{ toJson . }}
   {{- end }}
 spec:
@@ -66,8 +68,10 @@ spec:
         {{- end }}
       env:
         {{- include "conclave.serverEnv" . | nindent 8 }}
-        # For `kubectl exec POD -- conclavectl`.
-        - {name: CONCLAVECTL_ENDPOINTS, value: "{{ include "conclave.peersHost" . }}:7400"}
+        # `kubectl exec POD -- conclavectl` asks this pod's own member, on loopback.
+        {{- if .Values.tls.enabled }}
+        - {name: CONCLAVECTL_SERVER_NAME, value: {{ include "conclave.peersHost" . }}}
+        {{- end }}
         {{- include "conclave.loginEnv" . | indent 8 }}
         {{- range .Values.extraEnv }}
         - {{ toJson . }}

@@ -53,7 +53,7 @@
   {{- end -}}
 {{- end -}}
 
-{{- $ownOptions := `^(name|data-dir|members|initial-cluster|cluster-token|join|standby|replica|discovery.*|listen-.*|advertise-.*|zone|kubernetes-node|(peer-)?(cert|key|trusted-ca)-file|client-cert-auth|root-password-file|backup-.*|restore-from|recover-from|recovery-id|as-etcd)$` -}}
+{{- $ownOptions := `^(name|data-dir|members|standby-members|initial-cluster|cluster-token|join|standby|replica|discovery.*|listen-.*|advertise-.*|zone|kubernetes-node|(peer-)?(cert|key|trusted-ca)-file|client-cert-auth|root-password-file|backup-.*|restore-from|recover-from|recovery-id|as-etcd)$` -}}
 {{- range $option, $_ := .Values.options -}}
   {{- if regexMatch $ownOptions $option -}}
     {{- fail (printf "options.%s cannot be set, because the chart derives how members are named, found, secured and backed up from its other values" $option) -}}

@@ -1,3 +1,13 @@
+{{- define "conclave.testContainer" -}}
+{{ include "conclave.containerSettings" . }}
+{{ include "conclave.toolResources" . }}
+env:
+  - {name: CONCLAVECTL_ENDPOINTS, value: "{{ include "conclave.serviceHost" . }}:7400"}
+  - {name: CONCLAVECTL_TIMEOUT, value: 45s}
+  {{- include "conclave.loginEnv" . | indent 2 }}
+volumeMounts: {{- include "conclave.loginSecrets" . | fromYaml | include "conclave.secretMounts" | indent 2 }}
+{{- end -}}
+
 {{- $secrets := include "conclave.loginSecrets" . | fromYaml -}}
 # Taking a lock through the Service needs TLS, a login and a committed write, and leaves no key behind. `health` then checks every member.
 apiVersion: v1
@@ -12,14 +22,15 @@ spec:
   automountServiceAccountToken: false
   restartPolicy: Never
   activeDeadlineSeconds: 120
+  {{- if .Values.auth.enabled }}
+  # A cluster that was restored from one without users serves everybody, and would pass the other check.
+  initContainers:
+    - name: root-exists
+      command: [/usr/bin/conclavectl, user, show, root]
+      {{- include "conclave.testContainer" . | nindent 6 }}
+  {{- end }}
   containers:
     - name: test
-      {{- include "conclave.containerSettings" . | nindent 6 }}
-      {{- include "conclave.toolResources" . | nindent 6 }}
       command: [/usr/bin/conclavectl, lock, --wait, 30s, helm-test, --, /usr/bin/conclavectl, health]
-      env:
-        - {name: CONCLAVECTL_ENDPOINTS, value: "{{ include "conclave.serviceHost" . }}:7400"}
-        - {name: CONCLAVECTL_TIMEOUT, value: 45s}
-        {{- include "conclave.loginEnv" . | indent 8 }}
-      volumeMounts: {{- include "conclave.secretMounts" $secrets | indent 8 }}
+      {{- include "conclave.testContainer" . | nindent 6 }}
   volumes: {{- include "conclave.secretVolumes" $secrets | indent 4 }}
