@@ -14,6 +14,8 @@ bool RootSetup::is_due() const {
 
 Result<void> RootSetup::check_done() const {
   if (!is_due()) return {};
+  // After a crash this may be an old cluster whose log has not been applied yet.
+  if (!context_.core.leader()) return fail(Errc::no_leader, "no leader is known; check that a quorum is running");
   const bool lacks_version = context_.machine->meta().machine_version < mvcc::create_root_since;
   return fail(Errc::no_leader, std::string("this member serves no requests until access control is on (--root-password-file)") +
                                    (lacks_version ? "; every member of a new cluster must be running, in this version" : "") +
