@@ -125,7 +125,7 @@ Bytes encode(const PeerWelcome& welcome) {
                                          welcome.machine_version_max.value(), welcome.has_entries, welcome.removed,
                                          welcome.timeline.value(), welcome.restored_from.value(), welcome.membership_index.value(),
                                          report, welcome.term.value(), welcome.parent_cluster.value(),
-                                         welcome.parent_timeline.value()));
+                                         welcome.parent_timeline.value(), welcome.last_term.value(), welcome.last_index.value()));
   return finish(builder, FrameKind::peer_welcome);
 }
 
@@ -231,6 +231,8 @@ Result<PeerWelcome> decode_peer_welcome(const Bytes& payload) {
   welcome.term = Term(wire.term());
   welcome.parent_cluster = ClusterId(wire.parent_cluster());
   welcome.parent_timeline = TimelineId(wire.parent_timeline());
+  welcome.last_term = Term(wire.last_term());
+  welcome.last_index = Index(wire.last_index());
   return welcome;
 }
 

@@ -19,6 +19,7 @@
 #include "conclave/storage/replacement.hpp"
 #include "conclave/storage/storage.hpp"
 #include "conclave/transport/transport.hpp"
+#include "rejoin.hpp"
 #include "settings.hpp"
 
 namespace conclave::app {
@@ -361,7 +362,7 @@ Result<FirstStart> bootstrap_alone(Options& options) {
 
 std::vector<InitialMember> known_members(const Options& options) {
   std::vector<InitialMember> members = options.initial_cluster;
-  if (!options.recover_from.name.empty()) members.push_back(options.recover_from);
+  if (!options.recover_from.name.empty() && std::ranges::count(members, options.recover_from) == 0) members.push_back(options.recover_from);
   return members;
 }
 
@@ -384,6 +385,7 @@ Result<Client> join_client(const Options& options, const std::vector<std::string
 Result<FirstStart> find_cluster(Options& options, MetricsPort* metrics_port, LogSink& log) {
   if (auto finished = storage::finish_replacement(options.data_dir); !finished.has_value()) return fail(finished.error());
   if (auto recovered = recover_if_due(options, metrics_port, log); !recovered.has_value()) return fail(recovered.error());
+  if (auto checked = set_aside_if_replaced(options, log); !checked.has_value()) return fail(checked.error());
   const auto owner = storage::owner_of(options.data_dir);
   if (!owner.has_value()) return fail(owner.error());
   if (owner->has_value()) {

@@ -16,9 +16,6 @@
 namespace conclave::app {
 namespace {
 
-/// Names the file that marks a backup which was restored while it was also the backup location.
-constexpr std::string_view restored_mark = "restored-as-cluster-";
-
 bool is_snapshot_file(const std::string& path) {
   std::error_code ignored;
   return std::filesystem::is_regular_file(path, ignored);
@@ -96,7 +93,7 @@ void log_restored(const Options& options, const restore::RestoredState& state, L
 /// bring back the old state, and use that cluster's revisions again.
 std::string obstacle_to_restoring_again(const Options& options) {
   const auto archive = open_newest(options.backup_to, options);
-  const auto marks = archive ? (*archive)->list_files(restored_mark) : fail(archive.error());
+  const auto marks = archive ? (*archive)->list_files(archive::restored_prefix) : fail(archive.error());
   if (!marks) return "cannot read " + options.backup_to + ": " + marks.error().context;
   if (marks->empty()) return {};
   return (*archive)->location() +
@@ -108,7 +105,7 @@ std::string obstacle_to_restoring_again(const Options& options) {
 Result<void> mark_as_restored(const Options& options, ClusterId cluster) {
   const auto archive = open_newest(options.backup_to, options);
   if (!archive) return fail(archive.error());
-  return (*archive)->put(std::string(restored_mark) + to_string(cluster), "A cluster was founded from this backup.\n");
+  return (*archive)->put(std::string(archive::restored_prefix) + to_string(cluster), "A cluster was founded from this backup.\n");
 }
 
 /// A directory that is missing together with its parent is more likely mistyped or not mounted than new.

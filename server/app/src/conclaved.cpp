@@ -56,14 +56,6 @@ Result<std::string> root_password(const Options& options) {
   return password;
 }
 
-/// The end of a transport restores the default actions of its signals, while closing the storage may still take seconds.
-struct SignalReset {
-  bool is_wanted = false;
-  ~SignalReset() {
-    if (is_wanted) exit_on_signals_during_start();
-  }
-};
-
 std::uint64_t random_seed() {
   std::random_device device;
   return (static_cast<std::uint64_t>(device()) << 32) | device();
@@ -207,7 +199,6 @@ class Member {
   Incarnation incarnation_;
   monitoring::Meter meter_{transport::Transport::clock};
   std::unique_ptr<storage::Storage> storage_;
-  SignalReset signal_reset_;
   std::unique_ptr<transport::Transport> transport_;
   std::unique_ptr<monitoring::ReadProbe> probe_;  // null: no port serves health checks
   std::unique_ptr<gateway::Gateway> gateway_;  // null: without HTTP
@@ -373,11 +364,7 @@ Error Member::run() {
   const auto watch = watch_for_exclusion();
   threads_.run([this] { return transport_->run(*driver_); }, [this] { static_cast<void>(come_first(options_)); });
   exit_on_signals_during_stop(*transport_);
-  if (exclusion_) {
-    exit_on_signals_during_start();  // nobody would see a signal that the loop gets now
-    signal_reset_.is_wanted = true;
-    exclusion_->own = own_directory(options_, incarnation_, *engine_);
-  }
+  if (exclusion_) exclusion_->own = own_directory(options_, incarnation_, *engine_);
   leave_metrics_port();
   feed_->close();
   return driver_->outcome();
@@ -385,15 +372,12 @@ Error Member::run() {
 
 std::unique_ptr<ExclusionWatch> Member::watch_for_exclusion() {
   if (!options_.members_given) return nullptr;
-  const auto leaderless = [this]() -> std::optional<engine::OwnDirectory> {
-    if (engine_->core().leader() || shutting_down_ || driver_->finished()) return std::nullopt;
-    return own_directory(options_, incarnation_, *engine_);
-  };
   const auto excluded = [this](Exclusion exclusion) {
+    if (shutting_down_ || driver_->finished()) return;
     exclusion_ = std::move(exclusion);
     leave({Errc::wrong_member, "the cluster has gone on without this member"});
   };
-  return std::make_unique<ExclusionWatch>(options_, transport_->io(), ExclusionWatch::Callbacks{leaderless, excluded});
+  return std::make_unique<ExclusionWatch>(ExclusionWatch::Watched{options_, incarnation_, *engine_, *transport_}, excluded);
 }
 
 /// The client that has removed this member may still wait for the response.

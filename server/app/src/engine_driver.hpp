@@ -69,6 +69,11 @@ class EngineDriver final : public transport::Driven {
   }
   [[nodiscard]] transport::MemberNow now() const override {
     const auto& core = engine_.core();
+    raft::EntryId last;
+    if (!core.leader()) {  // status() is too costly for every pass of a busy member
+      last.index = core.status().last;
+      last.term = core.term_at(last.index).value_or(Term());
+    }
     return {core.leader().value_or(MemberId()),
             core.term(),
             engine_.machine().revision(),
@@ -78,7 +83,8 @@ class EngineDriver final : public transport::Driven {
             core.membership_committed(),
             engine_.timeline().id,
             engine_.timeline().restored_from,
-            engine::RequestLimits::set_in(core.membership().settings)};
+            engine::RequestLimits::set_in(core.membership().settings),
+            last};
   }
 
   /// Ends the loop for a reason of ours.

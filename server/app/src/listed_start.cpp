@@ -23,6 +23,7 @@ engine::StartPlan::Options plan_options(const Options& options, Incarnation inca
   engine::StartPlan::Options plan{options.cluster_token, options.name, incarnation, options.initial_cluster,
                                   !options.restore_from.empty()};
   if (!options.recover_from.name.empty()) plan.contacts.push_back(options.recover_from);
+  plan.standbys = options.standby_members;
   return plan;
 }
 

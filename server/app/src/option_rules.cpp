@@ -94,6 +94,7 @@ void fill_join_login(Options& options) {
 }
 
 Result<void> check_recovery(Options& options) {
+  if (!options.standby_members.empty() && !options.members_given) return invalid("--standby-members requires --members");
   InitialMember& survivor = options.recover_from;
   if (survivor.name.empty() != options.recovery_id.empty()) return invalid("--recover-from and --recovery-id must be given together");
   if (survivor.name.empty()) return {};

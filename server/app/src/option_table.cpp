@@ -123,6 +123,13 @@ Setter list_setter(bool Options::*given) {
   };
 }
 
+Result<void> set_standby_members(Options& options, std::string_view value) {
+  auto members = parse_member_list(value);
+  if (!members.has_value()) return wrong();
+  options.standby_members = std::move(*members);
+  return {};
+}
+
 Result<void> set_recover_from(Options& options, std::string_view value) {
   const auto members = is_name(value) ? std::vector<InitialMember>{{std::string(value), {}}}
                                       : parse_member_list(value).value_or(std::vector<InitialMember>());
@@ -291,6 +298,10 @@ std::vector<OptionSpec> cluster_options() {
        "Names and peer addresses of all members (at most 9), the same on every member and at every start. A member without data "
        "joins the running cluster, or bootstraps a new one once all listed members are running and empty",
        "this member alone", cluster_allowed, list_setter(&Options::members_given)},
+      {"standby-members", "NAME=HOST:PORT,...",
+       "Names and peer addresses of spares and replicas (at most 9). No new cluster is bootstrapped while one of them responds that "
+       "it has data; requires --members",
+       "", cluster_allowed, set_standby_members},
       {"initial-cluster", "NAME=HOST:PORT,...",
        "Like --members, but does not wait for the other members, so a majority that has lost its data bootstraps a new, empty "
        "cluster; prefer --members",

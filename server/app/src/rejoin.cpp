@@ -70,8 +70,22 @@ Result<bool> await_rejoin(const Options& options, const Exclusion& exclusion, Me
   return std::holds_alternative<rejoin::Resume>(*step);
 }
 
-ExclusionWatch::ExclusionWatch(const Options& options, asio::io_context& loop, Callbacks callbacks)
-    : options_(options), loop_(loop), callbacks_(std::move(callbacks)), thread_([this] { run(); }) {}
+Result<void> set_aside_if_replaced(const Options& options, LogSink& log) {
+  const auto owner = storage::owner_of(options.data_dir);
+  if (!owner) return fail(owner.error());
+  if (!options.members_given || !*owner || (*owner)->name != options.name) return {};
+  Options asking = options;
+  if (!options.token_given) asking.cluster_token = (*owner)->cluster_token;
+  const engine::OwnDirectory own{options.name, (*owner)->member, Incarnation(), (*owner)->cluster};
+  const auto answers = probe_for_leader(asking, own, {});
+  if (!answers) return {};  // the start reports the certificate error
+  auto step = engine::judge_succession(own, *answers);
+  if (!step || !std::holds_alternative<rejoin::SetAside>(*step)) return {};
+  return await_rejoin(options, {own, std::move(step)}, nullptr, log).map([](bool) {});
+}
+
+ExclusionWatch::ExclusionWatch(Watched member, std::function<void(Exclusion)> excluded)
+    : member_(member), excluded_(std::move(excluded)), thread_([this] { run(); }) {}
 
 ExclusionWatch::~ExclusionWatch() {
   {
@@ -85,29 +99,53 @@ ExclusionWatch::~ExclusionWatch() {
 void ExclusionWatch::run() {
   ::pthread_setname_np(::pthread_self(), "exclusion");
   for (std::vector<engine::PeerAnswer> answers;;) {
-    asio::post(loop_, [this, closed = closed_, answers] {
+    asio::post(member_.transport.io(), [this, closed = closed_, answers] {
       if (!*closed) judge(answers);
     });
     std::unique_lock lock(mutex_);
-    if (wake_.wait_for(lock, options_.election_timeout, [this] { return closed_->load(); })) return;
-    const auto own = std::exchange(leaderless_, std::nullopt);
+    if (wake_.wait_for(lock, member_.options.election_timeout, [this] { return closed_->load(); })) return;
+    const auto targets = other_members(member_.options, std::exchange(targets_, {}));
     lock.unlock();
+    answers.clear();
+    if (targets.empty()) continue;
     // The transport reports certificate files that cannot be read.
-    auto probed = own ? probe_for_leader(options_, *own, answers) : std::vector<engine::PeerAnswer>();
-    answers = probed ? std::move(*probed) : std::vector<engine::PeerAnswer>();
+    if (auto probed = transport::probe_peers(inquiry_settings(member_.options, member_.incarnation), targets, probe_timeout))
+      answers = std::move(*probed);
   }
 }
 
 /// Judges by what the member knows now, which may be more than when the probes were sent.
 void ExclusionWatch::judge(const std::vector<engine::PeerAnswer>& answers) {
-  auto own = callbacks_.leaderless();
-  if (own) {
-    rejoin::Step step = engine::judge_directory(*own, answers);
+  const engine::OwnDirectory own = own_directory(member_.options, member_.incarnation, member_.engine);
+  if (auto replaced = engine::judge_succession(own, answers))
+    return excluded_({own, std::holds_alternative<rejoin::Wait>(*replaced) ? std::nullopt : std::move(replaced)});
+  std::vector<InitialMember> targets = unheard_members();
+  if (!member_.engine.core().leader()) {
+    rejoin::Step step = engine::judge_directory(own, answers);
     if (std::holds_alternative<rejoin::Discard>(step) || std::holds_alternative<rejoin::SetAside>(step))
-      return callbacks_.excluded({std::move(*own), std::move(step)});
+      return excluded_({own, std::move(step)});
+    targets = engine::peers_to_ask(own, known_members(member_.options), answers);
   }
   const std::scoped_lock lock(mutex_);
-  leaderless_ = std::move(own);
+  targets_ = std::move(targets);
+}
+
+std::vector<InitialMember> ExclusionWatch::unheard_members() {
+  constexpr Duration silence_max = seconds(3);  // connected peers exchange pings
+  const Instant now = transport::Transport::clock();
+  const auto& counters = member_.transport.counters().peers;
+  for (const raft::Member& member : member_.engine.core().membership().members) {
+    const auto peer = counters.find(member.id);
+    if (peer == counters.end()) continue;
+    Traffic& traffic = traffic_[member.name];
+    if (traffic.bytes != peer->second.bytes_in) traffic = {peer->second.bytes_in, now};
+  }
+  std::vector<InitialMember> unheard = known_members(member_.options);
+  std::erase_if(unheard, [&](const InitialMember& member) {
+    const Traffic& traffic = traffic_[member.name];
+    return traffic.bytes != 0 && now - traffic.changed < silence_max;
+  });
+  return unheard;
 }
 
 }  // namespace conclave::app

@@ -1,9 +1,9 @@
 #pragma once
 
-#include <asio/io_context.hpp>
 #include <atomic>
 #include <condition_variable>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -13,6 +13,7 @@
 #include "conclave/app/options.hpp"
 #include "conclave/engine/engine.hpp"
 #include "conclave/engine/rejoin_plan.hpp"
+#include "conclave/transport/transport.hpp"
 #include "metrics_port.hpp"
 
 /// What a member with --members does when its cluster has gone on without it.
@@ -32,18 +33,23 @@ struct Exclusion {
 [[nodiscard]] Result<bool> await_rejoin(const Options& options, const Exclusion& exclusion, MetricsPort* metrics_port,
                                         LogSink& log);
 
-/// Probes the peers of a running member while it has no leader. No peer rejects a member in a way that stops it if its cluster was
-/// replaced by another, or if it never learnt of its own admission.
+/// Sets the data aside if a listed member leads the cluster that has replaced this member's. Called before the directory is opened,
+/// so that members which return together do not serve their old state first.
+[[nodiscard]] Result<void> set_aside_if_replaced(const Options& options, LogSink& log);
+
+/// Probes the peers of a running member: all while it has no leader, and else the listed ones that it does not hear from. No peer
+/// rejects a member in a way that stops it if its cluster was replaced by another, or if it never learnt of its own admission.
 class ExclusionWatch {
  public:
-  struct Callbacks {
-    /// Nothing while the member has a leader.
-    std::function<std::optional<engine::OwnDirectory>()> leaderless;
-    /// The directory is to be discarded or set aside.
-    std::function<void(Exclusion)> excluded;
+  struct Watched {
+    const Options& options;
+    Incarnation incarnation;
+    const engine::Engine& engine;
+    transport::Transport& transport;
   };
-  /// The callbacks run on the thread of `loop`. `options` and `loop` outlive this, which is destroyed after the loop has ended.
-  ExclusionWatch(const Options& options, asio::io_context& loop, Callbacks callbacks);
+  /// `excluded` runs on the loop thread when the member is to stop. What `member` refers to outlives this, which is destroyed after
+  /// the loop has ended.
+  ExclusionWatch(Watched member, std::function<void(Exclusion)> excluded);
   ~ExclusionWatch();
   ExclusionWatch(const ExclusionWatch&) = delete;
   ExclusionWatch& operator=(const ExclusionWatch&) = delete;
@@ -51,16 +57,22 @@ class ExclusionWatch {
  private:
   void run();
   void judge(const std::vector<engine::PeerAnswer>& answers);
+  [[nodiscard]] std::vector<InitialMember> unheard_members();
 
-  const Options& options_;
-  asio::io_context& loop_;
-  const Callbacks callbacks_;
+  struct Traffic {
+    std::uint64_t bytes = 0;
+    Instant changed{};
+  };
+
+  const Watched member_;
+  const std::function<void(Exclusion)> excluded_;
+  std::map<std::string, Traffic> traffic_;  // by name; loop thread only
   /// Shared with the handlers that are still queued in the loop.
   const std::shared_ptr<std::atomic<bool>> closed_ = std::make_shared<std::atomic<bool>>(false);
 
-  std::mutex mutex_;  // for `leaderless_`
+  std::mutex mutex_;  // for `targets_`
   std::condition_variable wake_;
-  std::optional<engine::OwnDirectory> leaderless_;
+  std::vector<InitialMember> targets_;
   std::thread thread_;
 };
 

@@ -52,6 +52,16 @@ Result<Index> end_of_backup(const std::string& location, const std::string& endp
   return newest_index_in(**archive).map([](const std::optional<Index>& index) { return index.value_or(Index()); });
 }
 
+Result<void> mark_as_outdated(const std::string& location, const std::string& endpoint, ClusterId cluster,
+                              const std::atomic<bool>* over) {
+  const auto archive = open_archive(location, endpoint, over);
+  if (!archive) return fail(archive.error());
+  const std::string name = std::string(restored_prefix) + to_string(cluster);
+  const auto marks = (*archive)->list_files(name);
+  if (!marks) return fail(marks.error());
+  return marks->empty() ? (*archive)->put(name, "A restored cluster could not continue this backup.\n") : Result<void>();
+}
+
 Error parallel_timelines(const std::string& location, const std::string& earlier, const Successor& successor) {
   return {Errc::wrong_cluster, "two clusters have written backups side by side, to " + earlier + " and to " +
                                    successor.place_in(location) + "; to restore the second, name its location; to restore the " +
@@ -89,24 +99,26 @@ Result<std::string> newest_location(const std::string& location, const std::stri
   return place;
 }
 
-Result<std::string> continue_at(const std::string& location, const std::string& endpoint, TimelineId self,
+Result<std::string> continue_at(const std::string& location, const std::string& endpoint, const backup::History& self,
                                 const backup::History& parent, const std::atomic<bool>* over) {
   const auto root = open_archive(location, endpoint, over);
   if (!root) return fail(root.error());
   const auto successors = successors_in(**root);
   if (!successors) return fail(successors.error());
-  if (const auto own = std::ranges::find(*successors, self, &Successor::timeline); own != successors->end())
+  if (const auto own = std::ranges::find(*successors, self.timeline, &Successor::timeline); own != successors->end())
     return own->place_in(location);
-  if (successors->empty()) {
-    const auto claim = (*root)->list_files(backup::claim_name(parent));
-    if (!claim) return fail(claim.error());
-    if (claim->empty()) return location;
-  } else if (successors->back().timeline != parent.timeline) {
-    return location;
-  }
-  const auto end = end_of_backup(successors->empty() ? location : successors->back().place_in(location), endpoint, over);
+  const auto claims = (*root)->list_files(backup::claim_prefix);
+  if (!claims) return fail(claims.error());
+  const auto has_claim = [&](const backup::History& history) {
+    return std::ranges::count(*claims, backup::claim_name(history), &FileInfo::name) != 0;
+  };
+  if (has_claim(self) || (claims->empty() && successors->empty())) return location;
+  const std::string newest = successors->empty() ? location : successors->back().place_in(location);
+  if (successors->empty() ? !has_claim(parent) : successors->back().timeline != parent.timeline)
+    return mark_as_outdated(newest, endpoint, self.cluster, over).map([&] { return location; });
+  const auto end = end_of_backup(newest, endpoint, over);
   if (!end) return fail(end.error());
-  const Successor own{successors->empty() ? 1 : successors->back().number + 1, self, *end};
+  const Successor own{successors->empty() ? 1 : successors->back().number + 1, self.timeline, *end};
   const std::string place = own.place_in(location);
   if (auto put = (*root)->put(own.file(), "The backup continues in " + place + "\n"); !put) return fail(put.error());
   return place;

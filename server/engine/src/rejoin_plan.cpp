@@ -47,11 +47,8 @@ rejoin::Step judge_by_leader(const OwnDirectory& own, const PeerAnswer& leader) 
 
 }  // namespace
 
-rejoin::Step judge_directory(const OwnDirectory& own, std::span<const PeerAnswer> answers) {
-  if (const PeerAnswer* leader = current_leader(own, answers)) return judge_by_leader(own, *leader);
-  bool has_declaration = own.has_declaration;
+std::optional<rejoin::Step> judge_succession(const OwnDirectory& own, std::span<const PeerAnswer> answers) {
   for (const PeerAnswer& answer : answers) {
-    if (shares_history(own, answer) && !answer.report->declared.empty()) has_declaration = true;
     if (!succeeds(answer, own.cluster, own.timeline) || !answer.report->leads) continue;
     const std::string replaced = "this member's cluster " + to_string(own.cluster) + " was replaced by cluster " +
                                  to_string(answer.cluster) + ", which " + answer.name + " leads";
@@ -59,6 +56,16 @@ rejoin::Step judge_directory(const OwnDirectory& own, std::span<const PeerAnswer
     if (excluded.empty()) return rejoin::SetAside{replaced};
     return rejoin::Wait{std::string(replaced).append(", and ").append(excluded)};
   }
+  return std::nullopt;
+}
+
+rejoin::Step judge_directory(const OwnDirectory& own, std::span<const PeerAnswer> answers) {
+  // Members that return together may elect a leader, but an operator has given their cluster up.
+  if (auto replaced = judge_succession(own, answers)) return std::move(*replaced);
+  if (const PeerAnswer* leader = current_leader(own, answers)) return judge_by_leader(own, *leader);
+  const bool has_declaration = own.has_declaration || std::ranges::any_of(answers, [&](const PeerAnswer& answer) {
+                                 return shares_history(own, answer) && !answer.report->declared.empty();
+                               });
   if (!has_declaration) return rejoin::Exit{};
   return rejoin::Wait{"this member was removed or replaced; it keeps its data until it hears from the leader of cluster " +
                       to_string(own.cluster)};

@@ -1,6 +1,7 @@
 #include "conclave/engine/start_plan.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "conclave/base/name_hash.hpp"
@@ -99,6 +100,7 @@ void StartPlan::learn_peers(std::span<const PeerAnswer* const> running) {
   };
   std::ranges::for_each(options_.members, add);
   std::ranges::for_each(options_.contacts, add);
+  std::ranges::for_each(options_.standbys, add);
   for (const PeerAnswer* answer : running)
     if (answer->report) std::ranges::for_each(voters_without(*answer->report, options_.name), add);
 }
@@ -112,7 +114,11 @@ start::Step StartPlan::next(std::span<const PeerAnswer> answers, const std::stri
   }
   const std::size_t asked = peers_.size();
   learn_peers(running);
-  if (running.empty() && asked == peers_.size()) return among_empty(answers, obstacle);
+  if (running.empty() && asked == peers_.size()) {
+    std::vector<PeerAnswer> deciding;
+    std::ranges::copy_if(answers, std::back_inserter(deciding), [this](const PeerAnswer& answer) { return has_say(answer); });
+    return among_empty(deciding, obstacle);
+  }
   empty_before_.clear();
   if (running.empty()) return start::Wait{"the members that have data no longer respond"};
   return among_running(running);
@@ -164,6 +170,15 @@ start::Step StartPlan::join(const PeerAnswer& answer) const {
   if (report.founding)
     for (const PeerReport::Voter& voter : report.voters) set_incarnation(*bootstrap, voter.name, voter.incarnation);
   return start::Join{answer.cluster, std::move(*bootstrap), answer.membership_index, report.asker_id};
+}
+
+/// A spare or replica that has closed its data directory reports an obstacle.
+bool StartPlan::has_say(const PeerAnswer& answer) const {
+  const auto is_in = [&](const std::vector<InitialMember>& list) {
+    return std::ranges::count(list, answer.name, &InitialMember::name) != 0;
+  };
+  return !is_in(options_.standbys) || is_in(options_.members) || is_in(options_.contacts) ||
+         (answer.report && !answer.report->obstacle.empty());
 }
 
 start::Step StartPlan::among_empty(std::span<const PeerAnswer> answers, const std::string& obstacle) {

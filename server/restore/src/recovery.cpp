@@ -40,6 +40,29 @@ VoterCount count_voters(ClusterId cluster, std::span<const engine::PeerAnswer> a
   return count;
 }
 
+/// Logs compare as in an election: the long tail of a deposed leader lacks what later leaders have acknowledged. A member that
+/// has not reported a term counts by its index alone. Empty: none is newer than the survivor's.
+std::string member_with_newer_log(const Survivor& survivor, std::span<const engine::PeerAnswer> answers,
+                                  std::span<const OtherMember> others) {
+  std::string name;
+  std::pair newest(survivor.last.term, survivor.last.index);
+  const auto compare = [&](const std::string& member, Term term, Index index) {
+    if (std::pair(term, index) <= newest) return;
+    newest = {term, index};
+    name = member;
+  };
+  const auto has_term = [&](const engine::PeerAnswer& answer) {
+    return answer.cluster == survivor.state.cluster && !answer.last.term.is_zero();
+  };
+  for (const engine::PeerAnswer& answer : answers)
+    if (has_term(answer)) compare(answer.name, answer.last.term, answer.last.index);
+  for (const OtherMember& other : others) {
+    if (std::ranges::none_of(answers, [&](const auto& answer) { return answer.name == other.name && has_term(answer); }))
+      compare(other.name, survivor.last.term, other.index.value_or(Index()));
+  }
+  return name;
+}
+
 }  // namespace
 
 RecoveryVerdict judge_recovery(const Survivor& survivor, std::span<const engine::PeerAnswer> answers,
@@ -61,9 +84,8 @@ RecoveryVerdict judge_recovery(const Survivor& survivor, std::span<const engine:
   if (own_vote + count.running > half) return {Kind::refuse, "the running members form a quorum"};
   if (own_vote + count.running + count.unknown > half)
     return {Kind::wait, "the cluster may still have a quorum" + count.unknown_details};
-  const auto longest = std::ranges::max_element(others, {}, [](const OtherMember& other) { return other.index.value_or(Index()); });
-  if (longest != others.end() && longest->index.value_or(Index()) > survivor.last.index)
-    return {Kind::refuse, longest->name + " has a longer log; recover from " + longest->name + " instead"};
+  if (const std::string newer = member_with_newer_log(survivor, answers, others); !newer.empty())
+    return {Kind::refuse, newer + " has a newer log; recover from " + newer + " instead"};
   const bool could_split = count.running + count.unknown + count.silent > half;
   return {Kind::proceed, "the cluster has no quorum", could_split ? silence_long : silence_short};
 }

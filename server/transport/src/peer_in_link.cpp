@@ -123,6 +123,8 @@ void PeerInLink::welcome(const protocol::PeerHello& hello) {
     welcome.term = hub_.member.term;
     welcome.parent_cluster = table_.timeline().parent_cluster;
     welcome.parent_timeline = table_.timeline().parent;
+    welcome.last_term = hub_.member.last.term;
+    welcome.last_index = hub_.member.last.index;
   }
   send(protocol::encode(welcome));
 }

@@ -68,7 +68,7 @@ PeerProbe::PeerProbe(Hub& hub, net::TlsContext* tls, ProbeTarget target)
 void PeerProbe::answered(const protocol::PeerWelcome& welcome) {
   if (std::exchange(ended_, true)) return;
   answer_ = {target_.name, {}, welcome.cluster, welcome.timeline, welcome.incarnation, welcome.known_incarnation, welcome.membership_index,
-             welcome.report, welcome.term, welcome.parent_cluster, welcome.parent_timeline};
+             welcome.report, welcome.term, welcome.parent_cluster, welcome.parent_timeline, {welcome.last_term, welcome.last_index}};
 }
 
 void PeerProbe::failed(const std::string& why) {

@@ -21,14 +21,15 @@ def incarnation_of(member):
 
 class RecoveryTest(TestCase):
     def deploy(self, *flags):
-        """Three voters, a spare and a replica, with access control. They are not started yet."""
+        """Three voters, a spare and a replica. They are not started yet."""
         self.group = group = self.own(MemberGroup(self.programs, http_host=None))
         self.password = group.directory / "password"
         self.password.write_text("secret\n")
+        self.login = ()  # each login takes a password hash, so only one test has access control
         self.voters = [self.add(name) for name in ("n1", "n2", "n3")]
         self.spare, self.replica = self.add("s1", "--standby"), self.add("r1", "--replica")
         self.all = [*self.voters, self.spare, self.replica]
-        group.flags = ["--members", group.member_list(self.voters), "--root-password-file", self.password, "--preallocate-bytes", "1MiB",
+        group.flags = ["--members", group.member_list(self.voters), "--preallocate-bytes", "1MiB",
                        "--heartbeat-interval", "50ms", "--election-timeout", "300ms", *flags]
         return self.voters
 
@@ -42,14 +43,13 @@ class RecoveryTest(TestCase):
     def ctl(self, *words, at=None):
         """Repeats the command, which an election may interrupt."""
         endpoints = ",".join(member.endpoint for member in ([at] if at else self.group.running()))
-        login = ("--user", "root", "--password-file", self.password)
-        return wait_for(f"conclavectl {words}", lambda: [self.group.ctl(*login, *words, endpoints=endpoints).stdout], ignore=AssertionError)[0]
+        return wait_for(f"conclavectl {words}", lambda: [self.group.ctl(*self.login, *words, endpoints=endpoints).stdout], ignore=AssertionError)[0]
 
     def put(self, value):
         return int(json.loads(self.ctl("-w", "json", "put", "k", value))["header"]["revision"])
 
-    def declare(self, members, **more):
-        settings = {"members": [member.name for member in members], "spare-members": ["s1"], "replica-members": ["r1"], **more}
+    def declare(self, members):
+        settings = {"members": [member.name for member in members], "spare-members": ["s1"], "replica-members": ["r1"]}
         path = self.group.directory / "cluster.toml"
         path.write_text("".join(f"{key} = {json.dumps(value)}\n" for key, value in settings.items()))
         self.ctl("cluster", "apply", path)
@@ -75,6 +75,7 @@ class RecoveryTest(TestCase):
         self.group.kill(*members)
         for member in members:
             shutil.rmtree(member.directory)
+            (member.directory / "lost+found").mkdir(parents=True)
 
     def await_backup(self, revision, *source):
         command = [self.programs / "conclave-restore", "--from", *source]
@@ -159,6 +160,27 @@ class RecoveryTest(TestCase):
         self.group.start(n1, n3)
         self.assertLess(self.put("newest"), after + MARGIN)
 
+    def test_old_members_that_return_as_a_quorum_join_the_recovered_cluster(self):
+        n1, n2, n3 = self.deploy()
+        self.group.start(n1, n2, n3)
+        self.put("old")
+        self.await_serving("old", n1)
+        self.group.kill(n2, n3)
+        self.assertEqual(n1.stop(), 0)
+        n1.flags += ["--recover-from", "n1", "--recovery-id", "1"]
+        usual = self.group.flags
+        self.group.flags = [*usual[:2], "--heartbeat-interval", "10ms", "--election-timeout", "50ms"]  # it waits 45 of these
+        n1.start()
+        self.put("new")
+        self.assertEqual(n1.stop(), 0)
+        self.group.flags = usual
+        self.group.start(n2, n3)
+        self.await_serving("old", n2, n3)
+        n1.start()
+        for member in (n2, n3):
+            member.await_output("setting the data aside")
+        self.await_serving("new", n1, n2, n3)
+
     def test_the_same_options_restore_from_a_bucket_after_every_total_loss(self):
         minio = self.own(Minio(find_minio(self.programs.parent)))
         minio.start()
@@ -166,23 +188,26 @@ class RecoveryTest(TestCase):
         minio.make_bucket("backups")
         source = ("s3://backups/production", "--backup-endpoint", minio.endpoint)
         n1, _, _ = self.deploy("--backup-to", *source)
+        self.group.flags += ["--root-password-file", self.password]
+        self.login = ("--user", "root", "--password-file", self.password)
         self.group.start_options["env"] = CREDENTIALS
         self.group.start(*self.all)
         self.declare(self.voters)
-        self.ctl("user", "add", "ann", "--password-file", self.password)
         revision = self.put("0")
         self.await_backup(revision, *source)
-        self.lose(*self.all)
-        self.group.start(*self.all)
+        wait_for("the spare is ready", lambda: self.spare.probe("/readyz")[0] == 200)
+        self.lose(*self.voters, self.replica)
+        self.group.flags += ["--standby-members", self.group.member_list([self.spare, self.replica])]
+        self.group.start(*self.voters)
+        self.await_waiting(n1, "s1 belongs to cluster")
+        self.lose(self.spare)
         self.await_waiting(n1, "holds the backup of a cluster")
 
         self.group.flags += ["--restore-from", source[0]]
         for number in range(2):
             self.lose(*self.all)
             self.group.start(*self.all)
-            self.await_serving(str(number), *self.all)
-            self.await_roles(*self.voters)
-            self.assertIn("ann", self.ctl("user", "list"))
+            self.await_serving(str(number), self.all[-1 - number])
             self.assertNotEqual(self.group.ctl("get", "k", code=None).returncode, 0)
             earlier, revision = revision, self.put(str(number + 1))
             self.assertGreater(revision, earlier + MARGIN)

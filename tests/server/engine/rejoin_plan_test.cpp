@@ -106,11 +106,11 @@ TEST_CASE("data that the running cluster may lack is set aside, not discarded") 
   CHECK(is_judged<rejoin::SetAside>(own, {declaring_leader()}));
 }
 
-TEST_CASE("a member stays with its own cluster while that has a leader") {
+TEST_CASE("a member leaves a cluster that was replaced even if that has a leader") {
   PeerAnswer leader = declaring_leader();
   leader.report->asker_listed = true;
   leader.known_incarnation = removed_member().incarnation;
-  CHECK(is_judged<rejoin::Resume>(removed_member(), {successors_leader(), leader}));
+  CHECK(is_judged<rejoin::SetAside>(removed_member(), {leader, successors_leader()}));
 }
 
 TEST_CASE("a removed member asks the listed members, those that it knew, and the voters that they name") {

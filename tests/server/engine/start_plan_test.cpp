@@ -245,6 +245,13 @@ TEST_CASE("nothing is founded while a waiting member has data, or an unlisted su
   CHECK(mentions(lasting_wait(plan, {empty_peer(2), empty_peer(3), silent_peer(4)}), "no response from n4"));
 }
 
+TEST_CASE("a spare's data prevents a new cluster, and its silence does not") {
+  StartPlan plan({"t", "n1", Incarnation(11), listed(), false, {}, {{"n4", "n4:7401"}}});
+  CHECK(mentions(lasting_wait(plan, {empty_peer(2), empty_peer(3), peer_with_data(4, running_membership(), false)}), "no leader"));
+  step_of_kind<start::Wait>(plan, {empty_peer(2), empty_peer(3), silent_peer(4)});
+  CHECK(step_of_kind<start::Found>(plan, {empty_peer(2), empty_peer(3), empty_peer(4)}).membership.members.size() == 3);
+}
+
 TEST_CASE("an empty member finds a leader that is not listed") {
   const raft::Membership membership = running_membership(4);
   StartPlan plan = plan_of(3);

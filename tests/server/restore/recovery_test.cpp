@@ -15,7 +15,7 @@ using VerdictKind = RecoveryVerdict::Kind;
 struct Outage {
   Outage() {
     survivor.name = "n1";
-    survivor.last.index = Index(50);
+    survivor.last = {Term(5), Index(50)};
     survivor.state.cluster = ClusterId(5);
     survivor.membership = *engine::founding_membership("t", listed);
   }
@@ -54,6 +54,17 @@ TEST_CASE("a survivor refuses beside a leader, a quorum, a longer log or an earl
   CHECK(outage.verdict().kind == VerdictKind::refuse);
 }
 
+TEST_CASE("a survivor compares logs by their last term first") {
+  Outage outage;
+  outage.others.push_back({"s1", false, Presence::running, Index(60)});
+  outage.answers.push_back({"s1", {}, ClusterId(5)});
+  outage.answers.back().last = {Term(4), Index(60)};
+  CHECK(outage.verdict().kind == VerdictKind::proceed);
+  outage.others.back().index = Index(40);
+  outage.answers.back().last = {Term(6), Index(40)};
+  CHECK(outage.verdict().kind == VerdictKind::refuse);
+}
+
 TEST_CASE("a survivor waits while a process that it cannot query may complete a quorum") {
   Outage outage;
   outage.others[0].presence = Presence::unknown;
@@ -86,18 +97,23 @@ TEST_CASE("a backup location leads to its newest timeline, unless two have writt
     REQUIRE(archive::in_directory(place)->put(text_of(name), "log").has_value());
   };
   const auto place_of = [&](std::uint64_t timeline, std::uint64_t parent) {
-    return archive::continue_at(root, {}, TimelineId(timeline), {ClusterId(parent), TimelineId(parent)}, nullptr).value();
+    return archive::continue_at(root, {}, {ClusterId(timeline), TimelineId(timeline)}, {ClusterId(parent), TimelineId(parent)},
+                                nullptr)
+        .value();
   };
   CHECK(place_of(2, 1) == root);
   REQUIRE(archive::in_directory(root)->put(backup::claim_name({ClusterId(1), TimelineId(1)}), "claim").has_value());
   write_log(root, 10);
   CHECK(place_of(9, 8) == root);
+  CHECK(std::filesystem::exists(root + "/restored-as-cluster-9"));
   CHECK(archive::newest_location(root, {}) == root);
 
   CHECK(place_of(2, 1) == root + "/timeline-2");
   write_log(root + "/timeline-2", 20);
   CHECK(place_of(2, 1) == root + "/timeline-2");
+  CHECK_FALSE(std::filesystem::exists(root + "/timeline-2/restored-as-cluster-7"));
   CHECK(place_of(7, 1) == root);
+  CHECK(std::filesystem::exists(root + "/timeline-2/restored-as-cluster-7"));
   CHECK(place_of(3, 2) == root + "/timeline-3");
   CHECK(archive::newest_location(root + "/", {}) == root + "/timeline-3");
 

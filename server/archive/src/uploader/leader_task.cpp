@@ -87,8 +87,7 @@ void LeaderTask::order_snapshot() {
 Result<void> LeaderTask::begin(const Member::Now& now) {
   plan_ = first_.plan;
   if (!first_.parent.is_zero()) {
-    auto place =
-        archive::continue_at(plan_.to, plan_.endpoint, self_.timeline, {first_.parent_cluster, first_.parent}, &context_.over);
+    auto place = archive::continue_at(plan_.to, plan_.endpoint, self_, {first_.parent_cluster, first_.parent}, &context_.over);
     if (!place) return fail(place.error());
     status_.place = plan_.to = std::move(*place);
   }

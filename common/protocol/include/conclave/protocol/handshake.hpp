@@ -81,6 +81,8 @@ struct PeerWelcome {
   Term term{};
   ClusterId parent_cluster{};  ///< the cluster that the sender's was restored from and replaces; zero: none
   TimelineId parent_timeline{};
+  Term last_term{};  ///< of the last log entry; both are zero while the sender has a leader
+  Index last_index{};
   bool operator==(const PeerWelcome&) const = default;
 };
 

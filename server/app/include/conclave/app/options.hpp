@@ -49,6 +49,7 @@ struct Options {
   bool cluster_given = false;                  ///< --initial-cluster was given; without a list this member is alone
   bool members_given = false;                  ///< `initial_cluster` is the list of --members
   std::string restore_from;                    ///< with --members: the backup that a new cluster begins with; empty: none
+  std::vector<InitialMember> standby_members;  ///< spares and replicas, whose data prevents a new cluster
   InitialMember recover_from;                  ///< the survivor of a lost majority, with its peer address; no name: none
   std::string recovery_id;                     ///< a recovery happens once for each id
   bool realtime = false;                       ///< the threads that replicate have a real-time priority

@@ -14,6 +14,9 @@
 namespace conclave::archive {
 
 inline constexpr std::string_view successor_prefix = "successor-";
+/// With a cluster's id, names a file which says that this cluster was restored and has writes that the backup beside the file
+/// lacks.
+inline constexpr std::string_view restored_prefix = "restored-as-cluster-";
 
 /// The highest log index in the names of a backup's files; nothing: it has no files.
 [[nodiscard]] Result<std::optional<Index>> newest_index_in(Archive& archive);
@@ -22,10 +25,10 @@ inline constexpr std::string_view successor_prefix = "successor-";
 /// an earlier timeline went on writing beside its successor, so that only an operator can tell which one counts.
 [[nodiscard]] Result<std::string> newest_location(const std::string& location, const std::string& endpoint);
 
-/// Where the cluster with the timeline `self`, which replaces `parent`, keeps its backup. It becomes the successor if the newest
-/// backup at `location` is the parent's. If the location has nothing of either, the result is `location`. `over` as in
-/// open_archive().
-[[nodiscard]] Result<std::string> continue_at(const std::string& location, const std::string& endpoint, TimelineId self,
+/// Where the cluster `self`, which replaces `parent`, keeps its backup. It becomes the successor if the newest
+/// backup at `location` is the parent's. Otherwise the result is `location`, and another's backup there is marked as restored: it
+/// may be that of an earlier ancestor. `over` as in open_archive().
+[[nodiscard]] Result<std::string> continue_at(const std::string& location, const std::string& endpoint, const backup::History& self,
                                               const backup::History& parent, const std::atomic<bool>* over);
 
 }  // namespace conclave::archive

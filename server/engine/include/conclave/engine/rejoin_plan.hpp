@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <span>
 #include <string>
 #include <variant>
@@ -49,6 +50,10 @@ using Step = std::variant<Wait, Resume, Exit, Discard, SetAside>;
 /// `answers` are responses to inquiries that were sent after the directory was created. Discard and SetAside are safe whenever they
 /// are returned; the other steps assume that a peer has rejected this member.
 [[nodiscard]] rejoin::Step judge_directory(const OwnDirectory& own, std::span<const PeerAnswer> answers);
+
+/// The part of judge_directory() that also applies to a member with a leader: SetAside or Wait if a peer leads the cluster that
+/// has replaced this member's, else nothing.
+[[nodiscard]] std::optional<rejoin::Step> judge_succession(const OwnDirectory& own, std::span<const PeerAnswer> answers);
 
 /// The peers to probe: `listed`, the members that the directory knows, and the voters named in the previous `answers`.
 [[nodiscard]] std::vector<InitialMember> peers_to_ask(const OwnDirectory& own, std::span<const InitialMember> listed,

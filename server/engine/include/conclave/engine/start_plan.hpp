@@ -27,6 +27,7 @@ struct PeerAnswer {
   Term term{};
   ClusterId parent_cluster{};  ///< the cluster that the peer's was restored from and replaces; zero: none
   TimelineId parent_timeline{};
+  raft::EntryId last{};  ///< of the peer's log; zero while it has a leader
 };
 
 /// Whether the peer belongs to a cluster that was restored from this cluster and timeline, to replace it. A zero `timeline` is that
@@ -82,6 +83,8 @@ class StartPlan {
     bool restores = false;               ///< a new cluster begins with a backup
     /// Unlisted members that may have a cluster to join. They found none, but must be running and empty before one is founded.
     std::vector<InitialMember> contacts{};
+    /// Spares and replicas. Their silence is no obstacle to founding a cluster, but their data is.
+    std::vector<InitialMember> standbys{};
   };
   explicit StartPlan(Options options);
 
@@ -95,6 +98,7 @@ class StartPlan {
  private:
   [[nodiscard]] start::Step among_running(std::span<const PeerAnswer* const> running) const;
   [[nodiscard]] start::Step among_empty(std::span<const PeerAnswer> answers, const std::string& obstacle);
+  [[nodiscard]] bool has_say(const PeerAnswer& answer) const;
   [[nodiscard]] start::Step found(std::span<const PeerAnswer> answers) const;
   [[nodiscard]] start::Step join(const PeerAnswer& answer) const;
   void learn_peers(std::span<const PeerAnswer* const> running);

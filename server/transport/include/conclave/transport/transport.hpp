@@ -35,6 +35,7 @@ struct MemberNow {
   TimelineId timeline{};     ///< as applied; zero: none yet
   Revision restored_from{};  ///< zero: the cluster began empty
   engine::RequestLimits requests{0, 0};  ///< as RequestLimits::set_in() gives them
+  raft::EntryId last{};                  ///< of its log; zero while it has a leader
 };
 
 /// What a member without a data directory tells those who connect to it.
