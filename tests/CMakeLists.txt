@@ -16,6 +16,6 @@ set(conclaved "${bin}/conclaved")
 include(../cmake/idle.cmake)
 include(../cmake/tests.cmake)
 
-foreach(folder support common server clients ctl recipes examples cluster simulation fuzz bench project)
+foreach(folder support common server clients ctl recipes examples cluster kubernetes simulation fuzz bench project)
   add_subdirectory(${folder})
 endforeach()

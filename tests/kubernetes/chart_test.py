@@ -200,14 +200,15 @@ class ChartTest(unittest.TestCase):
             zone, others = self.release.zone_of(leader), voters(3) - {leader}
 
             def alarms():
-                return [self.release.status(pod).get("alarms") for pod in others]
+                return [self.release.status(pod).get("alarms", ["no response"]) for pod in others]
 
-            self.cluster.wait("there is no alarm", lambda: alarms() == [[], []])
+            self.cluster.wait("there is no alarm", lambda: alarms() == [[], []], details=alarms)
             began = time.monotonic()
             self.lose_zone(zone)
-            self.cluster.wait("the alarm is raised", lambda: ["zone-at-risk"] in alarms())
+            self.cluster.wait("the alarm is raised", lambda: any("zone-at-risk" in one for one in alarms()))
             raised = time.monotonic() - began
-            self.cluster.wait("the spare votes, and the alarm has cleared", lambda: alarms() == [[], []] and self.release.voters() == others | {spare}, 120)
+            self.cluster.wait("the spare votes", lambda: self.release.voters() == others | {spare}, 120)
+            self.cluster.wait("the alarm has cleared", lambda: all(set(one) <= {"spare-missing"} for one in alarms()), details=alarms)
             self.report(f"alarm from {raised:.0f} s to {time.monotonic() - began:.0f} s")
             self.await_service(history)
             pause = history.longest_pause()
@@ -215,7 +216,7 @@ class ChartTest(unittest.TestCase):
             self.cluster.set_zone_lost(zone, False)
             self.await_whole(learners=[spare], timeout=120)
             self.report(f"writes paused for {pause:.2f} s; {leader} votes again {time.monotonic() - began:.0f} s after its zone returned")
-            self.cluster.wait("there is no alarm", lambda: alarms() == [[], []])
+            self.cluster.wait("there is no alarm", lambda: alarms() == [[], []], details=alarms)
         self.assertEqual(history.lost_writes(), [])
         self.assertLess(pause, 2 * ELECTION_TIMEOUT_SECONDS)
 

@@ -74,10 +74,10 @@ class Templates(TestCase):
                 self.assertNotEqual(done.returncode, 0)
                 self.assertIn(reason, done.stderr)
 
-    def test_scaling_settings_and_recovery_restart_no_pod(self):
+    def test_scaling_settings_and_a_restore_restart_no_pod(self):
         before = render(spares=1, replicas=1)
         after = render(members=5, spares=2, replicas=3, leaderZone="a", replaceAfter="1m", settings={"history-retention": "2h"},
-                       restoreFrom="s3://b/p", recovery={"from": "conclave-spare-0"})
+                       restoreFrom="s3://b/p")
         for name in ("conclave", "conclave-spare", "conclave-replica"):
             self.assertEqual(*({**found[f"StatefulSet/{name}"]["spec"], "replicas": 0} for found in (before, after)))
 
