@@ -58,7 +58,8 @@ Result<void> add_to_cluster(Session& session, Ask::MemberAdd member) {
 std::string when_caught_up(Session& session, const Ask::MemberAdd& added) {
   Member member{.name = added.name, .peer_address = {}, .client_address = {}, .standby = added.standby, .replica = added.replica};
   if (const auto list = session.client().members(session.call())) {
-    if (const auto found = std::ranges::find(list->members, added.name, &Member::name); found != list->members.end()) member = *found;
+    if (const auto found = std::ranges::find(list->members, added.name, &Member::name); found != list->members.end())
+      member = *found;
   }
   const std::string role = member.replica ? "read replica" : member.standby ? "spare" : "voter";
   return "it becomes a " + role + " once it has caught up with the leader";
@@ -98,7 +99,8 @@ int run_member_replace(Session& session, const std::string& name) {
                  name.c_str(), wanted.peer_address.c_str(), role);
     return report(added.error());
   }
-  return report_done(session, {}, name + " was replaced; start it with an empty data directory; " + when_caught_up(session, wanted));
+  return report_done(session, {},
+                     name + " was replaced; start it with an empty data directory; " + when_caught_up(session, wanted));
 }
 
 }  // namespace

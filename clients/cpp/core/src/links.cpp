@@ -15,6 +15,7 @@ constexpr Duration abandoned_max = seconds(3);
 constexpr Duration second_try_after = milliseconds(250);  // a member that is slower is not waited for alone
 constexpr Duration outage_told_after = seconds(1);        // a change of leader or a restart is none
 constexpr Duration same_address_again_after = milliseconds(500);
+constexpr Duration revision_asked_every = milliseconds(50);
 constexpr Duration zone_awaited_for = milliseconds(250);
 constexpr Duration leader_wanted_for = seconds(5);
 constexpr std::size_t attempts_max = 8;
@@ -31,7 +32,7 @@ std::optional<LinkId> Links::serving() const { return main_ ? std::optional(main
 std::optional<LinkId> Links::retired() const { return retired_ ? std::optional(retired_->id) : std::nullopt; }
 
 void Links::start(const std::string& endpoint, MemberId target) {
-  attempts_.push_back({LinkId(next_link_++), endpoint, target, shared_.now});
+  attempts_.push_back({LinkId(next_link_++), endpoint, target, shared_.now, revision_});
   shared_.act(Connect{attempts_.back().id, endpoint});
 }
 
@@ -75,7 +76,7 @@ std::optional<Links::Link>* Links::find(LinkId id) {
   return nullptr;
 }
 
-const Links::Attempt* Links::find_attempt(LinkId id) const {
+Links::Attempt* Links::find_attempt(LinkId id) {
   const auto found = std::ranges::find(attempts_, id, &Attempt::id);
   return found == attempts_.end() ? nullptr : &*found;
 }
@@ -180,6 +181,7 @@ void Links::forget_cluster() {
   foreign_.clear();
   learn({});
   leader_ = MemberId();
+  revision_ = Revision();
   failures_ = 0;
   next_attempt_ = shared_.now;
   drop_attempts();
@@ -257,6 +259,8 @@ void Links::check_attempts() {
       cut(attempt.id, {Errc::not_sent, attempt.endpoint + " did not respond within the connect timeout"});
     else if (main_ && attempt.target.is_zero() && !is_due(stalled_from()))
       drop_attempt(attempt.id);
+    else if (is_due(attempt.ask_at))
+      ask_revision(*find_attempt(attempt.id));
   }
 }
 
@@ -388,12 +392,15 @@ void Links::on_control_frame(LinkId id, const protocol::Frame& frame) {
       return cut(id, why ? *why : why.error());
     }
     case protocol::FrameKind::server_hello: return on_hello(id, frame);
+    case protocol::FrameKind::reply:
+      if (Attempt* const attempt = find_attempt(id)) on_attempt_reply(*attempt, frame);
+      return;
     default: return;
   }
 }
 
 void Links::on_hello(LinkId id, const protocol::Frame& frame) {
-  const Attempt* const attempt = find_attempt(id);
+  Attempt* const attempt = find_attempt(id);
   const std::string endpoint = attempt != nullptr ? attempt->endpoint : (*find(id))->endpoint;
   const auto hello = protocol::decode_server_hello(frame.payload);
   if (!hello) return cut(id, hello.error());
@@ -410,7 +417,28 @@ void Links::on_hello(LinkId id, const protocol::Frame& frame) {
   if (hello->request_bytes_max != 0) shared_.request_bytes_max = hello->request_bytes_max;
   if (attempt == nullptr) return;  // a hello is repeated only to name the timeline or a new limit
   if (!is_better(*attempt, *hello)) return cut(id, {Errc::no_leader, endpoint + " is no better than the member that serves"});
-  take_over(Attempt(*attempt), *hello);
+  if (!main_ || is_due(stalled_from()) || !is_in_zone(attempt->target)) return take_over(Attempt(*attempt), *hello);
+  attempt->hello = *hello;
+  ask_revision(*attempt);
+}
+
+/// A new replica accepts clients long before it has caught up. Its watches would report old events as new ones, and its local reads
+/// would go back in time. The status needs no login, and even a refusal has the revision in its header.
+void Links::ask_revision(Attempt& attempt) {
+  attempt.ask_at.reset();
+  shared_.act(Send{attempt.id, shared_.encoder.ask(shared_.next_wire_id(), Ask{Ask::Status{}})});
+}
+
+void Links::on_attempt_reply(Attempt& attempt, const protocol::Frame& frame) {
+  if (!attempt.hello) return;
+  const auto reply = decode_reply(frame);
+  if (!reply) return cut(attempt.id, reply.error());
+  if (reply->header.revision < attempt.needed) {
+    attempt.ask_at = shared_.now + revision_asked_every;
+    return;
+  }
+  const protocol::ServerHello hello = *attempt.hello;
+  take_over(Attempt(attempt), hello);
 }
 
 /// A stale name may lead to another member than the one it stands for.
@@ -497,7 +525,10 @@ std::optional<Instant> Links::next_deadline() const {
   if (retired_) consider(retired_->until);
   if (useless_since_ && !outage_told_) consider(*useless_since_ + outage_told_after);
   if (zone_deadline_ && *zone_deadline_ > shared_.now) consider(*zone_deadline_);
-  for (const Attempt& attempt : attempts_) consider(attempt.since + shared_.options.connect_timeout);
+  for (const Attempt& attempt : attempts_) {
+    consider(attempt.since + shared_.options.connect_timeout);
+    if (attempt.ask_at) consider(*attempt.ask_at);
+  }
   for (const std::optional<Link>* link : {&main_, &retired_}) {
     if (!*link) continue;
     consider(next_ping(**link));

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <map>
 #include <optional>
@@ -47,6 +48,8 @@ class Links {
   void learn(const std::vector<Member>& members);
   /// The serving member says who leads; zero: nobody that it knows of.
   void on_leader(MemberId leader);
+  /// The serving member has reached this revision.
+  void on_revision(Revision revision) { revision_ = std::max(revision_, revision); }
   /// A request was refused that only the leader carries out: for a while the leader is preferred to the zone.
   void want_leader();
   /// Whether responses are due on the serving link.
@@ -80,12 +83,15 @@ class Links {
   [[nodiscard]] std::uint64_t features() const { return main_ ? main_->features : 0; }
 
  private:
-  /// A connection whose member has not said hello yet.
+  /// A connection that does not serve yet.
   struct Attempt {
     LinkId id;
     std::string endpoint;
     MemberId target;  ///< the better member that it is made for; zero: any member that works
     Instant since;
+    Revision needed;                                ///< a member of the zone takes over only when it has reached this
+    std::optional<protocol::ServerHello> hello{};  ///< set while it is asked for its revision
+    std::optional<Instant> ask_at{};
   };
   struct Link {
     LinkId id;
@@ -103,7 +109,7 @@ class Links {
 
   void start(const std::string& endpoint, MemberId target);
   [[nodiscard]] std::optional<Link>* find(LinkId id);
-  [[nodiscard]] const Attempt* find_attempt(LinkId id) const;
+  [[nodiscard]] Attempt* find_attempt(LinkId id);
   void drop_attempt(LinkId id);
   void drop_attempts();
   void allow_for_own_pause();
@@ -130,6 +136,8 @@ class Links {
   [[nodiscard]] MemberId better_member();
   void move_if_useful();
   void on_hello(LinkId id, const protocol::Frame& frame);
+  void ask_revision(Attempt& attempt);
+  void on_attempt_reply(Attempt& attempt, const protocol::Frame& frame);
   [[nodiscard]] bool is_better(const Attempt& attempt, const protocol::ServerHello& hello) const;
   void take_over(const Attempt& attempt, const protocol::ServerHello& hello);
   void note_use(bool of_use);
@@ -155,6 +163,7 @@ class Links {
   Instant leader_wanted_until_{};
   std::optional<Instant> zone_deadline_;  ///< of looks_for_zone()
   MemberId leader_;
+  Revision revision_;  ///< the highest that a serving member has named
   std::map<MemberId, std::string> addresses_;
   std::vector<MemberId> zone_members_;         ///< of the preferred zone, with an address
   std::map<MemberId, Instant> avoided_until_;  ///< members that have failed lately: the client does not move to them

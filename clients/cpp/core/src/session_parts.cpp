@@ -208,7 +208,10 @@ void SessionCore::Parts::on_reply(LinkId link, const protocol::Frame& frame) {
     return follow_link_news();
   }
   if (auto* answer = std::get_if<Reply>(&reply->body)) shared.home.take_off(*answer);
-  if (links.serving() == link) links.on_leader(reply->header.leader);
+  if (links.serving() == link) {
+    links.on_leader(reply->header.leader);
+    links.on_revision(reply->header.revision);
+  }
   if (const auto request = internal_requests.find(frame.id); request != internal_requests.end()) {
     InternalRequest mine = std::move(request->second);
     internal_requests.erase(request);

@@ -23,6 +23,7 @@ struct InZones : Bench {
   }
   void arrive(std::uint64_t member) {
     hello(member, 1);
+    if (member == 2) answer_put(last("status").id);  // only the revision in the header counts
     list_members();
   }
   void get() {
@@ -80,6 +81,29 @@ TEST_CASE("the client does not move to a member of the zone that has no leader, 
   SECTION("another member") { bench.hello(3, 1); }
   CHECK(bench.serving_member() == 1);
   CHECK(bench.is_closed(bench.link));
+}
+
+TEST_CASE("a member of the zone serves only once it has reached the revision that the client has seen") {
+  InZones bench;
+  const LinkId first = bench.link;
+  bench.list_members();  // at revision 5
+  bench.hello(2, 1);
+  const LinkId behind = bench.link;
+  bench.answer_put(bench.last("status").id, 4);
+  bench.core.watch({Keys::all()}, bench.now);
+  bench.run(milliseconds(300));
+  CHECK(bench.last("watch").link == first);
+  REQUIRE(bench.count("status") == 2);
+  SECTION("it catches up") {
+    bench.answer_put(bench.last("status").id, 5);
+    CHECK(bench.serving_member() == 2);
+  }
+  SECTION("it stays behind") {
+    bench.answer_put(bench.last("status").id, 4);
+    bench.idle(first, seconds(2));
+    CHECK(bench.is_closed(behind));
+    CHECK(bench.serving_member() == 1);
+  }
 }
 
 TEST_CASE("a watch leaves the zone when its member fails and comes back with it, without a gap") {

@@ -14,7 +14,7 @@ namespace conclave::command_line {
 
 struct Setting {
   std::vector<std::string> values;
-  std::string place;  ///< "FILE:LINE: NAME", for messages
+  std::string place;            ///< "FILE:LINE: NAME", for messages
   bool is_string_list = false;  ///< a TOML array of strings, which may be empty
 };
 /// Keyed by flag name, without dashes.
