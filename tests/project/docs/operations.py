@@ -113,9 +113,10 @@ def run_page(site):
     site.shut_down("n2")
     moved = site.commands["n2"].replace("--listen-peer 10.0.0.2", "--listen-peer 10.0.0.9").replace("advertise-peer 10.0.0.2", "advertise-peer 10.0.0.9")
     site.boot("n2", moved)
-    wait_for("n2 follows", lambda: site.shell("conclavectl --endpoints 10.0.0.2:7400 get greeting --print-value-only") == "hello\n")
-    if "n4" in site.shell("conclavectl status | grep leader"):
-        site.shell("conclavectl move-leader")
+    wait_for("n2 follows", lambda: site.shell("conclavectl --endpoints 10.0.0.2:7400 get greeting --print-value-only || true") == "hello\n")
+    # n2 may have handed over to n4, which is to be removed.
+    lead_n1 = """conclavectl move-leader n1 >&2; conclavectl status | awk '$4 == "leader" {print $2}'"""
+    wait_for("n1 leads", lambda: site.shell(lead_n1) == "n1\n")
     site.run("conclavectl --endpoints 10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400 member remove n4")
     wait_for("n4 ends", lambda: not site["n4"].runs())
     site.run("conclavectl move-leader")
