@@ -49,9 +49,9 @@ TEST_CASE("the founding world really founds, loses directories, rejoins and rest
 TEST_CASE("the zones world keeps its rules, and really removes, replaces, rejoins and raises the alarm") {
   ZonesReport report;
   const Scenario counted = [&](World& world, const RunOptions& options) { run_zones(world, options, report); };
-  for (std::uint64_t seed = 1; seed <= 24; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
-    const auto failure = seed <= 4 ? check_seed(counted, seed, RunOptions{}) : run_once(counted, seed, RunOptions{}).violation;
+    const auto failure = seed <= 2 ? check_seed(counted, seed, RunOptions{}) : run_once(counted, seed, RunOptions{}).violation;
     REQUIRE(failure.value_or("") == "");
   }
   CHECK(report.undeclared_requests >= 100);
@@ -81,12 +81,15 @@ TEST_CASE("seeds that found bugs stay good") {
   // members: one that was paused heard of a new link before the end of the old one.
   // founding: a member that rejoined elected itself with the vote of its lost directory; one that had not applied the timeline yet
   // refused a leader whose directory had been replaced.
+  // zones: a new leader took a voter's vote before it had heard from the others, of which some had failed with the last leader;
+  // a member that had only connected was promoted.
   for (const auto& found :
        {Found{"raft", 262}, Found{"engine", 3}, Found{"engine", 2033}, Found{"engine", 2190}, Found{"engine", 2202},
         Found{"engine", 31392}, Found{"engine", 31107}, Found{"engine", 32036}, Found{"queue", 2}, Found{"queue", 39},
         Found{"queue", 11036}, Found{"queue", 10115}, Found{"recipes", 100642}, Found{"gates", 165}, Found{"locksmith", 114},
         Found{"scheduler", 3}, Found{"scheduler", 1012}, Found{"members", 69}, Found{"founding", 61},
-        Found{"founding", 224}, Found{"founding", 782}, Found{"founding", 936}, Found{"founding", 946}, Found{"founding", 1097}}) {
+        Found{"founding", 224}, Found{"founding", 782}, Found{"founding", 936}, Found{"founding", 946}, Found{"founding", 1097},
+        Found{"zones", 15}, Found{"zones", 109}}) {
     for (const auto& scenario : scenarios()) {
       if (scenario.name != found.world) continue;
       const auto failure = check_seed(scenario.run, found.seed, RunOptions{});

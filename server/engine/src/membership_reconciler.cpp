@@ -109,6 +109,8 @@ ClusterSeen MembershipReconciler::seen() const {
   const raft::Status raft = context_.core.status();
   const bool changing = !context_.core.membership_committed() || !context_.core.is_term_committed() || membership.is_joint();
   ClusterSeen cluster{context_.config.self, changing, membership.settings, {}, leading_, short_of_voters_};
+  // Raft counts every peer as active for the first election timeout of a term.
+  cluster.just_elected = leading_ <= 2 * context_.config.election_timeout;
   for (const raft::Member& member : membership.members) {
     MemberSeen one{member.id, member.name, is_voter(membership, member.id), member.standby};
     one.replica = member.replica;
@@ -127,6 +129,7 @@ ClusterSeen MembershipReconciler::seen() const {
       one.steady = peer_state->second.steady;
       const auto peer = std::ranges::find(raft.peers, member.id, &raft::PeerStatus::id);
       one.behind = raft.last.minus(peer == raft.peers.end() ? Index() : std::min(peer->match, raft.last));
+      one.unconfirmed = one.behind == raft.last.value();
     }
     cluster.members.push_back(std::move(one));
   }

@@ -35,4 +35,7 @@ CONCLAVE_PLANTED_BUG(promote_replica);
 /// An undeclared voter is removed although the remaining voters that respond are no majority.
 CONCLAVE_PLANTED_BUG(remove_before_quorum);
 
+/// A new leader changes the voters before it knows which of them respond.
+CONCLAVE_PLANTED_BUG(presume_alive);
+
 }  // namespace conclave::engine::mutants

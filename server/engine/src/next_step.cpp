@@ -215,7 +215,13 @@ NextStep next_step(const ClusterSeen& seen) {
   const bool waits = about_silence && !has_declaration(seen.wanted);
   const std::array steps{about_silence.value_or(NextStep{}),       undeclared_learner(seen), waits ? NextStep{} : voter_count(seen),
                          waits ? NextStep{} : better_voters(seen), better_leader(seen),      remark(seen)};
-  if (const auto* const change = std::ranges::find_if(steps, has_change); change != steps.end()) return *change;
+  if (const auto* const change = std::ranges::find_if(steps, has_change); change != steps.end()) {
+    // Whatever took the last leader may have taken others too, and their connections stay open for a while.
+    const auto unheard =
+        std::ranges::find_if(seen.members, [](const MemberSeen& member) { return member.answers && member.unconfirmed; });
+    if (!seen.just_elected || unheard == seen.members.end() || mutants::presume_alive) return *change;
+    return {{}, "the new leader waits to hear from " + unheard->name};
+  }
   const auto* const said = std::ranges::find_if(steps, [](const NextStep& step) { return !step.text.empty(); });
   return said == steps.end() ? NextStep{} : *said;
 }

@@ -12,7 +12,9 @@ namespace conclave::engine {
 /// A member that lacks no more entries than this can vote or lead: under load some are always on their way.
 inline constexpr std::uint64_t behind_max = 1000;
 
-[[nodiscard]] inline bool is_caught_up(const MemberSeen& member) { return member.answers && member.behind <= behind_max; }
+[[nodiscard]] inline bool is_caught_up(const MemberSeen& member) {
+  return member.answers && !member.unconfirmed && member.behind <= behind_max;
+}
 /// Whether `member` is a learner whose role allows it to vote.
 [[nodiscard]] bool may_be_promoted(const ClusterSeen& seen, const MemberSeen& member);
 /// The number of voters in the zone of `member`, not counting `member` and `leaving`. Zero if the zone is unknown.

@@ -32,6 +32,8 @@ MemberSeen member_of(const std::string& line, std::uint64_t number) {
       member.never_leads = true;
     } else if (what == "disk-low") {
       member.disk_low = true;
+    } else if (what == "unconfirmed") {
+      member.unconfirmed = true;
     } else if (what == "votes") {
       member.votes = true;
     } else if (what == "spare") {
@@ -93,6 +95,7 @@ std::string see(const Command& command) {
   seen.wanted.voters = static_cast<std::uint32_t>(command.number_or("voters", 0));
   seen.wanted.spares = static_cast<std::uint32_t>(command.number_or("spares", 0));
   seen.leading = seconds(command.number_or("leading", 3600));
+  seen.just_elected = seen.leading <= seconds(2);
   seen.short_of_voters = seconds(command.number_or("short-for", 0));
   std::istringstream lines(command.input);
   for (std::string line; std::getline(lines, line);)

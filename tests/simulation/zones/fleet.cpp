@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "conclave/engine/member_id.hpp"
+#include "conclave/engine/rejoin_plan.hpp"
 #include "conclave/raft/membership_change.hpp"
 
 namespace conclave::sim::zones {
@@ -109,7 +110,11 @@ void Fleet::poll() {
     for (Host& host : hosts_) {
       const Endpoint from = host.node->id().value();
       const bool reaches = !network.is_cut(from, leader->id().value()) && !network.is_cut(leader->id().value(), from);
-      if (host.deployed && host.powered && host.node->is_gone() && reaches && prng_.chance(1, 2)) seek_place(host, *leader);
+      if (!host.deployed || !host.powered || !reaches || prng_.chance(1, 2)) continue;
+      if (host.node->is_gone())
+        seek_place(host, *leader);
+      else if (host.node->is_up() && !host.node->is_paused() && !host.node->engine()->core().leader())
+        check_directory(host, *leader);
     }
   }
   cluster_.shared().world.after(prng_.between(milliseconds(50), milliseconds(400)), "hosts", [this] { poll(); });
@@ -130,6 +135,31 @@ void Fleet::seek_place(Host& host, const EngineNode& leader) {
   } else if (!host.broken && !raft::is_voter(now, record->id)) {
     join(host, core);
   }
+}
+
+/// A removed member whose log ends with a membership that was never committed takes that for the newest, so no peer can tell it.
+void Fleet::check_directory(Host& host, const EngineNode& leader) {
+  const EngineNode& node = *host.node;
+  const raft::Core& own_core = node.engine()->core();
+  const raft::Core& core = leader.engine()->core();
+  const raft::Member* record = find_member(core.membership(), node.id());
+  if (core.membership().settings.members.empty()) {  // then it is the operator who starts it anew
+    if (record == nullptr && core.term() >= own_core.term()) host.node->leave();
+    return;
+  }
+  engine::OwnDirectory own{host.name, node.id(), node.config().incarnation, node.config().cluster, node.engine()->timeline().id};
+  own.term = own_core.term();
+  own.membership_index = node.knows_members_since();
+  own.has_declaration = !own_core.membership().settings.members.empty();
+  engine::PeerAnswer answer{leader.config().name, {}, leader.config().cluster, leader.engine()->timeline().id};
+  answer.incarnation = leader.config().incarnation;
+  answer.known_incarnation = record == nullptr ? Incarnation() : record->incarnation;
+  answer.membership_index = core.membership_index();
+  answer.report = engine::report_to(node.id(), core.membership(), true, false);
+  answer.term = core.term();
+  const engine::rejoin::Step step = engine::judge_directory(own, std::span(&answer, 1));
+  if (std::holds_alternative<engine::rejoin::Discard>(step) || std::holds_alternative<engine::rejoin::SetAside>(step))
+    host.node->leave();
 }
 
 void Fleet::join(Host& host, const raft::Core& leader) {

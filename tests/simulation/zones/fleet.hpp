@@ -54,6 +54,7 @@ class Fleet {
  private:
   void poll();
   void seek_place(Host& host, const EngineNode& leader);
+  void check_directory(Host& host, const EngineNode& leader);
   void join(Host& host, const raft::Core& leader);
 
   EngineCluster& cluster_;

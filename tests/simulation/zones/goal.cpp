@@ -22,7 +22,6 @@ std::string wrong_member(const Fleet& fleet, const raft::Membership& now) {
                       : host.deployed               ? host.flags
                                                     : Role::none;
     const bool votes = raft::is_voter(now, host.node->id());
-    if (record == nullptr && !host.node->is_gone()) return host.name + " was removed and does not know it";
     if (role == Role::none && record != nullptr && !votes) return host.name + " is not declared and still a member";
     if ((role == Role::none && !votes) || host.broken) continue;
     const engine::Config& config = host.node->config();

@@ -123,13 +123,10 @@ void StepOracle::judge_lost_vote(const Step& step, const raft::Member& member) {
   const bool spreads = crowds && step.after.voters.size() == step.before.voters.size() && raft::is_member(step.after, member.id);
   check(declared != Role::voter || spreads || !is_surely_ready(step, member.id), step,
         member.name + " loses its vote although it is declared and responds");
-  if (declared != Role::none) return;
-  ++report_.undeclared_removed;
-  if (!is_surely_ready(step, member.id) || step.after.voters.size() >= step.before.voters.size()) return;
-  for (const raft::Member& other : step.after.members) {
-    const bool waits = declared_role(settings, other.name) == Role::voter && !has_vote(step.after, other.id);
-    check(!waits || !is_surely_ready(step, other.id), step, member.name + " is removed before " + other.name + " is promoted");
-  }
+  check(
+      step.after.voters.size() >= std::min(settings.members.size(), step.before.voters.size()) || !is_surely_ready(step, member.id),
+      step, member.name + " loses its vote before another member has got one");
+  if (declared == Role::none) ++report_.undeclared_removed;
 }
 
 void StepOracle::judge_majority(const Step& step) const {

@@ -15,6 +15,8 @@ namespace {
 
 constexpr Duration sample_interval = milliseconds(250);
 constexpr Duration goal_within = seconds(120);
+/// A member of the leader zone whose disk has stalled declines to lead for so long.
+constexpr Duration unfit_after_stall = std::chrono::minutes(5);
 /// Time enough for a spare to replace a voter, even after the ten seconds in which the leader suspects a partition.
 constexpr Duration long_outage = seconds(20);
 
@@ -91,6 +93,11 @@ class ZonesWorld {
     world_.run_until(end + swarm_.fault_lasts_max);
     world_.run_until(std::max(world_.now(), outages_end_));
     cluster_.heal();
+    // The storm has lost and reordered news of members, such as of a disk that has room again. A real connection that loses
+    // something breaks, and the next one begins with the news.
+    pass(swarm_.network.late_max);
+    for (const Endpoint one : cluster_.nodes())
+      for (const Endpoint other : cluster_.nodes()) cluster_.close_link(one, other);
     world_.after(seconds(5), "sample", [this] { sample(); });
   }
 
@@ -136,8 +143,10 @@ class ZonesWorld {
     if (lost_directories_.empty()) planner_.change();
   }
 
-  /// A zone, or one or two members.
+  /// The leader, a zone, or one or two members.
   [[nodiscard]] Hosts draw_victims() {
+    const EngineNode* leader = fleet_.settled_leader();
+    if (leader != nullptr && draws_.chance(1, 4)) return {&fleet_.host(leader->config().name)};
     const std::string zone = draws_.chance(1, 2) ? fleet_.any_zone() : "";
     Hosts victims;
     for (Host& host : fleet_.hosts())
@@ -188,8 +197,9 @@ class ZonesWorld {
     }
   }
 
-  /// By the membership of the member that knows the newest one.
+  /// The leader's, if there is one.
   [[nodiscard]] const raft::Membership& newest_membership() const {
+    if (const EngineNode* leader = fleet_.settled_leader()) return leader->engine()->core().membership();
     const raft::Core* newest = nullptr;
     for (const Host& host : fleet_.hosts()) {
       if (!host.node->is_up()) continue;
@@ -217,7 +227,7 @@ class ZonesWorld {
 
   /// Waits until the cluster is as wanted and has kept its leader and its membership for `quiet`.
   void await_goal(Duration quiet) {
-    const Instant bound = world_.now() + goal_within;
+    const Instant bound = world_.now() + goal_within + (storm_ ? unfit_after_stall : Duration{});
     std::pair<Term, Index> state;
     for (Instant since = world_.now(); world_.now() - since < quiet; pass(sample_interval)) {
       const std::string left = distance_to_goal(fleet_, planner_);
@@ -241,6 +251,9 @@ class ZonesWorld {
   }
 
   void finish() {
+    const raft::Membership members = newest_membership();
+    for (Host& host : fleet_.hosts())
+      if (!raft::is_member(members, host.node->id())) host.node->leave();
     cluster_.prove_life();
     const Instant bound = world_.now() + seconds(60);
     while (!cluster_.converged()) {

@@ -27,6 +27,7 @@ struct MemberSeen {
   bool replica = false;
   bool never_leads = false;
   bool disk_low = false;
+  bool unconfirmed = false;  ///< it has acknowledged no entry to this leader, so `answers` may only mean that it is connected
   std::string zone{};  ///< empty: unknown
 };
 
@@ -37,6 +38,7 @@ struct ClusterSeen {
   std::vector<MemberSeen> members;
   Duration leading{};          ///< since the leader was elected
   Duration short_of_voters{};  ///< how long there have been fewer voters than wanted
+  bool just_elected = false;   ///< the leader cannot have noticed yet that a connected member is silent
 };
 
 /// The spare replaces a voter, which is removed from the cluster.
