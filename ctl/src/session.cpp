@@ -21,6 +21,15 @@ const char* heading_of(ClientNews::Kind kind) {
   return "";
 }
 
+Result<Client> open_one_endpoint(ClientOptions one, const std::string& endpoint, bool fail_fast) {
+  one.endpoints = {endpoint};
+  one.follow_leader = false;
+  one.zone.clear();
+  one.exactly_once = false;
+  one.fail_fast = fail_fast;
+  return Client::open(std::move(one));
+}
+
 }  // namespace
 
 std::chrono::milliseconds Session::timeout_of_first(std::optional<std::chrono::milliseconds> wait) const {
@@ -54,13 +63,14 @@ Client& Session::client() {
 }
 
 Result<Client> Session::client_of(const std::string& endpoint, bool fail_fast) const {
-  ClientOptions one = options();
-  one.endpoints = {endpoint};
-  one.follow_leader = false;
-  one.zone.clear();
-  one.exactly_once = false;
-  one.fail_fast = fail_fast;
-  return Client::open(std::move(one));
+  return open_one_endpoint(options(), endpoint, fail_fast);
+}
+
+Result<Client> Session::anonymous_client_of(const std::string& endpoint) const {
+  ClientOptions anonymous = options_;
+  anonymous.user.clear();
+  anonymous.password_file.clear();
+  return open_one_endpoint(std::move(anonymous), endpoint, false);
 }
 
 int report(const Error& error) {

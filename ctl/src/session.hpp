@@ -45,6 +45,8 @@ class Session {
   [[nodiscard]] Result<Client> another_client() const { return Client::open(options()); }
   /// A client that asks just this member.
   [[nodiscard]] Result<Client> client_of(const std::string& endpoint, bool fail_fast = false) const;
+  /// The same, but it does not log in.
+  [[nodiscard]] Result<Client> anonymous_client_of(const std::string& endpoint) const;
   /// To be called before the client is made by verbs that go on trying: they say once when no member can be reached, and when that
   /// is over. Others end with the reason.
   void go_on_trying() { goes_on_ = true; }

@@ -30,7 +30,7 @@ int for_each_endpoint(Session& session, const std::vector<std::string>& endpoint
   for (const std::string& endpoint : endpoints) {
     auto client = session.client_of(endpoint);
     if (!client) return report(client.error());
-    const Result<Answer<T>> answer = ask(*client);
+    const Result<Answer<T>> answer = ask(*client, endpoint);
     if (answer) {
       use(endpoint, *answer);
       continue;
@@ -60,6 +60,20 @@ void learn_members(const Session& session, Client& client, const Status& status,
   if (all.members.contains(status.member) && status.leader != status.member) return;
   if (const auto list = client.members(session.call()))
     for (const Member& member : list->members) all.members[member.id] = member;
+}
+
+/// A login needs a quorum, and the status matters most when there is none. A member without a leader is therefore asked again
+/// without the user.
+Result<Answer<Status>> ask_status(const Session& session, Client& client, const std::string& endpoint, StatusReport& all) {
+  auto status = client.status(session.call());
+  if (status) learn_members(session, client, *status, all);
+  if (status || session.flags().user.empty() || status.error().code == Errc::unauthenticated) return status;
+  auto anonymous = session.anonymous_client_of(endpoint);
+  if (!anonymous) return status;
+  // The endpoint may simply be down, and has had a whole timeout already.
+  auto own = anonymous->status({std::min<std::chrono::milliseconds>(session.timeout(), std::chrono::seconds(2)), {}});
+  if (own && own->leader.is_zero()) return own;
+  return status;
 }
 
 Json status_json(const StatusReport& all, const std::string& endpoint, const Status& status) {
@@ -159,11 +173,7 @@ int run_status(Session& session, bool whole_cluster) {
   StatusReport all;
   const int code = for_each_endpoint<Status>(
       session, *endpoints,
-      [&](Client& client) {
-        auto status = client.status(session.call());
-        if (status) learn_members(session, client, *status, all);
-        return status;
-      },
+      [&](Client& client, const std::string& endpoint) { return ask_status(session, client, endpoint, all); },
       [&](const std::string& endpoint, const Status& status) { all.answers.emplace_back(endpoint, status); });
   if (!session.flags().zone.empty() && !all.answers.empty()) {
     if (const auto status = session.client().status(session.call())) all.serving = static_cast<const Status&>(*status);
@@ -183,7 +193,7 @@ int run_hash(Session& session) {
   Json list = Json::array();
   std::vector<std::vector<std::string>> rows = {{"ENDPOINT", "APPLIED", "REVISION", "HASH"}};
   const int code = for_each_endpoint<StateHash>(
-      session, session.endpoints(), [&](Client& client) { return client.hash(session.call()); },
+      session, session.endpoints(), [&](Client& client, const std::string&) { return client.hash(session.call()); },
       [&](const std::string& endpoint, const Answer<StateHash>& hash) {
         list.push_back(
             {{"endpoint", endpoint}, {"applied", hash.applied.value()}, {"revision", hash.revision.value()}, {"hash", hash.hash}});

@@ -55,6 +55,17 @@ class RootUserTest(TestCase):
             self.assertNotIn(OFF, member.log())
             self.assertNotIn("horse", member.log())
 
+    def test_status_with_a_login_explains_a_lost_majority(self):
+        password = self.password_file("password", b"secret")
+        group = self.group(password)
+        members = [group.add(name) for name in ("n1", "n2")]
+        group.flags += ["--members", group.member_list()]
+        group.start()
+        self.await_ready_and_never_open(*members)
+        group.kill("n2")
+        status = ["--user", "root", "--password-file", password, "--timeout", "1s", "status"]
+        wait_for("status says why", lambda: "no leader: writes" in group.ctl(*status, endpoints=members[0].endpoint, code=None).stdout)
+
     def test_neither_a_restart_nor_a_restore_undoes_what_an_operator_has_set(self):
         first, second = self.password_file("first", b"first\n"), self.password_file("second", b"second\n")
         root = ["--user", "root", "--password-file", first]
@@ -79,6 +90,19 @@ class RootUserTest(TestCase):
         self.await_ready_and_never_open(member)
         restored.ctl(*root, "put", "k", "v")
         self.assertIn("authentication failed", restored.ctl("--user", "root", "--password-file", second, "get", "k", code=1).stderr)
+
+    def test_a_cluster_that_is_restored_from_a_new_one_gets_root(self):
+        source = self.group("")
+        source.add("n1").start()
+        source.await_ready()
+        source.ctl("snapshot", "save", self.folder / "snapshot")
+        source.kill()
+        group = self.group(self.password_file("password", b"pw\n"))
+        member = group.add("n1", "--restore-from", self.folder / "snapshot")
+        group.flags += ["--members", group.member_list()]
+        member.start()
+        self.await_ready_and_never_open(member)
+        self.assertGreater(member.metrics()["conclave_revision"], 10 ** 9)
 
     def test_a_cluster_with_keys_stays_open_and_says_so(self):
         group = self.group("")
