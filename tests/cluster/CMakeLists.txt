@@ -21,6 +21,13 @@ endforeach()
 set_tests_properties(members_grow members_heal members_calm PROPERTIES RUN_SERIAL ON)
 conclave_script_test(members_listed members/listed.py TIMEOUT 900 COST 100 ARGS "${bin}")
 
+# Zones, replicas, declared members, and what a member needs in a container.
+file(GLOB scripts CONFIGURE_DEPENDS zones/*_test.py)
+foreach(script IN LISTS scripts)
+  string(REGEX REPLACE ".*/(.*)_test.py$" "\\1" part "${script}")
+  conclave_script_test(cluster_${part} "${script}" TIMEOUT 600 ARGS "${bin}")
+endforeach()
+
 # Two rounds of each disaster; by hand with more (docs/testing.md).
 conclave_script_test(disaster disaster/disaster.py TIMEOUT 600 COST 100 DISK ARGS "${bin}" --seed 0 --rounds 14)
 

@@ -28,7 +28,8 @@ OUTSIDE = [
     (r"asio(\.hpp|/.*)", {"net", "transport", "http", "grpc", "gateway", "client", "recipes", "ctl", "app", EXAMPLES}),
     (r"boost/asio/.*", {"client"}),  # for programs that have it instead of Asio
     (r"boost/(?!asio/).*", set()),
-    (r"curl/.*|pugixml\.hpp", {"archive"}),
+    (r"curl/.*", {"archive", "app"}),
+    (r"pugixml\.hpp", {"archive"}),
     (r"openssl/.*", {"archive", "backup", "gateway", "net", "transport", "http", "client", "app", "ctl"}),
     (r"nghttp2/.*", {"http_core"}),
     (r"wiredtiger(_ext)?\.h", {"storage"}),
