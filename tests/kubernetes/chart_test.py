@@ -229,15 +229,19 @@ class Everyday(ChartTest):
         zones = {pod: self.release.zone_of(pod) for pod in voters(3)}
         self.assertEqual(len(set(zones.values())), 3)
         self.cluster.wait("the members show their zones", lambda: {name: member["zone"] for name, member in self.release.members().items()} == zones)
-        listed = self.release.execute(f"{NAME}-0", "member", "list")
-        self.assertTrue(all(zone in listed.stdout for zone in zones.values()), listed)
+        self.cluster.wait("a pod shows them", lambda: set(zones.values()) <= set(self.release.execute(f"{NAME}-0", "status", "--cluster").stdout.split()))
         self.release.helm("test", NAME)
 
     def test_1_clients_need_a_certificate_and_a_user(self):
         self.assertEqual(self.release.attempt("put", "key", "value").returncode, 0)
-        refused = self.release.attempt("get", "key", cert=None, key=None, timeout="2s")
-        self.assertEqual((refused.returncode, refused.stdout), (1, ""))
-        self.assertIn("certificate", refused.stderr)
+
+        def refusal():
+            refused = self.release.attempt("get", "key", cert=None, key=None, timeout="1s")
+            self.assertEqual((refused.returncode, refused.stdout), (1, ""))
+            return refused.stderr
+
+        # On a busy machine the timeout can come before the member's reason.
+        self.cluster.wait("the refusal names the certificate", lambda: "certificate" in refusal(), details=refusal)
         self.assert_access_is_controlled()
 
     def test_1_the_namespace_enforces_the_restricted_policy(self):
@@ -327,7 +331,7 @@ class LostMajority(ChartTest):
                     self.assertEqual((refused.returncode, refused.stdout), (1, ""))
             status = self.release.execute(survivor, "status")
             self.report(f"status says:\n{status.stdout}{status.stderr}")
-            self.assertRegex(status.stdout + status.stderr, "quorum|majority")
+            self.assertRegex(status.stdout, rf"(?s){survivor} .*no leader: .*quorum")
             self.assertLess(max(history.writes[-1].acknowledged, history.reads[-1]), lost)
 
             began = time.monotonic()

@@ -4,7 +4,7 @@ import pathlib
 import shutil
 import tempfile
 
-from .api import Api, Caches, Object
+from .api import Api, ApiError, Caches, Object
 from .claims import volume_directory
 from .environment import CannotStart, content, downward_value
 
@@ -72,7 +72,10 @@ class Mounts:
     def _account_token(self) -> bytes:
         if not self._token:
             path = f"/api/v1/namespaces/{self._namespace}/serviceaccounts/{self._pod['spec']['serviceAccountName']}/token"
-            self._token = self._api.create(path, {"spec": {"expirationSeconds": 86400}})["status"]["token"].encode()
+            try:
+                self._token = self._api.create(path, {"spec": {"expirationSeconds": 86400}})["status"]["token"].encode()
+            except ApiError as error:
+                raise CannotStart(f"no token for the service account: {error}") from error
         return self._token
 
     def _swap(self, volume: pathlib.Path, files: Files) -> None:

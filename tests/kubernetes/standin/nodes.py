@@ -65,7 +65,7 @@ class Nodes:
                 with running.network_lock:
                     if not running.removed:
                         running.network.set_connected(not is_lost(self._caches, running.node))
-            self._names.update(self._caches, float(annotation(self._caches.namespaces.find("kube-system"), NAME_DELAY) or 0))
+            self._names.update(self._caches, float(annotation(self._caches.namespaces.find("kube-system"), NAME_DELAY).removesuffix("s") or 0))
             self._proxy.update(self._caches)
             update_volumes(self._api, self._caches)
             for pod in self._caches.pods.all():
