@@ -7,24 +7,26 @@ constexpr Duration root_retry_pause = milliseconds(100);
 
 }  // namespace
 
-bool RootSetup::is_due() const {
-  const mvcc::Machine& machine = *context_.machine;
-  return !context_.config.root_password.empty() && mvcc::is_new_cluster(machine.revision(), machine.key_count(), machine.access());
+bool is_root_due(const Context& context) {
+  if (context.config.root_password.empty()) return false;
+  const mvcc::Machine& machine = *context.machine;
+  // A restore raises the revision of an empty store too. Any other cluster has been in use, even if nothing is left of that.
+  const bool was_used = machine.revision() > Revision(1) && context.timeline.restored_from != Revision(1);
+  return !was_used && mvcc::is_new_cluster(machine.revision(), machine.compacted(), machine.key_count(), machine.access());
 }
 
 Result<void> RootSetup::check_done() const {
-  if (!is_due()) return {};
+  if (!is_root_due(context_)) return {};
   // After a crash this may be an old cluster whose log has not been applied yet.
   if (!context_.core.leader()) return fail(Errc::no_leader, "no leader is known; check that a quorum is running");
   const bool lacks_version = context_.machine->meta().machine_version < mvcc::create_root_since;
   return fail(Errc::no_leader, std::string("this member serves no requests until access control is on (--root-password-file)") +
-                                   (lacks_version ? "; every member of a new cluster must be running, in this version" : "") +
-                                   "; retry later");
+                                   (lacks_version ? "; upgrade any member that runs an older version" : "") + "; retry later");
 }
 
 void RootSetup::tick() {
   if (context_.config.root_password.empty() || !context_.core.leader()) return;
-  if (!is_due()) return warn_if_disabled();
+  if (!is_root_due(context_)) return warn_if_disabled();
   if (in_flight_ || context_.now < next_try_ || context_.machine->meta().machine_version < mvcc::create_root_since) return;
   in_flight_ = true;
   if (!verifier_.empty()) return submit();

@@ -9,6 +9,9 @@
 
 namespace conclave::engine {
 
+/// Whether Config::root_password is set and the applied state is that of a new cluster, or was restored from one.
+[[nodiscard]] bool is_root_due(const Context& context);
+
 /// Gives a new cluster the user root and turns access control on, if Config::root_password is set.
 ///
 /// One command, AccessVerb::create_root, does both, and only to a state in which no key or rule was ever written. So every member
@@ -28,7 +31,6 @@ class RootSetup {
   /// Accounts counts its tickets from 1.
   static constexpr std::uint64_t ticket = UINT64_MAX;
 
-  [[nodiscard]] bool is_due() const;
   void submit();
   void warn_if_disabled();
 

@@ -6,6 +6,7 @@
 #include "conclave/base/member_list.hpp"
 #include "conclave/engine/member_id.hpp"
 #include "mutants.hpp"
+#include "root_setup.hpp"
 #include "placement.hpp"
 
 namespace conclave::engine {
@@ -264,12 +265,16 @@ raft::Timeline Stewardship::next_timeline() const {
 }
 
 std::optional<MachineVersion> Stewardship::version_of_all() const {
+  // A new cluster serves nobody until it has root, which needs a recent version, so it could not even replace a lost founder. It
+  // waits for an unheard member only as long as a first write does. If that member turns out to be older, it stops.
+  const bool skips_unheard = is_root_due(context_) && context_.machine->meta().applied_term == context_.core.term() &&
+                             context_.now - leader_since_ >= 3 * context_.config.election_timeout / 2;
   MachineVersion all = context_.config.machine_version_max;
   for (const raft::Member& member : context_.core.membership().members) {
     if (member.id == context_.config.self) continue;
     const auto known = peers_.find(member.id);
     if (known == peers_.end() || known->second.news.machine_version_max.is_zero()) {
-      if (mutants::raise_unheard) continue;
+      if (mutants::raise_unheard || skips_unheard) continue;
       return std::nullopt;
     }
     all = std::min(all, known->second.news.machine_version_max);

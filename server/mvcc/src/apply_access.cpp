@@ -38,7 +38,8 @@ Result<ResponseBody> ApplyRun::body(const AccessChange& change) {
     return Done{};
   }
   if (change.verb == AccessVerb::create_root && state_.meta.machine_version >= create_root_since) {
-    if (!is_new_cluster(state_.meta.revision, state_.kv.keys().size(), state_.access.settings())) return Done{};
+    if (!is_new_cluster(state_.meta.revision, state_.meta.compacted, state_.kv.keys().size(), state_.access.settings()))
+      return Done{};
     AccessChange step = change;
     step.user = step.role = root_name;
     for (const AccessVerb verb : {AccessVerb::user_add, AccessVerb::user_grant, AccessVerb::enable}) {

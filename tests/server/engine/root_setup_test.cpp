@@ -109,10 +109,37 @@ TEST_CASE("a late command to create root changes neither a cluster with a key no
   CHECK(bench.response(0, read) != nullptr);
 }
 
-TEST_CASE("root is not created, and nobody is served, while a member may be too old to apply the command") {
+TEST_CASE("a founder that was never heard from does not keep root from being created, but an older one does") {
+  const bool is_older = GENERATE(false, true);
   Bench bench(2, give_root_password, 1, true);
+  MemberNews news;
+  news.machine_version_max = MachineVersion(5);
+  for (std::size_t member = 0; is_older && member < 2; ++member) {
+    bench[member].engine->deliver(PeerConnected{MemberId(3), Incarnation(102)});
+    bench[member].engine->deliver(PeerSaid{MemberId(3), news});
+  }
   const std::size_t leader = bench.elect();
-  bench.run(seconds(5));
-  CHECK(bench[leader].passwords.done.empty());
-  check_serves_only_status(bench, leader);
+  bench.run(seconds(3));
+  finish_hashes(bench, leader);
+  bench.run(seconds(1));
+  if (is_older) return check_serves_only_status(bench, leader);
+  check_only_root(bench, leader, bench[leader].config.root_password);
+}
+
+TEST_CASE("an empty, compacted store gets root only if it was restored from a new cluster") {
+  const Revision restored_from(GENERATE(0U, 1U, 2U));
+  Bench bench(1, give_root_password, 0, true);
+  Recovered recovered;
+  recovered.raft.membership = bench[0].engine->core().membership();
+  recovered.raft.membership.timeline.restored_from = restored_from;
+  recovered.machine = std::make_unique<mvcc::Machine>();
+  mvcc::MetaRow meta;
+  meta.revision = meta.compacted = Revision(1'000'000'001);
+  REQUIRE(recovered.machine->restore(meta).has_value());
+  REQUIRE(recovered.machine->finish_restore().has_value());
+  bench.restart(0, std::move(recovered));
+  bench.run(seconds(1));
+  finish_hashes(bench, 0);
+  bench.run(seconds(1));
+  CHECK(bench[0].engine->machine().access().enabled == (restored_from == Revision(1)));
 }

@@ -56,9 +56,9 @@ struct AccessSettings {
   bool operator==(const AccessSettings&) const = default;
 };
 
-/// Whether no key was ever written and no rule ever changed. Revision 1 is an empty store, or the first put of an older version.
-[[nodiscard]] inline bool is_new_cluster(Revision revision, std::uint64_t keys, const AccessSettings& access) {
-  return revision <= Revision(1) && keys == 0 && access.revision == 0;
+/// Whether a state has no key and no history, and no rule was ever changed. A new store is at revision 1, a restored one compacted.
+[[nodiscard]] inline bool is_new_cluster(Revision revision, Revision compacted, std::uint64_t keys, const AccessSettings& access) {
+  return (revision <= Revision(1) || revision == compacted) && keys == 0 && access.revision == 0;
 }
 inline constexpr MachineVersion create_root_since{6};
 
