@@ -6,6 +6,7 @@
 
 #include "conclave/engine/declaration.hpp"
 #include "conclave/raft/membership_change.hpp"
+#include "mutants.hpp"
 
 namespace conclave::engine {
 namespace {
@@ -129,7 +130,7 @@ ClusterSeen MembershipReconciler::seen() const {
       one.steady = peer_state->second.steady;
       const auto peer = std::ranges::find(raft.peers, member.id, &raft::PeerStatus::id);
       one.behind = raft.last.minus(peer == raft.peers.end() ? Index() : std::min(peer->match, raft.last));
-      one.unconfirmed = one.behind == raft.last.value();
+      one.unconfirmed = one.behind == raft.last.value() && !mutants::presume_alive;
     }
     cluster.members.push_back(std::move(one));
   }

@@ -219,7 +219,7 @@ NextStep next_step(const ClusterSeen& seen) {
     // Whatever took the last leader may have taken others too, and their connections stay open for a while.
     const auto unheard =
         std::ranges::find_if(seen.members, [](const MemberSeen& member) { return member.answers && member.unconfirmed; });
-    if (!seen.just_elected || unheard == seen.members.end() || mutants::presume_alive) return *change;
+    if (!seen.just_elected || unheard == seen.members.end()) return *change;
     return {{}, "the new leader waits to hear from " + unheard->name};
   }
   const auto* const said = std::ranges::find_if(steps, [](const NextStep& step) { return !step.text.empty(); });
