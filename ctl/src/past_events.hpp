@@ -39,6 +39,8 @@ class RevisionTimeIndex {
   /// The latest revision at `time`. Errors: invalid_argument, naming the earliest recorded time.
   [[nodiscard]] Result<Revision> revision_at(TimeOfDay time) const;
   [[nodiscard]] TimeOfDay oldest() const { return notes_.front().time; }
+  /// Where the record begins. revision_at(oldest()) is later if several revisions were noted in that millisecond.
+  [[nodiscard]] Revision first_revision() const { return notes_.front().revision; }
   /// An upper bound of the time at which `revision` was written.
   [[nodiscard]] TimeOfDay time_of(Revision revision) const;
 

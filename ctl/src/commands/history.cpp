@@ -64,7 +64,7 @@ int run_log(Session& session, const LogFlags& flags) {
   if (!since) return report(since.error());
   const auto notes = RevisionTimeIndex::read(session);
   if (!notes) return report(notes.error());
-  const auto before = notes->revision_at(std::max(*since, notes->oldest()));
+  const auto before = *since < notes->oldest() ? Result<Revision>(notes->first_revision()) : notes->revision_at(*since);
   if (!before) return report(before.error());
   const auto now = header_now(session, flags.prefix);
   if (!now) return report(now.error());

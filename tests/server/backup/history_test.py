@@ -14,8 +14,6 @@ class HistoryTest(BackupTest):
     def setUp(self):
         super().setUp()
         self.cluster = self.members("one", names=["n1"]).serve()
-        # The log begins at the first recorded time, which a thread of low priority writes.
-        wait_for("a recorded time", lambda: (self.cluster["n1"].directory / "TIMES").stat().st_size)
 
     def value(self, key, *how):
         return self.cluster.ctl("get", key, "--print-value-only", *how).stdout
