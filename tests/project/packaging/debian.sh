@@ -32,7 +32,9 @@ for file in "$scratch"/packages/*.deb; do dpkg-deb -x "$file" "$scratch/contents
 for file in reference/cpp/classconclave_1_1Client.html reference/c/kv_8h.html examples/c/first.c examples/recipes/mutex.cpp; do
   [ -s "$scratch/contents/usr/share/doc/libconclave-dev/$file" ] || fail "libconclave-dev lacks $file"
 done
-for program in "$scratch"/contents/usr/bin/* "$scratch"/contents/usr/lib/*/libconclave.so; do
+shared=$(find "$scratch/contents" -name libconclave.so)
+[ -e "$shared" ] || fail "no package has libconclave.so"
+for program in "$scratch"/contents/usr/bin/* "$shared"; do
   for library in $(readelf -d "$program" | sed -n 's/.*NEEDED.*\[\(lib[^.]*\)\..*/\1/p' | sed 's/^libabsl_.*/libabsl/'); do
     grep -q -e "[( ]${library}[,)]" "$tree/deploy/debian/copyright" || fail "${program##*/} links $library, which deploy/debian/copyright does not list"
   done
