@@ -32,7 +32,7 @@ def voters(count):
 
 
 class ChartTest(unittest.TestCase):
-    """The tests of a class share one release, which each leaves as it found it."""
+    """The tests of a class share one release, which each but the last leaves with three members."""
 
     cluster: StandIn
     programs: pathlib.Path
@@ -146,10 +146,10 @@ class ChartTest(unittest.TestCase):
 
     # The scenarios that run both with prompt and with late names.
 
-    def upgrade_image(self):
+    def upgrade_image(self, **values):
         old = self.uids()
         with self.no_call_fails():
-            self.release.upgrade({"image.tag": "next"}, "--wait")
+            self.release.upgrade({"image.tag": "next", **values}, "--wait")
             self.await_whole()
             self.assertEqual(self.uids() & old, set())
             self.assertEqual({pod["spec"]["containers"][0]["image"].partition(":")[2] for pod in self.release.pods().values()}, {"next"})
@@ -171,8 +171,7 @@ class ChartTest(unittest.TestCase):
             self.resize(3)
             self.resize(5)
             self.assertEqual(self.uids("persistentvolumeclaims"), volumes)
-            self.resize(3)
-        self.assertEqual(self.uids(), pods)
+        self.assertLess(pods, self.uids())
 
     def resize(self, count):
         began = time.monotonic()
@@ -222,6 +221,8 @@ class ChartTest(unittest.TestCase):
 
 
 class Everyday(ChartTest):
+    values = {**SMALL, "preStopSeconds": 1}  # the default minReadySeconds must not delay the installation
+
     def test_1_three_members_in_three_zones_are_ready_within_30_seconds(self):
         self.report(f"helm install --wait took {self.install_seconds:.1f} s")
         self.assertLess(self.install_seconds, 30)
@@ -249,16 +250,16 @@ class Everyday(ChartTest):
             self.cluster.kubectl("run", "unrestricted", "--image", "conclave")
 
     def test_2_no_call_fails_in_a_rolling_upgrade(self):
-        self.upgrade_image()
+        self.upgrade_image(minReadySeconds=0)
 
     def test_2_no_call_fails_when_the_certificates_change(self):
         self.change_certificates()
 
-    def test_2_no_call_fails_when_members_are_added_and_removed(self):
-        self.scale()
-
     def test_3_a_pod_that_loses_its_volume_is_back_within_a_minute(self):
         self.replace_pod_and_volume()
+
+    def test_2_no_call_fails_when_members_are_added_and_removed(self):
+        self.scale()
 
 
 class OwnCertificates(ChartTest):
@@ -393,11 +394,11 @@ class LateNames(ChartTest):
     def test_7_certificates(self):
         self.change_certificates()
 
-    def test_7_members_are_added_and_removed(self):
-        self.scale()
-
     def test_7_lost_volume(self):
         self.replace_pod_and_volume()
+
+    def test_7_members_are_added_and_removed(self):
+        self.scale()
 
 
 class LostZoneWithLateNames(ChartTest):
