@@ -65,7 +65,7 @@ class Api:
         kind = "application/strategic-merge-patch+json" if method == "PATCH" else "application/json"
         with contextlib.ExitStack() as on_error:
             on_error.callback(connection.close)
-            connection.request(method, path, body and json.dumps(body), {**self._headers, "Content-Type": kind})
+            connection.request(method, path, None if body is None else json.dumps(body), {**self._headers, "Content-Type": kind})
             response = connection.getresponse()
             text = response.read()
             on_error.pop_all()
