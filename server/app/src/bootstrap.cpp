@@ -362,7 +362,8 @@ Result<FirstStart> bootstrap_alone(Options& options) {
 
 std::vector<InitialMember> known_members(const Options& options) {
   std::vector<InitialMember> members = options.initial_cluster;
-  if (!options.recover_from.name.empty() && std::ranges::count(members, options.recover_from) == 0) members.push_back(options.recover_from);
+  if (!options.recover_from.name.empty() && std::ranges::count(members, options.recover_from) == 0)
+    members.push_back(options.recover_from);
   return members;
 }
 

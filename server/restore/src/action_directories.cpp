@@ -157,7 +157,8 @@ int write_directories(const Flags& flags, const Source& source, LogSink& log) {
   const auto cluster = plan_cluster(token, *founders, source.state, flags.margin.value_or(default_margin_of(source.state)));
   if (!cluster) return report_error(cluster.error());
   if (source.state.settings && source.state.settings->members != cluster->membership.settings.members)
-    print_note("the settings members, spare-members and replica-members are not restored, because the new cluster has other voters");
+    print_note(
+        "the settings members, spare-members and replica-members are not restored, because the new cluster has other voters");
   command_line::write_output("The new cluster " + to_string(cluster->id) + " begins at revision " +
                              to_string(cluster->state.meta.revision) + ". Start its members with:\n");
   for (std::size_t i = 0; i < destinations->size(); ++i) {

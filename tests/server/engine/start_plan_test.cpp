@@ -205,7 +205,8 @@ TEST_CASE("a member that is not listed founds nothing, and asks to be added") {
   const StartPlan::Options options{"t", "n3", Incarnation(13), listed(2)};
   CHECK(mentions(lasting_wait(StartPlan(options), {empty_peer(1), empty_peer(2)}), "none of --members has a cluster"));
   StartPlan plan(options);
-  CHECK_FALSE(step_of_kind<start::RequestAdmission>(plan, {peer_with_data(1, running_membership(2), true), silent_peer(2)}).replace);
+  CHECK_FALSE(
+      step_of_kind<start::RequestAdmission>(plan, {peer_with_data(1, running_membership(2), true), silent_peer(2)}).replace);
 }
 
 TEST_CASE("an empty member waits while the cluster declares only others") {

@@ -28,7 +28,7 @@ struct MemberSeen {
   bool never_leads = false;
   bool disk_low = false;
   bool unconfirmed = false;  ///< it has acknowledged no entry to this leader, so `answers` may only mean that it is connected
-  std::string zone{};  ///< empty: unknown
+  std::string zone{};        ///< empty: unknown
 };
 
 struct ClusterSeen {
