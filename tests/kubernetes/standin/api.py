@@ -63,9 +63,10 @@ class Api:
         except IndexError:
             connection = self._connect(TIMEOUT)
         kind = "application/strategic-merge-patch+json" if method == "PATCH" else "application/json"
+        payload = json.dumps(body).encode() if body is not None else None
         with contextlib.ExitStack() as on_error:
             on_error.callback(connection.close)
-            connection.request(method, path, None if body is None else json.dumps(body), {**self._headers, "Content-Type": kind})
+            connection.request(method, path, payload, {**self._headers, "Content-Type": kind})
             response = connection.getresponse()
             text = response.read()
             on_error.pop_all()
