@@ -308,6 +308,13 @@ class OwnCertificates(ChartTest):
                 self.await_whole()
 
 
+class WrongPassword(ChartTest):
+    def test_an_upgrade_to_a_password_that_is_not_roots_fails(self):
+        self.release.set_secret("wrong", {"password": "not root's"})
+        with self.assertRaisesRegex(Failure, "post-upgrade hooks failed"):
+            self.release.upgrade({"auth.existingSecret": f"{NAME}-wrong", "hook.timeoutSeconds": 10}, "--wait")
+
+
 class LostZone(ChartTest):
     values = {**QUICK, **SPARE}
 
@@ -377,6 +384,8 @@ class LostCluster(ChartTest):
         self.assertEqual(self.release.ctl("user", "list"), users)
         self.assert_access_is_controlled()
         self.cluster.wait("the backup goes on", lambda: self.release.attempt("backup", "status").returncode == 0)
+        with self.assertRaisesRegex(Failure, "would bring back an old state"):
+            self.release.upgrade({"backup.to": ""})
 
     def log_of(self, pod):
         return subprocess.run(["kubectl", "logs", pod], capture_output=True, text=True, timeout=60, check=False).stdout

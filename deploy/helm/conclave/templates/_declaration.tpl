@@ -26,11 +26,13 @@ leader-zone = {{ toJson . }}
 
 {{/*
 The events at which the hook runs. Before an upgrade it needs a majority that accepts the new credentials, so it is left out of an
-upgrade that may be there to bring one back. Such an upgrade must leave the declaration as it is.
+upgrade that may be there to bring one back. Such an upgrade must leave the declaration as it is. After new credentials it runs
+afterwards, so that wrong ones fail the upgrade.
 */}}
 {{- define "conclave.hookEvents" -}}
 {{- $name := include "conclave.fullname" . -}}
 {{- $skip := false -}}
+{{- $afterwards := false -}}
 {{- $installed := and .Release.IsUpgrade (lookup "v1" "ConfigMap" .Release.Namespace $name) -}}
 {{- if $installed -}}
   {{- $before := $installed.metadata.annotations | default dict -}}
@@ -39,6 +41,7 @@ upgrade that may be there to bring one back. Such an upgrade must leave the decl
   {{- $reason := "" -}}
   {{- if ne (get $before "checksum/credentials") (include "conclave.credentialsChecksum" .) -}}
     {{- $reason = "tls or auth" -}}
+    {{- $afterwards = true -}}
   {{- else if and .Values.restoreFrom (ne .Values.restoreFrom (get $installed.data "CONCLAVED_RESTORE_FROM")) -}}
     {{- $reason = "restoreFrom" -}}
   {{- else if .Values.recovery.from -}}
@@ -56,5 +59,5 @@ upgrade that may be there to bring one back. Such an upgrade must leave the decl
   {{- $sameAsJob := eq (dig "metadata" "annotations" "checksum/declaration" $checksum $job) $checksum -}}
   {{- $skip = or $reason (and $down $sameDeclaration $sameAsJob) -}}
 {{- end -}}
-post-install,pre-rollback{{ if not $skip }},pre-upgrade{{ end }}
+post-install,pre-rollback{{ if not $skip }},pre-upgrade{{ end }}{{ if $afterwards }},post-upgrade{{ end }}
 {{- end -}}

@@ -78,8 +78,12 @@
   {{- end -}}
 {{- end -}}
 
-{{/* A rolling update begins with the last pod, even if another one is down. If the last pod is the broken one, that is the repair. */}}
 {{- $voters := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+{{- if and .Values.restoreFrom (not .Values.backup.to) (dig "status" "readyReplicas" 0 $voters) -}}
+{{- fail "the cluster runs without a backup, so after a loss of all volumes restoreFrom would bring back an old state; clear restoreFrom, or set backup.to" -}}
+{{- end -}}
+
+{{/* A rolling update begins with the last pod, even if another one is down. If the last pod is the broken one, that is the repair. */}}
 {{- if and $voters (not .Values.allowDowntime) -}}
   {{- $count := int $voters.spec.replicas -}}
   {{- $ready := dig "status" "readyReplicas" 0 $voters | int -}}
