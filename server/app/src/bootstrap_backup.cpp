@@ -131,6 +131,7 @@ BackupCheck check_backups(const Options& options) {
   } else if (*newest) {
     check.obstacle = options.backup_to + " holds the backup of a cluster; to restore it, start every member with --restore-from " +
                      options.backup_to + "; to start an empty cluster, set --backup-to to an empty location";
+    if (!options.restore_from.empty()) check.obstacle = "--restore-from names " + options.restore_from + ", but " + check.obstacle;
   }
   return check;
 }

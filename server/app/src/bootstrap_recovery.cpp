@@ -130,7 +130,8 @@ Result<void> recover_if_due(const Options& options, MetricsPort* metrics_port, L
   const auto used = storage::is_recovery_used(options.data_dir, options.recovery_id);
   if (!used) return fail(used.error());
   if (*used) {
-    log.info("--recover-from is not used: this member has seen that --recovery-id before", {{"id", options.recovery_id}});
+    log.warning("--recover-from is not used: this member has seen that --recovery-id before; a new recovery needs another",
+                {{"id", options.recovery_id}});
     return {};
   }
   Options survivor = options;

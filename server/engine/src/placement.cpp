@@ -57,6 +57,9 @@ bool is_due(const ClusterSeen& seen, const Exchange& exchange, const VotersCost&
   } else if (!spreads || (!learner.standby && voters_wanted(seen.wanted) == 0)) {
     return false;
   }
+  // While declared voters are still joining, the spread says nothing about the final one.
+  const auto voters = static_cast<std::size_t>(std::ranges::count(seen.members, true, &MemberSeen::votes));
+  if (learner.standby && voters < seen.wanted.members.size()) return false;
   return exchange.cost.forbidden < now.forbidden || learner.steady >= settle_time;
 }
 
