@@ -26,4 +26,5 @@ conclave_test(discovery discovery/program LAYERS discovery_program)
 # Services found over DNS and behind HAProxy, with real members, agents and web servers.
 conclave_script_test(discovery_live discovery/program/live.py ALONE ARGS "${bin}")
 conclave_script_test(discovery_files discovery/program/files.py ARGS "${bin}")
+conclave_script_test(discovery_balancers discovery/program/balancers.py ARGS "${bin}")
 conclave_man_test(discovery_man examples/discovery/man)

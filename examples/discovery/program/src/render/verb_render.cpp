@@ -93,7 +93,8 @@ class Renderer {
         read_(std::move(read)),
         data_(std::move(data)),
         coalescer_(flags.settle, flags.interval),
-        timer_(io) {}
+        timer_(io),
+        reload_owed_(!flags.file.reload.empty()) {}
 
   void note_change() {
     coalescer_.note_change(time_now());
@@ -107,10 +108,11 @@ class Renderer {
     if (flags_.dry_run) return print_difference(flags_.file, *filled);
     const auto written = write_output_file(flags_.file, *filled);
     if (!written) return fail(written.error());
-    if (*written == Written::same && !reload_failed_) return {};
+    if (*written == Written::same && !reload_owed_) return {};
     const auto reloaded = reload(flags_.file);
-    reload_failed_ = !reloaded;
-    log_line(flags_.file.path + (reloaded ? ": written" : ": written, but --reload failed"));
+    reload_owed_ = !reloaded;
+    const std::string outcome = *written == Written::same ? ": unchanged" : ": written";
+    log_line(flags_.file.path + outcome + (reloaded ? "" : ", but --reload failed"));
     return reloaded;
   }
 
@@ -144,7 +146,7 @@ class Renderer {
   TemplateData data_;
   Coalescer coalescer_;
   asio::steady_timer timer_;
-  bool reload_failed_ = false;
+  bool reload_owed_;  // at the start too: an earlier run may have written the file and failed to have it loaded
 };
 
 int print_once(const Sources& sources, const std::string& text, TemplateData data) {
@@ -219,7 +221,8 @@ void add_render(CLI::App& app, Verb& verb) {
   command
       ->add_option("--check", flags->file.check, "Shell command that validates the new file ($FILE) before it replaces the old one")
       ->type_name("COMMAND");
-  command->add_option("--reload", flags->file.reload, "Shell command to run after the file has changed")->type_name("COMMAND");
+  command->add_option("--reload", flags->file.reload, "Shell command to run at the start and after the file has changed")
+      ->type_name("COMMAND");
   command_line::add_duration(*command, "--interval", flags->interval, "Minimum time between two writes of the file");
   command_line::add_duration(*command, "--settle", flags->settle,
                              "Wait until there has been no change for this long before writing");
