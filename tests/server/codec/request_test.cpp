@@ -229,7 +229,7 @@ TEST_CASE("a field of a later version is refused in reads and asks too") {
   CHECK(ask_of(wire::AskBody::WatchCancel, wire::WatchCancel::VT_WATCH) == Errc::unsupported);
   CHECK(ask_of(wire::AskBody::TurnWatch, wire::TurnWatch::VT_WITH) == Errc::unsupported);
   CHECK(ask_of(wire::AskBody::MoveLeaderAsk, wire::MoveLeaderAsk::VT_TO) == Errc::unsupported);
-  CHECK(ask_of(wire::AskBody::MemberAddAsk, wire::MemberAddAsk::VT_STANDBY) == Errc::unsupported);
+  CHECK(ask_of(wire::AskBody::MemberAddAsk, wire::MemberAddAsk::VT_REPLICA) == Errc::unsupported);
   CHECK(ask_of(wire::AskBody::MemberRemoveAsk, wire::MemberRemoveAsk::VT_NAME) == Errc::unsupported);
   CHECK(ask_of(wire::AskBody::MemberUpdateAsk, wire::MemberUpdateAsk::VT_PEER_ADDRESS) == Errc::unsupported);
   CHECK(ask_of(wire::AskBody::ClusterApplyAsk, wire::ClusterApplyAsk::VT_SETTINGS) == Errc::unsupported);
