@@ -52,7 +52,7 @@ class RecoveryTest(TestCase):
         settings = {"members": [member.name for member in members], "spare-members": ["s1"], "replica-members": ["r1"]}
         path = self.group.directory / "cluster.toml"
         path.write_text("".join(f"{key} = {json.dumps(value)}\n" for key, value in settings.items()))
-        self.ctl("cluster", "apply", path)
+        self.ctl("cluster", "apply", "--wait", path)  # without --wait, a member with outdated or uncommitted settings may find nothing to change
 
     def await_serving(self, value, *members):
         for member in members:
@@ -164,7 +164,7 @@ class RecoveryTest(TestCase):
         n1, n2, n3 = self.deploy()
         self.group.start(n1, n2, n3)
         self.put("old")
-        self.await_serving("old", n1)
+        self.await_serving("old", n1, n2, n3)
         self.group.kill(n2, n3)
         self.assertEqual(n1.stop(), 0)
         n1.flags += ["--recover-from", "n1", "--recovery-id", "1"]

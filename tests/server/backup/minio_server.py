@@ -1,4 +1,5 @@
 """A real MinIO on a loopback port. Unlike the mocks it checks signatures and checksums as S3 does."""
+import fcntl
 import os
 import pathlib
 import shutil
@@ -17,10 +18,15 @@ def find_minio(build):
         return pathlib.Path(found)
     folder = pathlib.Path(build) / "minio"
     program = folder / "bin/minio"
-    if not program.exists() and shutil.which("micromamba"):
-        shutil.rmtree(folder, ignore_errors=True)  # an installation that was interrupted
-        subprocess.run(["micromamba", "create", "--quiet", "--yes", "--prefix", folder, "--override-channels", "--channel", "conda-forge",
-                        "minio-server"], timeout=INSTALL_SECONDS, check=True)
+    lock = os.open(build, os.O_RDONLY)
+    try:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # another test may be installing it
+        if not program.exists() and shutil.which("micromamba"):
+            shutil.rmtree(folder, ignore_errors=True)  # an installation that was interrupted
+            subprocess.run(["micromamba", "create", "--quiet", "--yes", "--prefix", folder, "--override-channels", "--channel", "conda-forge",
+                            "minio-server"], timeout=INSTALL_SECONDS, check=True)
+    finally:
+        os.close(lock)
     if not program.exists() and os.environ.get("CONCLAVE_WITHOUT_MINIO"):  # set by ./dev, which cannot install it
         skip("Debian has no package of minio; install it, or micromamba")
     if not program.exists():
