@@ -138,6 +138,10 @@ start::Step StartPlan::among_running(std::span<const PeerAnswer* const> running)
   // Only an initial member is known by an incarnation whose directory does not exist yet.
   for (const PeerAnswer* answer : running)
     if (answer->report && answer->known_incarnation == options_.incarnation) return join(*answer);
+  // A member does not ask its own name, so only the followers can report that its namesake leads.
+  const auto is_connected = [](const PeerAnswer* answer) { return answer->report && answer->report->asker_connected; };
+  if (leader != nullptr ? is_connected(leader) : std::ranges::any_of(running, is_connected))
+    return start::Wait{"another member named " + options_.name + " is running in this cluster: stop it, or choose another --name"};
   if (leader == nullptr) {
     const auto older = std::ranges::find_if(running, [](const PeerAnswer* answer) { return !answer->report; });
     if (older != running.end())
@@ -150,8 +154,6 @@ start::Step StartPlan::among_running(std::span<const PeerAnswer* const> running)
   const PeerReport& report = *leader->report;
   // A voter may have voted and acknowledged before its incarnation was recorded, so only a learner's entry may be reused.
   const bool votes = std::ranges::count(report.voters, options_.name, &PeerReport::Voter::name) != 0;
-  if (report.asker_connected)
-    return start::Wait{"another member named " + options_.name + " is running in this cluster: stop it, or choose another --name"};
   if (std::string excluded = exclusion_of(options_.name, report); !excluded.empty()) return start::Wait{std::move(excluded)};
   if (report.asker_listed && !votes && leader->known_incarnation.is_zero()) return join(*leader);
   start::RequestAdmission request{leader->cluster, {}, report.asker_listed, report.asker_standby, report.asker_replica};

@@ -175,10 +175,11 @@ class ListedTest(TestCase):
         s1.start()
         self.fleet.await_members(n1="voter", n2="voter", n3="voter", n4="voter", s1="spare")
         self.assertEqual(self.value(n4), "v")
-        twin = self.fleet.add("twin", "--name", "n2", f"--advertise-peer=127.0.0.1:{nodes[1].peer}")
-        twin.is_named = False
-        twin.start()
-        self.await_waiting(twin, "another member named n2 is running")
+        for node in nodes:  # leader or follower
+            twin = self.fleet.add(f"twin-{node.name}", "--name", node.name, f"--advertise-peer=127.0.0.1:{node.peer}")
+            twin.is_named = False
+            twin.start()
+            self.await_waiting(twin, f"another member named {node.name} is running")
 
     def test_access_control_demands_a_login_for_a_lost_place(self):
         n1, n2, n3 = self.cluster()

@@ -201,6 +201,13 @@ TEST_CASE("an empty member does not take the place of a running member with its 
   CHECK(mentions(lasting_wait(plan_of(3), {leader, silent_peer(2)}), "another member named n3 is running"));
 }
 
+TEST_CASE("an empty member with the leader's name is told so, not that the cluster has no leader") {
+  PeerAnswer follower = peer_with_data(1, running_membership(), false);
+  CHECK(mentions(lasting_wait(plan_of(3), {follower, silent_peer(2)}), "has no leader"));
+  follower.report->asker_connected = true;
+  CHECK(mentions(lasting_wait(plan_of(3), {follower, silent_peer(2)}), "another member named n3 is running"));
+}
+
 TEST_CASE("a member that is not listed founds nothing, and asks to be added") {
   const StartPlan::Options options{"t", "n3", Incarnation(13), listed(2)};
   CHECK(mentions(lasting_wait(StartPlan(options), {empty_peer(1), empty_peer(2)}), "none of --members has a cluster"));
