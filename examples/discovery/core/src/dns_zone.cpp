@@ -2,7 +2,6 @@
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/str_split.h>
-#include <arpa/inet.h>
 
 #include <algorithm>
 #include <cmath>
@@ -60,13 +59,6 @@ bool add_if_new(std::vector<T>& list, const T& item) {
 std::string lower_case(std::string_view text) { return absl::AsciiStrToLower({text.data(), text.size()}); }
 
 Labels labels_from(std::string_view dotted) { return absl::StrSplit(lower_case(dotted), '.', absl::SkipEmpty()); }
-
-std::string address_bytes(const std::string& text) {
-  unsigned char bytes[address_6];
-  const auto as_text = [&](std::size_t size) { return std::string(bytes, bytes + size); };
-  if (inet_pton(AF_INET, text.c_str(), bytes) == 1) return as_text(address_4);
-  return inet_pton(AF_INET6, text.c_str(), bytes) == 1 ? as_text(address_6) : std::string();
-}
 
 void DnsZone::erase(const std::string& service, const std::string& key) {
   const auto endpoints = services_.find(service);

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "conclave/base/prng.hpp"
+#include "conclave/discovery_core/dns_names.hpp"
 
 /// A DNS zone built from the registered services, without I/O. These names exist below its origin:
 ///
@@ -24,8 +25,6 @@ namespace conclave::discovery {
 using Labels = std::vector<std::string>;
 [[nodiscard]] Labels labels_from(std::string_view dotted);
 [[nodiscard]] std::string lower_case(std::string_view text);
-/// The 4 or 16 bytes of an IP address; empty if the text is not one.
-[[nodiscard]] std::string address_bytes(const std::string& text);
 
 enum class RecordType : std::uint16_t { a = 1, ns = 2, soa = 6, ptr = 12, txt = 16, aaaa = 28, srv = 33 };
 enum class ResponseCode : std::uint8_t { ok = 0, malformed = 1, failed = 2, no_such_name = 3, not_implemented = 4, refused = 5 };
