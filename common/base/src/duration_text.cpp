@@ -33,14 +33,15 @@ std::optional<std::uint64_t> whole_number(std::string_view text) {
   return error == std::errc() ? std::min(number, too_long) : too_long;
 }
 
-/// "90", "1.5"
-std::optional<std::uint64_t> millis_of_seconds(std::string_view text) {
+/// "90" or "1.5" times `unit`, rounded down to milliseconds.
+std::optional<std::uint64_t> millis_of_decimal(std::string_view text, std::uint64_t unit) {
   const auto dot = text.find('.');
-  const auto seconds = whole_number(text.substr(0, dot));
-  if (!seconds || dot == std::string_view::npos) return seconds ? std::optional(product(*seconds, 1'000)) : std::nullopt;
+  const auto whole = whole_number(text.substr(0, dot));
+  if (!whole || dot == std::string_view::npos) return whole ? std::optional(product(*whole, unit)) : std::nullopt;
   const std::string_view part = text.substr(dot + 1);
   if (!whole_number(part)) return std::nullopt;
-  return product(*seconds, 1'000) + *whole_number((std::string(part) + "00").substr(0, 3));
+  const std::uint64_t billionths = whole_number((std::string(part) + "00000000").substr(0, 9)).value_or(0);
+  return product(*whole, unit) + billionths * unit / 1'000'000'000;
 }
 
 /// [DAYS-]HOURS:MINUTES[:SECONDS]
@@ -68,23 +69,46 @@ Unexpected no_duration(std::string_view text, std::string_view why) {
   return fail(Errc::invalid_argument, "'" + std::string(text) + "' is not a duration such as 1h30m: " + std::string(why));
 }
 
-/// "1h30m"
+/// The names that are read for each unit, in lower case and separated by spaces.
+constexpr std::array<TimeUnit, 6> unit_aliases{{{"w week weeks", 604'800'000},
+                                                {"d day days", 86'400'000},
+                                                {"h hr hrs hour hours", 3'600'000},
+                                                {"m min mins minute minutes", 60'000},
+                                                {"s sec secs second seconds", 1'000},
+                                                {"ms msec millisecond milliseconds", 1}}};
+
+std::optional<std::uint64_t> millis_of_unit(std::string_view name) {
+  if (name == "M") return std::nullopt;  // a month to systemd, a minute to others
+  std::string word = " ";
+  for (const char c : name) word += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  word += ' ';
+  for (const TimeUnit& unit : unit_aliases)
+    if ((" " + std::string(unit.name) + " ").find(word) != std::string::npos) return unit.millis;
+  return std::nullopt;
+}
+
+/// Removes the leading characters that `belongs` accepts from `text`, and returns them.
+template <class Predicate>
+std::string_view take_while(std::string_view& text, Predicate belongs) {
+  const std::string_view taken = text.substr(0, static_cast<std::size_t>(std::ranges::find_if_not(text, belongs) - text.begin()));
+  text.remove_prefix(taken.size());
+  return taken;
+}
+
+/// "1h30m", "1.5h", "2 hours 30 min"
 Result<std::uint64_t> millis_of_units(std::string_view text) {
+  const auto is_space = [](char c) { return c == ' '; };
   std::uint64_t total = 0;
-  std::size_t next_unit = 0;
-  for (std::string_view rest = text; !rest.empty();) {
-    const auto digits = static_cast<std::size_t>(std::ranges::find_if_not(rest, is_digit) - rest.begin());
-    const auto number = whole_number(rest.substr(0, digits));
-    if (!number || rest.substr(digits).starts_with('.')) return no_duration(text, "each unit needs a whole number before it");
-    rest.remove_prefix(digits);
-    const auto letters = static_cast<std::size_t>(std::ranges::find_if(rest, is_digit) - rest.begin());
-    const auto unit =
-        static_cast<std::size_t>(std::ranges::find(time_units, rest.substr(0, letters), &TimeUnit::name) - time_units.begin());
-    if (unit == time_units.size()) return no_duration(text, "the units are d, h, m, s and ms");
-    if (unit < next_unit) return no_duration(text, "write larger units first, and each unit once");
-    next_unit = unit + 1;
-    total += product(*number, time_units[unit].millis);
-    rest.remove_prefix(letters);
+  std::uint64_t last_unit = too_long;
+  for (std::string_view rest = text; !rest.empty(); take_while(rest, is_space)) {
+    const std::string_view number = take_while(rest, [](char c) { return is_digit(c) || c == '.'; });
+    if (!millis_of_decimal(number, 1)) return no_duration(text, "each unit needs a number before it");
+    take_while(rest, is_space);
+    const auto unit = millis_of_unit(take_while(rest, [](char c) { return !is_digit(c) && c != ' '; }));
+    if (!unit) return no_duration(text, "the units are w, d, h, m, s and ms");
+    if (*unit >= last_unit) return no_duration(text, "write larger units first, and each unit once");
+    last_unit = *unit;
+    total += millis_of_decimal(number, *unit).value_or(0);
   }
   return total;
 }
@@ -94,7 +118,7 @@ Result<std::uint64_t> millis_of_units(std::string_view text) {
 Result<milliseconds> parse_duration(std::string_view text) {
   if (text.empty()) return no_duration(text, "the value is empty");
   std::uint64_t millis = 0;
-  if (const auto of_seconds = millis_of_seconds(text)) {
+  if (const auto of_seconds = millis_of_decimal(text, 1'000)) {
     millis = *of_seconds;
   } else if (const auto of_clock = millis_of_clock(text)) {
     millis = *of_clock;
