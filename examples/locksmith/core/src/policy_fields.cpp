@@ -19,10 +19,11 @@ Result<std::vector<Window>> windows_from(std::string_view value) {
     const std::size_t semicolon = value.find(';');
     const std::string one = trimmed(value.substr(0, semicolon));
     value = semicolon == std::string_view::npos ? std::string_view() : value.substr(semicolon + 1);
-    const std::size_t space = one.rfind(' ');
+    const std::size_t colon = one.find(':');  // of the start; the days before it and the length after it may contain spaces
+    const std::size_t space = colon == std::string::npos ? one.rfind(' ') : one.find(' ', colon);
     if (space == std::string_view::npos)
       return fail(Errc::invalid_argument, "'" + std::string(one) + "' is not a window such as 'mon,thu 02:00 1h30m'");
-    auto window = parse_window(trimmed(one.substr(0, space)), one.substr(space + 1));
+    auto window = parse_window(trimmed(one.substr(0, space)), trimmed(one.substr(space + 1)));
     if (!window) return fail(window.error());
     windows.push_back(std::move(*window));
   }

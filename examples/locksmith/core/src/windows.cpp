@@ -98,12 +98,13 @@ Result<std::vector<Weekday>> parse_days(std::string_view text) {
 
 }  // namespace
 
-Result<std::uint32_t> parse_time_of_day(std::string_view text) {
+Result<std::uint32_t> parse_time_of_day(std::string_view written) {
+  const std::string text = (written.find(':') == 1 ? "0" : "") + std::string(written);
   const auto digit = [&](std::size_t at) { return text[at] >= '0' && text[at] <= '9'; };
   const auto number = [&](std::size_t at) { return static_cast<std::uint32_t>((text[at] - '0') * 10 + (text[at + 1] - '0')); };
   const bool shaped = text.size() == 5 && text[2] == ':' && digit(0) && digit(1) && digit(3) && digit(4);
   if (!shaped || number(0) > 23 || number(3) > 59)
-    return fail(Errc::invalid_argument, "'" + std::string(text) + "' is not a time of day from 00:00 to 23:59");
+    return fail(Errc::invalid_argument, "'" + std::string(written) + "' is not a time of day from 00:00 to 23:59");
   return number(0) * 60 + number(3);
 }
 

@@ -133,7 +133,14 @@ void SystemHost::reboot(std::function<void(fleet::NoReboot)> failed) {
 
 Result<OffsetAt> SystemHost::zone(const std::string& name) { return command_line::load_zone(name); }
 
+void SystemHost::set_connection_trouble(std::string trouble) {
+  connection_trouble_ = std::move(trouble);
+  if (const auto shown = shown_) show(*shown);
+}
+
 void SystemHost::show(const fleet::Shown& shown) {
+  shown_ = shown;
+  const std::string& trouble = connection_trouble_.empty() ? shown.trouble : connection_trouble_;
   reason_ = shown.need.reason;
   nlohmann::json json{{"stage", std::string(name_of(shown.stage))},
                       {"strategy", std::string(name_of(options_.agent.life.strategy))},
@@ -146,7 +153,7 @@ void SystemHost::show(const fleet::Shown& shown) {
                       {"healthy", shown.healthy},
                       {"slot", shown.slot.value()},
                       {"window_open", shown.window_open},
-                      {"trouble", shown.trouble},
+                      {"trouble", trouble},
                       {"needs_person", shown.needs_person}};
   if (shown.window_changes != 0) json["window_changes_ms"] = shown.window_changes;
   const std::string text = json.dump(2, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
@@ -157,7 +164,7 @@ void SystemHost::show(const fleet::Shown& shown) {
       std::fprintf(stderr, "locksmithd: %s\n", written.error().context.c_str());
   }
   std::string line = std::string(name_of(shown.stage));
-  for (const std::string& more : {shown.detail, shown.trouble})
+  for (const std::string& more : {shown.detail, trouble})
     if (!more.empty()) line += ": " + more;
   line = terminal::clean(line);  // others' words, on a terminal and among systemd's settings
   if (line != last_line_) std::fprintf(stderr, "locksmithd: %s\n", line.c_str());

@@ -5,6 +5,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 
@@ -34,6 +35,9 @@ class SystemHost final : public fleet::Host {
   void show(const fleet::Shown& shown) override;
   void give_up(const Error& why) override;
 
+  /// Why no member can be reached; empty if one can. It is shown in place of the agent's trouble, of which it is the cause.
+  void set_connection_trouble(std::string trouble);
+
   /// Stops every command and waits for their ends. Any thread but the client's.
   void stop_jobs();
 
@@ -53,6 +57,8 @@ class SystemHost final : public fleet::Host {
   std::list<std::shared_ptr<Job>> jobs_;
   std::string reason_;
   std::string last_line_;
+  std::optional<fleet::Shown> shown_;
+  std::string connection_trouble_;
 };
 
 }  // namespace conclave::locksmith::daemon

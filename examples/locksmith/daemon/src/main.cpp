@@ -1,6 +1,7 @@
 #include <pthread.h>
 #include <signal.h>
 #include <systemd/sd-daemon.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
@@ -8,14 +9,16 @@
 #include <cstdlib>
 #include <ctime>
 #include <future>
+#include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "conclave/recipes/own/run.hpp"
-#include "conclave/recipes_core/names.hpp"
 #include "conclave/command_line/parse.hpp"
 #include "conclave/program/connection.hpp"
+#include "conclave/program/connection_events.hpp"
 #include "host.hpp"
 #include "options.hpp"
 
@@ -68,19 +71,51 @@ void serve(const sigset_t& signals, ClientLoop& loop, const std::shared_ptr<flee
   }
 }
 
+/// An empty variable counts as unset. It is often a template's mistake, which would put the machine into the default group.
+void warn_of_empty_variables() {
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view variable = *entry;
+    const std::size_t equals = variable.find('=');
+    if (variable.starts_with("LOCKSMITHD_") && equals + 1 == variable.size())
+      program::print_error("locksmithd", std::string(variable.substr(0, equals)) + " is empty and is ignored");
+  }
+}
+
+/// Passes the client's events to the host, which is created after the client and destroyed before it. Client's thread only.
+class ConnectionStatus {
+ public:
+  void on_event(const ConnectionEvent& event) {
+    const std::string text = program::connection_event_text(event);
+    if (event.kind != ConnectionEvent::Kind::unreachable) program::print_error("locksmithd", text);
+    if (event.kind != ConnectionEvent::Kind::unreachable && event.kind != ConnectionEvent::Kind::reachable) return;
+    trouble_ = event.kind == ConnectionEvent::Kind::unreachable ? text : "";
+    show_on(host_);
+  }
+  void show_on(SystemHost* host) {
+    host_ = host;
+    if (host_ != nullptr) host_->set_connection_trouble(trouble_);
+  }
+
+ private:
+  SystemHost* host_ = nullptr;
+  std::string trouble_;
+};
+
 int run(Options options) {
+  warn_of_empty_variables();
   const sigset_t signals = take_signals();
   auto machine = this_machine(options.machine_files);
   if (!machine) return complain(machine.error());
   options.agent.machine = std::move(*machine);
   options.agent.system_host = options.agent.machine.host;
   if (!options.host.empty()) options.agent.machine.host = options.host;
-  if (const auto name = recipes::core::check_name(options.group); !name) return complain(name.error());
   auto state = StateDirectory::open(options.state_directory);
   if (!state) return complain(state.error());
   auto journal = state->load();
   if (!journal) return complain(journal.error());
   options.client.name = "locksmithd of " + options.agent.machine.host;
+  const auto connection = std::make_shared<ConnectionStatus>();
+  options.client.on_news = [connection](const ConnectionEvent& event) { connection->on_event(event); };
   auto client = Client::open(options.client);
   if (!client) return complain(client.error());
 
@@ -93,12 +128,16 @@ int run(Options options) {
   });
   const fleet::KeeperOptions keeper{milliseconds(10'000), options.agent.machine.host};
   const auto agent = std::make_shared<fleet::Agent>(fleet::Group(base.hub, keeper, options.group), host, options.agent);
-  base.loop->post([agent, &journal] { agent->start(std::move(*journal)); });
+  base.loop->post([agent, connection, &host, &journal] {
+    connection->show_on(&host);
+    agent->start(std::move(*journal));
+  });
   (void)sd_notify(0, "READY=1");
   serve(signals, *base.loop, agent);
   (void)sd_notify(0, "STOPPING=1");
   std::promise<void> stopped;
   if (base.loop->post([&] {
+        connection->show_on(nullptr);
         agent->stop();
         stopped.set_value();
       }))

@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "command_line.hpp"
+#include "conclave/command_line/zones.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
+#include "conclave/recipes_core/names.hpp"
 
 namespace conclave::locksmith::daemon {
 namespace {
@@ -41,6 +43,26 @@ auto into_span(Field field) {
   };
 }
 
+/// As into(), for a file or directory that the daemon needs.
+auto into_path(std::string& (*field)(Options&)) {
+  return [field](Options& options, const Values& values) -> Result<void> {
+    if (values.back().empty()) return fail(Errc::invalid_argument, "the path is empty");
+    field(options) = values.back();
+    return {};
+  };
+}
+
+Result<void> set_group(Options& options, const Values& values) {
+  options.group = values.back();
+  return recipes::core::check_name(options.group);
+}
+
+Result<void> set_zone(Options& options, const Values& values) {
+  if (const auto zone = command_line::load_zone(values.back()); !zone) return fail(zone.error());
+  options.agent.zone = values.back();
+  return {};
+}
+
 Result<void> set_strategy(Options& options, const Values& values) {
   const auto strategy = parse_strategy(values.back());
   if (!strategy) return fail(strategy.error());
@@ -65,12 +87,8 @@ const std::vector<Spec>& table() {
        "Action when a reboot is needed: lock (acquire a slot first), reboot (without a slot) or off (default: lock)",
        {"REBOOT_STRATEGY"},
        set_strategy},
-      {"group", "NAME", "Group of machines that share reboot slots (default: default)", {}, into([](Options& o) -> std::string& {
-         return o.group;
-       })},
-      {"zone", "ZONE", "Time zone of this machine's reboot window (default: UTC)", {}, into([](Options& o) -> std::string& {
-         return o.agent.zone;
-       })},
+      {"group", "NAME", "Group of machines that share reboot slots (default: default)", {}, set_group},
+      {"zone", "ZONE", "Time zone of this machine's reboot window (default: UTC)", {}, set_zone},
       {"sentinel-file",
        "FILE",
        "A reboot is needed while this file exists (default: /run/reboot-required)",
@@ -159,20 +177,22 @@ const std::vector<Spec>& table() {
        "DIR",
        "Directory for state that must survive a reboot (default: /var/lib/locksmith)",
        {},
-       into([](Options& o) -> std::string& { return o.state_directory; })},
+       into_path([](Options& o) -> std::string& { return o.state_directory; })},
       {"show-file",
        "FILE",
        "JSON status file for other programs to read (default: /run/locksmith/state.json)",
        {},
        into([](Options& o) -> std::string& { return o.show_file; })},
-      {"machine-id-file", "FILE", "File with the machine id (default: /etc/machine-id)", {}, into([](Options& o) -> std::string& {
-         return o.machine_files.machine_id;
-       })},
+      {"machine-id-file",
+       "FILE",
+       "File with the machine id (default: /etc/machine-id)",
+       {},
+       into_path([](Options& o) -> std::string& { return o.machine_files.machine_id; })},
       {"boot-id-file",
        "FILE",
        "File with the boot id (default: /proc/sys/kernel/random/boot_id)",
        {},
-       into([](Options& o) -> std::string& { return o.machine_files.boot_id; })},
+       into_path([](Options& o) -> std::string& { return o.machine_files.boot_id; })},
       {"host",
        "NAME",
        "Machine name to show in the status and history (default: the host name)",

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "conclave/program/connection.hpp"
+#include "conclave/program/connection_events.hpp"
 #include "options.hpp"
 #include "service.hpp"
 
@@ -51,7 +52,11 @@ int complain(const Error& error) {
 int run(const Options& options) {
   StderrLog log;
   asio::io_context io(1);
-  auto client = Client::open(options.client);
+  ClientOptions connection = options.client;
+  connection.on_news = [&log](const ConnectionEvent& event) {
+    log.info("connection", {{"event", program::connection_event_text(event)}});
+  };
+  auto client = Client::open(std::move(connection));
   if (!client) return complain(client.error());
   const auto service = std::make_shared<Service>(io, *client, options, log);
   http::Router router;

@@ -67,7 +67,7 @@ TEST_CASE("what is wrong with a policy is told with its place") {
   CHECK(why(R"({"percent": 0})") == "percent: must be a whole number from 1 to 100");
   CHECK(why(R"({"paused": "yes"})") == "paused: must be true or false");
   CHECK(why(R"({"spacing": "1s"})") == "spacing: must be 0s, or from 2s to 24h");
-  CHECK(why(R"({"spacing": "soon"})") == "spacing: 'soon' is not a duration such as 1h30m: each unit needs a whole number before it");
+  CHECK(why(R"({"spacing": "soon"})") == "spacing: 'soon' is not a duration such as 1h30m: each unit needs a number before it");
   CHECK(why(R"({"zone": "../../etc/passwd"})") == "zone: '../../etc/passwd' is not a time zone name such as Europe/Berlin");
   CHECK(why(R"({"order": "random"})") == "order: 'random' is neither arrival nor priority");
   CHECK(why(R"({"windows": {}})") == "windows: must be a list");
@@ -133,4 +133,12 @@ TEST_CASE("a duration is a year at most") {
   CHECK(*locksmith::parse_duration("1h30m") == 90min);
   CHECK(*locksmith::parse_duration("366d") == 366 * 24h);
   CHECK(locksmith::parse_duration("367d").error().context == "'367d' is longer than a year");
+}
+
+TEST_CASE("windows are read as people write them") {
+  const auto policy = with_field(Policy{}, "windows", "fri, sat 3:15 1h 15min; 9:00 01:30:00");
+  REQUIRE(policy);
+  REQUIRE(policy->windows.size() == 2);
+  CHECK(window_text(policy->windows[0]) == "fri,sat 03:15 1h15m");
+  CHECK(window_text(policy->windows[1]) == "09:00 1h30m");
 }

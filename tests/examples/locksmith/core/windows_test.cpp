@@ -106,12 +106,13 @@ TEST_CASE("a window is open from its opening for its length, whatever clocks do 
 TEST_CASE("windows of locksmith 0.6 are read") {
   CHECK(window_text(*parse_window("Mon 04:05", "1h")) == "mon 04:05 1h");
   CHECK(window_text(*parse_window("Thu,mon 04:05", "1h")) == "mon,thu 04:05 1h");
+  CHECK(window_text(*parse_window("tue 7:45", "1.5h")) == "tue 07:45 1h30m");
   CHECK(window_text(*parse_window("14:00", "1h30m")) == "14:00 1h30m");
   CHECK(window_text(*parse_window("mon, wed - fri 14:00", "1h")) == "mon,wed,thu,fri 14:00 1h");
   CHECK(window_text(*parse_window("Sat-Mon 14:00", "1h")) == "sun,mon,sat 14:00 1h");
   CHECK(parse_window("working-days 14:00", "1h").error().context ==
         "'working-days' is not a day of the week; write days as mon,thu or mon-fri");
-  for (const char* const start : {"", "4:05", "24:00", "23:60", "Foo 04:05", "mon, 04:05", "mon,mon 04:05", "12:00 mon"}) {
+  for (const char* const start : {"", "4:5", "4", ":405", "24:00", "23:60", "Foo 04:05", "mon, 04:05", "mon,mon 04:05", "12:00 mon"}) {
     INFO(start);
     CHECK_FALSE(parse_window(start, "1h"));
   }

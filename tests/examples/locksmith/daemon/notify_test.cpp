@@ -42,3 +42,17 @@ TEST_CASE("a reason cannot tell systemd anything, or a terminal") {
   CHECK(systemd.all().find("\nMAINPID") == std::string::npos);
   CHECK(machine.read("log").find('\x1b') == std::string::npos);
 }
+
+TEST_CASE("the daemon names an empty variable, and says why it cannot connect until it can") {
+  Bench bench;
+  bench.cluster.kill(0);
+  FakeMachine machine = bench.machine("m");
+  machine.set_environment({"LOCKSMITHD_PRIORITY="});
+  machine.start();
+  const auto has = [&](const char* file, const std::string& text) { return machine.read(file).find(text) != std::string::npos; };
+  REQUIRE(await(60s, [&] { return has("log", "cannot reach the cluster: ") && has("state.json", "Connection refused"); }));
+  CHECK(has("log", bench.cluster.endpoint(0)));
+  CHECK(has("log", "LOCKSMITHD_PRIORITY is empty"));
+  bench.cluster.start(0);
+  CHECK(await(60s, [&] { return has("state.json", R"("trouble": "")"); }));
+}

@@ -160,3 +160,17 @@ TEST_CASE("one daemon at a time has the state, and reads what was saved") {
   CHECK(spoilt.error().code == Errc::corruption);
   CHECK(spoilt.error().context.starts_with(path + "/journal: "));
 }
+
+TEST_CASE("an empty group, zone or path is refused with its place") {
+  test::ScratchDir scratch;
+  const std::string file = scratch.path() / "locksmithd.toml";
+  for (const std::string name : {"group", "zone", "state-dir", "machine-id-file", "boot-id-file"}) {
+    INFO(name);
+    const auto by_flag = parse({"--" + name + "="});
+    CHECK(by_flag.exit_code == 2);
+    CHECK(by_flag.text.starts_with("locksmithd: --" + name + ": "));
+    std::ofstream(file) << name << " = \"\"\n";
+    const auto by_file = parse({"--config", file});
+    CHECK(by_file.text.starts_with("locksmithd: " + file + ":1: " + name + ": "));
+  }
+}
