@@ -1,6 +1,9 @@
 #include "conclave/scheduler_core/cron.hpp"
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
+#include <absl/strings/str_cat.h>
+#include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
@@ -13,63 +16,124 @@ namespace conclave::scheduler {
 namespace {
 
 constexpr std::int64_t day_seconds = 86'400;
-constexpr std::int64_t years_searched = 12;  // a 29th of February can be eight years away
-constexpr std::string_view month_names[] = {"jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"};
-constexpr std::string_view weekday_names[] = {"sun", "mon", "tue", "wed", "thu", "fri", "sat"};
+constexpr std::int64_t years_searched = 41;  // a 29th of February on a given weekday can be forty years away
+constexpr std::string_view month_names[] = {"january", "february", "march",     "april",   "may",      "june",
+                                            "july",    "august",   "september", "october", "november", "december"};
+constexpr std::string_view weekday_names[] = {"sunday", "monday", "tuesday", "wednesday", "thursday", "friday", "saturday"};
+constexpr std::size_t short_name_size = 3;
+constexpr int sunday_as_last = 7;
 
 struct FieldRule {
   const char* name;
   int least;
   int most;
+  int cycle;                                ///< the number of distinct values, which is also the largest step
   std::span<const std::string_view> names;  ///< of the numbers from `least` on
+  bool is_day = false;                      ///< "?" may stand for "*"
 };
-constexpr FieldRule field_rules[] = {{"the minute", 0, 59, {}},
-                                     {"the hour", 0, 23, {}},
-                                     {"the day of the month", 1, 31, {}},
-                                     {"the month", 1, 12, month_names},
-                                     {"the day of the week", 0, 7, weekday_names}};
+constexpr FieldRule field_rules[] = {{"the minute", 0, 59, 60, {}},
+                                     {"the hour", 0, 23, 24, {}},
+                                     {"the day of the month", 1, 31, 31, {}, true},
+                                     {"the month", 1, 12, 12, month_names},
+                                     {"the day of the week", 0, sunday_as_last, 7, weekday_names, true}};
 
-std::optional<int> value_of(std::string_view text, const FieldRule& rule) {
-  for (std::size_t i = 0; i < rule.names.size(); ++i)
-    if (rule.names[i] == text) return rule.least + static_cast<int>(i);
+std::optional<int> number_between(std::string_view text, int least, int most) {
   int number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (text.empty() || text.front() == '-' || error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number >= rule.least && number <= rule.most ? std::optional(number) : std::nullopt;
+  return number >= least && number <= most ? std::optional(number) : std::nullopt;
 }
 
-/// Returns the values that one field matches.
-Result<std::vector<int>> read_field(const std::string& text, const FieldRule& rule) {
-  const auto refuse = [&](std::string_view part, const std::string& why) {
-    return fail(Errc::invalid_argument, std::string("cron: ") + rule.name + " '" + std::string(part) + "': " + why);
-  };
+/// Reads a number, or at least three letters of a name.
+std::optional<int> value_of(std::string_view text, const FieldRule& rule) {
+  const std::string lower = absl::AsciiStrToLower(std::string(text));
+  for (std::size_t i = 0; i < rule.names.size(); ++i)
+    if (lower.size() >= short_name_size && rule.names[i].starts_with(lower)) return rule.least + static_cast<int>(i);
+  return number_between(text, rule.least, rule.most);
+}
+
+bool is_cron_name(std::string_view text) { return !text.empty() && absl::ascii_isalpha(static_cast<unsigned char>(text.front())); }
+
+/// A value as released schedulers read it: they know only the first three letters of a name.
+std::string short_value(std::string_view text) { return std::string(is_cron_name(text) ? text.substr(0, short_name_size) : text); }
+
+/// The values that a field or an item of its list matches.
+struct CronValues {
   std::vector<int> values;
-  const std::vector<std::string> parts = absl::StrSplit(text, ',');
-  for (const std::string_view part : parts) {
-    const auto slash = part.find('/');
-    const std::string_view range = part.substr(0, slash);
-    const auto dash = range.find('-');
-    int from = rule.least;
-    int to = rule.most;
-    if (range != "*") {
-      const auto first = value_of(range.substr(0, dash), rule);
-      const auto last = dash == std::string_view::npos ? first : value_of(range.substr(dash + 1), rule);
-      std::string allowed = "must be from " + std::to_string(rule.least) + " to " + std::to_string(rule.most);
-      if (!rule.names.empty()) allowed += ", or " + std::string(rule.names.front()) + " to " + std::string(rule.names.back());
-      if (!first || !last) return refuse(part, allowed);
-      from = *first;
-      to = dash == std::string_view::npos && slash != std::string_view::npos ? rule.most : *last;
-      if (from > to) return refuse(part, "the range ends before it begins; use two ranges separated by a comma");
-    }
-    int step = 1;
-    if (slash != std::string_view::npos) {
-      const auto every = value_of(part.substr(slash + 1), {rule.name, 1, rule.most, {}});
-      if (!every) return refuse(part, "the step after '/' must be from 1 to the field's maximum");
-      step = *every;
-    }
-    for (int value = from; value <= to; value += step) values.push_back(value);
+  std::string spelling;  ///< the same values, in the grammar of released schedulers
+};
+
+std::string range_text(int from, int to) { return from == to ? absl::StrCat(from) : absl::StrCat(from, "-", to); }
+
+/// Reads "*", "A" or "A-B". Before a step, "A" means from A to the field's end.
+Result<CronValues> read_cron_range(std::string_view text, bool has_step, const FieldRule& rule) {
+  CronValues range;
+  const auto add = [&](int from, int to) {
+    for (int value = from; value <= to; ++value) range.values.push_back(value);
+  };
+  if (text == "*" || (text == "?" && rule.is_day)) {
+    add(rule.least, rule.most);
+    range.spelling = "*";
+    return range;
   }
-  return values;
+  const auto dash = text.find('-');
+  const std::string_view begin = text.substr(0, dash);
+  const std::string_view end = dash == std::string_view::npos ? begin : text.substr(dash + 1);
+  const auto first = value_of(begin, rule);
+  const auto last = value_of(end, rule);
+  if (!first || !last) {
+    std::string allowed = absl::StrCat("must be from ", rule.least, " to ", rule.most);
+    if (!rule.names.empty()) allowed += ", or " + short_value(rule.names.front()) + " to " + short_value(rule.names.back());
+    return fail(Errc::invalid_argument, allowed);
+  }
+  if (dash == std::string_view::npos) {
+    add(*first, has_step ? rule.most : *first);
+    range.spelling = short_value(begin);
+  } else if (*first <= *last) {
+    add(*first, *last);
+    range.spelling = short_value(begin) + "-" + short_value(end);
+  } else if (rule.most == sunday_as_last && *last == 0) {
+    add(*first, sunday_as_last);
+    range.spelling = absl::StrCat(*first, "-", sunday_as_last);
+  } else {
+    range.spelling = range_text(*first, rule.most) + "," + range_text(rule.least, *last);
+    // "nov-feb" has one meaning, but "17-9" may be "9-17" mistyped.
+    if (has_step || !is_cron_name(begin) || !is_cron_name(end))
+      return fail(Errc::invalid_argument,
+                  "the range ends before it begins; use two ranges separated by a comma, such as " + range.spelling);
+    add(*first, rule.most);
+    add(rule.least, *last);
+  }
+  return range;
+}
+
+/// Reads a range with its optional step.
+Result<CronValues> read_cron_item(std::string_view text, const FieldRule& rule) {
+  const auto slash = text.find('/');
+  auto range = read_cron_range(text.substr(0, slash), slash != std::string_view::npos, rule);
+  if (!range || slash == std::string_view::npos) return range;
+  // Other crons take "*/90" and then run every 60 minutes.
+  const auto step = number_between(text.substr(slash + 1), 1, rule.cycle);
+  if (!step)
+    return fail(Errc::invalid_argument,
+                absl::StrCat("the step after '/' must be from 1 to ", rule.cycle, ", because it counts within this field only"));
+  CronValues item;
+  for (std::size_t i = 0; i < range->values.size(); i += static_cast<std::size_t>(*step)) item.values.push_back(range->values[i]);
+  // Released schedulers refuse the steps 60 and 24, which leave one value.
+  item.spelling = *step > rule.most ? absl::StrCat(item.values.front()) : absl::StrCat(range->spelling, "/", *step);
+  return item;
+}
+
+Result<CronValues> read_field(const std::string& text, const FieldRule& rule) {
+  CronValues field;
+  const std::vector<std::string> parts = absl::StrSplit(text, ',');
+  for (const std::string& part : parts) {
+    const auto item = read_cron_item(part, rule);
+    if (!item) return fail(Errc::invalid_argument, absl::StrCat("cron: ", rule.name, " '", part, "': ", item.error().context));
+    field.values.insert(field.values.end(), item->values.begin(), item->values.end());
+    field.spelling += (field.spelling.empty() ? "" : ",") + item->spelling;
+  }
+  return field;
 }
 
 std::string_view meaning_of(std::string_view name) {
@@ -113,23 +177,29 @@ std::int64_t day_of(std::int64_t seconds) { return seconds / day_seconds - (seco
 }  // namespace
 
 Result<Cron> Cron::parse(std::string_view text) {
-  const std::string lower = absl::AsciiStrToLower(std::string(text));
-  std::vector<std::string> fields = absl::StrSplit(lower, absl::ByAnyChar(" \t"), absl::SkipEmpty());
-  if (fields.size() == 1 && fields.front().starts_with('@')) {
-    const std::string_view meaning = meaning_of(fields.front());
+  const std::string line(text);
+  std::vector<std::string> fields = absl::StrSplit(line, absl::ByAnyChar(" \t\r\n"), absl::SkipEmpty());
+  if (!fields.empty() && fields.front().starts_with('@')) {
+    const std::string shorthand = absl::StrJoin(fields, " ");
+    const std::string_view meaning = meaning_of(absl::AsciiStrToLower(shorthand));
     if (meaning.empty())
       return fail(Errc::invalid_argument,
-                  "cron: unknown shorthand " + fields.front() + "; use @hourly, @daily, @weekly, @monthly or @yearly");
-    return parse(meaning);
+                  "cron: unknown shorthand " + shorthand + "; use @hourly, @daily, @weekly, @monthly or @yearly");
+    auto cron = parse(meaning);
+    if (cron) cron->spelling_ = shorthand;
+    return cron;
   }
+  if (!fields.empty() && absl::StrContains(fields.front(), "TZ="))
+    return fail(Errc::invalid_argument, "cron: '" + fields.front() + "' is not a field; give the zone with --time-zone");
   if (fields.size() != std::size(field_rules))
     return fail(Errc::invalid_argument, "cron: '" + std::string(text) + "' has " + std::to_string(fields.size()) +
                                             " fields; expected five: minute, hour, day of the month, month, day of the week");
   Cron cron;
   const auto read = [&](std::size_t field, auto& into) -> Result<void> {
-    const auto values = read_field(fields[field], field_rules[field]);
-    if (!values) return fail(values.error());
-    for (const int value : *values) into.set(static_cast<std::size_t>(value) % into.size());
+    const auto matched = read_field(fields[field], field_rules[field]);
+    if (!matched) return fail(matched.error());
+    for (const int value : matched->values) into.set(static_cast<std::size_t>(value) % into.size());
+    fields[field] = matched->spelling;
     return {};
   };
   if (const auto good = read(0, cron.minutes_); !good) return fail(good.error());
@@ -140,7 +210,16 @@ Result<Cron> Cron::parse(std::string_view text) {
   cron.any_hour_ = fields[1].starts_with('*');
   cron.any_day_ = fields[2].starts_with('*');
   cron.any_weekday_ = fields[4].starts_with('*');
+  cron.spelling_ = absl::StrJoin(fields, " ");
   return cron;
+}
+
+Result<std::string> Cron::accept(std::string_view text) {
+  const auto cron = parse(text);
+  if (!cron) return fail(cron.error());
+  if (!cron->next(0, [](std::int64_t) { return std::int64_t{0}; }))
+    return fail(Errc::invalid_argument, "cron: '" + std::string(text) + "' never matches: none of its months has such a day");
+  return cron->spelling_;
 }
 
 bool Cron::is_day(std::int64_t local_day) const {

@@ -69,7 +69,7 @@ int run_api(const GlobalFlags& global, const ApiFlags& flags) {
   StderrLog log;
   asio::io_context io(1);
   asio::signal_set signals(io, SIGTERM, SIGINT);
-  auto session = Session::open(global, "scheduler api");
+  auto session = Session::open(global, "scheduler api", Session::Kind::daemon);
   if (!session) return report(session.error());
   api::Service service(io, session->client(), session->keys(), {flags.doors, global.connection.timeout, zone_of});
   http::Router router;

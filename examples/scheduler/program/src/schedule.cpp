@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <cstdlib>
-#include <filesystem>
 #include <nlohmann/json.hpp>
 
 #include "conclave/command_line/output.hpp"
@@ -11,6 +9,7 @@
 #include "conclave/command_line/text.hpp"
 #include "conclave/command_line/zones.hpp"
 #include "spec_flags.hpp"
+#include "time_zones.hpp"
 #include "verbs.hpp"
 
 namespace conclave::scheduler {
@@ -39,18 +38,6 @@ Result<ScheduleRow> row_named(const Session& session, const std::string& name) {
   return found->second;
 }
 
-/// The name of this machine's time zone; UTC if it cannot be found.
-std::string local_zone() {
-  if (const char* const named = std::getenv("TZ"); named != nullptr && zone_of(named)) return named;
-  // /etc/localtime links into the zone database, and the path below "zoneinfo" is the zone's name.
-  std::error_code none;
-  const std::string target = std::filesystem::read_symlink("/etc/localtime", none).string();
-  constexpr std::string_view database = "zoneinfo/";
-  const auto at = target.find(database);
-  if (at == std::string::npos || !zone_of(target.substr(at + database.size()))) return "UTC";
-  return target.substr(at + database.size());
-}
-
 /// "2026-03-29 03:00 Europe/Berlin"
 std::string local_text(std::int64_t at_ms, const std::string& zone) {
   const auto offset = zone_of(zone);
@@ -68,13 +55,14 @@ std::int64_t now_of(const Session& session) { return session.base().hub->store()
 
 Result<ScheduleRecord> record_of(const ScheduleFlags& flags) {
   ScheduleRecord record;
-  record.cron = flags.cron;
-  record.time_zone = flags.time_zone.empty() ? local_zone() : flags.time_zone;
   record.overlap = *overlap_from(flags.overlap);
   record.catch_up = *catch_up_from(flags.catch_up);
-  if (const auto cron = Cron::parse(flags.cron); !cron) return fail(cron.error());
-  if (const auto zone = command_line::load_zone(record.time_zone); !zone)
-    return fail(Errc::invalid_argument, "--time-zone: " + zone.error().context);
+  const auto cron = Cron::accept(flags.cron);
+  if (!cron) return fail(cron.error());
+  record.cron = *cron;
+  const auto zone = schedule_zone(flags.time_zone);
+  if (!zone) return fail(zone.error());
+  record.time_zone = *zone;
   if (const auto good = check_id("name", flags.name); !good) return fail(good.error());
   if (flags.name.size() > schedule_name_bytes_max)
     return fail(Errc::invalid_argument, "name: must not be longer than " + std::to_string(schedule_name_bytes_max) +

@@ -164,7 +164,7 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
   auto groups = groups_of(flags);
   if (!groups) return report(groups.error());
   std::unique_ptr<MetricsPort> metrics;
-  auto session = Session::open(global, "agent " + flags.name);
+  auto session = Session::open(global, "agent " + flags.name, Session::Kind::daemon);
   if (!session) return report(session.error());
   options->env = {{"CONCLAVE_ENDPOINTS", global.connection.endpoints}, {"CONCLAVE_SCHEDULER", global.scheduler}};
   const auto keep = std::chrono::duration_cast<std::chrono::seconds>(flags.keep);
@@ -232,7 +232,7 @@ void show(const Scheduler& scheduler, const http::LatencyHistogram& latency, htt
 int run_scheduler(const GlobalFlags& global, const LeaderFlags& flags) {
   const sigset_t signals = take_signals();
   std::unique_ptr<MetricsPort> metrics;
-  auto session = Session::open(global, "scheduler");
+  auto session = Session::open(global, "scheduler", Session::Kind::daemon);
   if (!session) return report(session.error());
   LeaderOptions options = flags.options;
   options.keeper = {flags.ttl, recipes::default_owner()};

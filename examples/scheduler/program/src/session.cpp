@@ -3,6 +3,7 @@
 #include <absl/strings/numbers.h>
 
 #include "conclave/command_line/parse.hpp"
+#include "conclave/program/connection_events.hpp"
 #include "conclave/recipes_core/names.hpp"
 
 namespace conclave::scheduler {
@@ -17,9 +18,16 @@ CLI::Option* add_span(CLI::App& command, const std::string& flag, milliseconds& 
   return command_line::add_duration(command, flag, value, help, unit)->transform(capped);
 }
 
-Result<Session> Session::open(const GlobalFlags& flags, const std::string& name) {
-  if (const auto good = recipes::core::check_name(flags.scheduler); !good) return fail(good.error());
-  auto client = program::open_client(flags.connection, name);
+Result<Session> Session::open(const GlobalFlags& flags, const std::string& name, Kind kind) {
+  if (const auto good = recipes::core::check_name(flags.scheduler); !good)
+    return fail(good.error().code, "--name: " + good.error().context);
+  auto options = program::client_options(flags.connection, name);
+  if (!options) return fail(options.error());
+  if (kind == Kind::daemon)
+    options->on_news = [](const ConnectionEvent& event) {
+      program::print_error("conclave-scheduler", program::connection_event_text(event));
+    };
+  auto client = Client::open(std::move(*options));
   if (!client) return fail(client.error());
   return Session(std::move(*client), Keys(flags.scheduler), flags.connection.timeout);
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
@@ -29,7 +30,9 @@ using Verb = std::function<int(const GlobalFlags&)>;
 
 class Session {
  public:
-  [[nodiscard]] static Result<Session> open(const GlobalFlags& flags, const std::string& name);
+  /// A daemon retries for ever, so it logs why it cannot connect; a command reports that as the error of its request.
+  enum class Kind : std::uint8_t { command, daemon };
+  [[nodiscard]] static Result<Session> open(const GlobalFlags& flags, const std::string& name, Kind kind = Kind::command);
   Session(Session&&) = default;
 
   [[nodiscard]] Client& client() { return client_; }

@@ -12,9 +12,9 @@ using nlohmann::json;
 
 /// Rejects a global flag that, after this verb, would be mistaken for a setting of the job.
 void reject(CLI::App& command, const char* flags, const char* name, const char* why) {
-  const auto ignored = std::make_shared<std::string>();
-  const auto complain = [ignored, name, why](std::string&) -> std::string { throw CLI::ValidationError(name, why); };
-  command.add_option(flags, *ignored, why)->group("")->check(CLI::Validator(complain, ""));
+  // CLI11 puts the option's name before a validator's message, and a hidden option has none.
+  const auto complain = [name, why](const std::string&) { throw CLI::ValidationError(name, why); };
+  command.add_option_function<std::string>(flags, complain, why)->group("");
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include <cstdio>
 
+#include "conclave/scheduler_core/agents.hpp"
 #include "verbs.hpp"
 
 namespace conclave::scheduler {
@@ -16,6 +17,14 @@ int changed(const Result<std::uint64_t>& count, const char* what) {
 int done(const Result<bool>& result) {
   if (!result) return report(result.error());
   return *result ? exit_ok : exit_condition;
+}
+
+/// An agent that has left stays drained, and its drain can still be changed.
+Result<void> check_agent_exists(const Session& session, const std::string& agent) {
+  const auto picture = session.wait_for<Picture>([&](Call call) { return session.board().look(std::move(call)); });
+  if (!picture) return fail(picture.error());
+  if (picture->drains.contains(agent) || agents_of(*picture).contains(agent)) return {};
+  return fail(Errc::key_not_found, "agent '" + agent + "' not found; `conclave-scheduler agents` lists them");
 }
 
 }  // namespace
@@ -55,6 +64,7 @@ void add_changing(CLI::App& app, Verb& verb) {
   const auto [drain, flags] =
       add("drain", "Stop assigning jobs to an agent", "agent", [](const Session& session, const Named& named) {
         if (const auto good = check_word("agent", named.name); !good) return report(good.error());
+        if (const auto known = check_agent_exists(session, named.name); !known) return report(known.error());
         const DrainRecord record{static_cast<std::uint64_t>(named.within.count()), named.reason};
         return done(session.wait_for<bool>([&](Call call) { return session.board().drain(named.name, record, std::move(call)); }));
       });
@@ -62,7 +72,9 @@ void add_changing(CLI::App& app, Verb& verb) {
   drain->add_option("--reason", flags->reason, "Reason to show on the web page and in the API");
   drain->footer("Examples:\n  conclave-scheduler drain rack1 --within 5m --reason 'new disk'");
   add("undrain", "Resume assigning jobs to a drained agent", "agent", [](const Session& session, const Named& named) {
-    return done(session.wait_for<bool>([&](Call call) { return session.board().undrain(named.name, std::move(call)); }));
+    const auto ended = session.wait_for<bool>([&](Call call) { return session.board().undrain(named.name, std::move(call)); });
+    if (ended && !*ended) program::print_error("conclave-scheduler", "no agent named '" + named.name + "' is drained");
+    return done(ended);
   });
   add("unfreeze", "Declare unreachable agents lost and reassign their jobs", "", [](const Session& session, const Named&) {
     const auto count = session.wait_for<std::uint64_t>([&](Call call) { return session.board().unfreeze(std::move(call)); });

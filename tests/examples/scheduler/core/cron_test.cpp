@@ -145,12 +145,53 @@ TEST_CASE("names, lists, ranges, steps and short forms mean what cron means by t
   CHECK(first("0 0 29 2 *") == utc_of(1, 1, 0) + std::int64_t{(365 + 365 + 59)} * 86'400);
 }
 
+TEST_CASE("a cron line is stored in a spelling that released schedulers read, with the same times") {
+  const OffsetAt berlin = test_zones::zones().front().function();
+  const std::vector<std::pair<const char*, const char*>> lines = {{"5 8 * * thu-sun", "5 8 * * 4-7"},
+                                                                  {"5 8 * * Mon-Sun/2", "5 8 * * 1-7/2"},
+                                                                  {"5 8 * * 6-0", "5 8 * * 6-7"},
+                                                                  {"5 8 * * sun-sun", "5 8 * * sun-sun"},
+                                                                  {"5 8 * * sat-tue", "5 8 * * 6-7,0-2"},
+                                                                  {"5 8 1 dec-mar *", "5 8 1 12,1-3 *"},
+                                                                  {"5 8 * Sept tues,Thursday", "5 8 * Sep tue,Thu"},
+                                                                  {"*/60 */24 * * *", "0 0 * * *"},
+                                                                  {"7/60 3-20/24 * * *", "7 3 * * *"},
+                                                                  {"5 8 ? * wed", "5 8 * * wed"},
+                                                                  {" */10\t8-17  * * 1-5\r\n", "*/10 8-17 * * 1-5"},
+                                                                  {"@Daily", "@Daily"}};
+  for (const auto& [written, stored] : lines) {
+    INFO(written);
+    REQUIRE(Cron::accept(written).value_or("refused") == stored);
+    const Cron as_written = *Cron::parse(written);
+    const Cron as_stored = *Cron::parse(stored);
+    for (std::int64_t at = year_begin; at < year_begin + year_seconds; at += 40'000)
+      REQUIRE(as_written.next(at, berlin) == as_stored.next(at, berlin));
+  }
+}
+
+TEST_CASE("a cron line that never matches is refused for a new schedule, and still read from the store") {
+  for (const char* const line : {"10 4 31 apr,jun *", "0 0 30-31 2 *"}) {
+    INFO(line);
+    REQUIRE_FALSE(Cron::accept(line));
+    CHECK(Cron::accept(line).error().context.find("never matches") != std::string::npos);
+    CHECK(Cron::parse(line));
+  }
+  for (const char* const line : {"0 0 29 2 *", "0 0 31 2 mon", "0 0 29 2 */7"}) CHECK(Cron::accept(line));
+}
+
 TEST_CASE("what is wrong with a schedule is said with the field") {
   CHECK(cron_refusal("0 2 * *").ends_with("has 4 fields; expected five: minute, hour, day of the month, month, day of the week"));
   CHECK(cron_refusal("0 0 2 * * *").find("has 6 fields") != std::string::npos);
   CHECK(cron_refusal("0 24 * * *") == "cron: the hour '24': must be from 0 to 23");
   CHECK(cron_refusal("0 2 * * montag") == "cron: the day of the week 'montag': must be from 0 to 7, or sun to sat");
-  CHECK(cron_refusal("0 2 * * fri-mon").find("the range ends before it begins") != std::string::npos);
+  CHECK(cron_refusal("0 21-3 * * *").ends_with("use two ranges separated by a comma, such as 21-23,0-3"));
+  CHECK(cron_refusal("0 2 * * fri-mon/2").find("the range ends before it begins") != std::string::npos);
+  CHECK(cron_refusal("*/90 * * * *").find("must be from 1 to 60") != std::string::npos);
+  CHECK(cron_refusal("0 */25 * * *").find("must be from 1 to 24") != std::string::npos);
+  CHECK(cron_refusal("? * * * *").find("must be from 0 to 59") != std::string::npos);
+  CHECK(cron_refusal("0 0 * ju *").find("or jan to dec") != std::string::npos);
+  CHECK(cron_refusal("CRON_TZ=Asia/Seoul 0 2 * * *").ends_with("give the zone with --time-zone"));
+  CHECK(cron_refusal("@every 5m").find("unknown shorthand @every 5m") != std::string::npos);
   CHECK(cron_refusal("*/0 * * * *").find("the step after '/' must be from 1") != std::string::npos);
   CHECK(cron_refusal("1, * * * *").find("must be from 0 to 59") != std::string::npos);
   CHECK(cron_refusal("@reboot").find("unknown shorthand @reboot") != std::string::npos);
