@@ -24,6 +24,8 @@ void relay(std::string_view packet) {
   const ForwardedQuestion question{labels_from("www.example.org."), 1, false, false};
   const std::string query = upstream_query(question, 7);
   (void)check_reply(packet, question, 7);
+  for (const std::string& address : addresses_in(packet))
+    fuzz::demand(address.size() == 4 || address.size() == 16, "an address is whole");
   fuzz::demand(lifetime_of(packet) <= std::chrono::hours(24), "nothing is kept for ever");
   const std::string reply = relayed_reply(query, packet, std::chrono::seconds(5), DnsTransport::udp);
   fuzz::demand(reply.size() >= 12 && reply.size() <= 1232, "a relayed reply fits into a packet");

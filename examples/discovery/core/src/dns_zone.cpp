@@ -1,19 +1,17 @@
 #include "conclave/discovery_core/dns_zone.hpp"
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
 #include <cmath>
 
 #include "conclave/base/hex.hpp"
-#include "conclave/discovery_core/services.hpp"
 
 namespace conclave::discovery {
 namespace {
 
-constexpr std::size_t text_bytes_max = 255;
-constexpr std::size_t texts_max = 16;
 constexpr std::uint64_t srv_weight_max = 65'535;
 constexpr std::size_t address_4 = 4, address_6 = 16;
 
@@ -37,21 +35,45 @@ std::string reversed_address(const Labels& name) {
 bool is(std::uint16_t asked, RecordType type) { return asked == static_cast<std::uint16_t>(type); }
 RecordType type_of_address(const std::string& bytes) { return bytes.size() == address_4 ? RecordType::a : RecordType::aaaa; }
 
-std::vector<std::string> texts_of(const recipes::core::ServiceRecord& record) {
-  std::vector<std::string> texts;
-  if (!record.version.empty()) texts.push_back("version=" + record.version);
-  for (const auto& [name, value] : record.meta)
-    if (!is_agent_field(name)) texts.push_back(name + "=" + value);
-  if (texts.size() > texts_max) texts.resize(texts_max);
-  for (std::string& text : texts) text.resize(std::min(text.size(), text_bytes_max));
-  return texts;
+/// The addresses below a name in in-addr.arpa or ip6.arpa that is shorter than a whole address: the first and the last of them.
+std::optional<std::pair<std::string, std::string>> reversed_range(const Labels& name) {
+  if (name.size() < 3 || name.back() != "arpa") return std::nullopt;
+  const bool is_4 = name[name.size() - 2] == "in-addr";
+  const std::size_t whole = (is_4 ? address_4 : 2 * address_6) + 2;
+  if (name.size() >= whole) return std::nullopt;
+  const auto padded = [&](const char* label) {
+    Labels labels(whole - name.size(), label);
+    labels.insert(labels.end(), name.begin(), name.end());
+    return reversed_address(labels);
+  };
+  std::string first = padded("0");
+  if (first.empty()) return std::nullopt;
+  return std::pair{std::move(first), padded(is_4 ? "255" : "f")};
 }
 
-template <class T>
-bool add_if_new(std::vector<T>& list, const T& item) {
-  if (std::find(list.begin(), list.end(), item) != list.end()) return false;
-  list.push_back(item);
-  return true;
+std::string join_labels(std::span<const std::string> labels) { return absl::StrJoin(labels.begin(), labels.end(), "."); }
+bool is_protocol(const std::string& label) { return label == "_tcp" || label == "_udp"; }
+
+/// Puts the instances in weighted random order, and keeps the first `answers_max`.
+template <class Instance>
+void draw(std::vector<const Instance*>& instances, Prng& random) {
+  std::vector<std::pair<double, const Instance*>> keyed;
+  keyed.reserve(instances.size());
+  for (const Instance* const instance : instances) {
+    // Sort by an exponentially distributed key whose rate is the weight.
+    const double chance = static_cast<double>((random.next() >> 11U) + 1) / 9007199254740993.0;
+    keyed.emplace_back(-std::log(chance) / static_cast<double>(instance->weight), instance);
+  }
+  instances.resize(std::min(instances.size(), answers_max));
+  std::partial_sort(keyed.begin(), keyed.begin() + static_cast<std::ptrdiff_t>(instances.size()), keyed.end());
+  for (std::size_t i = 0; i < instances.size(); ++i) instances[i] = keyed[i].second;
+}
+
+/// An RRset must not contain duplicates (RFC 2181, section 5).
+template <class Data>
+void add_if_new(std::vector<DnsRecord>& records, RecordType type, const Data& data) {
+  const auto is_same = [&](const DnsRecord& record) { return std::get<Data>(record.data) == data; };
+  if (records.size() < answers_max && std::none_of(records.begin(), records.end(), is_same)) records.push_back({{}, type, data});
 }
 
 }  // namespace
@@ -60,39 +82,8 @@ std::string lower_case(std::string_view text) { return absl::AsciiStrToLower({te
 
 Labels labels_from(std::string_view dotted) { return absl::StrSplit(lower_case(dotted), '.', absl::SkipEmpty()); }
 
-void DnsZone::erase(const std::string& service, const std::string& key) {
-  const auto endpoints = services_.find(service);
-  if (endpoints == services_.end()) return;
-  const auto old = endpoints->second.extract(key);
-  if (old.empty()) return;
-  --count_;
-  if (const auto at = at_address_.find(old.mapped().address); at != at_address_.end()) {
-    if (--at->second[service] == 0) at->second.erase(service);
-    if (at->second.empty()) at_address_.erase(at);
-  }
-  if (endpoints->second.empty()) services_.erase(endpoints);
-}
-
-void DnsZone::apply(std::string_view key, const std::string* value) {
-  const auto name = instance_name(key);
-  if (!name) return;
-  const std::string service = lower_case(name->service);
-  erase(service, std::string(key));
-  const auto record = value == nullptr ? std::nullopt : recipes::core::service_from_json(*value);
-  if (!record) return;
-  Endpoint endpoint;
-  endpoint.address = address_bytes(record->address);
-  if (endpoint.address.empty()) endpoint.host = labels_from(record->address);
-  endpoint.port = record->port;
-  endpoint.weight = record->weight;
-  endpoint.accepts_traffic = accepts_traffic(*record);
-  for (const std::string& tag : record->tags) endpoint.tags.push_back(lower_case(tag));
-  if (const auto dc = record->meta.find("dc"); dc != record->meta.end()) endpoint.data_center = lower_case(dc->second);
-  endpoint.texts = texts_of(*record);
-  if (!endpoint.address.empty()) ++at_address_[endpoint.address][service];
-  services_[service].insert_or_assign(std::string(key), std::move(endpoint));
-  ++count_;
-}
+DnsZone::DnsZone(Labels origin, std::vector<std::string> own_addresses)
+    : origin_(std::move(origin)), service_domain_(join_labels(below({"service"}))), own_(std::move(own_addresses)) {}
 
 Labels DnsZone::below(Labels words) const {
   words.insert(words.end(), origin_.begin(), origin_.end());
@@ -108,56 +99,88 @@ DnsAnswer DnsZone::nothing(ResponseCode code) const {
   return answer;
 }
 
+bool DnsZone::contains(const Labels& name) const {
+  return name.size() >= origin_.size() && std::equal(origin_.rbegin(), origin_.rend(), name.rbegin());
+}
+
 DnsAnswer DnsZone::answer(const Labels& name, std::uint16_t type, Prng& random) const {
-  const bool inside = name.size() >= origin_.size() && std::equal(origin_.rbegin(), origin_.rend(), name.rbegin());
-  if (!inside) return reverse(name, type);
-  return in_zone(Labels(name.begin(), name.end() - static_cast<std::ptrdiff_t>(origin_.size())), type, random);
+  if (!contains(name)) return reverse(name, type);
+  return in_zone(Words(name).first(name.size() - origin_.size()), type, random);
+}
+
+std::optional<std::vector<std::string>> DnsZone::addresses_at(const Labels& name) const {
+  if (!contains(name)) return std::nullopt;
+  std::vector<std::string> addresses;
+  for (const Endpoint* const one : select(Words(name).first(name.size() - origin_.size())))
+    if (one->accepts_traffic && !one->address.empty() && addresses.size() < answers_max) addresses.push_back(one->address);
+  return addresses;
 }
 
 /// This server is authoritative only for the addresses of instances.
 DnsAnswer DnsZone::reverse(const Labels& name, std::uint16_t type) const {
   DnsAnswer answer;
-  const auto found = at_address_.find(reversed_address(name));
-  if (found == at_address_.end()) {
-    answer.code = ResponseCode::refused;
-    answer.authoritative = false;
+  if (const auto found = at_address_.find(reversed_address(name)); found != at_address_.end()) {
+    if (is(type, RecordType::ptr))
+      for (const auto& [service, count] : found->second)
+        if (answer.answers.size() < answers_max)
+          answer.answers.push_back({{}, RecordType::ptr, labels_from(service + "." + service_domain_)});
     return answer;
   }
-  if (is(type, RecordType::ptr))
-    for (const auto& [service, count] : found->second)
-      if (answer.answers.size() < answers_max) answer.answers.push_back({{}, RecordType::ptr, below({service, "service"})});
+  // Resolvers that minimise names ask for the address of each parent first (RFC 9156). Other types, such as the SOA of a reverse
+  // zone, are not this server's to answer.
+  if (const auto range = is(type, RecordType::a) || is(type, RecordType::aaaa) ? reversed_range(name) : std::nullopt)
+    for (auto at = at_address_.lower_bound(range->first); at != at_address_.end() && at->first <= range->second; ++at)
+      if (at->first.size() == range->first.size()) return answer;
+  answer.code = ResponseCode::refused;
+  answer.authoritative = false;
   return answer;
 }
 
-DnsAnswer DnsZone::in_zone(const Labels& words, std::uint16_t type, Prng& random) const {
+DnsAnswer DnsZone::in_zone(Words words, std::uint16_t type, Prng& random) const {
   DnsAnswer found;
   if (words.empty()) {
     if (is(type, RecordType::soa)) found.answers.push_back(soa());
     if (is(type, RecordType::ns)) found.answers.push_back({{}, RecordType::ns, below({"ns"})});
     return found.answers.empty() ? nothing(ResponseCode::ok) : found;
   }
-  if (words == Labels{"ns"}) {
+  if (words.size() == 1 && words.front() == "ns") {
     for (const std::string& own : own_)
       if (is(type, type_of_address(own))) found.answers.push_back({{}, type_of_address(own), own});
     return found.answers.empty() ? nothing(ResponseCode::ok) : found;
   }
-  if (words == Labels{"addr"} || words == Labels{"service"}) return nothing(ResponseCode::ok);
-  if (words.size() == 2 && words.back() == "addr") return of_address(words.front(), type);
+  if (words.size() == 1 && (words.front() == "addr" || words.front() == "service")) return nothing(ResponseCode::ok);
+  if (words.size() == 2 && words.back() == "addr" && !bytes_of_hex(words.front()).empty()) return of_address(words.front(), type);
 
-  Labels rest = words;
-  Wanted wanted;
-  if (rest.back() != "service") {
-    wanted.data_center = rest.back();
-    rest.pop_back();
+  // No CNAME at these names: a resolver that has seen one would follow it for SRV too.
+  if (words.size() > 2 && words[0].starts_with('_') && is_protocol(words[1]))
+    if (Selection instances = select(words.subspan(2)); !instances.empty())
+      return of_instances(std::move(instances), type, false, random);
+  if (Selection instances = select(words); !instances.empty()) return of_instances(std::move(instances), type, true, random);
+  const bool has_children =
+      names_.contains(join_labels(words)) || (is_protocol(words.front()) && !select(words.subspan(1)).empty());
+  return nothing(has_children ? ResponseCode::ok : ResponseCode::no_such_name);
+}
+
+/// The instances at [TAG.]NAME.service[.DC], in any state. Dots make such a name ambiguous; the longest NAME that has instances
+/// wins.
+DnsZone::Selection DnsZone::select(Words words) const {
+  Selection found;
+  for (std::size_t end = words.size(); end-- > 0;) {
+    if (words[end] != "service") continue;
+    const std::string data_center = join_labels(words.subspan(end + 1));
+    for (std::size_t begin = 0; begin < end; ++begin) {
+      const auto endpoints = services_.find(join_labels(words.subspan(begin, end - begin)));
+      if (endpoints == services_.end()) continue;
+      const std::string tag = join_labels(words.first(begin));
+      found.reserve(endpoints->second.size());
+      for (const auto& [key, one] : endpoints->second) {
+        const bool has_tag = tag.empty() || std::find(one.tags.begin(), one.tags.end(), tag) != one.tags.end();
+        if (has_tag && (data_center.empty() || one.data_center == data_center)) found.push_back(&one);
+      }
+      if (!found.empty()) return found;
+    }
   }
-  if (rest.empty() || rest.back() != "service") return nothing(ResponseCode::no_such_name);
-  rest.pop_back();
-  const bool by_protocol = rest.size() >= 3 && rest[0].starts_with('_') && (rest[1] == "_tcp" || rest[1] == "_udp");
-  if (by_protocol) rest.erase(rest.begin(), rest.begin() + 2);
-  if (rest.empty() || rest.size() > 2) return nothing(ResponseCode::no_such_name);
-  wanted.service = rest.back();
-  if (rest.size() == 2) wanted.tag = rest.front();
-  return of_service(wanted, type, random);
+  return found;
 }
 
 DnsAnswer DnsZone::of_address(const std::string& hex, std::uint16_t type) const {
@@ -169,44 +192,72 @@ DnsAnswer DnsZone::of_address(const std::string& hex, std::uint16_t type) const 
   return answer;
 }
 
-DnsAnswer DnsZone::of_service(const Wanted& wanted, std::uint16_t type, Prng& random) const {
-  const auto endpoints = services_.find(wanted.service);
-  if (endpoints == services_.end()) return nothing(ResponseCode::no_such_name);
-  bool exists = false;
-  std::vector<std::pair<double, const Endpoint*>> chosen;
-  for (const auto& [key, endpoint] : endpoints->second) {
-    const bool has_tag =
-        wanted.tag.empty() || std::find(endpoint.tags.begin(), endpoint.tags.end(), wanted.tag) != endpoint.tags.end();
-    if (!has_tag || (!wanted.data_center.empty() && endpoint.data_center != wanted.data_center)) continue;
-    exists = true;
-    if (!endpoint.accepts_traffic) continue;
-    const bool is_address = is(type, RecordType::a) || is(type, RecordType::aaaa);
-    if (is_address && (endpoint.address.empty() || !is(type, type_of_address(endpoint.address)))) continue;
-    // Weighted random order: sort by an exponentially distributed key whose rate is the weight.
-    const double chance = static_cast<double>((random.next() >> 11U) + 1) / 9007199254740993.0;
-    chosen.emplace_back(-std::log(chance) / static_cast<double>(endpoint.weight), &endpoint);
-  }
-  if (!exists) return nothing(ResponseCode::no_such_name);
-  const auto end = chosen.begin() + static_cast<std::ptrdiff_t>(std::min(chosen.size(), answers_max));
-  std::partial_sort(chosen.begin(), end, chosen.end());
+std::span<const std::string> DnsZone::addresses_of(const Endpoint& endpoint) const {
+  if (endpoint.host.empty()) return {&endpoint.address, 1};
+  return hosts_.at(endpoint.host).addresses;
+}
 
+DnsAnswer DnsZone::of_instances(Selection instances, std::uint16_t type, bool allows_alias, Prng& random) const {
+  const bool is_text = is(type, RecordType::txt), is_address = is(type, RecordType::a) || is(type, RecordType::aaaa);
+  std::erase_if(instances, [is_text](const Endpoint* one) {
+    return !one->accepts_traffic || (is_text ? one->texts.empty() : one->address.empty() && one->host.empty());
+  });
+  const auto is_unresolved = [this](const Endpoint* one) { return addresses_of(*one).empty(); };
   DnsAnswer answer;
-  std::vector<std::string> addresses;  // an RRset must not contain duplicates
-  for (auto it = chosen.begin(); it != end; ++it) {
-    const Endpoint& one = *it->second;
-    if (is(type, RecordType::a) || is(type, RecordType::aaaa)) {
-      if (add_if_new(addresses, one.address)) answer.answers.push_back({{}, type_of_address(one.address), one.address});
-    } else if (is(type, RecordType::txt) && !one.texts.empty()) {
-      answer.answers.push_back({{}, RecordType::txt, one.texts});
-    } else if (is(type, RecordType::srv)) {
-      const Labels target = one.address.empty() ? one.host : below({to_hex(one.address), "addr"});
-      const auto weight = static_cast<std::uint16_t>(std::min(one.weight, srv_weight_max));
-      answer.answers.push_back({{}, RecordType::srv, SrvData{one.port, weight, target}});
-      if (!one.address.empty() && add_if_new(addresses, one.address))
-        answer.additional.push_back({target, type_of_address(one.address), one.address});
-    }
+  if (is_text) {
+    draw(instances, random);
+    for (const Endpoint* const one : instances) add_if_new(answer.answers, RecordType::txt, one->texts);
+  } else if (is(type, RecordType::srv)) {
+    answer = srv_records(std::move(instances), random);
+  } else if (!std::all_of(instances.begin(), instances.end(), is_unresolved)) {
+    if (is_address) answer = address_records(std::move(instances), static_cast<RecordType>(type), random);
+  } else if (allows_alias && !instances.empty() && (is_address || is(type, RecordType::cname))) {
+    draw(instances, random);
+    answer.answers.push_back({{}, RecordType::cname, labels_from(instances.front()->host)});
   }
-  return answer.answers.empty() ? nothing(ResponseCode::ok) : answer;
+  if (answer.answers.empty()) return nothing(ResponseCode::ok);
+  return answer;
+}
+
+DnsAnswer DnsZone::address_records(Selection instances, RecordType type, Prng& random) const {
+  const auto is_wanted = [type](const std::string& address) { return type_of_address(address) == type; };
+  std::erase_if(instances, [&](const Endpoint* one) {
+    const auto addresses = addresses_of(*one);
+    return std::none_of(addresses.begin(), addresses.end(), is_wanted);
+  });
+  draw(instances, random);
+  DnsAnswer answer;
+  answer.answers.reserve(instances.size());
+  for (const Endpoint* const one : instances)
+    for (const std::string& address : addresses_of(*one))
+      if (is_wanted(address)) add_if_new(answer.answers, type, address);
+  return answer;
+}
+
+/// The additional section has the targets' addresses, in the order in which the targets first appear.
+DnsAnswer DnsZone::srv_records(Selection instances, Prng& random) const {
+  draw(instances, random);
+  DnsAnswer answer;
+  Selection listed;  // parallel to answer.answers
+  for (const Endpoint* const one : instances) {
+    const auto has_target = [one](const Endpoint* other) { return other->address == one->address && other->host == one->host; };
+    const auto first = std::find_if(listed.begin(), listed.end(), has_target);
+    const auto twin =
+        std::find_if(first, listed.end(), [&](const Endpoint* other) { return other->port == one->port && has_target(other); });
+    if (twin != listed.end()) {
+      std::uint16_t& weight = std::get<SrvData>(answer.answers[static_cast<std::size_t>(twin - listed.begin())].data).weight;
+      weight = static_cast<std::uint16_t>(std::min<std::uint64_t>(weight + one->weight, srv_weight_max));
+      continue;
+    }
+    Labels target = one->host.empty() ? below({to_hex(one->address), "addr"}) : labels_from(one->host);
+    if (first == listed.end())
+      for (const std::string& address : addresses_of(*one))
+        answer.additional.push_back({target, type_of_address(address), address});
+    const auto weight = static_cast<std::uint16_t>(std::min(one->weight, srv_weight_max));
+    answer.answers.push_back({{}, RecordType::srv, SrvData{one->port, weight, std::move(target)}});
+    listed.push_back(one);
+  }
+  return answer;
 }
 
 }  // namespace conclave::discovery

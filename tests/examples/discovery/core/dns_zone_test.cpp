@@ -71,7 +71,7 @@ TEST_CASE("a negative answer has the right code and the zone's SOA") {
   check("db.service.fra.example.org", type_a, ResponseCode::no_such_name);
   check("0a000009.addr.example.org", type_a, ResponseCode::no_such_name);
   check("zz.addr.example.org", type_a, ResponseCode::no_such_name);
-  for (const char* const other : {"example.com", "org", "", "wwwexample.org", "9.0.0.10.in-addr.arpa", "10.in-addr.arpa"})
+  for (const char* const other : {"example.com", "org", "", "wwwexample.org", "9.0.0.10.in-addr.arpa", "11.in-addr.arpa"})
     CHECK(test.ask(other, type_a).code == ResponseCode::refused);
 }
 
@@ -137,6 +137,115 @@ TEST_CASE("removing all instances leaves the zone empty") {
     for (const char* const service : {"web", "WEB"}) test.zone.apply(key_of({service, std::to_string(id)}), nullptr);
   CHECK(test.zone.size() == 0);
   CHECK(test.ask("web.service.example.org", type_a).code == ResponseCode::no_such_name);
+  CHECK(test.ask("_tcp.web.service.example.org", type_a).code == ResponseCode::no_such_name);
   for (int last = 0; last < 5; ++last)
     CHECK(test.ask(std::to_string(last) + ".0.0.10.in-addr.arpa", type_ptr).code == ResponseCode::refused);
+}
+
+TEST_CASE("names, tags and data centres may contain dots, and their parents exist while they do") {
+  ZoneUnderTest test;
+  test.put("Pay.v3", "a", R"({"address":"10.0.0.1","port":1,"tags":["r2.7"],"meta":{"dc":"west.eu"}})");
+  test.put("service", "a", R"({"address":"10.0.0.2","port":1,"meta":{"dc":"service"}})");
+  for (const std::string name : {"pay.v3.service", "r2.7.pay.v3.service", "_a._udp.r2.7.pay.v3.service.west.eu"})
+    CHECK(test.addresses(name + ".example.org") == bytes({"10.0.0.1"}));
+  CHECK(test.addresses("service.service.service.example.org") == bytes({"10.0.0.2"}));
+  CHECK(std::get<Labels>(test.ask("1.0.0.10.in-addr.arpa", type_ptr).answers.at(0).data) ==
+        labels_from("pay.v3.service.example.org"));
+  const auto check = [&](const std::vector<std::string>& names, ResponseCode code) {
+    for (const std::string& name : names) {
+      CAPTURE(name);
+      const DnsAnswer answer = test.ask(name + ".example.org", type_a);
+      CHECK(answer.code == code);
+      CHECK(answer.answers.empty());
+    }
+  };
+  const std::vector<std::string> parents{
+      "v3.service", "7.pay.v3.service", "_tcp.pay.v3.service", "_udp.r2.7.pay.v3.service.west.eu",
+      "eu",         "west.eu",          "service.west.eu",     "v3.service.west.eu"};
+  check(parents, ResponseCode::ok);
+  check({"_tcp.v3.service", "8.pay.v3.service", "service.eu", "east.eu", "_tcp", "_a._tcp.service"}, ResponseCode::no_such_name);
+  CHECK(test.zone.problems().empty());
+  test.zone.apply(key_of({"Pay.v3", "a"}), nullptr);
+  check(parents, ResponseCode::no_such_name);
+}
+
+TEST_CASE("the parents of an instance's reverse name answer address queries only") {
+  ZoneUnderTest test;
+  test.put("db", "a", R"({"address":"10.2.0.1","port":1})");
+  test.put("db", "b", R"({"address":"fd12::1","port":1})");
+  for (const char* const name : {"10.in-addr.arpa", "0.2.10.in-addr.arpa", "f.ip6.arpa", "1.d.f.ip6.arpa"}) {
+    CHECK(test.ask(name, type_a).code == ResponseCode::ok);
+    CHECK(test.ask(name, type_soa).code == ResponseCode::refused);
+  }
+  for (const char* const name :
+       {"3.10.in-addr.arpa", "253.in-addr.arpa", "a.0.ip6.arpa", "x.in-addr.arpa", "in-addr.arpa", "a.home.arpa"})
+    CHECK(test.ask(name, type_a).code == ResponseCode::refused);
+}
+
+TEST_CASE("a host name is served as its addresses, or as a CNAME if the service has no address at all") {
+  ZoneUnderTest test;
+  const std::string name = "db.service.example.org";
+  test.put("db", "a", R"({"address":"Pg1.Corp.","port":1})");
+  const DnsAnswer alias = test.ask(name, type_aaaa);
+  REQUIRE(alias.answers.size() == 1);
+  CHECK(alias.answers.front().type == RecordType::cname);
+  CHECK(std::get<Labels>(alias.answers.front().data) == labels_from("pg1.corp"));
+  CHECK(test.ask("_pg._tcp." + name, type_a).answers.empty());
+  CHECK(std::get<SrvData>(test.ask(name, type_srv).answers.at(0).data).target == labels_from("pg1.corp"));
+  test.put("db", "b", R"({"address":"10.0.0.2","port":1})");
+  CHECK(test.addresses(name) == bytes({"10.0.0.2"}));
+  CHECK(test.ask(name, type_aaaa).answers.empty());
+  CHECK(test.zone.set_host_addresses("pg1.corp", {address_bytes("10.0.0.2"), address_bytes("10.0.0.9"), address_bytes("fd00::9")}));
+  CHECK(test.addresses(name) == bytes({"10.0.0.2", "10.0.0.9"}));
+  CHECK(test.ask(name, type_a).answers.size() == 2);
+  CHECK(test.addresses(name, type_aaaa) == bytes({"fd00::9"}));
+  CHECK(test.ask(name, type_srv).additional.size() == 4);
+  CHECK(test.zone.addresses_at(labels_from(name)) == std::vector{address_bytes("10.0.0.2")});
+  test.zone.apply(key_of({"db", "a"}), nullptr);
+  CHECK_FALSE(test.zone.has_host("pg1.corp"));
+}
+
+TEST_CASE("equal records of several instances are sent once") {
+  ZoneUnderTest test;
+  test.put("db", "a", R"({"address":"10.0.0.1","port":1,"version":"7","weight":2})");
+  test.put("db", "b", R"({"address":"10.0.0.1","port":1,"version":"7","weight":3})");
+  CHECK(test.ask("db.service.example.org", type_txt).answers.size() == 1);
+  const DnsAnswer answer = test.ask("db.service.example.org", type_srv);
+  REQUIRE(answer.answers.size() == 1);
+  CHECK(std::get<SrvData>(answer.answers.front().data).weight == 5);
+  test.put("db", "c", R"({"address":"10.0.0.1","port":2,"version":"8"})");
+  CHECK(test.ask("db.service.example.org", type_txt).answers.size() == 2);
+  CHECK(test.ask("db.service.example.org", type_srv).answers.size() == 2);
+  CHECK(test.ask("db.service.example.org", type_srv).additional.size() == 1);
+}
+
+TEST_CASE("an address that cannot be served is left out and reported") {
+  ZoneUnderTest test;
+  for (const std::string address :
+       {"", "0.0.0.0", "::", "[fd00::1]", "10.0.0.1:80", "tcp://db", "10.0.0.1 ", "10.0.0.256", "a..b", "-a", "a/b"}) {
+    CAPTURE(address);
+    test.put("db", "a", R"({"port":1,"address":")" + address + "\"}");
+    for (const std::uint16_t type : {type_a, type_aaaa, type_srv}) CHECK(test.ask("db.service.example.org", type).answers.empty());
+    CHECK(test.zone.problems().at(key_of({"db", "a"})).starts_with("the address '" + address + "' is not served: it "));
+  }
+  for (const std::string address : {"db", "db_1.corp.", "3com.example", "::1"}) {
+    test.put("db", "a", R"({"port":1,"address":")" + address + "\"}");
+    CHECK(test.zone.problems().empty());
+  }
+}
+
+TEST_CASE("names, tags and values that cannot be served are reported until they are gone") {
+  ZoneUnderTest test;
+  test.put(std::string(64, 'n'), "a", R"({"address":"10.0.0.1","port":1})");
+  test.put("noise", "a", "[");
+  test.put("db", "a", R"({"address":"10.0.0.2","port":1,"tags":["x.","old"]})");
+  CHECK(test.zone.problems().size() == 3);
+  CHECK(test.addresses("old.db.service.example.org") == bytes({"10.0.0.2"}));
+  test.put("db", "a", R"({"address":"10.0.0.2","port":1,"tags":["old"]})");
+  test.zone.apply(key_of({"noise", "a"}), nullptr);
+  test.zone.apply(key_of({std::string(64, 'n'), "a"}), nullptr);
+  CHECK(test.zone.problems().empty());
+  test.put("old.db", "a", R"({"address":"10.0.0.3","port":1})");
+  CHECK(test.addresses("old.db.service.example.org") == bytes({"10.0.0.3"}));
+  CHECK(test.zone.problems().at(key_of({"db", "a"})) == "the tag 'old' is not served: the service 'old.db' has the same DNS name");
 }

@@ -14,7 +14,8 @@ struct Server {
   Prng random{3};
   Server() {
     for (int i = 0; i < 100; ++i) {
-      const std::string json = R"({"port":80,"version":"1.2","address":"10.0.0.)" + std::to_string(i) + "\"}";
+      const std::string json =
+          R"({"port":80,"version":"1.)" + std::to_string(i) + R"(","address":"10.0.0.)" + std::to_string(i) + "\"}";
       zone.apply(key_of({i == 0 ? "one" : "many", std::to_string(i)}), &json);
     }
   }
@@ -53,11 +54,20 @@ TEST_CASE("a reply that is too large for UDP is truncated") {
   for (const auto type : {LDNS_RR_TYPE_A, LDNS_RR_TYPE_SRV, LDNS_RR_TYPE_TXT}) {
     const auto small = server.ask(question("many.service.example.", type));
     CHECK(ldns_pkt_tc(small.get()));
-    CHECK(count(small) == 0);
+    CHECK(count(small) > 5);
+    CHECK(ldns_pkt_arcount(small.get()) == (type == LDNS_RR_TYPE_SRV ? count(small) : 0));
+    for (const std::uint16_t limit : std::initializer_list<std::uint16_t>{512, 700, 1000}) {
+      const std::size_t size = server.raw(question("many.service.example.", type, limit)).size();
+      CHECK(size <= limit);
+      CHECK(size + (type == LDNS_RR_TYPE_SRV ? 70U : 25U) > limit);  // no further record fits
+    }
     const auto whole = server.ask(question("many.service.example.", type), DnsTransport::tcp);
     CHECK_FALSE(ldns_pkt_tc(whole.get()));
     CHECK(count(whole) == answers_max);
   }
+  const auto sample = server.ask(question("many.service.example.", LDNS_RR_TYPE_A, 512));
+  CHECK_FALSE(ldns_pkt_tc(sample.get()));
+  CHECK(count(sample) == 28);
   const auto larger = server.ask(question("many.service.example.", LDNS_RR_TYPE_A, 4096));
   CHECK_FALSE(ldns_pkt_tc(larger.get()));
   CHECK(count(larger) == answers_max);

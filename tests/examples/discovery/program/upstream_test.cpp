@@ -36,6 +36,7 @@ class MockResolver {
     ldns_pkt_rcode code = LDNS_RCODE_NOERROR;
     bool is_cut_over_udp = false;
     bool comes_after_a_forgery = false;
+    bool is_slow = false;  ///< only the first query gets a reply, when the second arrives
   };
   std::map<std::string, Says> names;
   std::map<std::string, int> asked;
@@ -53,6 +54,7 @@ class MockResolver {
     const PacketPtr reply(ldns_pkt_new(), ldns_pkt_free);
     ldns_pkt_set_id(reply.get(), ldns_pkt_id(query.get()));
     ldns_pkt_set_qr(reply.get(), true);
+    ldns_pkt_set_ad(reply.get(), ldns_pkt_ad(query.get()));
     ldns_pkt_set_rcode(reply.get(), static_cast<std::uint8_t>(says.code));
     ldns_pkt_push_rr(reply.get(), LDNS_SECTION_QUESTION, ldns_rr_clone(asks));
     const auto add = [&](ldns_pkt_section section, const std::string& record) {
@@ -71,6 +73,13 @@ class MockResolver {
     udp_.async_receive_from(asio::buffer(packet_), client_, [this](std::error_code error, std::size_t size) {
       if (error) return;
       const std::string reply = reply_to({packet_, size}, true);
+      if (names.at(last_name(reply)).is_slow) {
+        if (delayed_.first.empty())
+          delayed_ = {reply, client_};
+        else
+          udp_.send_to(asio::buffer(delayed_.first), delayed_.second);
+        return receive();
+      }
       if (names.at(last_name(reply)).comes_after_a_forgery) {
         std::string forged = reply;
         forged[0] = static_cast<char>(forged[0] ^ 1);
@@ -105,6 +114,7 @@ class MockResolver {
   asio::ip::tcp::acceptor tcp_;
   LoopbackUdp::socket udp_;
   LoopbackUdp::endpoint client_;
+  std::pair<std::string, LoopbackUdp::endpoint> delayed_;
   char packet_[4096];
 };
 
@@ -216,7 +226,7 @@ TEST_CASE("a large upstream answer is fetched over TCP and relayed within the cl
   test.resolver.names["big.example."] = says;
   const PacketPtr small = test.ask("big.example.");
   CHECK(ldns_pkt_tc(small.get()));
-  CHECK(ldns_pkt_ancount(small.get()) == 0);
+  CHECK(ldns_pkt_ancount(small.get()) == 30);
   CHECK(test.resolver.asked["big.example."] == 2);
   const PacketPtr larger = test.ask(question("big.example.", LDNS_RR_TYPE_A, 1232));
   CHECK_FALSE(ldns_pkt_tc(larger.get()));
@@ -260,4 +270,20 @@ TEST_CASE("queries for the zone, refused queries and rate-limited queries are no
   CHECK(ldns_pkt_get_rcode(advice.get()) == LDNS_RCODE_NOERROR);
   CHECK(limited.upstream->counts().misses == 0);
   CHECK(limited.server->counts().truncated_for_rate == 1);
+}
+
+TEST_CASE("a reply that arrives after the next attempt has begun is used") {
+  Forwarding test;
+  test.resolver.names["far.example."] = {.answers = {"far.example. 300 IN A 10.1.1.1"}, .is_slow = true};
+  CHECK(first_answer(test.ask("far.example.")) == "far.example.\t300\tIN\tA\t10.1.1.1\n");
+}
+
+TEST_CASE("a forwarded reply keeps CD, and has AD for a client that asks for it") {
+  Forwarding test;
+  test.resolver.names["www.example."] = {.answers = {"www.example. 300 IN A 10.1.1.1"}};
+  const PacketPtr plain = test.ask("www.example.");
+  CHECK_FALSE(ldns_pkt_ad(plain.get()));
+  CHECK_FALSE(ldns_pkt_cd(plain.get()));
+  CHECK(ldns_pkt_ad(test.ask(question("www.example.", LDNS_RR_TYPE_A, 0, LDNS_RD | LDNS_AD)).get()));
+  CHECK(ldns_pkt_cd(test.ask(question("www.example.", LDNS_RR_TYPE_A, 0, LDNS_RD | LDNS_CD)).get()));
 }

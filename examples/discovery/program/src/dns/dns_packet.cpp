@@ -76,22 +76,47 @@ std::string write(const ldns_pkt* query, const DnsAnswer& answer, const DnsTtls&
   return wire::bytes_of(reply.get());
 }
 
-/// Shrinks a reply that is too large, first by dropping the additional section. Over UDP it then truncates, so that the client
-/// retries over TCP. Over TCP there is no fallback, so it halves the answer section until the reply fits.
+/// Keeps as many answers as fit into `most` bytes, given the record offsets of the whole reply. An SRV record stays only with the
+/// addresses of its target: HAProxy replaces its servers with each partial answer, and would have none until it had resolved them.
+void keep_what_fits(DnsAnswer& answer, const std::vector<std::size_t>& offsets, std::size_t most) {
+  const auto offset = [&](std::size_t record) { return offsets[std::min(record, offsets.size() - 1)]; };
+  const std::size_t first_additional = answer.answers.size() + answer.authority.size();
+  std::size_t answers = 0, additional = 0;
+  for (; answers < answer.answers.size(); ++answers) {
+    std::size_t needed = additional;
+    if (const auto* const srv = std::get_if<SrvData>(&answer.answers[answers].data))
+      while (needed < answer.additional.size() && answer.additional[needed].owner == srv->target) ++needed;
+    if (offset(answers + 1) + offset(first_additional + needed) - offset(first_additional) <= most) {
+      additional = needed;
+    } else if (answers > 0 || offset(1) > most) {
+      break;
+    }
+  }
+  answer.answers.resize(answers);
+  answer.authority.clear();
+  answer.additional.resize(additional);
+}
+
+/// Shrinks a reply that is too large, first by dropping the additional section, and then by dropping answers.
 std::string fit(const ldns_pkt* query, DnsAnswer answer, const DnsTtls& ttls, DnsTransport transport) {
   const std::size_t most = wire::bytes_max(query, transport);
   std::string reply = write(query, answer, ttls, false);
   if (reply.size() <= most) return reply;
-  answer.additional.clear();
-  reply = write(query, answer, ttls, false);
-  while (reply.size() > most) {
-    const bool is_last = transport == DnsTransport::udp || answer.answers.size() <= 1;
-    answer.answers.resize(is_last ? 0 : answer.answers.size() / 2);
-    if (is_last) answer.authority.clear();
-    reply = write(query, answer, ttls, is_last);
-    if (is_last) break;
+  const std::vector<std::size_t> offsets = wire::record_offsets(reply);
+  const std::size_t room = most - wire::opt_bytes(query), required = answer.answers.size() + answer.authority.size();
+  if (required < offsets.size() && offsets[required] <= room) {
+    answer.additional.clear();
+    reply = write(query, answer, ttls, false);
+    if (reply.size() <= most) return reply;
   }
-  return reply;
+  keep_what_fits(answer, offsets, room);
+  // Any random sample of the addresses is a whole answer. HAProxy, which uses EDNS, discards addresses that come with TC and does
+  // not retry over TCP. Clients without EDNS get TC, so that they can fetch more than 512 bytes hold.
+  const RecordType type = answer.answers.empty() ? RecordType::soa : answer.answers.front().type;
+  const bool is_sample = ldns_pkt_edns(query) && (type == RecordType::a || type == RecordType::aaaa);
+  reply = write(query, answer, ttls, answer.answers.empty() || (transport == DnsTransport::udp && !is_sample));
+  // The sizes are wrong if a record could not be encoded.
+  return reply.size() <= most ? reply : write(query, {answer.code, answer.authoritative, {}, {}, {}}, ttls, true);
 }
 
 }  // namespace

@@ -12,7 +12,7 @@ constexpr std::uint32_t negative_lifetime_max = 3'600;  // RFC 2308, section 5
 constexpr std::size_t soa_minimum_field = 6;
 
 /// The sections of an upstream reply that are relayed.
-enum class Kept : std::uint8_t { all, answers, none };
+enum class Kept : std::uint8_t { all, required, some_answers };
 
 const ldns_rr* question_of(const ldns_pkt* packet) {
   return ldns_pkt_qdcount(packet) == 1 ? ldns_rr_list_rr(ldns_pkt_question(packet), 0) : nullptr;
@@ -21,8 +21,9 @@ const ldns_rr* question_of(const ldns_pkt* packet) {
 /// A TTL with its highest bit set counts as zero (RFC 2181, section 8).
 std::uint32_t ttl_of(const ldns_rr* record) { return ldns_rr_ttl(record) > INT32_MAX ? 0 : ldns_rr_ttl(record); }
 
-void copy_records(ldns_pkt* reply, ldns_pkt_section section, const ldns_rr_list* records, std::uint32_t age) {
-  for (std::size_t i = 0; i < ldns_rr_list_rr_count(records); ++i) {
+void copy_records(ldns_pkt* reply, ldns_pkt_section section, const ldns_rr_list* records, std::uint32_t age,
+                  std::size_t most = SIZE_MAX) {
+  for (std::size_t i = 0; i < std::min(ldns_rr_list_rr_count(records), most); ++i) {
     ldns_rr* const record = ldns_rr_clone(ldns_rr_list_rr(records, i));
     const std::uint32_t ttl = std::min(ttl_of(record), lifetime_max);
     ldns_rr_set_ttl(record, ttl - std::min(ttl, age));
@@ -30,16 +31,15 @@ void copy_records(ldns_pkt* reply, ldns_pkt_section section, const ldns_rr_list*
   }
 }
 
-std::string write_relayed(const ldns_pkt* query, const ldns_pkt* answer, std::uint32_t age, Kept kept) {
+std::string write_relayed(const ldns_pkt* query, const ldns_pkt* answer, std::uint32_t age, Kept kept,
+                          std::size_t answers = SIZE_MAX) {
   const wire::Packet reply = wire::reply_to(query, static_cast<ResponseCode>(ldns_pkt_get_rcode(answer)), false);
   // Only a client that sets DO or AD understands the AD bit (RFC 6840, section 5.8).
   ldns_pkt_set_ad(reply.get(), ldns_pkt_ad(answer) && (ldns_pkt_ad(query) || ldns_pkt_edns_do(query)));
   ldns_pkt_set_ra(reply.get(), true);
-  ldns_pkt_set_tc(reply.get(), kept == Kept::none);
-  if (kept != Kept::none) {
-    copy_records(reply.get(), LDNS_SECTION_ANSWER, ldns_pkt_answer(answer), age);
-    copy_records(reply.get(), LDNS_SECTION_AUTHORITY, ldns_pkt_authority(answer), age);
-  }
+  ldns_pkt_set_tc(reply.get(), kept == Kept::some_answers);
+  copy_records(reply.get(), LDNS_SECTION_ANSWER, ldns_pkt_answer(answer), age, answers);
+  if (kept != Kept::some_answers) copy_records(reply.get(), LDNS_SECTION_AUTHORITY, ldns_pkt_authority(answer), age);
   if (kept == Kept::all) copy_records(reply.get(), LDNS_SECTION_ADDITIONAL, ldns_pkt_additional(answer), age);
   return wire::bytes_of(reply.get());
 }
@@ -78,6 +78,7 @@ std::string upstream_query(const ForwardedQuestion& question, std::uint16_t id) 
   const wire::Packet query(ldns_pkt_query_new(name, static_cast<ldns_rr_type>(question.type), LDNS_RR_CLASS_IN, LDNS_RD));
   ldns_pkt_set_id(query.get(), id);
   ldns_pkt_set_cd(query.get(), question.is_unchecked);
+  ldns_pkt_set_ad(query.get(), true);  // asks whether the answer was validated (RFC 6840, section 5.7)
   ldns_pkt_set_edns_udp_size(query.get(), wire::edns_bytes_max);
   ldns_pkt_set_edns_do(query.get(), question.wants_signatures);
   return wire::bytes_of(query.get());
@@ -124,11 +125,33 @@ std::string relayed_reply(std::string_view packet, std::string_view answer, std:
     return wire::bytes_of(reply.get());
   }
   const auto seconds = static_cast<std::uint32_t>(std::clamp<std::int64_t>(age.count(), 0, lifetime_max));
-  for (const Kept kept : {Kept::all, Kept::answers}) {
-    std::string reply = write_relayed(query.get(), said.get(), seconds, kept);
-    if (!reply.empty() && reply.size() <= wire::bytes_max(query.get(), transport)) return reply;
+  const std::size_t most = wire::bytes_max(query.get(), transport);
+  std::string reply;
+  for (const Kept kept : {Kept::all, Kept::required}) {
+    reply = write_relayed(query.get(), said.get(), seconds, kept);
+    if (!reply.empty() && reply.size() <= most) return reply;
   }
-  return write_relayed(query.get(), said.get(), seconds, Kept::none);
+  // A record fits if the next one begins within the limit.
+  const std::vector<std::size_t> offsets = wire::record_offsets(reply);
+  const auto beyond = std::upper_bound(offsets.begin() + 1, offsets.end(), most - wire::opt_bytes(query.get()));
+  reply =
+      write_relayed(query.get(), said.get(), seconds, Kept::some_answers, static_cast<std::size_t>(beyond - offsets.begin() - 1));
+  return !reply.empty() && reply.size() <= most ? reply : write_relayed(query.get(), said.get(), seconds, Kept::some_answers, 0);
+}
+
+std::vector<std::string> addresses_in(std::string_view reply) {
+  std::vector<std::string> addresses;
+  const wire::Packet said = reply.empty() ? nullptr : wire::read(reply);
+  if (!said) return addresses;
+  const ldns_rr_list* const answers = ldns_pkt_answer(said.get());
+  for (std::size_t i = 0; i < std::min(ldns_rr_list_rr_count(answers), answers_max); ++i) {
+    const ldns_rr* const record = ldns_rr_list_rr(answers, i);
+    const auto type = ldns_rr_get_type(record);
+    if ((type != LDNS_RR_TYPE_A && type != LDNS_RR_TYPE_AAAA) || ldns_rr_rd_count(record) != 1) continue;
+    const ldns_rdf* const data = ldns_rr_rdf(record, 0);
+    addresses.emplace_back(reinterpret_cast<const char*>(ldns_rdf_data(data)), ldns_rdf_size(data));
+  }
+  return addresses;
 }
 
 }  // namespace conclave::discovery

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "dns_packet.hpp"
 
@@ -32,6 +33,8 @@ enum class UpstreamReply : std::uint8_t {
 [[nodiscard]] UpstreamReply check_reply(std::string_view reply, const ForwardedQuestion& question, std::uint16_t id);
 /// How long an answer may be cached: the smallest TTL of its records. A negative answer without an SOA record is not cached.
 [[nodiscard]] std::chrono::seconds lifetime_of(std::string_view reply);
+/// The A and AAAA records of the answer section, in the form of address_bytes().
+[[nodiscard]] std::vector<std::string> addresses_in(std::string_view reply);
 
 /// Builds the reply to `packet` from an upstream `answer` that is `age` old. An empty `answer` yields SERVFAIL.
 [[nodiscard]] std::string relayed_reply(std::string_view packet, std::string_view answer, std::chrono::seconds age,

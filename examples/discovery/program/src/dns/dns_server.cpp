@@ -17,16 +17,13 @@ namespace {
 constexpr std::size_t id_bytes = 2, header_bytes = 12;
 constexpr std::size_t connections_max = 256;
 constexpr auto connection_idle_max = std::chrono::seconds(10);
-constexpr std::size_t network_bytes_6 = 8;  // an IPv6 client controls at least a /64
 
-/// The bytes that identify a client for rate limiting.
-std::string client_of(const asio::ip::address& address) {
-  if (address.is_v4()) {
-    const auto bytes = address.to_v4().to_bytes();
-    return {bytes.begin(), bytes.end()};
-  }
-  const auto bytes = address.to_v6().to_bytes();
-  return {bytes.begin(), bytes.begin() + network_bytes_6};
+/// The bytes that identify a client for rate limiting: its whole address. All hosts of a LAN share an IPv6 prefix, and so do all
+/// IPv4 clients of a dual-stack socket.
+std::string_view client_of(const asio::ip::udp::endpoint& sender) {
+  if (sender.protocol() == asio::ip::udp::v4())
+    return {reinterpret_cast<const char*>(&reinterpret_cast<const sockaddr_in*>(sender.data())->sin_addr), sizeof(in_addr)};
+  return {reinterpret_cast<const char*>(&reinterpret_cast<const sockaddr_in6*>(sender.data())->sin6_addr), sizeof(in6_addr)};
 }
 
 /// Whether the same query bytes are likely to recur. EDNS options, such as cookies, differ from query to query.
@@ -59,6 +56,7 @@ Result<std::unique_ptr<DnsServer>> DnsServer::open(asio::io_context& io, DnsServ
   // No SO_REUSEADDR for UDP, where it would let two servers share the port.
   if (!error) error = bind_to(server->udp_, {address, server->options_.port}, false);
   if (!error) server->udp_.non_blocking(true, error);
+  if (!error && address.is_unspecified()) error = Datagrams::report_destinations(server->udp_.native_handle(), address.is_v6());
   if (error) return fail(Errc::io_error, where + error.message());
   server->datagrams_ = std::make_unique<Datagrams>(server->udp_.native_handle());
   server->await_packets();
@@ -87,7 +85,7 @@ void DnsServer::await_packets() {
 
 Admission DnsServer::admit(std::size_t number, Instant now) {
   if (options_.rate == 0) return Admission::answer;
-  const Admission admission = limiter_.admit(client_of(datagrams_->sender(number).address()), now);
+  const Admission admission = limiter_.admit(client_of(datagrams_->route(number).client), now);
   if (admission == Admission::ignore) ++counts_.ignored_for_rate;
   if (admission == Admission::truncate) ++counts_.truncated_for_rate;
   return admission;
@@ -112,10 +110,8 @@ void DnsServer::answer_packet(std::size_t number, Instant now) {
   const auto transport = is_usual ? DnsTransport::udp : DnsTransport::udp_truncated;
   const std::string reply = own_reply(packet, transport);
   if (const auto outside = forwarded_question(packet, reply))
-    return relay(*outside, packet, transport, [this, client = datagrams_->sender(number)](const std::string& relayed) {
-      std::error_code ignored;  // UDP allows a reply to be lost
-      udp_.send_to(asio::buffer(relayed), client, 0, ignored);
-    });
+    return relay(*outside, packet, transport,
+                 [this, route = datagrams_->route(number)](const std::string& relayed) { datagrams_->send(route, relayed); });
   if (reply.empty()) return;
   if (is_usual && is_cacheable(packet)) ready_.add(question, reply, Instant::max());
   datagrams_->reply(number, reply);

@@ -47,6 +47,7 @@ Packet reply_to(const ldns_pkt* query, ResponseCode code, bool authoritative) {
   ldns_pkt_set_qr(reply.get(), true);
   ldns_pkt_set_opcode(reply.get(), ldns_pkt_get_opcode(query));
   ldns_pkt_set_rd(reply.get(), ldns_pkt_rd(query));
+  ldns_pkt_set_cd(reply.get(), ldns_pkt_cd(query));
   ldns_pkt_set_aa(reply.get(), authoritative);
   ldns_pkt_set_rcode(reply.get(), static_cast<std::uint8_t>(code));
   if (ldns_pkt_edns(query)) {
@@ -65,6 +66,25 @@ std::string bytes_of(const ldns_pkt* packet) {
   std::string wire(reinterpret_cast<const char*>(bytes), size);
   std::free(bytes);
   return wire;
+}
+
+std::vector<std::size_t> record_offsets(std::string_view packet) {
+  constexpr std::size_t question_fields = 4, record_fields = 10;
+  const auto byte = [packet](std::size_t at) -> std::size_t {
+    return at < packet.size() ? static_cast<unsigned char>(packet[at]) : 0U;
+  };
+  const auto after_name = [&](std::size_t at) {
+    while (byte(at) != 0 && byte(at) <= LDNS_MAX_LABELLEN) at += 1 + byte(at);
+    return at + (byte(at) == 0 ? 1U : 2U);  // the root, or a compression pointer
+  };
+  std::vector<std::size_t> offsets;
+  for (std::size_t at = after_name(header_bytes) + question_fields; at < packet.size();) {
+    offsets.push_back(at);
+    at = after_name(at) + record_fields;
+    at += byte(at - 2) * 256 + byte(at - 1);
+  }
+  offsets.push_back(packet.size());
+  return offsets;
 }
 
 std::size_t bytes_max(const ldns_pkt* query, DnsTransport transport) {

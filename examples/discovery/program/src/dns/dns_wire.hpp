@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "dns_packet.hpp"
 
@@ -30,6 +31,10 @@ inline constexpr std::uint16_t edns_bytes_max = 1232;  ///< larger UDP packets m
 /// A reply without records, with EDNS if the query uses it.
 [[nodiscard]] Packet reply_to(const ldns_pkt* query, ResponseCode code, bool authoritative);
 [[nodiscard]] std::string bytes_of(const ldns_pkt* packet);
+/// The offsets at which the records begin, followed by the packet's size. The packet must have one question.
+[[nodiscard]] std::vector<std::size_t> record_offsets(std::string_view packet);
+/// The size of the OPT record that ends a reply to this query.
+[[nodiscard]] inline std::size_t opt_bytes(const ldns_pkt* query) { return ldns_pkt_edns(query) ? 11 : 0; }
 /// The maximum size of the reply.
 [[nodiscard]] std::size_t bytes_max(const ldns_pkt* query, DnsTransport transport);
 /// False for classes other than IN, for zone transfers, and for ANY, which is abused for amplification.

@@ -1,11 +1,13 @@
 #include "upstream.hpp"
 
+#include <algorithm>
 #include <array>
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
 #include <asio/ip/tcp.hpp>
 #include <asio/read.hpp>
 #include <asio/redirect_error.hpp>
+#include <asio/steady_timer.hpp>
 #include <asio/use_awaitable.hpp>
 #include <asio/write.hpp>
 
@@ -16,13 +18,13 @@ namespace conclave::discovery {
 namespace {
 
 constexpr std::size_t cache_bytes_max = 16U << 20U;
-constexpr std::size_t questions_max = 512;  // in flight, each with its own socket
+constexpr std::size_t questions_max = 512;  // in flight
 constexpr std::size_t waiting_max = 10'000;
-constexpr auto resolver_timeout = std::chrono::milliseconds(1000);
-constexpr std::size_t tries_max = 4;                        // across all resolvers; clients give up after about five seconds
+constexpr auto next_try_after = std::chrono::seconds(1);
+constexpr auto question_timeout = std::chrono::seconds(4);  // clients give up after about five seconds
+constexpr std::size_t tries_max = 4;                        // across all resolvers
 constexpr auto failure_lifetime = std::chrono::seconds(1);  // caching a failure keeps it from flooding the resolvers
 
-using UdpDeadline = SocketDeadline<asio::ip::udp::socket>;
 using TcpDeadline = SocketDeadline<asio::ip::tcp::socket>;
 
 }  // namespace
@@ -74,29 +76,62 @@ asio::awaitable<void> Upstream::look_up(std::string key, ForwardedQuestion quest
   for (const Done& done : waiting.mapped()) done({reply, {}, now + lifetime});
 }
 
-/// Tries the resolvers in turn, starting with the one that answered last.
-asio::awaitable<std::string> Upstream::query_resolvers(ForwardedQuestion question) {
-  const std::size_t first = first_;
-  for (std::size_t i = 0; i < tries_max; ++i) {
-    const std::size_t number = (first + i) % resolvers_.size();
-    auto querying = query_over_udp(resolvers_[number], question);
-    std::string reply = co_await std::move(querying);
-    if (reply.empty()) continue;
-    first_ = number;
-    co_return reply;
+/// The attempts to resolve one question. They overlap, and the first answer wins.
+struct Upstream::Race {
+  Race(asio::io_context& io, ForwardedQuestion asked) : question(std::move(asked)), wake(io) {}
+  void abandon_attempts() {
+    std::error_code ignored;
+    for (const Socket& socket : open) socket->close(ignored);
+    open.clear();
   }
+
+  ForwardedQuestion question;
+  asio::steady_timer wake;   ///< expires early when an attempt ends
+  std::vector<Socket> open;  ///< of the attempts that may still answer
+  std::string reply;
+};
+
+/// Tries the resolvers in turn, starting with the one that answered last. A slow resolver's reply still counts after the next
+/// attempt has begun.
+asio::awaitable<std::string> Upstream::query_resolvers(ForwardedQuestion question) {
+  const auto race = std::make_shared<Race>(io_, std::move(question));
+  const auto deadline = std::chrono::steady_clock::now() + question_timeout;
+  const std::size_t first = first_;
+  std::error_code ignored;
+  for (std::size_t i = 0; i < tries_max && race->reply.empty(); ++i) {
+    if (waiting_.size() > questions_max / tries_max) race->abandon_attempts();  // bounds the file descriptors
+    race->wake.expires_after(next_try_after);
+    race->open.push_back(std::make_shared<asio::ip::udp::socket>(io_));
+    asio::co_spawn(io_, attempt(race, race->open.back(), (first + i) % resolvers_.size()), asio::detached);
+    co_await race->wake.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
+  }
+  while (race->reply.empty() && !race->open.empty() && std::chrono::steady_clock::now() < deadline) {
+    race->wake.expires_at(deadline);
+    co_await race->wake.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
+  }
+  race->abandon_attempts();
   // Start the next query at the untried resolvers, unless a concurrent query has found a working one.
-  if (resolvers_.size() > tries_max && first_ == first) first_ = (first + tries_max) % resolvers_.size();
-  co_return std::string();
+  if (race->reply.empty() && resolvers_.size() > tries_max && first_ == first) first_ = (first + tries_max) % resolvers_.size();
+  co_return race->reply;
 }
 
-asio::awaitable<std::string> Upstream::query_over_udp(Endpoint resolver, ForwardedQuestion question) {
+asio::awaitable<void> Upstream::attempt(std::shared_ptr<Race> race, Socket socket, std::size_t resolver) {
+  // A socket that is abandoned before it is open would never be closed.
+  if (std::find(race->open.begin(), race->open.end(), socket) == race->open.end()) co_return;
+  auto querying = query_over_udp(socket, resolvers_[resolver], race->question);
+  std::string reply = co_await std::move(querying);
+  const bool was_abandoned = std::erase(race->open, socket) == 0;
+  if (was_abandoned || !race->reply.empty()) co_return;
+  if (!reply.empty()) first_ = resolver;
+  race->reply = std::move(reply);
+  race->wake.expires_after(std::chrono::seconds(0));  // unlike cancel(), this also ends a wait that has not begun
+}
+
+asio::awaitable<std::string> Upstream::query_over_udp(Socket socket, Endpoint resolver, ForwardedQuestion question) {
   // A connected socket per query has a random source port and accepts only the resolver's packets, which hinders spoofing.
-  const auto socket = std::make_shared<asio::ip::udp::socket>(io_);
   std::error_code error;
   socket->connect(resolver, error);
   if (error) co_return std::string();
-  const UdpDeadline deadline(socket, resolver_timeout);
   const std::uint16_t id = next_id();
   const std::string query = upstream_query(question, id);
   co_await socket->async_send(asio::buffer(query), asio::redirect_error(asio::use_awaitable, error));
@@ -110,6 +145,7 @@ asio::awaitable<std::string> Upstream::query_over_udp(Endpoint resolver, Forward
       case UpstreamReply::failed: co_return std::string();
       case UpstreamReply::answer: co_return std::string(reply);
       case UpstreamReply::truncated: {
+        socket->close(error);
         auto querying = query_over_tcp(resolver, std::move(question));
         std::string whole = co_await std::move(querying);
         co_return whole;
@@ -121,7 +157,7 @@ asio::awaitable<std::string> Upstream::query_over_udp(Endpoint resolver, Forward
 
 asio::awaitable<std::string> Upstream::query_over_tcp(Endpoint resolver, ForwardedQuestion question) {
   const auto socket = std::make_shared<asio::ip::tcp::socket>(io_);
-  const TcpDeadline deadline(socket, resolver_timeout);
+  const TcpDeadline deadline(socket, question_timeout);
   const std::uint16_t id = next_id();
   const std::string query = framed(upstream_query(question, id));
   std::error_code error;

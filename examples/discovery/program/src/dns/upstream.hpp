@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <random>
 #include <string>
 #include <string_view>
@@ -47,10 +48,13 @@ class Upstream {
 
  private:
   using Endpoint = asio::ip::udp::endpoint;
+  using Socket = std::shared_ptr<asio::ip::udp::socket>;
+  struct Race;
 
   [[nodiscard]] asio::awaitable<void> look_up(std::string key, ForwardedQuestion question);
   [[nodiscard]] asio::awaitable<std::string> query_resolvers(ForwardedQuestion question);
-  [[nodiscard]] asio::awaitable<std::string> query_over_udp(Endpoint resolver, ForwardedQuestion question);
+  [[nodiscard]] asio::awaitable<void> attempt(std::shared_ptr<Race> race, Socket socket, std::size_t resolver);
+  [[nodiscard]] asio::awaitable<std::string> query_over_udp(Socket socket, Endpoint resolver, ForwardedQuestion question);
   [[nodiscard]] asio::awaitable<std::string> query_over_tcp(Endpoint resolver, ForwardedQuestion question);
   [[nodiscard]] std::uint16_t next_id() { return static_cast<std::uint16_t>(random_()); }
 

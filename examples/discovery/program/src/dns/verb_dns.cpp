@@ -1,10 +1,8 @@
 #include <asio/io_context.hpp>
-#include <asio/post.hpp>
 #include <asio/signal_set.hpp>
 #include <csignal>
 #include <functional>
 #include <memory>
-#include <random>
 
 #include "command_line.hpp"
 #include "conclave/base/address.hpp"
@@ -15,70 +13,12 @@
 #include "conclave/http/metrics.hpp"
 #include "conclave/http/router.hpp"
 #include "conclave/http/server.hpp"
-#include "conclave/recipes/cached_view.hpp"
 #include "dns_server.hpp"
+#include "dns_service.hpp"
 #include "skydns/skydns_mirror.hpp"
 
 namespace conclave::discovery {
 namespace {
-
-/// Answers from an in-memory zone that a cached view keeps current. Everything but the view lives on the io_context's thread.
-class DnsService {
- public:
-  /// `changed` is called whenever the answers may have changed.
-  DnsService(asio::io_context& io, Client& client, DnsZone zone, std::function<void()> changed);
-
-  [[nodiscard]] DnsAnswer resolve(const Labels& name, std::uint16_t type);
-  void fill(http::MetricsPage& page) const;
-
- private:
-  void apply(const recipes::ViewStep& step);
-
-  DnsZone zone_;
-  Prng random_;
-  std::function<void()> changed_;
-  bool is_known_ = false;
-  std::unique_ptr<recipes::CachedView> view_;
-};
-
-constexpr auto confirm_every = std::chrono::seconds(1);
-constexpr auto stale_after = std::chrono::seconds(5);
-
-DnsService::DnsService(asio::io_context& io, Client& client, DnsZone zone, std::function<void()> changed)
-    : zone_(std::move(zone)), random_(std::random_device()()), changed_(std::move(changed)) {
-  recipes::CachedViewOptions options;
-  options.confirm_every = confirm_every;
-  options.on_change = [this, &io](const recipes::ViewStep& step) { asio::post(io, [this, step] { apply(step); }); };
-  view_ = std::make_unique<recipes::CachedView>(client, std::string(services_prefix), std::move(options));
-  view_->ready([this, &io](const Result<void>& ready) {
-    if (!ready) return log_line("cannot read the services: " + ready.error().message());
-    asio::post(io, [this] {
-      is_known_ = true;
-      changed_();
-    });
-  });
-}
-
-DnsAnswer DnsService::resolve(const Labels& name, std::uint16_t type) {
-  if (is_known_) return zone_.answer(name, type, random_);
-  return {ResponseCode::failed, false, {}, {}, {}};
-}
-
-void DnsService::apply(const recipes::ViewStep& step) {
-  for (const recipes::ViewChange& change : step.changes) zone_.apply(change.key, change.after ? &change.after->value : nullptr);
-  zone_.set_serial(static_cast<std::uint32_t>(step.revision.value()));
-  changed_();
-}
-
-void DnsService::fill(http::MetricsPage& page) const {
-  page.gauge("conclave_discovery_dns_instances", "Registered instances", static_cast<double>(zone_.size()));
-  const auto age = view_->age();
-  if (age)
-    page.gauge("conclave_discovery_dns_view_age_seconds", "Time since the cluster last confirmed that the answers are current",
-               std::chrono::duration<double>(*age).count());
-  page.gauge("conclave_discovery_dns_stale", "1 if the cluster has not confirmed the answers for 5 seconds",
-             !age || *age > stale_after ? 1 : 0);
-}
 
 struct DnsFlags {
   std::string listen = "127.0.0.1:53";
@@ -188,6 +128,7 @@ int run_dns(const GlobalFlags& global, const DnsFlags& flags) {
   if (!ttls) return report(ttls.error());
   const auto mirrored = skydns_root_of(flags);
   if (!mirrored) return report(mirrored.error());
+  std::signal(SIGHUP, SIG_IGN);  // there is nothing to reload
   asio::io_context io(1);
   asio::signal_set signals(io, SIGTERM, SIGINT);
   signals.async_wait([&io](std::error_code, int) { io.stop(); });
@@ -195,8 +136,9 @@ int run_dns(const GlobalFlags& global, const DnsFlags& flags) {
   if (!client) return report(client.error());
   Upstream upstream(io, std::move(*resolvers));
   Result<std::unique_ptr<DnsServer>> server;
-  DnsService service(io, *client, DnsZone(labels_from(flags.zone), *own), [&server] { (*server)->forget_answers(); });
-  DnsServerOptions options{parsed->host, parsed->port, *ttls, flags.rate, flags.upstream.empty() ? nullptr : &upstream};
+  Upstream* const forwarder = flags.upstream.empty() ? nullptr : &upstream;
+  DnsService service(io, *client, DnsZone(labels_from(flags.zone), *own), forwarder, [&server] { (*server)->forget_answers(); });
+  DnsServerOptions options{parsed->host, parsed->port, *ttls, flags.rate, forwarder};
   server = DnsServer::open(io, std::move(options),
                            [&service](const Labels& name, std::uint16_t type) { return service.resolve(name, type); });
   if (!server) return report(server.error());

@@ -59,7 +59,7 @@ std::optional<InstanceName> skydns_instance(std::string_view root, std::string_v
 }
 
 std::optional<std::string> skydns_value(const recipes::core::ServiceRecord& record, std::uint32_t ttl) {
-  if (!accepts_traffic(record) || record.address.empty()) return std::nullopt;
+  if (!accepts_traffic(record) || dns_address_problem(record.address)) return std::nullopt;
   nlohmann::json value{{"host", record.address}, {"port", record.port}, {"weight", std::min<std::uint64_t>(record.weight, 65'535)}};
   if (ttl > 0) value["ttl"] = ttl;
   return value.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);

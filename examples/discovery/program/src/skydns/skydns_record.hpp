@@ -17,7 +17,7 @@ namespace conclave::discovery {
 [[nodiscard]] std::string skydns_key(std::string_view root, const InstanceName& name);
 /// The inverse of skydns_key(); nothing for any other key.
 [[nodiscard]] std::optional<InstanceName> skydns_instance(std::string_view root, std::string_view key);
-/// The value to mirror; nothing if the instance accepts no traffic.
+/// The value to mirror; nothing if the instance accepts no traffic or has no usable address.
 [[nodiscard]] std::optional<std::string> skydns_value(const recipes::core::ServiceRecord& record, std::uint32_t ttl);
 /// Whether two values are equal apart from the TTL, which may differ between mirrors.
 [[nodiscard]] bool is_same_for_skydns(const std::string& one, const std::string& other);
