@@ -56,7 +56,9 @@ std::optional<ServiceRecord> service_from_json(std::string_view text) {
   if (!json.is_object()) return std::nullopt;
   ServiceRecord record;
   record.address = field_in(json, "address");
-  record.port = static_cast<std::uint16_t>(number_in(json, "port", 0, port_max));
+  // A number that is too large counts as no port: the largest port may belong to another service.
+  const std::uint64_t port = number_in(json, "port", 0, port_max + 1);
+  record.port = static_cast<std::uint16_t>(port > port_max ? 0 : port);
   record.weight = number_in(json, "weight", 1, instance_weight_max);
   record.version = field_in(json, "version");
   if (const auto tags = json.find("tags"); tags != json.end() && tags->is_array())
