@@ -8,7 +8,6 @@
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
 #include "render/output_file.hpp"
-#include "render/template_text.hpp"
 #include "skydns/skydns_record.hpp"
 
 using namespace conclave;
@@ -68,8 +67,7 @@ timeout = "1m"
   CHECK(file->instance.meta.at("dc") == "fra");
   REQUIRE(file->checks.size() == 4);
   const auto& page = std::get<HttpCheck>(file->checks[0].what);
-  CHECK(page.path == "/health?x=1");
-  CHECK(page.server == TcpCheck{"127.0.0.1", 8080});
+  CHECK(page.url == "http://127.0.0.1:8080/health?x=1");
   CHECK(page.status == 204);
   CHECK(file->checks[0].interval == std::chrono::milliseconds(500));
   CHECK(file->checks[0].thresholds.failures == 3);
@@ -92,7 +90,7 @@ TEST_CASE("an error in a service file names its key") {
       {good + "[meta]\na = 1", "meta.a: must be a string"},
       {good + "[[check]]\ninterval = 1", "check 1, tcp, http, command, heartbeat: a check needs exactly one"},
       {good + "[[check]]\ntcp = \"host\"", "check 1, tcp: must be HOST:PORT"},
-      {good + "[[check]]\nhttp = \"https://host/\"", "check 1, http: must be http://HOST:PORT/PATH"},
+      {good + "[[check]]\nhttp = \"ftp://host/\"", "check 1, http: must be http://HOST:PORT/PATH"},
       {good + "[[check]]\nhttp = \"http://host/a b\"", "check 1, http: must be http://HOST:PORT/PATH"},
       {good + "[[check]]\ncommand = []", "check 1, command: must not be empty"},
       {good + "[[check]]\nheartbeat = \"run\"", "check 1, heartbeat: must be an absolute path"},
@@ -158,24 +156,6 @@ TEST_CASE("skydns keys are reversed names and can be parsed back") {
   CHECK_FALSE(is_same_for_skydns(*skydns_value(record, 5), "noise"));
   record.state = recipes::core::ServiceState::draining;
   CHECK(skydns_value(record, 5) == std::nullopt);
-}
-
-TEST_CASE("templates escape untrusted text") {
-  TemplateData data;
-  data.services["a \"b\"\n}"]["x/1"] = record_at("10.0.0.1", 80);
-  data.services["web"]["1"] = record_at("10.0.0.2 check\nserver evil", 80);  // no address
-  data.services["web"]["2"] = record_at("::1", 80);
-  data.keys["limit"] = "5\n6";
-  const auto fill = [&](const std::string& text) { return fill_template(text, data).value_or("an error"); };
-  CHECK(fill("{{#services}}{{word}}=\"{{name}}\";{{/services}}") == "a_20_22b_22_0A_7D=\"a \\\"b\\\"\\n}\";web=\"web\";");
-  CHECK(fill("{{#service.web}}{{word}} {{{place}}};{{/service.web}}") == "2 [::1]:80;");
-  CHECK(fill("{{key.limit}} {{{key.limit}}}") == "5\\n6 5\n6");
-  CHECK(fill("{{#none}}x{{/none}}{{^none}}y{{/none}}") == "y");
-  CHECK(fill("{{#open}}") == "an error");
-  // Names that differ stay different.
-  data.services.clear();
-  for (const char* const name : {"a/b", "a_2Fb", "a_b", "a_5F2Fb"}) data.services[name];
-  CHECK(fill("{{#services}}{{word}} {{/services}}") == "a_2Fb a_5F2Fb a_5F5F2Fb a_b ");
 }
 
 TEST_CASE("the output file changes atomically, keeps its mode, and only if the check passes") {

@@ -5,18 +5,18 @@
 #include <csignal>
 
 #include "command_line.hpp"
-#include "conclave/base/text.hpp"
 #include "conclave/command_line/output.hpp"
 #include "conclave/discovery_core/coalescer.hpp"
-#include "conclave/program/input.hpp"
 #include "conclave/recipes/cached_view.hpp"
 #include "output_file.hpp"
-#include "template_text.hpp"
+#include "renderer.hpp"
+#include "spelling.hpp"
 
 namespace conclave::discovery {
 namespace {
 
 constexpr auto retry_after = std::chrono::seconds(10);
+constexpr auto template_poll_interval = std::chrono::milliseconds(500);
 
 struct RenderFlags {
   std::string source;
@@ -27,18 +27,8 @@ struct RenderFlags {
   milliseconds settle{100};
   bool once = false;
   bool dry_run = false;
+  bool strict = false;
 };
-
-Result<std::string> template_from(const std::string& source) {
-  if (const std::string* const ready = builtin_template(source)) return *ready;
-  constexpr std::size_t template_bytes_max = std::size_t{16} << 20U;
-  const auto text = conclave::program::read_input(source, template_bytes_max);
-  if (!text && text.error().code == Errc::too_large) return fail(Errc::invalid_argument, "--template: " + text.error().context);
-  if (!text || text->empty())
-    return fail(Errc::invalid_argument,
-                "--template: '" + source + "' must be a readable, non-empty file or one of haproxy, nginx and prometheus");
-  return decode_text(*text, source);
-}
 
 Result<std::map<std::string, std::string>> settings_from(const std::vector<std::string>& words) {
   std::map<std::string, std::string> settings;
@@ -48,6 +38,29 @@ Result<std::map<std::string, std::string>> settings_from(const std::vector<std::
     settings[word.substr(0, equals)] = word.substr(equals + 1);
   }
   return settings;
+}
+
+/// `routes` writes the domain into host names and patterns.
+Result<void> check_domain(const RenderFlags& flags, const templates::Settings& settings) {
+  const auto domain = settings.find("domain");
+  const bool is_balancer = flags.source == "nginx" || flags.source == "haproxy";
+  if (!is_balancer || domain == settings.end() || domain->second.empty() || templates::is_dotted_name(domain->second)) return {};
+  return fail(Errc::invalid_argument, "--set domain: '" + domain->second + "' is not a domain such as example.org");
+}
+
+/// A line for each key that services_in() skipped.
+std::vector<std::string> unreadable_records(const std::map<std::string, KeyValue, std::less<>>& keys, const Services& services) {
+  std::vector<std::string> notes;
+  std::size_t readable = 0;
+  for (const auto& [name, instances] : services) readable += instances.size();
+  if (readable == keys.size()) return notes;
+  for (const auto& [key, kv] : keys) {
+    const auto name = instance_name(key);
+    const auto service = name ? services.find(name->service) : services.end();
+    if (!name || service == services.end() || !service->second.contains(name->id))
+      notes.push_back("left out key " + templates::in_quotes(key) + ": it is not a service record");
+  }
+  return notes;
 }
 
 /// Cached views of the services and keys that the template uses.
@@ -71,11 +84,16 @@ class Sources {
       keys_->ready(done);
     });
   }
-  void read(TemplateData& data) const {
-    data.services = services_in(*services_->snapshot().keys);
-    data.keys.clear();
-    if (!keys_) return;
-    for (const auto& [key, kv] : *keys_->snapshot().keys) data.keys.emplace(key.substr(prefix_.size()), kv.value);
+  [[nodiscard]] Result<std::string> render_with(templates::Renderer& renderer) const {
+    const auto registered = services_->snapshot();
+    templates::TemplateData data;
+    data.services = services_in(*registered.keys);
+    if (keys_) {
+      const auto keys = keys_->snapshot();
+      for (const auto& [key, kv] : *keys.keys) data.keys.emplace(key.substr(prefix_.size()), kv.value);
+    }
+    auto notes = unreadable_records(*registered.keys, data.services);
+    return renderer.text_for(std::move(data), std::move(notes));
   }
 
  private:
@@ -83,40 +101,49 @@ class Sources {
   std::unique_ptr<recipes::CachedView> services_, keys_;
 };
 
-/// Rewrites the file when its inputs change. Lives on the io_context's thread, and blocks that thread while commands run.
-class Renderer {
+/// Decides when the file is rewritten. Lives on the io_context's thread.
+class RenderLoop {
  public:
-  Renderer(asio::io_context& io, const RenderFlags& flags, std::string text, std::function<void(TemplateData&)> read,
-           TemplateData data)
-      : flags_(flags),
-        text_(std::move(text)),
-        read_(std::move(read)),
-        data_(std::move(data)),
-        coalescer_(flags.settle, flags.interval),
-        timer_(io),
-        reload_owed_(!flags.file.reload.empty()) {}
+  RenderLoop(asio::io_context& io, const RenderFlags& flags, templates::Renderer& renderer)
+      : renderer_(renderer), coalescer_(flags.settle, flags.interval), timer_(io), poll_timer_(io) {}
+
+  /// Nothing is rendered before this call, since a view that is not ready looks like an empty registry.
+  void start(const Sources& sources) {
+    sources_ = &sources;
+    note_change();
+    poll();
+  }
 
   void note_change() {
+    if (sources_ == nullptr) return;
     coalescer_.note_change(time_now());
     wait_until_due();
   }
 
-  [[nodiscard]] Result<void> render() {
-    read_(data_);
-    const auto filled = fill_template(text_, data_);
-    if (!filled) return fail(filled.error());
-    if (flags_.dry_run) return print_difference(flags_.file, *filled);
-    const auto written = write_output_file(flags_.file, *filled);
-    if (!written) return fail(written.error());
-    if (*written == Written::same && !reload_owed_) return {};
-    const auto reloaded = reload(flags_.file);
-    reload_owed_ = !reloaded;
-    const std::string outcome = *written == Written::same ? ": unchanged" : ": written";
-    log_line(flags_.file.path + outcome + (reloaded ? "" : ", but --reload failed"));
-    return reloaded;
+  void refresh_on(asio::signal_set& signals) {
+    signals.async_wait([this, &signals](std::error_code cancelled, int) {
+      if (cancelled) return;
+      if (renderer_.refresh(true)) note_change();
+      refresh_on(signals);
+    });
   }
 
  private:
+  void poll() {
+    poll_timer_.expires_after(template_poll_interval);
+    poll_timer_.async_wait([this](std::error_code cancelled) {
+      if (cancelled) return;
+      if (renderer_.refresh(false)) note_change();
+      poll();
+    });
+  }
+
+  [[nodiscard]] Result<void> render() {
+    const auto text = sources_->render_with(renderer_);
+    if (!text) renderer_.retry_reload();
+    return text ? renderer_.publish(*text) : fail(text.error());
+  }
+
   void wait_until_due() {
     const auto due = coalescer_.due();
     if (!due) return;
@@ -140,63 +167,59 @@ class Renderer {
     });
   }
 
-  const RenderFlags& flags_;
-  std::string text_;
-  std::function<void(TemplateData&)> read_;
-  TemplateData data_;
+  templates::Renderer& renderer_;
+  const Sources* sources_ = nullptr;
   Coalescer coalescer_;
-  asio::steady_timer timer_;
-  bool reload_owed_;  // at the start too: an earlier run may have written the file and failed to have it loaded
+  asio::steady_timer timer_, poll_timer_;
 };
 
-int print_once(const Sources& sources, const std::string& text, TemplateData data) {
-  sources.read(data);
-  const auto filled = fill_template(text, data);
-  if (!filled) return report(filled.error());
-  command_line::write_output(*filled);
-  return exit_ok;
+int render_once(const GlobalFlags& global, const RenderFlags& flags, templates::Renderer& renderer) {
+  auto client = connect(global, "discovery render");
+  if (!client) return report(client.error());
+  Sources sources(*client, flags.keys, [] {});
+  if (const auto ready = sources.ready({global.connection.timeout, {}}); !ready) return report(ready.error());
+  const auto text = sources.render_with(renderer);
+  if (!text) return report(text.error());
+  if (flags.file.path.empty()) {
+    command_line::write_output(*text);
+    return exit_ok;
+  }
+  const auto done = flags.dry_run ? print_difference(flags.file, *text) : renderer.publish(*text);
+  return done ? exit_ok : report(done.error());
 }
 
 int run_render(const GlobalFlags& global, const RenderFlags& flags) {
-  auto text = template_from(flags.source);
-  if (!text) return report(text.error());
-  TemplateData data;
-  auto settings = settings_from(flags.settings);
+  const auto settings = settings_from(flags.settings);
   if (!settings) return report(settings.error());
-  data.settings = std::move(*settings);
-  if (const auto tried = fill_template(*text, data); !tried) return report(tried.error());
+  if (const auto valid = check_domain(flags, *settings); !valid) return report(valid.error());
+  templates::Renderer renderer(
+      {.source = flags.source, .file = flags.file, .settings = *settings, .has_keys = !flags.keys.empty(), .strict = flags.strict});
+  if (const auto loaded = renderer.load_template(); !loaded) return report(loaded.error());
 
+  // Also for a single run: a signal must not end the program between the write and the reload.
   asio::io_context io(1);
   asio::signal_set signals(io, SIGTERM, SIGINT);
+  asio::signal_set hangups(io, SIGHUP);
+  if (flags.once || flags.dry_run || flags.file.path.empty()) return render_once(global, flags, renderer);
+
+  int exit_code = exit_ok;
+  RenderLoop loop(io, flags, renderer);
   signals.async_wait([&io](std::error_code, int) { io.stop(); });
+  loop.refresh_on(hangups);
   auto client = connect(global, "discovery render");
   if (!client) return report(client.error());
-  const bool runs_once = flags.once || flags.dry_run || flags.file.path.empty();
-  std::unique_ptr<Renderer> renderer;
-  bool is_ready = false;  // used only on the io_context's thread
-  const auto changed = [&] {
-    asio::post(io, [&] {
-      if (is_ready) renderer->note_change();
-    });
-  };
-  Sources sources(*client, flags.keys, runs_once ? std::function<void()>([] {}) : changed);
-  renderer = std::make_unique<Renderer>(
-      io, flags, *text, [&sources](TemplateData& into) { sources.read(into); }, data);
-  if (runs_once) {
-    if (const auto ready = sources.ready({global.connection.timeout, {}}); !ready) return report(ready.error());
-    if (flags.file.path.empty()) return print_once(sources, *text, data);
-    const auto done = renderer->render();
-    return done ? exit_ok : report(done.error());
-  }
+  Sources sources(*client, flags.keys, [&] { asio::post(io, [&] { loop.note_change(); }); });
   sources.when_ready([&](const Result<void>& ready) {
-    if (!ready) return log_line("cannot read the services or keys: " + ready.error().message());
-    asio::post(io, [&] {
-      is_ready = true;
-      renderer->note_change();
+    asio::post(io, [&, ready] {
+      if (ready) return loop.start(sources);
+      // A refusal is final, and a program that stayed would look healthy while its file goes stale.
+      log_line("cannot read the services or keys: " + ready.error().message());
+      exit_code = exit_error;
+      io.stop();
     });
   });
   io.run();
-  return exit_ok;
+  return exit_code;
 }
 
 }  // namespace
@@ -226,6 +249,7 @@ void add_render(CLI::App& app, Verb& verb) {
   command_line::add_duration(*command, "--interval", flags->interval, "Minimum time between two writes of the file");
   command_line::add_duration(*command, "--settle", flags->settle,
                              "Wait until there has been no change for this long before writing");
+  command->add_flag("--strict", flags->strict, "Fail instead of warning if a name is not defined or a setting is not used");
   command->add_flag("--once", flags->once, "Write the file once and exit");
   command->add_flag("--dry-run", flags->dry_run, "Print a diff instead of writing the file");
   command->callback([flags, &verb] { verb = [flags](const GlobalFlags& global) { return run_render(global, *flags); }; });
