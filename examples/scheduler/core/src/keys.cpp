@@ -52,6 +52,8 @@ AnyKey Keys::parse(std::string_view key) const {
   if (take(key, "gone/")) return GoneKey{std::string(key)};
   if (take(key, "refused/")) return RefusedKey{std::string(key)};
   if (take(key, "schedule/")) return ScheduleKey{std::string(key)};
+  if (take(key, "history/")) return HistoryKey{std::string(key)};
+  if (take(key, "leader/")) return LeaderKey{std::string(key)};
   if (key == "freeze") return FreezeKey{};
   if (!take(key, "assign/")) return OtherKey{};
   const auto slash = key.find('/');

@@ -7,4 +7,28 @@ namespace conclave::scheduler::mutants {
 /// The scheduler trusts a clock that was set back, and so repeats runs.
 CONCLAVE_PLANTED_BUG(believe_clock_put_back);
 
+/// Replacing a schedule ends its pause.
+CONCLAVE_PLANTED_BUG(replace_ends_pause);
+
+/// A new cron line or zone applies from now on, and nothing is said of the old one's open times.
+CONCLAVE_PLANTED_BUG(replace_drops_times);
+
+/// Resuming leaves the times of the pause open, so that they are made up.
+CONCLAVE_PLANTED_BUG(resume_makes_up_runs);
+
+/// A queued run starts while its schedule is paused.
+CONCLAVE_PLANTED_BUG(start_while_paused);
+
+/// A run that was started by hand does not wait for the one before it.
+CONCLAVE_PLANTED_BUG(run_beside_another);
+
+/// A time that the overlap policy skips gets no note.
+CONCLAVE_PLANTED_BUG(skip_without_note);
+
+/// A leader that lacks a schedule's time zone does not record that.
+CONCLAVE_PLANTED_BUG(hide_unknown_zone);
+
+/// Times that were missed for want of a time zone are noted as if no scheduler had run.
+CONCLAVE_PLANTED_BUG(blame_absent_scheduler);
+
 }  // namespace conclave::scheduler::mutants

@@ -1,5 +1,9 @@
 #include "conclave/scheduler_core/picture.hpp"
 
+#include <algorithm>
+
+#include "lenient.hpp"
+
 namespace conclave::scheduler {
 namespace {
 
@@ -52,8 +56,25 @@ struct Applying {
   void operator()(const ScheduleKey& key) const {
     std::optional<ScheduleRow> schedule;
     if (row)
-      if (auto record = schedule_from_json(row->value)) schedule = ScheduleRow{std::move(*record), row->changed};
+      if (auto record = schedule_from_json(row->value)) schedule = ScheduleRow{std::move(*record), row->changed, row->created};
     set(picture.schedules, key.schedule, std::move(schedule));
+  }
+  void operator()(const HistoryKey& key) const {
+    std::optional<HistoryRow> history;
+    if (row)
+      if (auto record = history_from_json(row->value)) {
+        record->recorded = std::min(record->recorded, row->changed);  // the key may have been copied from another cluster
+        history = HistoryRow{std::move(*record), row->changed};
+      }
+    set(picture.histories, key.schedule, std::move(history));
+  }
+  void operator()(const LeaderKey& key) const {
+    std::optional<Candidate> candidate;
+    if (row) {
+      candidate = Candidate{{}, row->created};
+      if (const auto json = lenient::object_from(row->value)) lenient::read(*json, "owner", candidate->owner);
+    }
+    set(picture.schedulers, key.place, std::move(candidate));
   }
   void operator()(const FreezeKey&) const { picture.freeze = row ? freeze_from_json(row->value) : std::nullopt; }
   void operator()(const OtherKey&) const {}
@@ -68,6 +89,27 @@ void Picture::apply(const Keys& keys, std::string_view key, const std::optional<
 const Spec* Picture::spec_of(std::string_view job) const {
   const auto found = specs.find(scheduler::spec_of(job));
   return found == specs.end() ? nullptr : &found->second;
+}
+
+JobsView Picture::jobs_of(const Spec& spec) const {
+  if (spec.count != 0) return {jobs.lower_bound(spec.id + "."), jobs.lower_bound(spec.id + "/")};  // '/' follows '.'
+  const auto job = jobs.find(spec.id);
+  return {job, job == jobs.end() ? job : std::next(job)};
+}
+
+const Candidate* Picture::leader() const {
+  const auto oldest = std::min_element(schedulers.begin(), schedulers.end(),
+                                       [](const auto& a, const auto& b) { return a.second.created < b.second.created; });
+  return oldest == schedulers.end() ? nullptr : &oldest->second;
+}
+
+const ScheduleHistory& Picture::history_of(std::string_view schedule) const {
+  static const ScheduleHistory none;
+  const auto row = schedules.find(schedule);
+  const auto history = histories.find(schedule);
+  // An older program removes a schedule without its history, and may then add another under that name.
+  const bool is_its_own = row != schedules.end() && history != histories.end() && history->second.changed >= row->second.created;
+  return is_its_own ? history->second.record : none;
 }
 
 }  // namespace conclave::scheduler

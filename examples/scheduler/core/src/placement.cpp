@@ -89,11 +89,34 @@ std::string keep_large(Agents& agents, const Resources& wanted) {
   return agents.empty() ? "no single agent has enough slots, memory and CPU" : "";
 }
 
+bool is_closed(const Picture& picture, const std::string& name, const AgentRecord& agent) {
+  return agent.leaving || picture.drains.contains(name);
+}
+
+/// Keeps the agents that could take the job if they were idle. If none is left, returns the reason.
+std::string keep_suitable(Agents& agents, const Agents& closed, const Spec& spec) {
+  if (agents.empty()) return "no agent is running";
+  if (std::string why = keep_labelled(agents, spec.labels); !why.empty()) return why;
+  if (std::string why = keep_large(agents, spec.resources); !why.empty()) return why;
+  std::erase_if(agents, [&](const auto& agent) { return closed.contains(agent.first); });
+  return agents.empty() ? "all matching agents are drained or shutting down" : "";
+}
+
 }  // namespace
+
+std::string why_no_agent(const Picture& picture, const Spec& spec) {
+  Agents agents;
+  Agents closed;
+  for (const auto& [name, agent] : picture.agents) {
+    agents[name] = &agent.record;
+    if (is_closed(picture, name, agent.record)) closed[name] = &agent.record;
+  }
+  return keep_suitable(agents, closed, spec);
+}
 
 Placement::Placement(const Picture& picture) {
   for (const auto& [name, agent] : picture.agents)
-    if (agent.record.leaving || picture.drains.contains(name))
+    if (is_closed(picture, name, agent.record))
       closed_[name] = &agent.record;
     else
       hosts_[name] = Host{&agent.record, agent.record.capacity, {}, {}, {}};
@@ -200,11 +223,7 @@ std::optional<Placement::Eviction> Placement::make_room(const Spec& spec) const 
 std::string Placement::why_not(const Spec& spec) const {
   Agents agents = closed_;
   for (const auto& [name, host] : hosts_) agents[name] = host.record;
-  if (agents.empty()) return "no agent is running";
-  if (std::string why = keep_labelled(agents, spec.labels); !why.empty()) return why;
-  if (std::string why = keep_large(agents, spec.resources); !why.empty()) return why;
-  std::erase_if(agents, [&](const auto& agent) { return closed_.contains(agent.first); });
-  if (agents.empty()) return "all matching agents are drained or shutting down";
+  if (std::string why = keep_suitable(agents, closed_, spec); !why.empty()) return why;
   const auto has_group = [&](const std::string& name) {
     return !spec.anti_affinity.empty() && hosts_.find(name)->second.groups.contains(spec.anti_affinity);
   };

@@ -1,12 +1,12 @@
 #include "conclave/scheduler_core/planner.hpp"
 
 #include <algorithm>
-#include <limits>
 #include <set>
 #include <tuple>
 #include <utility>
 
 #include "conclave/scheduler_core/placement.hpp"
+#include "conclave/scheduler_core/retention.hpp"
 
 namespace conclave::scheduler {
 namespace {
@@ -22,28 +22,11 @@ JobRecord settled(const JobRecord& before, Phase phase, std::string reason, std:
   return after;
 }
 
-std::uint64_t elements_of(const Picture& picture, std::string_view spec) {
-  const auto found = picture.specs.find(spec);
-  return found == picture.specs.end() ? 0 : found->second.count;
-}
-
 bool is_more_than(std::uint64_t part, std::uint64_t whole, std::uint64_t percent) { return part * 100 > whole * percent; }
 
-/// The longest sleep before the wall clock is read again, because it may be set at any time.
-constexpr milliseconds clock_poll_interval(10'000);
-constexpr milliseconds tick_retry_delay(1000);
-
-bool is_over(const Picture& picture, const std::string& spec) {
-  const auto found = picture.specs.find(spec);
-  if (found == picture.specs.end()) return true;
-  std::uint64_t jobs = 0;
-  for (auto job = picture.jobs.lower_bound(spec); job != picture.jobs.end() && job->first.starts_with(spec); ++job) {
-    if (spec_of(job->first) != spec) continue;
-    if (!is_final(job->second.record.phase)) return false;
-    ++jobs;
-  }
-  return jobs >= found->second.count;
-}
+/// With more jobs than this, finished ones are looked through only once in forget_interval, to keep rounds short.
+constexpr std::size_t forget_each_round_jobs_max = 2000;
+constexpr milliseconds forget_interval(1000);
 
 }  // namespace
 
@@ -68,6 +51,7 @@ std::vector<Decision> Planner::plan(const Picture& picture, Instant now, std::in
   decisions_.clear();
   wake_at_ = Instant::max();
   ready_.clear();
+  held_.clear();
   watch_agents(picture, now);
   freeze_or_not(picture, now);
   give_up(picture, now);
@@ -76,7 +60,7 @@ std::vector<Decision> Planner::plan(const Picture& picture, Instant now, std::in
   extend(picture);
   if (zones_) keep_schedules(picture, now, wall_ms);
   assign(picture, now);
-  forget(picture);
+  forget(picture, now, wall_ms);
   if (is_full()) wake(now);
   first_ = false;
   return std::exchange(decisions_, {});
@@ -219,7 +203,7 @@ void Planner::assign(const Picture& picture, Instant now) {
   for (const auto& [name, job] : picture.jobs) {
     if (job.record.phase != Phase::pending) continue;
     const Spec* const spec = specs.of(name);
-    if (spec == nullptr || !is_due(name, job, now) || ready(picture, *spec).ready != Ready::yes) continue;
+    if (spec == nullptr || held_.contains(spec) || !is_due(name, job, now) || ready(picture, *spec).ready != Ready::yes) continue;
     queue.push_back(queued(picture, name, job, *spec));
   }
   std::sort(queue.begin(), queue.end());
@@ -256,92 +240,14 @@ void Planner::extend(const Picture& picture) {
     }
 }
 
-/// The oldest final jobs beyond history_max, whole specs at a time; never what unfinished work waits for.
-void Planner::forget(const Picture& picture) {
-  std::set<std::string> needed;
-  struct Past {
-    Revision changed;
-    std::uint64_t jobs = 0;  ///< that count
-    std::uint64_t all = 0;
-    bool final = true;
-  };
-  std::map<std::string_view, Past> pasts;
-  auto last = pasts.end();  // the elements of an array follow each other
-  SpecsInOrder specs(picture);
-  for (const auto& [name, job] : picture.jobs) {
-    if (last == pasts.end() || last->first != spec_of(name)) last = pasts.try_emplace(spec_of(name)).first;
-    Past& past = last->second;
-    past.changed = std::max(past.changed, job.changed);
-    past.final = past.final && is_final(job.record.phase);
-    ++past.all;
-    if (is_final(job.record.phase)) {
-      past.jobs = std::min(past.jobs + 1, submission_keys_max);
-      continue;
-    }
-    const Spec* const spec = specs.of(name);
-    if (spec != nullptr && !spec->after.empty()) needed.insert(spec->after.begin(), spec->after.end());
-  }
-  std::uint64_t kept = 0;
-  for (const auto& [spec, past] : pasts) kept += past.jobs;
-  if (kept <= settings_.history_max) return;
-  std::vector<std::pair<Revision, std::string>> by_age;
-  for (const auto& [spec, past] : pasts)
-    if (past.final && !needed.contains(std::string(spec)) && past.all >= elements_of(picture, spec))
-      by_age.emplace_back(past.changed, spec);
-  std::sort(by_age.begin(), by_age.end());
-  for (const auto& [changed, spec] : by_age) {
-    if (kept <= settings_.history_max || is_full()) return;
-    kept -= pasts[spec].jobs;
-    decisions_.emplace_back(ForgetSpec{spec});
-  }
-}
-
-void Planner::keep_schedules(const Picture& picture, Instant now, std::int64_t wall_ms) {
-  std::erase_if(timetables_, [&](const auto& entry) { return !picture.schedules.contains(entry.first); });
-  for (const auto& [name, row] : picture.schedules) {
+void Planner::forget(const Picture& picture, Instant now, std::int64_t wall_ms) {
+  if (picture.jobs.size() > forget_each_round_jobs_max && now < forget_at_) return wake(forget_at_);
+  const Retention retention{settings_.history_max, settings_.recent_max, settings_.schedule_runs_kept};
+  for (std::string& spec : expired_specs(picture, retention, wall_ms)) {
     if (is_full()) return;
-    const ScheduleRecord& record = row.record;
-    Timetable& times = timetables_[name];
-    if (times.changed != row.changed) {
-      const auto cron = Cron::parse(record.cron);
-      times = {row.changed, cron ? std::optional(*cron) : std::nullopt, zones_(record.time_zone), 0, 0};
-    }
-    if (record.paused || !times.cron || !times.offset) continue;
-    const bool was_set_back = wall_ms < times.seen_ms;
-    const bool has_waiting = !record.waiting.empty();
-    milliseconds rest = clock_poll_interval;
-    if (wall_ms >= times.next_ms || was_set_back || has_waiting) {
-      const auto what = due(name, record, *times.cron, *times.offset, is_over(picture, record.last_run), wall_ms);
-      const auto next = times.cron->next(wall_ms / 1000, *times.offset);
-      times.seen_ms = wall_ms;
-      times.next_ms = next ? *next * 1000 : std::numeric_limits<std::int64_t>::max();
-      if (what) {
-        times.next_ms = 0;  // check again until the record shows the write
-        rest = tick_retry_delay;
-      }
-      if (what && what->record != record) decisions_.emplace_back(Tick{name, what->record, what->run});
-      if (what && what->ends_last) call_off(picture, record.last_run, "the next run of " + name + " is due");
-    }
-    if (times.next_ms > wall_ms) rest = milliseconds(std::min<std::int64_t>(times.next_ms - wall_ms, clock_poll_interval.count()));
-    wake(now + rest);
+    decisions_.emplace_back(ForgetSpec{std::move(spec)});
   }
-}
-
-void Planner::call_off(const Picture& picture, const std::string& spec, const std::string& why) {
-  for (auto job = picture.jobs.lower_bound(spec); job != picture.jobs.end() && job->first.starts_with(spec); ++job) {
-    const JobRecord& record = job->second.record;
-    if (is_full() || spec_of(job->first) != spec || is_final(record.phase)) continue;
-    const auto seat = picture.assignments.find(job->first);
-    if (seat != picture.assignments.end()) {
-      if (seat->second.record.stop != Stop::cancel) decisions_.emplace_back(AskToStop{job->first, Stop::cancel, why});
-      continue;
-    }
-    JobRecord after = record;
-    after.phase = Phase::cancelled;
-    after.reason = why;
-    after.delay_ms = 0;
-    decisions_.emplace_back(Settle{job->first, after});
-  }
+  forget_at_ = now + forget_interval;
 }
 
 }  // namespace conclave::scheduler

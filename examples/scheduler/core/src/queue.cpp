@@ -3,8 +3,22 @@
 #include <algorithm>
 
 #include "conclave/scheduler_core/placement.hpp"
+#include "conclave/scheduler_core/schedule_runs.hpp"
 
 namespace conclave::scheduler {
+namespace {
+
+/// For each run of a schedule that waits for another run, that other run.
+std::map<const Spec*, const Spec*> held_runs(const Picture& picture) {
+  std::map<const Spec*, const Spec*> held;
+  for (const auto& [name, row] : picture.schedules) {
+    const std::vector<StoredRun> runs = runs_of(picture, name).unfinished;
+    for (std::size_t i = 1; i < runs.size(); ++i) held[runs[i].spec] = runs.front().spec;
+  }
+  return held;
+}
+
+}  // namespace
 
 Readiness readiness(const Picture& picture, const Spec& spec) {
   Readiness all;
@@ -56,6 +70,7 @@ Waiting::Waiting(const Picture& picture) : picture_(picture) {
   }
   std::sort(queue.begin(), queue.end());
   Placement placement(picture);
+  const auto held = held_runs(picture);
   for (const Queued& next : queue) {
     const Job& job = picture.jobs.find(*next.name)->second;
     const auto known = row_of_.find(next.spec);
@@ -64,12 +79,16 @@ Waiting::Waiting(const Picture& picture) : picture_(picture) {
       continue;
     }
     std::string why = next.spec->after.empty() ? std::string() : readiness(picture, *next.spec).reason;
+    if (const auto turn = held.find(next.spec); turn != held.end())
+      why = "waiting for " + turn->second->id + ", another run of its schedule";
     if (why.empty() && job.record.delay_ms == 0 && !placement.place(*next.spec)) {
       why = placement.why_not(*next.spec);
       placement.keep_room(*next.spec);
     }
     add(next, job, why);
   }
+  if (picture.leader() != nullptr) return;
+  for (Row& row : rows_) row.why = std::string(no_scheduler_reason) + (row.why.empty() ? "" : "; " + row.why);
 }
 
 void Waiting::add(const Queued& next, const Job& job, const std::string& why) {
@@ -87,8 +106,11 @@ std::string Waiting::why(const std::string& name) const {
   if (is_active(record.phase) && !picture_.agents.contains(record.agent))
     return picture_.freeze ? record.agent + " is unreachable, so its run has ended; the job is requeued when the freeze ends"
                            : record.agent + " is unreachable, so its run has ended; the job will be requeued";
-  if (record.phase != Phase::pending) return {};
+  if (record.phase != Phase::pending && !is_undecided(record.phase)) return {};
   const std::string before = record.reason.empty() ? "" : " (" + record.reason + ")";
+  if (picture_.leader() == nullptr && (is_undecided(record.phase) || record.delay_ms != 0))
+    return std::string(no_scheduler_reason) + before;
+  if (record.phase != Phase::pending) return {};
   if (record.delay_ms != 0) return "will be retried after a backoff of " + std::to_string(record.delay_ms) + " ms" + before;
   const auto row = row_of_.find(picture_.spec_of(name));
   return row == row_of_.end() ? std::string() : rows_[row->second].why;

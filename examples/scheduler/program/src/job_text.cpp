@@ -72,32 +72,9 @@ Line line_of(const std::string& spec, const ArrayLine& array, std::int64_t now_m
               array.why};
 }
 
-void add_fact(std::string& text, const std::string& name, const std::string& value) {
-  if (value.empty()) return;
-  text += "  " + name + std::string(12 - std::min<std::size_t>(11, name.size()), ' ') + value + "\n";
-}
-
 template <class Map>
 std::string pairs_text(const Map& map) {
   return clean(absl::StrJoin(map, ", ", absl::PairFormatter("=")));
-}
-
-std::string facts_of(const Spec& spec) {
-  std::string text;
-  add_fact(text, "command", clean(shell_text(spec.command)));
-  add_fact(text, "directory", clean(spec.directory));
-  add_fact(text, "environment", pairs_text(spec.env));
-  std::vector<std::string> needs{count_text(spec.resources.slots, "slot")};
-  if (spec.resources.memory_mib != 0) needs.push_back(std::to_string(spec.resources.memory_mib) + " MiB");
-  if (spec.resources.cpu_milli != 0) needs.push_back(std::to_string(spec.resources.cpu_milli) + " millicores");
-  if (!spec.labels.empty()) needs.push_back(pairs_text(spec.labels));
-  add_fact(text, "needs", absl::StrJoin(needs, ", "));
-  add_fact(text, "priority", std::to_string(spec.priority));
-  add_fact(text, "after", absl::StrJoin(spec.after, ", "));
-  if (spec.timeout_ms != 0) add_fact(text, "time limit", span_text(static_cast<std::int64_t>(spec.timeout_ms)));
-  add_fact(text, "attempts", "at most " + std::to_string(spec.attempts_max));
-  add_fact(text, "on failure", clean(shell_text(spec.on_failure)));
-  return text;
 }
 
 std::string attempt_text(std::uint64_t epoch, const RunRecord& run, std::int64_t now_ms) {
@@ -122,6 +99,29 @@ std::string quoted_output(const RunRecord& run) {
 }
 
 }  // namespace
+
+void add_fact(std::string& text, const std::string& name, const std::string& value) {
+  if (value.empty()) return;
+  text += "  " + name + std::string(12 - std::min<std::size_t>(11, name.size()), ' ') + value + "\n";
+}
+
+std::string facts_of(const Spec& spec) {
+  std::string text;
+  add_fact(text, "command", clean(shell_text(spec.command)));
+  add_fact(text, "directory", clean(spec.directory));
+  add_fact(text, "environment", pairs_text(spec.env));
+  std::vector<std::string> needs{count_text(spec.resources.slots, "slot")};
+  if (spec.resources.memory_mib != 0) needs.push_back(std::to_string(spec.resources.memory_mib) + " MiB");
+  if (spec.resources.cpu_milli != 0) needs.push_back(std::to_string(spec.resources.cpu_milli) + " millicores");
+  if (!spec.labels.empty()) needs.push_back(pairs_text(spec.labels));
+  add_fact(text, "needs", absl::StrJoin(needs, ", "));
+  add_fact(text, "priority", std::to_string(spec.priority));
+  add_fact(text, "after", absl::StrJoin(spec.after, ", "));
+  if (spec.timeout_ms != 0) add_fact(text, "time limit", span_text(static_cast<std::int64_t>(spec.timeout_ms)));
+  add_fact(text, "attempts", "at most " + std::to_string(spec.attempts_max));
+  add_fact(text, "on failure", clean(shell_text(spec.on_failure)));
+  return text;
+}
 
 std::string why_of(const Waiting& waiting, const std::string& name, const Job& job) {
   const std::string why = waiting.why(name);

@@ -10,6 +10,11 @@
 /// Formats jobs for a terminal. Text from users is put on one line and stripped of control characters.
 namespace conclave::scheduler {
 
+/// Appends an indented line with a name and its value, unless the value is empty.
+void add_fact(std::string& text, const std::string& name, const std::string& value);
+/// Such lines for the settings of a job.
+[[nodiscard]] std::string facts_of(const Spec& spec);
+
 /// The reason for a job's phase, on one line.
 [[nodiscard]] std::string why_of(const Waiting& waiting, const std::string& name, const Job& job);
 

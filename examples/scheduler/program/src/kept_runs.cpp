@@ -8,6 +8,7 @@
 #include <thread>
 #include <vector>
 
+#include "conclave/scheduler_core/retention.hpp"
 #include "run_output.hpp"
 
 namespace conclave::scheduler {
@@ -77,9 +78,16 @@ void KeptRuns::tidy() const {
   }
   std::sort(all.begin(), all.end(), [](const Past& a, const Past& b) { return a.since < b.since; });
   const auto oldest = std::filesystem::file_time_type::clock::now() - keep_;
+  const auto fresh = std::find_if(all.begin(), all.end(), [&](const Past& past) { return past.since >= oldest; });
+  std::for_each(all.begin(), fresh, [](const Past& past) { remove_aside(past.directory); });
+  all.erase(all.begin(), fresh);
   std::size_t too_many = all.size() - std::min(all.size(), kept_runs_max);
   if (is_disk_full(runs_)) too_many = std::max(too_many, (all.size() + 3) / 4);
-  for (std::size_t i = 0; i < all.size() && (i < too_many || all[i].since < oldest); ++i) remove_aside(all[i].directory);
+  if (too_many == 0) return;
+  std::vector<std::string> jobs;
+  jobs.reserve(all.size());
+  for (const Past& past : all) jobs.push_back(run_of(past.directory.filename().string()).value_or(RunId{}).job);
+  for (const std::size_t at : crowded_out(jobs, too_many)) remove_aside(all[at].directory);
 }
 
 Result<OutputPiece> KeptRuns::read(const RunId& run, const std::string& file, std::uint64_t from, std::size_t most) const {

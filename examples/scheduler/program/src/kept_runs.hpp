@@ -18,7 +18,8 @@ class KeptRuns {
 
   /// Call this after a run was reported. Its directory is kept only if it holds files or output that the store lacks.
   void add(const RunFiles& files, const RunRecord& end) const;
-  /// Deletes expired runs, the oldest beyond 10,000, and the oldest quarter if less than a tenth of the disk is free.
+  /// Deletes expired runs, those beyond 10,000, and a quarter if less than a tenth of the disk is free. The schedule with the most
+  /// runs loses its oldest first; submitted jobs count as one schedule.
   void tidy() const;
   /// Implements Executor::read().
   [[nodiscard]] Result<OutputPiece> read(const RunId& run, const std::string& file, std::uint64_t from, std::size_t most) const;

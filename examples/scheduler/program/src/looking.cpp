@@ -35,6 +35,12 @@ void print_freeze(const Picture& picture) {
         static_cast<unsigned long long>(picture.freeze->agents));
 }
 
+void print_if_no_scheduler(const Picture& picture) {
+  if (picture.leader() == nullptr)
+    std::printf("STOPPED: %s, so no job is assigned and no schedule runs; start `conclave-scheduler scheduler`\n",
+                std::string(no_scheduler_reason).c_str());
+}
+
 struct ListFlags {
   std::string phase;
   std::string job;  ///< an array, whose elements are wanted, or one job
@@ -90,6 +96,7 @@ int agents(const Session& session, bool as_json) {
   const auto picture = look(session);
   if (!picture) return report(picture.error());
   json all = json::array();
+  if (!as_json) print_if_no_scheduler(*picture);
   if (!as_json) print_freeze(*picture);
   if (!as_json)
     std::printf("%-20s %-9s %5s %9s %9s %5s %7s %s\n", "AGENT", "STATE", "JOBS", "CPU_MILLI", "MEM_MIB", "SLOTS", "REFUSED",
@@ -116,6 +123,8 @@ int agents(const Session& session, bool as_json) {
   }
   if (as_json) {
     json out{{"agents", all}, {"frozen", picture->freeze.has_value()}};
+    out["schedulers"] = picture->schedulers.size();
+    out["leader"] = picture->leader() == nullptr ? json() : json(picture->leader()->owner);
     if (picture->freeze) out["freeze"] = parsed(to_json(*picture->freeze));
     std::printf("%s\n", text_of(out).c_str());
   }
@@ -160,6 +169,7 @@ int top(const Session& session, milliseconds every, std::uint64_t rounds) {
     const auto all = agents_of(*picture);
     for (const auto& [name, agent] : all) ++states[std::string(name_of(agent.state))];
     if (is_screen) std::printf("\033[H\033[2J");
+    print_if_no_scheduler(*picture);
     print_freeze(*picture);
     std::printf("jobs  ");
     for (const auto& [phase, count] : phases) std::printf(" %s=%llu", phase.c_str(), static_cast<unsigned long long>(count));

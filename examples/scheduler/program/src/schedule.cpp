@@ -1,13 +1,13 @@
-#include <absl/time/time.h>
-
-#include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <nlohmann/json.hpp>
+#include <thread>
 
 #include "conclave/command_line/output.hpp"
 #include "conclave/command_line/parse.hpp"
 #include "conclave/command_line/text.hpp"
 #include "conclave/command_line/zones.hpp"
+#include "schedule_text.hpp"
 #include "spec_flags.hpp"
 #include "time_zones.hpp"
 #include "verbs.hpp"
@@ -18,7 +18,9 @@ namespace {
 using nlohmann::json;
 using recipes::core::Call;
 
-constexpr std::size_t times_shown = 5;
+/// How long `add` waits for the leader to check the time zone. Older leaders never do.
+constexpr std::chrono::milliseconds zone_check_timeout(3000);
+constexpr std::chrono::milliseconds zone_check_interval(50);
 
 struct ScheduleFlags {
   std::string name;
@@ -30,28 +32,27 @@ struct ScheduleFlags {
   SpecFlags job;
 };
 
-Result<ScheduleRow> row_named(const Session& session, const std::string& name) {
-  auto picture = session.wait_for<Picture>([&](Call call) { return session.board().look(std::move(call)); });
-  if (!picture) return fail(picture.error());
-  const auto found = picture->schedules.find(name);
-  if (found == picture->schedules.end()) return fail(Errc::key_not_found, "schedule '" + name + "' not found");
-  return found->second;
-}
-
-/// "2026-03-29 03:00 Europe/Berlin"
-std::string local_text(std::int64_t at_ms, const std::string& zone) {
-  const auto offset = zone_of(zone);
-  const absl::Time local = absl::FromUnixMillis(at_ms) + absl::Seconds(offset ? (*offset)(at_ms / 1000) : 0);
-  return absl::FormatTime("%Y-%m-%d %H:%M ", local, absl::UTCTimeZone()) + (offset ? zone : "UTC");
-}
-
-/// Empty if this machine does not know the schedule's zone.
-std::vector<std::int64_t> upcoming(const ScheduleRecord& record, std::int64_t now_ms, std::size_t count) {
-  const auto zone = zone_of(record.time_zone);
-  return zone ? next_times(record, *zone, now_ms, count) : std::vector<std::int64_t>();
-}
-
 std::int64_t now_of(const Session& session) { return session.base().hub->store().wall_millis(); }
+
+Result<Picture> picture_of(const Session& session) {
+  return session.wait_for<Picture>([&](Call call) { return session.board().look(std::move(call)); });
+}
+
+Error schedule_not_found(const std::string& name) { return {Errc::key_not_found, "schedule '" + name + "' not found"}; }
+
+Result<ScheduleSummary> summary_named(const Session& session, const std::string& name) {
+  const auto picture = picture_of(session);
+  if (!picture) return fail(picture.error());
+  if (!picture->schedules.contains(name)) return fail(schedule_not_found(name));
+  return summarize(*picture, name, zone_of, now_of(session));
+}
+
+Result<ScheduleOutcome> request_change(const Session& session, const std::string& name, const ScheduleRequest& request) {
+  return session.wait_for<ScheduleOutcome>(
+      [&](Call call) { return session.board().change_schedule(name, request, zone_of, std::move(call)); });
+}
+
+void print_notice(const std::string& text) { std::fprintf(stderr, "conclave-scheduler: %s\n", terminal::clean(text).c_str()); }
 
 Result<ScheduleRecord> record_of(const ScheduleFlags& flags) {
   ScheduleRecord record;
@@ -79,121 +80,112 @@ Result<ScheduleRecord> record_of(const ScheduleFlags& flags) {
   return record;
 }
 
-int add(const Session& session, const ScheduleFlags& flags) {
-  auto record = record_of(flags);
-  if (!record) return report(record.error());
-  record->done_ms = now_of(session);
-  Revision before;
-  if (flags.replace) {
-    const auto row = row_named(session, flags.name);
-    if (!row && row.error().code != Errc::key_not_found) return report(row.error());
-    if (row) {
-      before = row->changed;
-      record->last_run = row->record.last_run;
-      record->notes = row->record.notes;
-    }
+/// The leader's machine may lack a zone that this one has, and only the leader can tell.
+Result<ScheduleSummary> summary_after_zone_check(const Session& session, const std::string& name) {
+  const auto deadline = std::chrono::steady_clock::now() + zone_check_timeout;
+  while (true) {
+    auto summary = summary_named(session, name);
+    if (!summary || summary->history.checked_zone == summary->record.time_zone) return summary;
+    const bool is_moot = summary->blocker == Blocker::paused || summary->blocker == Blocker::no_scheduler;
+    if (is_moot || std::chrono::steady_clock::now() >= deadline) return summary;
+    std::this_thread::sleep_for(zone_check_interval);
   }
-  const auto put =
-      session.wait_for<bool>([&](Call call) { return session.board().put_schedule(flags.name, *record, before, std::move(call)); });
-  if (!put) return report(put.error());
-  const auto times = upcoming(*record, now_of(session), 1);
-  std::printf("%s: next %s\n", flags.name.c_str(), times.empty() ? "never" : local_text(times.front(), record->time_zone).c_str());
-  return exit_ok;
 }
 
-json json_of(const std::string& name, const ScheduleRecord& record, std::int64_t now_ms) {
-  json one = json::parse(to_json(record));
-  one["schedule"] = name;
-  one["next"] = upcoming(record, now_ms, times_shown);
-  return one;
+int add(const Session& session, const ScheduleFlags& flags) {
+  const auto record = record_of(flags);
+  if (!record) return report(record.error());
+  const auto outcome = request_change(session, flags.name, AddSchedule{*record, flags.replace});
+  if (!outcome) return report(outcome.error());
+  const auto summary = summary_after_zone_check(session, flags.name);
+  std::string state;
+  if (!summary)
+    state = "saved, but its next run could not be looked up: " + summary.error().message();
+  else if (summary->next.empty())
+    state = "saved, but " + why_no_next_run(*summary);
+  else
+    state = "next " + local_text(summary->next.front(), summary->record.time_zone);
+  command_line::write_output(flags.name + ": " + state + "\n");
+  return exit_ok;
 }
 
 int list_schedules(const Session& session, bool as_json) {
-  const auto picture = session.wait_for<Picture>([&](Call call) { return session.board().look(std::move(call)); });
+  const auto picture = picture_of(session);
   if (!picture) return report(picture.error());
-  json all = json::array();
-  if (!as_json) std::printf("%-24s %-18s %-34s %-34s %s\n", "SCHEDULE", "CRON", "NEXT", "LAST RUN", "COMMAND");
-  for (const auto& [name, row] : picture->schedules) {
-    const ScheduleRecord& record = row.record;
-    if (as_json) {
-      all.push_back(json_of(name, record, now_of(session)));
-      continue;
-    }
-    const auto times = record.paused ? std::vector<std::int64_t>() : upcoming(record, now_of(session), 1);
-    const std::string next = record.paused ? "paused" : times.empty() ? "never" : local_text(times.front(), record.time_zone);
-    std::printf("%-24s %-18s %-34s %-34s %s\n", name.c_str(), record.cron.c_str(), next.c_str(),
-                record.last_run.empty() ? "-" : record.last_run.c_str(), terminal::clean(shell_text(record.job.command)).c_str());
+  std::vector<ScheduleSummary> all;
+  for (const auto& [name, row] : picture->schedules) all.push_back(summarize(*picture, name, zone_of, now_of(session)));
+  if (!as_json) {
+    command_line::write_output(schedules_table(all));
+    return exit_ok;
   }
-  if (as_json) std::printf("%s\n", json{{"schedules", all}}.dump().c_str());
+  std::string objects;
+  for (const ScheduleSummary& summary : all) objects += (objects.empty() ? "" : ",") + to_json(summary);
+  command_line::write_output("{\"schedules\":[" + objects + "]}\n");
   return exit_ok;
 }
 
-/// Prints the schedule's runs that are still stored, and the runs that were skipped.
+int show_schedule(const Session& session, const std::string& name, bool as_json) {
+  const auto summary = summary_named(session, name);
+  if (!summary) return report(summary.error());
+  command_line::write_output(as_json ? to_json(*summary) + "\n" : schedule_details(*summary, now_of(session)));
+  return exit_ok;
+}
+
 int history(const Session& session, const std::string& name) {
-  const auto picture = session.wait_for<Picture>([&](Call call) { return session.board().look(std::move(call)); });
+  const auto picture = picture_of(session);
   if (!picture) return report(picture.error());
-  const auto found = picture->schedules.find(name);
-  std::vector<std::pair<std::int64_t, std::string>> lines;
-  if (found != picture->schedules.end())
-    for (const auto& [at_ms, what] : found->second.record.notes) lines.emplace_back(at_ms, what);
-  for (const auto& [spec, submitted] : picture->specs) {
-    const auto of = submitted.env.find("CONCLAVE_SCHEDULE");
-    if (of == submitted.env.end() || of->second != name) continue;
-    for (auto job = picture->jobs.lower_bound(spec); job != picture->jobs.end() && spec_of(job->first) == spec; ++job) {
-      const JobRecord& record = job->second.record;
-      std::string line = job->first + " " + std::string(name_of(record.phase));
-      if (record.started_ms != 0 && is_final(record.phase))
-        line += " after " + terminal::span_text(record.changed_ms - record.started_ms);
-      if (!record.reason.empty()) line += ": " + record.reason;
-      lines.emplace_back(record.submitted_ms, std::move(line));
-    }
-  }
-  if (lines.empty() && found == picture->schedules.end()) return report({Errc::key_not_found, "schedule '" + name + "' not found"});
-  std::sort(lines.begin(), lines.end());
-  for (const auto& [at_ms, line] : lines)
-    std::printf("%s  %s\n", terminal::time_text(at_ms).c_str(), terminal::clean(line).c_str());
+  std::optional<ScheduleSummary> summary;
+  if (picture->schedules.contains(name)) summary = summarize(*picture, name, zone_of, now_of(session));
+  const std::string text = name.empty() ? "" : schedule_history_text(*picture, name, summary ? &*summary : nullptr);
+  if (text.empty() && !summary) return report(schedule_not_found(name));
+  command_line::write_output(text);
   return exit_ok;
 }
 
 int set_paused(const Session& session, const std::string& name, bool paused) {
-  auto row = row_named(session, name);
-  if (!row) return report(row.error());
-  if (row->record.paused == paused) return exit_condition;
-  row->record.paused = paused;
-  row->record.done_ms = now_of(session);  // runs that were due during the pause are not made up
-  const auto put = session.wait_for<bool>(
-      [&](Call call) { return session.board().put_schedule(name, row->record, row->changed, std::move(call)); });
-  return put ? exit_ok : report(put.error());
+  const auto outcome = request_change(session, name, paused ? ScheduleRequest(PauseSchedule()) : ScheduleRequest(ResumeSchedule()));
+  if (!outcome) return report(outcome.error());
+  if (!outcome->change) {
+    print_notice("schedule '" + name + (paused ? "' is already paused" : "' is not paused"));
+    return exit_condition;
+  }
+  if (paused) return exit_ok;
+  if (const auto summary = summary_named(session, name); summary && summary->blocker != Blocker::none)
+    print_notice("schedule '" + name + "' is resumed, but " + why_no_next_run(*summary));
+  return exit_ok;
 }
 
-/// Starts an extra run. The overlap policy does not apply between it and the scheduled runs.
 int run_now(const Session& session, const std::string& name) {
-  const auto row = row_named(session, name);
-  if (!row) return report(row.error());
-  const std::int64_t now = now_of(session);
-  Spec run = run_of(name, row->record, now);
-  run.id += "-" + std::to_string(now / 1000 % 60);
-  const auto submitted = session.wait_for<Board::Submitted>([&](Call call) {
-    return session.board().submit({{run}, {}}, std::move(call));
-  });
-  if (!submitted) return report(submitted.error());
-  std::printf("%s\n", run.id.c_str());
+  const auto outcome = request_change(session, name, RunSchedule());
+  if (!outcome) return report(outcome.error());
+  const std::string& job = outcome->change->run->id;
+  command_line::write_output(job + "\n");
+  if (!command_line::flush_output()) return exit_error;
+  if (!outcome->waits_for.empty()) {
+    const bool kills = outcome->change->record.overlap == Overlap::kill;
+    print_notice(job + " starts when " + outcome->waits_for + (kills ? " has been cancelled" : " has ended"));
+  }
+  const auto summary = summary_named(session, name);
+  if (!summary) return exit_ok;
+  if (summary->blocker == Blocker::no_scheduler || summary->blocker == Blocker::no_agent || summary->blocker == Blocker::dependency)
+    print_notice(job + " is submitted, but cannot start: " + summary->why);
   return exit_ok;
 }
 
 int remove_schedule(const Session& session, const std::string& name) {
   const auto removed = session.wait_for<bool>([&](Call call) { return session.board().remove_schedule(name, std::move(call)); });
   if (!removed) return report(removed.error());
-  if (!*removed) return report({Errc::key_not_found, "schedule '" + name + "' not found"});
+  if (!*removed) return report(schedule_not_found(name));
   return exit_ok;
 }
 
 int show_next(const Session& session, const std::string& name) {
-  const auto row = row_named(session, name);
-  if (!row) return report(row.error());
-  const auto times = upcoming(row->record, now_of(session), times_shown);
-  for (const std::int64_t at : times) std::printf("%s\n", local_text(at, row->record.time_zone).c_str());
-  if (times.empty()) std::printf("never\n");
+  const auto summary = summary_named(session, name);
+  if (!summary) return report(summary.error());
+  std::string text;
+  for (const std::int64_t at : summary->next) text += local_text(at, summary->record.time_zone) + "\n";
+  if (text.empty()) text = (summary->blocker == Blocker::never_due ? "never" : why_no_next_run(*summary)) + "\n";
+  command_line::write_output(text);
   return exit_ok;
 }
 
@@ -233,25 +225,30 @@ void add_schedule(CLI::App& app, Verb& verb) {
                    "If the previous run is still active: skip the new run, queue it, or kill the old one")
       ->check(CLI::IsMember({"skip", "queue", "kill"}))
       ->capture_default_str();
-  adds->add_option("--catch-up", flags->catch_up, "Runs missed while no scheduler was running: start none, the last, or all")
+  adds->add_option("--catch-up", flags->catch_up,
+                   "Runs missed while no scheduler was running: start none, the last, or all (at most 100)")
       ->check(CLI::IsMember({"none", "last", "all"}))
       ->capture_default_str();
-  adds->add_flag("--replace", flags->replace, "Overwrite an existing schedule of this name");
+  adds->add_flag("--replace", flags->replace, "Change an existing schedule of this name; its pause and its history stay");
   flags->job.add_to(*adds);
   for (const char* const flag : {"--id", "--idempotency-key"}) adds->get_option(flag)->group("");  // record_of() rejects them
   adds->callback(with_session([flags](const Session& session, const GlobalFlags&) { return add(session, *flags); }));
 
-  schedule->add_subcommand("list", "List schedules with their next and last runs")
+  schedule->add_subcommand("list", "List schedules with their next run, last result and missed runs")
       ->callback(
           with_session([](const Session& session, const GlobalFlags& global) { return list_schedules(session, global.json); }));
+  auto* const shows = schedule->add_subcommand("show", "Show a schedule's settings, last runs and missed runs");
+  shows->add_option("NAME", flags->name, "Schedule name")->required();
+  shows->callback(with_session(
+      [flags](const Session& session, const GlobalFlags& global) { return show_schedule(session, flags->name, global.json); }));
   const auto one = [&](const char* word, const char* help, auto act) {
     auto* const command = schedule->add_subcommand(word, help);
     command->add_option("NAME", flags->name, "Schedule name")->required();
     command->callback(with_session([flags, act](const Session& session, const GlobalFlags&) { return act(session, flags->name); }));
   };
-  one("next", "Print the next five run times of a schedule", show_next);
+  one("next", "Print the next five run times of a schedule, or why it will not run", show_next);
   one("history", "List the past and skipped runs of a schedule", history);
-  one("run", "Start a schedule's job now", run_now);
+  one("run", "Start a schedule's job now, unless its pause or --overlap forbids it", run_now);
   one("pause", "Pause a schedule until `resume`",
       [](const Session& session, const std::string& name) { return set_paused(session, name, true); });
   one("resume", "Resume a paused schedule; missed runs are not made up",

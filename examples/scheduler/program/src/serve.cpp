@@ -7,9 +7,11 @@
 #include <cstdlib>
 #include <thread>
 
+#include "conclave/command_line/text.hpp"
 #include "conclave/program/process.hpp"
 #include "conclave/scheduler/agent.hpp"
 #include "conclave/scheduler/leader.hpp"
+#include "conclave/scheduler_http/schedule_metrics.hpp"
 #include "metrics_port.hpp"
 #include "process_executor.hpp"
 #include "verbs.hpp"
@@ -194,6 +196,9 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
   return is_told ? exit_ok : exit_error;
 }
 
+/// As many as an agent keeps the files of.
+constexpr std::uint64_t recent_jobs_default = 10'000;
+
 struct LeaderFlags {
   milliseconds ttl = seconds(5);
   std::string metrics;
@@ -237,12 +242,17 @@ int run_scheduler(const GlobalFlags& global, const LeaderFlags& flags) {
   LeaderOptions options = flags.options;
   options.keeper = {flags.ttl, recipes::default_owner()};
   options.zones = zone_of;
+  options.log = [](const std::string& line) { std::fprintf(stderr, "conclave-scheduler: %s\n", terminal::clean(line).c_str()); };
   const auto latency = std::make_shared<http::LatencyHistogram>();  // of the client's thread
   options.on_assigned = [latency](Duration took) { latency->observe(took); };
   const auto leader = std::make_shared<Scheduler>(session->base().hub, session->keys(), options);
   if (!flags.metrics.empty()) {
-    auto port = MetricsPort::open(flags.metrics, session->base(),
-                                  [leader, latency](http::MetricsPage& page) { show(*leader, *latency, page); });
+    auto port = MetricsPort::open(flags.metrics, session->base(), [leader, latency, name = global.scheduler](http::MetricsPage& page) {
+      show(*leader, *latency, page);
+      if (!leader->leads()) return;  // a standby cannot tell whether its view is current
+      const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch());
+      api::add_schedule_metrics(page, name, leader->picture(), zone_of, now.count());
+    });
     if (!port) return report(port.error());
     metrics = std::move(*port);
   }
@@ -309,7 +319,11 @@ void add_scheduler(CLI::App& app, Verb& verb) {
   const auto flags = std::make_shared<LeaderFlags>();
   auto& settings = flags->options.settings;
   add_span(*command, "--ttl", flags->ttl, "TTL of the leader's lease, after which a standby scheduler takes over");
-  command->add_option("--history", settings.history_max, "Number of finished jobs to keep")->capture_default_str();
+  settings.recent_max = recent_jobs_default;
+  command
+      ->add_option("--history", settings.history_max,
+                   "Number of finished jobs to keep, besides each schedule's last runs (default: 1000, and up to 10000 for a day)")
+      ->each([flags](const std::string&) { flags->options.settings.recent_max = 0; });
   command->add_flag("--preempt", settings.preempt, "Stop and requeue running jobs to make room for jobs of higher priority");
   add_metrics(*command, flags->metrics);
   command->option_defaults()->group("Agent failures");

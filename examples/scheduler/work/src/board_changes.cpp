@@ -2,9 +2,10 @@
 
 #include "conclave/recipes_core/place.hpp"
 #include "conclave/scheduler/board.hpp"
+#include "conclave/scheduler_core/schedule_runs.hpp"
 #include "reads.hpp"
 
-/// The Board's writes: cancel, retry, discard, schedules, drains and unfreeze.
+/// The Board's writes: cancel, retry, discard, drains and unfreeze.
 namespace conclave::scheduler {
 
 using namespace recipes::core;
@@ -23,6 +24,17 @@ std::optional<JobRecord> changed_record(JobRecord record, bool retries, std::int
   if (record.submitted_ms == 0) record.submitted_ms = now;
   record.changed_ms = now;
   return record;
+}
+
+/// Fails if `schedule` exists and is paused.
+Task<Result<bool>> refuse_if_paused(Store& store, Keys keys, std::string schedule, Call call) {
+  auto reading = row_at(store, keys.schedule(schedule), std::move(call));
+  Result<std::optional<KeyValue>> row = co_await std::move(reading);
+  if (!row) co_return fail(std::move(row.error()));
+  if (!*row) co_return true;
+  const Result<ScheduleRecord> record = schedule_from_json((*row)->value);
+  if (!record || !record->paused) co_return true;
+  co_return fail(Errc::already_exists, "cannot retry a run of schedule '" + schedule + "': it is paused; resume it first");
 }
 
 }  // namespace
@@ -88,6 +100,12 @@ Task<Result<std::uint64_t>> Board::each(HubPtr hub, Keys keys, std::string name,
     auto showing = show(hub, keys, name, call);
     Result<Shown> shown = co_await std::move(showing);
     if (!shown) co_return fail(std::move(shown.error()));
+    const std::string schedule(schedule_of(shown->spec));
+    if (what == What::retry && !schedule.empty()) {
+      auto checking = refuse_if_paused(hub->store(), keys, schedule, call);
+      Result<bool> allowed = co_await std::move(checking);
+      if (!allowed) co_return fail(std::move(allowed.error()));
+    }
     const std::int64_t now = hub->store().wall_millis();
     std::vector<JobChange> idle;
     for (const auto& [job, row] : shown->jobs) {
@@ -133,22 +151,6 @@ Task<Result<bool>> Board::discard(HubPtr hub, Keys keys, std::string spec, Call 
     if (txn_succeeded(*reply).value_or(false)) co_return true;
   }
   co_return fail(Errc::overloaded, "the job keeps being changed concurrently; try again");
-}
-
-Task<Result<bool>> Board::put_schedule(HubPtr hub, Keys keys, std::string name, ScheduleRecord record, Revision changed,
-                                       Call call) {
-  const std::string key = keys.schedule(name);
-  PutOp put;
-  put.key = key;
-  put.value = to_json(record);
-  Txn txn;
-  txn.when(changed.is_zero() ? Compare::missing(key) : Compare::mod_revision_is(key, changed)).then(std::move(put));
-  auto writing = execute(hub->store(), Write{std::move(txn), {}}, std::move(call));
-  Result<Reply> reply = co_await std::move(writing);
-  if (!reply) co_return fail(std::move(reply.error()));
-  if (txn_succeeded(*reply).value_or(false)) co_return true;
-  co_return fail(Errc::already_exists, changed.is_zero() ? "schedule '" + name + "' already exists; use --replace to overwrite it"
-                                                         : "schedule '" + name + "' was changed concurrently; try again");
 }
 
 Task<Result<bool>> Board::put(HubPtr hub, std::string key, std::string value, Call call) {

@@ -14,6 +14,12 @@ namespace {
 constexpr Duration leader_write_patience = seconds(5);
 constexpr Duration leader_pause_after_failure = milliseconds(200);
 
+struct PlannedWrite {
+  Write write;
+  bool assigns = false;
+  std::vector<std::string> log;  ///< logged if the write takes effect
+};
+
 /// The writes of one round, under way together.
 struct Round {
   std::size_t open = 0;
@@ -116,12 +122,16 @@ Task<Result<bool>> Scheduler::carry_out(Self self, PlacePtr place, std::vector<D
   Call call{self->store().now() + leader_write_patience, std::make_shared<Signal>()};
   const Subscription on_lost = place->lease()->lost().on_raise([stop = call.stop] { stop->raise(); });
   if (!place->is_kept()) co_return fail(lease_lost);
-  std::vector<std::pair<Write, bool>> writes;  ///< and whether it assigns
+  std::vector<PlannedWrite> writes;
   for (const Decision& decision : decisions) {
     auto write = write_of(decision, self->picture_, self->keys_, place->guard(), self->store().wall_millis());
     if (!write) continue;
     self->count(decision);
-    writes.emplace_back(std::move(*write), std::holds_alternative<Assign>(decision));
+    PlannedWrite& planned = writes.emplace_back();
+    planned.write = std::move(*write);
+    planned.assigns = std::holds_alternative<Assign>(decision);
+    if (const auto* const change = std::get_if<ScheduleChange>(&decision); change != nullptr && self->options_.log)
+      planned.log = change->log;
   }
   if (writes.empty()) {
     auto resting = pause(self->store(), leader_pause_after_failure, call);
@@ -129,11 +139,14 @@ Task<Result<bool>> Scheduler::carry_out(Self self, PlacePtr place, std::vector<D
     co_return true;
   }
   round->open = writes.size();
-  for (auto& [write, assigns] : writes)
-    recipes::core::start(execute(self->store(), std::move(write), call),
-                         [self, round, since, assigns = assigns](const Result<Reply>& reply) {
-                           const bool assigned = assigns && reply && txn_succeeded(*reply).value_or(false);
-                           if (assigned && self->options_.on_assigned) self->options_.on_assigned(self->store().now() - since);
+  for (PlannedWrite& planned : writes)
+    recipes::core::start(execute(self->store(), std::move(planned.write), call),
+                         [self, round, since, assigns = planned.assigns, log = std::move(planned.log)](const Result<Reply>& reply) {
+                           const bool took_effect = reply && txn_succeeded(*reply).value_or(false);
+                           if (took_effect && assigns && self->options_.on_assigned)
+                             self->options_.on_assigned(self->store().now() - since);
+                           for (const std::string& line : log)
+                             if (took_effect) self->options_.log(line);
                            round->answered(reply);
                          });
   co_await round->done.wait();

@@ -68,7 +68,9 @@ Spec mourner_of(const Picture& picture, const std::string& job, const Spec& of, 
   Spec spec;
   spec.id = job.substr(0, job_name_kept) + "-failed-" + std::to_string(dead.epoch);
   std::replace(spec.id.begin(), spec.id.end(), '.', '-');
-  while (picture.specs.contains(spec.id)) spec.id += "-";  // of an earlier job of that name
+  // Earlier jobs of that name, and runs of a schedule with a long name, have the same stem.
+  const std::string stem = spec.id;
+  for (std::uint64_t number = 2; picture.specs.contains(spec.id); ++number) spec.id = stem + "-" + std::to_string(number);
   spec.command = of.on_failure;
   spec.env = of.env;
   spec.env["CONCLAVE_FAILED_JOB"] = job;
@@ -76,6 +78,17 @@ Spec mourner_of(const Picture& picture, const std::string& job, const Spec& of, 
   spec.env["CONCLAVE_FAILED_AGENT"] = dead.agent;
   spec.priority = of.priority;
   return spec;
+}
+
+Txn schedule_txn(const Keys& keys, const Picture& picture, const ScheduleChange& change, std::int64_t wall_ms) {
+  const std::string key = keys.schedule(change.schedule);
+  const auto before = picture.schedules.find(change.schedule);
+  Txn txn;
+  txn.when(before == picture.schedules.end() ? Compare::missing(key) : Compare::mod_revision_is(key, before->second.changed));
+  // If there is a job of that name, the time has had its run: a clock went back.
+  if (change.run && !picture.specs.contains(change.run->id)) put_spec(txn, keys, *change.run, wall_ms);
+  txn.then(put_of(key, to_json(change.record))).then(put_of(keys.history(change.schedule), to_json(change.history)));
+  return txn;
 }
 
 struct Writing {
@@ -139,7 +152,7 @@ struct Writing {
     txn.when(Compare::mod_revision_is(keys.job(decision.job), before->changed));
     txn.then(put_of(keys.job(decision.job), to_json(after)));
     const Spec* const spec = picture.spec_of(decision.job);
-    if (after.phase == Phase::dead && spec != nullptr && !spec->on_failure.empty())
+    if (after.phase == Phase::dead && decision.runs_on_failure && spec != nullptr && !spec->on_failure.empty())
       put_spec(txn, keys, mourner_of(picture, decision.job, *spec, after), wall_ms);
     return txn;
   }
@@ -189,14 +202,16 @@ struct Writing {
       txn.then(put_of(keys.job(element_of(decision.spec, index)), to_json(record)));
     return txn;
   }
-  Maybe operator()(const Tick& decision) const {
-    const auto before = picture.schedules.find(decision.schedule);
-    if (before == picture.schedules.end()) return std::nullopt;
+  Maybe operator()(const ScheduleChange& decision) const {
+    if (!picture.schedules.contains(decision.schedule)) return std::nullopt;
+    return schedule_txn(keys, picture, decision, wall_ms);
+  }
+  Maybe operator()(const ForgetHistory& decision) const {
+    const auto before = picture.histories.find(decision.schedule);
+    if (before == picture.histories.end()) return std::nullopt;
     Txn txn;
-    txn.when(Compare::mod_revision_is(keys.schedule(decision.schedule), before->second.changed));
-    // If there is a job of that name, the time has had its run: a clock went back.
-    if (decision.run && !picture.specs.contains(decision.run->id)) put_spec(txn, keys, *decision.run, wall_ms);
-    txn.then(put_of(keys.schedule(decision.schedule), to_json(decision.record)));
+    txn.when(Compare::mod_revision_is(keys.history(decision.schedule), before->second.changed));
+    txn.then(erase_of(keys.history(decision.schedule)));
     return txn;
   }
   Maybe operator()(const ForgetSpec& decision) const {
@@ -308,6 +323,10 @@ Write change(const Keys& keys, const std::vector<JobChange>& changes) {
     txn.then(put_of(keys.job(one.job), to_json(one.record)));
   }
   return Write{std::move(txn), {}};
+}
+
+Write change(const Keys& keys, const Picture& picture, const ScheduleChange& change, std::int64_t wall_ms) {
+  return Write{schedule_txn(keys, picture, change, wall_ms), {}};
 }
 
 Write ask_to_stop(const Keys& keys, const std::string& agent, const std::string& job, Revision created, AssignRecord record) {

@@ -36,6 +36,7 @@ class Made {
     record.labels = std::move(labels);
     put(keys.agent(name), to_json(record), LeaseId(++leases_));
   }
+  void scheduler() { put(keys.election() + "1", R"({"owner": "host:1"})"); }
   void job(const std::string& name, const JobRecord& record) { put(keys.job(name), to_json(record)); }
   /// The job is the agent's, in that phase.
   void give(const std::string& name, const std::string& agent, Phase phase = Phase::running) {

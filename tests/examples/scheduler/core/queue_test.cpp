@@ -10,6 +10,7 @@ using test::spec;
 
 TEST_CASE("the queue has a row for each job or array, in the order in which they will be served, and why they wait") {
   Made made;
+  made.scheduler();
   made.agent("a", {0, 0, 2});
   Spec sweep = spec("sweep");
   sweep.count = 12;
@@ -39,6 +40,7 @@ TEST_CASE("the queue has a row for each job or array, in the order in which they
 
 TEST_CASE("a job that is tried again says when and why") {
   Made made;
+  made.scheduler();
   made.agent("a", {0, 0, 2});
   made.submit(spec("x"));
   JobRecord record;
@@ -46,6 +48,19 @@ TEST_CASE("a job that is tried again says when and why") {
   record.delay_ms = 700;
   made.job("x", record);
   CHECK(Waiting(made.picture).why("x") == "will be retried after a backoff of 700 ms (exit code 3)");
+}
+
+TEST_CASE("a job that waits for a scheduler says so") {
+  Made made;
+  made.submit(spec("x"));
+  CHECK(Waiting(made.picture).why("x") == "no scheduler is running; no agent is running");
+  made.agent("a", {0, 0, 2});
+  CHECK(Waiting(made.picture).rows().at(0).why == "no scheduler is running");
+  JobRecord record;
+  record.phase = Phase::failed;
+  record.reason = "exit code 3";
+  made.job("x", record);
+  CHECK(Waiting(made.picture).why("x") == "no scheduler is running (exit code 3)");
 }
 
 }  // namespace conclave::scheduler

@@ -69,7 +69,7 @@ TEST_CASE("a key says what it is about, and another scheduler's says nothing") {
   CHECK(std::get<AssignKey>(keys.parse(keys.assign("x", "a.1"))).job == "a.1");
   CHECK(std::get<RefusedKey>(keys.parse(keys.refused("x"))).agent == "x");
   CHECK(std::holds_alternative<FreezeKey>(keys.parse(keys.freeze())));
-  CHECK(std::holds_alternative<OtherKey>(keys.parse(keys.election() + "1")));
+  CHECK(std::get<LeaderKey>(keys.parse(keys.election() + "1")).place == "1");
   CHECK(std::holds_alternative<OtherKey>(keys.parse(Keys("batch").job("a"))));
   CHECK(std::holds_alternative<OtherKey>(keys.parse(keys.run("a", 1))));
   CHECK(std::holds_alternative<OtherKey>(keys.parse(keys.directory() + "assign/x")));

@@ -10,7 +10,6 @@ namespace conclave::scheduler {
 
 using test::all_of;
 using test::Made;
-using test_zones::utc_of;
 using test_zones::year_begin;
 using test_zones::year_seconds;
 
@@ -26,11 +25,6 @@ ScheduleRecord schedule(std::string cron, std::int64_t since, Overlap overlap = 
   return record;
 }
 
-std::optional<Due> at(const ScheduleRecord& record, std::int64_t now, bool last_is_over = true) {
-  return due(
-      "n", record, *Cron::parse(record.cron), [](std::int64_t) { return std::int64_t{0}; }, last_is_over, now * 1000);
-}
-
 /// A year in which leaders come and go, clocks are set, and runs take their time.
 class Year {
  public:
@@ -43,7 +37,7 @@ class Year {
       if (prng_.chance(1, 300)) skew_ = static_cast<std::int64_t>(prng_.below(7200)) - 3600;  // somebody sets the clock
       if (skew_ != 0 && prng_.chance(1, 10)) skew_ = 0;
       for (const Decision& decision : planner_.plan(made_.picture, Instant(seconds(now_ - year_begin)), (now_ + skew_) * 1000))
-        if (const auto* tick = std::get_if<Tick>(&decision); tick != nullptr && prng_.chance(9, 10)) carry_out(*tick);
+        if (const auto* tick = std::get_if<ScheduleChange>(&decision); tick != nullptr && prng_.chance(9, 10)) carry_out(*tick);
     }
   }
   std::vector<std::int64_t> started;  ///< the times that runs stand for
@@ -52,8 +46,9 @@ class Year {
   Planner make_planner() {
     return Planner(Settings(), Instant(), prng_.next(), [this](const std::string&) { return std::optional(zone_.function()); });
   }
-  void carry_out(const Tick& tick) {
+  void carry_out(const ScheduleChange& tick) {
     made_.put(made_.keys.schedule(tick.schedule), to_json(tick.record));
+    made_.put(made_.keys.history(tick.schedule), to_json(tick.history));
     if (!tick.run || made_.picture.specs.contains(tick.run->id)) return;
     started.push_back(std::stoll(tick.run->env.at("CONCLAVE_SCHEDULED")));
     made_.put(made_.keys.spec(tick.run->id), to_json(*tick.run));
@@ -84,7 +79,7 @@ TEST_CASE("a schedule is read as it was written") {
   record.paused = true;
   record.waiting = {1, 2};
   record.last_run = "n-1";
-  record.notes = {{7, "left out"}};
+  record.notes = {{7, "left out", MissCause::paused, 9, 2}};
   record.job.id = "";
   const auto read = schedule_from_json(to_json(record));
   REQUIRE(read.has_value());
@@ -94,50 +89,13 @@ TEST_CASE("a schedule is read as it was written") {
   CHECK_FALSE(schedule_from_json(to_json(record)).has_value());
 }
 
-TEST_CASE("a time has one run, which is named for it") {
-  const ScheduleRecord record = schedule("0 2 * * *", utc_of(1, 1, 0));
-  CHECK_FALSE(at(record, utc_of(1, 1, 1, 59)).has_value());
-  const auto first = at(record, utc_of(1, 1, 2));
-  REQUIRE((first && first->run));
-  CHECK(first->run->id == "n-20260101T0200Z");
-  CHECK(first->run->env.at("CONCLAVE_SCHEDULE") == "n");
-  CHECK_FALSE(at(first->record, utc_of(1, 1, 2, 30)).has_value());
-  CHECK_FALSE(at(first->record, utc_of(1, 1, 1)).has_value());  // the clock was put back
-  CHECK(at(first->record, utc_of(1, 2, 2))->run->id == "n-20260102T0200Z");
-}
-
-TEST_CASE("a run whose time comes while the last one goes on is left out, waits, or ends the other") {
-  const std::int64_t since = utc_of(1, 1, 0);
-  const auto skipped = at(schedule("0 * * * *", since), utc_of(1, 1, 1), false);
-  REQUIRE(skipped.has_value());
-  CHECK_FALSE(skipped->run.has_value());
-  CHECK(skipped->record.notes.size() == 1);
-  CHECK(skipped->record.waiting.empty());
-  const auto queued = at(schedule("0 * * * *", since, Overlap::queue), utc_of(1, 1, 1), false);
-  REQUIRE(queued.has_value());
-  CHECK_FALSE(queued->run.has_value());
-  CHECK(at(queued->record, utc_of(1, 1, 1, 10), true)->run->id == "n-20260101T0100Z");
-  const auto killing = at(schedule("0 * * * *", since, Overlap::kill), utc_of(1, 1, 1), false);
-  REQUIRE(killing.has_value());
-  CHECK(killing->ends_last);
-  CHECK(at(killing->record, utc_of(1, 1, 1, 1), true)->run->id == "n-20260101T0100Z");
-}
-
-TEST_CASE("times at which nobody was there are left out, stand for one run, or have one each") {
-  const std::int64_t since = utc_of(1, 1, 0, 30);
-  const std::int64_t now = utc_of(1, 1, 4, 10);
-  const auto none = at(schedule("0 * * * *", since), now);
-  REQUIRE(none.has_value());
-  CHECK_FALSE(none->run.has_value());
-  CHECK(none->record.notes.front().what == "no scheduler was running: 4 skipped");
-  CHECK(at(schedule("0 * * * *", since), utc_of(1, 1, 4, 2))->run->id == "n-20260101T0400Z");
-  const auto last = at(schedule("0 * * * *", since, Overlap::skip, CatchUp::last), now);
-  CHECK(last->run->id == "n-20260101T0400Z");
-  CHECK(last->record.waiting.empty());
-  const auto all = at(schedule("0 * * * *", since, Overlap::skip, CatchUp::all), now);
-  CHECK(all->run->id == "n-20260101T0100Z");
-  CHECK(all->record.waiting.size() == 3);
-  CHECK(at(all->record, now, true)->run->id == "n-20260101T0200Z");
+TEST_CASE("a note of an older scheduler gets its cause from its text") {
+  const auto read = schedule_from_json(R"({"cron": "@daily", "job": {"command": ["true"]}, "notes": [
+      {"at_ms": 5, "what": "no scheduler was running: 4 skipped"}, {"at_ms": 6, "what": "skipped: n-1 was still running"}]})");
+  REQUIRE(read.has_value());
+  CHECK(read->notes.at(0).cause == MissCause::no_scheduler);
+  CHECK(read->notes.at(1).cause == MissCause::overlap);
+  CHECK(read->notes.at(1).last_ms == 6);
 }
 
 TEST_CASE("in a year each time has one run, whoever leads and however clocks are set, in three time zones") {

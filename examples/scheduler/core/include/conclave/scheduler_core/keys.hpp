@@ -41,9 +41,16 @@ struct RefusedKey {
 struct ScheduleKey {
   std::string schedule;
 };
+struct HistoryKey {
+  std::string schedule;
+};
+struct LeaderKey {
+  std::string place;
+};
 struct FreezeKey {};
 struct OtherKey {};
-using AnyKey = std::variant<SpecKey, JobKey, AgentKey, AssignKey, DrainKey, GoneKey, RefusedKey, ScheduleKey, FreezeKey, OtherKey>;
+using AnyKey = std::variant<SpecKey, JobKey, AgentKey, AssignKey, DrainKey, GoneKey, RefusedKey, ScheduleKey, HistoryKey,
+                            LeaderKey, FreezeKey, OtherKey>;
 
 /// The keys of one scheduler. What is under directory() changes a few times in the life of a job and is what schedulers watch; what
 /// agents tell of their runs is apart, under runs().
@@ -63,6 +70,7 @@ class Keys {
   [[nodiscard]] std::string gone(std::string_view agent) const { return under("gone/", agent); }
   [[nodiscard]] std::string refused(std::string_view agent) const { return under("refused/", agent); }
   [[nodiscard]] std::string schedule(std::string_view schedule) const { return under("schedule/", schedule); }
+  [[nodiscard]] std::string history(std::string_view schedule) const { return under("history/", schedule); }
   [[nodiscard]] std::string freeze() const { return directory_ + "freeze"; }
   [[nodiscard]] std::string idempotency(std::string_view key) const { return under("key/", key); }
   [[nodiscard]] std::string runs() const { return runs_; }

@@ -39,10 +39,28 @@ struct Assignment {
 struct ScheduleRow {
   ScheduleRecord record;
   Revision changed;
+  Revision created;
 };
+struct HistoryRow {
+  ScheduleHistory record;
+  Revision changed;
+};
+/// A running scheduler, by its key in the election.
+struct Candidate {
+  std::string owner;  ///< its host and process, for people
+  Revision created;
+};
+inline constexpr std::string_view no_scheduler_reason = "no scheduler is running";
 
 template <class T>
 using ByName = std::map<std::string, T, std::less<>>;
+
+/// Consecutive jobs of a picture.
+struct JobsView {
+  ByName<Job>::const_iterator first, last;
+  [[nodiscard]] auto begin() const { return first; }
+  [[nodiscard]] auto end() const { return last; }
+};
 
 /// Everything under a scheduler's directory at one revision. What is no record of ours is as if it were not there.
 struct Picture {
@@ -55,12 +73,20 @@ struct Picture {
   ByName<GoneRecord> gone;
   ByName<RefusedRecord> refused;
   ByName<ScheduleRow> schedules;
+  ByName<HistoryRow> histories;  ///< read them with history_of()
+  ByName<Candidate> schedulers;
   std::optional<FreezeRecord> freeze;
 
   /// `row` empty: the key is gone.
   void apply(const Keys& keys, std::string_view key, const std::optional<Row>& row);
   /// The spec of a job, if there is a good one.
   [[nodiscard]] const Spec* spec_of(std::string_view job) const;
+  /// The job of a spec, or the elements of its array that exist so far.
+  [[nodiscard]] JobsView jobs_of(const Spec& spec) const;
+  /// The leading scheduler; null if none is running.
+  [[nodiscard]] const Candidate* leader() const;
+  /// An empty history if none has been written since the schedule was created.
+  [[nodiscard]] const ScheduleHistory& history_of(std::string_view schedule) const;
 };
 
 }  // namespace conclave::scheduler

@@ -59,4 +59,7 @@ class Placement {
   std::map<std::string, std::map<std::string, std::size_t>> spread_;
 };
 
+/// Why no agent could take a job even if it were idle: "no agent has gpu=a100". Empty if one could.
+[[nodiscard]] std::string why_no_agent(const Picture& picture, const Spec& spec);
+
 }  // namespace conclave::scheduler

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -11,6 +12,8 @@
 #include "conclave/base/time.hpp"
 #include "conclave/scheduler_core/picture.hpp"
 #include "conclave/scheduler_core/queue.hpp"
+#include "conclave/scheduler_core/schedule_changes.hpp"
+#include "conclave/scheduler_core/schedule_runs.hpp"
 
 namespace conclave::scheduler {
 
@@ -25,6 +28,9 @@ struct Settings {
   std::uint64_t history_max = 1000;  ///< final jobs that are kept; an array counts for 100 at most
   std::uint64_t round_max = 256;     ///< decisions of one round
   bool preempt = false;              ///< more urgent work takes the place of less urgent
+  /// See Retention, whose jobs_max is history_max.
+  std::uint64_t recent_max = 0;
+  std::uint64_t schedule_runs_kept = 100;
 };
 
 /// pending -> assigned
@@ -40,6 +46,7 @@ struct Lose {
 struct Settle {
   std::string job;
   JobRecord record;
+  bool runs_on_failure = true;  ///< if the job becomes dead
 };
 /// The agent is asked to stop a job.
 struct AskToStop {
@@ -65,21 +72,16 @@ struct Extend {
   std::uint64_t from = 0;
   std::uint64_t end = 0;
 };
-/// A schedule's time has come: its record changes, and its run, if there is one, is submitted with that.
-struct Tick {
+/// Deletes a history whose schedule was removed by an older program.
+struct ForgetHistory {
   std::string schedule;
-  ScheduleRecord record;
-  std::optional<Spec> run;
 };
 /// A spec all of whose jobs are final goes, with its jobs.
 struct ForgetSpec {
   std::string spec;
 };
-using Decision =
-    std::variant<Assign, Lose, Settle, AskToStop, MarkGone, ForgetGone, BeginFreeze, EndFreeze, Extend, Tick, ForgetSpec>;
-
-/// The time zone of this name; nothing if there is none.
-using ZoneOf = std::function<std::optional<OffsetAt>(const std::string& name)>;
+using Decision = std::variant<Assign, Lose, Settle, AskToStop, MarkGone, ForgetGone, BeginFreeze, EndFreeze, Extend, ScheduleChange,
+                              ForgetHistory, ForgetSpec>;
 
 /// What a leading scheduler should do next. Made when the leadership begins: what it remembers is when it saw what, by its own
 /// clock. Only schedules go by the clock on the wall. All decisions of a round can be carried out in any order, each or not at all;
@@ -102,7 +104,6 @@ class Planner {
   /// What is known of a schedule as it was changed last.
   struct Timetable {
     Revision changed;
-    std::optional<Cron> cron;
     std::optional<OffsetAt> offset;
     std::int64_t seen_ms = 0;  ///< when `next_ms` was found
     std::int64_t next_ms = 0;
@@ -114,9 +115,14 @@ class Planner {
   void drain(const Picture& picture, Instant now);
   void extend(const Picture& picture);
   void keep_schedules(const Picture& picture, Instant now, std::int64_t wall_ms);
-  void call_off(const Picture& picture, const std::string& spec, const std::string& why);
+  void keep_schedule(const Picture& picture, const std::string& name, Instant now, std::int64_t wall_ms);
+  void pass_time(ScheduleChange& change, const Obstacle& obstacle, Instant now, std::int64_t wall_ms);
+  [[nodiscard]] Obstacle obstacle_of(const Picture& picture, const ScheduleChange& change, const StoredRun& run, Instant now);
+  void end_runs(const Picture& picture, const ScheduleChange& change, const ScheduleRuns& runs, const Obstacle& obstacle);
+  /// `phase` is cancelled or dead.
+  void end_run(const Picture& picture, const Spec& spec, Phase phase, const std::string& why);
   void assign(const Picture& picture, Instant now);
-  void forget(const Picture& picture);
+  void forget(const Picture& picture, Instant now, std::int64_t wall_ms);
   [[nodiscard]] const Readiness& ready(const Picture& picture, const Spec& spec);
   [[nodiscard]] bool is_due(const std::string& name, const Job& job, Instant now);
   void wake(Instant when) { wake_at_ = std::min(wake_at_, when); }
@@ -136,6 +142,15 @@ class Planner {
   ByName<Instant> drain_seen_;
   ByName<Seen> pending_seen_;
   std::map<const Spec*, Readiness> ready_;  ///< of this round
+  std::set<const Spec*> held_;              ///< runs of schedules that must not be assigned in this round
+  /// By schedule: its run that no agent can take, and since when.
+  struct Stranded {
+    std::string run;
+    Instant since{};
+    bool is_over_limit = false;
+  };
+  ByName<Stranded> stranded_;
+  Instant forget_at_{};
 };
 
 /// How long to wait after the `failures`th failure: doubles from backoff_ms to backoff_max_ms; between a half of that and the

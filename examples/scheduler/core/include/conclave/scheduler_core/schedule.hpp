@@ -1,15 +1,20 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "conclave/scheduler_core/cron.hpp"
+#include "conclave/scheduler_core/schedule_history.hpp"
 #include "conclave/scheduler_core/spec.hpp"
 
 namespace conclave::scheduler {
+
+/// The time zone of this name; nothing if there is none.
+using ZoneOf = std::function<std::optional<OffsetAt>(const std::string& name)>;
 
 /// The policy for a run that is due while the previous run is still active.
 enum class Overlap : std::uint8_t {
@@ -21,7 +26,7 @@ enum class Overlap : std::uint8_t {
 enum class CatchUp : std::uint8_t {
   none,  ///< only a run that is at most five minutes late starts
   last,  ///< one run replaces all missed runs
-  all,   ///< all missed runs start, one after the other
+  all,   ///< the last schedule_waiting_max missed runs start, one after the other
 };
 [[nodiscard]] std::string_view name_of(Overlap overlap);
 [[nodiscard]] std::string_view name_of(CatchUp catch_up);
@@ -39,9 +44,13 @@ struct ScheduleRecord {
   std::int64_t done_ms = 0;           ///< every time up to this one has been dealt with
   std::vector<std::int64_t> waiting;  ///< times whose runs wait for an earlier run
   std::string last_run;               ///< the job name of the latest run
+  /// The due times from `at_ms` to `last_ms` that got no run.
   struct Note {
     std::int64_t at_ms = 0;
     std::string what;
+    MissCause cause = MissCause::overlap;
+    std::int64_t last_ms = 0;
+    std::uint64_t count = 1;  ///< zero: the writer lacked the time zone, and could not count the times in this period
     bool operator==(const Note&) const = default;
   };
   std::vector<Note> notes;  ///< the latest skipped runs, with the reasons
@@ -63,14 +72,14 @@ inline constexpr std::size_t schedule_name_bytes_max = 40;
 [[nodiscard]] std::vector<std::int64_t> next_times(const ScheduleRecord& record, const OffsetAt& offset, std::int64_t now_ms,
                                                    std::size_t count);
 
-/// The changes that a schedule needs now.
-struct Due {
-  ScheduleRecord record;    ///< the updated record
-  std::optional<Spec> run;  ///< the job to submit
-  bool ends_last = false;   ///< the previous run must be cancelled
-};
-/// Returns nothing if the schedule needs no change at `now_ms`. `last_is_over`: all jobs of the previous run have finished.
-[[nodiscard]] std::optional<Due> due(const std::string& name, const ScheduleRecord& record, const Cron& cron,
-                                     const OffsetAt& offset, bool last_is_over, std::int64_t now_ms);
+/// The schedule's policies ask for a run for every due time, however late.
+[[nodiscard]] inline bool wants_every_run(const ScheduleRecord& record) {
+  return record.overlap == Overlap::queue || record.catch_up == CatchUp::all;
+}
+
+/// A time as it stands in the names of runs: "20260105T0200Z".
+[[nodiscard]] std::string run_stamp(std::int64_t at_ms);
+/// The schedule that a job's name suggests: "nightly" for "nightly-20260105T0200Z" and "nightly-20260105T0200Z-17". Else empty.
+[[nodiscard]] std::string_view schedule_in_name(std::string_view spec);
 
 }  // namespace conclave::scheduler

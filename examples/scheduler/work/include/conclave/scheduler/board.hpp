@@ -67,7 +67,7 @@ class Board {
   [[nodiscard]] Task<Result<std::uint64_t>> cancel(std::string name, Call call) const {
     return each(hub_, keys_, std::move(name), What::cancel, std::move(call));
   }
-  /// Dead and cancelled jobs begin anew. How many.
+  /// Dead and cancelled jobs begin anew. How many. Errors: already_exists for a run of a paused schedule.
   [[nodiscard]] Task<Result<std::uint64_t>> retry(std::string name, Call call) const {
     return each(hub_, keys_, std::move(name), What::retry, std::move(call));
   }
@@ -75,14 +75,15 @@ class Board {
   [[nodiscard]] Task<Result<bool>> discard(std::string spec, Call call) const {
     return discard(hub_, keys_, std::move(spec), std::move(call));
   }
-  /// A schedule as it shall be. `changed`: of the record that it takes the place of; zero: there must be none. Errors:
-  /// already_exists (it changed, or there is one).
-  [[nodiscard]] Task<Result<bool>> put_schedule(std::string name, ScheduleRecord record, Revision changed, Call call) const {
-    return put_schedule(hub_, keys_, std::move(name), std::move(record), changed, std::move(call));
+  /// Adds, replaces, pauses, resumes or runs a schedule, atomically with respect to the leader and other users. `zones` is called on
+  /// the client's thread. The outcome and the errors are those of decide().
+  [[nodiscard]] Task<Result<ScheduleOutcome>> change_schedule(std::string name, ScheduleRequest request, ZoneOf zones,
+                                                              Call call) const {
+    return change_schedule(*this, std::move(name), std::move(request), std::move(zones), std::move(call));
   }
   /// False if there was none. Its runs stay.
   [[nodiscard]] Task<Result<bool>> remove_schedule(std::string name, Call call) const {
-    return erase(hub_, keys_.schedule(name), std::move(call));
+    return remove_schedule(hub_, keys_, std::move(name), std::move(call));
   }
   [[nodiscard]] Task<Result<bool>> drain(std::string agent, DrainRecord record, Call call) const {
     return put(hub_, keys_.drain(agent), to_json(record), std::move(call));
@@ -105,8 +106,9 @@ class Board {
   static Task<Result<OutputPiece>> read_file(HubPtr hub, Keys keys, std::string agent, FileRequest request, Call call);
   static Task<Result<bool>> one(HubPtr hub, Keys keys, std::string job, What what, Call call);
   static Task<Result<bool>> discard(HubPtr hub, Keys keys, std::string spec, Call call);
-  static Task<Result<bool>> put_schedule(HubPtr hub, Keys keys, std::string name, ScheduleRecord record, Revision changed,
-                                         Call call);
+  static Task<Result<ScheduleOutcome>> change_schedule(Board board, std::string name, ScheduleRequest request, ZoneOf zones,
+                                                       Call call);
+  static Task<Result<bool>> remove_schedule(HubPtr hub, Keys keys, std::string name, Call call);
   static Task<Result<bool>> put(HubPtr hub, std::string key, std::string value, Call call);
   static Task<Result<bool>> erase(HubPtr hub, std::string key, Call call);
   static Task<Result<std::uint64_t>> unfreeze(HubPtr hub, Keys keys, Call call);

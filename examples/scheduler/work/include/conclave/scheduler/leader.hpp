@@ -17,6 +17,8 @@ struct LeaderOptions {
   ZoneOf zones{};                     ///< for schedules; none: it keeps none
   /// Told of each assignment: how long it took from the first change that the round had not seen to the store's answer.
   std::function<void(Duration)> on_assigned;
+  /// Receives a line for the log when a schedule misses a due time or cannot be kept.
+  std::function<void(const std::string&)> log{};
 };
 
 /// One of any number of schedulers. One leads; the others have the same view and wait. Each write of the leader is guarded by its

@@ -50,6 +50,8 @@ struct JobChange {
 /// All of them or none; at most changes_max.
 [[nodiscard]] Write change(const Keys& keys, const std::vector<JobChange>& changes);
 inline constexpr std::size_t changes_max = 60;
+/// A user's change of a schedule, made from `picture`.
+[[nodiscard]] Write change(const Keys& keys, const Picture& picture, const ScheduleChange& change, std::int64_t wall_ms);
 /// A job that an agent has is asked for.
 [[nodiscard]] Write ask_to_stop(const Keys& keys, const std::string& agent, const std::string& job, Revision created,
                                 AssignRecord record);

@@ -1,0 +1,110 @@
+#include "conclave/scheduler_core/schedule_summary.hpp"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "conclave/scheduler_core/placement.hpp"
+#include "conclave/scheduler_core/queue.hpp"
+#include "conclave/scheduler_core/schedule_runs.hpp"
+#include "due_times.hpp"
+#include "lenient.hpp"
+
+namespace conclave::scheduler {
+namespace {
+
+constexpr std::size_t due_times_shown = 5;
+
+std::vector<ScheduleRun> latest_runs(const Picture& picture, const ScheduleHistory& history, const ScheduleRuns& stored) {
+  std::vector<ScheduleRun> runs = history.runs;
+  for (const StoredRun& run : stored.unfinished) {
+    std::erase_if(runs, [&](const ScheduleRun& earlier) { return earlier.job == run.spec->id; });  // it is being retried
+    runs.push_back(describe_run(picture, run));
+  }
+  std::reverse(runs.begin(), runs.end());
+  return runs;
+}
+
+/// The first due time that the leader has not dealt with, if it is long past.
+std::optional<std::int64_t> ignored_time(const ScheduleRecord& record, const std::optional<OffsetAt>& offset, std::int64_t now_ms) {
+  if (!offset) return std::nullopt;
+  const auto first = next_times(record, *offset, record.done_ms, 1);
+  return !first.empty() && first.front() < now_ms - due_late_ms_max ? std::optional(first.front()) : std::nullopt;
+}
+
+std::pair<Blocker, std::string> blocker_of(const Picture& picture, const ScheduleSummary& summary, const ScheduleRuns& runs,
+                                           std::optional<std::int64_t> ignored_ms) {
+  const ScheduleRecord& record = summary.record;
+  if (record.paused) return {Blocker::paused, "the schedule is paused"};
+  if (picture.leader() == nullptr) return {Blocker::no_scheduler, std::string(no_scheduler_reason)};
+  if (leader_lacks_zone(picture, summary.name)) return {Blocker::unknown_time_zone, unknown_zone_text(picture, record.time_zone)};
+  if (ignored_ms)
+    return {Blocker::stalled, "the leading scheduler has ignored the run due at " + run_stamp(*ignored_ms) +
+                                  "; check its clock, and upgrade it if it is older than this program"};
+  if (const Readiness after = readiness(picture, record.job); after.ready == Ready::never)
+    return {Blocker::dependency, after.reason};
+  if (std::string why = why_no_agent(picture, record.job); !why.empty()) return {Blocker::no_agent, std::move(why)};
+  // A run from before a replacement may need other agents, and these policies wait for it.
+  if (!runs.unfinished.empty() && !runs.unfinished.front().is_assigned && wants_every_run(record))
+    if (const std::string why = why_no_agent(picture, *runs.unfinished.front().spec); !why.empty())
+      return {Blocker::no_agent, runs.unfinished.front().spec->id + " must run first, but " + why};
+  if (summary.knows_zone && summary.due.empty()) return {Blocker::never_due, "the cron expression never matches"};
+  return {Blocker::none, {}};
+}
+
+}  // namespace
+
+std::string_view name_of(Blocker blocker) {
+  switch (blocker) {
+    case Blocker::none: return "none";
+    case Blocker::paused: return "paused";
+    case Blocker::no_scheduler: return "no_scheduler";
+    case Blocker::unknown_time_zone: return "unknown_time_zone";
+    case Blocker::stalled: return "stalled";
+    case Blocker::dependency: return "dependency";
+    case Blocker::no_agent: return "no_agent";
+    case Blocker::never_due: return "never_due";
+  }
+  return "";
+}
+
+ScheduleSummary summarize(const Picture& picture, const std::string& name, const ZoneOf& zones, std::int64_t now_ms) {
+  ScheduleChange state = unchanged_schedule(picture, name);
+  const std::optional<OffsetAt> offset = zones ? zones(state.record.time_zone) : std::nullopt;
+  const ScheduleRuns runs = runs_of(picture, name);
+  record_finished(state.history, picture, runs);
+  ScheduleSummary summary;
+  summary.name = name;
+  summary.record = state.record;
+  summary.runs = latest_runs(picture, state.history, runs);
+  summary.knows_zone = offset.has_value();
+  if (offset) summary.due = next_times(state.record, *offset, now_ms, due_times_shown);
+  std::tie(summary.blocker, summary.why) = blocker_of(picture, summary, runs, ignored_time(state.record, offset, now_ms));
+  if (summary.blocker == Blocker::none) summary.next = summary.due;
+  const bool is_unattended = picture.leader() == nullptr || leader_lacks_zone(picture, name);
+  if (offset && (is_unattended || state.record.paused)) pass_due_times(state, {}, {*offset, now_ms});
+  summary.overdue = state.record.waiting.size();
+  summary.record.notes = std::move(state.record.notes);
+  summary.history = std::move(state.history);
+  return summary;
+}
+
+std::string to_json(const ScheduleSummary& summary) {
+  using lenient::Json;
+  Json json = Json::parse(to_json(summary.record));
+  json["schedule"] = summary.name;
+  json["next"] = summary.next;
+  json["due"] = summary.due;
+  json["overdue"] = summary.overdue;
+  json["runs"] = Json::array();
+  for (const ScheduleRun& run : summary.runs) json["runs"].push_back(Json::parse(to_json(run)));
+  for (const MissCause cause : miss_causes) json["missed"][std::string(name_of(cause))] = summary.history.missed_for(cause);
+  if (summary.history.last_success_ms != 0) json["last_success_ms"] = summary.history.last_success_ms;
+  if (summary.blocker != Blocker::none) {
+    json["blocker"] = name_of(summary.blocker);
+    json["why"] = summary.why;
+  }
+  return lenient::text_of(json);
+}
+
+}  // namespace conclave::scheduler

@@ -1,0 +1,49 @@
+#include "conclave/recipes_core/place.hpp"
+#include "conclave/scheduler/board.hpp"
+
+/// The Board's changes of schedules.
+namespace conclave::scheduler {
+
+using namespace recipes::core;
+
+namespace {
+
+constexpr int schedule_tries_max = 16;
+
+}  // namespace
+
+/// Each write that submits a run also changes schedule/NAME, and each compares its revision. So of two writers that both saw no
+/// active run, or no pause, only one succeeds, and the other decides again.
+Task<Result<ScheduleOutcome>> Board::change_schedule(Board board, std::string name, ScheduleRequest request, ZoneOf zones,
+                                                     Call call) {
+  Store& store = board.hub_->store();
+  for (int tries = 0; tries < schedule_tries_max; ++tries) {
+    auto reading = board.look(call);
+    Result<Picture> picture = co_await std::move(reading);
+    if (!picture) co_return fail(std::move(picture.error()));
+    Result<ScheduleOutcome> outcome = decide(*picture, name, request, zones, store.wall_millis());
+    if (!outcome || !outcome->change) co_return outcome;
+    Write write = change(board.keys_, *picture, *outcome->change, store.wall_millis());
+    auto writing = execute(store, std::move(write), call);
+    Result<Reply> reply = co_await std::move(writing);
+    if (!reply) co_return fail(std::move(reply.error()));
+    if (txn_succeeded(*reply).value_or(false)) co_return outcome;
+  }
+  co_return fail(
+      Errc::overloaded,
+      "schedule '" + name + "' keeps being changed concurrently, or its stored record is unreadable; try again, or remove it");
+}
+
+Task<Result<bool>> Board::remove_schedule(HubPtr hub, Keys keys, std::string name, Call call) {
+  Txn txn;
+  txn.when(Compare::exists(keys.schedule(name)));
+  txn.then(DeleteOp{conclave::Keys::one(keys.schedule(name)), false});
+  txn.then(DeleteOp{conclave::Keys::one(keys.history(name)), false});
+  Write write{std::move(txn), {}};
+  auto writing = execute(hub->store(), std::move(write), std::move(call));
+  Result<Reply> reply = co_await std::move(writing);
+  if (!reply) co_return fail(std::move(reply.error()));
+  co_return txn_succeeded(*reply).value_or(false);
+}
+
+}  // namespace conclave::scheduler

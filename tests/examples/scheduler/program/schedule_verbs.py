@@ -1,0 +1,147 @@
+"""The `schedule` verbs against a real scheduler: its guards under races, and what it says when a run cannot start."""
+import concurrent.futures
+import datetime
+import json
+import os
+import subprocess
+import sys
+import time
+
+from harness import TIMEOUT, Cluster, Group, wait_for
+
+# No test lasts until this is due.
+FAR = f"0 0 1 {(datetime.date.today().month + 5) % 12 + 1} *"
+
+
+class Site(Group):
+    def __init__(self, cluster):
+        super().__init__()
+        self.cluster = cluster
+        self.words = [cluster.program("conclave-scheduler"), "--endpoints", cluster.endpoints(), "--timeout", str(TIMEOUT)]
+
+    def verb(self, *words, code=0):
+        ran = subprocess.run([*self.words, *words], capture_output=True, text=True, timeout=2 * TIMEOUT, check=False)
+        assert code is None or ran.returncode == code, (words, ran.returncode, ran.stdout, ran.stderr)
+        return ran
+
+    def add(self, name, *words, cron=FAR, zone="UTC", code=0):
+        return self.verb("schedule", "add", name, "--cron", cron, "--time-zone", zone, *words, code=code)
+
+    def run(self, name):
+        return self.verb("schedule", "run", name).stdout.strip()
+
+    def show(self, name):
+        return json.loads(self.verb("--json", "schedule", "show", name).stdout)
+
+    def row(self, name):
+        return next(line for line in self.verb("schedule", "list").stdout.splitlines() if line.startswith(name + " "))
+
+    def jobs(self):
+        return {job["job"]: job for job in json.loads(self.verb("--json", "list").stdout)["jobs"]}
+
+    def await_phase(self, job, phase):
+        wait_for(f"{job} is {phase}", lambda: self.jobs().get(job, {}).get("phase") == phase, details=self.jobs)
+
+    def start_services(self):
+        """A scheduler that knows no zone but UTC, and an agent."""
+        zones = os.path.join(self.directory, "no-zones")
+        os.mkdir(zones)
+        self.spawn("scheduler", ["env", "TZDIR=" + zones, *self.words, "scheduler", "--ttl", "60", "--grace", "200ms", "--history", "3"])
+        self.spawn("agent", [*self.words, "agent", "--agent", "a", "--state", os.path.join(self.directory, "a"), "--slots", "8",
+                             "--ttl", "60", "--leave-within", "1"])
+
+        def ready():
+            agents = json.loads(self.verb("--json", "agents").stdout)
+            return agents["leader"] and agents["agents"]
+        wait_for("a scheduler leads and the agent is registered", ready)
+
+    def await_log(self, text):
+        wait_for(f"the leader logs '{text}'", lambda: text in self["scheduler"].log())
+
+
+def no_scheduler_is_reported_everywhere(site):
+    assert site.add("early", "--", "true").stdout == "early: saved, but will not run: no scheduler is running\n"
+    assert "none (no scheduler)" in site.row("early")
+    assert site.verb("schedule", "next", "early").stdout == "will not run: no scheduler is running\n"
+    assert "cannot start: no scheduler is running" in site.verb("schedule", "run", "early").stderr
+    assert "no scheduler is running" in site.verb("list").stdout
+    assert "no scheduler is running" in site.verb("agents").stdout
+
+
+def one_of_many_racing_runs_starts(site):
+    assert site.add("dump", "--", "sleep", "600").stdout.startswith("dump: next 2")
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        runs = [pool.submit(site.verb, "schedule", "run", "dump", code=None) for _ in range(6)]
+        replaces = [pool.submit(site.add, "dump", "--replace", "--", "sleep", "601") for _ in range(2)]
+    for replace in replaces:
+        replace.result()
+    assert sorted(run.result().returncode for run in runs) == [0, 3, 3, 3, 3, 3]
+    job, = (name for name in site.jobs() if name.startswith("dump-"))
+    assert all(job + " is still" in run.result().stderr for run in runs if run.result().returncode == 3)
+    assert site.show("dump")["last_run"] == job
+    site.verb("cancel", job)
+    site.await_phase(job, "cancelled")
+    return job
+
+
+def a_pause_holds_until_resume(site, cancelled):
+    site.verb("schedule", "pause", "dump")
+    assert "already paused" in site.verb("schedule", "pause", "dump", code=3).stderr
+    assert "is paused" in site.add("dump", "--replace", "--", "true", cron="* * * * *").stdout
+    assert site.verb("schedule", "next", "dump").stdout == "will not run: the schedule is paused\n"
+    assert "it is paused" in site.verb("schedule", "run", "dump", code=3).stderr
+    assert "it is paused" in site.verb("retry", cancelled, code=3).stderr
+    site.add("dump", "--replace", "--", "true")
+    site.verb("schedule", "resume", "dump")
+    site.await_phase(site.run("dump"), "succeeded")
+
+
+def a_failed_run_outlasts_other_jobs(site):
+    site.add("tape", "--attempts", "1", "--", "sh", "-c", "echo drive is jammed | tee why.txt; exit 7")
+    job = site.run("tape")
+    site.await_phase(job, "dead")
+    site.verb("submit", "--id", "crowd", "--array", "5", "--", "true")
+    wait_for("the array is deleted", lambda: "crowd.0" not in site.jobs())
+    assert site.verb("logs", job).stdout == "drive is jammed\n"
+    assert site.verb("fetch", job, "why.txt", "-o", "-").stdout == "drive is jammed\n"
+    assert ": exit code 7" in site.row("tape")
+    assert job + " (by hand) failed" in site.verb("schedule", "show", "tape").stdout
+
+
+def an_unknown_zone_is_reported(site):
+    site.add("far", "--", "true", zone="Asia/Tokyo")
+    site.await_log("does not know the time zone Asia/Tokyo")
+    assert "none (unknown time zone)" in site.row("far")
+    assert "does not know the time zone Asia/Tokyo" in site.verb("schedule", "history", "far").stdout
+    assert "does not know the time zone" in site.add("far", "--replace", "--", "false", zone="Asia/Tokyo").stdout
+
+
+def a_run_without_an_agent_fails(site):
+    assert "'absent' not found" in site.add("train", "--after", "absent", "--", "true", code=3).stderr
+    due = datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(hours=1)
+    added = site.add("train", "--label", "card=tpu", "--time-limit", "1ms", "--catch-up", "last", "--on-failure", "echo $CONCLAVE_FAILED_REASON",
+                     "--", "true", cron=f"{due.minute} {due.hour} * * *")
+    assert added.stdout == "train: saved, but will not run: no agent has card=tpu\n"
+    # Makes the last three days due.
+    record = dict(site.show("train"), done_ms=int((time.time() - 72 * 3600) * 1000))
+    site.cluster.ctl("put", "/conclave/scheduler/main//schedule/train", json.dumps(record))
+    hook = f"train-{due:%Y%m%dT%H%M}Z-failed-0"
+    site.await_phase(hook, "succeeded")
+    assert site.verb("logs", hook).stdout == "no agent could take it: no agent has card=tpu\n"
+    assert "2 no scheduler, 1 no agent" in site.row("train")
+    site.await_log("no scheduler was running: 2 skipped")
+    site.await_log("did not start: no agent could take it")
+
+
+def main():
+    with Cluster(sys.argv[1], 1) as cluster, Site(cluster) as site:
+        no_scheduler_is_reported_everywhere(site)
+        site.start_services()
+        a_pause_holds_until_resume(site, one_of_many_racing_runs_starts(site))
+        a_failed_run_outlasts_other_jobs(site)
+        an_unknown_zone_is_reported(site)
+        a_run_without_an_agent_fails(site)
+
+
+if __name__ == "__main__":
+    main()
