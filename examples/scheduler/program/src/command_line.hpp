@@ -11,10 +11,7 @@ struct CommandLine {
   CommandLine(const CommandLine&) = delete;
   CommandLine& operator=(const CommandLine&) = delete;
 
-  /// Reads the file that --environment-file names in `words`, because systemd ignores lines such as "export NAME=VALUE". Its
-  /// CONCLAVE_* variables go to `sources`, and GLOBAL_FLAGS, AGENT_FLAGS, SCHEDULER_FLAGS and API_FLAGS into `words`; a variable
-  /// that is set in the environment wins. A missing file is ignored. So is, with a warning, a file that only root may read, because
-  /// systemd has read it for the service. Errors name the file, the line and the cause.
+  /// Reads the file that --environment-file names into `words` and `sources`; see conclave/program/environment_file.hpp.
   [[nodiscard]] Result<void> load_environment_file(std::vector<std::string>& words);
 
   CLI::App app;
