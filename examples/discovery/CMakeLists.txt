@@ -5,7 +5,7 @@ conclave_layer(discovery_core PRIVATE_LIBS absl::strings)
 
 # One program: the agent, the DNS server, the renderer and the operator commands.
 conclave_program(conclave-discovery discovery_program ONE_BATCH OPTIMISE -O2
-  PUBLIC_LIBS nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus ${LDNS} PRIVATE_LIBS absl::strings)
+  PUBLIC_LIBS nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus ${LDNS} PRIVATE_LIBS CURL::libcurl absl::strings)
 # g++ 12 reports a false mismatch when it inlines only one of the custom new and delete of asio::awaitable's frames.
 target_compile_options(conclave_discovery_program PRIVATE -Wno-mismatched-new-delete)
 

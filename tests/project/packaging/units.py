@@ -69,6 +69,12 @@ def check_member(root):
         assert any(pathlib.PurePath(path).is_relative_to(place) for place in writable), f"conclaved.service cannot write {path}"
 
 
+def check_discovery(root):
+    """A restart of the agent keeps its services registered and a stop drains them; agents.py tests the two signals."""
+    settings = settings_of(root / "examples/discovery/deploy/conclave-discovery-agent.service")
+    assert [settings[name] for name in ("RestartKillSignal", "KillSignal", "KillMode")] == [["SIGTERM"], ["SIGINT"], ["mixed"]]
+
+
 def verify(units):
     """By systemd itself, with programs that are there."""
     require("systemd-analyze")
@@ -95,6 +101,7 @@ def main(root):
         check_keys(unit, settings)
         check_user(unit, settings)
     check_member(root)
+    check_discovery(root)
     verify(units)
 
 

@@ -1,5 +1,7 @@
 #include "command_line.hpp"
 
+#include "conclave/program/environment_file.hpp"
+
 namespace conclave::discovery {
 
 CommandLine::CommandLine()
@@ -10,6 +12,7 @@ CommandLine::CommandLine()
   app.fallthrough();
   app.set_version_flag("--version", "conclave-discovery " CONCLAVE_VERSION);
   app.add_flag("--json", flags.json, "Print the output of ls and show as JSON");
+  program::add_environment_file(app, flags.environment_file);
   program::add_connection_flags(app, flags.connection);
   add_agent(app, verb);
   add_dns(app, verb);

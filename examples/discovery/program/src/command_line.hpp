@@ -19,6 +19,7 @@ inline constexpr int exit_condition = 3;  ///< the service or instance does not 
 struct GlobalFlags {
   program::ConnectionFlags connection{.timeout = std::chrono::seconds(10)};
   bool json = false;
+  std::string environment_file{};  ///< read before the other flags
 };
 
 /// Runs the chosen verb and returns the exit code.

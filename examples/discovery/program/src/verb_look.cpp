@@ -4,8 +4,11 @@
 #include <algorithm>
 #include <cstdio>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <thread>
+#include <tuple>
 
+#include "agent/records.hpp"
 #include "command_line.hpp"
 #include "conclave/command_line/output.hpp"
 #include "conclave/discovery_core/services.hpp"
@@ -18,12 +21,53 @@ using nlohmann::json;
 using recipes::core::ServiceRecord;
 using recipes::core::ServiceState;
 
-Result<Services> read_services(const GlobalFlags& flags) {
+/// What the verbs show.
+struct Overview {
+  Services services;
+  std::map<InstanceName, std::vector<ServiceRecord>> clashes;  ///< the records that wait for an instance's id
+  std::set<InstanceName> restarting;                           ///< instances whose agent is away for a restart
+};
+
+class OverviewReader {
+ public:
+  explicit OverviewReader(Client& client)
+      : services_(client, std::string(services_prefix)), clashes_(client, std::string(clashes_prefix)) {}
+
+  /// A role that may read only the services gets a warning instead of the clashes.
+  [[nodiscard]] Result<void> ready(milliseconds timeout) {
+    if (auto read = services_.ready({timeout, {}}); !read) return read;
+    auto read = clashes_.ready({timeout, {}});
+    if (read || read.error().code != Errc::permission_denied) return read;
+    log_line("id clashes are not shown: this user may not read " + std::string(clashes_prefix));
+    return {};
+  }
+
+  [[nodiscard]] Overview read() const {
+    const auto instances = services_.snapshot().keys;
+    const auto clashes = clashes_.snapshot().keys;
+    Overview overview{services_in(*instances), {}, {}};
+    for (const auto& [key, kv] : *instances)
+      if (const auto name = instance_name(key); name && is_restarting(kv.value)) overview.restarting.insert(*name);
+    if (!clashes) return overview;
+    for (const auto& [key, kv] : *clashes) {
+      const auto name = clashing_instance(key);
+      const auto record = recipes::core::service_from_json(kv.value);
+      if (name && record) overview.clashes[*name].push_back(*record);
+    }
+    return overview;
+  }
+
+ private:
+  recipes::CachedView services_;
+  recipes::CachedView clashes_;
+};
+
+Result<Overview> read_overview(const GlobalFlags& flags) {
   auto client = connect(flags, "conclave-discovery");
   if (!client) return fail(client.error());
-  recipes::CachedView view(*client, std::string(services_prefix));
-  if (const auto ready = view.ready({flags.connection.timeout, {}}); !ready) return fail(ready.error());
-  return services_in(*view.snapshot().keys);
+  OverviewReader reader(*client);
+  if (const auto ready = reader.ready(flags.connection.timeout); !ready) return fail(ready.error());
+  return reader.read();
 }
 
 /// Replaces control characters in untrusted text.
@@ -39,39 +83,67 @@ std::string joined(const std::vector<std::string>& words) {
   return all.empty() ? "-" : all;
 }
 
-std::string address_of(const ServiceRecord& record) {
-  const bool is_6 = record.address.find(':') != std::string::npos;
-  return clean(is_6 ? "[" + record.address + "]" : record.address) + ":" + std::to_string(record.port);
-}
-
 void print_json(const json& object) {
   command_line::write_output(object.dump(-1, ' ', false, json::error_handler_t::replace) + "\n");
 }
 
 struct Counts {
-  std::ptrdiff_t up = 0, draining = 0, unhealthy = 0;
+  std::size_t up = 0, draining = 0, unhealthy = 0, never_passed = 0, id_clashes = 0, restarting = 0;
 };
-Counts counts_of(const Instances& instances) {
-  const auto count = [&instances](ServiceState state) {
-    return std::count_if(instances.begin(), instances.end(), [state](const auto& one) { return one.second.state == state; });
-  };
-  return {count(ServiceState::up), count(ServiceState::draining), count(ServiceState::unhealthy)};
+Counts counts_of(const Overview& overview, const std::string& service) {
+  Counts counts;
+  for (const auto& [id, record] : overview.services.at(service)) {
+    ++(record.state == ServiceState::up ? counts.up : record.state == ServiceState::draining ? counts.draining : counts.unhealthy);
+    if (!report_in(record).never_passed.empty()) ++counts.never_passed;
+    counts.id_clashes += overview.clashes.count({service, id});
+    counts.restarting += overview.restarting.count({service, id});
+  }
+  return counts;
 }
 
 void print_headings() { std::printf("%-28s %5s %9s %9s\n", "SERVICE", "UP", "DRAINING", "UNHEALTHY"); }
 void print_counts(const std::string& name, const Counts& counts) {
-  std::printf("%-28s %5td %9td %9td\n", clean(name).c_str(), counts.up, counts.draining, counts.unhealthy);
+  std::string notes;
+  const auto note = [&notes](std::size_t count, const char* what) {
+    if (count > 0) notes += (notes.empty() ? "  (" : ", ") + std::to_string(count) + what;
+  };
+  note(counts.never_passed, " never passed");
+  note(counts.id_clashes, " with an id clash");
+  note(counts.restarting, " with a restarting agent");
+  if (!notes.empty()) notes += ')';
+  std::printf("%-28s %5zu %9zu %9zu%s\n", clean(name).c_str(), counts.up, counts.draining, counts.unhealthy, notes.c_str());
+}
+
+/// The current failure; empty if there is none.
+std::string current_failure(const ServiceRecord& record) {
+  const HealthReport health = report_in(record);
+  return clean((health.never_passed.empty() ? "" : "never passed: ") + health.failing);
+}
+
+/// Empty if nobody else wants the instance's id.
+std::string clash_of(const Overview& overview, const InstanceName& name, const ServiceRecord& holder) {
+  const auto found = overview.clashes.find(name);
+  if (found == overview.clashes.end()) return {};
+  std::string text = "id clash: " + origin_of(holder) + " holds the id";
+  for (const ServiceRecord& waiting : found->second) text += ", " + origin_of(waiting) + " waits for it";
+  return clean(text);
 }
 
 int list(const GlobalFlags& flags) {
-  const auto services = read_services(flags);
-  if (!services) return report(services.error());
+  const auto overview = read_overview(flags);
+  if (!overview) return report(overview.error());
   json all = json::array();
   if (!flags.json) print_headings();
-  for (const auto& [name, instances] : *services) {
-    const Counts counts = counts_of(instances);
+  for (const auto& [name, instances] : overview->services) {
+    const Counts counts = counts_of(*overview, name);
     if (flags.json)
-      all.push_back({{"service", name}, {"up", counts.up}, {"draining", counts.draining}, {"unhealthy", counts.unhealthy}});
+      all.push_back({{"service", name},
+                     {"up", counts.up},
+                     {"draining", counts.draining},
+                     {"unhealthy", counts.unhealthy},
+                     {"never_passed", counts.never_passed},
+                     {"id_clashes", counts.id_clashes},
+                     {"restarting", counts.restarting}});
     else
       print_counts(name, counts);
   }
@@ -91,24 +163,24 @@ std::size_t lines_of_screen() {
   return is_known ? size.ws_row : std::size_t{1'000'000};
 }
 
-/// Prints the services with the most unhealthy instances first, and then the failing checks.
-void print_top(const Services& services, std::size_t lines) {
+/// Prints the services with the most unhealthy instances first, and then the failing checks and id clashes.
+void print_top(const Overview& overview, std::size_t lines) {
   std::vector<std::pair<std::string, Counts>> rows;
   std::vector<std::string> failing;
   Counts all;
-  for (const auto& [name, instances] : services) {
-    const Counts counts = counts_of(instances);
+  for (const auto& [name, instances] : overview.services) {
+    const Counts counts = counts_of(overview, name);
     rows.emplace_back(name, counts);
     all = {all.up + counts.up, all.draining + counts.draining, all.unhealthy + counts.unhealthy};
     for (const auto& [id, record] : instances)
-      if (const auto why = record.meta.find(failing_field); why != record.meta.end())
-        failing.push_back(clean(name + " " + id + ": " + why->second));
+      for (const std::string& problem : {current_failure(record), clash_of(overview, {name, id}, record)})
+        if (!problem.empty()) failing.push_back(clean(name) + " " + clean(id) + ": " + problem);
   }
   std::stable_sort(rows.begin(), rows.end(), [](const auto& left, const auto& right) {
-    return std::pair(-left.second.unhealthy, left.second.up) < std::pair(-right.second.unhealthy, right.second.up);
+    return std::tie(right.second.unhealthy, right.second.id_clashes, left.second.up) <
+           std::tie(left.second.unhealthy, left.second.id_clashes, right.second.up);
   });
-  std::printf("%zu services, instances: %td up, %td draining, %td unhealthy\n\n", services.size(), all.up, all.draining,
-              all.unhealthy);
+  std::printf("%zu services, instances: %zu up, %zu draining, %zu unhealthy\n\n", rows.size(), all.up, all.draining, all.unhealthy);
   print_headings();
   constexpr std::size_t other_lines = 6;  // headings, blank lines and the cursor's line
   const std::size_t available = lines > other_lines + 2 ? lines - other_lines : 2;
@@ -122,13 +194,13 @@ void print_top(const Services& services, std::size_t lines) {
 int top(const GlobalFlags& flags, const TopFlags& how) {
   auto client = connect(flags, "conclave-discovery");
   if (!client) return report(client.error());
-  recipes::CachedView view(*client, std::string(services_prefix));
-  if (const auto ready = view.ready({flags.connection.timeout, {}}); !ready) return report(ready.error());
+  OverviewReader reader(*client);
+  if (const auto ready = reader.ready(flags.connection.timeout); !ready) return report(ready.error());
   const bool is_screen = isatty(STDOUT_FILENO) == 1;
   for (std::uint64_t round = 0; how.rounds == 0 || round < how.rounds; ++round) {
     if (round > 0) std::this_thread::sleep_for(how.every);
     if (is_screen) std::printf("\033[H\033[2J");
-    print_top(services_in(*view.snapshot().keys), lines_of_screen());
+    print_top(reader.read(), lines_of_screen());
     if (std::fflush(stdout) != 0) return exit_error;  // the reader has closed the pipe
   }
   return exit_ok;
@@ -136,33 +208,42 @@ int top(const GlobalFlags& flags, const TopFlags& how) {
 
 /// The current failure, or else the latest one.
 std::string failure_of(const ServiceRecord& record) {
-  if (const auto failing = record.meta.find(failing_field); failing != record.meta.end()) return clean(failing->second);
+  if (std::string failing = current_failure(record); !failing.empty()) return failing;
   const auto failed = record.meta.find(failed_field);
   return failed == record.meta.end() ? "-" : "none; last: " + clean(failed->second);
 }
 
+json instance_json(const Overview& overview, const InstanceName& name, const ServiceRecord& record) {
+  json one = json::parse(recipes::core::to_json(record), nullptr, false);
+  one["id"] = name.id;
+  one["state"] = name_of(record.state);
+  if (overview.restarting.contains(name)) one["restarting"] = true;
+  if (const auto found = overview.clashes.find(name); found != overview.clashes.end())
+    for (const ServiceRecord& waiting : found->second)
+      one["id_clashes"].push_back({{"machine", machine_of(waiting)}, {"address", waiting.address}, {"port", waiting.port}});
+  return one;
+}
+
 int show(const GlobalFlags& flags, const std::string& service) {
-  const auto services = read_services(flags);
-  if (!services) return report(services.error());
-  const auto found = services->find(service);
-  if (found == services->end())
+  const auto overview = read_overview(flags);
+  if (!overview) return report(overview.error());
+  const auto found = overview->services.find(service);
+  if (found == overview->services.end())
     return report(Error{Errc::key_not_found, "there is no service '" + service + "'; see `conclave-discovery ls`"});
   if (flags.json) {
     json all = json::array();
-    for (const auto& [id, record] : found->second) {
-      json one = json::parse(recipes::core::to_json(record), nullptr, false);
-      one["id"] = id;
-      one["state"] = name_of(record.state);
-      all.push_back(std::move(one));
-    }
+    for (const auto& [id, record] : found->second) all.push_back(instance_json(*overview, {service, id}, record));
     print_json({{"service", service}, {"instances", all}});
     return exit_ok;
   }
   std::printf("%-24s %-24s %-9s %6s %-16s %s\n", "INSTANCE", "ADDRESS", "STATE", "WEIGHT", "TAGS", "FAILING");
   for (const auto& [id, record] : found->second) {
-    std::printf("%-24s %-24s %-9s %6llu %-16s %s\n", clean(id).c_str(), address_of(record).c_str(),
+    std::printf("%-24s %-24s %-9s %6llu %-16s %s\n", clean(id).c_str(), clean(endpoint_of(record)).c_str(),
                 std::string(name_of(record.state)).c_str(), static_cast<unsigned long long>(record.weight),
                 joined(record.tags).c_str(), failure_of(record).c_str());
+    if (const std::string clash = clash_of(*overview, {service, id}, record); !clash.empty()) std::printf("  %s\n", clash.c_str());
+    if (overview->restarting.contains({service, id}))
+      std::printf("  its agent is restarting: the instance is not checked, and expires unless the agent returns\n");
   }
   return exit_ok;
 }

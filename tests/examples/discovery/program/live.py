@@ -183,7 +183,7 @@ def tour(world, cluster):
             assert found == ["127.0.0.4", "127.0.0.5"], f"{time.monotonic() - begin:.1f} s after the leader died: {found}"
         assert len(callers.failures) == failed, callers.failures
 
-        assert world["agent 127.0.0.4"].stop() == 0
+        assert world["agent 127.0.0.4"].stop(signal.SIGINT) == 0
         world.await_names("one left in order", "127.0.0.5")
         wait_for("a reload for it", lambda: len(reloads.read_text().split()) > 3)
         cluster.kill()

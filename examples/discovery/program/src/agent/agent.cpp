@@ -1,23 +1,26 @@
 #include "agent.hpp"
 
+#include <unistd.h>
+
+#include <algorithm>
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
 #include <asio/post.hpp>
 #include <asio/redirect_error.hpp>
 #include <asio/steady_timer.hpp>
 #include <asio/use_awaitable.hpp>
+#include <filesystem>
 
 #include "command_line.hpp"
 #include "conclave/command_line/text.hpp"
-#include "conclave/recipes/asio.hpp"
-#include "conclave/recipes/own/run.hpp"
-#include "conclave/recipes/registration.hpp"
+#include "conclave/discovery_core/instance_health.hpp"
+#include "publisher.hpp"
+#include "records.hpp"
 
 namespace conclave::discovery {
 namespace {
 
-constexpr auto drain_timeout = std::chrono::seconds(2);
-constexpr auto removal_timeout = std::chrono::seconds(3);
+constexpr std::chrono::milliseconds hand_over_timeout{10'000};
 /// A service that has never been healthy is probably starting, so it is checked at least this often.
 constexpr auto first_interval = std::chrono::milliseconds(1000);
 
@@ -33,32 +36,27 @@ std::string time_text() {
 /// The state of one service file. Its check coroutines run as long as `checks` points to the same object.
 struct Agent::Served {
   ServiceFile file;
-  std::unique_ptr<recipes::Registration> registration;
-  std::shared_ptr<const std::vector<Check>> checks;
-  std::vector<CheckState> states;
-  std::vector<std::string> failures;
-  std::string last_failure;
-  std::optional<bool> is_healthy;
-  bool was_healthy = false;
+  Publisher::Ptr publisher;
+  ChecksPtr checks;  ///< null until the stored record is known, and after the service ends
+  InstanceHealth health;
+  std::optional<bool> logged_health;
   bool is_draining = false;
-  recipes::ServiceInstance published;  ///< the last published record
 
   [[nodiscard]] InstanceName name() const { return {file.service, file.instance.id}; }
   /// The record to publish.
   [[nodiscard]] recipes::ServiceInstance shown() const {
     recipes::ServiceInstance instance = file.instance;
-    std::string& described = instance.meta[checks_field];
-    for (const Check& check : file.checks) described += (described.empty() ? "" : ", ") + describe(check);
-    if (file.checks.empty()) instance.meta.erase(checks_field);
-    for (std::size_t number = 0; number < states.size(); ++number)
-      if (states[number].health() == Health::failing) instance.meta[failing_field] = failures[number];
-    if (!last_failure.empty()) instance.meta[failed_field] = last_failure;
+    for (const Check& check : file.checks) {
+      std::string& described = instance.meta[checks_field];
+      described += (described.empty() ? "" : ", ") + describe(check);
+    }
+    store_report(health.report(), instance.meta);
     return instance;
   }
 };
 
 Agent::Agent(asio::io_context& io, Client& client, AgentOptions options)
-    : io_(io), client_(client), options_(std::move(options)), lookups_(io) {
+    : io_(io), client_(client), options_(std::move(options)), runner_(io) {
   recipes::CachedViewOptions view;
   view.on_change = [this](const recipes::ViewStep& step) { asio::post(io_, [this, step] { drains_changed(step); }); };
   drain_view_ = std::make_unique<recipes::CachedView>(client_, std::string(drains_prefix), std::move(view));
@@ -88,125 +86,98 @@ void Agent::apply(const ServiceDirectory::Files& files) {
   for (const auto& [name, text] : files) apply_file(name, text);
 }
 
-void Agent::apply_file(const std::string& name, const std::string& text) {
-  auto file = service_file_from(text, {options_.host + ":" + name, options_.address});
-  std::string wrong = file ? "" : file.error().context;
-  if (file)
-    for (const auto& [other, served] : served_)
-      if (other != name && served->name() == InstanceName{file->service, file->instance.id})
-        wrong = "id: " + other + ".toml has the same service and id";
-  if (!wrong.empty()) {
-    const auto [known, is_new] = invalid_.try_emplace(name);
-    if (is_new || known->second != text)
-      log_line(name + ".toml: " + wrong + (served_.contains(name) ? "; keeping the previous definition" : ""));
-    known->second = text;
+Result<ServiceFile> Agent::parse(const std::string& name, const std::optional<std::string>& text) const {
+  if (!text) return fail(Errc::io_error, "the file is unreadable or larger than 64 KiB");
+  auto file = service_file_from(*text, {options_.host + ":" + std::filesystem::path(name).stem().string(), options_.address});
+  if (!file) return file;
+  for (const auto& [other, served] : served_)
+    if (other != name && served->name() == InstanceName{file->service, file->instance.id})
+      return fail(Errc::already_exists, "id: " + other + " has the same service and id");
+  return file;
+}
+
+void Agent::apply_file(const std::string& name, const std::optional<std::string>& text) {
+  auto file = parse(name, text);
+  const auto old = served_.find(name);
+  if (!file) {
+    const std::string& wrong = file.error().context;
+    if (std::exchange(invalid_[name], wrong) != wrong)
+      log_line(name + ": " + wrong + (old != served_.end() ? "; keeping the previous definition" : ""));
     return;
   }
   invalid_.erase(name);
-  const auto old = served_.find(name);
-  if (old == served_.end()) return serve(name, std::move(*file));
-  if (old->second->file == *file) return;
-  if (old->second->name() == InstanceName{file->service, file->instance.id}) {
-    change(*old->second, std::move(*file));
-    if (!old->second->checks) start_checks(old->second);
-    return;
+  if (old != served_.end() && old->second->file == *file) return;
+  const std::string prefix = name + ": warning: ";
+  for (const std::string& warning : file->warnings) log_line(prefix + warning);
+  if (old != served_.end()) {
+    if (old->second->name() == InstanceName{file->service, file->instance.id}) return change(old->second, std::move(*file));
+    start_retiring(old->second);
   }
-  start_retiring(old->second);
-  served_.erase(old);
   serve(name, std::move(*file));
 }
 
 void Agent::serve(const std::string& name, ServiceFile file) {
   const auto served = std::make_shared<Served>();
   served->file = std::move(file);
-  served->published = served->shown();
-  recipes::RegistrationOptions options;
-  options.ttl = options_.ttl;
   // Registrations of one owner and key share a lease, and one that leaves would take it from its successor.
-  options.owner = recipes::default_owner() + "/" + std::to_string(++registrations_);
-  options.healthy = false;
-  options.on_state = [title = title_of(served->file)](recipes::RegistrationState state) {
-    switch (state) {
-      case recipes::RegistrationState::waiting: return log_line(title + ": lease expired; registering again");
-      case recipes::RegistrationState::registered: return log_line(title + ": registered");
-      case recipes::RegistrationState::replaced:
-        return log_line(title +
-                        ": another process registered the same id; set a different id in the service file to register again");
-      case recipes::RegistrationState::ended: return;
-    }
-  };
-  served->registration =
-      std::make_unique<recipes::Registration>(client_, served->file.service, served->published, std::move(options));
+  const std::string owner = options_.host + ":" + std::to_string(::getpid()) + "/" + std::to_string(++registrations_);
+  served->publisher =
+      std::make_shared<Publisher>(io_, client_, PublisherOptions{served->name(), options_.host, owner, options_.ttl});
   served_[name] = served;
-  apply_drain(*served);
-  start_checks(served);
+  served->publisher->start([this, weak = std::weak_ptr(served), name] {
+    const auto started = weak.lock();
+    if (!served_.contains(name) || served_.at(name) != started) return;
+    if (const auto record = started->publisher->inherited(started->file.instance))
+      started->health = InstanceHealth(report_in(*record));
+    start_checks(started);
+  });
 }
 
 /// The instance keeps its id and its published health until the new checks have a result.
-void Agent::change(Served& served, ServiceFile file) {
-  if (file.checks != served.file.checks) served.checks.reset();
-  served.file = std::move(file);
-  publish(served);
-  apply_drain(served);
-  log_line(title_of(served.file) + ": definition changed");
+void Agent::change(const ServedPtr& served, ServiceFile file) {
+  served->file = std::move(file);
+  log_line(title_of(served->file) + ": definition changed");
+  if (served->checks && *served->checks != served->file.checks)
+    start_checks(served);
+  else
+    publish(*served);
 }
 
 void Agent::start_checks(const ServedPtr& served) {
   served->checks = std::make_shared<const std::vector<Check>>(served->file.checks);
-  served->states.clear();
-  served->failures.assign(served->checks->size(), "");
-  for (const Check& check : *served->checks) served->states.emplace_back(check.thresholds);
-  for (std::size_t number = 0; number < served->checks->size(); ++number)
-    asio::co_spawn(io_, follow_check(served, number), asio::detached);
-  update_health(*served);
+  std::vector<Thresholds> thresholds;
+  for (const Check& check : *served->checks) thresholds.push_back(check.thresholds);
+  served->health.set_checks(thresholds);
+  publish(*served);
+  for (std::size_t number = 0; number < thresholds.size(); ++number)
+    asio::co_spawn(io_, follow_check(served, served->checks, number), asio::detached);
 }
 
-asio::awaitable<void> Agent::follow_check(ServedPtr served, std::size_t number) {
-  const auto checks = served->checks;
+asio::awaitable<void> Agent::follow_check(ServedPtr served, ChecksPtr checks, std::size_t number) {
   const Check check = (*checks)[number];
   asio::steady_timer timer(io_);
   while (served->checks == checks) {
-    timer.expires_after(served->was_healthy ? check.interval : std::min(check.interval, first_interval));
-    auto running = run_check(lookups_, check);
+    timer.expires_after(served->health.was_ever_healthy() ? check.interval : std::min(check.interval, first_interval));
+    auto running = runner_.run(check);
     const std::string failure = co_await std::move(running);
     if (served->checks != checks) break;
-    if (!failure.empty()) served->failures[number] = describe(check) + ": " + failure;
-    if (served->states[number].note(failure.empty())) {
-      if (!failure.empty()) served->last_failure = time_text() + " " + served->failures[number];
-      update_health(*served);
-    }
+    const HealthReport before = served->health.report();
+    served->health.note(number, failure, time_now(), time_text());
+    if (served->health.report() != before) publish(*served);
     std::error_code ignored;
     co_await timer.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
   }
 }
 
-void Agent::update_health(Served& served) {
-  const auto healthy = verdict(served.states);
-  if (!healthy) return;
-  const bool is_change = std::exchange(served.is_healthy, healthy) != healthy;
-  served.was_healthy = served.was_healthy || *healthy;
-  publish(served);
-  served.registration->report_health(*healthy);
-  if (is_change)
-    log_line(title_of(served.file) + (*healthy ? ": healthy" : ": unhealthy: " + served.published.meta[failing_field]));
-}
-
 void Agent::publish(Served& served) {
-  recipes::ServiceInstance instance = served.shown();
-  if (instance == served.published) return;
-  served.published = instance;
-  served.registration->update(std::move(instance));
-}
-
-void Agent::apply_drain(Served& served) {
   const bool drain = served.file.drain || drains_.contains(served.name());
-  if (std::exchange(served.is_draining, drain) == drain) return;
-  log_line(title_of(served.file) + (drain ? ": draining" : ": accepting traffic again"));
-  const auto ignore = [](const Result<void>&) {};  // the registration retries the write itself
-  if (drain)
-    served.registration->drain(ignore);
-  else
-    served.registration->resume(ignore);
+  if (std::exchange(served.is_draining, drain) != drain)
+    log_line(title_of(served.file) + (drain ? ": draining" : ": accepting traffic again"));
+  const HealthReport& report = served.health.report();
+  if (!report.is_healthy.has_value()) return;
+  if (std::exchange(served.logged_health, report.is_healthy) != report.is_healthy)
+    log_line(title_of(served.file) + (*report.is_healthy ? ": healthy" : ": unhealthy: " + report.failing));
+  served.publisher->publish({served.shown(), *report.is_healthy, drain});
 }
 
 void Agent::drains_changed(const recipes::ViewStep& step) {
@@ -218,25 +189,12 @@ void Agent::drains_changed(const recipes::ViewStep& step) {
     else
       drains_.erase(*name);
   }
-  for (const auto& [file, served] : served_) apply_drain(*served);
+  for (const auto& [file, served] : served_) publish(*served);
 }
 
-/// Publishes the instance as draining, waits for clients to notice, and deregisters it.
 asio::awaitable<void> Agent::retire(ServedPtr served) {
-  if (served->registration->state() == recipes::RegistrationState::registered) {
-    const recipes::Wait wait{drain_timeout, {}};
-    auto draining = recipes::async_drain(*served->registration, wait, asio::use_awaitable);
-    (void)co_await std::move(draining);
-    std::error_code ignored;
-    asio::steady_timer timer(io_, options_.leave_after);
-    co_await timer.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
-  }
-  const recipes::Wait wait{removal_timeout, {}};
-  auto removing = recipes::async_deregister(*served->registration, wait, asio::use_awaitable);
-  const Result<void> removed = co_await std::move(removing);
-  served->registration.reset();
-  log_line(title_of(served->file) +
-           (removed ? ": removed" : ": cannot deregister; the instance will expire with its lease: " + removed.error().message()));
+  auto retiring = Publisher::retire(served->publisher, options_.leave_after);
+  co_await std::move(retiring);
   --retiring_;
   if (left_ && retiring_ == 0) left_();
 }
@@ -248,10 +206,38 @@ void Agent::start_retiring(ServedPtr served) {
 }
 
 void Agent::leave(std::function<void()> then) {
-  left_ = std::move(then);
   const auto all = std::exchange(served_, {});
   for (const auto& [name, served] : all) start_retiring(served);
+  left_ = std::move(then);  // only now: a service that is not registered may retire at once
   if (retiring_ == 0) left_();
+}
+
+Result<void> Agent::hand_over(std::chrono::milliseconds within) {
+  if (std::ranges::none_of(served_, [](const auto& one) { return one.second->publisher->has_registration(); })) return {};
+  const auto deadline = std::chrono::steady_clock::now() + hand_over_timeout;
+  const auto lease = client_.lease_grant(within, {options_.host, "discovery agent restarts"}, {}, {.timeout = hand_over_timeout});
+  if (!lease) return fail(lease.error());
+  Result<void> result;
+  for (const auto& [name, served] : served_)
+    if (auto moved = served->publisher->hand_over(lease->id, deadline); !moved) result = std::move(moved);
+  return result;
+}
+
+void Agent::fill(http::MetricsPage& page) const {
+  page.gauge("conclave_discovery_agent_started", "1 once the cluster has answered and the agent has read its service files",
+             drains_known_ ? 1 : 0);
+  page.gauge("conclave_discovery_agent_invalid_files", "Service files that were rejected", static_cast<double>(invalid_.size()));
+  for (const auto& [name, served] : served_) {
+    const http::Labels labels{{"service", served->file.service}, {"id", served->file.instance.id}};
+    const auto flag = [&](const char* metric, const char* help, bool value) { page.gauge(metric, help, value ? 1 : 0, labels); };
+    const HealthReport& report = served->health.report();
+    flag("conclave_discovery_agent_healthy", "1 if the instance passes its checks", report.is_healthy == true);
+    flag("conclave_discovery_agent_never_passed", "1 if the instance fails its checks and has never passed them",
+         !report.never_passed.empty());
+    flag("conclave_discovery_agent_draining", "1 if the instance is asked to drain", served->is_draining);
+    flag("conclave_discovery_agent_registered", "1 if the cluster has the instance's record", served->publisher->is_registered());
+    flag("conclave_discovery_agent_id_clash", "1 if another process holds the instance's id", served->publisher->has_clash());
+  }
 }
 
 }  // namespace conclave::discovery

@@ -8,9 +8,10 @@
 #include <set>
 #include <string>
 
+#include "check_runner.hpp"
 #include "conclave/client.hpp"
 #include "conclave/discovery_core/services.hpp"
-#include "conclave/net/lookups.hpp"
+#include "conclave/http/metrics.hpp"
 #include "conclave/recipes/cached_view.hpp"
 #include "service_directory.hpp"
 #include "service_file.hpp"
@@ -18,18 +19,14 @@
 namespace conclave::discovery {
 
 struct AgentOptions {
-  std::string host;     ///< prefix of default instance ids
+  std::string host;     ///< this machine's name in records, and the prefix of default instance ids
   std::string address;  ///< default address of services; may be empty
   std::chrono::milliseconds ttl{10'000};
   /// The time for which a service drains before it is deregistered.
   std::chrono::milliseconds leave_after{1000};
 };
 
-/// Runs a check once, within its timeout. Returns the error, or an empty string if the check passed.
-/// `lookups` must outlive the coroutine and belong to its thread.
-[[nodiscard]] asio::awaitable<std::string> run_check(net::Lookups& lookups, Check check);
-
-/// Registers the services of this machine's files while their checks pass. Lives on the io_context's thread.
+/// Registers the services of this machine's files with the results of their checks. Lives on the io_context's thread.
 class Agent {
  public:
   Agent(asio::io_context& io, Client& client, AgentOptions options);
@@ -41,19 +38,24 @@ class Agent {
   void apply(const ServiceDirectory::Files& files);
   /// Drains every service, removes it, and calls `then`.
   void leave(std::function<void()> then);
+  /// Leaves the services registered as they are for `within`, for the next agent to take over. Blocks; call it after the
+  /// io_context has stopped. After an error some records are still on the leases that closing the client revokes.
+  [[nodiscard]] Result<void> hand_over(std::chrono::milliseconds within);
+
+  void fill(http::MetricsPage& page) const;
 
  private:
   struct Served;
   using ServedPtr = std::shared_ptr<Served>;
+  using ChecksPtr = std::shared_ptr<const std::vector<Check>>;
 
-  void apply_file(const std::string& name, const std::string& text);
+  void apply_file(const std::string& name, const std::optional<std::string>& text);
+  [[nodiscard]] Result<ServiceFile> parse(const std::string& name, const std::optional<std::string>& text) const;
   void serve(const std::string& name, ServiceFile file);
-  void change(Served& served, ServiceFile file);
+  void change(const ServedPtr& served, ServiceFile file);
   void start_checks(const ServedPtr& served);
-  [[nodiscard]] asio::awaitable<void> follow_check(ServedPtr served, std::size_t number);
-  void update_health(Served& served);
+  [[nodiscard]] asio::awaitable<void> follow_check(ServedPtr served, ChecksPtr checks, std::size_t number);
   void publish(Served& served);
-  void apply_drain(Served& served);
   void drains_changed(const recipes::ViewStep& step);
   [[nodiscard]] asio::awaitable<void> retire(ServedPtr served);
   void start_retiring(ServedPtr served);
@@ -61,9 +63,9 @@ class Agent {
   asio::io_context& io_;
   Client& client_;
   AgentOptions options_;
-  net::Lookups lookups_;
+  CheckRunner runner_;
   std::map<std::string, ServedPtr> served_;     ///< by file
-  std::map<std::string, std::string> invalid_;  ///< contents of invalid files that were already reported
+  std::map<std::string, std::string> invalid_;  ///< the reported error of each invalid file
   std::set<InstanceName> drains_;               ///< drain requests in the store
   bool drains_known_ = false;
   ServiceDirectory::Files waiting_;  ///< files held back until the drain requests are known

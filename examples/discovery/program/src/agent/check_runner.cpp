@@ -1,22 +1,23 @@
+#include "check_runner.hpp"
+
+#include <fcntl.h>
 #include <signal.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <array>
 #include <asio/ip/tcp.hpp>
 #include <asio/posix/stream_descriptor.hpp>
-#include <asio/read.hpp>
 #include <asio/redirect_error.hpp>
 #include <asio/steady_timer.hpp>
 #include <asio/this_coro.hpp>
 #include <asio/use_awaitable.hpp>
-#include <asio/write.hpp>
-#include <charconv>
 #include <cstring>
 #include <memory>
 
-#include "agent.hpp"
+#include "conclave/command_line/text.hpp"
 #include "conclave/program/process.hpp"
 #include "socket_deadline.hpp"
 
@@ -27,7 +28,8 @@ using Tcp = asio::ip::tcp;
 using SocketPtr = std::shared_ptr<Tcp::socket>;
 using Deadline = SocketDeadline<Tcp::socket>;
 
-constexpr std::size_t page_bytes_max = 256 * 1024;
+constexpr std::size_t output_bytes_max = 4096;
+constexpr std::size_t output_columns_max = 200;
 
 asio::awaitable<Result<net::Lookups::Endpoints>> look_up(net::Lookups& lookups, TcpCheck server,
                                                          std::chrono::milliseconds timeout) {
@@ -72,39 +74,6 @@ asio::awaitable<std::string> check_tcp(net::Lookups& lookups, TcpCheck check, st
   co_return failure;
 }
 
-/// Checks an HTTP response. Returns the error, or an empty string.
-std::string check_reply(const std::string& page, const HttpCheck& check) {
-  std::uint64_t status = 0;
-  const bool is_http = page.starts_with("HTTP/1.") && page.size() >= 12 &&
-                       std::from_chars(page.data() + 9, page.data() + 12, status).ptr == page.data() + 12;
-  if (!is_http) return "the response is not HTTP";
-  const bool is_right = check.status == 0 ? status >= 200 && status < 300 : status == check.status;
-  if (!is_right) return "status " + std::to_string(status);
-  const std::size_t body = page.find("\r\n\r\n");
-  if (check.body.empty() || (body != std::string::npos && page.find(check.body, body + 4) != std::string::npos)) return {};
-  return "the response body lacks the expected text";
-}
-
-asio::awaitable<std::string> check_http(net::Lookups& lookups, HttpCheck check, std::chrono::milliseconds timeout) {
-  const auto executor = co_await asio::this_coro::executor;
-  const auto socket = std::make_shared<Tcp::socket>(executor);
-  const Deadline deadline(socket, timeout);
-  auto connecting = connect_to(lookups, check.server, socket, deadline, timeout);
-  std::string failure = co_await std::move(connecting);
-  if (!failure.empty()) co_return failure;
-  const std::string request = "GET " + check.path + " HTTP/1.0\r\nHost: " + check.authority +
-                              "\r\nUser-Agent: conclave-discovery\r\nAccept: */*\r\nConnection: close\r\n\r\n";
-  std::error_code error;
-  co_await asio::async_write(*socket, asio::buffer(request), asio::redirect_error(asio::use_awaitable, error));
-  if (error) co_return deadline.explain(error);
-  std::string page;
-  co_await asio::async_read(*socket, asio::dynamic_buffer(page, page_bytes_max), asio::redirect_error(asio::use_awaitable, error));
-  // A server may reset the connection after its response, so check whatever has arrived.
-  if (deadline.is_over() || (page.empty() && error != asio::error::eof)) co_return deadline.explain(error);
-  failure = check_reply(page, check);
-  co_return failure;
-}
-
 /// Kills a check command and its process group unless the command's exit was collected.
 struct CheckProcess {
   explicit CheckProcess(pid_t started) : pid(started) {}
@@ -118,13 +87,46 @@ struct CheckProcess {
   pid_t pid;
 };
 
-asio::awaitable<std::string> check_command(CommandCheck check, std::chrono::milliseconds timeout) {
-  program::SpawnOptions options;
-  options.command = std::move(check.words);
-  options.input = options.output = options.errors = program::null_device;
-  const auto started = program::spawn(options);
-  if (!started) co_return started.error().context;
-  CheckProcess process(*started);
+/// Reads a command's output while it runs, so that a full pipe never blocks it, and keeps the end.
+class OutputTail : public std::enable_shared_from_this<OutputTail> {
+ public:
+  OutputTail(const asio::any_io_executor& executor, int pipe) : pipe_(executor, pipe) {
+    std::error_code ignored;
+    pipe_.non_blocking(true, ignored);
+  }
+
+  void follow() {
+    pipe_.async_wait(asio::posix::stream_descriptor::wait_read, [self = shared_from_this()](std::error_code closed) {
+      if (!closed && self->read_available()) self->follow();
+    });
+  }
+
+  /// Closes the pipe, which the command's children may still hold, and returns the last line that is not blank.
+  [[nodiscard]] std::string last_line() {
+    read_available();
+    std::error_code ignored;
+    pipe_.close(ignored);
+    text_.erase(text_.find_last_not_of(" \t\r\n") + 1);
+    return text_.substr(text_.find_last_of("\r\n") + 1);
+  }
+
+ private:
+  /// Reads as much as a pipe holds. Returns false at its end.
+  bool read_available() {
+    std::array<char, std::size_t{64} * 1024> buffer{};
+    std::error_code error;
+    text_.append(buffer.data(), pipe_.read_some(asio::buffer(buffer), error));
+    if (text_.size() > output_bytes_max) text_.erase(0, text_.size() - output_bytes_max);
+    return !error || error == asio::error::would_block;
+  }
+
+  asio::posix::stream_descriptor pipe_;
+  std::string text_;
+};
+
+/// Returns the error, or an empty string if the process exits with 0 in time.
+asio::awaitable<std::string> await_exit(pid_t pid, std::chrono::milliseconds timeout) {
+  CheckProcess process(pid);
   // The header of glibc 2.36 declares pidfd_open() only for C.
   const int descriptor = static_cast<int>(syscall(SYS_pidfd_open, process.pid, 0));
   if (descriptor < 0) co_return std::string("pidfd_open: ") + std::strerror(errno);
@@ -139,6 +141,33 @@ asio::awaitable<std::string> check_command(CommandCheck check, std::chrono::mill
   co_return status == 0 ? std::string() : program::describe_exit(status);
 }
 
+asio::awaitable<CheckResult> check_command(CommandCheck check, std::chrono::milliseconds timeout) {
+  const auto executor = co_await asio::this_coro::executor;
+  std::array<int, 2> ends{};
+  CheckResult result;
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0) {
+    result.error = std::string("pipe: ") + std::strerror(errno);
+    co_return result;
+  }
+  const auto output = std::make_shared<OutputTail>(executor, ends[0]);
+  program::SpawnOptions options;
+  options.command = std::move(check.words);
+  options.input = program::null_device;
+  options.output = options.errors = ends[1];
+  options.die_with_parent = true;
+  const auto started = program::spawn(options);
+  ::close(ends[1]);
+  if (!started) {
+    result.error = started.error().context;
+    co_return result;
+  }
+  output->follow();
+  auto waiting = await_exit(*started, timeout);
+  result.error = co_await std::move(waiting);
+  result.output = output->last_line();
+  co_return result;
+}
+
 std::string check_heartbeat(const HeartbeatCheck& check) {
   struct stat file {};
   if (stat(check.file.c_str(), &file) != 0) return std::strerror(errno);
@@ -148,23 +177,42 @@ std::string check_heartbeat(const HeartbeatCheck& check) {
   return "not touched for " + std::to_string(std::chrono::duration_cast<std::chrono::seconds>(silent).count()) + " s";
 }
 
+/// The start of the text as one printable line.
+std::string output_summary(const std::string& output) {
+  std::string line;
+  for (const char c : output.substr(0, output_bytes_max)) {
+    const bool is_blank = c == ' ' || c == '\t' || c == '\r' || c == '\n';
+    if (!is_blank || (!line.empty() && line.back() != ' ')) line += is_blank ? ' ' : c;
+  }
+  if (line.ends_with(' ')) line.pop_back();
+  return terminal::shorten(terminal::clean(line), output_columns_max);
+}
+
 }  // namespace
 
-asio::awaitable<std::string> run_check(net::Lookups& lookups, Check check) {
-  if (const auto* const heartbeat = std::get_if<HeartbeatCheck>(&check.what)) co_return check_heartbeat(*heartbeat);
-  if (const auto* const tcp_check = std::get_if<TcpCheck>(&check.what)) {
-    auto checking = check_tcp(lookups, *tcp_check, check.timeout);
-    std::string failure = co_await std::move(checking);
-    co_return failure;
+asio::awaitable<std::string> CheckRunner::run(Check check) {
+  auto running = result_of(check);
+  const CheckResult result = co_await std::move(running);
+  if (result.error.empty()) co_return std::string();
+  const std::string output = output_summary(result.output);
+  co_return terminal::clean(describe(check) + ": " + result.error) + (output.empty() ? "" : ": ") + output;
+}
+
+asio::awaitable<CheckResult> CheckRunner::result_of(Check check) {
+  CheckResult result;
+  if (const auto* const heartbeat = std::get_if<HeartbeatCheck>(&check.what)) {
+    result.error = check_heartbeat(*heartbeat);
+  } else if (const auto* const tcp_check = std::get_if<TcpCheck>(&check.what)) {
+    auto checking = check_tcp(lookups_, *tcp_check, check.timeout);
+    result.error = co_await std::move(checking);
+  } else if (const auto* const http_check = std::get_if<HttpCheck>(&check.what)) {
+    auto checking = http_.run(*http_check, check.timeout);
+    result = co_await std::move(checking);
+  } else {
+    auto checking = check_command(std::get<CommandCheck>(check.what), check.timeout);
+    result = co_await std::move(checking);
   }
-  if (const auto* const http_check = std::get_if<HttpCheck>(&check.what)) {
-    auto checking = check_http(lookups, *http_check, check.timeout);
-    std::string failure = co_await std::move(checking);
-    co_return failure;
-  }
-  auto checking = check_command(std::get<CommandCheck>(check.what), check.timeout);
-  std::string failure = co_await std::move(checking);
-  co_return failure;
+  co_return result;
 }
 
 }  // namespace conclave::discovery

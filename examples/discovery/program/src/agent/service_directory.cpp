@@ -1,5 +1,6 @@
 #include "service_directory.hpp"
 
+#include <absl/strings/match.h>
 #include <sys/inotify.h>
 
 #include <asio/buffer.hpp>
@@ -15,6 +16,16 @@ namespace {
 
 constexpr auto poll_interval = std::chrono::seconds(10);
 constexpr std::size_t file_bytes_max = 64 * 1024;
+
+std::optional<std::string> service_text(const std::filesystem::directory_entry& entry) {
+  std::error_code ignored;
+  if (entry.is_fifo(ignored)) return std::nullopt;  // opening it would block
+  std::ifstream stream(entry.path(), std::ios::binary);
+  std::string text(file_bytes_max + 1, '\0');
+  stream.read(text.data(), static_cast<std::streamsize>(text.size()));
+  text.resize(static_cast<std::size_t>(stream.gcount()));
+  return stream.eof() ? std::optional(std::move(text)) : std::nullopt;
+}
 
 }  // namespace
 
@@ -54,25 +65,20 @@ void ServiceDirectory::await_time() {
 
 void ServiceDirectory::read_all() {
   Files files;
+  std::set<std::string> skipped;
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(path_, error)) {
-    if (entry.path().extension() != ".toml" || entry.path().filename().string().starts_with('.')) continue;
-    const std::string name = entry.path().stem();
-    std::ifstream stream(entry.path(), std::ios::binary);
-    std::string text(file_bytes_max + 1, '\0');
-    stream.read(text.data(), static_cast<std::streamsize>(text.size()));
-    text.resize(static_cast<std::size_t>(stream.gcount()));
-    const bool is_read = stream.eof();
-    if (is_read) {
-      files[name] = std::move(text);
-    } else if (const auto old = files_.find(name); old != files_.end()) {
-      files[name] = old->second;
-      log_line(name + ".toml is unreadable or larger than 64 KiB; keeping the previous definition");
-    } else {
-      log_line(name + ".toml is unreadable or larger than 64 KiB; skipping it");
-    }
+    const std::string name = entry.path().filename();
+    if (name.starts_with('.')) continue;
+    if (absl::EndsWithIgnoreCase(name, ".toml"))
+      files[name] = service_text(entry);
+    else
+      skipped.insert(name);
   }
   if (error) return log_line("cannot list " + path_ + ": " + error.message() + "; keeping the current services");
+  for (const std::string& name : skipped)
+    if (!skipped_.contains(name)) log_line(name + ": skipped, because its name does not end in .toml");
+  skipped_ = std::move(skipped);
   if (std::exchange(is_known_, true) && files == files_) return;
   files_ = std::move(files);
   changed_(files_);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <map>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -21,11 +22,16 @@ struct TcpCheck {
 };
 /// Passes if a GET request gets the expected response.
 struct HttpCheck {
-  TcpCheck server;
-  std::string authority;  ///< as in the URL
-  std::string path;
+  std::string url;
   std::uint64_t status = 0;  ///< 0: any from 200 to 299
   std::string body;          ///< text that the response body must contain
+  std::map<std::string, std::string> headers;
+  bool follow_redirects = true;
+  std::string ca_file;  ///< empty: the system's trust store
+  std::string cert_file;
+  std::string key_file;
+  std::string server_name;  ///< replaces the URL's host in the request and in TLS, but not for the connection
+  bool verify = true;       ///< false: any certificate is accepted
   bool operator==(const HttpCheck&) const = default;
 };
 /// Passes if the command exits with 0.
@@ -53,6 +59,7 @@ struct ServiceFile {
   recipes::ServiceInstance instance;
   bool drain = false;
   std::vector<Check> checks;
+  std::vector<std::string> warnings;  ///< what is registered but will not work everywhere
   bool operator==(const ServiceFile&) const = default;
 };
 
@@ -64,6 +71,10 @@ struct FileDefaults {
 
 /// Errors name the key. An unknown key is an error, because it is probably misspelt.
 [[nodiscard]] Result<ServiceFile> service_file_from(std::string_view text, const FileDefaults& defaults);
+
+/// The IP address or host name at which clients reach a service, without the brackets of "[::1]". The error says why the text is
+/// neither.
+[[nodiscard]] Result<std::string> service_address(std::string text);
 
 /// A short description, such as "tcp 127.0.0.1:80".
 [[nodiscard]] std::string describe(const Check& check);

@@ -1,55 +1,105 @@
 #include <asio/io_context.hpp>
 #include <asio/signal_set.hpp>
 #include <csignal>
+#include <cstdlib>
 
 #include "agent.hpp"
 #include "command_line.hpp"
 #include "conclave/program/process.hpp"
+#include "metrics_server.hpp"
 
 namespace conclave::discovery {
 namespace {
 
+constexpr auto lease_ttl_min = std::chrono::seconds(2);
+
 struct AgentFlags {
   std::string directory = "/etc/conclave/services.d";
+  std::string metrics;
+  std::optional<std::chrono::milliseconds> restart_within;
   AgentOptions options;
 };
 
-int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
+Result<AgentOptions> agent_options(const AgentFlags& flags) {
   AgentOptions options = flags.options;
   if (options.host.empty()) options.host = program::host_name();
-  if (options.ttl < std::chrono::seconds(2)) return report(Error{Errc::invalid_argument, "--ttl: must be at least 2s"});
+  if (options.ttl < lease_ttl_min) return fail(Errc::invalid_argument, "--ttl: must be at least 2s");
+  if (flags.restart_within && flags.restart_within->count() != 0 && *flags.restart_within < lease_ttl_min)
+    return fail(Errc::invalid_argument, "--restart-within: must be 0 or at least 2s");
+  if (const auto address = service_address(options.address); !address && !options.address.empty())
+    return fail(Errc::invalid_argument, "--address: " + address.error().context);
+  return options;
+}
+
+void reread_on_signal(asio::signal_set& signals, ServiceDirectory& directory) {
+  signals.async_wait([&](std::error_code failed, int) {
+    if (failed) return;
+    log_line("SIGHUP: reading the service files again");
+    directory.read_all();
+    reread_on_signal(signals, directory);
+  });
+}
+
+void exit_for_restart(Agent& agent, std::chrono::milliseconds within) {
+  const auto handed_over = agent.hand_over(within);
+  if (handed_over) return log_line("stopped; the services stay registered for --restart-within. SIGINT would have removed them");
+  log_line("cannot extend the leases for the restart; the services expire after --ttl: " + handed_over.error().message());
+  std::_Exit(exit_ok);  // as a crash does: closing the client would revoke the leases
+}
+
+int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
+  const auto options = agent_options(flags);
+  if (!options) return report(options.error());
+  const auto restart_within = flags.restart_within.value_or(options->ttl);
   asio::io_context io(1);
   asio::signal_set signals(io, SIGTERM, SIGINT);
-  auto client = connect(global, "discovery agent " + options.host);
+  asio::signal_set hangups(io, SIGHUP);
+  auto client = connect(global, "discovery agent " + options->host);
   if (!client) return report(client.error());
-  Agent agent(io, *client, options);
+  Agent agent(io, *client, *options);
+  const auto metrics = MetricsServer::open(io, flags.metrics, [&agent](http::MetricsPage& page) { agent.fill(page); });
+  if (!metrics) return report(metrics.error());
   const auto directory =
       ServiceDirectory::open(io, flags.directory, [&](const ServiceDirectory::Files& files) { agent.apply(files); });
   if (!directory) return report(directory.error());
   log_line("watching service files in " + flags.directory);
-  signals.async_wait([&](std::error_code failed, int) {
+  reread_on_signal(hangups, **directory);
+  bool is_restart = false;
+  signals.async_wait([&](std::error_code failed, int number) {
     if (failed) return;
+    is_restart = number == SIGTERM && restart_within.count() != 0;
+    if (is_restart) return io.stop();
     agent.leave([&] { io.stop(); });
     signals.async_wait([&](std::error_code, int) { io.stop(); });  // a second signal exits immediately
   });
   io.run();
+  if (is_restart) exit_for_restart(agent, restart_within);
   return exit_ok;
 }
 
 }  // namespace
 
 void add_agent(CLI::App& app, Verb& verb) {
-  auto* const command = app.add_subcommand("agent", "Register this machine's services while their health checks pass");
-  command->group("Daemons")->footer("Examples:\n  conclave-discovery agent --services /etc/conclave/services.d --address 10.0.0.7");
+  auto* const command = app.add_subcommand("agent", "Register this machine's services and run their health checks");
+  command->group("Daemons")->footer(
+      "SIGTERM leaves the services registered for a restart. SIGINT drains and deregisters them.\n\n"
+      "Examples:\n  conclave-discovery agent --services /etc/conclave/services.d --address 10.0.0.7");
   const auto flags = std::make_shared<AgentFlags>();
   command->add_option("--services", flags->directory, "Directory of *.toml service files")->type_name("DIR")->capture_default_str();
-  command->add_option("--host", flags->options.host, "Prefix of default instance ids (default: the host name)")->type_name("NAME");
+  command
+      ->add_option("--host", flags->options.host,
+                   "Name of this machine, and prefix of default instance ids (default: the host name)")
+      ->type_name("NAME");
   command->add_option("--address", flags->options.address, "Address to register for services whose files set none")
       ->type_name("ADDRESS");
   command_line::add_duration(*command, "--ttl", flags->options.ttl,
                              "Lease TTL: the services expire this long after the machine dies");
   command_line::add_duration(*command, "--leave-after", flags->options.leave_after,
                              "How long a service drains before it is deregistered");
+  command_line::add_duration(
+      *command, "--restart-within", flags->restart_within,
+      "How long the services stay registered, unchecked, after SIGTERM; 0 deregisters them (default: --ttl)");
+  command->add_option("--metrics", flags->metrics, "Serve Prometheus metrics at this address")->type_name("HOST:PORT");
   command->callback([flags, &verb] { verb = [flags](const GlobalFlags& global) { return run_agent(global, *flags); }; });
 }
 

@@ -1,0 +1,201 @@
+#include "publisher.hpp"
+
+#include <algorithm>
+#include <asio/co_spawn.hpp>
+#include <asio/detached.hpp>
+#include <asio/post.hpp>
+#include <asio/redirect_error.hpp>
+#include <asio/steady_timer.hpp>
+#include <asio/use_awaitable.hpp>
+#include <utility>
+
+#include "command_line.hpp"
+#include "conclave/program/process.hpp"
+#include "conclave/recipes/asio.hpp"
+#include "records.hpp"
+
+namespace conclave::discovery {
+namespace {
+
+constexpr auto drain_timeout = std::chrono::seconds(2);
+constexpr auto removal_timeout = std::chrono::seconds(3);
+
+void set_drain(recipes::Registration& registration, bool drain) {
+  const auto ignore = [](const Result<void>&) {};  // the registration retries the write itself
+  if (drain)
+    registration.drain(ignore);
+  else
+    registration.resume(ignore);
+}
+
+}  // namespace
+
+Publisher::Publisher(asio::io_context& io, Client& client, PublisherOptions options)
+    : io_(io), client_(client), options_(std::move(options)) {}
+
+void Publisher::start(std::function<void()> ready) {
+  recipes::CachedViewOptions options;
+  options.on_change = [weak = weak_from_this(), &io = io_](const recipes::ViewStep&) {
+    asio::post(io, [weak] {
+      if (const auto self = weak.lock()) self->claim_or_wait();
+    });
+  };
+  view_.emplace(client_, key_of(options_.name), std::move(options));
+  view_->ready([weak = weak_from_this(), &io = io_, ready = std::move(ready)](const Result<void>& read) {
+    asio::post(io, [weak, ready, read] {
+      const auto self = weak.lock();
+      if (!self || self->is_retiring_) return;
+      if (!read) self->log("cannot read the stored record: " + read.error().message());
+      ready();
+    });
+  });
+}
+
+void Publisher::publish(Publication publication) {
+  const std::optional<Publication> before = std::exchange(wanted_, publication);
+  if (before == publication || is_retiring_) return;
+  if (!registration_ || !before) return claim_or_wait();
+  if (publication.instance != before->instance) registration_->update(publication.instance);
+  registration_->report_health(publication.is_healthy);
+  if (publication.is_draining != before->is_draining) set_drain(*registration_, publication.is_draining);
+}
+
+std::optional<Publisher::Holder> Publisher::holder() const {
+  const auto stored = view_ ? view_->get(key_of(options_.name)) : std::nullopt;
+  auto record = stored ? recipes::core::service_from_json(stored->value) : std::nullopt;
+  if (!stored || !record) return std::nullopt;
+  return Holder{std::move(*record), is_restarting(stored->value)};
+}
+
+/// Agents of earlier versions wrote the system's host name, whatever --host said.
+bool Publisher::is_from_this_machine(const recipes::core::ServiceRecord& record) const {
+  return machine_of(record) == options_.host || machine_of(record) == program::host_name();
+}
+
+std::optional<recipes::core::ServiceRecord> Publisher::inherited(const recipes::ServiceInstance& instance) const {
+  const auto found = holder();
+  if (!found || !is_from_this_machine(found->record)) return std::nullopt;
+  if (found->record.address != instance.address || found->record.port != instance.port) return std::nullopt;
+  return found->record;
+}
+
+bool Publisher::is_registered() const { return registration_ && registration_->state() == recipes::RegistrationState::registered; }
+
+/// Two publishers never take the id from each other for ever: only the first claim replaces a live and healthy holder.
+bool Publisher::may_replace(const Holder& holder, const Publication& wanted) const {
+  if (claims_ == 0 && (wanted.is_healthy || inherited(wanted.instance))) return true;
+  if (holder.is_restarting) return wanted.is_healthy || is_from_this_machine(holder.record);
+  return wanted.is_healthy && holder.record.state == recipes::core::ServiceState::unhealthy;
+}
+
+void Publisher::claim_or_wait() {
+  if (registration_ || !wanted_ || is_retiring_) return;
+  const auto other = holder();
+  if (!other) return claim(*wanted_);
+  if (other->record.owner == options_.owner && claims_ > 0) return;  // the view has not yet seen who took the id
+  if (!may_replace(*other, *wanted_)) return report_clash(*other, *wanted_);
+  if (!inherited(wanted_->instance)) log("taking the id over from " + origin_of(other->record));
+  claim(*wanted_);
+}
+
+void Publisher::claim(const Publication& wanted) {
+  end_clash();
+  recipes::RegistrationOptions options;
+  options.ttl = options_.ttl;
+  options.owner = options_.owner;
+  options.healthy = false;
+  options.on_state = [weak = weak_from_this(), &io = io_, number = ++claims_](recipes::RegistrationState state) {
+    asio::post(io, [weak, number, state] {
+      if (const auto self = weak.lock(); self && self->claims_ == number) self->state_changed(state);
+    });
+  };
+  registration_ = std::make_unique<recipes::Registration>(client_, options_.name.service, wanted.instance, std::move(options));
+  // A Registration writes nothing before one good report. An unhealthy instance drains during that report, so it is never up.
+  if (wanted.is_draining || !wanted.is_healthy) set_drain(*registration_, true);
+  registration_->report_health(true);
+  if (!wanted.is_healthy) {
+    registration_->report_health(false);
+    set_drain(*registration_, wanted.is_draining);
+  }
+  registration_->ready([title = options_.name.service + " " + options_.name.id](const Result<void>& stored) {
+    if (stored || stored.error().code == Errc::already_exists || stored.error().code == Errc::shutting_down) return;
+    log_line(title + ": " + stored.error().message() + "; retrying");
+  });
+}
+
+void Publisher::state_changed(recipes::RegistrationState state) {
+  switch (state) {
+    case recipes::RegistrationState::waiting: return log("lease expired; registering again");
+    case recipes::RegistrationState::registered: return log("registered");
+    case recipes::RegistrationState::ended: return;
+    case recipes::RegistrationState::replaced:
+      if (is_retiring_) return;
+      registration_.reset();
+      return claim_or_wait();
+  }
+}
+
+void Publisher::report_clash(const Holder& holder, const Publication& wanted) {
+  recipes::core::ServiceRecord record;
+  record.address = wanted.instance.address;
+  record.port = wanted.instance.port;
+  record.state = wanted.is_healthy ? recipes::core::ServiceState::up : recipes::core::ServiceState::unhealthy;
+  record.owner = options_.owner;
+  if (clash_ && clash_->record() == record) return;
+  if (!clash_) log("id clash: " + origin_of(holder.record) + " has the same id; waiting until it is free. Give each its own id");
+  end_clash();
+  clash_ = std::make_shared<ClashReport>(io_, client_, options_.name, std::move(record));
+  ClashReport::start(clash_, options_.ttl);
+}
+
+void Publisher::end_clash() {
+  if (clash_) asio::co_spawn(io_, ClashReport::end(std::exchange(clash_, nullptr)), asio::detached);
+}
+
+asio::awaitable<void> Publisher::retire(Ptr self, std::chrono::milliseconds leave_after) {
+  self->is_retiring_ = true;
+  if (self->clash_) {
+    auto ending = ClashReport::end(std::exchange(self->clash_, nullptr));
+    co_await std::move(ending);
+  }
+  if (!self->registration_) co_return;
+  if (self->is_registered()) {
+    const recipes::Wait wait{drain_timeout, {}};
+    auto draining = recipes::async_drain(*self->registration_, wait, asio::use_awaitable);
+    (void)co_await std::move(draining);
+    std::error_code ignored;
+    asio::steady_timer timer(self->io_, leave_after);
+    co_await timer.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
+  }
+  const recipes::Wait wait{removal_timeout, {}};
+  auto removing = recipes::async_deregister(*self->registration_, wait, asio::use_awaitable);
+  const Result<void> removed = co_await std::move(removing);
+  self->registration_.reset();
+  self->log(removed ? "removed" : "cannot deregister; the instance will expire with its lease: " + removed.error().message());
+}
+
+Result<void> Publisher::hand_over(LeaseId lease, std::chrono::steady_clock::time_point deadline) {
+  if (!registration_) return {};
+  const auto time_left = [deadline] {
+    return std::max(std::chrono::ceil<milliseconds>(deadline - std::chrono::steady_clock::now()), milliseconds(1));
+  };
+  // A write that is still under way would put the record back on the lease that ends with this process.
+  if (auto settled = registration_->ready({time_left(), {}}); !settled)
+    return settled.error().code == Errc::already_exists ? Result<void>() : settled;
+  const std::string key = key_of(options_.name);
+  const auto stored = client_.get(key, {}, {.timeout = time_left()});
+  if (!stored) return fail(stored.error());
+  const std::optional<KeyValue>& kv = stored->kv;
+  const auto record = kv ? recipes::core::service_from_json(kv->value) : std::nullopt;
+  if (!kv || !record || record->owner != options_.owner) return {};
+  Txn txn;
+  txn.when(Compare::mod_revision_is(key, kv->mod_revision)).then(PutOp{key, restarting_json(*record), lease});
+  const auto moved = client_.txn(std::move(txn), {.timeout = time_left()});
+  if (!moved) return fail(moved.error());
+  if (!moved->succeeded) return fail(Errc::already_exists, key + " changed meanwhile");
+  return {};
+}
+
+void Publisher::log(const std::string& text) const { log_line(options_.name.service + " " + options_.name.id + ": " + text); }
+
+}  // namespace conclave::discovery
