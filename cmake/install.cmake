@@ -101,3 +101,11 @@ foreach(pair conclavectl:client conclaved:server conclave-restore:server conclav
   install(FILES "${CMAKE_BINARY_DIR}/completions/bash/${program}" DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions COMPONENT ${component})
   install(FILES "${CMAKE_BINARY_DIR}/completions/zsh/${program}" RENAME _${program} DESTINATION ${zsh_dir} COMPONENT ${component})
 endforeach()
+
+# Each program's alert rules go with it: conclave.rules.yml with the server, NAME.rules.yml with the component NAME.
+file(GLOB alert_rules CONFIGURE_DEPENDS "${conclave_SOURCE_DIR}/deploy/prometheus/*.rules.yml")
+foreach(rules IN LISTS alert_rules)
+  get_filename_component(component "${rules}" NAME_WE)
+  string(REPLACE conclave server component ${component})
+  install(FILES "${rules}" DESTINATION ${CMAKE_INSTALL_DATADIR}/conclave/prometheus COMPONENT ${component})
+endforeach()

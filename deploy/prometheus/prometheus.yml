@@ -1,6 +1,6 @@
 # What Prometheus needs to know of a cluster of three on this machine.
 global: {scrape_interval: 10s, evaluation_interval: 10s}
-rule_files: [conclave.rules.yml]
+rule_files: ["*.rules.yml"]
 scrape_configs:
   - job_name: conclave
     static_configs:

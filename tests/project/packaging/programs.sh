@@ -14,7 +14,7 @@ for program in conclaved conclavectl; do
   [ "$said" = "$program $version" ] || fail "$program --version says: $said"
   timeout 10 "$scratch/bin/$program" --help >/dev/null || fail "$program --help fails"
 done
-for file in lib/systemd/system/conclaved.service share/conclave/conclaved.toml; do
+for file in lib/systemd/system/conclaved.service share/conclave/conclaved.toml share/conclave/prometheus/conclave.rules.yml; do
   [ -f "$scratch/$file" ] || fail "$file is not installed"
 done
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks what operators load into other programs: the rules and the dashboard name only metrics that the sources make, each alert has a test
 in which it is raised and one in which it is not, and promtool finds the rules right and the tests passed
-(deploy/prometheus/conclave.rules_test.yml). live.py asks real members.
+(deploy/prometheus/NAME.rules_test.yml for each NAME.rules.yml). live.py asks real members.
 
     check.py ROOT
 """
@@ -47,17 +47,28 @@ def expressions(root, rules=True):
             yield target["expr"]
 
 
-def check_tests(root):
-    alerts = set(re.findall(r"- alert: (\w+)", (root / "deploy/prometheus/conclave.rules.yml").read_text()))
-    tests = (root / "deploy/prometheus/conclave.rules_test.yml").read_text()
-    assert len(alerts) > 10, alerts
+def check_tests(root, rules):
+    alerts = set(re.findall(r"- alert: (\w+)", rules.read_text()))
+    tests = rules.with_name(rules.stem + "_test.yml")
+    assert len(alerts) > (10 if rules.name == "conclave.rules.yml" else 0), alerts
     for kind, pattern in (("raised", r"alertname: (\w+)\n +exp_alerts:\n"), ("quiet", r"alertname: (\w+)\n +exp_alerts: \[\]\n")):
-        missing = alerts - set(re.findall(pattern, tests))
+        missing = alerts - set(re.findall(pattern, tests.read_text()))
         assert not missing, f"no test sees these {kind}: " + ", ".join(sorted(missing))
+    manual = "".join(page.read_text() for pattern in ("docs/*.md", "examples/*/README.md") for page in root.glob(pattern))
+    missing = {alert for alert in alerts if f"`{alert}`" not in manual}
+    assert not missing, "the manual does not name " + ", ".join(sorted(missing))
+    subprocess.run(["promtool", "test", "rules", tests.name], cwd=rules.parent, check=True, timeout=60)
+
+
+def check_example(root, rules):
+    """The rules of examples/NAME use only metrics that its sources name."""
+    sources = (root / "examples" / rules.name.removesuffix(".rules.yml")).rglob("*.cpp")
+    known = {name for source in sources for name in METRIC.findall(source.read_text())}
+    used = {base_of(name, known) for name in METRIC.findall(rules.read_text()) if name.startswith("conclave_")}
+    assert used and used <= known, f"{rules.name} uses metrics that the program lacks: {sorted(used - known)}"
 
 
 def main(root):
-    check_tests(root)
     known = metrics_of(root)
     assert len(known) > 50, f"only {len(known)} metrics found in the sources"
     used = {base_of(name, known) for text in expressions(root) for name in METRIC.findall(text)}
@@ -65,8 +76,11 @@ def main(root):
     assert not unknown, "no member has these: " + ", ".join(unknown)
     require("promtool")
     folder = root / "deploy/prometheus"
-    for words in (["check", "config", "prometheus.yml"], ["test", "rules", "conclave.rules_test.yml"]):
-        subprocess.run(["promtool", *words], cwd=folder, check=True, timeout=60)
+    subprocess.run(["promtool", "check", "config", "prometheus.yml"], cwd=folder, check=True, timeout=60)
+    for rules in sorted(folder.glob("*.rules.yml")):
+        check_tests(root, rules)
+        if rules.name != "conclave.rules.yml":
+            check_example(root, rules)
 
 
 if __name__ == "__main__":
