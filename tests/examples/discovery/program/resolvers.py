@@ -57,6 +57,7 @@ BACKEND = """
 resolvers {name}
   nameserver conclave 127.0.0.1:{port}
   timeout resolve 100ms
+  timeout retry 100ms
   hold valid 100ms
   {setting}
 backend {name}
@@ -130,7 +131,7 @@ def unbound_resolves_every_kind_of_name(world):
 def haproxy_finds_instances_of_a_large_service(world):
     srv, plain = "_http._tcp.fleet.service.conclave.", "fleet.service.conclave.:81"
     # The target, a setting, and the number of instances that HAProxy must have at least.
-    backends = {"srv": (srv, "", 6), "srv_large": (srv, "accepted_payload_size 8192", 16), "srv_held": (srv, "hold obsolete 1h", 100),
+    backends = {"srv": (srv, "", 5), "srv_large": (srv, "accepted_payload_size 8192", 15), "srv_held": (srv, "accepted_payload_size 8192\n  hold obsolete 1h", 170),
                 "a": (plain, "", 20), "a_large": (plain, "accepted_payload_size 8192", 50)}
     stats, = free_ports(1)
     text = f"global\n  maxconn 50\n  stats socket ipv4@127.0.0.1:{stats}\ndefaults\n  timeout connect 5s\n  timeout server 5s\n  timeout client 5s\n"

@@ -34,6 +34,14 @@ bool is_cacheable(std::string_view packet) {
   return !has_more_records || (packet[packet.size() - 1] == 0 && packet[packet.size() - 2] == 0);
 }
 
+/// A large reply may be a sample of the instances. It is cached only briefly, or a client that collects samples would get the same
+/// few for minutes.
+Instant cached_until(const std::string& reply, Instant now) {
+  constexpr std::size_t sample_bytes_min = 400;
+  if (reply.size() < sample_bytes_min) return Instant::max();
+  return now + std::chrono::seconds(1);
+}
+
 template <class Socket>
 std::error_code bind_to(Socket& socket, const typename Socket::endpoint_type& endpoint, bool reuse_address) {
   std::error_code error;
@@ -113,7 +121,7 @@ void DnsServer::answer_packet(std::size_t number, Instant now) {
     return relay(*outside, packet, transport,
                  [this, route = datagrams_->route(number)](const std::string& relayed) { datagrams_->send(route, relayed); });
   if (reply.empty()) return;
-  if (is_usual && is_cacheable(packet)) ready_.add(question, reply, Instant::max());
+  if (is_usual && is_cacheable(packet)) ready_.add(question, reply, cached_until(reply, now));
   datagrams_->reply(number, reply);
 }
 
