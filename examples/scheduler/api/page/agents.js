@@ -49,7 +49,7 @@ function showFreeze(ready) {
   byId("freeze").hidden = !freeze;
   if (!freeze) return;
   const since = freeze.since_ms ? ` ${ago(freeze.since_ms)}` : "";
-  say(byId("freeze-text"), `${freeze.gone} of ${freeze.agents} agents became unreachable${since}, which suggests a network failure. Their jobs are not reassigned; ${ready ? "new jobs run on the other agents" : "no agent is left for new jobs"}. The freeze ends when the agents return.`);
+  say(byId("freeze-text"), `${freeze.gone} of ${freeze.agents} agents became unreachable${since}, which suggests a network failure. Their jobs are not reassigned; ${ready ? "new jobs can use the other agents" : "no agent is left for new jobs"}. The freeze ends when the agents return.`);
 }
 
 export function showAgents() {

@@ -1,11 +1,11 @@
 // The page: everything is drawn from what the stream tells, once for all changes of a moment.
 
-import { byId, say, span } from "./dom.js";
+import { byId, say, span, visible } from "./dom.js";
 import { listen, state } from "./state.js";
 import { showAgents, startAgents } from "./agents.js";
 import { showJobs, startJobs } from "./jobs.js";
 import { showDetail, startDetail } from "./detail.js";
-import { showSchedules } from "./schedules.js";
+import { showSchedules, startSchedules } from "./schedules.js";
 import { startSubmit } from "./submit.js";
 
 const OLD_MS = 12000;
@@ -20,9 +20,17 @@ function showLink() {
   else say(link, stale ? `The cluster is not responding. The data is ${span(state.ageMs)} old.` : "live");
 }
 
+function showLeader() {
+  const { scheduler } = state;
+  byId("no-scheduler").hidden = !scheduler || scheduler.running;
+  const standby = scheduler?.standby ? `${scheduler.standby} on standby` : "none on standby";
+  say(byId("leader"), scheduler?.running ? `Leading scheduler: ${visible(scheduler.leader)} · ${standby}` : "");
+}
+
 function draw() {
   timer = 0;
   showLink();
+  showLeader();
   showAgents();
   showJobs();
   showDetail();
@@ -44,5 +52,6 @@ document.addEventListener("keydown", (event) => {
 startAgents();
 startJobs();
 startDetail();
+startSchedules();
 startSubmit();
 listen(() => (timer ||= setTimeout(() => requestAnimationFrame(draw), DRAW_MS)));

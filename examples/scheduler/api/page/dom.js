@@ -71,6 +71,23 @@ export function span(ms) {
 export const since = (ms) => span(Date.now() - ms);
 export const ago = (ms) => (ms ? `${since(ms)} ago` : "");
 
+/** The duration of finished work, and when it ended. The two spans stand apart, so that they do not read as one. */
+export const ended = (startedMs, endedMs) => `ended ${ago(endedMs)}${startedMs ? ` (took ${span(endedMs - startedMs)})` : ""}`;
+
+export const plural = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
+
+/** A group of buttons of which one is pressed. `chips`: [{key, label}]. */
+export function showChips(group, chips, pressed, choose) {
+  showRows(group, chips, ({ key }) => key, ({ key }) => {
+    const chip = el("button", { type: "button" });
+    chip.addEventListener("click", () => choose(key));
+    return chip;
+  }, (chip, { key, label }) => {
+    say(chip, label);
+    chip.setAttribute("aria-pressed", key === pressed);
+  });
+}
+
 /** What would turn the text around or take no room is shown, so that a text reads as it is. */
 export const visible = (text) => text.replace(/[\u061c\u200b-\u200f\u202a-\u202e\u2060-\u2069\ufeff]/g, (c) => `‹U+${c.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}›`)
   .replace(/[\0-\x08\x0b-\x1f\x7f]/g, "\ufffd");

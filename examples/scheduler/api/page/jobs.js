@@ -1,6 +1,6 @@
-// Jobs. An array is one row, which opens.
+// Jobs. An array is one row, which opens, and so are the runs of a schedule.
 
-import { ago, byId, el, onPress, say, showRows, since, span, visible } from "./dom.js";
+import { ago, byId, el, ended, onPress, plural, say, showChips, showRows, since, span, visible } from "./dom.js";
 import { act } from "./calls.js";
 import { state } from "./state.js";
 import { openDetail } from "./detail.js";
@@ -12,7 +12,7 @@ const FINAL = new Set(["succeeded", "dead", "cancelled"]);
 const BUSY = new Set(["assigned", "accepted", "running"]);
 
 let phase = "";
-const opened = new Set(); // arrays
+const opened = new Set(); // the keys of the rows of arrays and schedules
 
 export const isFinal = (job) => FINAL.has(job.phase);
 export const canRetry = (job) => job.phase === "dead" || job.phase === "cancelled";
@@ -29,9 +29,15 @@ function inOrder(a, b) {
   return rank(a) - rank(b) || (rank(a) === 2 ? b.changed_ms - a.changed_ms || byName(a, b) : inQueueOrder(a, b));
 }
 
+/** The schedule under which a job is listed: that of a run, or of the failed run that started an on-failure job. */
+const scheduleName = (job) => job.schedule ?? job.on_failure_of;
+
 function matches(job, words) {
   const text = `${job.job} ${job.agent ?? ""} ${job.command ?? ""}`.toLowerCase();
-  return words.every((word) => (word.startsWith("agent:") ? (job.agent ?? "").toLowerCase() === word.slice(6) : text.includes(word)));
+  return words.every((word) => {
+    const [, field, value] = word.match(/^(agent|schedule):(.*)/) ?? [];
+    return field ? ((field === "agent" ? job.agent : scheduleName(job)) ?? "").toLowerCase() === value : text.includes(word);
+  });
 }
 
 /** Shows the jobs that match, whatever their phase. */
@@ -42,11 +48,20 @@ export function filterBy(words) {
   byId("jobs").focus();
 }
 
+const scheduleKey = (schedule) => `${schedule} @`;
+
+/** Shows the runs of one schedule, unfolded. */
+export function showRunsOf(schedule) {
+  opened.add(scheduleKey(schedule));
+  filterBy(`schedule:${schedule}`);
+}
+
 /** How long it runs, or ran, and when it ended. */
 export function timesOf(job) {
   if (BUSY.has(job.phase)) return job.started_ms ? `for ${since(job.started_ms)}` : ago(job.changed_ms);
+  if (job.phase === "pending") return `waiting for ${since(job.changed_ms)}`;
   if (!isFinal(job)) return ago(job.changed_ms);
-  return [job.started_ms ? `took ${span(job.changed_ms - job.started_ms)}` : "", ago(job.changed_ms)].filter(Boolean).join(", ");
+  return ended(job.started_ms, job.changed_ms);
 }
 
 function whyOf(job) {
@@ -56,47 +71,80 @@ function whyOf(job) {
   return [waits, job.phase === "succeeded" || job.reason === job.phase ? "" : job.reason, times].filter(Boolean).join(" · ");
 }
 
-/** Rows: a job, or {spec, jobs} for an array that is closed or stands above its elements. */
-function rowsOf(found) {
-  const arrays = new Map();
-  const rows = [];
-  for (const job of found) {
-    const spec = specOf(job.job);
-    if (spec === job.job) {
-      rows.push({ key: job.job, job });
-      continue;
-    }
-    let array = arrays.get(spec);
-    if (!array) {
-      arrays.set(spec, (array = { key: `${spec} [`, spec, jobs: [] }));
-      rows.push(array);
-    }
-    array.jobs.push(job);
+/** Folds the jobs for which `groupOf` gives {key, ...} into one row each, at the place of the first of them. Other jobs get {key, job}. */
+function fold(jobs, groupOf) {
+  const rows = new Map();
+  for (const job of jobs) {
+    const group = groupOf(job);
+    if (!group) rows.set(job.job, { key: job.job, job });
+    else if (rows.has(group.key)) rows.get(group.key).jobs.push(job);
+    else rows.set(group.key, { ...group, jobs: [job] });
   }
-  return rows.flatMap((row) => (row.spec && opened.has(row.spec) ? [row, ...row.jobs.map((job) => ({ key: job.job, job, inside: true }))] : [row]));
+  return [...rows.values()];
 }
 
-function makeArrayRow({ spec }) {
-  const name = el("button", { class: "name" }, spec);
+const arrayOf = (job) => specOf(job.job) !== job.job && { key: `${specOf(job.job)} [`, spec: specOf(job.job) };
+const scheduleOf = (job) => scheduleName(job) && { key: scheduleKey(scheduleName(job)), schedule: scheduleName(job) };
+
+/** The rows to show: {job}, {spec, jobs} for an array, {schedule, jobs} for a schedule's runs. Each open row is followed by its contents. */
+function rowsOf(jobs, groupOf = (job) => scheduleOf(job) || arrayOf(job), depth = 0) {
+  return fold(jobs, groupOf).flatMap((row) => {
+    const inside = opened.has(row.key) ? rowsOf(row.jobs, row.schedule ? arrayOf : () => null, depth + 1) : [];
+    return [{ ...row, depth }, ...inside];
+  });
+}
+
+function makeOpener(key) {
+  const name = el("button", { class: "name" });
   name.addEventListener("click", () => {
-    if (!opened.delete(spec)) opened.add(spec);
+    if (!opened.delete(key)) opened.add(key);
     showJobs();
   });
+  return name;
+}
+
+/** What the rows of arrays and schedules have in common. */
+function updateGroupRow(row, { key, jobs }, label) {
+  const name = row.querySelector(".name");
+  name.setAttribute("aria-expanded", opened.has(key));
+  say(name, `${opened.has(key) ? "▾" : "▸"} ${label}`);
+  const counts = new Map();
+  for (const job of jobs) counts.set(job.phase, (counts.get(job.phase) ?? 0) + 1);
+  showRows(row.querySelector(".counts"), PHASES.filter((one) => counts.has(one)), (one) => one, (one) => el("span", { class: `phase ${one}` }),
+    (child, one) => say(child, `${counts.get(one)} ${one}`));
+  say(row.querySelector(".command"), visible(jobs[0].command ?? ""));
+}
+
+function makeScheduleRow({ key, schedule }) {
+  return el("li", { "data-schedule": schedule }, el("div", { class: "head" }, makeOpener(key), el("span", { class: "runs quiet" }),
+    el("span", { class: "counts" }), el("span", { class: "command" }), el("span", { class: "push when quiet" })), el("div", { class: "why" }));
+}
+
+function updateScheduleRow(row, item) {
+  // An on-failure job that succeeded must not pass for a run that did.
+  const runs = item.jobs.filter((job) => job.schedule);
+  const hooks = item.jobs.length - runs.length;
+  const jobs = runs.length ? runs : item.jobs;
+  updateGroupRow(row, { key: item.key, jobs }, item.schedule);
+  const count = new Set(runs.map((job) => specOf(job.job))).size;
+  say(row.querySelector(".runs"), [count ? `schedule, ${plural(count, "run")}` : "", hooks ? plural(hooks, "on-failure job") : ""].filter(Boolean).join(", "));
+  const [latest] = jobs; // unfinished jobs sort first, then the one that ended last
+  say(row.querySelector(".when"), isFinal(latest) ? `last ended ${ago(latest.changed_ms)}` : timesOf(latest));
+  say(row.querySelector(".why"), whyOf(latest) ? visible(`${latest.job}: ${whyOf(latest)}`) : "");
+}
+
+function makeArrayRow({ key, spec }) {
+  const name = makeOpener(key);
   const cancel = el("button", { class: "small cancel", "aria-label": `Cancel all of ${spec}`, "data-sure": "Yes, cancel all" }, "Cancel");
   onPress(cancel, () => act(`cancel ${spec}`, "POST", `jobs/${spec}/cancel`));
   return el("li", { "data-array": spec }, el("div", { class: "head" }, name, el("span", { class: "counts" }), el("span", { class: "command" }),
     el("span", { class: "push" }, el("span", { class: "when quiet" }), cancel)), el("div", { class: "why" }));
 }
 
-function updateArrayRow(row, { spec, jobs }) {
+function updateArrayRow(row, item) {
+  const { spec, jobs } = item;
   const at = (selector) => row.querySelector(selector);
-  const name = at(".name");
-  name.setAttribute("aria-expanded", opened.has(spec));
-  say(name, `${opened.has(spec) ? "▾" : "▸"} ${spec} [${jobs.length}]`);
-  const counts = new Map();
-  for (const job of jobs) counts.set(job.phase, (counts.get(job.phase) ?? 0) + 1);
-  showRows(at(".counts"), PHASES.filter((one) => counts.has(one)), (one) => one, (one) => el("span", { class: `phase ${one}` }), (child, one) => say(child, `${counts.get(one)} ${one}`));
-  say(at(".command"), visible(jobs[0].command ?? ""));
+  updateGroupRow(row, item, `${spec} [${jobs.length}]`);
   const starts = jobs.map((job) => job.started_ms).filter(Boolean);
   const is_over = jobs.every(isFinal);
   const end = is_over ? Math.max(...jobs.map((job) => job.changed_ms)) : Date.now();
@@ -107,6 +155,7 @@ function updateArrayRow(row, { spec, jobs }) {
 }
 
 function makeRow(item) {
+  if (item.schedule) return makeScheduleRow(item);
   if (item.spec) return makeArrayRow(item);
   const { job } = item;
   const name = el("button", { class: "name" }, job.job);
@@ -120,11 +169,12 @@ function makeRow(item) {
 }
 
 function updateRow(row, item) {
+  row.dataset.depth = item.depth;
+  if (item.schedule) return updateScheduleRow(row, item);
   if (item.spec) return updateArrayRow(row, item);
   const { job } = item;
   const at = (selector) => row.querySelector(selector);
   row.dataset.phase = job.phase;
-  row.classList.toggle("inside", item.inside === true);
   const shown = at(".phase");
   const cut = isCutOff(job);
   shown.className = `phase ${cut ? "lost" : job.phase}`;
@@ -139,17 +189,11 @@ function updateRow(row, item) {
 }
 
 function showPhases(counts, total) {
-  const chips = [{ key: "", count: total }, ...PHASES.filter((name) => counts.get(name) || name === phase).map((key) => ({ key, count: counts.get(key) ?? 0 }))];
-  showRows(byId("phases"), chips, ({ key }) => key, ({ key }) => {
-    const chip = el("button", { type: "button" });
-    chip.addEventListener("click", () => {
-      phase = key;
-      showJobs();
-    });
-    return chip;
-  }, (chip, { key, count }) => {
-    say(chip, `${key || "all"} ${count}`);
-    chip.setAttribute("aria-pressed", key === phase);
+  const shown = PHASES.filter((name) => counts.get(name) || name === phase);
+  const chips = [{ key: "", label: `all ${total}` }, ...shown.map((key) => ({ key, label: `${key} ${counts.get(key) ?? 0}` }))];
+  showChips(byId("phases"), chips, phase, (key) => {
+    phase = key;
+    showJobs();
   });
 }
 

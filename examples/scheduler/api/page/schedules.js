@@ -1,47 +1,167 @@
-// Schedules, and when they are due.
+// Schedules: how their last runs ended, what keeps them from running, and the buttons to pause, resume and run them.
+// The event stream only says that something changed; the page then fetches the list.
 
-import { byId, el, say, showRows, since, visible } from "./dom.js";
-import { call } from "./calls.js";
-import { filterBy } from "./jobs.js";
+import { ago, byId, el, onPress, plural, say, showChips, showRows, span, visible } from "./dom.js";
+import { call, tell } from "./calls.js";
+import { state } from "./state.js";
+import { showRunsOf } from "./jobs.js";
+import { historyOf, showHistory, showMarks, timeIn } from "./schedule_history.js";
 
-const EVERY_MS = 15000;
-let polledAt = 0;
+const ROWS_FOLDED = 5;
+const FETCH_MS_MIN = 1000;
+const FETCH_MS_MAX = 15000; // a due time can pass without any event
 
-const time = (ms, zone) => new Date(ms).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "short", timeZone: zone });
+let schedules = [];
+let fetched = { atMs: 0, changes: -1 };
+let fetching = false;
+let kind = "";
+let showsAll = false;
 
-/** A zone that this browser does not know is shown in the reader's own. */
-function timeIn(ms, zone) {
+/** The state in a word or two. A blocker concerns the next run, so it comes before the result of the last one. */
+function statusOf(one, history) {
+  if (one.paused) return { kind: "paused", look: "paused", label: "paused" };
+  if (one.blocker) return { kind: "trouble", look: "trouble", label: "cannot start" };
+  // By when they ended: a long run says more than the times that were skipped while it ran.
+  const endOf = ({ run, atMs }) => run?.ended_ms ?? atMs;
+  const [last] = history.filter(({ result }) => !["pending", "running", "paused"].includes(result)).sort((a, b) => endOf(b) - endOf(a));
+  if (last?.result === "failed" || last?.result === "not_started") return { kind: "trouble", look: last.look, label: `last run ${last.label}`, last };
+  const unfinished = history.find(({ result }) => result === "running") ?? history.find(({ result }) => result === "pending");
+  if (unfinished) return { kind: "ok", look: unfinished.look, label: unfinished.label };
+  return last ? { kind: "ok", look: last.look, label: `last run ${last.label}` } : { kind: "ok", look: "idle", label: "no runs yet" };
+}
+
+async function refresh() {
+  const age = Date.now() - fetched.atMs;
+  if (fetching || document.hidden || age < (fetched.changes === state.scheduleChanges ? FETCH_MS_MAX : FETCH_MS_MIN)) return;
+  fetching = true;
+  fetched = { atMs: Date.now(), changes: state.scheduleChanges };
   try {
-    return `${time(ms, zone)} ${zone}`;
-  } catch {
-    return time(ms);
+    schedules = (await call("GET", "schedules")).schedules.map((one) => {
+      const history = historyOf(one);
+      return { ...one, history, status: statusOf(one, history) };
+    });
+    say(byId("schedules-stale"), "");
+  } catch (problem) {
+    fetched.changes = -1;
+    say(byId("schedules-stale"), `The schedules may be out of date: ${problem.message}`);
   }
+  fetching = false;
+  draw();
+}
+
+function outcomeOf(verb, name, { changed, job, waits_for }) {
+  if (verb === "run") return waits_for ? `submitted ${job}; it starts when ${waits_for} has ended` : `submitted ${job}`;
+  if (verb === "pause") return changed ? `paused ${name}` : `${name} was already paused`;
+  return changed ? `resumed ${name}` : `${name} was not paused`;
+}
+
+/** A refusal stays in the row until the next press there. */
+async function change(row, name, verb) {
+  const refusal = row.querySelector(".refusal");
+  say(refusal, "");
+  try {
+    tell(outcomeOf(verb, name, await call("POST", `schedules/${name}/${verb}`)));
+  } catch (problem) {
+    say(refusal, visible(`${verb === "run" ? "Run now" : verb === "pause" ? "Pause" : "Resume"}: ${problem.message}`));
+  }
+  fetched.atMs = 0;
+  refresh();
 }
 
 function makeRow({ schedule }) {
-  const name = el("button", { class: "name", title: `Show the runs of ${schedule}` }, schedule);
-  name.addEventListener("click", () => filterBy(`${schedule}-`));
-  return el("li", {}, el("div", { class: "head" }, name, el("span", { class: "quiet cron" }), el("span", { class: "command" })), el("div", { class: "why" }),
-    el("details", { class: "quiet" }, el("summary", {}, "Next runs and policies"), el("div", { class: "times" })));
+  const name = el("button", { class: "name", title: `Show the jobs of ${schedule}` }, schedule);
+  name.addEventListener("click", () => showRunsOf(schedule));
+  const button = (verb, label, more = {}) => {
+    const made = el("button", { class: `small ${verb}`, title: `${label}: ${schedule}`, ...more }, label);
+    onPress(made, () => change(row, schedule, verb));
+    return made;
+  };
+  const buttons = [button("run", "Run now", { "data-sure": "Yes, run it now" }), button("pause", "Pause"), button("resume", "Resume")];
+  const details = el("details", { class: "quiet" }, el("summary", {}, el("span", { class: "link" }, "History"), el("span", { class: "outlook" })),
+    el("div", { class: "history" }), el("div", { class: "times" }));
+  details.addEventListener("toggle", draw);
+  const row = el("li", {},
+    el("div", { class: "head" }, name, el("span", { class: "phase status" }), el("span", { class: "command" }), el("span", { class: "marks" }),
+      el("span", { class: "push" }, ...buttons)),
+    el("div", { class: "problem" }), el("div", { class: "wrong refusal", role: "alert" }), details);
+  return row;
 }
 
-export async function showSchedules() {
-  if (Date.now() - polledAt < EVERY_MS) return;
-  polledAt = Date.now();
-  let all = [];
-  try {
-    ({ schedules: all } = await call("GET", "schedules"));
-  } catch {
-    return;
-  }
-  byId("schedules-part").hidden = all.length === 0;
-  showRows(byId("schedules"), all, ({ schedule }) => schedule, makeRow, (row, one) => {
-    say(row.querySelector(".cron"), one.cron);
-    say(row.querySelector(".command"), visible(one.command));
-    const lines = [...one.next.map((ms) => timeIn(ms, one.time_zone)), `overlap: ${one.overlap}`, `catch-up: ${one.catch_up}`];
-    row.querySelector(".times").replaceChildren(...lines.map((line) => el("div", {}, line)));
-    const note = one.notes?.at(-1);
-    say(row.querySelector(".why"), [one.paused ? "paused" : one.next.length ? `next ${timeIn(one.next[0], one.time_zone)}` : "never due",
-      one.last_run ? `last ${one.last_run}` : "", note ? `${since(note.at_ms)} ago ${note.what}` : ""].filter(Boolean).join(" · "));
+function outlookOf(one) {
+  const next = one.next.length ? `next run in ${span(one.next[0] - Date.now())}` : one.paused ? "no runs until it is resumed" : "";
+  const success = one.last_success_ms ? `last success ${ago(one.last_success_ms)}` : one.history.length ? "no success yet" : "";
+  const overdue = one.overdue ? `${plural(one.overdue, "run")} overdue` : "";
+  return [`${one.cron} (${one.time_zone})`, next, overdue, success].filter(Boolean).join(" · ");
+}
+
+const OVERLAP = { skip: "no run starts while another is unfinished", queue: "a run waits for the one before", kill: "a new run cancels the one before" };
+const CATCH_UP = { none: "missed runs are skipped", last: "one run replaces all missed runs", all: "missed runs are made up" };
+
+function showDetails(details, one) {
+  showHistory(details.querySelector(".history"), one.history, one.time_zone);
+  const times = one.due.map((ms) => timeIn(ms, one.time_zone));
+  const lines = [`overlap: ${one.overlap} (${OVERLAP[one.overlap]})`, `catch-up: ${one.catch_up} (${CATCH_UP[one.catch_up]})`,
+    ...(times.length ? [one.blocker ? "Due, if it can run by then:" : "Next runs:", ...times] : [])];
+  showRows(details.querySelector(".times"), lines.map((line, key) => ({ line, key: `${key}` })), ({ key }) => key, () => el("div"),
+    (child, { line }) => say(child, visible(line)));
+}
+
+function updateRow(row, one) {
+  const at = (selector) => row.querySelector(selector);
+  const { status } = one;
+  at(".status").className = `phase status ${status.look}`;
+  say(at(".status"), status.label);
+  at(".command").title = visible(one.command);
+  say(at(".command"), visible(one.command));
+  showMarks(at(".marks"), one.history, one.time_zone);
+  say(at(".problem"), visible(status.kind === "trouble" ? one.why ?? status.last.reason : ""));
+  say(at(".outlook"), visible(outlookOf(one)));
+  at(".pause").hidden = one.paused === true;
+  at(".resume").hidden = !one.paused;
+  if (at("details").open) showDetails(at("details"), one);
+}
+
+/** Those that need attention come first. Rows keep their places under the pointer, so that no press hits another schedule. */
+function sortRows(found, list) {
+  const isInUse = list.matches(":hover") || list.querySelector(":focus-visible") !== null;
+  const places = new Map(isInUse ? [...list.children].map((row, place) => [row.dataset.key, place]) : []);
+  const rank = (one) => places.get(one.schedule) ?? places.size + ["trouble", "paused", "ok"].indexOf(one.status.kind);
+  return found.sort((a, b) => rank(a) - rank(b));
+}
+
+function showKinds() {
+  const labels = { "": "all", trouble: "need attention", paused: "paused" };
+  const chips = Object.entries(labels).map(([key, label]) => {
+    const count = schedules.filter((one) => !key || one.status.kind === key).length;
+    return { key, count, label: `${label} ${count}` };
+  });
+  showChips(byId("schedule-kinds"), chips.filter(({ key, count }) => count || key === kind), kind, (key) => {
+    kind = key;
+    draw();
+  });
+}
+
+function draw() {
+  byId("schedules-part").hidden = schedules.length === 0;
+  showKinds();
+  const words = byId("schedule-filter").value.toLowerCase().split(/\s+/).filter(Boolean);
+  const matches = (one) => words.every((word) => `${one.schedule} ${one.command}`.toLowerCase().includes(word));
+  const found = sortRows(schedules.filter((one) => (!kind || one.status.kind === kind) && matches(one)), byId("schedules"));
+  showRows(byId("schedules"), showsAll ? found : found.slice(0, ROWS_FOLDED), ({ schedule }) => schedule, makeRow, updateRow);
+  byId("schedules-none").hidden = found.length > 0;
+  byId("schedules-all").hidden = found.length <= ROWS_FOLDED;
+  say(byId("schedules-all"), showsAll ? `Show only the first ${ROWS_FOLDED}` : `Show all ${found.length}`);
+}
+
+export function showSchedules() {
+  refresh();
+  draw();
+}
+
+export function startSchedules() {
+  byId("schedule-filter").addEventListener("input", draw);
+  byId("schedules-all").addEventListener("click", () => {
+    showsAll = !showsAll;
+    draw();
   });
 }

@@ -3,7 +3,8 @@
 const SILENCE_MS = 16000; // the server tells its age every 5 s
 const AGAIN_MS = 2000;
 
-export const state = { jobs: new Map(), agents: new Map(), freeze: null, filled: false, connected: false, ageMs: null };
+export const state = { jobs: new Map(), agents: new Map(), freeze: null, scheduler: null, filled: false, connected: false, ageMs: null,
+  scheduleChanges: 0 }; // counts the events after which GET /v1/schedules has a different response
 
 let source = null;
 let staging = null; // a picture of the whole that is not complete
@@ -25,6 +26,8 @@ function take(change) {
   merge(to.jobs, change.jobs);
   merge(to.agents, change.agents);
   if ("freeze" in change) to.freeze = change.freeze;
+  if ("scheduler" in change) to.scheduler = change.scheduler;
+  if (change.schedules || change.scheduler || Object.values(change.jobs ?? {}).some((job) => job?.schedule)) ++state.scheduleChanges;
 }
 
 function on(name, work) {
@@ -42,7 +45,7 @@ function connect() {
   staging = null;
   heardAt = Date.now();
   source = new EventSource(lastId ? `v1/events?last_event_id=${encodeURIComponent(lastId)}` : "v1/events");
-  on("begin", () => (staging = { jobs: new Map(), agents: new Map(), freeze: null }));
+  on("begin", () => (staging = { jobs: new Map(), agents: new Map(), freeze: null, scheduler: null }));
   on("change", take);
   on("ready", () => {
     if (staging) Object.assign(state, staging, { filled: true });

@@ -3,13 +3,14 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "conclave/scheduler_core/schedule_runs.hpp"
+
 namespace conclave::scheduler::api {
 namespace {
 
 using Json = nlohmann::json;
 
 constexpr std::size_t command_bytes_max = 200;  // of what lists show
-constexpr std::size_t next_times_shown = 5;
 
 std::string text_of(const Json& json) { return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n"; }
 
@@ -39,6 +40,8 @@ Json job_object(const std::string& name, const Job& job, const Spec* spec) {
   json["priority"] = spec->priority;
   json["command"] = short_command(*spec);
   if (!spec->after.empty()) json["after"] = spec->after;
+  if (const auto schedule = schedule_of(*spec); !schedule.empty()) json["schedule"] = schedule;
+  if (const auto schedule = schedule_of_hook(*spec); !schedule.empty()) json["on_failure_of"] = schedule;
   return json;
 }
 
@@ -76,6 +79,18 @@ bool is_wanted(const ListQuery& query, const std::string& name, const Job& job) 
 }
 
 Json freeze_of(const Picture& picture) { return picture.freeze ? parsed(to_json(*picture.freeze)) : Json(nullptr); }
+
+Json leader_object(const Picture& picture) {
+  const Candidate* const leader = picture.leader();
+  if (leader == nullptr) return {{"running", false}, {"leader", nullptr}, {"standby", 0}};
+  return {{"running", true}, {"leader", leader->owner}, {"standby", picture.schedulers.size() - 1}};
+}
+
+Json schedule_object(const ScheduleSummary& summary) {
+  Json json = parsed(to_json(summary));
+  json["command"] = short_command(summary.record.job);
+  return json;
+}
 
 }  // namespace
 
@@ -119,6 +134,8 @@ std::string agents_json(const Picture& picture, Revision revision) {
   return text_of({{"revision", revision.value()}, {"agents", std::move(all)}, {"freeze", freeze_of(picture)}});
 }
 
+std::string leader_json(const Picture& picture) { return text_of(leader_object(picture)); }
+
 std::string status_json(const Picture& picture, Revision revision) {
   std::map<std::string, std::uint64_t> phases, states;
   for (const auto& [name, job] : picture.jobs) ++phases[std::string(name_of(job.record.phase))];
@@ -126,6 +143,7 @@ std::string status_json(const Picture& picture, Revision revision) {
   return text_of({{"revision", revision.value()},
                   {"jobs", phases},
                   {"agents", states},
+                  {"scheduler", leader_object(picture)},
                   {"frozen", picture.freeze.has_value()},
                   {"freeze", freeze_of(picture)}});
 }
@@ -143,16 +161,17 @@ std::string queue_json(const Picture& picture, Revision revision, std::size_t li
   return text_of({{"revision", revision.value()}, {"total", waiting.rows().size()}, {"jobs", jobs}, {"queue", std::move(rows)}});
 }
 
+std::string schedule_json(const ScheduleSummary& summary) { return text_of(schedule_object(summary)); }
+
+std::string run_started_json(const std::string& job, const std::string& waits_for) {
+  Json json{{"job", job}};
+  if (!waits_for.empty()) json["waits_for"] = waits_for;
+  return text_of(json);
+}
+
 std::string schedules_json(const Picture& picture, Revision revision, const ZoneOf& zones, std::int64_t now_ms) {
   Json all = Json::array();
-  for (const auto& [name, row] : picture.schedules) {
-    Json one = parsed(to_json(row.record));
-    one["schedule"] = name;
-    one["command"] = short_command(row.record.job);
-    const auto zone = zones && !row.record.paused ? zones(row.record.time_zone) : std::nullopt;
-    one["next"] = zone ? next_times(row.record, *zone, now_ms, next_times_shown) : std::vector<std::int64_t>();
-    all.push_back(std::move(one));
-  }
+  for (const auto& [name, row] : picture.schedules) all.push_back(schedule_object(summarize(picture, name, zones, now_ms)));
   return text_of({{"revision", revision.value()}, {"schedules", std::move(all)}});
 }
 

@@ -39,15 +39,6 @@ void Service::Parts::queue(const AskPtr& ask) {
   });
 }
 
-void Service::Parts::schedules(const AskPtr& ask) {
-  if (const auto trouble = check_parameters(ask->head(), {})) return refuse(ask, *trouble);
-  synced(ask, [ask](Parts& self) {
-    const Live& live = self.watcher->live();
-    const std::int64_t now = self.base.hub->store().wall_millis();
-    self.reply(ask, {.status = 200, .body = schedules_json(live.picture(), live.revision(), self.options.zones, now)});
-  });
-}
-
 void Service::Parts::show(const AskPtr& ask) {
   if (const auto trouble = check_parameters(ask->head(), {})) return refuse(ask, *trouble);
   if (!is_named(ask, "job")) return;

@@ -17,6 +17,12 @@ constexpr std::size_t touched_max = 5000;
 
 std::string revision_json(Revision revision) { return "{\"revision\":" + std::to_string(revision.value()) + "}"; }
 
+std::string names_json(const std::set<std::string>& names) {
+  std::string text;
+  for (const std::string& name : names) text.append(text.empty() ? "" : ",").append(http::json_quote(name));
+  return "[" + text + "]";
+}
+
 /// The members of an object, one after the other.
 class Members {
  public:
@@ -68,7 +74,9 @@ const Feed::Entry* Feed::after(Revision revision) const {
 struct Live::Touched {
   std::set<std::string> jobs;
   std::set<std::string> agents;
+  std::set<std::string> schedules;
   bool freeze = false;
+  bool scheduler = false;
 };
 
 Live::Live(Keys keys, Feed::Limits limits) : keys_(std::move(keys)), feed_(limits) {}
@@ -88,7 +96,9 @@ void Live::take(const RowChange& change, Touched& touched) {
                       [&](const DrainKey& key) { touched.agents.insert(key.agent); },
                       [&](const GoneKey& key) { touched.agents.insert(key.agent); },
                       [&](const RefusedKey& key) { touched.agents.insert(key.agent); },
-                      [&](const ScheduleKey&) {},  // told by GET /v1/schedules
+                      [&](const ScheduleKey& key) { touched.schedules.insert(key.schedule); },
+                      [&](const HistoryKey& key) { touched.schedules.insert(key.schedule); },
+                      [&](const LeaderKey&) { touched.scheduler = true; },
                       [&](const FreezeKey&) { touched.freeze = true; }, [&](const OtherKey&) {}},
              keys_.parse(change.key));
   picture_.apply(keys_, change.key, change.row);
@@ -101,7 +111,8 @@ void Live::apply(Revision revision, std::span<const RowChange> changes) {
   is_filled_ = true;
   if (!is_first && revision <= revision_) return;
   revision_ = revision;
-  const bool is_seen = !touched.jobs.empty() || !touched.agents.empty() || touched.freeze;
+  const bool is_seen =
+      !touched.jobs.empty() || !touched.agents.empty() || !touched.schedules.empty() || touched.freeze || touched.scheduler;
   if (is_first || touched.jobs.size() + touched.agents.size() > touched_max)
     feed_.begin(revision);
   else if (is_seen)
@@ -125,6 +136,8 @@ std::string Live::text_of(const Touched& touched) const {
   if (!touched.jobs.empty()) all.add("jobs", jobs.object());
   if (!touched.agents.empty()) all.add("agents", agents.object());
   if (touched.freeze) all.add("freeze", picture_.freeze ? to_json(*picture_.freeze) : "null");
+  if (touched.scheduler) all.add("scheduler", leader_json(picture_));
+  if (!touched.schedules.empty()) all.add("schedules", names_json(touched.schedules));
   return http::render_event({std::to_string(revision_.value()), "change", all.object()});
 }
 
@@ -146,6 +159,7 @@ Live::Piece Live::piece_from(const std::string& job) const {
     for (const auto& [name, agent] : agents_of(picture_)) agents.add(name, agent_json(picture_, name, agent.jobs));
     all.add("agents", agents.object());
     all.add("freeze", picture_.freeze ? to_json(*picture_.freeze) : "null");
+    all.add("scheduler", leader_json(picture_));
   }
   piece.text = http::render_event({{}, "change", all.object()});
   return piece;

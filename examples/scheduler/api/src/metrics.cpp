@@ -1,5 +1,6 @@
 #include <chrono>
 
+#include "conclave/scheduler_http/schedule_metrics.hpp"
 #include "parts.hpp"
 
 namespace conclave::scheduler::api {
@@ -81,6 +82,7 @@ void Service::Parts::metrics(const AskPtr& ask) {
     page.gauge("conclave_scheduler_api_view_age_seconds", "Maximum age of the cached state", in_seconds(*age));
     show_jobs(page, watcher->live().picture());
     show_agents(page, watcher->live().picture());
+    if (*age < ready_age_max) add_schedule_metrics(page, options.name, watcher->live().picture(), options.zones, now_ms());
   }
   page.gauge("conclave_scheduler_api_streams", "Open event streams", number(streams->size()));
   page.gauge("conclave_scheduler_api_feed_bytes", "Size of the event history for clients that reconnect",

@@ -54,10 +54,16 @@ struct Service::Parts : std::enable_shared_from_this<Service::Parts> {
   void agents(const AskPtr& ask);
   void status(const AskPtr& ask);
   void queue(const AskPtr& ask);
-  void schedules(const AskPtr& ask);
   void drain(const AskPtr& ask, const std::string& body);
   void undrain(const AskPtr& ask, const std::string& body);
   void unfreeze(const AskPtr& ask, const std::string& body);
+  // schedule_calls.cpp
+  void schedules(const AskPtr& ask);
+  void show_schedule(const AskPtr& ask);
+  void pause_schedule(const AskPtr& ask, const std::string& body);
+  void resume_schedule(const AskPtr& ask, const std::string& body);
+  void run_schedule(const AskPtr& ask, const std::string& body);
+  void change_schedule(const AskPtr& ask, const std::string& body, ScheduleRequest request);
   // watching.cpp
   void events(const AskPtr& ask);
   void logs(const AskPtr& ask);
@@ -88,6 +94,7 @@ struct Service::Parts : std::enable_shared_from_this<Service::Parts> {
                     });
   }
   [[nodiscard]] Board board() const { return {base.hub, keys}; }
+  [[nodiscard]] std::int64_t now_ms() const { return base.hub->store().wall_millis(); }
 
   void reply(const AskPtr& ask, http::Reply reply);
   void refuse(const AskPtr& ask, const Trouble& trouble, http::Fields fields = {});

@@ -71,6 +71,10 @@ void Service::Parts::add_routes(http::Router& router) {
   guarded("GET", "/v1/status", &Parts::status);
   guarded("GET", "/v1/queue", &Parts::queue);
   guarded("GET", "/v1/schedules", &Parts::schedules);
+  guarded("GET", "/v1/schedules/{schedule}", &Parts::show_schedule);
+  changing("POST", "/v1/schedules/{schedule}/pause", &Parts::pause_schedule);
+  changing("POST", "/v1/schedules/{schedule}/resume", &Parts::resume_schedule);
+  changing("POST", "/v1/schedules/{schedule}/run", &Parts::run_schedule);
   guarded("GET", "/v1/events", &Parts::events);
   route(router, "GET", "/livez", Door::open, &Parts::live);
   route(router, "GET", "/readyz", Door::open, &Parts::ready);

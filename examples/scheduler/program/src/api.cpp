@@ -71,7 +71,7 @@ int run_api(const GlobalFlags& global, const ApiFlags& flags) {
   asio::signal_set signals(io, SIGTERM, SIGINT);
   auto session = Session::open(global, "scheduler api", Session::Kind::daemon);
   if (!session) return report(session.error());
-  api::Service service(io, session->client(), session->keys(), {flags.doors, global.connection.timeout, zone_of});
+  api::Service service(io, session->client(), session->keys(), {flags.doors, global.connection.timeout, zone_of, global.scheduler});
   http::Router router;
   service.add_routes(router);
   auto server = http::Server::open(

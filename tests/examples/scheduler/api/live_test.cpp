@@ -90,9 +90,23 @@ TEST_CASE("each revision that anybody would see is one event, whose id it is") {
   CHECK(event.data["jobs"]["a"]["command"] == "true");
   CHECK(event.data["jobs"]["a"]["created"] == 11);
   CHECK_FALSE(event.data.contains("agents"));
-  world.put(keys.directory() + "leader/7", "x");
+  world.put(keys.idempotency("once"), "x");
   CHECK(world.live.feed().after(Revision(11)) == nullptr);
   CHECK(world.live.feed().reaches_back_to(Revision(12)));
+}
+
+TEST_CASE("events name the leading scheduler and the schedules that changed") {
+  World world;
+  world.put(keys.election() + "9", R"({"owner": "first:1"})");
+  world.put(keys.election() + "3", R"({"owner": "second:2"})");
+  CHECK(world.last().data["scheduler"] == json{{"running", true}, {"leader", "first:1"}, {"standby", 1}});
+  world.erase(keys.election() + "9");
+  CHECK(event_of(world.live.piece_from("").text).data["scheduler"]["leader"] == "second:2");
+  world.erase(keys.election() + "3");
+  CHECK(world.last().data["scheduler"] == json{{"running", false}, {"leader", nullptr}, {"standby", 0}});
+  world.put(keys.history("backup"), "{}");
+  CHECK(world.last().data["schedules"] == json::array({"backup"}));
+  CHECK_FALSE(world.last().data.contains("scheduler"));
 }
 
 TEST_CASE("what is gone is told as null") {

@@ -31,6 +31,9 @@ class Park(Group):
         wait_for("the interface is ready", lambda: self.answers("/readyz"))
         wait_for("the agents are ready", lambda: len([a for a in self.agents().values() if a["state"] == "ready"]) == self.agents_wanted)
 
+    def await_leader(self):
+        wait_for("a scheduler leads", lambda: self.get("/v1/status")["scheduler"]["running"])
+
     def close(self, failed=False):
         try:
             super().close(failed)

@@ -11,6 +11,7 @@
 #include "conclave/scheduler_core/planner.hpp"
 #include "conclave/scheduler_core/queue.hpp"
 #include "conclave/scheduler_core/records.hpp"
+#include "conclave/scheduler_core/schedule_summary.hpp"
 
 /// Answers, as JSON texts.
 namespace conclave::scheduler::api {
@@ -22,11 +23,17 @@ namespace conclave::scheduler::api {
 
 [[nodiscard]] std::string list_json(const Picture& picture, Revision revision, const ListQuery& query);
 [[nodiscard]] std::string agents_json(const Picture& picture, Revision revision);
-/// How many jobs are in which phase, agents in which state, and whether work is frozen.
+/// {"running": BOOL, "leader": OWNER or null, "standby": N}
+[[nodiscard]] std::string leader_json(const Picture& picture);
+/// How many jobs are in which phase, agents in which state, which scheduler leads, and whether work is frozen.
 [[nodiscard]] std::string status_json(const Picture& picture, Revision revision);
 /// What waits, a row for each spec, in the order in which it will be served, and why.
 [[nodiscard]] std::string queue_json(const Picture& picture, Revision revision, std::size_t limit);
-/// All schedules with their next times; `zones` finds those of this machine.
+/// The summary, with the command as one line.
+[[nodiscard]] std::string schedule_json(const ScheduleSummary& summary);
+/// {"job": JOB, "waits_for": JOB}, the second only if it is not empty.
+[[nodiscard]] std::string run_started_json(const std::string& job, const std::string& waits_for);
+/// All schedules with their last runs and next times; `zones` finds those of this machine.
 [[nodiscard]] std::string schedules_json(const Picture& picture, Revision revision, const ZoneOf& zones, std::int64_t now_ms);
 using Runs = std::map<std::string, std::map<std::uint64_t, RunRecord>>;
 /// `waiting` tells why a job does not go on.

@@ -60,7 +60,8 @@ struct RowChange {
 /// What is known of a scheduler now, kept up by the changes of its keys, and what changed as events of a text/event-stream:
 ///
 ///     begin   {"revision": R}                                     forget everything
-///     change  {"revision": R, "jobs": {JOB: {...} or null}, "agents": {AGENT: {...} or null}, "freeze": {...} or null}
+///     change  {"revision": R, "jobs": {JOB: {...} or null}, "agents": {AGENT: {...} or null}, "freeze": {...} or null,
+///              "scheduler": {...}, "schedules": [names of those that changed]}
 ///     ready   {"revision": R}                                     everything was told
 ///
 /// Changes of a picture of the whole have no id, so that who loses the connection in the middle of it does not go on from there;

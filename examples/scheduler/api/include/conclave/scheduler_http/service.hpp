@@ -20,6 +20,7 @@ struct ServiceOptions {
   Doors doors;
   std::chrono::milliseconds store_timeout{10'000};
   ZoneOf zones{};  ///< to tell when schedules are due
+  std::string name{};  ///< the scheduler's --name, a label of the schedules' metrics
 };
 
 /// The scheduler's HTTP interface and page over a client. One cached view of the scheduler's keys serves all lists and all
