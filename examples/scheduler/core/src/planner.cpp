@@ -241,6 +241,7 @@ void Planner::extend(const Picture& picture) {
 }
 
 void Planner::forget(const Picture& picture, Instant now, std::int64_t wall_ms) {
+  if (picture.jobs.size() <= std::min(settings_.history_max, settings_.schedule_runs_kept)) return;
   if (picture.jobs.size() > forget_each_round_jobs_max && now < forget_at_) return wake(forget_at_);
   const Retention retention{settings_.history_max, settings_.recent_max, settings_.schedule_runs_kept};
   for (std::string& spec : expired_specs(picture, retention, wall_ms)) {

@@ -14,6 +14,15 @@ namespace {
 constexpr milliseconds clock_poll_interval(10'000);
 constexpr milliseconds change_retry_delay(1000);
 
+milliseconds time_until(std::int64_t at_ms, std::int64_t wall_ms) {
+  return std::min(milliseconds(at_ms - wall_ms), clock_poll_interval);
+}
+
+bool are_all_recorded(const ScheduleRuns& runs, const ScheduleHistory& history) {
+  const auto is_recorded = [&](const StoredRun& run) { return run.changed <= history.recorded; };
+  return runs.unfinished.empty() && std::all_of(runs.finished.begin(), runs.finished.end(), is_recorded);
+}
+
 bool has_pending_hook(const Picture& picture, const std::string& schedule) {
   for (auto job = picture.jobs.lower_bound(schedule); job != picture.jobs.end() && job->first.starts_with(schedule); ++job) {
     const Spec* const spec = job->second.record.phase == Phase::pending ? picture.spec_of(job->first) : nullptr;
@@ -59,8 +68,14 @@ void Planner::keep_schedule(const Picture& picture, const std::string& name, Ins
   const ScheduleRow& row = picture.schedules.find(name)->second;
   Timetable& times = timetables_[name];
   if (times.changed != row.changed) times = {row.changed, zones_(row.record.time_zone), 0, 0};
-  ScheduleChange change = unchanged_schedule(picture, name);
   const ScheduleRuns runs = runs_of(picture, name);
+  const bool is_between_times = wall_ms >= times.seen_ms && wall_ms < times.next_ms;
+  if (is_between_times && row.record.waiting.empty() && are_all_recorded(runs, picture.history_of(name))) {
+    stranded_.erase(name);
+    wake(now + time_until(times.next_ms, wall_ms));
+    return;
+  }
+  ScheduleChange change = unchanged_schedule(picture, name);
   for (const ScheduleRun& run : record_finished(change.history, picture, runs))
     if (run.result == RunResult::not_started)
       change.log.push_back("schedule " + name + ": " + run.job + " did not start: " + run.reason);
@@ -91,7 +106,7 @@ void Planner::pass_time(ScheduleChange& change, const Obstacle& obstacle, Instan
     times.seen_ms = wall_ms;
     times.next_ms = next.empty() ? std::numeric_limits<std::int64_t>::max() : next.front();
   }
-  wake(now + milliseconds(std::min<std::int64_t>(times.next_ms - wall_ms, clock_poll_interval.count())));
+  wake(now + time_until(times.next_ms, wall_ms));
 }
 
 /// A run that no agent can take is waited for as long as a vanished agent is, so that an agent's restart does not cost a run.
