@@ -133,6 +133,14 @@ def a_run_without_an_agent_fails(site):
     site.await_log("did not start: no agent could take it")
 
 
+def hooks_of_a_long_name_are_numbered(site):
+    name = "w" * 40
+    site.add(name, "--attempts", "1", "--on-failure", "true", "--", "false")
+    for hook in ("-failed-1", "-failed-1-2"):
+        site.run(name)
+        site.await_phase(name + hook, "succeeded")
+
+
 def main():
     with Cluster(sys.argv[1], 1) as cluster, Site(cluster) as site:
         no_scheduler_is_reported_everywhere(site)
@@ -141,6 +149,7 @@ def main():
         a_failed_run_outlasts_other_jobs(site)
         an_unknown_zone_is_reported(site)
         a_run_without_an_agent_fails(site)
+        hooks_of_a_long_name_are_numbered(site)
 
 
 if __name__ == "__main__":
