@@ -23,7 +23,7 @@ target_link_libraries(simulation_test PRIVATE conclave_simulation conclave_test_
 conclave_warnings(simulation_test)
 conclave_use_precompiled(simulation_test tests)
 # In two halves, so that two processors can share the longest test.
-add_test(NAME simulation COMMAND ${when_idle} $<TARGET_FILE:simulation_test> "~[later]" WORKING_DIRECTORY "${CMAKE_BINARY_DIR}")
+add_test(NAME simulation COMMAND ${when_idle} $<TARGET_FILE:simulation_test> "~[later]~[year]" WORKING_DIRECTORY "${CMAKE_BINARY_DIR}")
 add_test(NAME simulation_later COMMAND ${when_idle} $<TARGET_FILE:simulation_test> "[later]")
 set_tests_properties(simulation simulation_later PROPERTIES ${idle_properties} COST 100)
 set_property(TEST simulation simulation_later APPEND PROPERTY LABELS one_thread)  # ./dev tsan has nothing to find in them

@@ -2,23 +2,47 @@
 
 #include "founding/founding_world.hpp"
 #include "scenarios.hpp"
+#include "scheduler/schedule_ledger.hpp"
+#include "scheduler/schedule_world.hpp"
 #include "zones/zones_world.hpp"
 
 namespace conclave::sim {
 namespace {
 
+/// This world is costly, so only every third seed is run a second time to see that it repeats itself.
+std::optional<std::string> check_schedules(std::uint64_t seed, const RunOptions& options, ScheduleReport& report) {
+  const Scenario counted = [&](World& world, const RunOptions& given) { run_schedules(world, given, report); };
+  return seed % 3 == 0 ? check_seed(counted, seed, options) : run_once(counted, seed, options).violation;
+}
+
+/// Each rule of the schedules' judge has had something to judge.
+void check_schedules_were_changed(const ScheduleReport& report) {
+  CHECK(report.runs >= 500);
+  CHECK(report.runs_by_hand >= 50);
+  CHECK(report.replaced >= 50);
+  CHECK(report.replaced_while_paused >= 10);
+  CHECK(report.resumed >= 10);
+  CHECK(report.missed_for_overlap >= 1);
+  CHECK(report.missed_for_pause >= 10);
+  CHECK(report.missed_for_lateness >= 10);
+  CHECK(report.missed_for_zone >= 1);
+}
+
 void check_every_world(std::uint64_t first_seed, std::uint64_t last_seed) {
+  ScheduleReport schedules;
   for (const auto& scenario : scenarios()) {
     if (scenario.name == "zones") continue;  // its seeds take longer, so it has a case of its own
     for (std::uint64_t seed = first_seed; seed <= last_seed; ++seed) {
       INFO(scenario.name << " seed " << seed);
       RunOptions options;
       options.duration = seconds(10);
-      const auto failure = check_seed(scenario.run, seed, options);
+      const auto failure =
+          scenario.name == "schedules" ? check_schedules(seed, options, schedules) : check_seed(scenario.run, seed, options);
       INFO(failure.value_or(""));
       REQUIRE_FALSE(failure.has_value());
     }
   }
+  check_schedules_were_changed(schedules);
 }
 
 }  // namespace
@@ -44,6 +68,17 @@ TEST_CASE("the founding world really founds, loses directories, rejoins and rest
   CHECK(report.clients_refused >= 50);
   CHECK(report.timelines_refused >= 5);
   CHECK(report.self_repairs >= 20);
+}
+
+// It takes half a minute, so it runs only when it is named.
+TEST_CASE("in a simulated year each due time has a run or a true reason", "[.year]") {
+  ScheduleReport report;
+  const Scenario counted = [&](World& world, const RunOptions& options) { run_schedules(world, options, report); };
+  RunOptions options;
+  options.duration = seconds(1200);
+  REQUIRE(run_once(counted, 3, options).violation.value_or("") == "");
+  CHECK(report.days >= 364);
+  check_schedules_were_changed(report);
 }
 
 TEST_CASE("the zones world keeps its rules, and really removes, replaces, rejoins and raises the alarm") {

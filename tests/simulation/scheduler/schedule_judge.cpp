@@ -1,7 +1,6 @@
 #include "scheduler/schedule_judge.hpp"
 
 #include <algorithm>
-#include <chrono>
 
 #include "conclave/scheduler_core/records.hpp"
 #include "core/trace.hpp"
@@ -12,85 +11,106 @@ using namespace scheduler;
 
 namespace {
 
-constexpr std::int64_t minute_seconds = 60;
+/// Runs are named SCHEDULE-STAMP, and SCHEDULE-STAMP-N if they are started by hand. No schedule of this world has a dash.
+std::string schedule_of_run(const std::string& run) { return run.substr(0, run.find('-')); }
+bool is_run_by_hand(const std::string& run) { return std::ranges::count(run, '-') > 1; }
 
-bool is_wanted(const PlainSchedule& schedule, std::int64_t local) {
-  const std::chrono::sys_seconds time{std::chrono::seconds(local)};
-  const auto day = std::chrono::floor<std::chrono::days>(time);
-  const auto of_day = static_cast<int>((time - day).count());
-  const auto month = static_cast<unsigned>(std::chrono::year_month_day(day).month());
-  const auto has = [](const auto& all, auto one) { return std::find(all.begin(), all.end(), one) != all.end(); };
-  return of_day / 60 % 60 == schedule.minute && has(schedule.hours, of_day / 3600) &&
-         (schedule.months.empty() || has(schedule.months, month));
+std::int64_t due_time_of(const std::string& run, std::string_view stored) {
+  const auto spec = spec_from_json(stored);
+  require(spec && spec->env.contains("CONCLAVE_SCHEDULED"), [&] { return "run " + run + " does not say when it was due"; });
+  return std::stoll(spec->env.at("CONCLAVE_SCHEDULED")) * 1000;
 }
 
 }  // namespace
 
-const std::vector<PlainSchedule>& plain_schedules() {
-  static const auto zones = test_zones::zones();
-  static const std::vector<int> even{0, 2, 4, 6, 8, 10, 12, 14, 16, 18, 20, 22};
-  static const std::vector<PlainSchedule> all{{"berlin", "30 2 * * *", zones[0], {2}, 30},
-                                              {"york", "15 1,2 * * *", zones[1], {1, 2}, 15},
-                                              {"howe", "45 1 * * *", zones[2], {1}, 45},
-                                              {"lord", "15 2 * * *", zones[2], {2}, 15},
-                                              {"clock", "45 */2 * 3,10 *", zones[0], even, 45, {3, 10}, true},
-                                              {"lazy", "0 12 * * *", zones[1], {12}, 0, {}, false, false}};
-  return all;
+ScheduleLedger& ScheduleJudge::ledger(const std::string& schedule) {
+  return ledgers_.try_emplace(schedule, schedule, report_).first->second;
 }
 
-std::set<std::int64_t> plain_times(const PlainSchedule& schedule, std::int64_t from, std::int64_t until) {
-  std::set<std::int64_t> times;
-  std::int64_t latest = from + schedule.zone.offset_at(from);
-  for (std::int64_t now = from + minute_seconds; now <= until; now += minute_seconds) {
-    const std::int64_t shown = now + schedule.zone.offset_at(now);
-    if (schedule.by_the_clock && is_wanted(schedule, shown)) times.insert(now);
-    for (; latest < shown; latest += minute_seconds)
-      if (!schedule.by_the_clock && is_wanted(schedule, latest + minute_seconds)) times.insert(now);
-  }
-  return times;
+void ScheduleJudge::advance(const std::vector<test::WatchedBatch>& batches, std::int64_t latest_ms) {
+  for (; seen_ < batches.size(); ++seen_) take(batches[seen_], latest_ms);
 }
 
-ScheduleJudge::ScheduleJudge(scheduler::Keys keys, std::int64_t from, std::int64_t until) : keys_(std::move(keys)) {
-  for (const PlainSchedule& schedule : plain_schedules())
-    for (const std::int64_t time : plain_times(schedule, from, until)) {
-      const std::string run = run_of(schedule.name, ScheduleRecord{}, time * 1000).id;
-      times_[run] = {time, schedule.is_complete};
-      if (schedule.is_complete) waited_for_.emplace(time, run);
+void ScheduleJudge::take(const test::WatchedBatch& batch, std::int64_t latest_ms) {
+  std::map<std::string, ScheduleRevision> revisions;
+  for (const auto& event : batch.events) {
+    const AnyKey key = keys_.parse(event.key);
+    if (const auto* job = std::get_if<JobKey>(&key)) take_job(job->job, event);
+    if (std::holds_alternative<LeaderKey>(key) && event.deleted) candidates_.erase(event.key);
+    if (std::holds_alternative<LeaderKey>(key) && event.is_create()) {
+      candidates_[event.key] = batch.revision;
+      campaigns_[batch.revision] = event.row.value;
     }
-}
-
-void ScheduleJudge::advance(const std::vector<test::WatchedBatch>& batches, std::int64_t latest) {
-  for (; seen_ < batches.size(); ++seen_)
-    for (const auto& event : batches[seen_].events) {
-      const AnyKey key = keys_.parse(event.key);
-      if (const auto* spec = std::get_if<SpecKey>(&key); spec != nullptr && event.is_create()) submitted(spec->spec, latest);
-      const auto* const job = std::get_if<JobKey>(&key);
-      if (job == nullptr) continue;
-      const auto record = event.deleted ? std::nullopt : job_from_json(event.row.value);
-      if (record && !is_final(record->phase))
-        open_.insert(job->job);
+    if (const auto* spec = std::get_if<SpecKey>(&key); spec != nullptr && event.is_create()) {
+      ScheduleRevision& revision = revisions[schedule_of_run(spec->spec)];
+      if (is_run_by_hand(spec->spec))
+        ++revision.runs_by_hand;
       else
-        open_.erase(job->job);
+        revision.runs_ms.push_back(due_time_of(spec->spec, event.row.value));
     }
-}
-
-void ScheduleJudge::submitted(const std::string& run, std::int64_t latest) {
-  const auto time = times_.find(run);
-  require(time != times_.end(), [&] { return "run " + run + " is started, and its schedule has no such time"; });
-  require(started_.insert(run).second, [&] { return "run " + run + " is started twice"; });
-  require(time->second.first <= latest, [&] { return "run " + run + " is started before any clock shows its time"; });
-  const auto [begin, end] = waited_for_.equal_range(time->second.first);
-  for (auto one = begin; one != end; ++one)
-    if (one->second == run) {
-      waited_for_.erase(one);
-      return;
+    if (const auto* history = std::get_if<HistoryKey>(&key))
+      revisions[history->schedule].history = history_from_json(event.row.value);
+    if (const auto* schedule = std::get_if<ScheduleKey>(&key)) {
+      auto record = schedule_from_json(event.row.value);
+      require(record.has_value(), [&] { return event.key + " is deleted or cannot be read"; });
+      revisions[schedule->schedule].record = std::move(*record);
     }
+  }
+  check_no_overlap();
+  for (auto& [name, revision] : revisions) {
+    const auto job = open_.lower_bound(name + "-");
+    revision.has_open_run = job != open_.end() && schedule_of_run(job->first) == name;
+    revision.latest_ms = latest_ms;
+    check_unknown_zone(name, revision);
+    ledger(name).take(revision);
+  }
 }
 
-std::uint64_t ScheduleJudge::missing(std::int64_t now) const {
-  return static_cast<std::uint64_t>(std::distance(waited_for_.begin(), waited_for_.upper_bound(now)));
+void ScheduleJudge::take_job(const std::string& job, const test::WatchedEvent& event) {
+  const auto record = event.deleted ? std::nullopt : job_from_json(event.row.value);
+  if (record && !is_final(record->phase))
+    open_[job] = record->phase;
+  else
+    open_.erase(job);
 }
 
-std::string ScheduleJudge::first_missing(std::int64_t now) const { return missing(now) == 0 ? "" : waited_for_.begin()->second; }
+void ScheduleJudge::check_no_overlap() const {
+  std::string last;
+  for (const auto& [job, phase] : open_) {
+    if (!is_active(phase)) continue;
+    const std::string run(spec_of(job));
+    require(run == last || schedule_of_run(run) != schedule_of_run(last),
+            [&] { return "runs " + last + " and " + run + " overlap"; });
+    last = run;
+  }
+}
+
+void ScheduleJudge::check_unknown_zone(const std::string& schedule, const ScheduleRevision& revision) {
+  if (!revision.record || !revision.history || !revision.history->unknown_zone) return;
+  const std::string& zone = revision.record->time_zone;
+  require(campaigns_[revision.history->unknown_zone->leader].find(zone) != std::string::npos,
+          [&] { return "the history of " + schedule + " says that a leader lacks " + zone + ", which it has"; });
+}
+
+bool ScheduleJudge::has_standing_reason(const ScheduleLedger& ledger) const {
+  if (ledger.record().paused) return true;
+  const auto& unknown = ledger.history().unknown_zone;
+  const auto leader = std::ranges::min_element(candidates_, {}, [](const auto& candidate) { return candidate.second; });
+  return unknown && leader != candidates_.end() && unknown->leader == leader->second;
+}
+
+std::uint64_t ScheduleJudge::missing(std::int64_t now_ms) const {
+  std::uint64_t count = 0;
+  for (const auto& [name, ledger] : ledgers_)
+    if (!has_standing_reason(ledger)) count += ledger.owed(now_ms).size();
+  return count;
+}
+
+std::string ScheduleJudge::first_missing(std::int64_t now_ms) const {
+  for (const auto& [name, ledger] : ledgers_)
+    if (const auto owed = ledger.owed(now_ms); !owed.empty() && !has_standing_reason(ledger))
+      return run_of(name, ledger.record(), owed.front()).id;
+  return {};
+}
 
 }  // namespace conclave::sim

@@ -29,27 +29,33 @@ class Calendar {
 
 /// What the processes of one world have in common.
 struct ScheduleWorld {
-  ScheduleWorld(EngineWorld& shared, std::int64_t from, std::int64_t until)
-      : calendar(shared, from), judge(keys, from, until), begin(from), end(until) {}
+  ScheduleWorld(EngineWorld& shared, std::int64_t from, std::int64_t until, ScheduleReport& counts)
+      : calendar(shared, from), judge(keys, counts), report(counts), begin(from), end(until) {}
   scheduler::Keys keys{"sim"};
   Calendar calendar;
   SchedulerOracle oracle{keys};
   ScheduleJudge judge;
-  std::int64_t begin;  ///< seconds since 1970
+  ScheduleReport& report;
+  std::uint64_t versions = 0;  ///< of schedules, so far
+  std::int64_t begin;          ///< seconds since 1970
   std::int64_t end;
+  bool has_schedules = false;
   bool judged = false;
 };
 
-/// A scheduler and an agent in one process, which dies, is stopped, and has its clock set now and then. The first one also puts the
-/// schedules there and makes the year pass.
+/// A scheduler, an agent and a user in one process, which dies, is stopped, has its clock set now and then, and may lack a time
+/// zone. The user replaces, pauses, resumes and runs schedules. The first process also creates them and makes the year pass.
 class ScheduleProgram final : public Program {
  public:
   ScheduleProgram(EngineWorld& shared, SimClient& client, std::shared_ptr<ScheduleWorld> common, bool first);
   ~ScheduleProgram() override;
 
   void start() override;
-  void stop() override { stopped_ = true; }
-  void prove_life() override;
+  void stop() override {
+    stopped_ = true;
+    skew_ms_ = 0;
+  }
+  void prove_life() override {}
   [[nodiscard]] bool alive() const override;
   void judge(Revision revision) const override;
   [[nodiscard]] bool watched_up_to(Revision) const override { return true; }
@@ -65,6 +71,8 @@ class ScheduleProgram final : public Program {
   recipes::core::Detached misfortunes(LifePtr life);
   recipes::core::Detached make_noise(LifePtr life);
   recipes::core::Detached put_schedules(LifePtr life);
+  recipes::core::Detached operate(LifePtr life);
+  [[nodiscard]] scheduler::ScheduleRequest some_request(const std::string& lacking_zone);
 
   EngineWorld& shared_;
   SimClient& client_;
@@ -74,7 +82,6 @@ class ScheduleProgram final : public Program {
   AgentMachine machine_;
   std::int64_t skew_ms_ = 0;  ///< of this machine's wall clock
   bool stopped_ = false;
-  bool are_there_ = false;  ///< the schedules have been created
   LifePtr life_;
   std::vector<LifePtr> lives_;  ///< dead processes stay in memory, because their callbacks may still be queued
 };
