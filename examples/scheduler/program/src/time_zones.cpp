@@ -88,19 +88,27 @@ std::optional<std::string> zone_of_posix_rule(const std::string& rule) {
   return portable_zone(west == 0 ? "UTC" : absl::StrCat("Etc/GMT", west > 0 ? "+" : "", west));
 }
 
+/// In summer and in winter.
+bool local_clock_shows_utc() {
+  constexpr std::time_t half_a_year = std::time_t{182} * 86'400;
+  const auto shows_utc = [](std::time_t at) {
+    std::tm local{};
+    return localtime_r(&at, &local) != nullptr && local.tm_gmtoff == 0;
+  };
+  const std::time_t now = std::time(nullptr);
+  return shows_utc(now) && shows_utc(now + half_a_year);
+}
+
 Result<std::string> zone_of_this_machine() {
   const char* const variable = std::getenv("TZ");
   const std::string text = variable == nullptr ? system_zone_file : variable;
   if (text.empty() || text == ":") return "UTC";
   auto name = zone_of_name_or_path(text);
   if (!name) name = zone_of_posix_rule(text.substr(text.starts_with(':') ? 1 : 0));
-  // "UTC" also works on a scheduler without a zone database. A host's zone that is mounted over a container's /etc/localtime
-  // replaces the file Etc/UTC, whose name is then wrong.
-  if (name == "Etc/UTC") {
-    const auto offset = command_line::load_zone(*name);
-    constexpr std::int64_t half_a_year = std::int64_t{182} * 86'400;
-    const std::int64_t now = std::time(nullptr);
-    if (offset && (*offset)(now) == 0 && (*offset)(now + half_a_year) == 0) return "UTC";
+  // "UTC" needs no zone database, here or on a scheduler's machine. The clock is checked because a host's zone that is mounted
+  // over a container's /etc/localtime replaces the file Etc/UTC.
+  if (name == "Etc/UTC" || text == "Etc/UTC" || (!name && variable == nullptr)) {
+    if (local_clock_shows_utc()) return "UTC";
     name.reset();
   }
   if (name) return *name;

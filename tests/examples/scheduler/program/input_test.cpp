@@ -23,6 +23,7 @@ TEST_CASE("a schedule stores the zone that `date` would use, or is refused") {
   CHECK(stored("KST-9") == "Etc/GMT-9");
   CHECK(stored("<-04>4") == "Etc/GMT+4");
   CHECK(stored("") == "UTC");
+  CHECK(stored("Etc/UTC") == "UTC");
   CHECK(stored("Africa/Cairo", "localtime") == "Africa/Cairo");
   CHECK(stored("Nowhere/Land", "Asia/Seoul") == "Asia/Seoul");
   for (const char* const variable : {"Nowhere/Land", "IST-5:30", "EET-2EEST,M3.5.0/3,M10.5.0/4", "/no/such/file"}) {
