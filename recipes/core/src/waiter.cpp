@@ -1,6 +1,7 @@
 #include "waiter.hpp"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
 
@@ -24,6 +25,14 @@ Write rewrite(Compare condition, std::string key, std::string value) {
   Txn txn;
   txn.when(std::move(condition)).then(std::move(put));
   return Write{std::move(txn), {}};
+}
+
+/// The value of a place that says when its wait ended. Its `at_ms` says only when the wait began.
+std::string with_held_time(const std::string& value, std::int64_t now_millis) {
+  auto json = nlohmann::json::parse(value, nullptr, false);
+  if (!json.is_object()) return value;
+  json["held_ms"] = now_millis;
+  return json.dump();
 }
 
 bool is_marked(const KeyValue& kv) { return record_from_json(kv.value).waiting_ttl_millis > 0; }
@@ -191,7 +200,8 @@ Detached Waiter::monitor(std::shared_ptr<State> state) {
 Task<Result<bool>> Waiter::take_turn(Result<bool> turn, Call call) {
   state_->call.stop->raise();
   if (turn && state_->may_be_marked && !mutants::hold_unconfirmed) {
-    Write unmark = rewrite(Compare::create_revision_is(place_->key(), place_->token()), place_->key(), place_->value());
+    std::string value = with_held_time(place_->value(), place_->hub().store().wall_millis());
+    Write unmark = rewrite(Compare::create_revision_is(place_->key(), place_->token()), place_->key(), std::move(value));
     auto writing = execute(place_->hub().store(), std::move(unmark), call);
     const Result<Reply> reply = co_await std::move(writing);
     if (!reply)
