@@ -56,9 +56,11 @@ conclave_test(dashboard_origins monitoring IDLE FILES origins_test.cpp LAYERS mo
 conclave_test(telemetry monitoring IDLE LAYERS monitoring)
 conclave_test(pages monitoring/live LIBS conclave_test_http RUNS conclaved conclavectl)
 conclave_script_test(dashboard monitoring/dashboard/browser.py DISK ARGS "${conclaved}")
-foreach(part secure ipv6)
+foreach(part secure ipv6 views)
   conclave_script_test(dashboard_${part} monitoring/dashboard/${part}.py ARGS "${conclaved}")
 endforeach()
+# It bounds the member's processor time, which a sanitizer multiplies as it does memory.
+conclave_script_test(dashboard_scale monitoring/dashboard/scale.py MEMORY ARGS "${conclaved}")
 conclave_script_test(deploy monitoring/deploy/check.py ARGS "${conclave_SOURCE_DIR}")
 conclave_script_test(deploy_live monitoring/deploy/live.py ALONE ARGS "${conclaved}" "${conclave_SOURCE_DIR}")
 conclave_script_test(deploy_values monitoring/deploy/values.py ALONE ARGS "${conclaved}")

@@ -24,39 +24,64 @@ export async function stateOf(origin) {
   return answer.json();
 }
 
-export async function call(path, body) {
-  const answer = await send("v3/" + path, { method: "POST", body: JSON.stringify(body), signal: AbortSignal.timeout(CALL_MS) });
-  return answer.json();
+/** One call of etcd's JSON API. It fails when `signal` aborts, so code after it never runs for a view that was left. */
+export async function call(path, body, signal = new AbortController().signal) {
+  const either = AbortSignal.any([signal, AbortSignal.timeout(CALL_MS)]);
+  const answer = await send("v3/" + path, { method: "POST", body: JSON.stringify(body), signal: either });
+  const response = await answer.json();
+  signal.throwIfAborted();
+  return response;
 }
+
+/** Reads from the member's own state. That costs the leader nothing and works without a quorum; the page warns when the member is behind. */
+export const read = (request, signal) => call("kv/range", { ...request, serializable: true }, signal);
+
+export const isCompacted = (problem) => String(problem.message).includes("has been compacted");
 
 async function* linesOf(stream) {
   const reader = stream.pipeThrough(new TextDecoderStream()).getReader();
   let pieces = [];
-  for (;;) {
-    const { done, value } = await reader.read();
-    if (done) return;
-    const lines = value.split("\n");
-    pieces.push(lines[0]);
-    for (const line of lines.slice(1)) {
-      const whole = pieces.join("");
-      if (whole !== "") yield whole;
-      pieces = [line];
+  try {
+    for (;;) {
+      const { done, value } = await reader.read();
+      if (done) return;
+      const lines = value.split("\n");
+      pieces.push(lines[0]);
+      for (const line of lines.slice(1)) {
+        const whole = pieces.join("");
+        if (whole !== "") yield whole;
+        pieces = [line];
+      }
     }
+  } finally {
+    reader.cancel().catch(() => {});  // else the watch and its connection would outlive a reader that gave up
   }
 }
 
-/** Watches, all in one stream, until it ends or the signal says so. `created` is called when the watches are there; with `partly` also without those
- * that the user may not have. */
-export async function watch(requests, { signal, events, created = () => {}, partly = false }) {
-  const body = requests.map((create_request) => JSON.stringify({ create_request })).join("\n");
-  const answer = await send("v3/watch", { method: "POST", body, signal });
+/**
+ * Follows watches in one stream. It never returns: it throws when the stream or a watch ends, or when `signal` aborts.
+ * @param {object[]} requests etcd's WatchCreateRequests
+ * @param {object} handlers
+ * @param {AbortSignal} handlers.signal
+ * @param {(events: object[], index: number, revision: number) => void} handlers.events gets the request's index and the revision up to which
+ *   that watch is complete; `events` is empty for a progress notification
+ * @param {() => void} [handlers.created] all watches exist
+ * @param {() => void} [handlers.caughtUp] all watches have delivered the history
+ */
+export async function watch(requests, { signal, events, created = () => {}, caughtUp }) {
+  const messages = requests.map((request, i) => ({ create_request: { ...request, watch_id: i + 1 } }));
+  if (caughtUp) messages.push({ progress_request: {} });
+  const answer = await send("v3/watch", { method: "POST", body: messages.map((message) => JSON.stringify(message)).join("\n"), signal });
   let missing = requests.length;
   for await (const line of linesOf(answer.body)) {
+    signal.throwIfAborted();
     const { result, error } = JSON.parse(line);
     if (error) throw new Error(error.message);
-    const declined = result.created && result.canceled && partly;
-    if (result.canceled && !declined) throw new Error(result.cancel_reason ?? "the watch was canceled");
-    if (result.created && --missing === 0) created();
-    if (result.events) events(result.events);
+    if (result.canceled) throw new Error(result.cancel_reason ?? "the watch was canceled");
+    if (result.created) {
+      if (--missing === 0) created();
+    } else if (result.watch_id === "-1") caughtUp?.();
+    else events(result.events ?? [], result.watch_id - 1, Number(result.events?.at(-1)?.kv.mod_revision ?? result.header.revision));
   }
+  throw new Error("the member closed the connection");
 }

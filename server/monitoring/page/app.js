@@ -1,75 +1,150 @@
-// The page: one round of questions a second, and what follows from the answers.
+// The page: it polls the members once a second, and draws the view that the address names.
 
-import { byId, el, say } from "./dom.js";
-import { askAll, inOrder, leaderNow, members, own, showMembers } from "./members.js";
-import { remember, showCharts } from "./charts.js";
-import { startHolders } from "./holders.js";
-import { startLeases } from "./leases.js";
-import { startKeys } from "./keys.js";
-import { startServices } from "./services.js";
-import { setOpen } from "./loop.js";
+import { currentAddress } from "./address.js";
+import { remember } from "./charts.js";
+import { byId, el, gathered, patch, say } from "./dom.js";
+import { feed, onChange, setConnected, setSource } from "./feed.js";
+import { fillFilter, startFilter } from "./filter.js";
+import { clock } from "./format.js";
+import { keyView } from "./key_history.js";
+import { keysView } from "./keys.js";
+import { leasesView } from "./leases.js";
+import { locksView } from "./locks.js";
 import { loginWanted, startLogin } from "./login.js";
+import { machinesView } from "./machines.js";
+import { askAll, inOrder, isLongPast, own, ownState } from "./members.js";
+import { noteChanges, overviewView } from "./overview.js";
+import { queuesView } from "./queues.js";
+import { rebootView } from "./reboot.js";
+import { servicesView } from "./services.js";
+import { link, note } from "./widgets.js";
+
+/**
+ * @typedef {Record<string, string>} Parameters Those of the address.
+ * @typedef {object} View
+ * @property {(parameters: Parameters) => string} title
+ * @property {(parameters: Parameters) => Record<string, string>} [filters] the filter's controls that it uses, with their placeholders
+ * @property {(parameters: Parameters) => [string, () => import("./feed.js").Source]} [source] a name for its data, and how to make it
+ * @property {(parameters: Parameters) => string} [needs] what a user must be able to read
+ * @property {(source: any, parameters: Parameters) => (Node | false)[]} draw
+ * @property {string} [tab] the view whose tab it belongs to, if it has none of its own
+ */
 
 const ROUND_MS = 1000;
-const EVENTS_MAX = 30;
-const before = { leader: "", answers: new Map() };
+const REDRAW_MS = 250;
+const VIEWS = new Map([["", overviewView], ["services", servicesView], ["machines", machinesView], ["locks", locksView], ["queues", queuesView],
+  ["reboot", rebootView], ["keys", keysView], ["key", keyView], ["leases", leasesView]]);
+const unknownView = { title: () => "Not found", draw: () => [note("This address names no view. ", link("", {}, "Go to the overview."))] };
 
-function happened(text) {
-  const events = byId("events");
-  events.prepend(el("li", {}, el("span", {}, text), el("time", { class: "quiet" }, new Date().toLocaleTimeString())));
-  while (events.children.length > EVENTS_MAX) events.lastChild.remove();
+const sources = new Map();  // by name: that of the current view, and the reusable ones
+let current = { view: overviewView, parameters: {} };
+let timeline = null;
+
+function notices() {
+  const { view, parameters } = current;
+  if (feed.source === null) return [];
+  if (feed.state === "denied") return [el("p", { class: "alarm" }, `Permission denied: your roles cannot read ${view.needs(parameters)}.`)];
+  const stale = feed.loaded ? `Out of date: this is the state of ${clock(feed.staleSince)}` : "This view cannot be loaded";
+  return [
+    ...(feed.state === "stale" ? [el("p", { class: "alarm" }, `${stale} (${feed.error}). Retrying.`)] : []),
+    ...(feed.loaded ? feed.source.notices?.() ?? [] : []).map((text) => el("p", {}, text)),
+  ];
 }
 
-function noteChanges() {
-  for (const { id, name, answers } of inOrder()) {
-    const was = before.answers.get(id);
-    if (was !== undefined && was !== answers) happened(answers ? `${name} is reachable again` : `${name} became unreachable`);
-    before.answers.set(id, answers);
+function draw() {
+  const { view, parameters } = current;
+  const ready = !loginWanted() && (feed.source === null || feed.loaded);
+  const doubtful = byId("link").className === "down";
+  const freshness = { loading: "loading…", current: doubtful ? "may be out of date" : feed.pace, stale: "disconnected", denied: "" }[feed.state];
+  say(byId("freshness"), feed.source === null ? "" : freshness);
+  patch(byId("notices"), notices());
+  byId("view").classList.toggle("stale", feed.source !== null && feed.state === "stale");
+  try {
+    patch(byId("view"), ready ? view.draw(feed.source, parameters).filter(Boolean) : []);
+  } catch (problem) {
+    // Otherwise the last picture would stay and pass for current, and the rounds would end.
+    console.error(problem);
+    patch(byId("view"), [el("p", { class: "alarm" }, `This view cannot be drawn: ${problem.message}`)]);
   }
-  const leader = leaderNow();
-  const text = leader ? `${leader.name} is the leader in term ${leader.term}` : "no leader";
-  if (text !== before.leader) happened(text);
-  before.leader = text;
+}
+const drawSoon = gathered(draw, REDRAW_MS);
+
+function selectSource() {
+  const [name, make] = (!loginWanted() && current.view.source?.(current.parameters)) || [];
+  for (const [other, source] of sources) {
+    if (other !== name && !source.reusable) sources.delete(other);
+  }
+  if (name !== undefined && !sources.has(name)) sources.set(name, make());
+  setSource(sources.get(name) ?? null);
 }
 
-function sayLink(answered) {
-  const link = byId("link");
-  const name = members.get(own)?.name ?? "this member";
-  link.className = answered ? "" : "down";
-  const others = inOrder().some((member) => member.answers);
-  say(link, answered ? "" : `${name} is unreachable; retrying every second. ${others
-    ? "The other members are polled directly; keys, leases and locks may be out of date." : "This page may be out of date."}`);
-  const state = members.get(own)?.state;
-  if (state) say(byId("whose"), `served by ${state.name}, conclave ${state.version}`);
+function navigate() {
+  const { view: name, parameters } = currentAddress();
+  const view = VIEWS.get(name) ?? unknownView;
+  current = { view, parameters };
+  say(byId("title"), view.title(parameters));
+  document.title = name === "" ? "conclave" : `${view.title(parameters)} · conclave`;
+  for (const tab of document.querySelectorAll("nav a")) tab.ariaCurrent = tab.hash === `#/${view.tab ?? name}` ? "page" : null;
+  fillFilter(view.filters?.(parameters) ?? {}, parameters);
+  selectSource();
+  draw();
+}
+
+function warning(answered) {
+  const state = ownState();
+  const name = state?.name ?? "this member";
+  if (!answered) {
+    const others = inOrder().some((member) => member.answers);
+    return `${name} is unreachable; retrying every second. ${others
+      ? "The overview polls the other members directly; all other views are out of date." : "This page is out of date."}`;
+  }
+  if (state.leader === "") return `${name} has no leader. This page shows its last state, which may be out of date.`;
+  return isLongPast(state.revision) ? `${name} is several seconds behind the cluster, and so is this page.` : "";
 }
 
 async function round() {
-  const answered = await askAll();
-  if (loginWanted()) {
-    say(byId("link"), "");
-    return setOpen(false);
-  }
-  sayLink(answered);
-  setOpen(answered && !document.hidden);
-  if (own === null) return;
+  const answered = await askAll(drawSoon);
+  const text = loginWanted() ? "" : warning(answered);
+  byId("link").className = text === "" ? "" : "down";
+  say(byId("link"), text);
+  if (own === null || loginWanted()) return setConnected(loginWanted());
+  const state = ownState();
+  say(byId("whose"), `served by ${state.name}, conclave ${state.version}`);
+  // After a restore the same revisions mean other data, so no watch may be resumed.
+  if (timeline !== null && timeline !== state.timeline) sources.clear();
+  timeline = state.timeline;
+  selectSource();
+  setConnected(answered && !document.hidden);
   remember();
   noteChanges();
-  showMembers();
-  showCharts();
 }
 
 async function forever() {
   for (;;) {
     const began = Date.now();
-    if (!document.hidden && !loginWanted()) await round();
+    if (!document.hidden && !loginWanted()) {
+      await round();
+      draw();
+    }
     await new Promise((done) => setTimeout(done, Math.max(100, ROUND_MS - (Date.now() - began))));
   }
 }
 
-document.addEventListener("visibilitychange", () => document.hidden && setOpen(false));
-startLogin();
-startHolders();
-startServices();
-startLeases();
-startKeys();
+document.addEventListener("visibilitychange", () => setConnected(!document.hidden));
+document.querySelector(".skip").addEventListener("click", (event) => {
+  event.preventDefault();  // the fragment names the view
+  byId("main").focus();
+});
+window.addEventListener("hashchange", () => {
+  byId("view").replaceChildren();
+  navigate();
+});
+onChange((urgent) => (urgent ? draw() : drawSoon()));
+startLogin(() => {
+  sources.clear();  // the next user may see less
+  navigate();
+});
+startFilter(navigate);
+setConnected(!document.hidden);
+navigate();
 forever();

@@ -1,6 +1,6 @@
 // Small charts of the last two minutes, a line for each member, from differences of counters.
 
-import { byId, el, say, svg } from "./dom.js";
+import { el, svg } from "./dom.js";
 import { inOrder } from "./members.js";
 
 const SPAN_MS = 120000;
@@ -10,10 +10,10 @@ const COLOURS = 5;
 
 const rate = (name) => (a, b, seconds) => (b[name] - a[name]) / seconds;
 const CHARTS = [
-  { title: "Requests/s", unit: "", value: rate("requests") },
-  { title: "Writes/s", unit: "", value: rate("writes") },
-  { title: "Disk flushes/s", unit: "", value: rate("flushes") },
-  { title: "Flush latency, ms", unit: "", value: (a, b) => {
+  { title: "Requests/s", value: rate("requests") },
+  { title: "Writes/s", value: rate("writes") },
+  { title: "Disk flushes/s", value: rate("flushes") },
+  { title: "Flush latency, ms", value: (a, b) => {
     const flushes = b.flushes - a.flushes;
     return flushes > 0 ? (b.flush_micros - a.flush_micros) / flushes / 1000 : 0;
   } },
@@ -57,23 +57,12 @@ function draw(chart) {
     member, colour: `series-${i % COLOURS}`, points: pointsOf(chart, seen.get(member.id) ?? []).filter((point) => now - point.at < SPAN_MS),
   }));
   const top = Math.max(1, ...lines.flatMap((line) => line.points.map((point) => point.value)));
-  chart.plot.replaceChildren(...lines.map((line) => svg("path", { class: line.colour, d: pathOf(line.points, top, now) })));
-  chart.legend.replaceChildren(...lines.map(({ member, colour, points }) => {
-    const value = member.answers && points.length > 0 ? short(points.at(-1).value) + chart.unit : "–";
-    return el("span", { class: colour }, `${member.name} ${value}`);
-  }));
-  say(chart.peak, `${chart.title} (up to ${short(top)}${chart.unit})`);
+  const legend = lines.map(({ member, colour, points }) =>
+    el("span", { class: colour }, `${member.name} ${member.answers && points.length > 0 ? short(points.at(-1).value) : "–"}`));
+  return el("figure", {},
+    el("figcaption", {}, el("b", {}, `${chart.title} (up to ${short(top)})`), el("span", { class: "legend" }, legend)),
+    svg("svg", { class: "chart", viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: "none", "aria-hidden": "true" },
+      ...lines.map((line) => svg("path", { class: line.colour, d: pathOf(line.points, top, now) }))));
 }
 
-export function showCharts() {
-  if (!byId("charts").firstChild) {
-    for (const chart of CHARTS) {
-      chart.plot = svg("svg", { class: "chart", viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: "none", "aria-hidden": "true" });
-      chart.peak = el("b");
-      chart.legend = el("span");
-      chart.legend.className = "legend";
-      byId("charts").append(el("figure", {}, el("figcaption", {}, chart.peak, chart.legend), chart.plot));
-    }
-  }
-  CHARTS.forEach(draw);
-}
+export const drawCharts = () => el("div", { id: "charts" }, CHARTS.map(draw));

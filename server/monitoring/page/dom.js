@@ -2,11 +2,13 @@
 
 export const byId = (id) => document.getElementById(id);
 
-/** An element with attributes and children; a child that is no node becomes text. */
+/** An element with attributes and children. Arrays of children are flattened, null and false are left out, and a child that is no node becomes text. */
 export function el(tag, attributes = {}, ...children) {
   const made = document.createElement(tag);
   for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
-  made.append(...children.map((child) => (child instanceof Node ? child : String(child))));
+  for (const child of children.flat(Infinity)) {
+    if (child !== null && child !== undefined && child !== false && child !== "") made.append(child instanceof Node ? child : String(child));
+  }
   return made;
 }
 
@@ -20,6 +22,31 @@ export function svg(tag, attributes = {}, ...children) {
 /** Sets the text only where it differs, so that selections and screen readers are left in peace. */
 export function say(element, text) {
   if (element.textContent !== text) element.textContent = text;
+}
+
+function patchNode(old, fresh) {
+  if (old.nodeName !== fresh.nodeName) return old.replaceWith(fresh);
+  if (old.nodeType === Node.TEXT_NODE) return say(old, fresh.data);
+  // The reader decides whether a <details> is open.
+  for (const name of old.getAttributeNames()) {
+    if (!fresh.hasAttribute(name) && name !== "open") old.removeAttribute(name);
+  }
+  for (const { name, value } of fresh.attributes) {
+    if (old.getAttribute(name) !== value) old.setAttribute(name, value);
+  }
+  patch(old, [...fresh.childNodes]);
+}
+
+/**
+ * Makes `parent`'s children look like `children` and keeps the nodes that are there, so that focus, selection and a click in progress survive a
+ * redraw. The children must have no event listeners.
+ * @param {Element} parent
+ * @param {Node[]} children
+ */
+export function patch(parent, children) {
+  const old = [...parent.childNodes];
+  children.forEach((child, i) => (i < old.length ? patchNode(old[i], child) : parent.append(child)));
+  for (const child of old.slice(children.length)) child.remove();
 }
 
 /** Calls `work` soon, once for any number of calls that come meanwhile. */

@@ -1,154 +1,132 @@
-// The key browser: the first keys of a prefix, kept up to date by a watch; one of them with its value.
+// The keys below a prefix, as folders and in pages.
 
-import { byId, el, gathered, say } from "./dom.js";
-import { encode, fromBase64, rangeOf, readable, toBase64 } from "./bytes.js";
-import { call, watch } from "./api.js";
-import { keep } from "./loop.js";
-import { isDenied } from "./login.js";
+import { PARTIAL_NOTICE, readableParts } from "./access.js";
+import { watch } from "./api.js";
+import { fromBase64, readable } from "./bytes.js";
+import { el } from "./dom.js";
+import { pause } from "./feed.js";
+import { count, plural } from "./format.js";
+import { folderOf, listEntries } from "./listing.js";
+import { compare, intersect, NO_END, prefixRange, subtract, toRequest } from "./ranges.js";
+import { cursorPager, joined, leaseLink, link, note, PAGE_ROWS, quiet, section, table } from "./widgets.js";
 
-const LISTED_MAX = 200;
-const VALUE_SHOWN = 20000;
+const OWN_PREFIXES = ["/conclave/", "_conclave/"];
 const FRESH_MS = 2500;
-const SHOW_MS = 150;
+const BUSY_BYTES = 4000000;  // of events within BUSY_MS
+const BUSY_MS = 10000;
+const BUSY_ROUNDS = 6;
+const EVENT_BYTES = 150;  // beside key and value
 
-let prefix = "";
-let more = false;
-let chosen = null;
-let keys = new Map();  // bytes of the key -> {revision, version, lease, created, changed}
-let job = null;
+class TooBusy extends Error {}
 
-const list = byId("key-list");
-const sorted = () => [...keys.keys()].sort((a, b) => (a < b ? -1 : a > b ? 1 : 0));
+/** conclave's own prefixes that lie below `prefix` and are not shown. */
+const hiddenBelow = ({ prefix = "", own }) => (own ? [] : OWN_PREFIXES.filter((each) => each.startsWith(prefix) && each !== prefix));
 
-function note(kv, changed) {
-  keys.set(fromBase64(kv.key), {
-    revision: kv.mod_revision, created: kv.create_revision, version: kv.version, lease: kv.lease ?? "0", changed,
-  });
-}
+/**
+ * One page, kept current by a watch. A watch also carries the values of all keys inside the folders, so it gives way to polling when those
+ * change fast.
+ * @implements {import("./feed.js").Source}
+ */
+class FolderPage {
+  entries = [];
+  next = null;
+  #partial = false;
 
-function option(key, i) {
-  const { version, changed } = keys.get(key);
-  const made = el("div", { role: "option", id: "key-" + i, "aria-selected": key === chosen },
-    el("span", {}, readable(key)), el("span", {}, "version " + version));
-  if (Date.now() - changed < FRESH_MS) made.className = "fresh";
-  made.addEventListener("click", () => choose(key));
-  return made;
-}
-
-function show() {
-  const order = sorted();
-  list.replaceChildren(...order.map(option));
-  const active = order.indexOf(chosen);
-  if (active >= 0) list.setAttribute("aria-activedescendant", "key-" + active);
-  else list.removeAttribute("aria-activedescendant");
-  if ([...keys.values()].some((each) => Date.now() - each.changed < FRESH_MS)) setTimeout(showSoon, FRESH_MS);
-}
-const showSoon = gathered(show, SHOW_MS);
-const detailSoon = gathered(showDetail, SHOW_MS);
-
-function choose(key) {
-  chosen = key;
-  show();
-  list.querySelector('[aria-selected="true"]')?.scrollIntoView({ block: "nearest" });
-  detailSoon();
-}
-
-async function showDetail() {
-  const asked = chosen;
-  if (asked === null) return;
-  const detail = byId("key-detail");
-  try {
-    const { kvs = [] } = await call("kv/range", { key: toBase64(asked) });
-    if (asked !== chosen) return;
-    const title = el("p", { class: "mono" }, readable(asked));
-    if (kvs.length === 0) return detail.replaceChildren(title, el("p", { class: "quiet" }, "This key was deleted."));
-    const [kv] = kvs;
-    const value = fromBase64(kv.value);
-    const lease = kv.lease ? `, lease ${BigInt(kv.lease).toString(16).padStart(16, "0")}` : "";
-    detail.replaceChildren(title,
-      el("p", { class: "quiet" }, `created at revision ${kv.create_revision}, modified at revision ${kv.mod_revision}, version ${kv.version}${lease}, ${value.length} bytes`),
-      el("pre", { tabindex: "0", "aria-label": "value" }, readable(value.slice(0, VALUE_SHOWN), true)),
-      el("p", { class: "quiet" }, value.length > VALUE_SHOWN ? `Only the first ${VALUE_SHOWN} bytes are shown.` : ""));
-  } catch (problem) {
-    if (asked === chosen) detail.replaceChildren(el("p", { class: "alarm" }, problem.message));
+  constructor(parameters) {
+    this.parameters = parameters;
+    this.page = { prefix: parameters.prefix ?? "", separator: "/", from: parameters.from ?? "", rows: PAGE_ROWS };
   }
-}
 
-/** True if what is listed must be read anew: keys beyond those that are listed may have moved up. */
-function apply(events) {
-  for (const { type, kv } of events) {
+  notices() {
+    return this.#partial ? [PARTIAL_NOTICE] : [];
+  }
+
+  async follow(signal, report) {
+    const { ranges, refused } = await readableParts([prefixRange(this.page.prefix)], signal);
+    const shown = hiddenBelow(this.parameters).map(prefixRange).reduce(subtract, ranges).sort((a, b) => compare(a.begin, b.begin));
+    this.#partial = refused.length > 0;
+    for (;;) {
+      const revision = await this.#list(shown, signal);
+      report("connecting…");
+      await this.#watch(shown, revision, signal, report).catch((problem) => {
+        if (!(problem instanceof TooBusy)) throw problem;
+      });
+      for (let round = 0; round < BUSY_ROUNDS; ++round) {
+        await this.#list(shown, signal);
+        report(`refreshed every ${BUSY_MS / 1000} s`);
+        await pause(BUSY_MS, signal);
+      }
+    }
+  }
+
+  async #list(ranges, signal) {
+    const { entries, next, revision } = await listEntries(ranges, this.page, signal);
+    Object.assign(this, { entries, next });
+    return revision;
+  }
+
+  async #watch(ranges, revision, signal, report) {
+    const onPage = intersect(ranges, { begin: this.page.from, end: this.next ?? NO_END });
+    if (onPage.length === 0) return;
+    let traffic = { since: 0, bytes: 0 };
+    await watch(onPage.map((range) => ({ ...toRequest(range), start_revision: revision + 1 })), {
+      signal,
+      created: () => report("live"),
+      events: (events) => {
+        if (Date.now() - traffic.since > BUSY_MS) traffic = { since: Date.now(), bytes: 0 };
+        for (const { kv } of events) traffic.bytes += EVENT_BYTES + kv.key.length + (kv.value?.length ?? 0);
+        if (traffic.bytes > BUSY_BYTES) throw new TooBusy();
+        for (const event of events) this.#apply(event);
+        report("live");
+      },
+    });
+  }
+
+  #apply({ type, kv }) {
     const key = fromBase64(kv.key);
-    if (type === "DELETE") keys.delete(key);
-    else note(kv, Date.now());
-    if (key === chosen) detailSoon();
+    if (this.next !== null && key >= this.next) return;
+    const folder = folderOf(key, this.page.prefix, "/");
+    const name = folder ?? key;
+    const old = this.entries.find((entry) => entry.name === name);
+    const keys = (old?.keys ?? 0) + (type === "DELETE" ? -1 : kv.version === "1" ? 1 : 0);
+    this.entries = this.entries.filter((entry) => entry !== old);
+    if (folder === null ? type === "DELETE" : keys <= 0) return;
+    this.entries.push(folder === null ? { name, kv: { ...kv, value: "" }, changed: Date.now() } : { name, keys });
+    this.entries.sort((a, b) => compare(a.name, b.name));
+    if (this.entries.length > PAGE_ROWS) this.next = this.entries.pop().name;
   }
-  if (keys.size > LISTED_MAX || more) {
-    const order = sorted();
-    for (const key of order.slice(LISTED_MAX)) keys.delete(key);
-    more = more || order.length > LISTED_MAX;
-  }
-  showSoon();
-  return more && keys.size < LISTED_MAX;
 }
 
-function sayState(live) {
-  const count = more ? `first ${LISTED_MAX} keys` : keys.size === 1 ? "1 key" : `${keys.size} keys`;
-  say(byId("keys-state"), live ? `${count}, live` : "disconnected; retrying");
+/** Links to the folders that lead to `path`; what follows its last slash is plain text. */
+export function breadcrumbs(path, own) {
+  const pieces = path.match(/[^/]*\/|[^/]+/g) ?? [];
+  const crumbs = pieces.map((piece, i) => el("code", {},
+    piece.endsWith("/") ? link("keys", { prefix: pieces.slice(0, i + 1).join(""), own }, readable(piece)) : readable(piece)));
+  return el("p", { id: "breadcrumbs" }, joined([link("keys", { own }, "All keys"), ...crumbs], " › "));
 }
 
-/** What is listed stays where the member is not reached, and goes where the user may not see it. */
-function stopped(problem) {
-  if (!isDenied(problem)) return sayState(false);
-  keys = new Map();
-  show();
-  say(byId("keys-state"), "permission denied for this prefix; enter one that your roles can read");
+function draw({ entries, next }, parameters) {
+  const { prefix = "", from, own } = parameters;
+  const label = (name) => el("code", {}, readable(name.slice(prefix.lastIndexOf("/") + 1) || name));
+  const row = ({ name, kv, keys, changed }) => (kv === undefined
+    ? [link("keys", { prefix: name, own }, label(name)), `folder, ${plural(keys, "key")}`, "", "", ""]
+    : {
+      attributes: { class: Date.now() - changed < FRESH_MS ? "fresh" : "" },
+      cells: [link("key", { key: name, own }, label(name)), quiet("key"), count(kv.version), count(kv.mod_revision), kv.lease && leaseLink(kv.lease)],
+    });
+  const columns = [["name", "text"], ["kind", "word"], ["version", "n"], ["revision", "n"], ["lease", "text lease"]];
+  const hidden = hiddenBelow(parameters);
+  return [section("", prefix !== "" && breadcrumbs(prefix, own),
+    entries.length > 0 ? table("key-list", columns, entries.map(row)) : note(from || next !== null ? "This page has no keys." : "No key is listed here."),
+    cursorPager(from, next),
+    hidden.length > 0 && note(`conclave's own keys, under ${hidden.join(" and ")}, are not listed or counted.`))];
 }
 
-async function follow(signal) {
-  const range = rangeOf(prefix);
-  const read = await call("kv/range", { ...range, limit: LISTED_MAX, keys_only: true });
-  if (signal.aborted) return;
-  keys = new Map();
-  for (const kv of read.kvs ?? []) note(kv, 0);
-  more = Boolean(read.more);
-  show();
-  detailSoon();
-  const start_revision = String(BigInt(read.header.revision) + 1n);
-  await watch([{ ...range, start_revision }], {
-    signal,
-    created: () => sayState(true),
-    events: (events) => {
-      if (signal.aborted) return;
-      if (apply(events)) job.restart();
-      sayState(true);
-    },
-  });
-}
-
-const STEPS = { ArrowDown: 1, ArrowUp: -1, PageDown: 10, PageUp: -10, Home: -Infinity, End: Infinity };
-
-function onKey(event) {
-  if (!(event.key in STEPS)) return;
-  event.preventDefault();
-  const order = sorted();
-  if (order.length === 0) return;
-  const at = order.indexOf(chosen);
-  const next = at < 0 ? 0 : Math.min(order.length - 1, Math.max(0, at + STEPS[event.key]));
-  choose(order[next]);
-}
-
-export function startKeys() {
-  byId("browse").addEventListener("submit", (event) => {
-    event.preventDefault();
-    prefix = encode(byId("prefix").value);
-    say(byId("keys-state"), "loading…");
-    job.restart();
-  });
-  list.addEventListener("keydown", onKey);
-  document.addEventListener("keydown", (event) => {
-    if (event.key !== "/" || event.ctrlKey || event.metaKey || event.altKey || event.target.closest("input")) return;
-    event.preventDefault();
-    byId("prefix").focus();
-  });
-  job = keep(follow, stopped);
-}
+/** @type {import("./app.js").View} */
+export const keysView = {
+  title: () => "Keys",
+  filters: () => ({ prefix: "the start of a key, then Enter", own: "" }),
+  source: (parameters) => [JSON.stringify(["keys", parameters]), () => new FolderPage(parameters)],
+  needs: ({ prefix }) => `${prefix ? `the prefix ${readable(prefix)}` : "all keys"}. Enter a prefix that they can read`,
+  draw,
+};

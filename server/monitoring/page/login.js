@@ -7,12 +7,16 @@ const STORAGE_KEY = "conclave-login";
 const WANTS_LOGIN = ["etcdserver: user name is empty", "etcdserver: invalid auth token"];
 let login = JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? "null");  // {user, token}
 let wanted = false;
+let changed = () => {};
 
 /** The headers that authenticate a request. */
 export const credentials = () => (login === null ? {} : { Authorization: login.token });
 
 /** True while polling is suspended until the user logs in. */
 export const loginWanted = () => wanted;
+
+/** Null without a login, and for a user whom a client certificate names. */
+export const userName = () => login?.user ?? null;
 
 export const isDenied = (problem) => String(problem.message).includes("permission denied");
 
@@ -35,6 +39,7 @@ export function noteRefusal(message) {
   keepLogin(null);
   wanted = true;
   show();
+  changed();
   byId("user").focus();
 }
 
@@ -51,12 +56,15 @@ async function logIn(event) {
     byId("password").value = "";
     say(byId("login-state"), "");
     show();
+    changed();
   } catch (problem) {
     say(byId("login-state"), problem.message);
   }
 }
 
-export function startLogin() {
+/** `listener` is called when a login begins or ends. */
+export function startLogin(listener) {
+  changed = listener;
   byId("login").addEventListener("submit", logIn);
   byId("log-out").addEventListener("click", () => {
     keepLogin(null);

@@ -1,13 +1,32 @@
 // The members: each is asked for itself, once a second, so that the page outlives the one it came from.
 
-import { byId, el, say } from "./dom.js";
+import { el } from "./dom.js";
 import { stateOf } from "./api.js";
+import { count } from "./format.js";
+import { table } from "./widgets.js";
 
 const ROLES = { pre_candidate: "pre-candidate", candidate: "candidate", leader: "leader", follower: "follower", learner: "learner" };
 
 /** Everything known: by id, {name, http, voter, kind, zone, neverLeads, state, since, blocked}; `since` is when it last answered. */
 export const members = new Map();
 export let own = null;
+
+/** The last state of the member that serves the page, or null. */
+export const ownState = () => members.get(own)?.state ?? null;
+
+const LAG_MS = 5000;
+const marks = [];  // {at, revision, timeline}: the newest revision that any member had, for each round
+
+/** True if the cluster was past `revision` several seconds ago. */
+export const isLongPast = (revision) => marks.length > 0 && Date.now() - marks[0].at >= LAG_MS && revision < marks[0].revision;
+
+function markRevision() {
+  const { timeline } = ownState() ?? {};
+  if (marks[0]?.timeline !== timeline) marks.length = 0;
+  const revisions = answering().filter(({ state }) => state.timeline === timeline).map(({ state }) => state.revision);
+  marks.push({ at: Date.now(), revision: Math.max(0, ...revisions), timeline });
+  while (marks.length > 1 && Date.now() - marks[1].at >= LAG_MS) marks.shift();
+}
 
 function learn(state) {
   for (const member of state.members) {
@@ -22,8 +41,9 @@ function learn(state) {
 
 async function ask(member) {
   try {
-    member.state = await stateOf(member.id === own ? "" : member.http);
-    if (member.state.id !== member.id) throw new Error("a different member responded at this address");
+    const state = await stateOf(member.id === own ? "" : member.http);
+    if (state.id !== member.id) throw new Error("a different member responded at this address");
+    member.state = state;
     member.since = Date.now();
     member.answers = true;
   } catch {
@@ -31,17 +51,19 @@ async function ask(member) {
   }
 }
 
-/** One round; true if our own member answered. */
-export async function askAll() {
+/** One round; true if our own member answered. `progress` is called after each response, because a dead member delays the round. */
+export async function askAll(progress) {
   if (own === null) {
     const state = await stateOf("").catch(() => null);
     if (state === null) return false;
     own = state.id;
     learn(state);
+    members.set(own, { id: own, name: state.name, ...members.get(own), state, since: Date.now(), answers: true });
   }
-  await Promise.all([...members.values()].filter((member) => member.id === own || member.http).map(ask));
+  await Promise.all([...members.values()].filter((member) => member.id === own || member.http).map((member) => ask(member).then(progress)));
   const newest = answering().sort((a, b) => b.state.term - a.state.term || b.state.committed - a.state.committed)[0];
   if (newest) learn(newest.state);
+  markRevision();
   return members.get(own)?.answers ?? false;
 }
 
@@ -58,7 +80,7 @@ export function leaderNow() {
 export const inOrder = () => [...members.values()].sort((a, b) => a.name.localeCompare(b.name));
 
 /** The first of the tellers that has heard of the member lately: our own page may not be allowed to ask it. */
-function heardBy(member) {
+export function heardBy(member) {
   for (const teller of answering()) {
     const seen = teller.state.members.find((each) => each.id === member.id);
     if (seen && seen.heard) return teller;
@@ -79,6 +101,7 @@ const isStranger = () => ![...members.values()].some((member) => member.http ===
 function roleOf(member) {
   if (member.answers) return ROLES[member.state.role] ?? member.state.role;
   if (!member.http) return "unknown (no HTTP address)";
+  if (member.answers === undefined) return "connecting…";
   const teller = heardBy(member);
   if (teller) return `unreachable from this browser, but connected to ${teller.name}`;
   if (!member.since && member.foreign) return "new member; reload the page";
@@ -90,44 +113,33 @@ function roleOf(member) {
 const NUMBERS = { term: "term", committed: "committed", applied: "applied", durable: "on disk", revision: "revision", keys: "keys", leases: "leases",
   watches: "watches" };
 
-function cells(member, leader) {
-  const state = member.state;
-  // In a narrow window there are no columns, and each number stands under its name.
-  const number = ([field, name]) => el("td", { class: "n", "data-name": name }, state ? state[field] : "–");
+function row(member, leader) {
   const name = member.http && member.id !== own ? el("a", { href: member.http + "/ui", rel: "noreferrer" }, member.name) : member.name;
-  const told = !member.answers && leader?.id === member.id ? "leader, according to other members" : roleOf(member);
-  const alarms = (state?.alarms ?? []).join(", ");
-  return [
-    el("th", { scope: "row" }, name, member.id === own ? " (serves this page)" : ""), el("td", { class: "role" }, told),
-    el("td", { "data-name": "kind" }, (member.kind ?? (member.voter ? "voter" : "learner")) + (member.neverLeads ? ", never leads" : "")),
-    el("td", { class: member.zone ? "" : "quiet", "data-name": "zone" }, member.zone ?? "–"),
-    ...Object.entries(NUMBERS).map(number),
-    el("td", { class: alarms ? "alarm" : "quiet", "data-name": "alarms" }, alarms || "none"),
-  ];
+  const isLeader = leader?.id === member.id;
+  const leads = member.answers && member.state.role === "leader" && isLeader;
+  return {
+    attributes: { class: leads ? "leader" : member.answers ? "" : "gone", "data-member": member.name },
+    cells: [
+      [name, member.id === own && el("span", { class: "quiet" }, " (serves this page)")],
+      !member.answers && isLeader ? "leader, according to other members" : roleOf(member),
+      (member.kind ?? (member.voter ? "voter" : "learner")) + (member.neverLeads ? ", never leads" : ""),
+      member.zone ?? "–",
+      ...Object.keys(NUMBERS).map((field) => (member.state ? count(member.state[field]) : "–")),
+    ],
+  };
 }
 
-function hint() {
-  const unreached = inOrder().filter((member) => !member.answers && !member.since && member.http);
+/** Says how to reach the members that this browser may not ask; empty if there are none. */
+export function accessHint() {
+  const unreached = inOrder().filter((member) => member.answers === false && !member.since && member.http);
   const here = members.get(own)?.http;
   if (unreached.some((member) => member.foreign)) return "Reload the page to see the state of the new members.";
   if (unreached.length === 0 || !isStranger() || !here) return "";
   return `The other members reject requests from ${location.origin}: open ${here}/ui, or start them with --cors ${location.origin}.`;
 }
 
-function zoneWarning() {
-  if (!answering().some((member) => member.state.alarms.includes("zone-at-risk"))) return "";
-  return "The cluster would not survive the loss of a zone: run voters or spares in three zones.";
-}
-
-export function showMembers() {
+export function drawMembers() {
   const leader = leaderNow();
-  const focused = document.activeElement?.closest?.("#members tr")?.dataset.member;
-  byId("members").replaceChildren(...inOrder().map((member) => {
-    const leads = member.answers && member.state.role === "leader" && leader?.id === member.id;
-    const row = el("tr", { class: leads ? "leader" : member.answers ? "" : "gone", "data-member": member.name }, ...cells(member, leader));
-    if (focused === member.name) queueMicrotask(() => row.querySelector("a")?.focus());
-    return row;
-  }));
-  say(byId("leader-line"), leader ? `${leader.name} is the leader in term ${leader.term}` : "The cluster has no leader");
-  say(byId("hint"), [zoneWarning(), hint()].filter(Boolean).join(" "));
+  const columns = [["member", "text"], ["role", "text role"], ["kind", "word"], ["zone", "word"], ...Object.values(NUMBERS).map((name) => [name, "n"])];
+  return table("members", columns, inOrder().map((member) => row(member, leader)));
 }

@@ -52,6 +52,22 @@ Json members_json(const Sources& sources) {
   return members;
 }
 
+/// Null unless this member keeps the backup. Every user may read the state, so the backup's location and error texts, which only
+/// root may see, are left out.
+Json backup_json(const engine::StatusReply& status) {
+  Json json;
+  if (status.backup_behind) json["behind_ms"] = std::chrono::duration_cast<milliseconds>(*status.backup_behind).count();
+  if (const auto& backup = status.backup) {
+    json["first_ms"] = backup->first_millis;
+    json["last_ms"] = backup->last_millis;
+    json["checked_ms"] = backup->checked_millis;
+    json["bytes"] = backup->bytes;
+    json["failing"] = backup->failing;
+    json["warning"] = !backup->warning.empty();
+  }
+  return json;
+}
+
 /// A JSON object: what the member is, its counters, and the members it knows. Numbers are plain; ids are text.
 std::string state_of(const Sources& sources) {
   const engine::StatusReply status = sources.engine.status();
@@ -66,12 +82,17 @@ std::string state_of(const Sources& sources) {
                      {"committed", status.committed.value()},
                      {"applied", status.applied.value()},
                      {"revision", status.revision.value()},
+                     {"compacted", status.compacted.value()},
+                     {"timeline", std::to_string(status.timeline.value())},
                      {"keys", status.key_count},
                      {"data_bytes", status.data_bytes},
+                     {"quota_bytes", status.quota_bytes},
                      {"leases", status.lease_count},
                      {"watches", status.watch_count},
                      {"connections", status.connection_count},
                      {"alarms", status.alarms},
+                     {"step", status.step},
+                     {"backup", backup_json(status)},
                      {"counters", counters_json(sources)},
                      {"members", members_json(sources)}};
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);

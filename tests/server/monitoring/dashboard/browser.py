@@ -11,10 +11,11 @@ import sys
 import urllib.error
 import urllib.request
 
-from harness import Browser, Cluster, encode
+from harness import Cluster, encode
+from page import ENTER, NASTY, Page
 
-DOWN, END, TAB = "\ue015", "\ue010", "\ue004"
-NASTY = "<img src=x onerror=\"document.title='taken'\"><script>document.title='taken'</script>"
+TAB = "\ue004"
+ZONES = ["fra-a", "fra-b", "fra-b"]
 
 
 def put(cluster, i, key, value, **more):
@@ -70,20 +71,25 @@ def register(cluster, i, service, instance, **fields):
 
 def see_services(browser, cluster, writer):
     """Services in trouble first, what is checked and what fails, as it changes; names and texts are text."""
+    browser.go("#/services")
     register(cluster, writer, "api", "a1", address="10.0.0.1", port=80, meta={"checks": "tcp 10.0.0.1:80"})
     register(cluster, writer, NASTY, NASTY, address=NASTY, port=NASTY, tags=[NASTY], state="unhealthy", meta={"failing": NASTY, "checks": NASTY})
     register(cluster, writer, "odd", "o1", tags="no list", meta=7, state=["up"])
     browser.until("the services", lambda: browser.text("#services").count("1 up") == 2)
-    assert browser.text("#services details code") == NASTY, "what is unhealthy does not come first"
-    browser.run("document.querySelectorAll('#services summary').forEach((each) => each.click())")
-    browser.until("the instances", lambda: f"failing: {NASTY}" in browser.text("#services") and "checks: tcp 10.0.0.1:80" in browser.text("#services"))
+    assert browser.column("services")[0] == NASTY, "what is unhealthy does not come first"
+    browser.click(NASTY)
+    browser.shows("#instances", f"failing: {NASTY}")
+    browser.go("#/services?name=api")
+    browser.shows("#instances", "checks: tcp 10.0.0.1:80")
     register(cluster, writer, "api", "a1", address="10.0.0.1", port=80, state="unhealthy", meta={"failing": "tcp 10.0.0.1:80: Connection refused"})
-    browser.until("the failure", lambda: "Connection refused" in browser.text("#services"))
+    browser.until("the failure", lambda: "Connection refused" in browser.text("#instances"))
     register(cluster, writer, "api", "a1", address="10.0.0.1", port=80, meta={"failed": "10:00 tcp 10.0.0.1:80: Connection refused"})
-    browser.until("that it is over", lambda: "last failure: 10:00 tcp" in browser.text("#services"))
+    browser.until("that it is over", lambda: "last failure: 10:00 tcp" in browser.text("#instances"))
+    browser.go("#/services")
+    browser.shows("#services", NASTY)
     cluster.call(writer, "/v3/kv/deleterange", {"key": encode(f"/conclave/service/{NASTY}//{NASTY}")})
     browser.until("that one is gone", lambda: NASTY not in browser.text("#services"))
-    assert browser.run("return document.title") == "conclave" and browser.run("return document.querySelectorAll('img').length") == 0
+    assert browser.run("return document.title") != "taken" and browser.run("return document.querySelectorAll('img').length") == 0
 
 
 def fill_with_nonsense(cluster, i):
@@ -106,10 +112,23 @@ def see_members(browser, cluster):
     browser.until("all members", lambda: browser.run("return document.querySelectorAll('#members tr').length") == 3)
     browser.until("every member's role", lambda: browser.text("#members").count("follower") == 2)
     see_leader(browser, cluster)
-    for text in ("web1:4711 (the nightly report)", "reports/nightly", "1 waiting", "web3:90 (10.0.0.3:8080)", '{"toString":1}', "unknown owner"):
+    browser.go("#/locks")
+    for text in ("web1:4711 (the nightly report)", "reports/nightly", "1 waiting", "web3:90 (value: 10.0.0.3:8080)", '{"toString":1}', "unknown owner"):
         browser.until(text, lambda: text in browser.text("#holders"))
+    browser.go("#/leases")
     browser.until("the lease", lambda: "of 600 s left" in browser.text("#leases"))
+    browser.go("#/")
     browser.until("charts", lambda: browser.run("return [...document.querySelectorAll('#charts path')].filter(p => p.getAttribute('d')).length") == 12)
+
+
+def see_zones_and_backup(browser, cluster):
+    browser.lists("members", ZONES, 3)
+    zones = [["fra-a", "n1", "1 of 1", "quorum would hold"], ["fra-b", "n2, n3", "2 of 2", "quorum would be lost"]]
+    browser.until("the zones", lambda: browser.rows("zones") == zones)
+    browser.shows("#raised", "zone-at-risk", "run voters or spares in three zones")
+    browser.shows("#backup", "Working", "Restorable from")
+    for i in range(3):
+        assert str(cluster.directory).encode() not in get(cluster, i, "/ui/state")[2], "only root may see where the backup is"
 
 
 def see_rates(browser, cluster, writer):
@@ -126,23 +145,16 @@ def see_rates(browser, cluster, writer):
 
 
 def see_keys(browser, cluster, writer):
-    browser.until("the listing", lambda: "live" in browser.text("#keys-state"))
+    browser.go("#/keys?prefix=app/")
+    browser.until("the listing", browser.is_live)
     put(cluster, writer, "app/live", "seen at once")
-    browser.until("the new key", lambda: "app/live" in browser.text("#key-list"))
-    # By keyboard alone: a prefix, then its last key and the value.
-    browser.run("document.activeElement?.blur()")
-    browser.keys("/", *"app/", "\ue007")
-    browser.until("the prefix", lambda: browser.text("#keys-state").startswith("6 keys, live"))
-    browser.run("document.getElementById('key-list').focus()")
-    browser.keys(DOWN, END)
+    browser.click("live")
     browser.until("the value", lambda: browser.text("#key-detail pre") == "seen at once")
-    put(cluster, writer, "app/live", "and changed")
-    browser.until("the new value", lambda: browser.text("#key-detail pre") == "and changed")
-    put(cluster, writer, "app/" + NASTY, NASTY)
-    browser.until("markup as text", lambda: NASTY in browser.text("#key-list"))
+    put(cluster, writer, "app/live", NASTY)
+    browser.until("the new value", lambda: browser.text("#key-detail pre") == NASTY)
     cluster.call(writer, "/v3/kv/deleterange", {"key": encode("app/live")})
-    browser.until("the deletion", lambda: "app/live" not in browser.text("#key-list") and "was deleted" in browser.text("#key-detail"))
-    assert browser.run("return document.title") == "conclave" and browser.run("return document.querySelectorAll('img').length") == 0
+    browser.shows("#key-detail", "was deleted")
+    assert browser.run("return document.title") != "taken" and browser.run("return document.querySelectorAll('img').length") == 0
 
 
 def complaints_of(browser):
@@ -152,6 +164,7 @@ def complaints_of(browser):
 
 def kill_leader(browser, cluster, own):
     """Kills the one that leads, which is made to be another one than the page's."""
+    browser.go("#/")
     if (leader := cluster.await_leader()) == own:
         cluster.move_leader(leader := (own + 1) % 3)
     cluster.kill(leader)
@@ -168,18 +181,31 @@ def lose_own_member(browser, cluster, own):
     browser.until("that it says so", lambda: f"{cluster.names[own]} is unreachable" in browser.text("#link.down"))
     leader = cluster.await_leader()
     see_leader(browser, cluster)
+    browser.go("#/keys?prefix=app/")
+    browser.shows("#notices", "cannot be loaded")
     put(cluster, leader, "app/meanwhile", "1")
     cluster.start(own)
-    browser.until("that it is back", lambda: browser.text("#link") == "" and "live" in browser.text("#keys-state"))
-    browser.until("what was written meanwhile", lambda: "app/meanwhile" in browser.text("#key-list"))
+    browser.until("that it is back", lambda: browser.text("#link") == "" and browser.is_live())
+    browser.until("what was written meanwhile", lambda: "meanwhile" in browser.text("#key-list"))
 
 
 def hang_own_member(browser, cluster, own):
     cluster[own].pause()
     browser.until("that it says so", lambda: f"{cluster.names[own]} is unreachable" in browser.text("#link.down"))
-    browser.until("that the keys are stale", lambda: "disconnected" in browser.text("#keys-state"))
+    browser.until("that the keys are stale", lambda: "Out of date" in browser.text("#notices") and "meanwhile" in browser.text("#key-list"))
     cluster[own].resume()
-    browser.until("that it is back", lambda: browser.text("#link") == "" and "live" in browser.text("#keys-state"))
+    browser.until("that it is back", lambda: browser.text("#link") == "" and browser.is_live())
+
+
+def lose_quorum(browser, cluster, own):
+    """The member's last state can still be read, and does not pass for current."""
+    others = [i for i in range(3) if i != own]
+    cluster.kill(*others)
+    browser.shows("#link.down", "has no leader")
+    browser.go("#/keys?prefix=app/config/")
+    browser.until("the last state", lambda: len(browser.rows("key-list")) == 5 and browser.text("#freshness") == "may be out of date")
+    cluster.start(*others)
+    cluster.await_leader()
 
 
 def check_other_address(browser, cluster, own):
@@ -190,12 +216,8 @@ def check_other_address(browser, cluster, own):
 
 
 def check_narrow(browser):
-    """Also with a long key chosen; and no number of the members lies outside of what one sees."""
-    browser.run("document.getElementById('prefix').value = '/conclave/election/'; document.getElementById('browse').requestSubmit()")
-    browser.until("the long key", lambda: browser.text("#keys-state").startswith("1 key, live"))
-    browser.run("document.getElementById('key-list').focus()")
-    browser.keys(END)
-    browser.until("its value", lambda: "web3:90" in browser.text("#key-detail pre"))
+    """No number of the members lies outside of what one sees."""
+    browser.go("#/")
     hidden = "const e = document.querySelector('.scroll'); return e.scrollWidth - e.clientWidth"
     wide = "return document.documentElement.scrollWidth - document.documentElement.clientWidth"
     for width in (360, 700, 1600):
@@ -242,6 +264,7 @@ def check_colours(browser):
 
 def check_keyboard(browser):
     """By Tab one comes to everything that can be used, sees where one is, and comes past the top at once."""
+    browser.go("#/")
     browser.run("document.querySelector('.skip').focus()")
     focus = "const e = document.activeElement; return [e.id || e.className || e.tagName, getComputedStyle(e).outlineStyle, e.getBoundingClientRect().left]"
     places = []
@@ -252,11 +275,11 @@ def check_keyboard(browser):
         assert outline != "none" and left >= 0, f"one does not see that {name} has the focus"
         places.append(name)
         browser.keys(TAB)
-    wanted = ["skip", "scroll", "A", "events", "prefix", "BUTTON", "key-list"]
-    assert [name for name in places if name in wanted] == ["skip", "scroll", "A", "A", "events", "prefix", "BUTTON", "key-list"], places
+    assert places[:9] == ["skip"] + ["A"] * 8 and "events" in places, places
     browser.run("document.querySelector('.skip').focus()")
-    browser.keys("\ue007")
-    browser.until("the keys", lambda: browser.run("return document.activeElement.id") == "keys")
+    browser.keys(ENTER)
+    browser.until("the content", lambda: browser.run("return document.activeElement.id") == "main")
+    assert browser.text("#title") == "Overview"
 
 
 def check_login(browser, cluster, own):
@@ -266,13 +289,8 @@ def check_login(browser, cluster, own):
                        ("user/add", {"name": "ann", "password": "hers"}), ("enable", {})):
         cluster.call(own, "/v3/auth/" + call, body)
     shown = "return document.getElementById(arguments[0]).offsetParent !== null"
-    browser.until("the form", lambda: browser.run(shown, "login") and not browser.run(shown, "members"))
-
-    def log_in(user, password):
-        browser.run("for (const [id, text] of Object.entries(arguments[0])) document.getElementById(id).value = text", {"user": user, "password": password})
-        browser.run("document.getElementById('login').requestSubmit()")
-
-    log_in("root", "wrong")
+    browser.until("the form", lambda: browser.run(shown, "login") and not browser.run(shown, "main"))
+    browser.log_in("root", "wrong")
     browser.until("a refusal", lambda: "authentication failed" in browser.text("#login-state"))
     browser.run("""
         return import(new URL("api.js", document.querySelector("script[type=module]").src)).then((api) => {
@@ -282,20 +300,26 @@ def check_login(browser, cluster, own):
           window.fetch = real;
         })""")
     browser.until("a refusal that is held back", lambda: browser.run("return window.deliver !== undefined"))
-    log_in("ann", "hers")
+    browser.log_in("ann", "hers")
     browser.until("the members", lambda: not browser.run(shown, "login") and "logged in as ann" in browser.text("#logged-in"))
     assert browser.run("window.deliver(); return window.late") == "etcdserver: user name is empty"
     assert not browser.run(shown, "login"), "the refusal of a request from before the login has ended the login"
-    browser.until("that ann may read nothing", lambda: "permission denied" in browser.text("#keys-state") and browser.text("#key-list") == "")
+    browser.go("#/keys")
+    browser.until("that ann may read nothing", lambda: "Permission denied" in browser.text("#notices") and browser.text("#view") == "")
     browser.run("document.getElementById('log-out').click()")
     browser.until("the form again", lambda: browser.run(shown, "login"))
-    log_in("root", "secret")
-    browser.until("all keys", lambda: "live" in browser.text("#keys-state") and "app/" in browser.text("#key-list"))
+    browser.log_in("root", "secret")
+    browser.until("all keys", lambda: browser.is_live() and "app/" in browser.text("#key-list"))
+    browser.go("#/")
     browser.until("the other members, which the login goes to as well", lambda: browser.text("#members").count("follower") == 2)
 
 
 def main(arguments):
-    with Cluster(arguments[0]) as cluster, Browser() as browser:
+    cluster = Cluster(arguments[0])
+    cluster.flags += ["--backup-to", cluster.directory / "backup"]
+    for member, zone in zip(cluster.members, ZONES):
+        member.flags += ["--zone", zone]
+    with cluster, Page() as browser:
         check_headers(cluster)
         leader = cluster.await_leader()
         own = (leader + 1) % 3
@@ -304,6 +328,7 @@ def main(arguments):
         browser.open(f"http://127.0.0.1:{cluster.http_ports[own]}/ui")
         browser.run("window.loadedOnce = true")
         see_members(browser, cluster)
+        see_zones_and_backup(browser, cluster)
         see_rates(browser, cluster, leader)
         see_services(browser, cluster, leader)
         see_keys(browser, cluster, leader)
@@ -315,6 +340,7 @@ def main(arguments):
         browser.until("that it is back", lambda: not browser.run("return document.querySelector('#members tr.gone') !== null"))
         lose_own_member(browser, cluster, own)
         hang_own_member(browser, cluster, own)
+        lose_quorum(browser, cluster, own)
         check_narrow(browser)
         assert browser.run("return window.loadedOnce === true"), "the page was loaded again"
         complaints = complaints_of(browser)

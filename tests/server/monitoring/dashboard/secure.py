@@ -10,6 +10,7 @@ import threading
 
 from browser import complaints_of, fill, fill_with_nonsense, kill_leader, put, see_members
 from harness import Browser, Certificates, Cluster, encode
+from page import Page
 
 STRANGER = """<!doctype html><title>stranger</title><iframe id="frame" src="%(own)s/ui"></iframe>
 <script>
@@ -29,16 +30,17 @@ def see_over_tls(conclaved):
     certificates = Certificates(cluster.directory, "member")
     cluster.flags += ["--cert-file", certificates.certificate("member"), "--key-file", certificates.key("member")]
     cluster.tls = certificates.client_context()
-    with cluster, Browser(flags=[certificates.browser_flag("member")]) as browser:
+    with cluster, Page(flags=[certificates.browser_flag("member")]) as browser:
         leader = cluster.await_leader()
         own = (leader + 1) % 3
         fill(cluster, leader)
         fill_with_nonsense(cluster, leader)
         browser.open(f"https://127.0.0.1:{cluster.http_ports[own]}/ui")
         see_members(browser, cluster)
-        browser.until("the listing", lambda: "live" in browser.text("#keys-state"))
+        browser.go("#/keys?prefix=app/")
+        browser.until("the listing", browser.is_live)
         put(cluster, leader, "app/live", "seen at once")
-        browser.until("the new key", lambda: "app/live" in browser.text("#key-list"))
+        browser.until("the new key", lambda: "live" in browser.column("key-list"))
         kill_leader(browser, cluster, own)
         complaints = complaints_of(browser)
         assert not complaints, complaints

@@ -1,0 +1,120 @@
+// A copy of the keys under some prefixes. It reads them once and then follows a watch, which it resumes after an interruption.
+
+import { PARTIAL_NOTICE, readableParts } from "./access.js";
+import { isCompacted, read, watch } from "./api.js";
+import { fromBase64 } from "./bytes.js";
+import { count } from "./format.js";
+import { isDenied } from "./login.js";
+import { isLongPast } from "./members.js";
+import { covers, merge, prefixRange, toRequest } from "./ranges.js";
+import { recordOf } from "./records.js";
+
+const KEYS_MAX = 50000;  // for each range
+const READ_KEYS = 5000;
+const RESUME_WITHIN_MS = 120000;  // after that, reading again is likely to cost less than the history
+const LAG_SHOWN_MS = 2000;
+
+/** @implements {import("./feed.js").Source} */
+export class Mirror {
+  reusable = true;
+  /** @type {Map<string, import("./records.js").StoredRecord>} */
+  #records = new Map();
+  #ranges = [];  // those that are copied, each with the revision up to which it is complete
+  #prefixes;
+  #derive;
+  #derived = null;
+  #partial = false;
+  #cut = false;
+  #stoppedAt = 0;
+  #laggedAt = 0;
+
+  /**
+   * @param {string[]} prefixes
+   * @param {(records: Iterable<import("./records.js").StoredRecord>, mirror: Mirror) => any} derive makes `model` of the records
+   */
+  constructor(prefixes, derive) {
+    this.#prefixes = prefixes;
+    this.#derive = derive;
+  }
+
+  get model() {
+    return (this.#derived ??= this.#derive(this.#records.values(), this));
+  }
+
+  /** False if keys of the range may be missing, because the user may not read them or there are too many. */
+  covers(range) {
+    return covers(merge(this.#ranges), range);
+  }
+
+  notices() {
+    return [
+      this.#partial && PARTIAL_NOTICE,
+      this.#cut && `This view is cut short: it reads only the first ${count(KEYS_MAX)} keys of a kind, in the order of their names.`,
+      Date.now() - this.#laggedAt < LAG_SHOWN_MS && "This view is several seconds behind the cluster, and catching up.",
+    ].filter(Boolean);
+  }
+
+  async follow(signal, report) {
+    if (this.#ranges.length === 0 || Date.now() - this.#stoppedAt > RESUME_WITHIN_MS) {
+      await this.#load(signal);
+      report("connecting…");
+    }
+    try {
+      await watch(this.#ranges.map((range) => ({ ...toRequest(range), start_revision: range.revision + 1, progress_notify: true })), {
+        signal,
+        created: () => report("live"),
+        events: (events, index, revision) => {
+          this.#apply(events, this.#ranges[index], revision);
+          if (events.length > 0) report("live");
+        },
+      });
+    } catch (problem) {
+      if (isCompacted(problem) || isDenied(problem)) this.#ranges = [];
+      // A role has lost a grant, but others may remain: the next load finds out.
+      throw isDenied(problem) ? new Error("your roles have changed") : problem;
+    } finally {
+      this.#stoppedAt = Date.now();
+    }
+  }
+
+  #apply(events, range, revision) {
+    range.revision = Math.max(range.revision, revision);
+    if (events.length === 0) return;
+    for (const { type, kv } of events) {
+      if (type === "DELETE") this.#records.delete(fromBase64(kv.key));
+      else this.#records.set(fromBase64(kv.key), recordOf(kv));
+    }
+    this.#derived = null;
+    if (isLongPast(revision)) this.#laggedAt = Date.now();
+    if (this.#records.size > (this.#ranges.length + 1) * KEYS_MAX) {
+      this.#ranges = [];
+      throw new Error("too many keys");
+    }
+  }
+
+  async #load(signal) {
+    const { ranges, refused } = await readableParts(this.#prefixes.map(prefixRange), signal);
+    const records = new Map();
+    const copied = await Promise.all(ranges.map((range) => copy(range, records, signal)));
+    this.#records = records;
+    this.#ranges = copied;
+    this.#derived = null;
+    this.#partial = refused.length > 0;
+    this.#cut = copied.some(({ end }, i) => end !== ranges[i].end);
+  }
+}
+
+/** Adds the range's keys at one revision to `records`, and returns that revision with the part of the range that it has read. */
+async function copy(range, records, signal) {
+  let begin = range.begin;
+  let revision = 0;
+  for (let copied = 0; copied < KEYS_MAX;) {
+    const { header, kvs = [], more } = await read({ ...toRequest({ begin, end: range.end }), limit: READ_KEYS, revision }, signal);
+    revision ||= Number(header.revision);
+    for (const record of kvs.map(recordOf)) records.set(record.key, record);
+    if (!more) return { ...range, revision };
+    copied += kvs.length;
+    begin = fromBase64(kvs.at(-1).key) + "\0";
+  }
+  return { begin: range.begin, end: begin, revision };
+}

@@ -1,0 +1,129 @@
+// The overview: alarms, members, zones, backup and load.
+
+import { drawCharts } from "./charts.js";
+import { el } from "./dom.js";
+import { clock, duration, moment, plural, size } from "./format.js";
+import { accessHint, answering, drawMembers, heardBy, inOrder, leaderNow, members, own } from "./members.js";
+import { groupBy } from "./records.js";
+import { alarm, caution, good, joined, note, quiet, section, table } from "./widgets.js";
+
+const EVENTS_MAX = 30;
+
+/** The meaning and the remedy of each alarm, as in docs/monitoring.md. Backticks mark commands. */
+const ALARMS = new Map([
+  ["disk-low", ["Less than 512 MiB are free on the data disk. Writes that add data may be rejected.",
+    "Free or add disk space, or run `conclavectl compact REVISION`."]],
+  ["disk-full", ["Less than 128 MiB are free on the data disk. The member accepts no log entries.",
+    "Free or add disk space now, or run `conclavectl compact REVISION`."]],
+  ["disk-stalled", ["A write to the log has taken longer than half an election timeout.", "Check the member's disk."]],
+  ["memory-low", ["The process is close to `--memory-max`. Writes that add data are rejected.", "Delete keys, or give the process more memory."]],
+  ["quota", ["The data has reached `--quota-bytes`. Writes that would exceed it are rejected.", "Delete keys, or raise the quota."]],
+  ["backup-behind", ["The backup lacks writes that are older than 30 s, or cannot be written or restored.",
+    "Run `conclavectl backup status` as root for the reason."]],
+  ["member-down", ["The leader has not heard from a member for 10 s.", "Start that member, or check its machine and network."]],
+  ["spare-missing", ["Fewer spares respond than the cluster should have.", "Start another spare."]],
+  ["zone-at-risk", ["The cluster would not survive the loss of a zone.", "Start the voters that are down, or run voters or spares in three zones."]],
+]);
+const UNKNOWN_ALARM = ["This member raises an alarm of a later release.", "Open that member's own dashboard."];
+
+const events = [];  // {text, at}, newest first
+const before = { leader: "", answers: new Map() };
+
+const withCode = (text) => text.split("`").map((piece, i) => (i % 2 === 1 ? el("code", {}, piece) : piece));
+
+function happened(text) {
+  events.unshift({ text, at: Date.now() });
+  events.splice(EVENTS_MAX);
+}
+
+/** Called after each round, in any view. */
+export function noteChanges() {
+  for (const { id, name, answers } of inOrder()) {
+    const was = before.answers.get(id);
+    if (was !== undefined && was !== answers) happened(answers ? `${name} is reachable again` : `${name} became unreachable`);
+    before.answers.set(id, answers);
+  }
+  const leader = leaderNow();
+  const text = leader ? `${leader.name} is the leader in term ${leader.term}` : "no leader";
+  if (text !== before.leader) happened(text);
+  before.leader = text;
+}
+
+/** Only the leader knows the backup and the alarms of the whole cluster. Null if this browser does not reach it. */
+function leaderState() {
+  const leader = members.get(leaderNow()?.id);
+  return leader?.answers ? leader.state : null;
+}
+
+function alarms() {
+  const raised = groupBy(answering().flatMap(({ name, state }) => state.alarms.map((kind) => ({ kind, name }))), ({ kind }) => kind);
+  const rows = [...raised].map(([kind, by]) =>
+    [alarm(kind), by.map(({ name }) => name).join(", "), ...(ALARMS.get(kind) ?? UNKNOWN_ALARM).map(withCode)]);
+  const silent = inOrder().filter((member) => !member.answers && (member.answers === false || !member.http)).map(({ name }) => name);
+  const step = leaderState()?.step;
+  return el("section", { id: "alarms" }, el("h3", {}, "Alarms"),
+    answering().length > 0 && !leaderNow() && el("p", {}, alarm("No leader: the cluster accepts no writes. "),
+      "If this lasts, start the members that are down, or check the network between them."),
+    rows.length > 0 && table("raised", [["alarm", "word"], ["raised by", "word"], ["meaning", "text"], ["remedy", "text"]], rows),
+    rows.length === 0 && answering().length === members.size && leaderNow() && el("p", {}, good("No member raises an alarm.")),
+    silent.length > 0 && el("p", {}, caution(`The alarms of ${silent.join(", ")} are unknown, because this browser gets no response.`)),
+    step && el("p", {}, quiet("The leader reports: "), step));
+}
+
+function membersSection() {
+  const leader = leaderNow();
+  const state = leaderState() ?? answering()[0]?.state;
+  const leaderLine = leader ? `${leader.name} is the leader in term ${leader.term}` : state ? "The cluster has no leader" : "No member responds";
+  const data = state && `The cluster stores ${plural(state.keys, "key")} in ${size(state.data_bytes)}${
+    state.quota_bytes ? `, of a quota of ${size(state.quota_bytes)}` : ""}.`;
+  return section("Members",
+    el("p", {}, el("span", { id: "leader-line" }, leaderLine), ". ", quiet(data)), drawMembers(), el("p", { id: "hint", class: "quiet" }, accessHint()));
+}
+
+function zones() {
+  const all = inOrder();
+  if (!all.some(({ zone }) => zone)) return note("The members have no zones. ", withCode("`--zone NAME` sets a member's failure domain."));
+  const isUp = (member) => member.answers || heardBy(member) !== null;
+  const voters = all.filter(({ voter }) => voter);
+  // Without the leader's word, a member that this browser cannot reach may well be up.
+  const certain = leaderState() !== null || voters.every(isUp);
+  const rows = [...groupBy(all, ({ zone }) => zone ?? "")].sort(([a], [b]) => a.localeCompare(b)).map(([zone, inZone]) => {
+    const survives = 2 * voters.filter((voter) => isUp(voter) && !inZone.includes(voter)).length > voters.length;
+    const local = inZone.filter(({ voter }) => voter);
+    return [zone || quiet("no zone"), joined(inZone.map((member) => (isUp(member) ? member.name : alarm(member.name)))),
+      `${local.filter(isUp).length} of ${local.length}`, survives ? "quorum would hold" : certain ? alarm("quorum would be lost") : "unknown"];
+  });
+  return table("zones", [["zone", "word"], ["members", "text"], ["voters up", "word"], ["if this zone fails", "text"]], rows);
+}
+
+function backup() {
+  const state = leaderState();
+  if (state === null) return note("Unknown: only the leader knows, and this browser reaches no leader.");
+  if (state.backup === undefined) return note(withCode("Unknown: the leader runs an earlier release. Run `conclavectl backup status`."));
+  if (state.backup === null) {
+    return el("p", {}, caution("The leader keeps no continuous backup. "), withCode("`--backup-to LOCATION` turns it on."));
+  }
+  const { behind_ms, first_ms, last_ms, checked_ms, bytes, failing, warning } = state.backup;
+  const late = state.alarms.includes("backup-behind");
+  const verdict = failing ? alarm("Failing") : late ? alarm("Behind") : warning ? caution("Needs attention") : last_ms ? good("Working") : caution("Starting");
+  return [
+    el("p", {}, verdict, behind_ms !== undefined && (behind_ms < 2000 ? ", up to date" : `, ${duration(behind_ms)} behind`)),
+    (failing || late || warning) && el("p", {}, withCode("Run `conclavectl backup status` as root for the reason.")),
+    el("p", {}, last_ms ? ["Restorable from ", moment(first_ms), " to ", moment(last_ms)] : "Nothing is known to be restorable yet."),
+    checked_ms > 0 && note(`${size(bytes)}, last checked `, moment(checked_ms)),
+  ];
+}
+
+/** @type {import("./app.js").View} */
+export const overviewView = {
+  title: () => "Overview",
+  draw: () => (own === null ? [note("Waiting for the member to respond.")] : [
+    alarms(),
+    membersSection(),
+    el("section", { class: "half" }, el("h3", {}, "Zones"), zones()),
+    el("section", { class: "half", id: "backup" }, el("h3", {}, "Backup"), backup()),
+    section("Load in the last two minutes", drawCharts()),
+    section("Events since this page was opened", el("ol", { id: "events", class: "rows", tabindex: "0", "aria-label": "events" },
+      events.map(({ text, at }) => el("li", {}, el("span", {}, text), el("time", { class: "quiet" }, clock(at)))))),
+  ]),
+};

@@ -1,0 +1,148 @@
+// The service registry as the views of services and machines share it (examples/discovery).
+
+import { encode, readable } from "./bytes.js";
+import { el } from "./dom.js";
+import { count, isTime, moment, plural } from "./format.js";
+import { Mirror } from "./mirror.js";
+import { compare } from "./ranges.js";
+import { groupBy, isObject, splitKey, textOf } from "./records.js";
+import { alarm, caution, firstOf, good, joined, leaseLink, line, link, pagedTable, quiet, section, table } from "./widgets.js";
+
+const CLASHES_SHOWN = 10;
+const TAGS_SHOWN = 6;
+const UNKNOWN_MACHINE = "(unknown)";
+
+/**
+ * @typedef {object} Instance
+ * @property {string} service a byte string, like `id`
+ * @property {string} id
+ * @property {string} machine as text
+ * @property {"up" | "draining" | "unhealthy"} state
+ * @property {string[]} tags
+ * @property {object} meta
+ * @property {boolean} hasAgent an agent registered it, not the program itself
+ * @property {Instance[]} rivals those that wait for the same id
+ * @property {import("./records.js").StoredRecord} record
+ */
+
+/** As the clients read it: a state that they do not know counts as unhealthy. */
+function stateOf({ valid, fields: { state } }) {
+  if (valid && (typeof state !== "string" || state === "" || state === "up")) return "up";
+  return state === "draining" ? state : "unhealthy";
+}
+
+const parsed = new WeakMap();  // by record, so that a change of one instance does not parse all again
+
+function instanceOf(record) {
+  if (parsed.has(record)) return parsed.get(record);
+  const { kind, name, part = null } = splitKey(record.key) ?? {};
+  const { owner, tags, meta } = record.fields;
+  const host = typeof owner === "string" ? owner.replace(/:[^:]*$/, "") : "";
+  const isRival = kind === "service-clash";
+  const instance = part === null ? null : {
+    service: name, id: isRival ? part.split("/")[0] : part, machine: textOf(host) || UNKNOWN_MACHINE, state: stateOf(record),
+    tags: Array.isArray(tags) ? tags.filter((tag) => typeof tag === "string") : [], meta: isObject(meta) ? meta : {},
+    hasAgent: typeof owner === "string" && /:\d+\/\d+$/.test(owner), isRival, rivals: [], record,
+  };
+  parsed.set(record, instance);
+  return instance;
+}
+
+const neverPassed = (instance) => instance.state !== "up" && instance.meta.never_passed !== undefined;
+
+/** Higher for what an operator should see first. */
+const trouble = (instance) => (instance.state === "unhealthy" ? 3 : instance.rivals.length > 0 ? 2 : instance.state === "draining" ? 1 : 0);
+
+/** {instances, rivals, services, machines}: lists and maps of Instances, each with those in trouble first. */
+function registryOf(records) {
+  const all = [...records].map(instanceOf).filter(Boolean);
+  const rivals = all.filter(({ isRival }) => isRival);
+  const rivalsOf = groupBy(rivals, ({ service, id }) => `/conclave/service/${service}//${id}`);
+  const instances = all.filter(({ isRival }) => !isRival);
+  for (const instance of instances) instance.rivals = rivalsOf.get(instance.record.key) ?? [];
+  instances.sort((a, b) => trouble(b) - trouble(a) || compare(a.record.key, b.record.key));
+  const machines = groupBy(instances, ({ machine }) => machine);
+  for (const { machine } of rivals) machines.set(machine, machines.get(machine) ?? []);
+  return { instances, rivals, services: groupBy(instances, ({ service }) => service), machines };
+}
+
+export const registrySource = () => ["registry", () => new Mirror(["/conclave/service/", "/conclave/service-clash/"], registryOf)];
+export const registryNeeds = () => "the prefix /conclave/service";
+
+/** A test of an instance against the parameters `tag` and `state`. */
+export function instanceFilter({ tag = "", state = "" }) {
+  const wanted = readable(tag).trim().toLowerCase();
+  const hasState = (instance) => (state === "never-passed" ? neverPassed(instance) : state === "clash" ? instance.rivals.length > 0 : instance.state === state);
+  return (instance) => (state === "" || hasState(instance)) && (wanted === "" || instance.tags.some((each) => each.toLowerCase() === wanted));
+}
+
+/** "12 up, 1 unhealthy" and so on. */
+export function health(instances) {
+  const number = (state) => instances.filter((instance) => instance.state === state && !neverPassed(instance)).length;
+  const parts = [[number("up"), "up", good], [number("draining"), "draining", caution], [number("unhealthy"), "unhealthy", alarm],
+    [instances.filter(neverPassed).length, "never passed", alarm]];
+  return joined(parts.map(([n, name, style]) => n > 0 && el("span", { class: "count" }, style(`${count(n)} ${name}`))));
+}
+
+/** The number of instances, and how many of them the filter lets through if that is not all. */
+export const matchCount = (matching, all) => (matching.length === all.length ? count(all.length) : `${count(matching.length)} of ${count(all.length)}`);
+
+export const tagList = (tags) => firstOf([...new Set(tags)].sort(), TAGS_SHOWN, (tag) => el("span", { class: "tag" }, textOf(tag)));
+
+const failure = ({ record, meta }) => (record.valid ? textOf(meta.failing) : "its record is not a JSON object");
+
+/** The reason of the first of these instances that has one. */
+export function firstProblem(instances) {
+  const failing = instances.find((instance) => instance.state !== "up" && failure(instance) !== "");
+  if (failing) return [quiet(`${readable(failing.id)}: `), failure(failing)];
+  const clashing = instances.find(({ rivals }) => rivals.length > 0);
+  return clashing && alarm(`id clash: ${readable(clashing.id)}`);
+}
+
+const serviceLink = (service) => link("services", { name: service }, readable(service));
+const machineLink = (machine) => link("machines", { name: encode(machine) }, machine);
+
+export function endpoint({ record: { fields } }) {
+  const address = textOf(fields.address) || "?";
+  return `${address.includes(":") ? `[${address}]` : address}:${textOf(fields.port) || "?"}`;
+}
+
+function checks(instance) {
+  const { meta, record, rivals } = instance;
+  const since = Date.parse(textOf(meta.never_passed));
+  return [
+    failure(instance) !== "" && line(alarm("failing: "), failure(instance)),
+    neverPassed(instance) && isTime(since) && line(quiet("first failed at ", moment(since))),
+    failure(instance) === "" && meta.failed !== undefined && line(quiet("last failure: ", textOf(meta.failed))),
+    rivals.length > 0 && line(alarm("id clash with "), joined(firstOf(rivals, 3, ({ machine }) => machineLink(machine)))),
+    record.fields.restarting === true && line(caution("not checked while its agent restarts")),
+    meta.checks !== undefined && failure(instance) === "" && line(quiet("checks: ", textOf(meta.checks))),
+  ];
+}
+
+function stateLabel(instance) {
+  if (neverPassed(instance)) return alarm(instance.state === "draining" ? "draining, never passed" : "never passed");
+  return { up: good, draining: caution, unhealthy: alarm }[instance.state](instance.state);
+}
+
+/** A page of instances. `other` is the column that differs between them: "machine" or "service". */
+export function instanceTable(instances, other, parameters) {
+  return pagedTable({
+    id: "instances", items: instances, empty: "No instance matches the filter.",
+    columns: [["instance", "text"], ["state", "word"], [other, "text"], ["address", "text"], ["tags", "text"], ["health checks", "text"], ["lease", "text lease"]],
+    row: (instance) => [readable(instance.id), stateLabel(instance), other === "machine" ? machineLink(instance.machine) : serviceLink(instance.service),
+      endpoint(instance), tagList(instance.tags), checks(instance), leaseLink(instance.record.lease)],
+  }, parameters);
+}
+
+/** The id clashes in which an instance that passes `involves` takes part; false if there are none. */
+export function clashSection({ rivals, services }, involves = () => true) {
+  const holderOf = (rival) => services.get(rival.service)?.find(({ id }) => id === rival.id);
+  const clashes = rivals.map((rival) => [rival, holderOf(rival)]).filter((pair) => pair.some((one) => one && involves(one)));
+  const where = (instance) => (instance ? [machineLink(instance.machine), quiet(` at ${endpoint(instance)}`)] : quiet("nobody at the moment"));
+  return clashes.length > 0 && section(alarm(plural(clashes.length, "id clash", "id clashes")),
+    el("p", {}, "Two machines register the same instance id, and only the first gets traffic. Give one of them another id."),
+    table("clashes", [["service", "text"], ["id", "text"], ["registered by", "text"], ["also wanted by", "text"]],
+      clashes.slice(0, CLASHES_SHOWN).map(([rival, holder]) => [serviceLink(rival.service), readable(rival.id), where(holder), where(rival)])),
+    clashes.length > CLASHES_SHOWN && el("p", {}, link("services", { state: "clash" }, `and ${count(clashes.length - CLASHES_SHOWN)} more`)));
+}

@@ -1,0 +1,71 @@
+// The building blocks that the views share.
+
+import { addressOf, addressWith } from "./address.js";
+import { readable } from "./bytes.js";
+import { el } from "./dom.js";
+import { count } from "./format.js";
+
+export const PAGE_ROWS = 50;
+
+export const quiet = (...children) => el("span", { class: "quiet" }, children);
+export const alarm = (...children) => el("span", { class: "alarm" }, children);
+export const caution = (...children) => el("span", { class: "caution" }, children);
+export const good = (...children) => el("span", { class: "good" }, children);
+export const line = (...children) => el("div", {}, children);
+export const note = (...children) => el("p", { class: "quiet" }, children);
+export const link = (view, parameters, ...children) => el("a", { href: addressOf(view, parameters) }, children);
+export const section = (title, ...children) => el("section", {}, title && el("h3", {}, title), children);
+
+/** The items that are not empty, with `separator` between them. */
+export const joined = (items, separator = ", ") => items.filter(Boolean).flatMap((item, i) => (i === 0 ? [item] : [separator, item]));
+
+/** The first `max` items as `draw` makes them, and how many more there are. */
+export const firstOf = (items, max, draw) => [...items.slice(0, max).map(draw), items.length > max && quiet(`and ${count(items.length - max)} more`)];
+
+/**
+ * @param {string} id of the table's body
+ * @param {[string, string][]} columns the name and class of each: "text" wraps, "word" does not, "n" is a number
+ * @param {(any[] | {attributes: object, cells: any[]})[]} rows the first cell names the row
+ */
+export function table(id, columns, rows) {
+  const cell = (content, i) => (i === 0 ? el("th", { scope: "row", class: columns[i][1], "data-name": columns[i][0] }, content)
+    : el("td", { class: columns[i][1], "data-name": columns[i][0] }, content));
+  return el("div", { class: "scroll" }, el("table", {},
+    el("thead", {}, el("tr", {}, columns.map(([name, kind]) => el("th", { scope: "col", class: kind === "n" ? "n" : "" }, name)))),
+    el("tbody", { id }, rows.map((row) => el("tr", row.attributes ?? {}, (row.cells ?? row).map(cell))))));
+}
+
+/** The items of the page that the parameter `page` names, the position of the first, and links to the neighbouring pages. */
+export function paged(items, parameters, rows = PAGE_ROWS) {
+  const last = Math.max(1, Math.ceil(items.length / rows));
+  const page = Math.min(last, Math.max(1, parseInt(parameters.page, 10) || 1));
+  const first = (page - 1) * rows;
+  const shown = items.slice(first, first + rows);
+  const pager = last > 1 && el("p", { class: "pager" },
+    quiet(`${count(first + 1)} to ${count(first + shown.length)} of ${count(items.length)}`),
+    page > 1 && el("a", { href: addressWith({ page: page - 1 }), rel: "prev" }, "Previous page"),
+    page < last && el("a", { href: addressWith({ page: page + 1 }), rel: "next" }, "Next page"));
+  return { shown, first, pager };
+}
+
+/** A table of one page of `items`, or the text `empty`. `row` also gets the item's position. */
+export function pagedTable({ id, columns, items, row, empty }, parameters) {
+  const { shown, first, pager } = paged(items, parameters);
+  return items.length === 0 ? note(empty) : [table(id, columns, shown.map((item, i) => row(item, first + i))), pager];
+}
+
+/** Links for a list that is paged by the name of its first entry. `next` is null on the last page. */
+export const cursorPager = (from, next) => (from || next !== null) && el("p", { class: "pager" },
+  from && el("a", { href: addressWith({ from: "" }) }, "First page"),
+  next !== null && el("a", { href: addressWith({ from: next }), rel: "next" }, "Next page"));
+
+/** A test of whether a text contains the parameter `q`, in any case. */
+export function searchFor({ q = "" }) {
+  const wanted = readable(q).trim().toLowerCase();
+  return (text) => wanted === "" || text.toLowerCase().includes(wanted);
+}
+
+/** A lease's id as conclavectl prints it. */
+export const leaseHex = (id) => BigInt.asUintN(64, BigInt(id)).toString(16).padStart(16, "0");
+
+export const leaseLink = (id) => (id ? link("leases", { id: leaseHex(id) }, el("code", {}, leaseHex(id))) : quiet("none"));
