@@ -231,36 +231,58 @@ bool Cron::is_day(std::int64_t local_day) const {
   return any_day_ || any_weekday_ ? by_date && by_weekday : by_date || by_weekday;
 }
 
+bool Cron::add_hour(std::vector<std::int64_t>& times, std::int64_t begin, const OffsetAt& offset) const {
+  // Away from a clock change, one offset holds for the whole hour.
+  const std::int64_t usual = offset(begin - 2 * day_seconds);
+  const bool is_usual = usual == offset(begin + 2 * day_seconds);
+  for (std::int64_t minute = 0; minute < 60; ++minute) {
+    if (!minutes_.test(static_cast<std::size_t>(minute))) continue;
+    const std::int64_t local = begin + minute * 60;
+    if (is_usual) {
+      times.push_back(local - usual);
+      continue;
+    }
+    const Instants instants = instants_of(local, offset);
+    if (instants.at.empty()) {
+      if (!any_hour_) times.push_back(instants.jump);
+      continue;
+    }
+    times.push_back(instants.at.front());
+    if (any_hour_ && instants.at.size() > 1) times.push_back(instants.at.back());
+  }
+  return is_usual;
+}
+
 std::optional<std::int64_t> Cron::first_of_day(std::int64_t local_day, std::int64_t after_seconds, const OffsetAt& offset) const {
   std::optional<std::int64_t> first;
-  const auto offer = [&](std::int64_t at) {
-    if (at > after_seconds && (!first || at < *first)) first = at;
-  };
+  std::vector<std::int64_t> times;
   for (std::int64_t hour = 0; hour < 24; ++hour) {
     if (!hours_.test(static_cast<std::size_t>(hour))) continue;
     const std::int64_t begin = local_day * day_seconds + hour * 3600;
-    // Away from a clock change, one offset holds for the whole hour.
-    const std::int64_t usual = offset(begin - 2 * day_seconds);
-    const bool is_usual = usual == offset(begin + 2 * day_seconds);
-    if (is_usual && begin + 3600 - usual <= after_seconds) continue;
-    for (std::int64_t minute = 0; minute < 60; ++minute) {
-      if (!minutes_.test(static_cast<std::size_t>(minute))) continue;
-      const std::int64_t local = begin + minute * 60;
-      if (is_usual) {
-        offer(local - usual);
-        if (first) return first;
-        continue;
-      }
-      const Instants instants = instants_of(local, offset);
-      if (instants.at.empty()) {
-        if (!any_hour_) offer(instants.jump);
-        continue;
-      }
-      offer(instants.at.front());
-      if (any_hour_) offer(instants.at.back());
-    }
+    if (begin + 3600 - std::min(offset(begin - 2 * day_seconds), offset(begin + 2 * day_seconds)) <= after_seconds) continue;
+    times.clear();
+    const bool is_usual = add_hour(times, begin, offset);
+    for (const std::int64_t at : times)
+      if (at > after_seconds && (!first || at < *first)) first = at;
+    if (first && is_usual) break;
   }
   return first;
+}
+
+std::vector<std::int64_t> Cron::between(std::int64_t after_seconds, std::int64_t until_seconds, const OffsetAt& offset) const {
+  std::vector<std::int64_t> times;
+  bool is_usual = true;
+  const std::int64_t last_day = day_of(until_seconds + offset(until_seconds)) + 1;
+  for (std::int64_t day = day_of(after_seconds + offset(after_seconds)) - 1; day <= last_day; ++day) {
+    if (!is_day(day)) continue;
+    for (std::int64_t hour = 0; hour < 24; ++hour)
+      if (hours_.test(static_cast<std::size_t>(hour)) && !add_hour(times, day * day_seconds + hour * 3600, offset)) is_usual = false;
+  }
+  std::erase_if(times, [&](std::int64_t at) { return at <= after_seconds || at > until_seconds; });
+  if (is_usual) return times;
+  std::sort(times.begin(), times.end());
+  times.erase(std::unique(times.begin(), times.end()), times.end());
+  return times;
 }
 
 std::optional<std::int64_t> Cron::next(std::int64_t after_seconds, const OffsetAt& offset) const {

@@ -17,6 +17,8 @@ using Note = ScheduleRecord::Note;
 constexpr std::int64_t looks_back_ms = std::int64_t{31} * 24 * 3600 * 1000;
 /// Bounds the work after a very long outage: further times that are too old to be made up are noted, but not counted.
 constexpr std::uint64_t old_times_counted_max = 100'000;
+/// Due times are listed for so long a period at once, which bounds the list.
+constexpr std::int64_t times_step_ms = std::int64_t{16} * 24 * 3600 * 1000;
 /// If `done_ms` is further in the future than this, an earlier leader's clock was wrong, and the schedule restarts from now.
 constexpr std::int64_t ahead_ms_max = std::int64_t{25} * 3600 * 1000;
 
@@ -45,16 +47,20 @@ DueTimes find_due_times(const ScheduleChange& change, const DueClock& clock) {
   DueTimes times;
   const auto cron = Cron::parse(record.cron);
   std::int64_t after_ms = record.done_ms > 0 ? record.done_ms : oldest_ms;
-  for (std::uint64_t seen = 1; cron; ++seen) {
-    const auto next = cron->next(after_ms / 1000, clock.offset);
-    if (!next || *next * 1000 > clock.now_ms) break;
-    after_ms = *next * 1000;
-    times.open.push_back(after_ms);
-    if (times.open.size() > open_max || after_ms < open_from_ms) {
-      times.miss(change, times.open.front());
-      times.open.pop_front();
+  std::uint64_t seen = 0;
+  while (cron && after_ms < clock.now_ms) {
+    const std::int64_t from_ms = std::exchange(after_ms, std::min(clock.now_ms, after_ms + times_step_ms));
+    for (const std::int64_t at : cron->between(from_ms / 1000, after_ms / 1000, clock.offset)) {
+      const std::int64_t at_ms = at * 1000;
+      times.open.push_back(at_ms);
+      if (times.open.size() > open_max || at_ms < open_from_ms) {
+        times.miss(change, times.open.front());
+        times.open.pop_front();
+      }
+      if (++seen < old_times_counted_max || at_ms >= oldest_ms) continue;
+      after_ms = times.missed.back().last_ms = oldest_ms;
+      break;
     }
-    if (seen >= old_times_counted_max && after_ms < oldest_ms) after_ms = times.missed.back().last_ms = oldest_ms;
   }
   return times;
 }

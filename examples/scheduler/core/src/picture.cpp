@@ -15,6 +15,14 @@ void set(ByName<T>& map, const std::string& name, std::optional<T> value) {
     map.erase(name);
 }
 
+/// Takes a job out of Picture::finished_runs, before it changes.
+void unindex_run(Picture& picture, const std::string& name) {
+  const auto runs = picture.finished_runs.find(schedule_in_name(spec_of(name)));
+  if (runs == picture.finished_runs.end()) return;
+  if (const auto job = picture.jobs.find(name); job != picture.jobs.end()) runs->second.erase({job->second.changed, name});
+  if (runs->second.empty()) picture.finished_runs.erase(runs);
+}
+
 struct Applying {
   Picture& picture;
   const std::optional<Row>& row;
@@ -23,6 +31,10 @@ struct Applying {
     std::optional<Spec> spec;
     if (row)
       if (auto read = spec_from_json(row->value); read && read->id == key.spec) spec = std::move(*read);
+    if (spec && submitted_with(*spec) < spec->count)
+      picture.large_arrays.insert(key.spec);
+    else
+      picture.large_arrays.erase(key.spec);
     set(picture.submitted, key.spec, spec ? std::optional(row->created) : std::nullopt);
     set(picture.specs, key.spec, std::move(spec));
   }
@@ -30,6 +42,11 @@ struct Applying {
     std::optional<Job> job;
     if (row)
       if (auto record = job_from_json(row->value)) job = Job{std::move(*record), row->created, row->changed};
+    unindex_run(picture, key.job);
+    const bool is_finished = job && is_final(job->record.phase);
+    if (const std::string_view schedule = schedule_in_name(spec_of(key.job)); is_finished && !schedule.empty())
+      picture.finished_runs[std::string(schedule)].emplace(job->changed, key.job);
+    set(picture.unfinished, key.job, is_finished ? std::nullopt : job);
     set(picture.jobs, key.job, std::move(job));
   }
   void operator()(const AgentKey& key) const {

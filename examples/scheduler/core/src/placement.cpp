@@ -120,7 +120,7 @@ Placement::Placement(const Picture& picture) {
       closed_[name] = &agent.record;
     else
       hosts_[name] = Host{&agent.record, agent.record.capacity, {}, {}, {}};
-  for (const auto& [name, job] : picture.jobs) {
+  for (const auto& [name, job] : picture.unfinished) {
     if (!is_active(job.record.phase)) continue;
     const auto host = hosts_.find(job.record.agent);
     const Spec* const spec = picture.spec_of(name);

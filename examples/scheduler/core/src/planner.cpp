@@ -24,9 +24,11 @@ JobRecord settled(const JobRecord& before, Phase phase, std::string reason, std:
 
 bool is_more_than(std::uint64_t part, std::uint64_t whole, std::uint64_t percent) { return part * 100 > whole * percent; }
 
-/// With more jobs than this, finished ones are looked through only once in forget_interval, to keep rounds short.
+/// Retention is the only step that visits finished jobs. With more jobs than this, it does not run in each round.
 constexpr std::size_t forget_each_round_jobs_max = 2000;
-constexpr milliseconds forget_interval(1000);
+
+/// Grows with the jobs, so that the share of the leader's time that retention takes does not.
+milliseconds forget_interval(std::size_t jobs) { return seconds(std::clamp<std::size_t>(jobs / forget_each_round_jobs_max, 1, 10)); }
 
 }  // namespace
 
@@ -145,7 +147,7 @@ void Planner::give_up(const Picture& picture, Instant now) {
 /// What becomes of attempts that came to nothing, and of jobs that can never run.
 void Planner::settle(const Picture& picture) {
   SpecsInOrder specs(picture);
-  for (const auto& [name, job] : picture.jobs) {
+  for (const auto& [name, job] : picture.unfinished) {
     const JobRecord& record = job.record;
     if (is_full()) return;
     if (!is_undecided(record.phase) && record.phase != Phase::pending) continue;
@@ -200,7 +202,7 @@ void Planner::assign(const Picture& picture, Instant now) {
   });
   std::vector<Queued> queue;
   SpecsInOrder specs(picture);
-  for (const auto& [name, job] : picture.jobs) {
+  for (const auto& [name, job] : picture.unfinished) {
     if (job.record.phase != Phase::pending) continue;
     const Spec* const spec = specs.of(name);
     if (spec == nullptr || held_.contains(spec) || !is_due(name, job, now) || ready(picture, *spec).ready != Ready::yes) continue;
@@ -232,12 +234,14 @@ void Planner::assign(const Picture& picture, Instant now) {
 
 void Planner::extend(const Picture& picture) {
   std::size_t pieces = 0;
-  for (const auto& [name, spec] : picture.specs)
+  for (const std::string& name : picture.large_arrays) {
+    const Spec& spec = picture.specs.find(name)->second;
     for (std::uint64_t from = submitted_with(spec); from < spec.count && pieces < pieces_of_a_round; from = piece_end(spec, from)) {
       if (picture.jobs.contains(element_of(name, from))) continue;
       decisions_.emplace_back(Extend{name, from, piece_end(spec, from)});
       ++pieces;
     }
+  }
 }
 
 void Planner::forget(const Picture& picture, Instant now, std::int64_t wall_ms) {
@@ -248,7 +252,7 @@ void Planner::forget(const Picture& picture, Instant now, std::int64_t wall_ms) 
     if (is_full()) return;
     decisions_.emplace_back(ForgetSpec{std::move(spec)});
   }
-  forget_at_ = now + forget_interval;
+  forget_at_ = now + forget_interval(picture.jobs.size());
 }
 
 }  // namespace conclave::scheduler

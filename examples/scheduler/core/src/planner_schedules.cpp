@@ -18,13 +18,9 @@ milliseconds time_until(std::int64_t at_ms, std::int64_t wall_ms) {
   return std::min(milliseconds(at_ms - wall_ms), clock_poll_interval);
 }
 
-bool are_all_recorded(const ScheduleRuns& runs, const ScheduleHistory& history) {
-  const auto is_recorded = [&](const StoredRun& run) { return run.changed <= history.recorded; };
-  return runs.unfinished.empty() && std::all_of(runs.finished.begin(), runs.finished.end(), is_recorded);
-}
-
 bool has_pending_hook(const Picture& picture, const std::string& schedule) {
-  for (auto job = picture.jobs.lower_bound(schedule); job != picture.jobs.end() && job->first.starts_with(schedule); ++job) {
+  const ByName<Job>& jobs = picture.unfinished;
+  for (auto job = jobs.lower_bound(schedule); job != jobs.end() && job->first.starts_with(schedule); ++job) {
     const Spec* const spec = job->second.record.phase == Phase::pending ? picture.spec_of(job->first) : nullptr;
     if (spec != nullptr && schedule_of_hook(*spec) == schedule) return true;
   }
@@ -58,6 +54,9 @@ void Planner::keep_schedules(const Picture& picture, Instant now, std::int64_t w
   const auto is_removed = [&](const auto& entry) { return !picture.schedules.contains(entry.first); };
   std::erase_if(timetables_, is_removed);
   std::erase_if(stranded_, is_removed);
+  // This is what keeps runs apart, however they came about: due, by hand, by `retry`, or from an older program.
+  for (const auto& [run, earlier] : held_runs(picture))
+    if (!mutants::run_beside_another) held_.insert(run);
   for (const auto& [name, row] : picture.schedules)
     if (!is_full()) keep_schedule(picture, name, now, wall_ms);
   for (const auto& history : picture.histories)
@@ -70,7 +69,7 @@ void Planner::keep_schedule(const Picture& picture, const std::string& name, Ins
   if (times.changed != row.changed) times = {row.changed, zones_(row.record.time_zone), 0, 0};
   const ScheduleRuns runs = runs_of(picture, name);
   const bool is_between_times = wall_ms >= times.seen_ms && wall_ms < times.next_ms;
-  if (is_between_times && row.record.waiting.empty() && are_all_recorded(runs, picture.history_of(name))) {
+  if (is_between_times && row.record.waiting.empty() && runs.unfinished.empty() && runs.finished.empty()) {
     stranded_.erase(name);
     wake(now + time_until(times.next_ms, wall_ms));
     return;
@@ -87,8 +86,6 @@ void Planner::keep_schedule(const Picture& picture, const std::string& name, Ins
   const bool may_start = runs.unfinished.empty() && (!change.record.paused || mutants::start_while_paused);
   if (may_start && !change.record.waiting.empty()) start_first_waiting(change);
 
-  // This is what keeps runs apart, however they came about: due, by hand, by `retry`, or from an older program.
-  for (std::size_t i = 1; i < runs.unfinished.size() && !mutants::run_beside_another; ++i) held_.insert(runs.unfinished[i].spec);
   if (!runs.unfinished.empty()) end_runs(picture, change, runs, obstacle);
   if (change.record == row.record && change.history == picture.history_of(name)) return;
   times.next_ms = 0;  // check again until the record shows the write

@@ -6,19 +6,6 @@
 #include "conclave/scheduler_core/schedule_runs.hpp"
 
 namespace conclave::scheduler {
-namespace {
-
-/// For each run of a schedule that waits for another run, that other run.
-std::map<const Spec*, const Spec*> held_runs(const Picture& picture) {
-  std::map<const Spec*, const Spec*> held;
-  for (const auto& [name, row] : picture.schedules) {
-    const std::vector<StoredRun> runs = runs_of(picture, name).unfinished;
-    for (std::size_t i = 1; i < runs.size(); ++i) held[runs[i].spec] = runs.front().spec;
-  }
-  return held;
-}
-
-}  // namespace
 
 Readiness readiness(const Picture& picture, const Spec& spec) {
   Readiness all;
@@ -64,7 +51,7 @@ const Spec* SpecsInOrder::of(const std::string& job) {
 Waiting::Waiting(const Picture& picture) : picture_(picture) {
   std::vector<Queued> queue;
   SpecsInOrder specs(picture);
-  for (const auto& [name, job] : picture.jobs) {
+  for (const auto& [name, job] : picture.unfinished) {
     if (job.record.phase != Phase::pending) continue;
     if (const Spec* const spec = specs.of(name)) queue.push_back(queued(picture, name, job, *spec));
   }

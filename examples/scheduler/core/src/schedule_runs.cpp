@@ -3,6 +3,7 @@
 #include <absl/strings/numbers.h>
 
 #include <algorithm>
+#include <set>
 #include <tuple>
 
 namespace conclave::scheduler {
@@ -24,6 +25,35 @@ std::int64_t due_ms_of(const Spec& spec) {
   std::uint32_t due_seconds = 0;
   return absl::SimpleAtoi(std::string(variable_of(spec, "CONCLAVE_SCHEDULED")), &due_seconds) ? std::int64_t{due_seconds} * 1000
                                                                                               : 0;
+}
+
+/// True until the leader has added the last elements of a large array.
+bool lacks_elements(const Picture& picture, const Spec& spec) {
+  for (std::uint64_t from = submitted_with(spec); from < spec.count; from = piece_end(spec, from))
+    if (!picture.jobs.contains(element_of(spec.id, piece_end(spec, from) - 1))) return true;
+  return false;
+}
+
+/// The names of the specs that begin with `prefix` and have unfinished or missing jobs.
+std::set<std::string_view> unfinished_specs(const Picture& picture, const std::string& prefix) {
+  std::set<std::string_view> names;
+  const ByName<Job>& jobs = picture.unfinished;
+  for (auto job = jobs.lower_bound(prefix); job != jobs.end() && job->first.starts_with(prefix);) {
+    const std::string_view name = spec_of(job->first);
+    names.insert(name);
+    // One element stands for its array; '/' follows '.'.
+    job = name == job->first ? std::next(job) : jobs.lower_bound(std::string(name) + "/");
+  }
+  const auto& arrays = picture.large_arrays;
+  for (auto name = arrays.lower_bound(prefix); name != arrays.end() && name->starts_with(prefix); ++name)
+    if (lacks_elements(picture, picture.specs.find(*name)->second)) names.insert(*name);
+  return names;
+}
+
+void sort_by_turn(std::vector<StoredRun>& runs) {
+  std::stable_sort(runs.begin(), runs.end(), [](const StoredRun& a, const StoredRun& b) {
+    return std::tuple(!a.is_assigned, a.submitted) < std::tuple(!b.is_assigned, b.submitted);
+  });
 }
 
 }  // namespace
@@ -90,17 +120,36 @@ ScheduleRun describe_run(const Picture& picture, const StoredRun& run) {
 }
 
 ScheduleRuns runs_of(const Picture& picture, const std::string& schedule) {
+  std::set<std::string_view> names = unfinished_specs(picture, schedule + "-");
+  if (const auto finished = picture.finished_runs.find(schedule); finished != picture.finished_runs.end()) {
+    const Revision recorded = picture.history_of(schedule).recorded;
+    for (auto job = finished->second.rbegin(); job != finished->second.rend() && job->first > recorded; ++job)
+      names.insert(spec_of(job->second));
+  }
   ScheduleRuns runs;
-  const std::string prefix = schedule + "-";
-  for (auto spec = picture.specs.lower_bound(prefix); spec != picture.specs.end() && spec->first.starts_with(prefix); ++spec) {
-    if (schedule_of(spec->second) != schedule) continue;
-    const StoredRun run = stored_run(picture, spec->second);
+  for (const std::string_view name : names) {
+    const Spec* const spec = picture.spec_of(name);
+    if (spec == nullptr || schedule_of(*spec) != schedule) continue;
+    const StoredRun run = stored_run(picture, *spec);
     (is_finished(run.result) ? runs.finished : runs.unfinished).push_back(run);
   }
-  std::stable_sort(runs.unfinished.begin(), runs.unfinished.end(), [](const StoredRun& a, const StoredRun& b) {
-    return std::tuple(!a.is_assigned, a.submitted) < std::tuple(!b.is_assigned, b.submitted);
-  });
+  sort_by_turn(runs.unfinished);
   return runs;
+}
+
+std::map<const Spec*, const Spec*> held_runs(const Picture& picture) {
+  std::map<std::string_view, std::vector<StoredRun>> by_schedule;
+  for (const std::string_view name : unfinished_specs(picture, "")) {
+    const Spec* const spec = schedule_in_name(name).empty() ? nullptr : picture.spec_of(name);
+    if (spec == nullptr || schedule_of(*spec).empty()) continue;
+    if (const StoredRun run = stored_run(picture, *spec); !is_finished(run.result)) by_schedule[schedule_of(*spec)].push_back(run);
+  }
+  std::map<const Spec*, const Spec*> held;
+  for (auto& [schedule, runs] : by_schedule) {
+    sort_by_turn(runs);
+    for (std::size_t i = 1; i < runs.size(); ++i) held[runs[i].spec] = runs.front().spec;
+  }
+  return held;
 }
 
 std::vector<ScheduleRun> record_finished(ScheduleHistory& history, const Picture& picture, const ScheduleRuns& runs) {

@@ -41,7 +41,8 @@ Result<Picture> picture_of(const Session& session) {
 Error schedule_not_found(const std::string& name) { return {Errc::key_not_found, "schedule '" + name + "' not found"}; }
 
 Result<ScheduleSummary> summary_named(const Session& session, const std::string& name) {
-  const auto picture = picture_of(session);
+  const auto picture =
+      session.wait_for<Picture>([&](Call call) { return session.board().look_at_schedule(name, {}, std::move(call)); });
   if (!picture) return fail(picture.error());
   if (!picture->schedules.contains(name)) return fail(schedule_not_found(name));
   return summarize(*picture, name, zone_of, now_of(session));

@@ -14,7 +14,7 @@ namespace conclave::scheduler {
 /// Why `summary.next` is empty.
 [[nodiscard]] std::string why_no_next_run(const ScheduleSummary& summary);
 
-/// The output of `schedule list`: a line for each schedule, then the reasons why some will not run.
+/// The output of `schedule list`: a heading, and one line for each schedule.
 [[nodiscard]] std::string schedules_table(const std::vector<ScheduleSummary>& schedules);
 /// The output of `schedule show`.
 [[nodiscard]] std::string schedule_details(const ScheduleSummary& summary, std::int64_t now_ms);

@@ -224,7 +224,7 @@ void show(const Scheduler& scheduler, const http::LatencyHistogram& latency, htt
   gauge("leads", "1 while this scheduler is the leader", scheduler.leads() ? 1 : 0);
   gauge("lease_left_seconds", "Time until the leader's lease expires unless it is renewed",
         in_seconds(scheduler.lease_left().value_or(Duration())));
-  const auto queue = std::count_if(picture.jobs.begin(), picture.jobs.end(),
+  const auto queue = std::count_if(picture.unfinished.begin(), picture.unfinished.end(),
                                    [](const auto& job) { return job.second.record.phase == Phase::pending; });
   gauge("queue_length", "Jobs waiting to be assigned", static_cast<double>(queue));
   gauge("agents", "Registered agents", static_cast<double>(picture.agents.size()));

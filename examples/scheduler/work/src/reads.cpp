@@ -16,14 +16,22 @@ std::string made_up_name(Store& store) {
 }
 
 Task<Result<std::vector<KeyValue>>> rows_under(Store& store, std::string prefix, Call call) {
+  Revision at;
+  auto reading = rows_under(store, std::move(prefix), at, std::move(call));
+  Result<std::vector<KeyValue>> rows = co_await std::move(reading);
+  co_return rows;
+}
+
+Task<Result<std::vector<KeyValue>>> rows_under(Store& store, std::string prefix, Revision& at, Call call) {
   std::vector<KeyValue> rows;
   RangeOp page;  // no limit: later pages are read at an old revision, which is slower
   page.keys = conclave::Keys::prefix(prefix);
+  page.at = at;
   while (true) {
     auto asking = execute<RangeResult>(store, newest(page), call);
     auto range = co_await std::move(asking);
     if (!range) co_return fail(std::move(range.error()));
-    if (page.at.is_zero()) page.at = range->header.revision;
+    if (page.at.is_zero()) at = page.at = range->header.revision;
     for (KeyValue& kv : range->kvs) rows.push_back(std::move(kv));
     if (!range->more) co_return rows;
     page.keys = rest_of_prefix(std::move(range->next_key), prefix);

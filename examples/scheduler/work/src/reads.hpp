@@ -14,6 +14,9 @@ namespace conclave::scheduler {
 /// All keys under a prefix at one revision.
 [[nodiscard]] recipes::core::Task<Result<std::vector<KeyValue>>> rows_under(recipes::core::Store& store, std::string prefix,
                                                                             recipes::core::Call call);
+/// The same at the revision `at`. If that is zero, at the newest, to which `at` is then set. `at` must outlive the task.
+[[nodiscard]] recipes::core::Task<Result<std::vector<KeyValue>>> rows_under(recipes::core::Store& store, std::string prefix,
+                                                                            Revision& at, recipes::core::Call call);
 [[nodiscard]] recipes::core::Task<Result<std::optional<KeyValue>>> row_at(recipes::core::Store& store, std::string key,
                                                                           recipes::core::Call call);
 

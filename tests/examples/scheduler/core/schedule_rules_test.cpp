@@ -286,6 +286,88 @@ TEST_CASE("a schedule whose runs would be invalid jobs is refused") {
   CHECK(site.request(AddSchedule{record}).error().code == Errc::invalid_argument);
 }
 
+TEST_CASE("queued runs take turns after their schedule is removed") {
+  Site site;
+  site.must(AddSchedule{Site::hourly(Overlap::queue)});
+  const std::string first = site.run_by_hand();
+  const std::string second = site.run_by_hand();
+  const std::string third = site.run_by_hand();
+  site.made.erase(site.made.keys.schedule("n"));
+  site.plan();
+  CHECK(site.phase(second) == Phase::pending);
+  CHECK(Waiting(site.made.picture).why(second) == "waiting for " + first + ", another run of its schedule");
+  site.finish(first, Phase::succeeded);
+  CHECK(site.phase(second) == Phase::running);
+  CHECK(site.phase(third) == Phase::pending);
+}
+
+TEST_CASE("a run stays unfinished until the last elements of its array are added") {
+  Site site;
+  ScheduleRecord record = Site::hourly();
+  record.job.count = 250;
+  site.stop_leader();
+  site.must(AddSchedule{record});
+  const std::string run = site.run_by_hand();
+  JobRecord done;
+  done.phase = Phase::succeeded;
+  for (std::uint64_t index = 0; index < 250; ++index) site.made.job(element_of(run, index), done);
+  CHECK(runs_of(site.made.picture, "n").finished.size() == 1);
+  for (std::uint64_t index = 200; index < 250; ++index) site.made.erase(site.made.keys.job(element_of(run, index)));
+  CHECK(runs_of(site.made.picture, "n").unfinished.size() == 1);
+  CHECK_FALSE(site.request(RunSchedule()).has_value());
+}
+
+TEST_CASE("a finished run leaves the indexes that a round reads, and returns when it is retried") {
+  Site site;
+  const Picture& picture = site.made.picture;
+  site.must(AddSchedule{Site::hourly()});
+  const std::string run = site.run_by_hand();
+  CHECK(picture.unfinished.contains(run));
+  site.finish(run, Phase::dead);
+  CHECK(picture.unfinished.empty());
+  CHECK(runs_of(picture, "n").finished.empty());
+  site.made.job(run, JobRecord());
+  CHECK(picture.finished_runs.empty());
+  CHECK(runs_of(picture, "n").unfinished.size() == 1);
+  site.finish(run, Phase::succeeded);
+  CHECK(picture.history_of("n").runs.at(0).result == RunResult::succeeded);
+  site.made.erase(site.made.keys.job(run));
+  CHECK(picture.finished_runs.empty());
+}
+
+TEST_CASE("a summary counts a month of missed minutes without searching for each") {
+  Site site;
+  ScheduleRecord record = Site::hourly();
+  record.cron = "* * * * *";
+  site.stop_leader();
+  site.must(AddSchedule{record});
+  site.pass_seconds(std::int64_t{29} * 24 * 3600);
+  std::uint64_t lookups = 0;
+  const OffsetAt counting = [&](std::int64_t) {
+    ++lookups;
+    return std::int64_t{0};
+  };
+  const ZoneOf zones = [&](const std::string&) { return std::optional(counting); };
+  const ScheduleSummary summary = summarize(site.made.picture, "n", zones, site.now_ms);
+  CHECK(summary.history.missed_for(MissCause::no_scheduler) + summary.overdue == 29 * 24 * 60);
+  CHECK(lookups < 5000);
+}
+
+TEST_CASE("the times between two instants are those that next() finds, also when clocks change") {
+  for (const test_zones::Zone& zone : test_zones::zones())
+    for (const auto& change : zone.changes)
+      for (const char* const text : {"*/20 * * * *", "0,15,45 1-3 * * *", "30 2 * * 0", "50 23 * * *"}) {
+        CAPTURE(zone.name, change.at, text);
+        const Cron cron = *Cron::parse(text);
+        const OffsetAt offset = zone.function();
+        const std::int64_t after = change.at - 300'000;
+        const std::int64_t until = change.at + 270'000;
+        std::vector<std::int64_t> expected;
+        for (auto at = cron.next(after, offset); at && *at <= until; at = cron.next(*at, offset)) expected.push_back(*at);
+        CHECK(cron.between(after, until, offset) == expected);
+      }
+}
+
 TEST_CASE("a history outlives its jobs, but not its schedule") {
   Settings settings;
   settings.history_max = settings.schedule_runs_kept = 0;

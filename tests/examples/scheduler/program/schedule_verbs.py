@@ -3,6 +3,7 @@ import concurrent.futures
 import datetime
 import json
 import os
+import re
 import subprocess
 import sys
 import time
@@ -61,7 +62,9 @@ class Site(Group):
 
 def no_scheduler_is_reported_everywhere(site):
     assert site.add("early", "--", "true").stdout == "early: saved, but will not run: no scheduler is running\n"
-    assert "none (no scheduler)" in site.row("early")
+    heading, row = (re.split(" {2,}", line) for line in site.verb("schedule", "list").stdout.splitlines())
+    assert heading == ["SCHEDULE", "CRON", "NEXT", "LAST RUN", "COMMAND", "RESULT", "MISSED", "PROBLEM"], heading
+    assert row == ["early", FAR, "none (no scheduler)", "-", "true", "-", "-", "will not run: no scheduler is running"], row
     assert site.verb("schedule", "next", "early").stdout == "will not run: no scheduler is running\n"
     assert "cannot start: no scheduler is running" in site.verb("schedule", "run", "early").stderr
     assert "no scheduler is running" in site.verb("list").stdout
@@ -133,6 +136,13 @@ def a_run_without_an_agent_fails(site):
     site.await_log("did not start: no agent could take it")
 
 
+def dependencies_are_read_with_their_schedule(site):
+    site.verb("submit", "--id", "setup", "--array", "2", "--", "sleep", "600")
+    assert site.add("report", "--after", "setup", "--", "true").stdout.startswith("report: next 2")
+    site.verb("cancel", "setup")
+    wait_for("the schedule is blocked", lambda: site.show("report").get("why", "").startswith("a dependency is cancelled: setup."))
+
+
 def hooks_of_a_long_name_are_numbered(site):
     name = "w" * 40
     site.add(name, "--attempts", "1", "--on-failure", "true", "--", "false")
@@ -149,6 +159,7 @@ def main():
         a_failed_run_outlasts_other_jobs(site)
         an_unknown_zone_is_reported(site)
         a_run_without_an_agent_fails(site)
+        dependencies_are_read_with_their_schedule(site)
         hooks_of_a_long_name_are_numbered(site)
 
 

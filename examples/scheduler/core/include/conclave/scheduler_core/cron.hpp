@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "conclave/base/result.hpp"
 
@@ -31,9 +32,15 @@ class Cron {
 
   /// The first match after `after_seconds`, in seconds since 1970; nothing if the expression never matches.
   [[nodiscard]] std::optional<std::int64_t> next(std::int64_t after_seconds, const OffsetAt& offset) const;
+  /// All matches after `after_seconds` and up to `until_seconds`, in order. Far cheaper than calling next() for each.
+  [[nodiscard]] std::vector<std::int64_t> between(std::int64_t after_seconds, std::int64_t until_seconds,
+                                                  const OffsetAt& offset) const;
 
  private:
   [[nodiscard]] bool is_day(std::int64_t local_day) const;
+  /// Appends the matches in the hour that begins at the local time `begin`. Returns false if a clock change is near; they may then
+  /// be out of order, or repeated.
+  bool add_hour(std::vector<std::int64_t>& times, std::int64_t begin, const OffsetAt& offset) const;
   [[nodiscard]] std::optional<std::int64_t> first_of_day(std::int64_t local_day, std::int64_t after_seconds,
                                                          const OffsetAt& offset) const;
   std::string spelling_;  ///< what accept() returns

@@ -2,8 +2,10 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "conclave/base/ids.hpp"
 #include "conclave/scheduler_core/keys.hpp"
@@ -76,6 +78,12 @@ struct Picture {
   ByName<HistoryRow> histories;  ///< read them with history_of()
   ByName<Candidate> schedulers;
   std::optional<FreezeRecord> freeze;
+
+  /// Indexes that apply() maintains, so that a leader's round does not have to visit finished jobs.
+  ByName<Job> unfinished;                           ///< those of `jobs` whose phase is not final
+  std::set<std::string, std::less<>> large_arrays;  ///< the specs whose elements are not all submitted with them
+  /// By schedule: the finished jobs that are named like its runs, in the order of their last change.
+  ByName<std::set<std::pair<Revision, std::string>>> finished_runs;
 
   /// `row` empty: the key is gone.
   void apply(const Keys& keys, std::string_view key, const std::optional<Row>& row);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,9 +34,11 @@ struct StoredRun {
 struct ScheduleRuns {
   /// The first one has the turn: only its jobs may be assigned. It is the run that an agent has, or else the oldest.
   std::vector<StoredRun> unfinished;
-  std::vector<StoredRun> finished;  ///< in no particular order
+  std::vector<StoredRun> finished;  ///< only those that the schedule's history lacks, in no particular order
 };
 [[nodiscard]] ScheduleRuns runs_of(const Picture& picture, const std::string& schedule);
+/// For each run that must wait for another run of its schedule, that other run. This also holds after the schedule is removed.
+[[nodiscard]] std::map<const Spec*, const Spec*> held_runs(const Picture& picture);
 
 /// Enters the runs that have finished since `history.recorded`, and counts those that never started. Returns the new entries.
 std::vector<ScheduleRun> record_finished(ScheduleHistory& history, const Picture& picture, const ScheduleRuns& runs);

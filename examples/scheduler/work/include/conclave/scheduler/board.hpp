@@ -75,6 +75,11 @@ class Board {
   [[nodiscard]] Task<Result<bool>> discard(std::string spec, Call call) const {
     return discard(hub_, keys_, std::move(spec), std::move(call));
   }
+  /// The part of look() that summarize() and decide() need for one schedule: its runs, the agents, the schedulers, and the jobs that
+  /// it or `also_after` names as dependencies. Other jobs are not read, however many there are.
+  [[nodiscard]] Task<Result<Picture>> look_at_schedule(std::string name, std::vector<std::string> also_after, Call call) const {
+    return look_at_schedule(*this, std::move(name), std::move(also_after), std::move(call));
+  }
   /// Adds, replaces, pauses, resumes or runs a schedule, atomically with respect to the leader and other users. `zones` is called on
   /// the client's thread. The outcome and the errors are those of decide().
   [[nodiscard]] Task<Result<ScheduleOutcome>> change_schedule(std::string name, ScheduleRequest request, ZoneOf zones,
@@ -108,6 +113,7 @@ class Board {
   static Task<Result<bool>> discard(HubPtr hub, Keys keys, std::string spec, Call call);
   static Task<Result<ScheduleOutcome>> change_schedule(Board board, std::string name, ScheduleRequest request, ZoneOf zones,
                                                        Call call);
+  static Task<Result<Picture>> look_at_schedule(Board board, std::string name, std::vector<std::string> also_after, Call call);
   static Task<Result<bool>> remove_schedule(HubPtr hub, Keys keys, std::string name, Call call);
   static Task<Result<bool>> put(HubPtr hub, std::string key, std::string value, Call call);
   static Task<Result<bool>> erase(HubPtr hub, std::string key, Call call);
