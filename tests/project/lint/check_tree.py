@@ -44,7 +44,7 @@ IMPURE_HEADERS = {
 }
 IMPURE_DIRECTORIES = ("sys/", "netinet/", "arpa/", "linux/", "absl/time/", "absl/random/", "absl/synchronization/", "absl/debugging/")
 MAY_INCLUDE = {("common/base/src/assert.cpp", "cstdio"),  # prints before it aborts
-               ("examples/discovery/core/src/dns_zone.cpp", "arpa/inet.h")}  # only to parse addresses
+               ("examples/discovery/core/src/dns_names.cpp", "arpa/inet.h")}  # only to parse addresses
 
 IMPURE_WORDS = [
     (r"\bthread_local\b", "thread_local"),

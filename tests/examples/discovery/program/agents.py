@@ -9,6 +9,7 @@ import http.server
 import json
 import signal
 import ssl
+import subprocess
 import threading
 
 from harness import Certificates, Cluster, TestCase, decode, encode, free_ports, http_get, main, require, wait_for
@@ -46,6 +47,10 @@ class Site(http.server.BaseHTTPRequestHandler):
 class Server(http.server.ThreadingHTTPServer):
     request_queue_size = 128
 
+    def server_bind(self):
+        self.socket.bind(self.server_address)  # the inherited one asks a name server for its own name
+        self.server_port = self.socket.getsockname()[1]
+
 
 class AgentsTest(TestCase):
     def setUp(self):
@@ -54,6 +59,7 @@ class AgentsTest(TestCase):
         self.cluster.start()
         self.cluster.await_ready()
         self.world = self.own(World(self.cluster))
+        self.world.command += ["--timeout", "50s"]
         self.metrics_ports = {}
 
     def serve(self, tls=None):
@@ -106,7 +112,7 @@ class AgentsTest(TestCase):
             while not is_over.is_set():
                 try:
                     outcomes.add((*self.world.dig("+tcp", "+time=15", "shop.service.conclave."), self.request()))
-                except OSError as error:
+                except (OSError, http.client.HTTPException, subprocess.TimeoutExpired) as error:
                     outcomes.add(repr(error))
         thread = threading.Thread(target=call)
         thread.start()
@@ -130,7 +136,7 @@ class AgentsTest(TestCase):
                          "--interval", "0", "--set", f"bind=127.0.0.1:{world.proxy_port}",
                          "--reload", f'echo reload >>"{reloads}"; haproxy -D -f "$FILE" -p "{pid_file}" -sf $(cat "{pid_file}" 2>/dev/null)')
         wait_for("HAProxy serves it", lambda: self.request() == 200, ignore=OSError)
-        wait_for("DNS serves it", lambda: world.dig("shop.service.conclave."))
+        wait_for("DNS serves it", lambda: world.dig("shop.service.conclave.") == ["127.0.0.1"])  # dig prints its errors too
         hold.touch()  # the first check of each new agent does not end
         with self.traffic() as outcomes:
             for _ in range(2):
@@ -175,8 +181,7 @@ class AgentsTest(TestCase):
         agent.stop()
         agent.start()
         agent.await_output("a:db: registered")
-        record = self.record("db")
-        self.assertEqual((record["state"], record["meta"]), ("unhealthy", first["meta"]))
+        self.assertEqual(self.await_record("db", state="unhealthy")["meta"], first["meta"])
         agent.process.send_signal(signal.SIGHUP)
         agent.await_output("SIGHUP")
         well.touch()
@@ -241,6 +246,25 @@ class AgentsTest(TestCase):
             failing = self.await_record(name, state="unhealthy" if error else "up")["meta"].get("failing", "")
             self.assertIn(error or "", failing, name)
             self.assertLess(len(failing), 350, name)
+
+    def test_missing_permissions_are_logged_and_dns_serves_once_it_may_read(self):
+        require("dig")
+        world, password = self.world, self.folder / "password"
+        password.write_text("secret")
+        self.cluster.ctl("put", "/conclave/service/ldap//a", json.dumps({"address": "127.0.0.6", "port": 389}))
+        for user in ("root", "guest"):
+            self.cluster.ctl("user", "add", user, "--password-file", password)
+        self.cluster.ctl("role", "add", "reader")
+        self.cluster.ctl("role", "grant", "reader", "read", "/conclave/service", "--prefix")
+        self.cluster.ctl("user", "grant", "root", "root")
+        self.cluster.ctl("auth", "enable")
+        world.command += ["--user", "guest", "--password-file", password]
+        (self.folder / "a").mkdir()
+        self.start_agent("a").await_output("cannot read the drain requests")
+        world.start_verb("dns", "dns", "--listen", f"127.0.0.1:{world.dns_port}")
+        world["dns"].await_output("cannot read the services")
+        self.cluster.ctl("--user", "root", "--password-file", password, "user", "grant", "guest", "reader")
+        wait_for("DNS serves it", lambda: world.dig("ldap.service.conclave.") == ["127.0.0.6"])
 
     def test_the_environment_file_gives_the_flags(self):
         self.write("a", "ntp.toml", "")

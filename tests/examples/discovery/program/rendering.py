@@ -6,9 +6,10 @@
 import http.client
 import json
 import signal
+import socket
 import threading
 
-from harness import Cluster, TestCase, main, require, wait_for
+from harness import Cluster, TestCase, free_ports, main, require, wait_for
 from live import World
 from registries import answer_to, nginx_command, serve
 
@@ -75,11 +76,11 @@ class RenderingTest(TestCase):
         self.cluster.ctl("put", "/app/a", "worse")
         self.await_text(loaded, "good")
 
-    def check_restarts(self, template, setting, command, reload_signal, has_loaded):
-        """`has_loaded` is what the balancer logs each time."""
+    def check_restarts(self, template, setting, command, reload_signal, has_loaded, address, takes_signals=lambda: True):
+        """`has_loaded` is what the balancer logs each time, and `address` is what the instance registers."""
         require(template)
         serve(self, "127.0.0.1", self.world.web_port)
-        self.cluster.ctl("put", "/conclave/service/web//a", json.dumps({"address": "localhost", "port": self.world.web_port}))
+        self.cluster.ctl("put", "/conclave/service/web//a", json.dumps({"address": address, "port": self.world.web_port}))
         words = ["--set", f"{setting}=127.0.0.1:{self.world.proxy_port}"]
         self.assertEqual(self.world.run("--timeout", "30s", "render", "--template", template, "--output", self.output, "--once", *words).returncode, 0)
         first = self.output.stat().st_ino, self.output.read_text()
@@ -102,6 +103,7 @@ class RenderingTest(TestCase):
         caller.start()
         try:
             for loads, how in enumerate((signal.SIGTERM, signal.SIGKILL, signal.SIGTERM), 2):
+                wait_for("the balancer takes signals", takes_signals, ignore=OSError)
                 render = self.start_render(template, *words, "--reload", f"kill -{reload_signal} {balancer.pid}")
                 render.await_output(": unchanged")
                 wait_for("the balancer has reloaded", lambda: balancer.output().count(has_loaded) >= loads)
@@ -116,10 +118,20 @@ class RenderingTest(TestCase):
         self.assertEqual((self.output.stat().st_ino, self.output.read_text()), first)
 
     def test_restarting_render_fails_no_request_to_nginx(self):
-        self.check_restarts("nginx", "listen", nginx_command(self.folder, self.output, options=""), "HUP", "start worker processes")
+        self.check_restarts("nginx", "listen", nginx_command(self.folder, self.output, options=""), "HUP", "start worker processes", "localhost")
 
     def test_restarting_render_fails_no_request_to_haproxy(self):
-        self.check_restarts("haproxy", "bind", ["haproxy", "-W", "-db", "-f", self.output], "USR2", "Loading success")
+        master, = free_ports(1)
+
+        def master_answers():
+            """After it has logged a load, the master executes itself again, and may lose a signal until it is done."""
+            with socket.create_connection(("127.0.0.1", master), timeout=60) as connection:
+                connection.sendall(b"show proc\n")
+                return connection.recv(1)
+
+        # Not localhost: HAProxy uses one address of a name, and on some machines that is ::1.
+        command = ["haproxy", "-W", "-db", "-S", f"127.0.0.1:{master}", "-f", self.output]
+        self.check_restarts("haproxy", "bind", command, "USR2", "Loading success", "127.0.0.1", master_answers)
 
 
 if __name__ == "__main__":

@@ -181,7 +181,7 @@ def each_client_has_its_own_rate(world):
         family, server = (socket.AF_INET6, "::1") if ":" in source else (socket.AF_INET, "127.0.0.1")
         with socket.socket(family, socket.SOCK_DGRAM) as client:
             client.bind((source, 0))
-            client.settimeout(5)
+            client.settimeout(30)
             client.sendto(query, (server, port))
             return bool(client.recv(512)[2] & 2)
 

@@ -61,8 +61,10 @@ Agent::Agent(asio::io_context& io, Client& client, AgentOptions options)
   view.on_change = [this](const recipes::ViewStep& step) { asio::post(io_, [this, step] { drains_changed(step); }); };
   drain_view_ = std::make_unique<recipes::CachedView>(client_, std::string(drains_prefix), std::move(view));
   // Read the drain requests first, so that a drained service is never published as up.
-  drain_view_->ready([this](const Result<void>&) {
-    asio::post(io_, [this] {
+  // The callback may come after the agent was destroyed, so only the posted handler may use `this`.
+  drain_view_->ready([this, &io](const Result<void>& read) {
+    asio::post(io, [this, read] {
+      if (!read) log_line("cannot read the drain requests, so they have no effect: " + read.error().message());
       drains_known_ = true;
       apply(std::exchange(waiting_, {}));
     });

@@ -50,6 +50,7 @@ void DnsService::apply(const recipes::ViewStep& step) {
     if (!host.empty()) hosts_.add(host);
   }
   zone_.set_serial(static_cast<std::uint32_t>(step.revision.value()));
+  is_known_ = true;  // the cluster may have refused the first read; the first step has all records
   has_changed_ = true;
   changed_();
 }

@@ -6,15 +6,13 @@
 
 #include "command_line.hpp"
 #include "conclave/base/address.hpp"
-#include "conclave/base/log_sink.hpp"
 #include "conclave/client.hpp"
 #include "conclave/discovery_core/dns_zone.hpp"
 #include "conclave/discovery_core/services.hpp"
 #include "conclave/http/metrics.hpp"
-#include "conclave/http/router.hpp"
-#include "conclave/http/server.hpp"
 #include "dns_server.hpp"
 #include "dns_service.hpp"
+#include "metrics_server.hpp"
 #include "skydns/skydns_mirror.hpp"
 
 namespace conclave::discovery {
@@ -85,20 +83,6 @@ void fill(http::MetricsPage& page, const DnsCounts& counts, const UpstreamCounts
   count("conclave_discovery_dns_upstream_total", outside, upstream.failures, "result", "failed");
 }
 
-/// Serves /metrics; null if there is no --metrics.
-Result<std::unique_ptr<http::Server>> open_metrics(asio::io_context& io, const std::string& address, http::Router& router,
-                                                   LogSink& log) {
-  if (address.empty()) return std::unique_ptr<http::Server>();
-  const auto parsed = parse_flag_address("--metrics", address);
-  if (!parsed) return fail(parsed.error());
-  http::Options options;
-  options.host = parsed->host;
-  options.port = parsed->port;
-  options.limits.connections_max = 64;
-  return http::Server::open(
-      io, options, [&router](const http::ExchangePtr& exchange) { router(exchange); }, log);
-}
-
 Result<DnsTtls> ttls_of(const DnsFlags& flags) {
   for (const milliseconds ttl : {flags.ttl, flags.negative_ttl})
     if (ttl.count() % 1000 != 0 || ttl.count() / 1000 > UINT32_MAX)
@@ -146,16 +130,10 @@ int run_dns(const GlobalFlags& global, const DnsFlags& flags) {
   if (!mirrored->empty())
     for (const auto layout : {skydns_for_v2, skydns_for_v3})
       mirrors.push_back(std::make_unique<SkydnsMirror>(io, *client, layout(*mirrored), ttls->records));
-  NullLogSink log;
-  http::Router router;
-  router.add("GET", "/metrics", [&](const http::ExchangePtr& exchange) {
-    http::MetricsPage page;
-    page.process();
+  const auto metrics = MetricsServer::open(io, flags.metrics, [&](http::MetricsPage& page) {
     fill(page, (*server)->counts(), upstream.counts());
     service.fill(page);
-    exchange->reply(page.reply());
   });
-  const auto metrics = open_metrics(io, flags.metrics, router, log);
   if (!metrics) return report(metrics.error());
   log_line("serving zone " + flags.zone + " on " + flags.listen);
   io.run();

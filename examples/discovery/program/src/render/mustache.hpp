@@ -28,6 +28,8 @@ struct Value {
                std::shared_ptr<const Table>>
       content;
 };
+/// Clang must instantiate the variant's members before a pair asks whether a Value can be constructed, or the two recurse.
+inline const Value null_value{};
 [[nodiscard]] Value text(std::string content);
 [[nodiscard]] Value flag(bool content);
 [[nodiscard]] Value list(List content);
