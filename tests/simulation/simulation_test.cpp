@@ -9,12 +9,6 @@
 namespace conclave::sim {
 namespace {
 
-/// This world is costly, so only every third seed is run a second time to see that it repeats itself.
-std::optional<std::string> check_schedules(std::uint64_t seed, const RunOptions& options, ScheduleReport& report) {
-  const Scenario counted = [&](World& world, const RunOptions& given) { run_schedules(world, given, report); };
-  return seed % 3 == 0 ? check_seed(counted, seed, options) : run_once(counted, seed, options).violation;
-}
-
 /// Each rule of the schedules' judge has had something to judge.
 void check_schedules_were_changed(const ScheduleReport& report) {
   CHECK(report.runs >= 500);
@@ -29,20 +23,17 @@ void check_schedules_were_changed(const ScheduleReport& report) {
 }
 
 void check_every_world(std::uint64_t first_seed, std::uint64_t last_seed) {
-  ScheduleReport schedules;
   for (const auto& scenario : scenarios()) {
-    if (scenario.name == "zones") continue;  // its seeds take longer, so it has a case of its own
+    if (scenario.name == "zones" || scenario.name == "schedules") continue;  // their seeds take longer, so they have their own cases
     for (std::uint64_t seed = first_seed; seed <= last_seed; ++seed) {
       INFO(scenario.name << " seed " << seed);
       RunOptions options;
       options.duration = seconds(10);
-      const auto failure =
-          scenario.name == "schedules" ? check_schedules(seed, options, schedules) : check_seed(scenario.run, seed, options);
+      const auto failure = check_seed(scenario.run, seed, options);
       INFO(failure.value_or(""));
       REQUIRE_FALSE(failure.has_value());
     }
   }
-  check_schedules_were_changed(schedules);
 }
 
 }  // namespace
@@ -68,6 +59,19 @@ TEST_CASE("the founding world really founds, loses directories, rejoins and rest
   CHECK(report.clients_refused >= 50);
   CHECK(report.timelines_refused >= 5);
   CHECK(report.self_repairs >= 20);
+}
+
+TEST_CASE("the schedules world keeps its rules, and really replaces, pauses, resumes and misses") {
+  ScheduleReport report;
+  const Scenario counted = [&](World& world, const RunOptions& options) { run_schedules(world, options, report); };
+  RunOptions options;
+  options.duration = seconds(10);
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+    CAPTURE(seed);
+    const auto failure = seed <= 10 ? check_seed(counted, seed, options) : run_once(counted, seed, options).violation;
+    REQUIRE(failure.value_or("") == "");
+  }
+  check_schedules_were_changed(report);
 }
 
 // It takes half a minute, so it runs only when it is named.
