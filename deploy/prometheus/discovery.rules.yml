@@ -1,5 +1,5 @@
-# Alerts for conclave-discovery. Load it with rule_files in prometheus.yml, and scrape the --metrics addresses of the agents and
-# DNS servers as the job conclave-discovery.
+# Alerts for conclave-discovery. Load it with rule_files in prometheus.yml, and scrape the --metrics addresses of agent,
+# dns and render as the job conclave-discovery.
 # `promtool test rules discovery.rules_test.yml` shows each of them in action.
 groups:
   - name: conclave-discovery
@@ -75,3 +75,19 @@ groups:
         annotations:
           summary: "The DNS server on {{ $labels.instance }} cannot serve some instances"
           description: "An address, name or tag does not fit DNS, or a host name does not resolve. The server's log names the instance."
+
+      - alert: ConclaveDiscoveryRenderStale
+        expr: conclave_discovery_render_stale == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "render on {{ $labels.instance }} cannot read from the cluster"
+          description: "Its file keeps the instances that it saw last. Check the cluster, the network and the user's rights; the log has the cause."
+
+      - alert: ConclaveDiscoveryRenderFailing
+        expr: conclave_discovery_render_failing == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "render on {{ $labels.instance }} cannot update or reload its file"
+          description: "The template, --check, the write or --reload fails, so changes do not take effect. The log has the cause."

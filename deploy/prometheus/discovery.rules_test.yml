@@ -128,3 +128,29 @@ tests:
       - eval_time: 12m
         alertname: ConclaveDiscoveryDnsIncomplete
         exp_alerts: []
+  - name: ConclaveDiscoveryRenderStale
+    interval: 1m
+    input_series:
+      - {series: 'conclave_discovery_render_stale{job="conclave-discovery",instance="a"}', values: "1x9 0x9"}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: ConclaveDiscoveryRenderStale
+        exp_alerts:
+          - exp_labels: {"severity": "warning", "job": "conclave-discovery", "instance": "a"}
+            exp_annotations: {"summary": "render on a cannot read from the cluster", "description": "Its file keeps the instances that it saw last. Check the cluster, the network and the user's rights; the log has the cause."}
+      - eval_time: 12m
+        alertname: ConclaveDiscoveryRenderStale
+        exp_alerts: []
+  - name: ConclaveDiscoveryRenderFailing
+    interval: 1m
+    input_series:
+      - {series: 'conclave_discovery_render_failing{job="conclave-discovery",instance="a"}', values: "1x9 0x9"}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: ConclaveDiscoveryRenderFailing
+        exp_alerts:
+          - exp_labels: {"severity": "warning", "job": "conclave-discovery", "instance": "a"}
+            exp_annotations: {"summary": "render on a cannot update or reload its file", "description": "The template, --check, the write or --reload fails, so changes do not take effect. The log has the cause."}
+      - eval_time: 12m
+        alertname: ConclaveDiscoveryRenderFailing
+        exp_alerts: []

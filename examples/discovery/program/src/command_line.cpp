@@ -1,5 +1,7 @@
 #include "command_line.hpp"
 
+#include <absl/strings/str_replace.h>
+
 #include "conclave/program/environment_file.hpp"
 
 namespace conclave::discovery {
@@ -21,14 +23,17 @@ CommandLine::CommandLine()
   add_draining(app, verb);
 }
 
-Result<Client> connect(const GlobalFlags& flags, const std::string& name) {
+Result<Client> connect(const GlobalFlags& flags, const std::string& name, std::function<void()> on_replaced) {
   auto options = program::client_options(flags.connection, name);
   if (!options) return fail(options.error());
-  options->on_news = [](const ClientNews& event) {
+  options->follow_restore = true;
+  options->on_news = [on_replaced = std::move(on_replaced)](const ClientNews& event) {
     switch (event.kind) {
       case ClientNews::Kind::unreachable: return log_line("no member can be reached: " + event.why);
       case ClientNews::Kind::reachable: return log_line("members can be reached again");
-      case ClientNews::Kind::replaced: return log_line("the cluster was replaced; restart this program: " + event.why);
+      case ClientNews::Kind::replaced:
+        if (on_replaced) on_replaced();
+        return log_line("the cluster was replaced; following the new one");
       case ClientNews::Kind::login_refused: return log_line("cannot log in: " + event.why);
       case ClientNews::Kind::warning: return log_line(event.why);
       case ClientNews::Kind::files_not_read: return log_line("cannot load the changed TLS files: " + event.why);
@@ -38,7 +43,10 @@ Result<Client> connect(const GlobalFlags& flags, const std::string& name) {
 }
 
 int report(const Error& error) {
-  program::report("conclave-discovery", error);
+  // Views time out with the words of a lock.
+  Error shown = error;
+  absl::StrReplaceAll({{"the wait timed out; nothing was acquired", "the cluster did not answer within --timeout"}}, &shown.context);
+  program::report("conclave-discovery", shown);
   switch (error.code) {
     case Errc::invalid_argument:
     case Errc::malformed:

@@ -42,8 +42,9 @@ void add_render(CLI::App& app, Verb& verb);
 void add_listing(CLI::App& app, Verb& verb);   ///< ls, top, show
 void add_draining(CLI::App& app, Verb& verb);  ///< drain, undrain
 
-/// Opens a client that logs when it loses or regains the cluster. `name` is shown beside its session.
-[[nodiscard]] Result<Client> connect(const GlobalFlags& flags, const std::string& name);
+/// Opens a client that logs when it loses or regains the cluster, and follows a restore. `name` is shown beside its session.
+/// `on_replaced` is called on the client's thread.
+[[nodiscard]] Result<Client> connect(const GlobalFlags& flags, const std::string& name, std::function<void()> on_replaced = {});
 /// Prints the error on standard error and returns its exit code.
 int report(const Error& error);
 void log_line(const std::string& line);

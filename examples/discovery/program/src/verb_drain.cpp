@@ -51,24 +51,26 @@ int set_draining(const GlobalFlags& flags, const InstanceName& name, bool drain)
   Watched instance(*client, name);
   if (const auto ready = instance.ready(timeout); !ready) return report(ready.error());
   const std::string request = key_of(name, drains_prefix);
-  if (drain && !instance.state())
-    return report(Error{Errc::key_not_found,
-                        "service '" + name.service + "' has no instance '" + name.id + "'; see `conclave-discovery show`"});
+  const Error unknown{Errc::key_not_found,
+                      "service '" + name.service + "' has no instance '" + name.id + "'; see `conclave-discovery show`"};
+  if (drain && !instance.state()) return report(unknown);
   if (drain) {
     if (const auto put = client->put(request, "{}"); !put) return report(put.error());
   } else {
     const auto erased = client->erase(Keys::one(request));
     if (!erased) return report(erased.error());
-    if (!instance.state()) return exit_ok;
+    if (!instance.state()) return erased->deleted > 0 ? exit_ok : report(unknown);
   }
   if (instance.await(drain, timeout)) return exit_ok;
   if (!drain)
     return report(
         Error{Errc::deadline_exceeded,
-              "the instance is still draining; check for `drain = true` in its service file, and that its agent is running"});
+              "the instance is still draining; check for `drain = true` in its service file, and that its agent runs and may read " +
+                  std::string(drains_prefix)});
   const auto taken_back = client->erase(Keys::one(request));
   return report(Error{Errc::deadline_exceeded,
-                      std::string("the instance did not start draining: no running agent manages it; the drain request ") +
+                      "the instance did not start draining: either no running agent manages it, or its agent may not read " +
+                          std::string(drains_prefix) + " and says so in its log; the drain request " +
                           (taken_back ? "was withdrawn" : "is still pending")});
 }
 

@@ -1,7 +1,9 @@
+#include <absl/strings/match.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cstdio>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -31,7 +33,12 @@ struct Overview {
 class OverviewReader {
  public:
   explicit OverviewReader(Client& client)
-      : services_(client, std::string(services_prefix)), clashes_(client, std::string(clashes_prefix)) {}
+      : services_(client, std::string(services_prefix),
+                  {.on_change = [this](const recipes::ViewStep&) { is_refused_ = false; },
+                   .on_error = [this](const Error&) { is_refused_ = true; }}),
+        clashes_(client, std::string(clashes_prefix)) {}
+
+  [[nodiscard]] bool is_refused() const { return is_refused_; }
 
   /// A role that may read only the services gets a warning instead of the clashes.
   [[nodiscard]] Result<void> ready(milliseconds timeout) {
@@ -58,6 +65,7 @@ class OverviewReader {
   }
 
  private:
+  std::atomic<bool> is_refused_ = false;
   recipes::CachedView services_;
   recipes::CachedView clashes_;
 };
@@ -88,12 +96,13 @@ void print_json(const json& object) {
 }
 
 struct Counts {
-  std::size_t up = 0, draining = 0, unhealthy = 0, never_passed = 0, id_clashes = 0, restarting = 0;
+  std::size_t up = 0, draining = 0, unhealthy = 0, never_passed = 0, id_clashes = 0, restarting = 0, weight_zero = 0;
 };
 Counts counts_of(const Overview& overview, const std::string& service) {
   Counts counts;
   for (const auto& [id, record] : overview.services.at(service)) {
     ++(record.state == ServiceState::up ? counts.up : record.state == ServiceState::draining ? counts.draining : counts.unhealthy);
+    if (record.state == ServiceState::up && !accepts_traffic(record)) ++counts.weight_zero;
     if (!report_in(record).never_passed.empty()) ++counts.never_passed;
     counts.id_clashes += overview.clashes.count({service, id});
     counts.restarting += overview.restarting.count({service, id});
@@ -107,6 +116,7 @@ void print_counts(const std::string& name, const Counts& counts) {
   const auto note = [&notes](std::size_t count, const char* what) {
     if (count > 0) notes += (notes.empty() ? "  (" : ", ") + std::to_string(count) + what;
   };
+  note(counts.weight_zero, " up with weight 0: no traffic");
   note(counts.never_passed, " never passed");
   note(counts.id_clashes, " with an id clash");
   note(counts.restarting, " with a restarting agent");
@@ -141,6 +151,7 @@ int list(const GlobalFlags& flags) {
                      {"up", counts.up},
                      {"draining", counts.draining},
                      {"unhealthy", counts.unhealthy},
+                     {"weight_zero", counts.weight_zero},
                      {"never_passed", counts.never_passed},
                      {"id_clashes", counts.id_clashes},
                      {"restarting", counts.restarting}});
@@ -200,6 +211,7 @@ int top(const GlobalFlags& flags, const TopFlags& how) {
   for (std::uint64_t round = 0; how.rounds == 0 || round < how.rounds; ++round) {
     if (round > 0) std::this_thread::sleep_for(how.every);
     if (is_screen) std::printf("\033[H\033[2J");
+    if (reader.is_refused()) std::printf("STALE: the cluster refuses this user. ");
     print_top(reader.read(), lines_of_screen());
     if (std::fflush(stdout) != 0) return exit_error;  // the reader has closed the pipe
   }
@@ -224,12 +236,19 @@ json instance_json(const Overview& overview, const InstanceName& name, const Ser
   return one;
 }
 
+Error unknown_service(const Services& services, const std::string& service) {
+  std::string similar;
+  for (const auto& [name, instances] : services)
+    if (absl::EqualsIgnoreCase(name, service)) similar += (similar.empty() ? "'" : " or '") + clean(name) + "'";
+  const std::string hint = similar.empty() ? "see `conclave-discovery ls`" : "did you mean " + similar + "?";
+  return {Errc::key_not_found, "there is no service '" + service + "'; " + hint};
+}
+
 int show(const GlobalFlags& flags, const std::string& service) {
   const auto overview = read_overview(flags);
   if (!overview) return report(overview.error());
   const auto found = overview->services.find(service);
-  if (found == overview->services.end())
-    return report(Error{Errc::key_not_found, "there is no service '" + service + "'; see `conclave-discovery ls`"});
+  if (found == overview->services.end()) return report(unknown_service(overview->services, service));
   if (flags.json) {
     json all = json::array();
     for (const auto& [id, record] : found->second) all.push_back(instance_json(*overview, {service, id}, record));

@@ -83,6 +83,10 @@ TEST_CASE("an error in a service file names its key") {
   const std::vector<std::pair<std::string, std::string>> cases = {
       {"port = 80", "name: is required"},
       {"name = \"web\"", "port: is required"},
+      {"name = \"web\"\npotr = 81", "port: is required; unknown key: potr"},
+      {"nmae = \"web\"\nport = 81", "name: is required; unknown key: nmae"},
+      {"name = \"web\"\nport = 81\n[check]\nbody = \"ok\"\nhtp = \"x\"",
+       "check 1, tcp, http, command, heartbeat: a check needs exactly one of these keys; unknown key: htp"},
       {"name = \"web\"\nport = 70000", "port: must be an integer from 1 to 65535"},
       {good + "tag = [\"a\"]", "tag: unknown key"},
       {good + "tags = [1]", "tags: must be a list of strings"},

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
-#include <asio/post.hpp>
 #include <asio/redirect_error.hpp>
 #include <asio/steady_timer.hpp>
 #include <asio/use_awaitable.hpp>
@@ -21,6 +20,8 @@ namespace conclave::discovery {
 namespace {
 
 constexpr std::chrono::milliseconds hand_over_timeout{10'000};
+/// Enough to share the cluster's disk syncs, and few enough that lease renewals do not wait behind them.
+constexpr std::size_t concurrent_hand_overs = 128;
 /// A service that has never been healthy is probably starting, so it is checked at least this often.
 constexpr auto first_interval = std::chrono::milliseconds(1000);
 
@@ -29,6 +30,17 @@ std::string title_of(const ServiceFile& file) { return file.service + " " + file
 std::string time_text() {
   const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
   return terminal::rfc3339(now.time_since_epoch().count()).value_or("");
+}
+
+/// Hands over publishers from `waiting` until there are none. An error replaces `result`.
+asio::awaitable<void> hand_over_each(std::vector<Publisher::Ptr>* waiting, LeaseId lease,
+                                     std::chrono::steady_clock::time_point deadline, Result<void>* result) {
+  while (!waiting->empty()) {
+    auto moving = Publisher::hand_over(std::move(waiting->back()), lease, deadline);
+    waiting->pop_back();
+    Result<void> moved = co_await std::move(moving);
+    if (!moved) *result = std::move(moved);
+  }
 }
 
 }  // namespace
@@ -55,19 +67,20 @@ struct Agent::Served {
   }
 };
 
-Agent::Agent(asio::io_context& io, Client& client, AgentOptions options)
-    : io_(io), client_(client), options_(std::move(options)), runner_(io) {
-  recipes::CachedViewOptions view;
-  view.on_change = [this](const recipes::ViewStep& step) { asio::post(io_, [this, step] { drains_changed(step); }); };
-  drain_view_ = std::make_unique<recipes::CachedView>(client_, std::string(drains_prefix), std::move(view));
-  // Read the drain requests first, so that a drained service is never published as up.
-  // The callback may come after the agent was destroyed, so only the posted handler may use `this`.
-  drain_view_->ready([this, &io](const Result<void>& read) {
-    asio::post(io, [this, read] {
-      if (!read) log_line("cannot read the drain requests, so they have no effect: " + read.error().message());
-      drains_known_ = true;
-      apply(std::exchange(waiting_, {}));
-    });
+Agent::Agent(asio::io_context& io, Client& client, const Replacements& replacements, AgentOptions options)
+    : io_(io),
+      client_(client),
+      replacements_(replacements),
+      options_(std::move(options)),
+      runner_(io),
+      drain_view_(io, client, replacements,
+                  {.prefix = std::string(drains_prefix),
+                   .subject = "the drain requests",
+                   .on_change = [this](const recipes::ViewStep& step) { drains_changed(step); }}) {
+  // Read the drain requests first, so that a drained service is never published as up. The view logs a refusal.
+  drain_view_.ready([this](const Result<void>&) {
+    drains_known_ = true;
+    apply(std::exchange(waiting_, {}));
   });
 }
 
@@ -123,8 +136,8 @@ void Agent::serve(const std::string& name, ServiceFile file) {
   served->file = std::move(file);
   // Registrations of one owner and key share a lease, and one that leaves would take it from its successor.
   const std::string owner = options_.host + ":" + std::to_string(::getpid()) + "/" + std::to_string(++registrations_);
-  served->publisher =
-      std::make_shared<Publisher>(io_, client_, PublisherOptions{served->name(), options_.host, owner, options_.ttl});
+  served->publisher = std::make_shared<Publisher>(io_, client_, replacements_,
+                                                  PublisherOptions{served->name(), options_.host, owner, options_.ttl});
   served_[name] = served;
   served->publisher->start([this, weak = std::weak_ptr(served), name] {
     const auto started = weak.lock();
@@ -215,13 +228,26 @@ void Agent::leave(std::function<void()> then) {
 }
 
 Result<void> Agent::hand_over(std::chrono::milliseconds within) {
-  if (std::ranges::none_of(served_, [](const auto& one) { return one.second->publisher->has_registration(); })) return {};
+  std::vector<Publisher::Ptr> waiting;
+  for (const auto& [name, served] : served_)
+    if (served->publisher->has_registration()) waiting.push_back(served->publisher);
+  if (waiting.empty()) return {};
   const auto deadline = std::chrono::steady_clock::now() + hand_over_timeout;
   const auto lease = client_.lease_grant(within, {options_.host, "discovery agent restarts"}, {}, {.timeout = hand_over_timeout});
   if (!lease) return fail(lease.error());
   Result<void> result;
-  for (const auto& [name, served] : served_)
-    if (auto moved = served->publisher->hand_over(lease->id, deadline); !moved) result = std::move(moved);
+  asio::io_context moves(1);
+  for (std::size_t i = 0; i < concurrent_hand_overs; ++i)
+    asio::co_spawn(moves, hand_over_each(&waiting, lease->id, deadline, &result), asio::detached);
+  // The last renewal follows the last move, so the next agent has all of `within`.
+  while (!moves.stopped()) {
+    moves.run_for(within / 4);
+    const auto renewed = client_.lease_renew({lease->id}, {.timeout = within});
+    if (!renewed)
+      result = fail(renewed.error());
+    else if (renewed->rows.empty() || renewed->rows.front().ttl.count() == 0)
+      result = fail(Errc::lease_not_found, "the lease for the restart has expired");
+  }
   return result;
 }
 

@@ -12,7 +12,7 @@
 #include "conclave/client.hpp"
 #include "conclave/discovery_core/services.hpp"
 #include "conclave/http/metrics.hpp"
-#include "conclave/recipes/cached_view.hpp"
+#include "live_view.hpp"
 #include "service_directory.hpp"
 #include "service_file.hpp"
 
@@ -29,7 +29,7 @@ struct AgentOptions {
 /// Registers the services of this machine's files with the results of their checks. Lives on the io_context's thread.
 class Agent {
  public:
-  Agent(asio::io_context& io, Client& client, AgentOptions options);
+  Agent(asio::io_context& io, Client& client, const Replacements& replacements, AgentOptions options);
   ~Agent();
   Agent(const Agent&) = delete;
   Agent& operator=(const Agent&) = delete;
@@ -62,6 +62,7 @@ class Agent {
 
   asio::io_context& io_;
   Client& client_;
+  const Replacements& replacements_;
   AgentOptions options_;
   CheckRunner runner_;
   std::map<std::string, ServedPtr> served_;     ///< by file
@@ -72,7 +73,7 @@ class Agent {
   std::size_t registrations_ = 0;
   std::size_t retiring_ = 0;
   std::function<void()> left_;
-  std::unique_ptr<recipes::CachedView> drain_view_;
+  LiveView drain_view_;
 };
 
 }  // namespace conclave::discovery

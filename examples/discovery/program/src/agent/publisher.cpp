@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "command_line.hpp"
+#include "conclave/client_asio.hpp"
 #include "conclave/program/process.hpp"
 #include "conclave/recipes/asio.hpp"
 #include "records.hpp"
@@ -30,8 +31,8 @@ void set_drain(recipes::Registration& registration, bool drain) {
 
 }  // namespace
 
-Publisher::Publisher(asio::io_context& io, Client& client, PublisherOptions options)
-    : io_(io), client_(client), options_(std::move(options)) {}
+Publisher::Publisher(asio::io_context& io, Client& client, const Replacements& replacements, PublisherOptions options)
+    : io_(io), client_(client), replacements_(replacements), options_(std::move(options)) {}
 
 void Publisher::start(std::function<void()> ready) {
   recipes::CachedViewOptions options;
@@ -100,6 +101,7 @@ void Publisher::claim_or_wait() {
 
 void Publisher::claim(const Publication& wanted) {
   end_clash();
+  replacements_seen_ = replacements_.count();
   recipes::RegistrationOptions options;
   options.ttl = options_.ttl;
   options.owner = options_.owner;
@@ -126,11 +128,15 @@ void Publisher::claim(const Publication& wanted) {
 void Publisher::state_changed(recipes::RegistrationState state) {
   switch (state) {
     case recipes::RegistrationState::waiting: return log("lease expired; registering again");
-    case recipes::RegistrationState::registered: return log("registered");
+    case recipes::RegistrationState::registered:
+      replacements_seen_ = replacements_.count();
+      return log("registered");
     case recipes::RegistrationState::ended: return;
     case recipes::RegistrationState::replaced:
       if (is_retiring_) return;
       registration_.reset();
+      // A restored cluster has the record of whoever held the id at the time of the backup. That is no clash.
+      if (wanted_ && replacements_seen_ != replacements_.count()) return claim(*wanted_);
       return claim_or_wait();
   }
 }
@@ -174,26 +180,34 @@ asio::awaitable<void> Publisher::retire(Ptr self, std::chrono::milliseconds leav
   self->log(removed ? "removed" : "cannot deregister; the instance will expire with its lease: " + removed.error().message());
 }
 
-Result<void> Publisher::hand_over(LeaseId lease, std::chrono::steady_clock::time_point deadline) {
-  if (!registration_) return {};
+asio::awaitable<Result<void>> Publisher::hand_over(Ptr self, LeaseId lease, std::chrono::steady_clock::time_point deadline) {
+  if (!self->registration_) co_return Result<void>();
   const auto time_left = [deadline] {
     return std::max(std::chrono::ceil<milliseconds>(deadline - std::chrono::steady_clock::now()), milliseconds(1));
   };
   // A write that is still under way would put the record back on the lease that ends with this process.
-  if (auto settled = registration_->ready({time_left(), {}}); !settled)
-    return settled.error().code == Errc::already_exists ? Result<void>() : settled;
-  const std::string key = key_of(options_.name);
-  const auto stored = client_.get(key, {}, {.timeout = time_left()});
-  if (!stored) return fail(stored.error());
-  const std::optional<KeyValue>& kv = stored->kv;
-  const auto record = kv ? recipes::core::service_from_json(kv->value) : std::nullopt;
-  if (!kv || !record || record->owner != options_.owner) return {};
+  const recipes::Wait wait{time_left(), {}};
+  auto settling = recipes::async_ready(*self->registration_, wait, asio::use_awaitable);
+  const Result<void> settled = co_await std::move(settling);
+  if (!settled && settled.error().code == Errc::already_exists) co_return Result<void>();
+  if (!settled) co_return fail(settled.error());
+  const std::string key = key_of(self->options_.name);
+  Read read{RangeOp{Keys::one(key)}};
+  auto reading = async_execute<RangeResult>(self->client_, std::move(read), time_left(), asio::use_awaitable);
+  const auto stored = co_await std::move(reading);
+  if (!stored) co_return fail(stored.error());
+  if (stored->kvs.empty()) co_return Result<void>();
+  const KeyValue& kv = stored->kvs.front();
+  const auto record = recipes::core::service_from_json(kv.value);
+  if (!record || record->owner != self->options_.owner) co_return Result<void>();
   Txn txn;
-  txn.when(Compare::mod_revision_is(key, kv->mod_revision)).then(PutOp{key, restarting_json(*record), lease});
-  const auto moved = client_.txn(std::move(txn), {.timeout = time_left()});
-  if (!moved) return fail(moved.error());
-  if (!moved->succeeded) return fail(Errc::already_exists, key + " changed meanwhile");
-  return {};
+  txn.when(Compare::mod_revision_is(key, kv.mod_revision)).then(PutOp{key, restarting_json(*record), lease});
+  Write write{std::move(txn)};
+  auto moving = async_execute<TxnResult>(self->client_, std::move(write), time_left(), asio::use_awaitable);
+  const auto moved = co_await std::move(moving);
+  if (!moved) co_return fail(moved.error());
+  if (!moved->succeeded) co_return fail(Errc::already_exists, key + " changed meanwhile");
+  co_return Result<void>();
 }
 
 void Publisher::log(const std::string& text) const { log_line(options_.name.service + " " + options_.name.id + ": " + text); }

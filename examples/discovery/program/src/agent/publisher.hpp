@@ -13,6 +13,7 @@
 #include "conclave/discovery_core/services.hpp"
 #include "conclave/recipes/cached_view.hpp"
 #include "conclave/recipes/registration.hpp"
+#include "replacements.hpp"
 
 namespace conclave::discovery {
 
@@ -36,7 +37,7 @@ struct Publication {
 class Publisher : public std::enable_shared_from_this<Publisher> {
  public:
   using Ptr = std::shared_ptr<Publisher>;
-  Publisher(asio::io_context& io, Client& client, PublisherOptions options);
+  Publisher(asio::io_context& io, Client& client, const Replacements& replacements, PublisherOptions options);
 
   /// Reads the stored record and then calls `ready`, unless the publisher was destroyed or has begun to retire.
   void start(std::function<void()> ready);
@@ -44,9 +45,10 @@ class Publisher : public std::enable_shared_from_this<Publisher> {
   void publish(Publication publication);
   /// Publishes the instance as draining, waits `leave_after` for clients to notice, and deregisters it.
   [[nodiscard]] static asio::awaitable<void> retire(Ptr self, std::chrono::milliseconds leave_after);
-  /// Moves the record, if it is this publisher's, to `lease` and marks it as restarting. Blocks; call it after the io_context has
-  /// stopped.
-  [[nodiscard]] Result<void> hand_over(LeaseId lease, std::chrono::steady_clock::time_point deadline);
+  /// Moves the record, if it is this publisher's, to `lease` and marks it as restarting. Run it on another io_context, after the
+  /// publisher's has stopped.
+  [[nodiscard]] static asio::awaitable<Result<void>> hand_over(Ptr self, LeaseId lease,
+                                                               std::chrono::steady_clock::time_point deadline);
 
   /// The record that an earlier agent on this machine left for the same address and port.
   [[nodiscard]] std::optional<recipes::core::ServiceRecord> inherited(const recipes::ServiceInstance& instance) const;
@@ -72,12 +74,14 @@ class Publisher : public std::enable_shared_from_this<Publisher> {
 
   asio::io_context& io_;
   Client& client_;
+  const Replacements& replacements_;
   PublisherOptions options_;
   std::optional<Publication> wanted_;
   std::optional<recipes::CachedView> view_;  ///< of the instance's key
   std::unique_ptr<recipes::Registration> registration_;
   ClashReport::Ptr clash_;
   std::size_t claims_ = 0;
+  std::size_t replacements_seen_ = 0;  ///< when it last claimed the id or registered
   bool is_retiring_ = false;
 };
 

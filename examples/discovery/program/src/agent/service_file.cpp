@@ -41,6 +41,9 @@ class TomlFields {
   std::vector<const toml::table*> tables(const std::string& key);
 
   void reject(const std::string& key, const std::string& what);
+  /// Rejects the table for a key that it lacks. wrong() then also names a key that was never read, which is probably a typo.
+  void reject_missing(const std::string& key, const std::string& what);
+  void ignore(const std::string& key) { read_.insert(key); }
   /// The first error, or else the first key that was never read; empty if there is neither.
   [[nodiscard]] std::string wrong() const;
 
@@ -50,6 +53,7 @@ class TomlFields {
   std::string where_;
   std::set<std::string> read_;
   std::string error_;
+  bool lacks_key_ = false;
 };
 
 const toml::node* TomlFields::read(const std::string& key) {
@@ -59,6 +63,11 @@ const toml::node* TomlFields::read(const std::string& key) {
 
 void TomlFields::reject(const std::string& key, const std::string& what) {
   if (error_.empty()) error_ = where_ + key + ": " + what;
+}
+
+void TomlFields::reject_missing(const std::string& key, const std::string& what) {
+  if (error_.empty()) lacks_key_ = true;
+  reject(key, what);
 }
 
 std::string TomlFields::text(const std::string& key, std::string otherwise) {
@@ -149,10 +158,12 @@ std::vector<const toml::table*> TomlFields::tables(const std::string& key) {
 }
 
 std::string TomlFields::wrong() const {
-  if (!error_.empty()) return error_;
-  for (const auto& [key, node] : table_)
-    if (!read_.contains(std::string(key.str()))) return where_ + std::string(key.str()) + ": unknown key";
-  return {};
+  if (!error_.empty() && !lacks_key_) return error_;
+  for (const auto& [key, node] : table_) {
+    const std::string name(key.str());
+    if (!read_.contains(name)) return lacks_key_ ? error_ + "; unknown key: " + name : where_ + name + ": unknown key";
+  }
+  return error_;
 }
 
 constexpr std::uint64_t port_max = 65'535;
@@ -202,7 +213,12 @@ HttpCheck http_check(TomlFields& fields) {
 std::string read_check(const toml::table& table, std::size_t number, Check& check) {
   TomlFields fields(table, "check " + std::to_string(number) + ", ");
   const int kinds = int{fields.has("tcp")} + int{fields.has("http")} + int{fields.has("command")} + int{fields.has("heartbeat")};
-  if (kinds != 1) fields.reject("tcp, http, command, heartbeat", "a check needs exactly one of these keys");
+  if (kinds != 1) {
+    fields.reject_missing("tcp, http, command, heartbeat", "a check needs exactly one of these keys");
+    for (const char* const key : {"tcp", "http", "command", "heartbeat", "status", "body", "headers", "follow_redirects", "cacert",
+                                  "cert", "key", "verify", "server_name", "within"})
+      fields.ignore(key);
+  }
   if (fields.has("tcp")) {
     if (const auto server = parse_address(fields.text("tcp")))
       check.what = TcpCheck{server->host, server->port};
@@ -248,19 +264,19 @@ Result<ServiceFile> read(const toml::table& table, const FileDefaults& defaults)
   TomlFields fields(table, "");
   ServiceFile file;
   file.service = fields.text("name");
-  if (!fields.has("name")) fields.reject("name", "is required");
+  if (!fields.has("name")) fields.reject_missing("name", "is required");
   if (const auto good = recipes::core::check_name(file.service); !good) fields.reject("name", good.error().context);
   auto& instance = file.instance;
   instance.id = fields.text("id", defaults.id);
   if (const auto good = recipes::core::check_item_id(instance.id); !good) fields.reject("id", good.error().context);
   instance.address = fields.text("address", defaults.address);
-  if (instance.address.empty()) fields.reject("address", "is required unless the agent runs with --address");
+  if (instance.address.empty()) fields.reject_missing("address", "is required unless the agent runs with --address");
   if (auto address = service_address(instance.address))
     instance.address = std::move(*address);
   else
     fields.reject("address", address.error().context);
   instance.port = static_cast<std::uint16_t>(fields.whole("port", 0, 1, port_max));
-  if (!fields.has("port")) fields.reject("port", "is required");
+  if (!fields.has("port")) fields.reject_missing("port", "is required");
   instance.weight = fields.whole("weight", 1, 0, weight_max);
   instance.version = fields.text("version");
   instance.tags = fields.texts("tags");

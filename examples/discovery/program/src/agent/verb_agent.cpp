@@ -54,9 +54,10 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
   asio::io_context io(1);
   asio::signal_set signals(io, SIGTERM, SIGINT);
   asio::signal_set hangups(io, SIGHUP);
-  auto client = connect(global, "discovery agent " + options->host);
+  Replacements replacements(io);
+  auto client = connect(global, "discovery agent " + options->host, replacements.listener());
   if (!client) return report(client.error());
-  Agent agent(io, *client, *options);
+  Agent agent(io, *client, replacements, *options);
   const auto metrics = MetricsServer::open(io, flags.metrics, [&agent](http::MetricsPage& page) { agent.fill(page); });
   if (!metrics) return report(metrics.error());
   const auto directory =

@@ -3,7 +3,6 @@
 #include <absl/strings/escaping.h>
 #include <absl/strings/str_replace.h>
 
-#include <asio/post.hpp>
 #include <random>
 #include <utility>
 
@@ -13,29 +12,20 @@
 namespace conclave::discovery {
 namespace {
 
-constexpr auto confirm_every = std::chrono::seconds(1);
-constexpr auto stale_after = std::chrono::seconds(5);
 constexpr auto maintain_every = std::chrono::seconds(1);
 
 }  // namespace
 
-DnsService::DnsService(asio::io_context& io, Client& client, DnsZone zone, Upstream* upstream, std::function<void()> changed)
+DnsService::DnsService(asio::io_context& io, Client& client, const Replacements& replacements, milliseconds restore_grace,
+                       DnsZone zone, Upstream* upstream, std::function<void()> changed)
     : zone_(std::move(zone)),
       random_(std::random_device()()),
       changed_(std::move(changed)),
       hosts_(io, zone_, upstream, changed_),
-      maintenance_(io) {
-  recipes::CachedViewOptions options;
-  options.confirm_every = confirm_every;
-  options.on_change = [this, &io](const recipes::ViewStep& step) { asio::post(io, [this, step] { apply(step); }); };
-  view_ = std::make_unique<recipes::CachedView>(client, std::string(services_prefix), std::move(options));
-  view_->ready([this, &io](const Result<void>& ready) {
-    if (!ready) return log_line("cannot read the services: " + ready.error().message());
-    asio::post(io, [this] {
-      is_known_ = true;
-      changed_();
-    });
-  });
+      maintenance_(io),
+      view_(io, client, replacements,
+            {std::string(services_prefix), "the services", restore_grace, true,
+             [this](const recipes::ViewStep& step) { apply(step); }}) {
   maintain();
 }
 
@@ -50,7 +40,7 @@ void DnsService::apply(const recipes::ViewStep& step) {
     if (!host.empty()) hosts_.add(host);
   }
   zone_.set_serial(static_cast<std::uint32_t>(step.revision.value()));
-  is_known_ = true;  // the cluster may have refused the first read; the first step has all records
+  is_known_ = true;  // the first step has all records
   has_changed_ = true;
   changed_();
 }
@@ -81,12 +71,12 @@ void DnsService::fill(http::MetricsPage& page) const {
              "Instances with an address, name, tag or data centre that DNS cannot serve", static_cast<double>(problems_.size()));
   page.gauge("conclave_discovery_dns_unresolved_hosts", "Host names of instances whose latest lookup gave no address",
              static_cast<double>(hosts_.unresolved()));
-  const auto age = view_->age();
+  const auto age = view_.age();
   if (age)
     page.gauge("conclave_discovery_dns_view_age_seconds", "Time since the cluster last confirmed that the answers are current",
                std::chrono::duration<double>(*age).count());
   page.gauge("conclave_discovery_dns_stale", "1 if the cluster has not confirmed the answers for 5 seconds",
-             !age || *age > stale_after ? 1 : 0);
+             view_.is_stale() ? 1 : 0);
 }
 
 }  // namespace conclave::discovery

@@ -4,22 +4,22 @@
 #include <asio/steady_timer.hpp>
 #include <functional>
 #include <map>
-#include <memory>
 #include <string>
 
 #include "conclave/client.hpp"
 #include "conclave/discovery_core/dns_zone.hpp"
 #include "conclave/http/metrics.hpp"
-#include "conclave/recipes/cached_view.hpp"
 #include "host_resolver.hpp"
+#include "live_view.hpp"
 
 namespace conclave::discovery {
 
-/// Answers from an in-memory zone that a cached view keeps current. Everything but the view lives on the io_context's thread.
+/// Answers from an in-memory zone that a cached view keeps current. Lives on the io_context's thread.
 class DnsService {
  public:
   /// `upstream` may be null. `changed` is called whenever the answers may have changed.
-  DnsService(asio::io_context& io, Client& client, DnsZone zone, Upstream* upstream, std::function<void()> changed);
+  DnsService(asio::io_context& io, Client& client, const Replacements& replacements, std::chrono::milliseconds restore_grace,
+             DnsZone zone, Upstream* upstream, std::function<void()> changed);
 
   /// Until the cluster has answered once, names in the zone fail. Other names never depend on the cluster.
   [[nodiscard]] DnsAnswer resolve(const Labels& name, std::uint16_t type);
@@ -38,7 +38,7 @@ class DnsService {
   std::map<std::string, std::string> problems_;  ///< as last logged
   bool is_known_ = false;
   bool has_changed_ = false;  ///< since `problems_` was computed
-  std::unique_ptr<recipes::CachedView> view_;
+  LiveView view_;
 };
 
 }  // namespace conclave::discovery

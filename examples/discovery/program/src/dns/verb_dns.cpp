@@ -26,6 +26,7 @@ struct DnsFlags {
   bool refuse_others = false;
   milliseconds ttl{2000};
   milliseconds negative_ttl{1000};
+  milliseconds restore_grace = default_restore_grace;
   std::uint64_t rate = 1000;
   std::string metrics;
   std::string skydns_prefix;
@@ -116,12 +117,14 @@ int run_dns(const GlobalFlags& global, const DnsFlags& flags) {
   asio::io_context io(1);
   asio::signal_set signals(io, SIGTERM, SIGINT);
   signals.async_wait([&io](std::error_code, int) { io.stop(); });
-  auto client = connect(global, "discovery dns");
+  Replacements replacements(io);
+  auto client = connect(global, "discovery dns", replacements.listener());
   if (!client) return report(client.error());
   Upstream upstream(io, std::move(*resolvers));
   Result<std::unique_ptr<DnsServer>> server;
   Upstream* const forwarder = flags.upstream.empty() ? nullptr : &upstream;
-  DnsService service(io, *client, DnsZone(labels_from(flags.zone), *own), forwarder, [&server] { (*server)->forget_answers(); });
+  DnsService service(io, *client, replacements, flags.restore_grace, DnsZone(labels_from(flags.zone), *own), forwarder,
+                     [&server] { (*server)->forget_answers(); });
   DnsServerOptions options{parsed->host, parsed->port, *ttls, flags.rate, forwarder};
   server = DnsServer::open(io, std::move(options),
                            [&service](const Labels& name, std::uint16_t type) { return service.resolve(name, type); });
@@ -163,6 +166,8 @@ void add_dns(CLI::App& app, Verb& verb) {
       ->allow_extra_args(false);
   command_line::add_duration(*command, "--ttl", flags->ttl, "TTL of DNS records, in whole seconds");
   command_line::add_duration(*command, "--negative-ttl", flags->negative_ttl, "TTL of negative answers, in whole seconds");
+  command_line::add_duration(*command, "--restore-grace", flags->restore_grace,
+                             "After the cluster was replaced, keep what the new one lacks for this long");
   command->add_option("--rate", flags->rate, "Maximum UDP answers per second for each client; 0 means no limit")
       ->capture_default_str();
   command->add_option("--metrics", flags->metrics, "Serve Prometheus metrics at /metrics on this address (default: off)")

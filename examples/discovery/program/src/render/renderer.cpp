@@ -36,6 +36,7 @@ bool Renderer::refresh(bool forced) {
   const bool hosts_changed = resolver_.refresh();
   if (!(forced ? file_.can_reload() : file_.poll_changed())) return hosts_changed || forced;
   const auto loaded = load_template();
+  has_invalid_template_ = !loaded;
   log_line(loaded ? options_.source + ": read again" : loaded.error().context + "; keeping the previous template");
   return loaded || hosts_changed || forced;
 }

@@ -39,6 +39,8 @@ class Renderer {
   [[nodiscard]] Result<void> publish(const std::string& text);
   /// Repeats a reload that failed. The last good file must be loaded even while newer texts are refused.
   void retry_reload();
+  /// Whether the template's files are invalid, so that an earlier version is in use.
+  [[nodiscard]] bool has_invalid_template() const { return has_invalid_template_; }
 
  private:
   void log_new(std::vector<std::string> warnings);
@@ -49,6 +51,7 @@ class Renderer {
   HostResolver resolver_;
   std::set<std::string> logged_;
   bool has_rendered_ = false;
+  bool has_invalid_template_ = false;
   bool reload_owed_;  ///< at the start too: an earlier run may have written the file and failed to have it loaded
   bool reload_failed_ = false;
 };

@@ -1,5 +1,4 @@
 #include <asio/io_context.hpp>
-#include <asio/post.hpp>
 #include <asio/signal_set.hpp>
 #include <asio/steady_timer.hpp>
 #include <csignal>
@@ -8,6 +7,8 @@
 #include "conclave/command_line/output.hpp"
 #include "conclave/discovery_core/coalescer.hpp"
 #include "conclave/recipes/cached_view.hpp"
+#include "live_view.hpp"
+#include "metrics_server.hpp"
 #include "output_file.hpp"
 #include "renderer.hpp"
 #include "spelling.hpp"
@@ -25,6 +26,8 @@ struct RenderFlags {
   std::vector<std::string> settings;
   milliseconds interval{1000};
   milliseconds settle{100};
+  milliseconds restore_grace = default_restore_grace;
+  std::string metrics;
   bool once = false;
   bool dry_run = false;
   bool strict = false;
@@ -63,42 +66,58 @@ std::vector<std::string> unreadable_records(const std::map<std::string, KeyValue
   return notes;
 }
 
-/// Cached views of the services and keys that the template uses.
+using StoredKeys = recipes::ViewSnapshot::Keys;
+
+Result<std::string> text_from(templates::Renderer& renderer, const StoredKeys& registered, const StoredKeys& keys,
+                              const std::string& prefix) {
+  templates::TemplateData data;
+  data.services = services_in(registered);
+  for (const auto& [key, kv] : keys) data.keys.emplace(key.substr(prefix.size()), kv.value);
+  auto notes = unreadable_records(registered, data.services);
+  return renderer.text_for(std::move(data), std::move(notes));
+}
+
+/// Follows the services and keys that the template uses. Lives on the io_context's thread.
 class Sources {
  public:
-  Sources(Client& client, const std::string& keys, const std::function<void()>& changed) : prefix_(keys) {
-    recipes::CachedViewOptions options;
-    options.on_change = [changed](const recipes::ViewStep&) { changed(); };
-    services_ = std::make_unique<recipes::CachedView>(client, std::string(services_prefix), options);
-    if (!keys.empty()) keys_ = std::make_unique<recipes::CachedView>(client, keys, options);
+  Sources(asio::io_context& io, Client& client, const Replacements& replacements, const RenderFlags& flags,
+          std::function<void()> changed)
+      : prefix_(flags.keys),
+        changed_(std::move(changed)),
+        services_view_(io, client, replacements, following(std::string(services_prefix), "the services", flags, services_)) {
+    if (!prefix_.empty()) keys_view_.emplace(io, client, replacements, following(prefix_, "the keys", flags, keys_));
   }
-  [[nodiscard]] Result<void> ready(const recipes::Wait& wait) {
-    if (auto ready = services_->ready(wait); !ready || !keys_) return ready;
-    return keys_->ready(wait);
-  }
-  /// Calls `done` on the client's thread once both views are ready.
-  void when_ready(std::function<void(Result<void>)> done) {
-    if (!keys_) return services_->ready(std::move(done));
-    services_->ready([this, done = std::move(done)](const Result<void>& ready) {
-      if (!ready) return done(ready);
-      keys_->ready(done);
+  /// Calls `done` once both views are ready.
+  void when_ready(std::function<void(const Result<void>&)> done) {
+    services_view_.ready([this, done = std::move(done)](const Result<void>& ready) {
+      if (!ready || !keys_view_) return done(ready);
+      keys_view_->ready(done);
     });
   }
+  [[nodiscard]] bool is_stale() const { return services_view_.is_stale() || (keys_view_ && keys_view_->is_stale()); }
   [[nodiscard]] Result<std::string> render_with(templates::Renderer& renderer) const {
-    const auto registered = services_->snapshot();
-    templates::TemplateData data;
-    data.services = services_in(*registered.keys);
-    if (keys_) {
-      const auto keys = keys_->snapshot();
-      for (const auto& [key, kv] : *keys.keys) data.keys.emplace(key.substr(prefix_.size()), kv.value);
-    }
-    auto notes = unreadable_records(*registered.keys, data.services);
-    return renderer.text_for(std::move(data), std::move(notes));
+    return text_from(renderer, services_, keys_, prefix_);
   }
 
  private:
+  LiveViewOptions following(std::string prefix, std::string subject, const RenderFlags& flags, StoredKeys& keys) {
+    const auto apply = [this, &keys](const recipes::ViewStep& step) {
+      for (const recipes::ViewChange& change : step.changes) {
+        if (change.after)
+          keys.insert_or_assign(change.key, *change.after);
+        else
+          keys.erase(change.key);
+      }
+      changed_();
+    };
+    return {std::move(prefix), std::move(subject), flags.restore_grace, !flags.metrics.empty(), apply};
+  }
+
   std::string prefix_;
-  std::unique_ptr<recipes::CachedView> services_, keys_;
+  std::function<void()> changed_;
+  StoredKeys services_, keys_;
+  LiveView services_view_;
+  std::optional<LiveView> keys_view_;
 };
 
 /// Decides when the file is rewritten. Lives on the io_context's thread.
@@ -119,6 +138,8 @@ class RenderLoop {
     coalescer_.note_change(time_now());
     wait_until_due();
   }
+
+  [[nodiscard]] bool is_failing() const { return has_failed_ || renderer_.has_invalid_template(); }
 
   void refresh_on(asio::signal_set& signals) {
     signals.async_wait([this, &signals](std::error_code cancelled, int) {
@@ -154,6 +175,7 @@ class RenderLoop {
       if (const auto now_due = coalescer_.due(); !now_due || *now_due > time_now()) return wait_until_due();
       const auto done = render();
       coalescer_.note_action(time_now());  // count from the end, because rendering time varies
+      has_failed_ = !done;
       if (done) return;
       log_line(done.error().context);
       try_again();
@@ -169,6 +191,7 @@ class RenderLoop {
 
   templates::Renderer& renderer_;
   const Sources* sources_ = nullptr;
+  bool has_failed_ = false;
   Coalescer coalescer_;
   asio::steady_timer timer_, poll_timer_;
 };
@@ -176,9 +199,17 @@ class RenderLoop {
 int render_once(const GlobalFlags& global, const RenderFlags& flags, templates::Renderer& renderer) {
   auto client = connect(global, "discovery render");
   if (!client) return report(client.error());
-  Sources sources(*client, flags.keys, [] {});
-  if (const auto ready = sources.ready({global.connection.timeout, {}}); !ready) return report(ready.error());
-  const auto text = sources.render_with(renderer);
+  const auto read = [&](const std::string& prefix) -> Result<StoredKeys> {
+    if (prefix.empty()) return StoredKeys();
+    recipes::CachedView view(*client, prefix);
+    if (const auto ready = view.ready({global.connection.timeout, {}}); !ready) return fail(ready.error());
+    return *view.snapshot().keys;
+  };
+  const auto services = read(std::string(services_prefix));
+  if (!services) return report(services.error());
+  const auto keys = read(flags.keys);
+  if (!keys) return report(keys.error());
+  const auto text = text_from(renderer, *services, *keys, flags.keys);
   if (!text) return report(text.error());
   if (flags.file.path.empty()) {
     command_line::write_output(*text);
@@ -206,17 +237,23 @@ int run_render(const GlobalFlags& global, const RenderFlags& flags) {
   RenderLoop loop(io, flags, renderer);
   signals.async_wait([&io](std::error_code, int) { io.stop(); });
   loop.refresh_on(hangups);
-  auto client = connect(global, "discovery render");
+  Replacements replacements(io);
+  auto client = connect(global, "discovery render", replacements.listener());
   if (!client) return report(client.error());
-  Sources sources(*client, flags.keys, [&] { asio::post(io, [&] { loop.note_change(); }); });
+  Sources sources(io, *client, replacements, flags, [&] { loop.note_change(); });
+  const auto metrics = MetricsServer::open(io, flags.metrics, [&](http::MetricsPage& page) {
+    page.gauge("conclave_discovery_render_stale", "1 if the cluster has not confirmed the services and keys for 5 seconds",
+               sources.is_stale() ? 1 : 0);
+    page.gauge("conclave_discovery_render_failing", "1 if the template is invalid, or the latest check, write or reload failed",
+               loop.is_failing() ? 1 : 0);
+  });
+  if (!metrics) return report(metrics.error());
   sources.when_ready([&](const Result<void>& ready) {
-    asio::post(io, [&, ready] {
-      if (ready) return loop.start(sources);
-      // A refusal is final, and a program that stayed would look healthy while its file goes stale.
-      log_line("cannot read the services or keys: " + ready.error().message());
-      exit_code = exit_error;
-      io.stop();
-    });
+    if (ready) return loop.start(sources);
+    // A refusal at the start is a mistake in the setup, and a program that stayed would look healthy.
+    log_line("cannot read the services or keys at the start; exiting");
+    exit_code = exit_error;
+    io.stop();
   });
   io.run();
   return exit_code;
@@ -249,6 +286,10 @@ void add_render(CLI::App& app, Verb& verb) {
   command_line::add_duration(*command, "--interval", flags->interval, "Minimum time between two writes of the file");
   command_line::add_duration(*command, "--settle", flags->settle,
                              "Wait until there has been no change for this long before writing");
+  command_line::add_duration(*command, "--restore-grace", flags->restore_grace,
+                             "After the cluster was replaced, keep what the new one lacks for this long");
+  command->add_option("--metrics", flags->metrics, "Serve Prometheus metrics at /metrics on this address (default: off)")
+      ->type_name("HOST:PORT");
   command->add_flag("--strict", flags->strict, "Fail instead of warning if a name is not defined or a setting is not used");
   command->add_flag("--once", flags->once, "Write the file once and exit");
   command->add_flag("--dry-run", flags->dry_run, "Print a diff instead of writing the file");

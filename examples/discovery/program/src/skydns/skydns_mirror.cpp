@@ -56,16 +56,9 @@ SkydnsMirror::SkydnsMirror(asio::io_context& io, Client& client, SkydnsLayout la
   options.on_change = [this, &io](const recipes::ViewStep& step) {
     asio::post(io, [this, changes = step.changes] { note(changes); });
   };
+  options.on_error = [](const Error& error) { log_line("cannot mirror the services for skydns; retrying: " + error.message()); };
   services_ = std::make_unique<recipes::CachedView>(client_, std::string(services_prefix), options);
   mirrored_ = std::make_unique<recipes::CachedView>(client_, layout_.root, options);
-  for (recipes::CachedView* const view : {services_.get(), mirrored_.get()})
-    view->ready([this, &io](const Result<void>& ready) {
-      if (!ready) return log_line("cannot mirror the services for skydns: " + ready.error().message());
-      asio::post(io, [this] {
-        ++ready_;
-        sync();
-      });
-    });
 }
 
 void SkydnsMirror::note(const std::vector<recipes::ViewChange>& changes) {
@@ -78,7 +71,7 @@ void SkydnsMirror::note(const std::vector<recipes::ViewChange>& changes) {
 }
 
 void SkydnsMirror::sync() {
-  if (ready_ < 2) return;
+  if (!services_->age() || !mirrored_->age()) return;  // the first listing is a step, so note() follows it
   while (!dirty_.empty() && in_flight_ < concurrent_writes_max) sync(dirty_.extract(dirty_.begin()).value());
 }
 

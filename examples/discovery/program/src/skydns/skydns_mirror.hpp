@@ -54,8 +54,7 @@ class SkydnsMirror {
   std::uint32_t ttl_;
   std::set<InstanceName> dirty_;  ///< instances whose source or mirror has changed
   std::size_t in_flight_ = 0;
-  std::size_t ready_ = 0;  ///< how many of the two views are ready
-  std::string failure_;    ///< error of the last write; empty if it succeeded
+  std::string failure_;  ///< error of the last write; empty if it succeeded
   asio::steady_timer retry_;
   std::unique_ptr<recipes::CachedView> services_, mirrored_;
 };

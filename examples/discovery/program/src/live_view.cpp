@@ -1,0 +1,81 @@
+#include "live_view.hpp"
+
+#include <asio/post.hpp>
+#include <utility>
+
+#include "command_line.hpp"
+
+namespace conclave::discovery {
+namespace {
+
+constexpr std::chrono::milliseconds view_confirm_interval{1000};
+constexpr std::chrono::seconds view_stale_after{5};
+
+}  // namespace
+
+LiveView::LiveView(asio::io_context& io, Client& client, const Replacements& replacements, LiveViewOptions options)
+    : io_(io),
+      replacements_(replacements),
+      options_(std::move(options)),
+      grace_timer_(io),
+      view_(client, options_.prefix,
+            {.confirm_every = options_.confirms ? view_confirm_interval : std::chrono::milliseconds(0),
+             .on_change =
+                 [this](const recipes::ViewStep& step) {
+                   asio::post(io_, [this, copy = step]() mutable { apply(std::move(copy)); });
+                 },
+             .on_error =
+                 [this](const Error& error) {
+                   asio::post(io_, [this, error] {
+                     is_refused_ = true;
+                     log_line("cannot read " + options_.subject + " (" + options_.prefix +
+                              "), so changes have no effect: " + error.message());
+                   });
+                 }}) {}
+
+void LiveView::ready(std::function<void(const Result<void>&)> done) {
+  view_.ready([&io = io_, done = std::move(done)](const Result<void>& read) { asio::post(io, [done, read] { done(read); }); });
+}
+
+bool LiveView::is_stale() const {
+  const auto since = age();
+  return is_refused_ || !since || *since > view_stale_after;
+}
+
+void LiveView::apply(recipes::ViewStep step) {
+  if (std::exchange(is_refused_, false)) log_line("can read " + options_.subject + " again");
+  if (std::exchange(replacements_seen_, replacements_.count()) != replacements_.count()) begin_grace();
+  revision_ = step.revision;
+  if (is_in_grace_) {
+    for (const recipes::ViewChange& change : step.changes) {
+      if (change.after && !change.before && kept_.erase(change.key) == 0) added_.insert(change.key);
+      if (!change.after && added_.erase(change.key) == 0) kept_.insert(change.key);
+    }
+    std::erase_if(step.changes, [this](const recipes::ViewChange& change) { return kept_.contains(change.key); });
+  }
+  options_.on_change(step);
+}
+
+/// The period covers more than the first listing, because a restored lease may expire before its agent has returned.
+void LiveView::begin_grace() {
+  if (options_.restore_grace.count() == 0) return;
+  is_in_grace_ = true;
+  added_.clear();
+  grace_timer_.expires_after(options_.restore_grace);
+  grace_timer_.async_wait([this, number = replacements_seen_](std::error_code cancelled) {
+    if (!cancelled && number == replacements_seen_) end_grace();
+  });
+}
+
+void LiveView::end_grace() {
+  is_in_grace_ = false;
+  added_.clear();
+  if (kept_.empty()) return;
+  log_line("--restore-grace is over; dropping " + std::to_string(kept_.size()) + " of the keys under " + options_.prefix +
+           ", which the new cluster lacks");
+  recipes::ViewStep step{revision_, {}};
+  for (const std::string& key : std::exchange(kept_, {})) step.changes.push_back({key, std::nullopt, std::nullopt});
+  options_.on_change(step);
+}
+
+}  // namespace conclave::discovery
