@@ -300,6 +300,7 @@ void Links::on_closed(LinkId id, const Error& why) {
 }
 
 void Links::on_attempt_failed(const Attempt& attempt, const Error& why) {
+  if (!main_) note_use(false);  // a link that was retired, as when its member shuts down, has not begun an outage
   if (useless_since_) note_failure(attempt.endpoint, why);
   if (!attempt.target.is_zero()) avoid(attempt.target, failed_avoided_for);
   if (!main_)

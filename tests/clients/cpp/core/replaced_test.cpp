@@ -42,6 +42,21 @@ TEST_CASE("reads and watches end with wrong_cluster when most endpoints belong t
   CHECK(replacements(bench) == 1);
 }
 
+TEST_CASE("a replacement is noticed after the last member has shut down in order") {
+  Bench bench;
+  bench.hello();
+  const LinkId first = bench.link;
+  const OperationId read = read_without_limit(bench);
+  bench.pump();
+  bench.answer_refused(bench.last("get").id, Errc::shutting_down);
+  bench.run(milliseconds(500));
+  REQUIRE(bench.link != first);
+  meet_another_cluster(bench, Bench::defaults().endpoints);
+  REQUIRE(bench.outcome(read) != nullptr);
+  CHECK(bench.outcome(read)->error().code == Errc::wrong_cluster);
+  CHECK(replacements(bench) == 1);
+}
+
 TEST_CASE("one foreign endpoint among three ends nothing during an outage") {
   Bench bench;
   bench.hello();
