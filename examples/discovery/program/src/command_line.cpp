@@ -45,7 +45,8 @@ Result<Client> connect(const GlobalFlags& flags, const std::string& name, std::f
 int report(const Error& error) {
   // Views time out with the words of a lock.
   Error shown = error;
-  absl::StrReplaceAll({{"the wait timed out; nothing was acquired", "the cluster did not answer within --timeout"}}, &shown.context);
+  absl::StrReplaceAll({{"the wait timed out; nothing was acquired", "the cluster did not answer within --timeout"}},
+                      &shown.context);
   program::report("conclave-discovery", shown);
   switch (error.code) {
     case Errc::invalid_argument:

@@ -128,9 +128,7 @@ void Publisher::claim(const Publication& wanted) {
 void Publisher::state_changed(recipes::RegistrationState state) {
   switch (state) {
     case recipes::RegistrationState::waiting: return log("lease expired; registering again");
-    case recipes::RegistrationState::registered:
-      replacements_seen_ = replacements_.count();
-      return log("registered");
+    case recipes::RegistrationState::registered: replacements_seen_ = replacements_.count(); return log("registered");
     case recipes::RegistrationState::ended: return;
     case recipes::RegistrationState::replaced:
       if (is_retiring_) return;
