@@ -30,9 +30,15 @@ function groupOf({ name, record, parts }, mirror) {
 
 const groupsOf = (records, mirror) => objectsOf(records).map((object) => groupOf(object, mirror)).sort((a, b) => compare(a.rank, b.rank) || compare(a.name, b.name));
 
-const hostOf = ({ fields }) => textOf(fields.host || fields.owner || fields.machine) || "unknown machine";
+/** An id from /etc/machine-id says less than the host name. One that was chosen with --machine may belong to another host. */
+function machineOf({ fields }) {
+  const [host, machine] = [textOf(fields.host || fields.owner), textOf(fields.machine)];
+  if (!host || !machine) return host || machine || "unknown machine";
+  return machine === host || /^[0-9a-f]{32}$/.test(machine) ? host : `${machine} on ${host}`;
+}
+
 const reasonOf = ({ fields }) => textOf(fields.reason ?? fields.note);
-const who = (claim) => [hostOf(claim), reasonOf(claim) && quiet(` (${reasonOf(claim)})`)];
+const who = (claim) => [machineOf(claim), reasonOf(claim) && quiet(` (${reasonOf(claim)})`)];
 const isOverdue = ({ fields }) => isTime(fields.deadline_ms) && fields.deadline_ms < Date.now();
 const stageOf = (group, { fields }) => textOf(group.presence.get(textOf(fields.machine))?.fields.state);
 
@@ -50,12 +56,12 @@ function row(group) {
     line(joined([quiet("since ", moment(slot.fields.at_ms)), stageOf(group, slot), isOverdue(slot) && alarm("overdue")])));
   return [name, policyOf(group), firstOf(group.holders, MACHINES_SHOWN, holder),
     firstOf(group.waiters, MACHINES_SHOWN, (waiter) => line(who(waiter))),
-    firstOf(group.stuck, MACHINES_SHOWN, (each) => line(alarm(hostOf(each)), ": ", textOf(each.fields.detail)))];
+    firstOf(group.stuck, MACHINES_SHOWN, (each) => line(alarm(machineOf(each)), ": ", textOf(each.fields.detail)))];
 }
 
 function list(groups, parameters) {
   const found = searchFor(parameters);
-  const matching = groups.filter(({ name, holders, waiters, stuck }) => found(readable(name)) || [...holders, ...waiters, ...stuck].map(hostOf).some(found));
+  const matching = groups.filter(({ name, holders, waiters, stuck }) => found(readable(name)) || [...holders, ...waiters, ...stuck].map(machineOf).some(found));
   const idle = matching.filter(({ rank }) => rank === Infinity);
   const empty = groups.length === 0 ? "No reboot group is listed. locksmith makes one when a machine joins it."
     : matching.length === 0 ? "No group matches the filter." : "No machine reboots or waits for a slot.";

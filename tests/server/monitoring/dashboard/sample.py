@@ -84,8 +84,8 @@ def fill_reboot(store):
     lease, web = store.lease(), "/conclave/reboot/web"
     store.put_all([(f"/conclave/reboot/{name}", {"slots": 1}) for name in ("batch", "cache", "default", "web")] + [
         ("/conclave/reboot/db", {"slots": 1, "paused": True, "paused_by": "ann"}),
-        (f"{web}//slot/000", {"machine": "m1", "host": "web1", "reason": "kernel update", "at_ms": ago(41), "deadline_ms": ago(11)})])
-    store.put(f"{web}//queue/1-1", {"machine": "m2", "host": "web2", "reason": "kernel update", "at_ms": ago(35)}, lease=lease)
+        (f"{web}//slot/000", {"machine": "1" * 32, "host": "web1", "reason": "kernel update", "at_ms": ago(41), "deadline_ms": ago(11)})])
+    store.put(f"{web}//queue/1-1", {"machine": "2" * 32, "host": "web2", "reason": "kernel update", "at_ms": ago(35)}, lease=lease)
     store.put(f"{web}//alive/m3", {"host": "web3", "needs_person": True, "detail": "the last reboot did not remove the need", "since_ms": ago(90)}, lease=lease)
 
 

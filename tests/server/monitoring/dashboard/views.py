@@ -106,6 +106,8 @@ def check_queues_and_reboot(page, store):
     page.shows("#idle summary", "3 idle groups")
     store.put("/conclave/reboot/cache//slot/000", {"machine": "m9", "host": "cache1"})
     page.lists("groups", ["cache", "web", "db"])
+    page.shows("#groups", "m9 on cache1")
+    assert "on web1" not in page.text("#groups")
     page.go("#/leases")
     page.shows("#leases", "instance shop-2 of service shop", "key app/build")
     assert "without keys" in page.text("#empty-leases")
