@@ -38,6 +38,13 @@ groups:
           summary: "A run of schedule {{ $labels.schedule }} did not start: {{ $labels.cause }}"
           description: "Run conclave-scheduler schedule history {{ $labels.schedule }} for details, and schedule run to make up for it."
 
+      - alert: ConclaveScheduleOverrun
+        expr: max without (instance, job) (conclave_scheduler_schedule_overruns) > 0 unless on (name, schedule) conclave_scheduler_schedule_paused == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The last run of schedule {{ $labels.schedule }} did not finish before the next was due"
+          description: "--overlap kill cancelled it. Make the job faster, run it less often, or choose another --overlap."
+
       - alert: ConclaveScheduleBlocked
         expr: max without (instance, job) (conclave_scheduler_schedule_blocked{cause!~"paused|no_scheduler"}) == 1
         for: 10m

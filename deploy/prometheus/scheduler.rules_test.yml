@@ -163,3 +163,20 @@ tests:
       - eval_time: 38m
         alertname: ConclaveScheduleOverdue
         exp_alerts: []
+  - name: runs that --overlap kill cancels alert until one finishes or the schedule is paused
+    interval: 1m
+    input_series:
+      - {series: 'conclave_scheduler_schedule_overruns{job="api",instance="api",name="main",schedule="sync"}', values: "0 1 2 0 1"}
+      - {series: 'conclave_scheduler_schedule_paused{job="api",instance="api",name="main",schedule="sync"}', values: "0 0 0 0 1"}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: ConclaveScheduleOverrun
+        exp_alerts:
+          - exp_labels: {"severity": "warning", "name": "main", "schedule": "sync"}
+            exp_annotations: {"summary": "The last run of schedule sync did not finish before the next was due", "description": "--overlap kill cancelled it. Make the job faster, run it less often, or choose another --overlap."}
+      - eval_time: 3m
+        alertname: ConclaveScheduleOverrun
+        exp_alerts: []
+      - eval_time: 4m
+        alertname: ConclaveScheduleOverrun
+        exp_alerts: []

@@ -12,19 +12,25 @@ const OLD_MS = 12000;
 const DRAW_MS = 100;
 let timer = 0;
 
+/** Why the page is not live; empty if it is. */
+function linkProblem() {
+  if (!state.connected) return state.filled ? "Connection lost; reconnecting. The data may be out of date." : "connecting…";
+  if (state.error) return `The server ${visible(state.error)}`;
+  if (!state.filled) return "Waiting for data from the cluster…";
+  return state.ageMs > OLD_MS ? `The cluster is not responding. The data is ${span(state.ageMs)} old.` : "";
+}
+
 function showLink() {
-  const link = byId("link");
-  const stale = state.ageMs !== null && state.ageMs > OLD_MS;
-  link.className = state.connected && !stale ? "" : "down";
-  if (!state.connected) say(link, state.filled ? "Connection lost; reconnecting. The data may be out of date." : "connecting…");
-  else say(link, stale ? `The cluster is not responding. The data is ${span(state.ageMs)} old.` : "live");
+  const problem = linkProblem();
+  byId("link").className = problem ? "down" : "";
+  say(byId("link"), problem || "live");
 }
 
 function showLeader() {
   const { scheduler } = state;
   byId("no-scheduler").hidden = !scheduler || scheduler.running;
   const standby = scheduler?.standby ? `${scheduler.standby} on standby` : "none on standby";
-  say(byId("leader"), scheduler?.running ? `Leading scheduler: ${visible(scheduler.leader)} · ${standby}` : "");
+  say(byId("leader"), scheduler?.running && !linkProblem() ? `Leading scheduler: ${visible(scheduler.leader)} · ${standby}` : "");
 }
 
 function draw() {

@@ -21,6 +21,7 @@ let showsAll = false;
 function statusOf(one, history) {
   if (one.paused) return { kind: "paused", look: "paused", label: "paused" };
   if (one.blocker) return { kind: "trouble", look: "trouble", label: "cannot start" };
+  if (one.overrun) return { kind: "trouble", look: "trouble", label: "runs too long" };
   // By when they ended: a long run says more than the times that were skipped while it ran.
   const endOf = ({ run, atMs }) => run?.ended_ms ?? atMs;
   const [last] = history.filter(({ result }) => !["pending", "running", "paused"].includes(result)).sort((a, b) => endOf(b) - endOf(a));
@@ -114,7 +115,7 @@ function updateRow(row, one) {
   at(".command").title = visible(one.command);
   say(at(".command"), visible(one.command));
   showMarks(at(".marks"), one.history, one.time_zone);
-  say(at(".problem"), visible(status.kind === "trouble" ? one.why ?? status.last.reason : ""));
+  say(at(".problem"), visible(status.kind === "trouble" ? one.why ?? one.overrun ?? status.last.reason : ""));
   say(at(".outlook"), visible(outlookOf(one)));
   at(".pause").hidden = one.paused === true;
   at(".resume").hidden = !one.paused;

@@ -4,6 +4,7 @@ const SILENCE_MS = 16000; // the server tells its age every 5 s
 const AGAIN_MS = 2000;
 
 export const state = { jobs: new Map(), agents: new Map(), freeze: null, scheduler: null, filled: false, connected: false, ageMs: null,
+  error: "", // why the cluster refuses the server
   scheduleChanges: 0 }; // counts the events after which GET /v1/schedules has a different response
 
 let source = null;
@@ -51,7 +52,7 @@ function connect() {
     if (staging) Object.assign(state, staging, { filled: true });
     staging = null;
   });
-  on("age", ({ age_ms }) => (state.ageMs = age_ms));
+  on("age", ({ age_ms, error }) => Object.assign(state, { ageMs: age_ms, error: error ?? "" }));
   source.addEventListener("error", () => {
     state.connected = false;
     changed();

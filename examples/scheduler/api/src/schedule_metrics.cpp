@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "conclave/scheduler_core/overruns.hpp"
 #include "conclave/scheduler_core/schedule_runs.hpp"
 
 namespace conclave::scheduler::api {
@@ -40,6 +41,8 @@ void add_one_schedule(http::MetricsPage& page, const http::Labels& labels, const
              static_cast<double>(summary.overdue), labels);
   page.gauge("conclave_scheduler_schedule_pending_runs", "Runs that are submitted and have not started",
              static_cast<double>(std::ranges::count(summary.runs, RunResult::pending, &ScheduleRun::result)), labels);
+  page.gauge("conclave_scheduler_schedule_overruns", "Last runs in a row that --overlap kill cancelled because the next was due",
+             static_cast<double>(overruns_of(summary.history)), labels);
   for (const RunResult result : finished_results)
     page.gauge("conclave_scheduler_schedule_last_result", "1 for the result of the run that finished last",
                !summary.history.runs.empty() && summary.history.runs.back().result == result ? 1 : 0,

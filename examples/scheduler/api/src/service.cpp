@@ -38,12 +38,13 @@ void Service::stop() {
 }
 
 void Service::Parts::start() {
-  watcher = std::make_shared<Watcher>(io, base, keys, options.store_timeout, [weak = weak_from_this()] {
+  const auto on_change = [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->changed();
-  });
+  };
+  watcher = std::make_shared<Watcher>(io, base, keys, options.store_timeout, on_change, options.on_refusal);
   streams = std::make_shared<Streams>(io, watcher->live(), [weak = std::weak_ptr<Watcher>(watcher)] {
     const auto of = weak.lock();
-    return of == nullptr ? std::nullopt : of->age();
+    return of == nullptr ? Streams::Freshness() : Streams::Freshness{of->age(), of->refusal()};
   });
   watcher->start();
   streams->start();

@@ -1,10 +1,17 @@
 #include "streams.hpp"
 
+#include "conclave/http_core/response.hpp"
+
 namespace conclave::scheduler::api {
 namespace {
 
 constexpr std::size_t stream_queued_max = 64 * 1024;
 constexpr Duration age_every = seconds(5);
+
+std::string age_event_data(const Streams::Freshness& freshness) {
+  const std::string age = freshness.age ? std::to_string(*freshness.age / milliseconds(1)) : "null";
+  return "{\"age_ms\":" + age + (freshness.refusal.empty() ? "" : ",\"error\":" + http::json_quote(freshness.refusal)) + "}";
+}
 
 }  // namespace
 
@@ -22,6 +29,9 @@ void Streams::add(const http::ExchangePtr& exchange, std::optional<Revision> see
     stream->events.exchange()->abort();
     if (const auto self = weak.lock()) self->streams_.erase(stream);
   });
+  // Before the state, so that a new reader never takes an old one for current.
+  if (const Freshness now = age_(); !now.refusal.empty() || (now.age && *now.age > age_every))
+    stream->events.send({{}, "age", age_event_data(now)});
   send(stream);
 }
 
@@ -76,11 +86,10 @@ void Streams::beat() {
   timer_.async_wait([weak = weak_from_this()](std::error_code cancelled) {
     const auto self = weak.lock();
     if (cancelled || self == nullptr) return;
-    const auto age = self->age_();
-    const std::string text = age ? std::to_string(*age / milliseconds(1)) : "null";
+    const std::string data = age_event_data(self->age_());
     const auto all = self->streams_;
     for (const StreamPtr& stream : all)
-      if (!stream->is_behind) stream->events.send({{}, "age", "{\"age_ms\":" + text + "}"});
+      if (!stream->is_behind) stream->events.send({{}, "age", data});
     self->beat();
   });
 }

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
 
 #include "conclave/http/event_stream.hpp"
 #include "conclave/scheduler_http/live.hpp"
@@ -16,7 +17,12 @@ namespace conclave::scheduler::api {
 /// slow for the feed gets a picture of the whole. So a reader costs a bounded amount of memory and nobody waits for it.
 class Streams : public std::enable_shared_from_this<Streams> {
  public:
-  using Age = std::function<std::optional<Duration>()>;
+  /// As Watcher::age() and Watcher::refusal().
+  struct Freshness {
+    std::optional<Duration> age;
+    std::string refusal;
+  };
+  using Age = std::function<Freshness()>;
   Streams(asio::io_context& io, const Live& live, Age age) : io_(io), live_(live), age_(std::move(age)), timer_(io) {}
 
   void start() { beat(); }

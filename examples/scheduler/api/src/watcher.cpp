@@ -13,12 +13,13 @@ constexpr Duration confirm_every = seconds(2);
 }  // namespace
 
 Watcher::Watcher(asio::io_context& io, recipes::Base base, const Keys& keys, std::chrono::milliseconds patience,
-                 std::function<void()> changed)
+                 std::function<void()> changed, std::function<void(const std::string&)> refused)
     : io_(io),
       base_(std::move(base)),
       live_(keys),
       patience_(patience),
       changed_(std::move(changed)),
+      refused_(std::move(refused)),
       view_(std::make_shared<recipes::core::View>(base_.hub->store(), keys.directory(), confirm_every)) {}
 
 void Watcher::start() {
@@ -29,6 +30,9 @@ void Watcher::start() {
       asio::post(watcher->io_,
                  [watcher, copy = std::make_shared<const recipes::core::MirrorChange>(change)] { watcher->take(*copy); });
     });
+    self->on_refusal_ = self->view_->on_refusal([weak = self->weak_from_this()](const Error& error) {
+      if (const auto watcher = weak.lock()) asio::post(watcher->io_, [watcher, error] { watcher->take_refusal(error); });
+    });
     self->view_->start();
   });
 }
@@ -37,12 +41,14 @@ void Watcher::stop() {
   is_stopped_ = true;
   base_.loop->post([self = shared_from_this()] {
     self->on_view_.end();
+    self->on_refusal_.end();
     self->view_->stop();
   });
 }
 
 void Watcher::take(const recipes::core::MirrorChange& change) {
   if (is_stopped_) return;
+  refusal_.clear();
   std::vector<RowChange> rows;
   rows.reserve(change.keys.size());
   for (const recipes::core::KeyChange& key : change.keys) {
@@ -52,6 +58,12 @@ void Watcher::take(const recipes::core::MirrorChange& change) {
   }
   live_.apply(change.revision, rows);
   changed_();
+}
+
+void Watcher::take_refusal(const Error& error) {
+  if (is_stopped_) return;
+  refusal_ = "cannot read the scheduler's keys: " + error.message();
+  if (refused_) refused_(refusal_);
 }
 
 std::optional<Duration> Watcher::age() const {

@@ -17,9 +17,9 @@ namespace conclave::scheduler::api {
 /// All functions on the thread of `io`.
 class Watcher : public std::enable_shared_from_this<Watcher> {
  public:
-  /// `changed` is called after each change.
+  /// `changed` is called after each change, and `refused` when refusal() gets a text.
   Watcher(asio::io_context& io, recipes::Base base, const Keys& keys, std::chrono::milliseconds patience,
-          std::function<void()> changed);
+          std::function<void()> changed, std::function<void(const std::string&)> refused);
 
   void start();
   /// Nobody is told anything afterwards.
@@ -28,6 +28,8 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   [[nodiscard]] const Live& live() const { return live_; }
   /// How old what live() has can be; nothing before it has anything.
   [[nodiscard]] std::optional<Duration> age() const;
+  /// Why the cluster refuses the view, as a sentence; empty if it does not.
+  [[nodiscard]] const std::string& refusal() const { return refusal_; }
   using Synced = std::function<void(const Result<Revision>&)>;
   /// Calls `then` as soon as live() has everything that completed before this call. One question is under way at a time: those who
   /// ask meanwhile share the next one.
@@ -35,6 +37,7 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
 
  private:
   void take(const recipes::core::MirrorChange& change);
+  void take_refusal(const Error& error);
   void ask();
 
   asio::io_context& io_;
@@ -42,8 +45,11 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   Live live_;
   std::chrono::milliseconds patience_;
   std::function<void()> changed_;
+  std::function<void(const std::string&)> refused_;
+  std::string refusal_;
   recipes::core::ViewPtr view_;
   recipes::core::Subscription on_view_;  ///< the client's thread's
+  recipes::core::Subscription on_refusal_;  ///< likewise
   std::vector<Synced> waiting_;
   bool is_asking_ = false;
   bool is_stopped_ = false;

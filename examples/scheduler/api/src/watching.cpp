@@ -95,6 +95,7 @@ void Service::Parts::follow_logs(const AskPtr& ask, const Board::LogAsk& wanted,
 void Service::Parts::live(const AskPtr& ask) { reply(ask, text_reply(200, "ok\n")); }
 
 void Service::Parts::ready(const AskPtr& ask) {
+  if (!watcher->refusal().empty()) return refuse(ask, {503, "not_ready", {}, watcher->refusal(), false});
   const auto age = watcher->age();
   if (age && *age < ready_age_max) return reply(ask, text_reply(200, "ok\n"));
   refuse(ask,

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "conclave/scheduler_core/overruns.hpp"
 #include "conclave/scheduler_core/placement.hpp"
 #include "conclave/scheduler_core/planner.hpp"
 #include "due_times.hpp"
@@ -136,7 +137,8 @@ void Planner::end_runs(const Picture& picture, const ScheduleChange& change, con
   if (change.record.overlap != Overlap::kill) return;
   const auto latest = std::max_element(runs.unfinished.begin(), runs.unfinished.end(),
                                        [](const StoredRun& a, const StoredRun& b) { return a.submitted < b.submitted; });
-  const std::string why = next_is_due ? "the next run of " + change.schedule + " is due" : "replaced by " + latest->spec->id;
+  const std::string why =
+      next_is_due ? std::string(overrun_reason) + change.schedule + " is due" : "replaced by " + latest->spec->id;
   for (const StoredRun& run : runs.unfinished)
     if (next_is_due || run.spec != latest->spec) end_run(picture, *run.spec, Phase::cancelled, why);
 }

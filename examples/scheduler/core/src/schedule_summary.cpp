@@ -1,9 +1,11 @@
 #include "conclave/scheduler_core/schedule_summary.hpp"
 
 #include <algorithm>
+#include <map>
 #include <tuple>
 #include <utility>
 
+#include "conclave/scheduler_core/overruns.hpp"
 #include "conclave/scheduler_core/placement.hpp"
 #include "conclave/scheduler_core/queue.hpp"
 #include "conclave/scheduler_core/schedule_runs.hpp"
@@ -23,6 +25,23 @@ std::vector<ScheduleRun> latest_runs(const Picture& picture, const ScheduleHisto
   }
   std::reverse(runs.begin(), runs.end());
   return runs;
+}
+
+/// Adds to the reason of each failed run that its --on-failure job is dead too: nobody may have been told of the failure.
+void add_failed_hooks(const Picture& picture, const std::string& schedule, std::vector<ScheduleRun>& runs) {
+  std::map<std::string_view, ScheduleRun*> failed;
+  for (ScheduleRun& run : runs)
+    if (is_failure(run.result)) failed[run.job] = &run;
+  const std::string prefix = schedule + "-";
+  for (auto spec = picture.specs.lower_bound(prefix);
+       !failed.empty() && spec != picture.specs.end() && spec->first.starts_with(prefix); ++spec) {
+    if (schedule_of_hook(spec->second) != schedule) continue;
+    const auto run = failed.find(spec_of(spec->second.env.at("CONCLAVE_FAILED_JOB")));
+    const auto hook = picture.jobs.find(spec->first);
+    if (run == failed.end() || hook == picture.jobs.end() || hook->second.record.phase != Phase::dead) continue;
+    run->second->reason += "; its --on-failure job " + spec->first + " failed too: " + hook->second.record.reason;
+    failed.erase(run);  // one is enough for an array
+  }
 }
 
 /// The first due time that the leader has not dealt with, if it is long past.
@@ -77,6 +96,7 @@ ScheduleSummary summarize(const Picture& picture, const std::string& name, const
   summary.name = name;
   summary.record = state.record;
   summary.runs = latest_runs(picture, state.history, runs);
+  add_failed_hooks(picture, name, summary.runs);
   summary.knows_zone = offset.has_value();
   if (offset) summary.due = next_times(state.record, *offset, now_ms, due_times_shown);
   std::tie(summary.blocker, summary.why) = blocker_of(picture, summary, runs, ignored_time(state.record, offset, now_ms));
@@ -100,6 +120,7 @@ std::string to_json(const ScheduleSummary& summary) {
   for (const ScheduleRun& run : summary.runs) json["runs"].push_back(Json::parse(to_json(run)));
   for (const MissCause cause : miss_causes) json["missed"][std::string(name_of(cause))] = summary.history.missed_for(cause);
   if (summary.history.last_success_ms != 0) json["last_success_ms"] = summary.history.last_success_ms;
+  if (std::string text = overruns_text(summary.history); !text.empty()) json["overrun"] = std::move(text);
   if (summary.blocker != Blocker::none) {
     json["blocker"] = name_of(summary.blocker);
     json["why"] = summary.why;

@@ -1,4 +1,5 @@
 #include <asio/io_context.hpp>
+#include <asio/post.hpp>
 #include <asio/signal_set.hpp>
 #include <csignal>
 #include <cstdio>
@@ -69,9 +70,16 @@ int run_api(const GlobalFlags& global, const ApiFlags& flags) {
   StderrLog log;
   asio::io_context io(1);
   asio::signal_set signals(io, SIGTERM, SIGINT);
-  auto session = Session::open(global, "scheduler api", Session::Kind::daemon);
+  int exit_code = exit_ok;
+  const auto on_replaced = [&] {
+    exit_code = exit_error;
+    signals.cancel();
+  };
+  auto session = Session::open(global, "scheduler api", Session::Kind::daemon, [&io, on_replaced] { asio::post(io, on_replaced); });
   if (!session) return report(session.error());
-  api::Service service(io, session->client(), session->keys(), {flags.doors, global.connection.timeout, zone_of, global.scheduler});
+  const auto on_refusal = [&log](const std::string& why) { log.warning(why); };
+  api::Service service(io, session->client(), session->keys(),
+                       {flags.doors, global.connection.timeout, zone_of, global.scheduler, on_refusal});
   http::Router router;
   service.add_routes(router);
   auto server = http::Server::open(
@@ -79,7 +87,7 @@ int run_api(const GlobalFlags& global, const ApiFlags& flags) {
   if (!server) return report(server.error());
   service.show_server(**server);
   signals.async_wait([&](std::error_code failed, int) {
-    if (failed) return;
+    if (failed && exit_code == exit_ok) return;
     service.stop();
     (*server)->stop(stop_patience, [&io] { io.stop(); });
   });
@@ -88,7 +96,7 @@ int run_api(const GlobalFlags& global, const ApiFlags& flags) {
         "anyone who can reach this port can run commands on the agents; use --tls-require-client-cert to authenticate clients");
   log.info("listening", {{"host", options->host}, {"port", static_cast<std::uint64_t>((*server)->port())}});
   io.run();
-  return exit_ok;
+  return exit_code;
 }
 
 }  // namespace

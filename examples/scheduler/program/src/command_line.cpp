@@ -1,8 +1,21 @@
 #include "command_line.hpp"
 
+#include <absl/strings/str_join.h>
+
 #include "conclave/program/environment_file.hpp"
 
 namespace conclave::scheduler {
+namespace {
+
+/// The option of the innermost verb that has it. Null if `name` is no option.
+const CLI::Option* option_named(const std::vector<const CLI::App*>& verbs, const std::string& name) {
+  if (name.size() < 2 || name.front() != '-') return nullptr;
+  for (auto verb = verbs.rbegin(); verb != verbs.rend(); ++verb)
+    if (const CLI::Option* const option = (*verb)->get_option_no_throw(name)) return option;
+  return nullptr;
+}
+
+}  // namespace
 
 CommandLine::CommandLine()
     : app("Run jobs on a group of machines. Each job runs at least once, and each change of its state happens exactly once.",
@@ -34,6 +47,36 @@ CommandLine::CommandLine()
 
 Result<void> CommandLine::load_environment_file(std::vector<std::string>& words) {
   return program::load_environment_file({app.get_name(), {"agent", "scheduler", "api"}, {"scheduler"}}, words, sources);
+}
+
+Result<void> CommandLine::check_job_command(const std::vector<std::string>& words) const {
+  std::vector<const CLI::App*> verbs{&app};
+  while (!verbs.back()->get_subcommands().empty()) verbs.push_back(verbs.back()->get_subcommands().front());
+  if (verbs.back()->get_option_no_throw("command") == nullptr) return {};
+  // The verbs and a schedule's name come before the command.
+  const std::size_t before_command = verbs.size() - (verbs.back()->get_option_no_throw("NAME") == nullptr ? 1 : 0);
+  std::size_t plain = 0;
+  bool is_after_dashes = false;
+  std::vector<std::string> taken;
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    const std::string& word = words[i];
+    if (word == "--" && !std::exchange(is_after_dashes, true)) continue;
+    const std::string name = word.substr(0, word.starts_with("--") ? word.find('=') : 2);
+    if (const CLI::Option* const option = is_after_dashes ? nullptr : option_named(verbs, name)) {
+      if (plain > before_command) taken.push_back(name);
+      if (name == word && option->get_items_expected_max() != 0) ++i;
+      continue;
+    }
+    if (!taken.empty())
+      return fail(Errc::invalid_argument, absl::StrJoin(taken, ", ") +
+                                              ": in the middle of the job's command; put the options of conclave-scheduler first, "
+                                              "then --, then the command");
+    ++plain;
+  }
+  if (!taken.empty())
+    print_notice("warning: " + absl::StrJoin(taken, ", ") +
+                 ": taken by conclave-scheduler, not passed to the job; put -- before the job's command to pass options to it");
+  return {};
 }
 
 }  // namespace conclave::scheduler

@@ -13,6 +13,9 @@ struct CommandLine {
 
   /// Reads the file that --environment-file names into `words` and `sources`; see conclave/program/environment_file.hpp.
   [[nodiscard]] Result<void> load_environment_file(std::vector<std::string>& words);
+  /// After parsing `words`: options that follow the first word of a job's command, without "--" before it, were taken as this
+  /// program's. Prints a warning that names them, or fails if more of the command follows.
+  [[nodiscard]] Result<void> check_job_command(const std::vector<std::string>& words) const;
 
   CLI::App app;
   command_line::Sources sources;

@@ -22,10 +22,6 @@ std::string text_of(const json& object) { return object.dump(-1, ' ', false, jso
 
 json parsed(const std::string& text) { return json::parse(text, nullptr, false); }
 
-Result<Picture> look(const Session& session) {
-  return session.wait_for<Picture>([&](Call call) { return session.board().look(std::move(call)); });
-}
-
 void print_freeze(const Picture& picture) {
   if (picture.freeze)
     std::printf(
@@ -53,7 +49,7 @@ bool is_wanted(const ListFlags& flags, const std::string& name, const Job& job) 
 }
 
 int list(const Session& session, bool as_json, const ListFlags& flags) {
-  const auto picture = look(session);
+  const auto picture = session.look();
   if (!picture) return report(picture.error());
   if (!flags.phase.empty() && !phase_from(flags.phase))
     return report(Error{Errc::invalid_argument, "--phase: unknown phase '" + flags.phase + "'"});
@@ -93,7 +89,7 @@ int list(const Session& session, bool as_json, const ListFlags& flags) {
 }
 
 int agents(const Session& session, bool as_json) {
-  const auto picture = look(session);
+  const auto picture = session.look();
   if (!picture) return report(picture.error());
   json all = json::array();
   if (!as_json) print_if_no_scheduler(*picture);
@@ -138,7 +134,7 @@ int show(const Session& session, bool as_json, const std::string& name, bool as_
   // Why it waits depends on everything else that there is.
   const bool asks_why =
       std::any_of(shown->jobs.begin(), shown->jobs.end(), [](const auto& job) { return !is_final(job.second.record.phase); });
-  const Result<Picture> picture = asks_why ? look(session) : Picture();
+  const Result<Picture> picture = asks_why ? session.look() : Picture();
   if (!picture) return report(picture.error());
   const Waiting waiting(*picture);
   if (for_people) {
@@ -162,7 +158,7 @@ int top(const Session& session, milliseconds every, std::uint64_t rounds) {
   const bool is_screen = isatty(STDOUT_FILENO) == 1;
   for (std::uint64_t round = 0; rounds == 0 || round < rounds; ++round) {
     if (round > 0) std::this_thread::sleep_for(every);
-    const auto picture = look(session);
+    const auto picture = session.look();
     if (!picture) return report(picture.error());
     std::map<std::string, std::uint64_t> phases, states;
     for (const auto& [name, job] : picture->jobs) ++phases[std::string(name_of(job.record.phase))];

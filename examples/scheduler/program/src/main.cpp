@@ -9,7 +9,8 @@ using namespace conclave::scheduler;
 int main(int argc, char** argv) {
   if (argc >= 2 && std::string(argv[1]) == "keep") return keep(std::vector<std::string>(argv + 2, argv + argc));
   std::signal(SIGPIPE, SIG_IGN);
-  std::vector<std::string> words(argv + 1, argv + argc);
+  const std::vector<std::string> typed(argv + 1, argv + argc);
+  std::vector<std::string> words = typed;
   CommandLine line;
   if (const auto loaded = line.load_environment_file(words); !loaded) {
     conclave::program::print_error("conclave-scheduler", loaded.error().context);
@@ -19,6 +20,10 @@ int main(int argc, char** argv) {
     conclave::command_line::parse(line.app, words, line.sources);
   } catch (const CLI::ParseError& error) {
     return conclave::command_line::answer(line.app, error);
+  }
+  if (const auto checked = line.check_job_command(typed); !checked) {
+    conclave::program::print_error("conclave-scheduler", checked.error().context);
+    return exit_usage;
   }
   return conclave::command_line::finish_output("conclave-scheduler", line.verb(line.flags));
 }

@@ -1,5 +1,4 @@
 #include <chrono>
-#include <cstdio>
 #include <nlohmann/json.hpp>
 #include <thread>
 
@@ -34,10 +33,6 @@ struct ScheduleFlags {
 
 std::int64_t now_of(const Session& session) { return session.base().hub->store().wall_millis(); }
 
-Result<Picture> picture_of(const Session& session) {
-  return session.wait_for<Picture>([&](Call call) { return session.board().look(std::move(call)); });
-}
-
 Error schedule_not_found(const std::string& name) { return {Errc::key_not_found, "schedule '" + name + "' not found"}; }
 
 Result<ScheduleSummary> summary_named(const Session& session, const std::string& name) {
@@ -52,8 +47,6 @@ Result<ScheduleOutcome> request_change(const Session& session, const std::string
   return session.wait_for<ScheduleOutcome>(
       [&](Call call) { return session.board().change_schedule(name, request, zone_of, std::move(call)); });
 }
-
-void print_notice(const std::string& text) { std::fprintf(stderr, "conclave-scheduler: %s\n", terminal::clean(text).c_str()); }
 
 Result<ScheduleRecord> record_of(const ScheduleFlags& flags) {
   ScheduleRecord record;
@@ -111,7 +104,7 @@ int add(const Session& session, const ScheduleFlags& flags) {
 }
 
 int list_schedules(const Session& session, bool as_json) {
-  const auto picture = picture_of(session);
+  const auto picture = session.look();
   if (!picture) return report(picture.error());
   std::vector<ScheduleSummary> all;
   for (const auto& [name, row] : picture->schedules) all.push_back(summarize(*picture, name, zone_of, now_of(session)));
@@ -133,7 +126,7 @@ int show_schedule(const Session& session, const std::string& name, bool as_json)
 }
 
 int history(const Session& session, const std::string& name) {
-  const auto picture = picture_of(session);
+  const auto picture = session.look();
   if (!picture) return report(picture.error());
   std::optional<ScheduleSummary> summary;
   if (picture->schedules.contains(name)) summary = summarize(*picture, name, zone_of, now_of(session));

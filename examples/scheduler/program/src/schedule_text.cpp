@@ -8,6 +8,7 @@
 
 #include "conclave/command_line/table.hpp"
 #include "conclave/command_line/text.hpp"
+#include "conclave/scheduler_core/overruns.hpp"
 #include "conclave/scheduler_core/schedule_runs.hpp"
 #include "job_text.hpp"
 #include "verbs.hpp"
@@ -111,11 +112,12 @@ std::string schedules_table(const std::vector<ScheduleSummary>& schedules) {
     const ScheduleRecord& record = summary.record;
     const std::string missed = missed_text(summary);
     const std::string& last_run = summary.runs.empty() ? record.last_run : summary.runs.front().job;
-    const bool has_problem = summary.next.empty() && summary.blocker != Blocker::paused;
+    const bool is_blocked = summary.next.empty() && summary.blocker != Blocker::paused;
+    const std::string problem = is_blocked ? why_no_next_run(summary) : overruns_text(summary.history);
     rows.push_back(
         {summary.name, record.cron, next_cell(summary), last_run.empty() ? "-" : last_run, shell_text(record.job.command)});
     outcomes.push_back({terminal::shorten(terminal::clean(last_result_text(summary)), result_columns_max),
-                        missed.empty() ? "-" : missed, has_problem ? why_no_next_run(summary) : "-"});
+                        missed.empty() ? "-" : missed, problem.empty() ? "-" : problem});
   }
   return side_by_side(terminal::table({{"SCHEDULE"}, {"CRON"}, {"NEXT"}, {"LAST RUN"}, {"COMMAND"}}, rows, {}),
                       terminal::table({{"RESULT"}, {"MISSED"}, {"PROBLEM"}}, outcomes, {}));
@@ -135,6 +137,7 @@ std::string schedule_details(const ScheduleSummary& summary, std::int64_t now_ms
   add_fact(text, "succeeded",
            success_ms == 0 ? "never" : terminal::time_text(success_ms) + ", " + terminal::span_text(now_ms - success_ms) + " ago");
   add_fact(text, "missed", missed_text(summary));
+  add_fact(text, "problem", overruns_text(summary.history));
   TimedLines lines;
   for (const ScheduleRun& run : summary.runs) lines.emplace_back(run.due_ms, run_line(run));
   for (const ScheduleRecord::Note& note : record.notes) lines.emplace_back(note.at_ms, note_text(note));

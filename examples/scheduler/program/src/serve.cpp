@@ -14,6 +14,7 @@
 #include "conclave/scheduler_http/schedule_metrics.hpp"
 #include "metrics_port.hpp"
 #include "process_executor.hpp"
+#include "supervisor.hpp"
 #include "verbs.hpp"
 
 namespace conclave::scheduler {
@@ -21,6 +22,9 @@ namespace {
 
 using recipes::core::Call;
 using recipes::core::Task;
+
+/// Each check of the rights is an entry in the cluster's log, so it is much rarer than the renewals of a lease.
+constexpr int ttls_per_rights_check = 3;
 
 Resources this_machine() {
   Resources resources;
@@ -31,23 +35,6 @@ Resources this_machine() {
   if (pages > 0 && page_bytes > 0)
     resources.memory_mib = static_cast<std::uint64_t>(pages) * static_cast<std::uint64_t>(page_bytes) >> 20U;
   return resources;
-}
-
-/// Blocks the signals that end the program, in this thread and all that it starts.
-sigset_t take_signals() {
-  sigset_t signals;
-  sigemptyset(&signals);
-  sigaddset(&signals, SIGTERM);
-  sigaddset(&signals, SIGINT);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-  return signals;
-}
-
-/// Until a signal comes, or `is_over` says so; asked every half second on the client's thread.
-void await_end(const sigset_t& signals, const std::function<bool()>& is_over) {
-  const timespec patience{0, 500'000'000};
-  while (sigtimedwait(&signals, nullptr, &patience) < 0)
-    if (is_over()) return;
 }
 
 /// Runs `ask` on the client's thread.
@@ -158,15 +145,23 @@ bool end_agent(const Session& session, const std::shared_ptr<Agent>& agent, cons
   std::_Exit(aside && *aside ? exit_ok : exit_error);
 }
 
+void stop_runs(const Session& session, Executor& executor) {
+  const auto stop_all = [&] {
+    for (const RunId& run : executor.runs()) executor.stop(run);
+    return true;
+  };
+  there<bool>(session, stop_all, true);
+}
+
 int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
-  const sigset_t signals = take_signals();
+  const Supervisor supervisor;
   std::signal(SIGCHLD, SIG_IGN);  // keepers are reaped by the kernel: what came of them stands in files
   auto options = options_of(flags);
   if (!options) return report(options.error());
   auto groups = groups_of(flags);
   if (!groups) return report(groups.error());
   std::unique_ptr<MetricsPort> metrics;
-  auto session = Session::open(global, "agent " + flags.name, Session::Kind::daemon);
+  auto session = supervisor.open_session(global, "agent " + flags.name);
   if (!session) return report(session.error());
   options->env = {{"CONCLAVE_ENDPOINTS", global.connection.endpoints}, {"CONCLAVE_SCHEDULER", global.scheduler}};
   const auto keep = std::chrono::duration_cast<std::chrono::seconds>(flags.keep);
@@ -179,11 +174,18 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
     if (!port) return report(port.error());
     metrics = std::move(*port);
   }
-  session->base().loop->post([agent] { agent->start(); });
-  await_end(signals, [&] {
+  const auto has_lost_name = [&] {
     return there<bool>(
         *session, [&] { return agent->was_replaced(); }, true);
-  });
+  };
+  const Supervisor::End end = supervisor.run(
+      *session, ttls_per_rights_check * flags.ttl, [agent] { agent->start(); }, has_lost_name);
+  if (end == Supervisor::End::cluster_replaced) stop_runs(*session, **executor);
+  if (end == Supervisor::End::cluster_replaced || end == Supervisor::End::permission_denied) {
+    // Closing the client would revoke the lease, which must outlast the runs. Their keepers kill them before it expires.
+    std::fflush(nullptr);
+    std::_Exit(exit_error);
+  }
   const bool replaced = there<bool>(
       *session, [&] { return agent->was_replaced(); }, false);
   if (replaced)
@@ -235,9 +237,9 @@ void show(const Scheduler& scheduler, const http::LatencyHistogram& latency, htt
 }
 
 int run_scheduler(const GlobalFlags& global, const LeaderFlags& flags) {
-  const sigset_t signals = take_signals();
+  const Supervisor supervisor;
   std::unique_ptr<MetricsPort> metrics;
-  auto session = Session::open(global, "scheduler", Session::Kind::daemon);
+  auto session = supervisor.open_session(global, "scheduler");
   if (!session) return report(session.error());
   LeaderOptions options = flags.options;
   options.keeper = {flags.ttl, recipes::default_owner()};
@@ -256,8 +258,8 @@ int run_scheduler(const GlobalFlags& global, const LeaderFlags& flags) {
     if (!port) return report(port.error());
     metrics = std::move(*port);
   }
-  session->base().loop->post([leader] { leader->start(); });
-  await_end(signals, [] { return false; });
+  const Supervisor::End end = supervisor.run(
+      *session, ttls_per_rights_check * flags.ttl, [leader] { leader->start(); }, [] { return false; });
   there<bool>(
       *session, [&] { return leader->stop(), true; }, true);
   // The leadership is given back by a write that is under way.
@@ -265,7 +267,7 @@ int run_scheduler(const GlobalFlags& global, const LeaderFlags& flags) {
                                 *session, [&] { return leader->leads(); }, false);
        ++i)
     std::this_thread::sleep_for(std::chrono::milliseconds(50));
-  return exit_ok;
+  return end == Supervisor::End::signal ? exit_ok : exit_error;
 }
 
 void add_metrics(CLI::App& command, std::string& address) {

@@ -2,7 +2,10 @@
 
 #include <absl/strings/numbers.h>
 
+#include <cstdio>
+
 #include "conclave/command_line/parse.hpp"
+#include "conclave/command_line/text.hpp"
 #include "conclave/program/connection_events.hpp"
 #include "conclave/recipes_core/names.hpp"
 
@@ -18,19 +21,30 @@ CLI::Option* add_span(CLI::App& command, const std::string& flag, milliseconds& 
   return command_line::add_duration(command, flag, value, help, unit)->transform(capped);
 }
 
-Result<Session> Session::open(const GlobalFlags& flags, const std::string& name, Kind kind) {
+Result<Session> Session::open(const GlobalFlags& flags, const std::string& name, Kind kind, std::function<void()> on_replaced) {
   if (const auto good = recipes::core::check_name(flags.scheduler); !good)
     return fail(good.error().code, "--name: " + good.error().context);
   auto options = program::client_options(flags.connection, name);
   if (!options) return fail(options.error());
   if (kind == Kind::daemon)
-    options->on_news = [](const ConnectionEvent& event) {
-      program::print_error("conclave-scheduler", program::connection_event_text(event));
+    options->on_news = [on_replaced = std::move(on_replaced)](const ConnectionEvent& event) {
+      const bool exits = event.kind == ConnectionEvent::Kind::replaced && on_replaced;
+      program::print_error("conclave-scheduler", (exits ? "exiting: " : "") + program::connection_event_text(event));
+      if (exits) on_replaced();
     };
   auto client = Client::open(std::move(*options));
   if (!client) return fail(client.error());
-  return Session(std::move(*client), Keys(flags.scheduler), flags.connection.timeout);
+  return Session(std::move(*client), flags.scheduler, flags.connection.timeout);
 }
+
+Result<Picture> Session::look() const {
+  auto picture = wait_for<Picture>([&](recipes::core::Call call) { return board().look(std::move(call)); });
+  if (picture && picture->schedulers.empty() && picture->agents.empty() && picture->specs.empty() && picture->schedules.empty())
+    print_notice("no scheduler, agent, job or schedule uses the name '" + scheduler_ + "'; check --name and --endpoints");
+  return picture;
+}
+
+void print_notice(const std::string& text) { std::fprintf(stderr, "conclave-scheduler: %s\n", terminal::clean(text).c_str()); }
 
 int report(const Error& error) {
   program::report("conclave-scheduler", error);

@@ -32,13 +32,18 @@ class Session {
  public:
   /// A daemon retries for ever, so it logs why it cannot connect; a command reports that as the error of its request.
   enum class Kind : std::uint8_t { command, daemon };
-  [[nodiscard]] static Result<Session> open(const GlobalFlags& flags, const std::string& name, Kind kind = Kind::command);
+  /// A daemon must exit when `on_replaced` is called, on the client's thread: its client never works with a restored cluster.
+  [[nodiscard]] static Result<Session> open(const GlobalFlags& flags, const std::string& name, Kind kind = Kind::command,
+                                            std::function<void()> on_replaced = {});
   Session(Session&&) = default;
 
   [[nodiscard]] Client& client() { return client_; }
   [[nodiscard]] const recipes::Base& base() const { return base_; }
   [[nodiscard]] const Keys& keys() const { return keys_; }
+  [[nodiscard]] const std::string& scheduler() const { return scheduler_; }  ///< its --name
   [[nodiscard]] Board board() const { return {base_.hub, keys_}; }
+  /// Reads all of the scheduler's state. If there is none, a line on standard error says that --name may be wrong.
+  [[nodiscard]] Result<Picture> look() const;
   /// Runs a coroutine on the client's thread and waits for it.
   template <class T>
   [[nodiscard]] Result<T> wait_for(recipes::Make<T> make, std::optional<std::chrono::milliseconds> patience = std::nullopt) const {
@@ -49,14 +54,17 @@ class Session {
   }
 
  private:
-  Session(Client client, Keys keys, std::chrono::milliseconds timeout)
-      : client_(std::move(client)), base_(client_), keys_(std::move(keys)), timeout_(timeout) {}
+  Session(Client client, const std::string& scheduler, std::chrono::milliseconds timeout)
+      : client_(std::move(client)), base_(client_), scheduler_(scheduler), keys_(scheduler), timeout_(timeout) {}
   Client client_;
   recipes::Base base_;
+  std::string scheduler_;
   Keys keys_;
   std::chrono::milliseconds timeout_;
 };
 
+/// One line on standard error.
+void print_notice(const std::string& text);
 /// One line on standard error, and the exit code.
 int report(const Error& error);
 /// Adds a duration option whose value is capped at a year, so that a huge number can stand for "forever".

@@ -151,6 +151,24 @@ def hooks_of_a_long_name_are_numbered(site):
         site.await_phase(name + hook, "succeeded")
 
 
+def options_inside_a_command_are_noticed(site):
+    for ran in (site.add("copy", "rsync", "--directory", "/tmp", "a", code=2), site.add("copy", "rsync", "--directory=/tmp", "--", "a", code=2),
+                site.verb("submit", "--id", "copy", "rsync", "--json", "--directory", "/tmp", "a", code=2)):
+        assert "--directory: in the middle of the job's command" in ran.stderr, ran.stderr
+    site.verb("schedule", "show", "copy", code=3)
+    assert "copy" not in site.jobs()
+    assert "warning: --wait: taken by conclave-scheduler" in site.verb("submit", "true", "--wait").stderr
+    assert "warning: --directory: taken by" in site.add("copy", "ls", "--directory", "/tmp").stderr
+    for words in (("ls", "a"), ("--", "ls", "--directory", "a"), ("ls", "--", "--directory", "a")):
+        assert site.add("copy", "--replace", *words).stderr == ""
+
+
+def an_unused_name_gets_a_hint(site):
+    for words in (("schedule", "list"), ("list",), ("agents",)):
+        assert "uses the name 'mian'" in site.verb("-n", "mian", *words).stderr
+        assert site.verb(*words).stderr == ""
+
+
 def main():
     with Cluster(sys.argv[1], 1) as cluster, Site(cluster) as site:
         no_scheduler_is_reported_everywhere(site)
@@ -161,6 +179,8 @@ def main():
         a_run_without_an_agent_fails(site)
         dependencies_are_read_with_their_schedule(site)
         hooks_of_a_long_name_are_numbered(site)
+        options_inside_a_command_are_noticed(site)
+        an_unused_name_gets_a_hint(site)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <memory>
 
 #include "conclave/client.hpp"
@@ -21,6 +22,8 @@ struct ServiceOptions {
   std::chrono::milliseconds store_timeout{10'000};
   ZoneOf zones{};  ///< to tell when schedules are due
   std::string name{};  ///< the scheduler's --name, a label of the schedules' metrics
+  /// Receives a line for the log when the cluster begins to refuse the view, as for lack of rights.
+  std::function<void(const std::string&)> on_refusal{};
 };
 
 /// The scheduler's HTTP interface and page over a client. One cached view of the scheduler's keys serves all lists and all

@@ -1,0 +1,35 @@
+#pragma once
+
+#include <atomic>
+#include <csignal>
+#include <functional>
+#include <memory>
+
+#include "session.hpp"
+
+namespace conclave::scheduler {
+
+/// Decides, on the main thread, when an agent or a scheduler may start and when it must end. Both retry every failed request, so
+/// they would otherwise look healthy while the cluster refuses their work.
+class Supervisor {
+ public:
+  enum class End : std::uint8_t { signal, finished, cluster_replaced, permission_denied };
+
+  /// Blocks SIGTERM and SIGINT, in this thread and in all that it starts afterwards.
+  Supervisor();
+  /// Opens the daemon's session. The supervisor learns from it when the cluster is replaced.
+  [[nodiscard]] Result<Session> open_session(const GlobalFlags& flags, const std::string& name) const;
+  /// Waits until the user has the rights that the daemon needs, calls `start` on the client's thread, and waits for a reason to
+  /// end. The rights are checked again every `check_every`. A refusal and a replaced cluster are logged.
+  [[nodiscard]] End run(const Session& session, milliseconds check_every, std::function<void()> start,
+                        const std::function<bool()>& is_finished) const;
+
+ private:
+  [[nodiscard]] std::optional<End> await_end(milliseconds patience) const;
+  [[nodiscard]] std::optional<End> await_rights(const Session& session) const;
+
+  sigset_t signals_{};
+  std::shared_ptr<std::atomic<bool>> is_replaced_ = std::make_shared<std::atomic<bool>>(false);
+};
+
+}  // namespace conclave::scheduler
