@@ -28,7 +28,6 @@ using namespace conclave;
 using namespace conclave::locksmith;
 using namespace conclave::locksmith::daemon;
 
-constexpr int exit_usage = 2;
 constexpr int exit_failure = 1;
 
 int complain(const Error& error) {
@@ -71,7 +70,13 @@ void serve(const sigset_t& signals, ClientLoop& loop, const std::shared_ptr<flee
   }
 }
 
-/// An empty variable counts as unset. It is often a template's mistake, which would put the machine into the default group.
+/// Unlike command_line::process_environment, tells an empty variable from one that is not set.
+std::optional<std::string> variable_as_set(const std::string& name) {
+  const char* const value = std::getenv(name.c_str());
+  return value == nullptr ? std::nullopt : std::optional<std::string>(value);
+}
+
+/// An empty variable counts as unset, but is often a template's mistake.
 void warn_of_empty_variables() {
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::string_view variable = *entry;
@@ -149,10 +154,10 @@ int run(Options options) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  Parsed parsed = parse_options(std::vector<std::string>(argv + 1, argv + argc), command_line::process_environment);
+  Parsed parsed = parse_options(std::vector<std::string>(argv + 1, argv + argc), variable_as_set);
   if (!parsed.options) {
     std::fputs(parsed.text.c_str(), parsed.exit_code == 0 ? stdout : stderr);
-    return parsed.exit_code == 0 ? 0 : exit_usage;
+    return parsed.exit_code;
   }
   return run(std::move(*parsed.options));
 }

@@ -248,6 +248,11 @@ Result<void> set_window(Options& options, const CommandLine& line, const command
   return {};
 }
 
+/// These name things outside the program. A bad value has the exit code of a failed start, not that of a usage error.
+bool names_a_resource(const std::string& option) {
+  return option == "group" || option == "zone" || option == "state-dir" || option.ends_with("-id-file");
+}
+
 Result<Options> assemble(const CommandLine& line, const command_line::Settings& used) {
   Options options;
   program::ConnectionFlags connection = line.connection;
@@ -264,7 +269,8 @@ Result<Options> assemble(const CommandLine& line, const command_line::Settings& 
     const auto given = line.given.find(spec.name);
     if (given == line.given.end()) continue;
     if (const auto set = spec.set(options, given->second); !set)
-      return fail(Errc::invalid_argument, origin_of(spec.name, used) + ": " + set.error().context);
+      return fail(names_a_resource(spec.name) ? Errc::io_error : Errc::invalid_argument,
+                  origin_of(spec.name, used) + ": " + set.error().context);
   }
   if (const auto set = set_window(options, line, used); !set) return fail(set.error());
   if (options.agent.check_pause < milliseconds(10)) return fail(Errc::invalid_argument, "--check-interval: must be at least 10ms");
@@ -273,6 +279,7 @@ Result<Options> assemble(const CommandLine& line, const command_line::Settings& 
 }
 
 Parsed usage_error(const std::string& text) { return {std::nullopt, "locksmithd: " + text + "\n", 2}; }
+Parsed failed_start(const std::string& text) { return {std::nullopt, "locksmithd: " + text + "\n", 1}; }
 
 }  // namespace
 
@@ -323,7 +330,10 @@ Parsed parse_options(const std::vector<std::string>& arguments, const Environmen
     return usage_error(command_line::explain(line.app, error) + "; see 'locksmithd --help'");
   }
   auto options = assemble(line, sources.used);
-  if (!options) return usage_error(options.error().context);
+  if (!options) return (options.error().code == Errc::io_error ? failed_start : usage_error)(options.error().context);
+  // Often a template's mistake. In the default group this machine could reboot at the same time as the others of its real group.
+  if (!line.given.contains("group") && environment("LOCKSMITHD_GROUP") == "")
+    return failed_start("LOCKSMITHD_GROUP is empty: name a group, or unset it for the group 'default'");
   return {std::move(*options), {}, 0};
 }
 

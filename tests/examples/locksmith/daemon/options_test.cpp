@@ -161,13 +161,20 @@ TEST_CASE("one daemon at a time has the state, and reads what was saved") {
   CHECK(spoilt.error().context.starts_with(path + "/journal: "));
 }
 
+TEST_CASE("an empty LOCKSMITHD_GROUP does not put the machine into the default group") {
+  const auto refused = parse({}, {{"LOCKSMITHD_GROUP", ""}});
+  CHECK(refused.exit_code == 1);
+  CHECK(refused.text.starts_with("locksmithd: LOCKSMITHD_GROUP is empty"));
+  CHECK(parse({"--group", "db"}, {{"LOCKSMITHD_GROUP", ""}}).options);
+}
+
 TEST_CASE("an empty group, zone or path is refused with its place") {
   test::ScratchDir scratch;
   const std::string file = scratch.path() / "locksmithd.toml";
   for (const std::string name : {"group", "zone", "state-dir", "machine-id-file", "boot-id-file"}) {
     INFO(name);
     const auto by_flag = parse({"--" + name + "="});
-    CHECK(by_flag.exit_code == 2);
+    CHECK(by_flag.exit_code == 1);
     CHECK(by_flag.text.starts_with("locksmithd: --" + name + ": "));
     std::ofstream(file) << name << " = \"\"\n";
     const auto by_file = parse({"--config", file});
