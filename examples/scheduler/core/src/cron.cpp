@@ -276,7 +276,8 @@ std::vector<std::int64_t> Cron::between(std::int64_t after_seconds, std::int64_t
   for (std::int64_t day = day_of(after_seconds + offset(after_seconds)) - 1; day <= last_day; ++day) {
     if (!is_day(day)) continue;
     for (std::int64_t hour = 0; hour < 24; ++hour)
-      if (hours_.test(static_cast<std::size_t>(hour)) && !add_hour(times, day * day_seconds + hour * 3600, offset)) is_usual = false;
+      if (hours_.test(static_cast<std::size_t>(hour)) && !add_hour(times, day * day_seconds + hour * 3600, offset))
+        is_usual = false;
   }
   std::erase_if(times, [&](std::int64_t at) { return at <= after_seconds || at > until_seconds; });
   if (is_usual) return times;
