@@ -24,3 +24,16 @@ conclave_script_test(client_c_abi_checker c/abi.py ARGS --cc "${CMAKE_C_COMPILER
 
 # The reference pages of C and C++ are complete and free of warnings.
 conclave_script_test(doxygen "${conclave_SOURCE_DIR}/docs/doxygen/check.sh" ARGS doxygen)
+
+# The Python package, as it is in the tree. Python cannot load a library that a sanitizer has instrumented: the sanitizer's runtime would
+# have to be preloaded into it and into every program that it starts. The C programs above cover the library in those builds.
+if(NOT CONCLAVE_SANITIZE)
+  # NAME_test.py is the test python_NAME, with the options in the variable python_NAME_options.
+  file(GLOB scripts CONFIGURE_DEPENDS python/*_test.py)
+  foreach(script IN LISTS scripts)
+    string(REGEX REPLACE ".*/(.*)_test\\.py$" "python_\\1" name "${script}")
+    conclave_script_test(${name} "${script}" ${${name}_options} ARGS "${bin}")
+    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT "CONCLAVE_LIBRARY=$<TARGET_FILE:conclave_shared>")
+    set_property(TEST ${name} PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_prepend:${conclave_SOURCE_DIR}/clients/python/src")
+  endforeach()
+endif()
