@@ -14,6 +14,11 @@ if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g1")
   set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY ON)  # packages need no tests
 endif()
+# pip turns the first off, to build only the library of the Python package.
+include(CMakeDependentOption)
+cmake_dependent_option(CONCLAVE_PROGRAMS "Build the server, the tools and the tests, beside the client libraries" ON PROJECT_IS_TOP_LEVEL OFF)
+# A compiler that is not known here yet must not stop those who only use conclave.
+option(CONCLAVE_WERROR "Treat the warnings of g++ as errors" ${CONCLAVE_PROGRAMS})
 
 # The sources of a target are compiled together, some at a time, which takes less than half of the processor time: most of it is spent
 # on the headers they share. Names in anonymous namespaces are therefore unique within a target. Without it a missing include is found,
@@ -45,7 +50,7 @@ find_package(Threads REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_program(FLATC flatc REQUIRED)
-if(PROJECT_IS_TOP_LEVEL)  # the libraries for clients need none of these
+if(CONCLAVE_PROGRAMS)  # the libraries for clients need none of these
   foreach(package CLI11 CURL Protobuf pugixml tomlplusplus)
     find_package(${package} REQUIRED)
   endforeach()
@@ -69,7 +74,7 @@ add_subdirectory(common)
 add_subdirectory(clients)
 add_subdirectory(recipes)
 include(cmake/install.cmake)
-if(NOT PROJECT_IS_TOP_LEVEL)
+if(NOT CONCLAVE_PROGRAMS)
   return()
 endif()
 

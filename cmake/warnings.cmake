@@ -6,8 +6,8 @@ function(conclave_warnings target)
   if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     return()
   endif()
-  # A compiler that is not known here yet must not stop those who only use conclave. Sanitizers cause false warnings, as the manual of g++ says.
-  if(PROJECT_IS_TOP_LEVEL AND NOT CONCLAVE_SANITIZE)
+  # Sanitizers cause false warnings, as the manual of g++ says.
+  if(CONCLAVE_WERROR AND NOT CONCLAVE_SANITIZE)
     target_compile_options(${target} PRIVATE -Werror)
   endif()
   # In a batch the sources count as headers of one another, so these speak of what is right in each file; builds without batches have them.

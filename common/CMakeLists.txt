@@ -14,7 +14,7 @@ file(GLOB schemas CONFIGURE_DEPENDS protocol/schema/*.fbs)
 conclave_flatc(conclave_protocol ${schemas})
 target_compile_definitions(conclave_protocol PUBLIC flatbuffers=conclave_flatbuffers)  # for the same reason as in cmake/asio.cmake
 
-if(NOT PROJECT_IS_TOP_LEVEL)
+if(NOT CONCLAVE_PROGRAMS)
   return()
 endif()
 
