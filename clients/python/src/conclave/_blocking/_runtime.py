@@ -1,0 +1,186 @@
+"""How the blocking API waits. It has the same interface as aio/_runtime.py.
+
+A thread waits in the C library for its own tag, so no other thread stands between it and its result. One more thread for each
+client runs the handlers of notifications, and frees the client in the end.
+"""
+import contextlib
+import threading
+import time
+import weakref
+from collections.abc import Callable
+from threading import get_ident
+from typing import Any, TypeVar, overload
+
+from .. import _native as N
+from .._checks import Duration, seconds_or_none
+from .._connection import BATCH, Arguments, Completion, Connection, Queue, Reader, RuntimeBase, closed_error, interrupted_by_close
+from .._handles import CFunction
+from ..errors import error_for
+
+T = TypeVar("T")
+
+# A signal ends a wait at once, unless it arrives just before the wait or at another thread. This bounds the delay in those cases.
+_SLICE_MS = 200
+
+
+class _ThreadedConnection(Connection):
+    def __init__(self, options: N.conclave_client_options) -> None:
+        super().__init__(options, Queue(), Queue())
+        self.thread = threading.Thread(target=self._run, name="conclave", daemon=True)
+
+    def _run(self) -> None:
+        batch = (Completion * BATCH)()
+        while (count := N.conclave_completions_take(self.notifications.handle, batch, BATCH, N.CONCLAVE_FOREVER)) >= 0:
+            for position in range(count):
+                self.notify(batch[position].tag)
+        self.notify_of_close()
+        self.free()
+        self.calls.handle.close()
+        self.notifications.handle.close()
+
+    def close(self) -> None:
+        if self.close_queues():
+            if self.thread.is_alive():
+                self.thread.join()  # Ctrl-C can interrupt this, unlike the freeing itself
+            self.free()
+
+    def abandon(self) -> None:
+        """Closes without waiting for the thread, which may need a lock that the garbage collector's caller holds."""
+        self.close_queues()
+
+    def on_fork(self) -> None:
+        super().on_fork()
+        self.notify_of_close()
+
+
+class Stream(Reader[T]):
+    """The completions of one tag, decoded when they are asked for."""
+
+    def next(self, timeout: float | None = None) -> T:
+        deadline = None if timeout is None else time.monotonic() + timeout
+        unread = Completion()
+        while (found := self._poll()) is None:
+            left_ms = _SLICE_MS if deadline is None else (deadline - time.monotonic()) * 1000
+            if left_ms <= 0:
+                raise error_for(N.CONCLAVE_DEADLINE_EXCEEDED, "nothing arrived before the timeout")
+            N.conclave_tag_wait(self.tag, self._seen, min(int(left_ms) + 1, _SLICE_MS), unread)
+        return found[0]
+
+
+class Runtime(RuntimeBase):
+    def __init__(self, options: N.conclave_client_options) -> None:
+        connection = _ThreadedConnection(options)
+        super().__init__(connection)
+        self._tags = connection.calls.tags
+        self._finishing: set[int] = set()
+        weakref.finalize(self, connection.abandon).atexit = False
+        connection.thread.start()
+
+    @overload
+    def call(self, function: CFunction, arguments: Arguments, decode: None = None, *, callback: int = 0, finish: bool = False) -> None: ...
+
+    @overload
+    def call(self, function: CFunction, arguments: Arguments, decode: Callable[[Completion], T], *, callback: int = 0,
+             finish: bool = False) -> T: ...
+
+    def call(self, function: CFunction, arguments: Arguments, decode: Callable[[Completion], T] | None = None, *, callback: int = 0,
+             finish: bool = False) -> T | None:
+        """Runs an ..._async function and decodes its completion. An interruption cancels the operation, unless `finish` is set."""
+        connection, tag, completion = self._connection, next(self._tags), Completion()
+        try:
+            connection.readers[tag] = get_ident()
+            if connection.closed:
+                raise closed_error(connection.closed)
+            if finish:
+                self._keep_until_finished(tag)
+            if code := function(*arguments, callback or N.CALLBACK[function.__name__], tag):
+                raise connection.refusal(code, arguments)
+            while (code := N.conclave_tag_wait(tag, 0, _SLICE_MS, completion)) == N.CONCLAVE_TIMEOUT:
+                pass
+            if code:
+                raise interrupted_by_close()
+            if completion.code:
+                raise connection.failure(completion)
+            return decode(completion) if decode else None
+        finally:
+            try:
+                if not completion.closed and (completion.last or not finish):
+                    N.conclave_tag_abandon(tag)
+            finally:
+                connection.readers.pop(tag, None)
+            if connection.closed:
+                connection.resume_close()
+
+    def _keep_until_finished(self, tag: int) -> None:
+        """Also closes the tags of earlier calls that were interrupted and have finished since."""
+        for earlier in self._finishing.copy():
+            if earlier not in self._connection.readers and N.conclave_tag_wait(earlier, 0, 0, Completion()) != N.CONCLAVE_TIMEOUT:
+                N.conclave_tag_abandon(earlier)
+                self._finishing.discard(earlier)
+        self._finishing.add(tag)
+
+    def request(self, function: CFunction, arguments: Arguments, read: Callable[[Any], T]) -> T:
+        """`call` for a function that gives a reply."""
+        return self.call(function, arguments, lambda completion: read(completion.object))
+
+    def stream(self, decode: Callable[[Completion], T]) -> Stream[T]:
+        self.check()
+        return Stream(self._connection, self._connection.calls, decode, self)
+
+    def close(self) -> None:
+        self._connection.close()
+
+
+class Event:
+    """A flag that threads can wait for. Unlike threading.Event, it has no lock that Ctrl-C could leave locked."""
+
+    def __init__(self) -> None:
+        self._is_set = False
+        self._waiters: set[threading.Lock] = set()
+
+    def is_set(self) -> bool:
+        return self._is_set
+
+    def set(self) -> None:
+        self._is_set = True
+        for waiter in self._waiters.copy():
+            with contextlib.suppress(RuntimeError):  # released already
+                waiter.release()
+
+    def clear(self) -> None:
+        self._is_set = False
+
+    def wait(self, timeout: Duration | None = None) -> bool:
+        """Waits until the flag is set. Returns False if the timeout passes first."""
+        seconds, waiter = seconds_or_none(timeout), threading.Lock()
+        waiter.acquire()
+        try:
+            self._waiters.add(waiter)
+            return self._is_set or waiter.acquire(timeout=-1 if seconds is None else seconds)
+        finally:
+            self._waiters.discard(waiter)
+
+
+class BlockGuard:
+    """A thread cannot be cancelled, so its block runs to the end."""
+
+    def enter(self) -> None:
+        pass
+
+    def interrupt(self) -> None:
+        pass
+
+    def exit(self, error: BaseException | None) -> bool:
+        return False
+
+
+def opening(function: T) -> T:
+    return function
+
+
+def sleep(seconds: float) -> None:
+    time.sleep(seconds)
+
+
+def resolve(value: T) -> T:
+    return value

@@ -1,0 +1,6 @@
+"""What the parts of Client share."""
+from ._runtime import Runtime
+
+
+class ClientBase:
+    _runtime: Runtime
