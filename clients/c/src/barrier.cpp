@@ -117,7 +117,7 @@ conclave_code conclave_counter_get(conclave_counter* counter, int64_t timeout_ms
 }
 conclave_code conclave_counter_get_async(conclave_counter* counter, int64_t timeout_ms, conclave_counter_callback done,
                                          void* user) {
-  return learn_async<int64_t>(counter, timeout_ms, nullptr, get_of(counter), done, teller(done, user));
+  return learn_async<int64_t>(counter, timeout_ms, nullptr, get_of(counter), done, user, teller(done, user));
 }
 conclave_code conclave_counter_add(conclave_counter* counter, int64_t delta, int64_t timeout_ms, int64_t* value,
                                    conclave_error* error) {
@@ -125,7 +125,7 @@ conclave_code conclave_counter_add(conclave_counter* counter, int64_t delta, int
 }
 conclave_code conclave_counter_add_async(conclave_counter* counter, int64_t delta, int64_t timeout_ms,
                                          conclave_counter_callback done, void* user) {
-  return learn_async<int64_t>(counter, timeout_ms, nullptr, add_of(counter, delta), done, teller(done, user));
+  return learn_async<int64_t>(counter, timeout_ms, nullptr, add_of(counter, delta), done, user, teller(done, user));
 }
 conclave_code conclave_counter_set(conclave_counter* counter, int64_t value, int64_t timeout_ms, conclave_error* error) {
   return carry_out(counter, timeout_ms, nullptr, error, set_of(counter, value));
@@ -147,7 +147,7 @@ conclave_code conclave_latch_count_down(conclave_latch* latch, uint32_t by, int6
 }
 conclave_code conclave_latch_count_down_async(conclave_latch* latch, uint32_t by, int64_t timeout_ms,
                                               conclave_counter_callback done, void* user) {
-  return learn_async<int64_t>(latch, timeout_ms, nullptr, count_down_of(latch, by), done, teller(done, user));
+  return learn_async<int64_t>(latch, timeout_ms, nullptr, count_down_of(latch, by), done, user, teller(done, user));
 }
 conclave_code conclave_latch_wait(conclave_latch* latch, int64_t timeout_ms, conclave_stop* stop, conclave_error* error) {
   return carry_out(latch, timeout_ms, stop, error, wait_of(latch));

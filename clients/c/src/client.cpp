@@ -22,6 +22,7 @@ static_assert(static_cast<int>(ClientNews::Kind::files_not_read) == CONCLAVE_NEW
 static_assert(static_cast<int>(ClientNews::Kind::warning) == CONCLAVE_NEWS_WARNING);
 
 std::function<void(const ClientNews&)> teller_of(const conclave_client_options& from) {
+  expect_notifications(from.on_news, from.news_user);
   return [tell = from.on_news, user = from.news_user](const ClientNews& news) {
     tell(user, static_cast<conclave_news_kind>(news.kind), news.why.c_str());
   };
@@ -53,18 +54,6 @@ ClientOptions client_options(Arguments& in, const conclave_client_options* given
   return to;
 }
 
-/// The answer as the program gets it. An outcome that this version keeps no answer of is an error, as in answer_as().
-Result<std::unique_ptr<conclave_reply>> reply_of(Result<Reply> reply) {
-  if (!reply) return fail(std::move(reply.error()));
-  if (std::holds_alternative<AppliedEarlier>(reply->body))
-    return fail(response_as<Acknowledged>(std::move(reply)).error());
-  try {
-    return std::make_unique<conclave_reply>(std::move(*reply));
-  } catch (const std::bad_alloc&) {
-    return fail(Errc::unknown_outcome, "out of memory while reading the response");
-  }
-}
-
 conclave_code open(const conclave_client_options* options, conclave_client** client, conclave_error* error) {
   Arguments in;
   ClientOptions converted = client_options(in, options);
@@ -78,6 +67,17 @@ conclave_code open(const conclave_client_options* options, conclave_client** cli
 }
 
 }  // namespace
+
+Result<std::unique_ptr<conclave_reply>> reply_of(Result<Reply> reply) {
+  if (!reply) return fail(std::move(reply.error()));
+  if (std::holds_alternative<AppliedEarlier>(reply->body))
+    return fail(response_as<Acknowledged>(std::move(reply)).error());
+  try {
+    return std::make_unique<conclave_reply>(std::move(*reply));
+  } catch (const std::bad_alloc&) {
+    return fail(Errc::unknown_outcome, "out of memory while reading the response");
+  }
+}
 
 std::optional<Error> refusal(const conclave_client* client, bool blocking) {
   const auto loop = client->client.loop();
@@ -116,7 +116,7 @@ conclave_code ask_async(conclave_client* client, Arguments& in, Request request,
     conclave_reply* const lent = reply->release();  // the program may keep it
     done(user, &error, lent);
     conclave_reply_free(lent);
-  }, bound_stop());
+  }, open_tag(user, TagUse::operation));
   return CONCLAVE_OK;
 }
 

@@ -10,6 +10,7 @@
 #include "conclave/client.hpp"
 #include "errors.hpp"
 #include "handles.hpp"
+#include "tags.hpp"
 
 struct conclave_client {
   conclave_client(conclave::Client opened, std::chrono::milliseconds timeout)
@@ -28,6 +29,9 @@ namespace conclave::c {
 
 /// Why a call may not be made here and now: in a forked child, or, if it is `blocking`, in a callback.
 [[nodiscard]] std::optional<Error> refusal(const conclave_client* client, bool blocking);
+
+/// The answer as the program gets it. An outcome that this version keeps no answer of is an error, as in answer_as().
+[[nodiscard]] Result<std::unique_ptr<conclave_reply>> reply_of(Result<Reply> reply);
 
 /// Sends a request and waits for the answer. What was wrong with the arguments is told instead.
 conclave_code ask(conclave_client* client, const Arguments& in, Request request, std::optional<std::chrono::milliseconds> timeout,

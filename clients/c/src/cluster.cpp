@@ -22,6 +22,13 @@ auto member_add(const char* name, const char* peer_address) {
     return Ask{Ask::MemberAdd{Arguments::text(name), Arguments::text(peer_address)}};
   };
 }
+auto member_update(const char* name, const char* peer_address) {
+  return [=](Arguments& in) -> Request {
+    in.require(name != nullptr, "name is NULL");
+    in.require(peer_address != nullptr, "peer_address is NULL");
+    return Ask{Ask::MemberUpdate{Arguments::text(name), Arguments::text(peer_address)}};
+  };
+}
 auto member_remove(const char* name) {
   return [=](Arguments& in) -> Request {
     in.require(name != nullptr, "name is NULL");
@@ -74,6 +81,14 @@ conclave_code conclave_cluster_member_add(conclave_client* client, const char* n
 conclave_code conclave_cluster_member_add_async(conclave_client* client, const char* name, const char* peer_address,
                                                 int64_t timeout_ms, conclave_reply_callback done, void* user) {
   return starting(client, timeout_ms, done, user, member_add(name, peer_address));
+}
+conclave_code conclave_cluster_member_update(conclave_client* client, const char* name, const char* peer_address,
+                                             int64_t timeout_ms, conclave_reply** reply, conclave_error* error) {
+  return blocking(client, timeout_ms, reply, error, member_update(name, peer_address));
+}
+conclave_code conclave_cluster_member_update_async(conclave_client* client, const char* name, const char* peer_address,
+                                                   int64_t timeout_ms, conclave_reply_callback done, void* user) {
+  return starting(client, timeout_ms, done, user, member_update(name, peer_address));
 }
 conclave_code conclave_cluster_member_remove(conclave_client* client, const char* name, int64_t timeout_ms, conclave_reply** reply,
                                              conclave_error* error) {

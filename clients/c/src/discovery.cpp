@@ -34,6 +34,7 @@ conclave_code begin(conclave_client* client, const char* service, const conclave
   const conclave_discovery_options from = in.options(given);
   auto options = options_of(in, from);
   if (in.error()) return report(error, *in.error());
+  expect_notifications(from.on_change, from.user);
   *discovery = new conclave_discovery(client, [&](const std::shared_ptr<Gate>& gate) {
     if (from.on_change != nullptr)
       options.on_change = [gate, call = from.on_change, user = from.user](const Instances& all) {
@@ -92,7 +93,7 @@ conclave_code conclave_discovery_sync(conclave_discovery* discovery, int64_t tim
 }
 conclave_code conclave_discovery_sync_async(conclave_discovery* discovery, int64_t timeout_ms, conclave_stop* stop,
                                             conclave_revision_callback done, void* user) {
-  return learn_async<conclave::Revision>(discovery, timeout_ms, stop, sync_of(discovery), done, teller(done, user));
+  return learn_async<conclave::Revision>(discovery, timeout_ms, stop, sync_of(discovery), done, user, teller(done, user));
 }
 conclave_code conclave_discovery_instances(const conclave_discovery* discovery, conclave_instances** instances,
                                            conclave_error* error) {

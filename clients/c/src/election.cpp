@@ -1,10 +1,20 @@
 #include "conclave/c/election.h"
 
 #include "conclave/recipes/election.hpp"
+#include "conclave/recipes/own/run.hpp"
+#include "conclave/recipes_core/election.hpp"
+#include "conclave/recipes_core/names.hpp"
+#include "dialogue.hpp"
 #include "held.hpp"
 
 struct conclave_election : conclave::c::RecipeHandle<conclave::recipes::Election> {
-  using RecipeHandle::RecipeHandle;
+  conclave_election(conclave_client* client, const std::string& name_in, const conclave::recipes::ElectionOptions& options_in)
+      : RecipeHandle(client, name_in, options_in), base(client->client), name(name_in), options(options_in) {}
+
+  // For the leader loop with a tag: recipes::Election has only a blocking one.
+  conclave::recipes::Base base;
+  std::string name;
+  conclave::recipes::ElectionOptions options;
 };
 struct conclave_leadership : conclave::c::Held<conclave::recipes::Leadership> {
   using Held::Held;
@@ -93,6 +103,7 @@ conclave_code observe(conclave_election* election, conclave_leader_callback on_l
   attempt.in.require(on_leader != nullptr, no_callback);
   attempt.in.require(observation != nullptr, no_out_parameter);
   if (const auto refusal = attempt.refusal(false)) return report(error, *refusal);
+  expect_notifications(on_leader, user);
   auto made = std::make_unique<conclave_observation>();
   made->gate = std::make_shared<Gate>(attempt.operations().client());
   made->observation = election->recipe.observe([gate = made->gate, on_leader, user](const Result<MaybeLeader>& told) {
@@ -123,6 +134,43 @@ conclave_code run_leader(conclave_election* election, conclave_bytes value, conc
   return done ? report_success(error) : report(error, done.error());
 }
 
+recipes::core::Task<Result<bool>> lead_through(std::shared_ptr<Dialogue> dialogue, Guard guard,
+                                               std::shared_ptr<recipes::core::Signal> stop) {
+  const auto tell_stop = [to = dialogue.get()] { to->tell(Completion(CONCLAVE_COMPLETION_STOP)); };
+  const recipes::core::Subscription on_stop = stop->on_raise(tell_stop);
+  dialogue->tell(guard_completion(CONCLAVE_COMPLETION_TERM, std::move(guard)));
+  if (stop->raised()) tell_stop();
+  auto answering = Dialogue::answer(dialogue);
+  const Dialogue::Answer answer = co_await std::move(answering);
+  if (answer) co_return true;
+  tell_stop();
+  co_return fail(answer.error());
+}
+
+conclave_code begin_leader_loop(conclave_election* election, conclave_bytes value, bool stop_in_jeopardy, conclave_tag tag) {
+  namespace core = recipes::core;
+  Attempt attempt = attempt_on(election, CONCLAVE_FOREVER);
+  std::string text = attempt.in.bytes(value, "the value");
+  if (const auto refusal = attempt.refusal(false)) return report(nullptr, *refusal);
+  if (const auto why = check_tag(tag)) return report(nullptr, *why);
+  if (const auto valid = core::check_name(election->name); !valid) return report(nullptr, valid.error());
+  const recipes::ElectionOptions& options = election->options;
+  const core::Election candidate(election->base.hub, {options.ttl, options.owner.empty() ? recipes::default_owner() : options.owner},
+                                 core::directory_of(core::kind::election, election->name), options.note);
+  const auto dialogue = std::make_shared<Dialogue>(election->base.loop, tag);
+  const auto work = [dialogue](const core::PlacePtr& place, std::shared_ptr<core::Signal> stop) {
+    return lead_through(dialogue, place->guard(), std::move(stop));
+  };
+  const auto make = [candidate, loop = core::LeaderLoop{std::move(text), work, stop_in_jeopardy}](core::Call call) {
+    return core::lead(candidate, loop, std::move(call));
+  };
+  attempt.operations().start<void>(
+      std::nullopt, nullptr, Dialogue::open(dialogue),
+      [&](const Wait& wait, Done done) { recipes::run_to_end(election->base.loop, wait, make, std::move(done)); },
+      [dialogue](const Result<void>& outcome) { dialogue->finish(CONCLAVE_COMPLETION_DONE, outcome); });
+  return CONCLAVE_OK;
+}
+
 }  // namespace
 }  // namespace conclave::c
 
@@ -151,7 +199,7 @@ conclave_code conclave_election_leader(conclave_election* election, int64_t time
 }
 conclave_code conclave_election_leader_async(conclave_election* election, int64_t timeout_ms, conclave_leader_callback done,
                                              void* user) {
-  return call_back<MaybeLeader>(election, timeout_ms, nullptr, leader_of(election), lacking_of(done),
+  return call_back<MaybeLeader>(election, timeout_ms, nullptr, leader_of(election), lacking_of(done), user,
                                 [done, user](const conclave::Result<MaybeLeader>& asked) { tell_leader(done, user, asked); });
 }
 conclave_code conclave_election_proclaim(conclave_election* election, const conclave_guard* leader, conclave_bytes value,
@@ -165,6 +213,10 @@ conclave_code conclave_election_proclaim_async(conclave_election* election, cons
 conclave_code conclave_election_run(conclave_election* election, conclave_bytes value, conclave_leader_work work, void* user,
                                     conclave_stop* stop, conclave_error* error) {
   return guarded(error, [&] { return run_leader(election, value, work, user, stop, error); });
+}
+conclave_code conclave_election_run_begin(conclave_election* election, conclave_bytes value, bool stop_in_jeopardy,
+                                          conclave_tag tag) {
+  return guarded(nullptr, [&] { return begin_leader_loop(election, value, stop_in_jeopardy, tag); });
 }
 void conclave_leader_free(conclave_leader* leader) { delete static_cast<OwnedLeader*>(leader); }
 conclave_code conclave_election_observe(conclave_election* election, conclave_leader_callback on_leader, void* user,

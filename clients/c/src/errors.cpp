@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstring>
 
+#include "conclave/c/completions.h"
+
 namespace conclave::c {
 namespace {
 
@@ -11,6 +13,9 @@ static_assert(CONCLAVE_DEADLINE_EXCEEDED == static_cast<int>(Errc::deadline_exce
 static_assert(CONCLAVE_FENCED == static_cast<int>(Errc::fenced));
 static_assert(CONCLAVE_TIMEOUT == static_cast<int>(Errc::timeout));
 static_assert(sizeof(conclave_error) == 256, "part of the binary interface");
+
+/// The last error of this thread that had nowhere to go.
+thread_local conclave_error unreported{};
 
 conclave_certainty certainty_of(Errc code) {
   if (code == would_deadlock || code == no_memory || code == held) return CONCLAVE_DEFINITE;
@@ -35,7 +40,7 @@ void copy_text(conclave_error& to, std::string_view name, std::string_view conte
 
 conclave_code report(conclave_error* to, const Error& error) noexcept {
   const auto code = static_cast<conclave_code>(error.code);
-  if (to == nullptr) return code;
+  if (to == nullptr) to = &unreported;
   to->code = code;
   to->certainty = certainty_of(error.code);
   copy_text(*to, conclave_code_text(code), error.context);
@@ -61,6 +66,16 @@ const char* conclave_code_text(conclave_code code) {
   if (code == CONCLAVE_NO_MEMORY) return "no memory";
   if (code == CONCLAVE_HELD) return "held";
   return conclave::name_of(static_cast<conclave::Errc>(code)).data();  // literals, which end with a zero
+}
+
+void conclave_last_error(conclave_code code, conclave_error* error) {
+  using conclave::c::unreported;
+  if (code == CONCLAVE_OK)
+    conclave::c::report_success(&unreported);
+  else if (unreported.code != code)
+    conclave::c::report(&unreported, {static_cast<conclave::Errc>(code), {}});
+  if (error != nullptr) *error = unreported;
+  unreported.code = CONCLAVE_OK;
 }
 
 conclave_certainty conclave_code_certainty(conclave_code code) {

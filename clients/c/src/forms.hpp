@@ -43,13 +43,14 @@ conclave_code block_on(const Handle* handle, std::int64_t timeout_ms, const conc
 /// With a callback: `tell(outcome)` takes a Result<T> and calls it.
 template <class T, class Handle, class How, class Tell>
 conclave_code call_back(const Handle* handle, std::int64_t timeout_ms, const conclave_stop* stop, How how, const char* lacking,
-                        Tell tell) {
+                        const void* user, Tell tell) {
   return guarded(nullptr, [&] {
     Attempt attempt = attempt_on(handle, timeout_ms);
     attempt.in.require(lacking == nullptr, lacking);
     auto begin = begin_of(attempt.in, std::move(how));
     if (const auto refusal = attempt.refusal(false)) return report(nullptr, *refusal);
-    attempt.operations().template start<T>(attempt.timeout, stop, std::move(begin), std::move(tell));
+    attempt.operations().template start<T>(attempt.timeout, stop, open_tag(user, TagUse::operation), std::move(begin),
+                                           std::move(tell));
     return CONCLAVE_OK;
   });
 }
@@ -73,7 +74,7 @@ conclave_code carry_out(const Handle* handle, std::int64_t timeout_ms, const con
 template <class Handle, class How>
 conclave_code carry_out_async(const Handle* handle, std::int64_t timeout_ms, const conclave_stop* stop, How how,
                               conclave_done_callback done, void* user) {
-  return call_back<void>(handle, timeout_ms, stop, std::move(how), lacking_of(done), [done, user](const Result<void>& outcome) {
+  return call_back<void>(handle, timeout_ms, stop, std::move(how), lacking_of(done), user, [done, user](const Result<void>& outcome) {
     const conclave_error error = error_of(outcome);
     done(user, &error);
   });
@@ -96,7 +97,7 @@ template <class T, class Handle, class H, class How, class Convert>
 conclave_code take_async(const Handle* handle, std::int64_t timeout_ms, const conclave_stop* stop, How how,
                          void (*done)(void*, const conclave_error*, H*), void* user, Convert convert) {
   const auto operations = handle == nullptr ? nullptr : handle->operations;
-  return call_back<T>(handle, timeout_ms, stop, std::move(how), lacking_of(done),
+  return call_back<T>(handle, timeout_ms, stop, std::move(how), lacking_of(done), user,
                       [operations, done, user, convert](Result<T> outcome) {
                         if (!outcome) {
                           const conclave_error error = error_of(outcome);
@@ -131,7 +132,7 @@ conclave_code take_all_async(const Handle* handle, std::int64_t timeout_ms, cons
       for (T& thing : *outcome) made.push_back(new H(*operations, std::move(thing)));
     done(user, &error, made.data(), made.size());
   };
-  return call_back<std::vector<T>>(handle, timeout_ms, stop, std::move(how), lacking_of(done), tell);
+  return call_back<std::vector<T>>(handle, timeout_ms, stop, std::move(how), lacking_of(done), user, tell);
 }
 
 /// An operation whose answer is a value, which `use(T)` takes.
@@ -147,8 +148,8 @@ conclave_code learn(const Handle* handle, std::int64_t timeout_ms, const conclav
 /// `tell(error, value)` calls the callback; the value is NULL if it failed.
 template <class T, class Handle, class How, class Done, class Tell>
 conclave_code learn_async(const Handle* handle, std::int64_t timeout_ms, const conclave_stop* stop, How how, Done* done,
-                          Tell tell) {
-  return call_back<T>(handle, timeout_ms, stop, std::move(how), lacking_of(done), [tell](const Result<T>& outcome) {
+                          const void* user, Tell tell) {
+  return call_back<T>(handle, timeout_ms, stop, std::move(how), lacking_of(done), user, [tell](const Result<T>& outcome) {
     const conclave_error error = error_of(outcome);
     tell(&error, outcome ? &*outcome : nullptr);
   });

@@ -35,6 +35,7 @@ struct Held {
   Held& operator=(const Held&) = delete;
 
   [[nodiscard]] std::function<void()> callback(conclave_hold_callback call, void* user) const {
+    expect_notifications(call, user);
     return [gate = gate, call, user] { gate->pass([&] { call(user); }); };
   }
 

@@ -93,7 +93,7 @@ conclave_code conclave_item_detach(conclave_item* item, int64_t ttl_ms, int64_t 
 }
 conclave_code conclave_item_detach_async(conclave_item* item, int64_t ttl_ms, int64_t timeout_ms, conclave_guard_callback done,
                                          void* user) {
-  return learn_async<conclave::Guard>(item, timeout_ms, nullptr, detach_of(item, ttl_ms), done,
+  return learn_async<conclave::Guard>(item, timeout_ms, nullptr, detach_of(item, ttl_ms), done, user,
                                       [item, done, user](const conclave_error* error, const conclave::Guard* claim) {
                                         done(user, error, claim == nullptr ? nullptr : keep(item, *claim));
                                       });
@@ -106,5 +106,9 @@ conclave_code conclave_item_release_async(conclave_item* item, int64_t timeout_m
 }
 int64_t conclave_item_certain_for_ms(const conclave_item* item) { return item == nullptr ? 0 : millis_of(item->thing.certain_for()); }
 void conclave_item_free(conclave_item* item) { delete item; }
+void conclave_item_free_unseen(conclave_item* item) {
+  if (item != nullptr) give_back_unseen(item->thing);
+  delete item;
+}
 
 }  // extern "C"

@@ -90,6 +90,7 @@ std::optional<Opening> opening(Arguments& in, conclave_client* client, std::int6
   in.require(options.id == 0, "options.id must be 0: the server chooses the id of a lease that is kept alive");
   const auto timeout = in.timeout(timeout_ms);
   if (in.error()) return std::nullopt;
+  expect_notifications(options.on_state, options.user);
   return Opening{client,
                  std::make_shared<KeptLease>(client, options),
                  {LeaseId{}, std::chrono::milliseconds(ttl_ms), Arguments::text(options.owner), Arguments::text(options.note)},
@@ -105,9 +106,9 @@ Result<std::unique_ptr<conclave_lease>> take(const Opening& opening, Instant sen
 }
 
 /// `done` on the client's thread. False if the client is closed.
-bool start(Opening opening, Opened done) {
+bool start(Opening opening, std::stop_token stop, Opened done) {
   const auto loop = opening.client->client.loop();
-  return loop->post([loop = loop.get(), opening = std::move(opening), done = std::move(done), stop = bound_stop()] {
+  return loop->post([loop = loop.get(), opening = std::move(opening), done = std::move(done), stop = std::move(stop)] {
     const Instant sent = loop->now();
     loop->submit_within(Write{opening.grant, {}}, opening.timeout,
                         [opening, sent, done](Result<Reply> reply) { done(take(opening, sent, std::move(reply))); }, stop);
@@ -123,7 +124,7 @@ conclave_code open(conclave_client* client, std::int64_t ttl_ms, const conclave_
   if (const auto why = refusal(client, true)) return report(error, *why);
   const auto promise = std::make_shared<std::promise<Result<std::unique_ptr<conclave_lease>>>>();
   auto future = promise->get_future();
-  if (!start(std::move(*wanted), [promise](auto result) { promise->set_value(std::move(result)); }))
+  if (!start(std::move(*wanted), bound_stop(), [promise](auto result) { promise->set_value(std::move(result)); }))
     return report(error, Error{Errc::shutting_down, "the client is closed"});
   auto opened = future.get();
   if (!opened) return report(error, opened.error());
@@ -138,7 +139,8 @@ conclave_code open_async(conclave_client* client, std::int64_t ttl_ms, const con
   auto wanted = opening(in, client, ttl_ms, options, timeout_ms);
   if (in.error()) return report(nullptr, *in.error());
   if (const auto why = refusal(client, false)) return report(nullptr, *why);
-  const bool started = start(std::move(*wanted), [client, done, user](Result<std::unique_ptr<conclave_lease>> result) {
+  const std::stop_token stop = open_tag(user, TagUse::lease_opening);
+  const bool started = start(std::move(*wanted), stop, [client, done, user](Result<std::unique_ptr<conclave_lease>> result) {
     const InCallback scope(client);
     conclave_error error;
     result ? report_success(&error) : report(&error, result.error());

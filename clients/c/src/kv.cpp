@@ -37,20 +37,20 @@ DeleteOp delete_op(Arguments& in, const conclave_keys& keys, const conclave_dele
   return {in.keys(keys), options.want_previous};
 }
 
-namespace {
-
-Request put_request(Arguments& in, conclave_bytes key, conclave_bytes value, const conclave_put_options* given) {
-  const conclave_put_options options = in.options(given);
-  return Write{put_op(in, key, value, options), in.guards(options.guards, options.guards_size)};
-}
-
-Request range_request(Arguments& in, const conclave_keys& keys, const conclave_range_options* given) {
+Read range_read(Arguments& in, const conclave_keys& keys, const conclave_range_options* given) {
   const conclave_range_options options = in.options(given);
   in.require(options.age_ms >= 0, "age_ms is negative");
   return Read{range_op(in, keys, options),
               in.choice<Consistency>(options.consistency, CONCLAVE_AT_MOST_OLD, "consistency is not a valid consistency level"),
               Revision(options.at_least), std::chrono::milliseconds(options.age_ms),
               in.guards(options.guards, options.guards_size)};
+}
+
+namespace {
+
+Request put_request(Arguments& in, conclave_bytes key, conclave_bytes value, const conclave_put_options* given) {
+  const conclave_put_options options = in.options(given);
+  return Write{put_op(in, key, value, options), in.guards(options.guards, options.guards_size)};
 }
 
 Request delete_request(Arguments& in, const conclave_keys& keys, const conclave_delete_options* given) {
@@ -89,11 +89,11 @@ conclave_code conclave_get_async(conclave_client* client, conclave_bytes key, co
 
 conclave_code conclave_range(conclave_client* client, conclave_keys keys, const conclave_range_options* options, int64_t timeout_ms,
                              conclave_reply** reply, conclave_error* error) {
-  return blocking(client, timeout_ms, reply, error, [&](Arguments& in) { return conclave::c::range_request(in, keys, options); });
+  return blocking(client, timeout_ms, reply, error, [&](Arguments& in) { return conclave::c::range_read(in, keys, options); });
 }
 conclave_code conclave_range_async(conclave_client* client, conclave_keys keys, const conclave_range_options* options,
                                    int64_t timeout_ms, conclave_reply_callback done, void* user) {
-  return starting(client, timeout_ms, done, user, [&](Arguments& in) { return conclave::c::range_request(in, keys, options); });
+  return starting(client, timeout_ms, done, user, [&](Arguments& in) { return conclave::c::range_read(in, keys, options); });
 }
 
 conclave_code conclave_delete(conclave_client* client, conclave_keys keys, const conclave_delete_options* options,

@@ -26,7 +26,7 @@ struct FillNotice {
     for (const Event& event : from.events) {
       const conclave_kv* kv = &to.kvs.emplace_back(kv_of(event.kv));
       const conclave_kv* previous = event.previous ? &to.kvs.emplace_back(kv_of(*event.previous)) : nullptr;
-      to.events.push_back({kind_of(event), event.is_create(), kv, previous});
+      to.events.push_back({kind_of(event), event.is_create(), kv, previous, event.user.c_str()});
     }
   }
   void operator()(const WatchProgress& from) const {

@@ -14,7 +14,8 @@ Operations::Number Operations::next() {
   return ++last_;
 }
 
-std::stop_token Operations::add(Number number, const conclave_stop* stop, std::function<void(Error)> refuse) {
+std::stop_token Operations::add(Number number, const conclave_stop* stop, const std::stop_token& also,
+                                std::function<void(Error)> refuse) {
   const auto operation = std::make_shared<Operation>();
   operation->refuse = std::move(refuse);
   {
@@ -24,7 +25,7 @@ std::stop_token Operations::add(Number number, const conclave_stop* stop, std::f
   if (stop != nullptr)
     operation->stopped_by_program.emplace(stop->source.get_token(),
                                           [source = operation->stop]() mutable { source.request_stop(); });
-  operation->stopped_by_thread.emplace(bound_stop(), [source = operation->stop]() mutable { source.request_stop(); });
+  operation->stopped_by_thread.emplace(also, [source = operation->stop]() mutable { source.request_stop(); });
   return operation->stop.get_token();
 }
 

@@ -52,9 +52,9 @@ class Operations : public std::enable_shared_from_this<Operations> {
   [[nodiscard]] const conclave_client* client() const { return client_; }
   [[nodiscard]] std::chrono::milliseconds default_timeout() const { return default_timeout_; }
 
-  /// `begin(wait, done)` begins it; `tell` learns the outcome.
+  /// `begin(wait, done)` begins it; `tell` learns the outcome. Both `stop` and `also` cancel it.
   template <class T, class Begin>
-  void start(std::optional<std::chrono::milliseconds> timeout, const conclave_stop* stop, Begin begin,
+  void start(std::optional<std::chrono::milliseconds> timeout, const conclave_stop* stop, const std::stop_token& also, Begin begin,
              std::function<void(Result<T>)> tell);
   /// The same, and waits for the outcome.
   template <class T, class Begin>
@@ -70,7 +70,8 @@ class Operations : public std::enable_shared_from_this<Operations> {
   };
   using Number = std::uint64_t;
 
-  [[nodiscard]] std::stop_token add(Number number, const conclave_stop* stop, std::function<void(Error)> refuse);
+  [[nodiscard]] std::stop_token add(Number number, const conclave_stop* stop, const std::stop_token& also,
+                                    std::function<void(Error)> refuse);
   /// False if it was told already.
   [[nodiscard]] bool finish(Number number);
   [[nodiscard]] Number next();
@@ -87,10 +88,10 @@ class Operations : public std::enable_shared_from_this<Operations> {
 };
 
 template <class T, class Begin>
-void Operations::start(std::optional<std::chrono::milliseconds> timeout, const conclave_stop* stop, Begin begin,
-                       std::function<void(Result<T>)> tell) {
+void Operations::start(std::optional<std::chrono::milliseconds> timeout, const conclave_stop* stop, const std::stop_token& also,
+                       Begin begin, std::function<void(Result<T>)> tell) {
   const Number number = next();
-  const std::stop_token token = add(number, stop, [tell](Error error) { tell(fail(std::move(error))); });
+  const std::stop_token token = add(number, stop, also, [tell](Error error) { tell(fail(std::move(error))); });
   begin(recipes::Wait{timeout, token}, [self = shared_from_this(), number, tell](Result<T> outcome) {
     const auto shared = std::make_shared<Result<T>>(std::move(outcome));
     self->on_loop(
@@ -107,7 +108,7 @@ template <class T, class Begin>
 Result<T> Operations::wait(std::optional<std::chrono::milliseconds> timeout, const conclave_stop* stop, Begin begin) {
   const auto promise = std::make_shared<std::promise<Result<T>>>();
   auto future = promise->get_future();
-  start<T>(timeout, stop, std::move(begin), [promise](Result<T> outcome) { promise->set_value(std::move(outcome)); });
+  start<T>(timeout, stop, bound_stop(), std::move(begin), [promise](Result<T> outcome) { promise->set_value(std::move(outcome)); });
   return future.get();
 }
 

@@ -173,7 +173,7 @@ conclave_code conclave_queue_push(conclave_queue* queue, conclave_bytes body, co
 }
 conclave_code conclave_queue_push_async(conclave_queue* queue, conclave_bytes body, const conclave_push_options* options,
                                         int64_t timeout_ms, conclave_pushed_callback done, void* user) {
-  return learn_async<Pushed>(queue, timeout_ms, nullptr, push_of(queue, body, options), done, lender(done, user));
+  return learn_async<Pushed>(queue, timeout_ms, nullptr, push_of(queue, body, options), done, user, lender(done, user));
 }
 conclave_code conclave_queue_take(conclave_queue* queue, int64_t hold_for_ms, int64_t timeout_ms, conclave_stop* stop,
                                   conclave_item** item, conclave_error* error) {
@@ -224,7 +224,7 @@ conclave_code conclave_queue_count(conclave_queue* queue, int64_t timeout_ms, co
 }
 conclave_code conclave_queue_count_async(conclave_queue* queue, int64_t timeout_ms, conclave_queue_counts_callback done,
                                          void* user) {
-  return learn_async<QueueCounts>(queue, timeout_ms, nullptr, count_of(queue), done, lender(done, user));
+  return learn_async<QueueCounts>(queue, timeout_ms, nullptr, count_of(queue), done, user, lender(done, user));
 }
 conclave_code conclave_queue_list(conclave_queue* queue, conclave_item_state state, const char* from, int64_t timeout_ms,
                                   conclave_queue_page** page, conclave_error* error) {

@@ -63,7 +63,7 @@ conclave_code count_items(conclave_queue* queue, std::int64_t timeout_ms, std::u
 template <class How>
 conclave_code count_items_async(conclave_queue* queue, std::int64_t timeout_ms, conclave_count_callback done, void* user, How how) {
   return learn_async<std::uint64_t>(
-      queue, timeout_ms, nullptr, std::move(how), done,
+      queue, timeout_ms, nullptr, std::move(how), done, user,
       [done, user](const conclave_error* error, const std::uint64_t* count) { done(user, error, count == nullptr ? 0 : *count); });
 }
 

@@ -43,6 +43,7 @@ conclave_code begin(conclave_client* client, const char* service, const conclave
   auto options = options_of(in, from);
   auto told_of = instance_of(in, instance);
   if (in.error()) return report(error, *in.error());
+  expect_notifications(from.on_state, from.user);
   *registration = new conclave_registration(client, [&](const std::shared_ptr<Gate>& gate) {
     if (from.on_state != nullptr)
       options.on_state = [gate, call = from.on_state, user = from.user](RegistrationState state) {

@@ -30,6 +30,7 @@ struct TellingHandle {
 /// Passes errors to `call`; empty if that is NULL.
 inline std::function<void(const Error&)> error_teller(const std::shared_ptr<Gate>& gate, conclave_done_callback call, void* user) {
   if (call == nullptr) return nullptr;
+  expect_notifications(call, user);
   return [gate, call, user](const Error& why) {
     conclave_error error;
     report(&error, why);

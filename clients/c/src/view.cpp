@@ -3,26 +3,10 @@
 #include "conclave/recipes/cached_view.hpp"
 #include "reply.hpp"
 #include "telling.hpp"
+#include "view_step.hpp"
 
 struct conclave_view : conclave::c::TellingHandle<conclave::recipes::CachedView> {
   using TellingHandle::TellingHandle;
-};
-
-/// A step, which is borrowed, and its C views into it.
-struct conclave_view_step {
-  explicit conclave_view_step(const conclave::recipes::ViewStep& step) : revision(step.revision.value()) {
-    kvs.reserve(2 * step.changes.size());  // they stay where they are
-    for (const auto& change : step.changes)
-      rows.push_back({conclave::c::bytes_of(change.key), view_of(change.before), view_of(change.after)});
-  }
-  conclave_revision revision;
-  std::vector<conclave_kv> kvs;
-  std::vector<conclave_view_change> rows;
-
- private:
-  const conclave_kv* view_of(const std::optional<conclave::KeyValue>& kv) {
-    return kv ? &kvs.emplace_back(conclave::c::kv_of(*kv)) : nullptr;
-  }
 };
 
 /// All keys, in order, and their C views.
@@ -50,6 +34,7 @@ conclave_code begin(conclave_client* client, conclave_bytes prefix, const concla
   const conclave_view_options from = in.options(given);
   in.require(from.confirm_every_ms >= 0, "confirm_every_ms is negative");
   if (in.error()) return report(error, *in.error());
+  expect_notifications(from.on_change, from.user);
   *view = new conclave_view(client, [&](const std::shared_ptr<Gate>& gate) {
     recipes::CachedViewOptions options;
     options.confirm_every = std::chrono::milliseconds(from.confirm_every_ms);
@@ -129,7 +114,7 @@ conclave_code conclave_view_sync(conclave_view* view, int64_t timeout_ms, concla
 }
 conclave_code conclave_view_sync_async(conclave_view* view, int64_t timeout_ms, conclave_stop* stop,
                                        conclave_revision_callback done, void* user) {
-  return learn_async<conclave::Revision>(view, timeout_ms, stop, sync_of(view), done, teller(done, user));
+  return learn_async<conclave::Revision>(view, timeout_ms, stop, sync_of(view), done, user, teller(done, user));
 }
 conclave_code conclave_view_get(const conclave_view* view, conclave_bytes key, conclave_reply** reply, conclave_error* error) {
   return guarded(error, [&] { return get(view, key, reply, error); });

@@ -11,11 +11,16 @@ namespace {
 constexpr std::size_t notices_max = 1024;
 
 /// A watch with its callback, or with the notices that wait to be asked for. When too many wait, the watch is given up, and taken
-/// up again behind them once half of them were fetched: what happened meanwhile waits in the servers' history.
+/// up again behind them once half of them were fetched: what happened meanwhile waits in the servers' history. With a tag they wait in the
+/// same way, and the tag is given one at a time.
 class RunningWatch final : public Body {
  public:
   RunningWatch(conclave_client* client, conclave_watch_callback on_notice, void* user)
-      : client_(client), patience_(client::clamp_span(client->request_timeout)), on_notice_(on_notice), user_(user) {}
+      : client_(client),
+        patience_(client::clamp_span(client->request_timeout)),
+        on_notice_(on_notice),
+        user_(user),
+        has_tag_(on_notice != nullptr && is_tag(user)) {}
 
   void start(WatchOptions options) {
     options_ = std::move(options);
@@ -25,10 +30,13 @@ class RunningWatch final : public Body {
   Result<std::unique_ptr<conclave_notice>> next(std::optional<std::chrono::milliseconds> patience);
   [[nodiscard]] const conclave_client* client() const { return client_; }
   [[nodiscard]] bool tells() const { return on_notice_ != nullptr; }
+  [[nodiscard]] bool has_tag() const { return has_tag_; }
+  /// The tag's notice has been seen.
+  void advance();
 
  private:
   [[nodiscard]] WatchHandler handler() {
-    return [this](const WatchNotice& notice) { on_notice_ != nullptr ? tell(notice) : keep(notice); };
+    return [this](const WatchNotice& notice) { tells() && !has_tag_ ? tell(notice) : keep(notice); };
   }
   void hold(Watch watch) {
     const std::lock_guard lock(mutex_);
@@ -37,12 +45,14 @@ class RunningWatch final : public Body {
   void tell(const WatchNotice& notice) const;
   void keep(const WatchNotice& notice);
   void resume_if_drained(std::unique_lock<std::mutex>& lock);
+  void feed_tag();
   void on_end() override;
 
   conclave_client* const client_;
   const std::chrono::milliseconds patience_;
   const conclave_watch_callback on_notice_;
   void* const user_;
+  const bool has_tag_;
   WatchOptions options_;
 
   std::mutex mutex_;  ///< never held while something waits for the client's thread
@@ -53,6 +63,7 @@ class RunningWatch final : public Body {
   bool suspended_ = false;  ///< given up until notices_ has room
   bool resuming_ = false;   ///< a thread takes it up again: watch_ is that thread's
   bool over_ = false;       ///< nothing comes after what is there
+  bool tag_busy_ = false;   ///< the tag has a notice that was not seen yet
 };
 
 void RunningWatch::tell(const WatchNotice& notice) const {
@@ -77,6 +88,21 @@ void RunningWatch::keep(const WatchNotice& notice) {
   over_ = std::holds_alternative<WatchEnded>(notice) || std::holds_alternative<TurnFired>(notice);
   notices_.push_back(notice);
   changed_.notify_all();
+  feed_tag();
+}
+
+void RunningWatch::feed_tag() {
+  if (!has_tag_ || tag_busy_ || notices_.empty()) return;
+  tag_busy_ = true;
+  deliver(user_, notice_completion(std::move(notices_.front())));
+  notices_.pop_front();
+}
+
+void RunningWatch::advance() {
+  std::unique_lock lock(mutex_);
+  resume_if_drained(lock);
+  tag_busy_ = false;
+  feed_tag();
 }
 
 void RunningWatch::resume_if_drained(std::unique_lock<std::mutex>& lock) {
@@ -119,6 +145,11 @@ void RunningWatch::on_end() {
   std::unique_lock lock(mutex_);
   over_ = true;
   notices_.clear();
+  if (has_tag_) {
+    WatchEnded ended;
+    ended.reason = {Errc::shutting_down, "the watch was cancelled, or its client is closed"};
+    deliver(user_, notice_completion(std::move(ended)));
+  }
   changed_.notify_all();
   if (resuming_ && InCallback::of(client_)) return;  // the thread that resumes it ends it: it waits for this one
   changed_.wait(lock, [&] { return !resuming_; });
@@ -148,6 +179,10 @@ conclave_code open(conclave_client* client, const conclave_watch_options* given,
     if (const auto why = refusal(client, false)) return report(error, *why);
     auto body = std::make_shared<RunningWatch>(client, options.on_notice, options.user);
     auto handle = std::make_unique<conclave_watch>(conclave_watch{{client->handles, body}});
+    const auto advance = [weak = std::weak_ptr(body)] {
+      if (const auto running = weak.lock()) running->advance();
+    };
+    if (body->has_tag()) open_tag(options.user, TagUse::stream, {.on_all_seen = advance});
     body->start(std::move(wanted));
     if (!client->handles->add(body)) return report(error, Error{Errc::shutting_down, "the client is closed"});
     *watch = handle.release();
@@ -163,6 +198,7 @@ WatchOptions watch_options(Arguments& in, const conclave_keys& keys, const concl
   to.no_delete = from.no_delete;
   to.want_previous = from.want_previous;
   to.keys_only = from.keys_only;
+  to.progress_when_caught_up = from.progress_when_caught_up;
   return to;
 }
 

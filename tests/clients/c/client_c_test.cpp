@@ -56,6 +56,9 @@ TEST_CASE("C: instances are found until they go, and views show whole revisions"
 TEST_CASE("C: the forms with callbacks do what the blocking ones do") { must_succeed_with_cluster("c_forms"); }
 TEST_CASE("C: handles may go while another thread frees their client") { must_succeed_with_cluster("c_closing"); }
 TEST_CASE("C: the leader loop, partitions, updates, several locks and batches") { must_succeed({programs + "c_groups", program("conclaved")}); }
+TEST_CASE("C: a completion queue gives results, and gives back what nobody collects") {
+  must_succeed({programs + "c_completions", program("conclaved")});
+}
 TEST_CASE("C: the header is C++ too") { must_succeed({programs + "c_as_cpp"}); }
 
 #ifdef CONCLAVE_PYTHON
@@ -69,6 +72,7 @@ TEST_CASE("Python: keys, a lock, a semaphore and an election through ctypes") {
 TEST_CASE("C: no memory is lost or misused") {
   if (!std::filesystem::exists(CONCLAVE_VALGRIND)) FAIL("valgrind is missing: install the Debian package valgrind");
   must_be_clean("c_refusals");
+  must_be_clean("c_completions", {program("conclaved")});
   must_be_clean("c_groups", {program("conclaved")});
   for (const char* name : {"c_keys", "c_callbacks", "c_watches", "c_leases", "c_locks", "c_elections", "c_queues", "c_barriers",
                            "c_services", "c_forms", "c_access"}) {

@@ -56,6 +56,7 @@ TEST_CASE("the C examples print what they should") {
   c_prints("partitions", "crawling a-m\ncrawling n-z\n");
   c_prints("accounts", "till/ann has 10\n");
   c_prints("batches", "2 done, 1 purged\n");
+  c_prints("event_loop", "3 keys written\n");
   c_prints("view", "quotas/ann: - -> 10\nquotas/ann: 10 -> 20\n1 key; ann has 20\n");
 }
 

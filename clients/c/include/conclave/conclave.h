@@ -51,7 +51,7 @@
 ///     block: leases are renewed by the same thread. They may call everything that does not wait: ..._async, ..._free of all
 ///     handles but their client, accessors. A function that would wait for that same thread returns CONCLAVE_WOULD_DEADLOCK instead
 ///     and did nothing. What a callback is given is borrowed until it returns, except handles, which are yours (conclave_reply_keep
-///     keeps a reply).
+///     keeps a reply). With a completion queue (conclave/c/completions.h) none of your code runs on that thread.
 /// 11. **Late callbacks do not exist.** The `user` pointer is handed back with each call and says whom it is for. Once ..._free of
 /// a watch, a
 ///     lease or another handle with callbacks returned, none of them runs or will run, so `user` may be freed. Once
@@ -79,6 +79,7 @@
 #include "conclave/c/base.h"
 #include "conclave/c/client.h"
 #include "conclave/c/cluster.h"
+#include "conclave/c/completions.h"
 #include "conclave/c/election.h"
 #include "conclave/c/hold.h"
 #include "conclave/c/kv.h"

@@ -47,6 +47,12 @@ CONCLAVE_API conclave_code conclave_cluster_member_add(conclave_client* client, 
 /// The same with a callback.
 CONCLAVE_API conclave_code conclave_cluster_member_add_async(conclave_client* client, const char* name, const char* peer_address,
                                                              int64_t timeout_ms, conclave_reply_callback done, void* user);
+/// Changes the address at which the others reach a member. The reply's kind is CONCLAVE_REPLY_ACKNOWLEDGED.
+CONCLAVE_API conclave_code conclave_cluster_member_update(conclave_client* client, const char* name, const char* peer_address,
+                                                          int64_t timeout_ms, conclave_reply** reply, conclave_error* error);
+/// The same with a callback.
+CONCLAVE_API conclave_code conclave_cluster_member_update_async(conclave_client* client, const char* name, const char* peer_address,
+                                                                int64_t timeout_ms, conclave_reply_callback done, void* user);
 /// Removes a member. The reply's kind is CONCLAVE_REPLY_ACKNOWLEDGED.
 CONCLAVE_API conclave_code conclave_cluster_member_remove(conclave_client* client, const char* name, int64_t timeout_ms,
                                                           conclave_reply** reply, conclave_error* error);

@@ -117,6 +117,8 @@ CONCLAVE_API conclave_code conclave_item_release_async(conclave_item* item, int6
 CONCLAVE_API int64_t conclave_item_certain_for_ms(const conclave_item* item);
 /// Gives it back, without waiting, if it is still held (that counts as an attempt), and ends the handle.
 CONCLAVE_API void conclave_item_free(conclave_item* item);
+/// The same for an item on which no work has begun: it does not count as an attempt.
+CONCLAVE_API void conclave_item_free_unseen(conclave_item* item);
 
 /// Lets go of the item without giving it back: it stays out for `ttl_ms` (2,000 at least, by the servers' clock), whatever becomes
 /// of this program, and comes back then unless its lease is renewed. Whoever has `*guard`, which belongs to the item, disposes of

@@ -37,6 +37,7 @@ typedef struct conclave_event {
   bool create;                  ///< the put made the key
   const conclave_kv* kv;        ///< of a deletion only key and mod_revision
   const conclave_kv* previous;  ///< NULL if there was none or it was not asked for
+  const char* user;             ///< whose request it was; empty: nobody had logged in, or a lease expired
 } conclave_event;
 
 /// Told on the client's thread, in order, one at a time. The notice is borrowed until it returns.
@@ -52,6 +53,7 @@ typedef struct conclave_watch_options {
   bool keys_only;                     ///< without values
   conclave_watch_callback on_notice;  ///< NULL: the program asks with conclave_watch_next
   void* user;                         ///< for on_notice
+  bool progress_when_caught_up;       ///< CONCLAVE_NOTICE_PROGRESS comes as soon as the history was told, not up to 10 s later
 } conclave_watch_options;
 /// Defaults for conclave_watch_options.
 #define CONCLAVE_WATCH_OPTIONS CONCLAVE_OPTIONS_OF(conclave_watch_options)
