@@ -29,6 +29,8 @@ conclave_script_test(doxygen "${conclave_SOURCE_DIR}/docs/doxygen/check.sh" ARGS
 # have to be preloaded into it and into every program that it starts. The C programs above cover the library in those builds.
 if(NOT CONCLAVE_SANITIZE)
   # NAME_test.py is the test python_NAME, with the options in the variable python_NAME_options.
+  set(python_cancellation_options TIMEOUT 600 COST 20)
+  set(python_interpreter_lock_options ALONE)
   file(GLOB scripts CONFIGURE_DEPENDS python/*_test.py)
   foreach(script IN LISTS scripts)
     string(REGEX REPLACE ".*/(.*)_test\\.py$" "python_\\1" name "${script}")
@@ -36,4 +38,10 @@ if(NOT CONCLAVE_SANITIZE)
     set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT "CONCLAVE_LIBRARY=$<TARGET_FILE:conclave_shared>")
     set_property(TEST ${name} PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_prepend:${conclave_SOURCE_DIR}/clients/python/src")
   endforeach()
+
+  # pip makes a release build in batches, for which only such a build has filled the compiler cache.
+  if(CONCLAVE_UNITY AND CMAKE_BUILD_TYPE STREQUAL "Release")
+    conclave_script_test(packaging_python_from_git python/from_git.py ARGS "${bin}")
+    set_tests_properties(packaging_python_from_git PROPERTIES ${idle_properties})
+  endif()
 endif()
