@@ -4,6 +4,7 @@ A thread waits in the C library for its own tag, so no other thread stands betwe
 client runs the handlers of notifications, and frees the client in the end.
 """
 import contextlib
+import inspect
 import threading
 import time
 import weakref
@@ -183,4 +184,7 @@ def sleep(seconds: float) -> None:
 
 
 def resolve(value: T) -> T:
+    if inspect.iscoroutine(value):
+        value.close()
+        raise TypeError("the blocking client cannot run an `async def` function; use conclave.aio")
     return value

@@ -10,11 +10,12 @@ from .._types import Stats
 from ..errors import check
 from ._admin import Access, ClusterAdmin
 from ._leases import LeaseCalls
+from ._recipes import Recipes
 from ._runtime import Runtime
 from ._watches import WatchCalls
 
 
-class Client(WatchCalls, LeaseCalls):
+class Client(WatchCalls, LeaseCalls, Recipes):
     """A client of a conclave cluster. It finds the leader, and retries requests so that each write takes effect once.
 
     One client serves a whole program: the blocking one any number of threads, the asyncio one all tasks of one event loop. It

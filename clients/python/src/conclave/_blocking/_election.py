@@ -1,0 +1,131 @@
+# Generated from aio/_election.py by tools/generate.py. Do not edit.
+# flake8: noqa: E127, E128
+"""Elections and the leader loop."""
+from collections.abc import Callable
+from typing import TypeVar
+
+from .. import _native as N
+from .. import _recipe_convert as convert
+from .._checks import wrong_type
+from .._convert import Data, Duration, GuardLike, c_bytes, c_guard, request_timeout, to_bytes
+from .._handles import Handle
+from .._recipe_convert import Completion
+from .._recipe_types import Leader, LeadershipLostError
+from ..errors import FencedError, LostError, SessionExpiredError, error_for
+from ._acquirable import Acquirable
+from ._feed import Feed
+from ._held import SingleHeld, WarnedHeld
+from ._runtime import Runtime, resolve, sleep
+
+T = TypeVar("T")
+
+_CAMPAIGN_PAUSE_SECONDS = 0.1
+
+
+class Leadership(WarnedHeld, SingleHeld):
+    """The leadership that this program holds. Its loss raises LeadershipLostError from its block."""
+
+    _lost_error = LeadershipLostError
+    _get_guard = N.conclave_leadership_guard
+    _get_is_held = N.conclave_leadership_is_leader
+    _get_certain_for = N.conclave_leadership_certain_for_ms
+    _notifications = ((N.conclave_leadership_on_lost, N.conclave_complete_lost),
+                      (N.conclave_leadership_on_jeopardy, N.conclave_complete_jeopardy))
+
+    def proclaim(self, value: Data, *, timeout: Duration | None = None) -> None:
+        """Changes the value that others see. Raises FencedError if this program no longer leads."""
+        arguments = (self._handles[0], c_bytes(value, "value"), request_timeout(timeout))
+        if self._ended:
+            raise error_for(N.CONCLAVE_FENCED, str(self._loss()))
+        self._runtime.call(N.conclave_leadership_proclaim_async, arguments, None)
+
+    def resign(self, *, timeout: Duration | None = None) -> None:
+        """The same as `release`."""
+        self.release(timeout=timeout)
+
+    def _give_back(self, timeout: int) -> None:
+        self._runtime.call(N.conclave_leadership_resign_async, (self._handles[0], timeout), None)
+
+
+class Campaign(Acquirable[Leadership]):
+    """A candidacy, which begins with its `with` block or with `acquire`. The end of the block resigns."""
+
+    def __init__(self, runtime: Runtime, handle: Handle, what: str, timeout: Duration | None, value: Data) -> None:
+        super().__init__(runtime, handle, what, timeout)
+        self._value = to_bytes(value, "value")
+
+    def _wait(self, timeout: int) -> Leadership:
+        runtime = self._runtime
+        handle = runtime.call(N.conclave_election_campaign_async, (self._handle, c_bytes(self._value, "value"), timeout, None),
+                                    lambda completion: runtime.adopt(completion, N.conclave_leadership_free))
+        return Leadership(runtime, [handle], self._what)
+
+
+class Observation(Feed[Leader | None]):
+    """The present leader, and then each new leader and each proclamation. None means that nobody leads."""
+
+    def __init__(self, runtime: Runtime, election: Handle) -> None:
+        super().__init__(runtime, None)
+        self._subscription = runtime.listen(self._on_leader, on_close=self._wake)
+        self._handle = runtime.create(N.conclave_election_observe, (election, N.conclave_complete_leader, self._subscription.tag),
+                                      N.conclave_observation_free)
+
+    def close(self) -> None:
+        """Ends the iteration, also in another thread or task."""
+        super().close()
+        self._handle.close()
+        self._subscription.close()
+
+    def _on_leader(self, completion: Completion) -> None:
+        if completion.code:
+            self._end(error_for(completion.code, completion.message))
+        else:
+            self._push(convert.leader(completion))
+
+
+class Election:
+    """Programs of which one leads. Candidates lead in the order of their arrival."""
+
+    def __init__(self, runtime: Runtime, handle: Handle, name: str) -> None:
+        self._runtime = runtime
+        self._handle = handle
+        self._what = f"the leadership of {name!r}"
+
+    def campaign(self, value: Data = "", *, timeout: Duration | None = None) -> Campaign:
+        """`with election.campaign(value) as leadership:` waits until this program leads. Others then see `value`."""
+        return Campaign(self._runtime, self._handle, self._what, timeout, value)
+
+    def run(self, work: Callable[[Leadership], T], value: Data = "") -> T:
+        """Campaigns and calls `work(leadership)`, again after each loss of the leadership. Outages do not end the loop.
+
+        In asyncio the loss cancels `work`; a blocking `work` must watch `leadership.lost` and return. When `work` returns while this
+        program leads, or raises an exception other than FencedError or LostError after the loss, the loop resigns and ends likewise.
+        """
+        if not callable(work):
+            raise wrong_type("work", "a function", work)
+        campaign = self.campaign(value)
+        while True:
+            leadership = None
+            try:
+                with campaign as leadership:
+                    return resolve(work(leadership))
+            except (FencedError, LostError):
+                if leadership is not None and not leadership.lost.is_set():
+                    raise
+            except SessionExpiredError:
+                if leadership is not None:
+                    raise
+            sleep(_CAMPAIGN_PAUSE_SECONDS)
+
+    def leader(self, *, timeout: Duration | None = None) -> Leader | None:
+        """Reads the leader. Returns None if nobody leads."""
+        return self._runtime.call(N.conclave_election_leader_async, (self._handle, request_timeout(timeout)), convert.leader)
+
+    def observe(self) -> Observation:
+        """Follows the leaders from now on."""
+        return Observation(self._runtime, self._handle)
+
+    def proclaim(self, guard: GuardLike, value: Data, *, timeout: Duration | None = None) -> None:
+        """`Leadership.proclaim` for any program that has the leader's guard."""
+        arguments = (self._handle, c_guard(guard), c_bytes(value, "value"), request_timeout(timeout))
+        self._runtime.call(N.conclave_election_proclaim_async, arguments, None)
