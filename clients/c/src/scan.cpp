@@ -13,8 +13,8 @@ namespace {
 struct TaggedScan : std::enable_shared_from_this<TaggedScan> {
   void read_page() {
     const bool posted = loop->post([self = shared_from_this()] {
-      self->loop->submit_within(Request(self->request), self->timeout, [self](Result<Reply> page) { self->give(std::move(page)); },
-                                self->stop);
+      self->loop->submit_within(
+          Request(self->request), self->timeout, [self](Result<Reply> page) { self->give(std::move(page)); }, self->stop);
     });
     if (!posted) give(fail(loop->why_closed()));
   }
