@@ -1,0 +1,62 @@
+#!/usr/bin/env python3
+"""10,000 calls of every kind, cancelled at random moments, leave no key, attempt, descriptor or memory behind. $CALLS sets another number."""
+import json
+import os
+import re
+
+import conclave
+from harness import TIMEOUT, main, wait_for
+from scenario import HERE, Scenario
+
+CALLS = int(os.environ.get("CALLS", 10_000))
+ITEMS = 40
+# The records of semaphores, counters and latches, and the items that wait, are meant to stay.
+PERMANENT = re.compile(r"/conclave/(semaphore|counter|latch)/\w+$|/conclave/queue/\w+//(item|ready)/")
+
+
+class Cancellation(Scenario):
+    def setUp(self):
+        super().setUp()
+        other = self.enterContext(conclave.Client(self.endpoints, timeout=TIMEOUT))
+        self.enterContext(other.lock("taken", ttl=600))
+        self.enterContext(other.semaphore("taken", 1, ttl=600))
+        self.enterContext(other.election("taken", ttl=600).campaign())
+        other.barrier("taken").close()
+        other.reboot_lock("taken", machine="other", boot="1").acquire()
+        other.queue("kept").push_batch(["job"] * ITEMS)
+
+    def transient_keys(self):
+        return {key for key in self.stored("/conclave/") if not PERMANENT.match(key)}
+
+    def check(self, form):
+        keys = self.transient_keys()
+        program = self.python(form, HERE / "programs/cancel_calls.py", form, CALLS)
+        wait_for("the calls end", lambda: program.check_runs() and '"growth"' in program.output() and program.output().endswith("\n"), 4 * TIMEOUT)
+        *warnings, report = program.output().splitlines()
+        outcomes, growth = json.loads(report).values()
+        print(form, growth, "cancelled:", sum(counts.get("cancelled", 0) for counts in outcomes.values()))
+        # Ctrl-C between register() and its block drops the registration, which says so.
+        self.assertEqual([warning for warning in warnings if "of service 'web' is given up" not in warning], [])
+        for name, counts in outcomes.items():
+            self.assertGreater(counts.get("cancelled", 0), 20, name)
+            self.assertFalse(name.startswith("endless") and "completed" in counts, name)
+
+        wait_for("the keys of cancelled calls are gone", lambda: self.transient_keys() == keys, details=lambda: self.transient_keys() ^ keys)
+        self.assertEqual([record.get("attempts", 0) for record in self.item_records("kept", "ready")], [0] * ITEMS)
+        self.assertEqual([record for record in self.item_records("worked", "ready") if record.get("attempts")], [])
+        program.check_runs()
+
+        self.assertEqual((growth["descriptors"], growth["threads"], growth.get("tasks", 0)), (0, 0, 0))
+        # Each of the 42 kinds is called about 240 times.
+        self.assertLess(growth["python_blocks"], 200)
+        self.assertLess(growth["heap_bytes"], 256 * 1024)
+
+    def test_keyboard_interrupt(self):
+        self.check("blocking")
+
+    def test_task_cancellation(self):
+        self.check("asyncio")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,153 @@
+"""cancel_calls.py blocking|asyncio CALLS: cancels each of the calls in calls.py at a random moment, and measures what this process keeps.
+
+It prints its measurements as JSON, and then keeps its client open until it is killed, so that closing cannot hide a leak.
+"""
+import asyncio
+import collections
+import ctypes
+import gc
+import json
+import os
+import pathlib
+import random
+import re
+import signal
+import sys
+import time
+import types
+
+import conclave
+import conclave.aio
+
+TASKS = 8
+NAMES = 8
+ENDLESS_SECONDS = 0.002
+HORIZON_MAX_SECONDS = 0.01
+WARM_UP = 0.1  # the share of the calls that fills caches and pools before the first measurement
+
+
+class Mallinfo(ctypes.Structure):
+    _fields_ = [(name, ctypes.c_size_t) for name in "arena ordblks smblks hblks hblkhd usmblks fsmblks uordblks fordblks keepcost".split()]
+
+
+def usage():
+    gc.collect()
+    mallinfo = ctypes.CDLL(None).mallinfo2
+    mallinfo.restype = Mallinfo
+    heap = mallinfo()
+    return {"descriptors": len(os.listdir("/proc/self/fd")), "threads": len(os.listdir("/proc/self/task")),
+            "python_blocks": sys.getallocatedblocks(), "heap_bytes": heap.uordblks + heap.hblkhd}
+
+
+class Plan:
+    """Chooses calls, and moments that are spread over each call's duration on this machine."""
+
+    def __init__(self, source):
+        namespace = {}
+        exec(compile(source, "calls.py", "exec"), namespace)
+        self.calls = [call for call in namespace.values() if isinstance(call, types.FunctionType) and call.__globals__ is namespace]
+        self.finite_calls = [call for call in self.calls if not call.__name__.startswith("endless")]
+        self.random = random.Random(1)
+        self.horizon = {call: ENDLESS_SECONDS for call in self.calls}
+        self.outcomes = {call.__name__: collections.Counter() for call in self.calls}
+
+    def draw(self, count):
+        for _ in range(count):
+            call = self.random.choice(self.calls)
+            yield call, f"n{self.random.randrange(NAMES)}", max(1e-6, self.random.uniform(0, self.horizon[call]))
+
+    def record(self, call, cancelled):
+        """The horizon settles where one call in ten completes."""
+        self.outcomes[call.__name__]["cancelled" if cancelled else "completed"] += 1
+        if call in self.finite_calls:
+            self.horizon[call] = min(HORIZON_MAX_SECONDS, self.horizon[call] * (1.03 if cancelled else 0.77))
+
+    def report(self, before, after):
+        print(json.dumps({"outcomes": self.outcomes, "growth": {name: after[name] - before[name] for name in before}}))
+
+
+class Interrupter:
+    """Raises KeyboardInterrupt from the handler of a real signal, as Ctrl-C does."""
+
+    def __init__(self):
+        self.armed = False
+        signal.signal(signal.SIGALRM, self.on_signal)
+        sys.unraisablehook = self.on_unraisable
+
+    def on_signal(self, _number, _frame):
+        if self.armed:
+            self.armed = False
+            raise KeyboardInterrupt
+
+    def on_unraisable(self, unraisable):
+        if unraisable.exc_type is KeyboardInterrupt:  # Python drops an exception in a finaliser, and the user presses Ctrl-C again
+            self.arm(ENDLESS_SECONDS)
+        else:
+            sys.__unraisablehook__(unraisable)
+
+    def arm(self, delay):
+        self.armed = True
+        signal.setitimer(signal.ITIMER_REAL, delay)
+
+    def interrupts(self, delay, call, *arguments):
+        try:
+            self.arm(delay)
+            call(*arguments)
+            self.armed = False
+        except KeyboardInterrupt:
+            return True
+        signal.setitimer(signal.ITIMER_REAL, 0)
+        return False
+
+
+def run_blocking(source, calls):
+    plan, interrupter, usages = Plan(re.sub(r"\b(async|await) ", "", source)), Interrupter(), []
+    with conclave.Client() as client:
+        for count in int(calls * WARM_UP), calls:
+            for call, name, delay in plan.draw(count):
+                plan.record(call, interrupter.interrupts(delay, call, client, name))
+            for call in plan.finite_calls:  # they still work, and late completions arrive meanwhile
+                call(client, "n0")
+            usages.append(usage())
+        plan.report(*usages)
+        time.sleep(600)
+
+
+async def cancel_each(plan, client, draws):
+    loop = asyncio.get_running_loop()
+    for call, name, delay in draws:
+        task = asyncio.create_task(call(client, name))
+        timers = [loop.call_later(delay, task.cancel)]
+        if plan.random.random() < 0.3:  # a second cancellation hits the clean-up of the first
+            timers.append(loop.call_later(delay + plan.random.uniform(0, 0.001), task.cancel))
+        await asyncio.wait([task])
+        for timer in timers:
+            timer.cancel()
+        if not task.cancelled():
+            task.result()
+        plan.record(call, task.cancelled())
+
+
+async def run_asyncio(source, calls):
+    plan, usages = Plan(source), []
+    async with conclave.aio.Client() as client:
+        for count in int(calls * WARM_UP), calls:
+            draws = plan.draw(count)
+            await asyncio.gather(*(cancel_each(plan, client, draws) for _ in range(TASKS)))
+            for call in plan.finite_calls:  # they still work, and late completions arrive meanwhile
+                await call(client, "n0")
+            usages.append({**usage(), "tasks": len(asyncio.all_tasks())})
+        plan.report(*usages)
+        await asyncio.sleep(600)
+
+
+def main(form, calls):
+    source = pathlib.Path(__file__).with_name("calls.py").read_text(encoding="utf-8")
+    if form == "asyncio":
+        asyncio.run(run_asyncio(source, int(calls)))
+    else:
+        run_blocking(source, int(calls))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
