@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Keys, transactions, leases, watches and administration, through both clients."""
+import contextlib
 import dataclasses
 import datetime
 import os
@@ -116,6 +117,8 @@ class Calls:
 
     async def test_a_lease_ends_with_its_block(self, client):
         async with client.lease(datetime.timedelta(minutes=10), owner="me") as lease:
+            with self.assertRaisesRegex(RuntimeError, "only one"):
+                await lease.__aenter__()
             await client.put("k", "1", lease=lease)
             await client.put("k", "2", keep_lease=True)
             await client.update("k", lambda _: "3")
@@ -133,20 +136,25 @@ class Calls:
     async def test_the_loss_of_a_lease_is_an_event_and_ends_its_block(self, client):
         with self.assertRaises(conclave.LostError):
             async with client.lease(2) as lease:
-                await client.revoke_lease(lease)
+                with contextlib.suppress(conclave.LeaseNotFoundError):  # this process stalled
+                    await client.revoke_lease(lease)
                 self.assertTrue(await lease.lost.wait(TIMEOUT))
                 await client.get("k")
                 self.assertIs(self.api, conclave, "asyncio did not cancel the block")
         await client.put("k", "the task goes on")
 
     async def test_a_lease_is_revoked_with_its_client_unless_it_is_detached(self, client):
+        async def is_revoked():
+            return not await client.get("kept")
+
         async with self.connect() as other:
             kept, detached = await other.lease(600), await other.lease(600)
             await other.put("kept", "", lease=kept)
             await other.put("detached", "", lease=detached)
             detached.detach()
         self.assertTrue(kept.lost.is_set())
-        self.assertEqual([kv.key for kv in await client.range(Keys.all())], [b"detached"])
+        await self.until("the lease is revoked", is_revoked)
+        self.assertEqual((await client.get("detached")).lease, detached.id)
 
     async def test_leases_that_the_program_renews(self, client):
         lease = await client.grant_lease(600, id=77)

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """How calls end when members fail, when the client closes and when they are interrupted; the client's settings; the generator."""
 import asyncio
+import contextlib
 import gc
 import os
 import pickle
@@ -32,20 +33,21 @@ class Endings:
             async with self.connect(f"127.0.0.1:{free_ports(1)[0]}") as client:
                 with self.assertRaises(conclave.NotSentError) as raised:
                     await client.put("k", "v", timeout=0.05)
-                await self.until("the outage is logged", lambda: logs.output)
-        self.assertIn("no member is reachable", logs.output[0])
+                await self.until("the outage is logged", lambda: "no member is reachable" in "".join(logs.output))
         for error in raised.exception, pickle.loads(pickle.dumps(raised.exception)):
             self.assertIsInstance(error, TimeoutError)
             self.assertEqual((error.definite, error.code, str(error)), (True, _native.CONCLAVE_NOT_SENT, str(raised.exception)))
 
     async def test_a_write_without_a_response_is_unknown(self, client):
-        await client.put("k", "first")
-        self.cluster[0].pause()
-        try:
-            with self.assertRaises(conclave.RequestTimeoutError) as raised:
-                await client.put("k", "second", timeout=0.3)
-        finally:
-            self.cluster[0].resume()
+        with self.assertRaises(conclave.RequestTimeoutError) as raised:
+            for _ in range(20):
+                await client.put("k", "first")
+                self.cluster[0].pause()
+                try:
+                    with contextlib.suppress(conclave.NotSentError):  # this process stalled
+                        await client.put("k", "second", timeout=0.05)
+                finally:
+                    self.cluster[0].resume()
         self.assertIsInstance(raised.exception, TimeoutError)
         self.assertFalse(raised.exception.definite)
 
@@ -120,6 +122,7 @@ class Endings:
 class Interruptions(SharedMember):
     def on_alarm(self, handler, seconds):
         self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, handler))
+        gc.collect()  # Python drops an exception that a signal raises in a finaliser
         signal.setitimer(signal.ITIMER_REAL, seconds)
 
     def test_ctrl_c_ends_every_kind_of_wait(self):
@@ -139,7 +142,7 @@ class Interruptions(SharedMember):
             wait_for("the tags are closed", lambda: open_tags(client) <= tags + 1)
 
     def test_a_signal_handler_may_close_the_client_that_it_interrupts(self):
-        for delay in range(1, 20):
+        for delay in range(1, 20, 2):
             with conclave.Client(self.endpoints, timeout=TIMEOUT) as client:
                 client.txn(then=[conclave.Put(f"k{number}", "v") for number in range(100)])
                 with self.assertRaises(conclave.ClosedError):

@@ -1,5 +1,6 @@
 """Runs tests that are written once, with async and await, against the asyncio client and the blocking one."""
 import asyncio
+import atexit
 import concurrent.futures
 import functools
 import inspect
@@ -21,12 +22,19 @@ for variable in [name for name in os.environ if name.startswith("CONCLAVE_") and
     del os.environ[variable]
 
 
+@functools.cache
+def shared_cluster(programs):
+    cluster = Cluster(programs, 1).__enter__()
+    atexit.register(cluster.close)
+    return cluster
+
+
 class SharedMember(TestCase):
-    """The tests of a class share one member, and each begins without keys."""
+    """The tests of a script share one member, and each begins without keys."""
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(cls.programs, 1))
+        cls.cluster = shared_cluster(cls.programs)
         cls.endpoints = cls.cluster.endpoints()
 
     def setUp(self):

@@ -35,7 +35,9 @@ class KeyCalls(ClientBase):
         """
         runtime, name = self._runtime, to_bytes(key, "key")
         if lease is None and guard is None and previous is sequence is keep_lease is False and value is not KEEP:
-            arguments = (runtime.client, c_bytes(name, "key"), c_bytes(value, "value"), None, request_timeout(timeout))
+            # The most frequent call needs neither options nor a reply to decode.
+            data = value if type(value) is bytes else to_bytes(value, "value")
+            arguments = (runtime.client, N.conclave_bytes(name, len(name)), N.conclave_bytes(data, len(data)), None, request_timeout(timeout))
             return PutResult(runtime.call(N.conclave_put_async, arguments, _revision, callback=N.conclave_complete_reply_revision), name, None)
         c_key, c_value, options = put_arguments(Put(name, value, lease=lease, previous=previous, sequence=sequence, keep_lease=keep_lease))
         set_guards(options, guard)

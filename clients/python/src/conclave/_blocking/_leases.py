@@ -15,6 +15,7 @@ from .._handles import Handle
 from .._types import LeaseInfo, LeaseState
 from ..errors import ClosedError, Error, LeaseNotFoundError, LostError, error_for
 from ._base import ClientBase
+from ._block_runtime import after_block, guarded_exit
 from ._runtime import BlockGuard, Event, Runtime, opening
 
 
@@ -34,7 +35,7 @@ class Lease:
         self.id, self.ttl, self.lost = 0, 0.0, Event()
         self._runtime = runtime
         self._handle = Handle(N.conclave_lease_free)
-        self._blocks: list[BlockGuard] = []
+        self._block, self._was_entered = BlockGuard(), False
         self._subscription = runtime.listen(self._on_state, self.lost.set)
 
     def __repr__(self) -> str:
@@ -47,8 +48,7 @@ class Lease:
     def _on_state(self, completion: N.conclave_completion) -> None:
         if completion.value == N.CONCLAVE_LEASE_LOST:
             self.lost.set()
-            for block in self._blocks:
-                block.interrupt()
+            self._block.interrupt()
 
     @property
     def state(self) -> LeaseState:
@@ -68,7 +68,7 @@ class Lease:
             pass
 
     def _revoke(self, timeout_ms: int) -> None:
-        with self._handle, self._subscription:
+        with self._handle:
             self._subscription.close()
             self._runtime.call(N.conclave_lease_revoke_async, (self._runtime.client, self.id, timeout_ms))
             N.conclave_lease_release(self._handle)  # or freeing it would revoke it again
@@ -84,13 +84,16 @@ class Lease:
         self._runtime.check()
         if self.state is LeaseState.LOST:
             raise LostError(f"lease {self.id} has ended")
-        block = BlockGuard()
-        block.enter()
-        self._blocks.append(block)
+        if self._was_entered:
+            raise RuntimeError("a lease can be used in only one `with` block, whose end revokes it")
+        after_block(self, self._handle.close)
+        self._was_entered = True
+        self._block.enter()
         return self
 
+    @guarded_exit
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
-        was_interrupted = self._blocks.pop().exit(error)
+        was_interrupted = self._block.exit(error)
         if not self._handle or self._runtime.closed:
             was_lost = was_interrupted
         else:

@@ -157,7 +157,14 @@ class Event:
         waiter.acquire()
         try:
             self._waiters.add(waiter)
-            return self._is_set or waiter.acquire(timeout=-1 if seconds is None else seconds)
+            deadline = time.monotonic() + (float("inf") if seconds is None else seconds)
+            while not self._is_set:
+                left = deadline - time.monotonic()
+                if left <= 0:
+                    return False
+                if waiter.acquire(timeout=min(left, _SLICE_MS / 1000)):
+                    break
+            return True
         finally:
             self._waiters.discard(waiter)
 

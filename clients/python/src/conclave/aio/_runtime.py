@@ -3,6 +3,7 @@
 The event loop polls the descriptor of the client's completion queue, and takes completions in batches.
 """
 import asyncio
+import contextlib
 import ctypes
 import functools
 import inspect
@@ -81,8 +82,7 @@ class _LoopConnection(Connection):
 
     def wake(self, tag: int) -> None:
         for arrival in self.arrivals.get(tag, ()):
-            if not arrival.done():
-                arrival.set_result(None)
+            _wake(arrival)
 
     def detach(self) -> None:
         """Wakes everything that waits, and leaves the loop. The queue is closed."""
@@ -114,14 +114,15 @@ class Stream(Reader[T]):
 
     async def next(self, timeout: float | None = None) -> T:
         deadline = None if timeout is None else time.monotonic() + timeout
-        loop, arrivals = self._connection.attach(), self._connection.arrivals
+        self._connection.attach()
+        arrivals = self._connection.arrivals
         while (found := self._poll()) is None:
             left = None if deadline is None else deadline - time.monotonic()
             if left is not None and left <= 0:
                 raise error_for(N.CONCLAVE_DEADLINE_EXCEEDED, "nothing arrived before the timeout")
             waiters = arrivals.setdefault(self.tag, set())
             try:
-                await _wait_among(waiters, loop, left)
+                await _wait_among(waiters, left, lambda: self._is_closed)
             finally:
                 if not waiters and arrivals.get(self.tag) is waiters:
                     del arrivals[self.tag]
@@ -242,13 +243,19 @@ class Runtime(RuntimeBase):
             return asyncio.sleep(0)
 
 
-async def _wait_among(waiters: set[asyncio.Future[None]], loop: asyncio.AbstractEventLoop, timeout: float | None) -> bool:
+def _wake(waiter: asyncio.Future[None]) -> None:
+    if not waiter.done():
+        waiter.set_result(None)
+
+
+async def _wait_among(waiters: set[asyncio.Future[None]], timeout: float | None, is_ready: Callable[[], bool]) -> bool:
     """Returns False if the timeout passes before the future that this adds to `waiters` gets a result."""
-    future: asyncio.Future[None] = loop.create_future()
+    future: asyncio.Future[None] = asyncio.get_running_loop().create_future()
     try:
         waiters.add(future)
-        await (future if timeout is None else asyncio.wait([future], timeout=timeout))
-        return future.done()
+        if not is_ready():  # asked only now, since another thread may change it
+            await (future if timeout is None else asyncio.wait([future], timeout=timeout))
+        return future.done() or is_ready()
     finally:
         waiters.discard(future)
 
@@ -264,18 +271,18 @@ class Event:
         return self._is_set
 
     def set(self) -> None:
+        """May be called from any thread."""
         self._is_set = True
-        for waiter in self._waiters:
-            if not waiter.done() and not waiter.get_loop().is_closed():
-                waiter.set_result(None)
+        for waiter in self._waiters.copy():
+            with contextlib.suppress(RuntimeError):  # its loop is closed
+                waiter.get_loop().call_soon_threadsafe(_wake, waiter)
 
     def clear(self) -> None:
         self._is_set = False
 
     async def wait(self, timeout: Duration | None = None) -> bool:
         """Waits until the flag is set. Returns False if the timeout passes first."""
-        seconds = seconds_or_none(timeout)
-        return self._is_set or await _wait_among(self._waiters, asyncio.get_running_loop(), seconds)
+        return await _wait_among(self._waiters, seconds_or_none(timeout), self.is_set)
 
 
 class BlockGuard:
