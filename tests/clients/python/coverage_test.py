@@ -25,6 +25,7 @@ NOT_USED = {
     "the request determines the kind of its reply": "reply_kind_of",
     "a snapshot is copied into a dict": "view_snapshot_find",
     "a watch is read through its tag, and cancelled by freeing it": "watch_cancel watch_next",
+    "wait_for_turn returns only when the turn has come": "notice_ahead",
     "it serves tests that look for leaks": "completions_open_tags",
 }
 

@@ -210,6 +210,11 @@ class PartitionGroups:
         async with client.partitions("p", ["a", "b"]) as first:
             parts = {part.name: part for part in [await first.next(), await anext(first)]}
             workers = {name: self.start(work, part) for name, part in parts.items()}
+
+            async def both_work():
+                return await client.count("a") + await client.count("b") == 2
+
+            await self.until("both blocks have begun", both_work)
             async with client.partitions("p", ["b", "a"]) as second:
                 moved = await second.next(timeout=TIMEOUT)
                 self.assertEqual(await self.result(workers.pop(moved.name)), moved.name)

@@ -126,6 +126,7 @@ class Held:
             self._on_lost()
 
     def _on_lost(self) -> None:
+        self._finalise = int
         if not self._ended:
             self._lost.set()
             self._interrupt()
