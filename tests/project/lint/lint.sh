@@ -43,7 +43,7 @@ added '*.cpp' '*.hpp' '*.c' '*.h' | check clang-format --dry-run --Werror
 added '*.py' | check /usr/bin/python3 -m flake8 --extend-ignore=E501
 added '*.py' ':!tests' ':!clients/python' | check "${MYPY[@]}"
 # The package promises its types to users (py.typed).
-added 'clients/python/*.py' | MYPYPATH=clients/python/src check /usr/bin/python3 -m mypy --strict --explicit-package-bases
+added 'clients/python/*.py' | MYPYPATH=clients/python/src:clients/python/tools check /usr/bin/python3 -m mypy --strict --explicit-package-bases
 added 'tests/bench/*.py' 'tests/project/lint/*.py' 'tests/support/*.py' 'tests/kubernetes/*.py' ':!tests/bench/self_test' ':!tests/kubernetes/*_test.py' |
   MYPYPATH=clients/python/src check "${MYPY[@]}"
 added '*.sh' | check shellcheck --severity=warning --shell=bash
