@@ -31,7 +31,6 @@ core::RegistrationRequest request_of(const std::string& service, const std::stri
   request.key = core::directory_of("service", service) + id;
   request.record = record_of(std::move(instance));
   request.record.owner = options.owner.empty() ? default_owner() : options.owner;
-  // A lease of its own: no other key, and so no other keeper, has this owner.
   request.keeper = {options.ttl, request.record.owner + " " + request.key};
   request.jitter = client::clamp_span(options.jitter);
   request.healthy = options.healthy;
@@ -59,7 +58,8 @@ struct Registration::State {
   ~State() {
     if (!registration) return;
     teller.close();
-    base.loop->post([core = registration, told = told, loop = base.loop, hub = base.hub] {
+    // Moved, so that its lease ends on the client's thread.
+    base.loop->post([core = std::move(registration), told = told, loop = base.loop, hub = base.hub] {
       told->end();
       core::Call call;
       call.deadline = loop->now() + std::chrono::seconds(5);

@@ -22,14 +22,15 @@ Duration some_of(Store& store, Duration span) {
 
 }  // namespace
 
-Registration::Registration(HubPtr hub, RegistrationRequest request)
-    : hub_(std::move(hub)), request_(std::move(request)), keeper_(hub_->keeper(request_.keeper)) {
+Registration::Registration(HubPtr hub, RegistrationRequest request) : hub_(std::move(hub)), request_(std::move(request)) {
   request_.record.incarnation = new_incarnation(hub_->store());
   request_.record.at_millis = hub_->store().wall_millis();
   healthy_ = reported_ = request_.healthy;
 }
 
 void Registration::start() {
+  // The constructor may run on any thread, and the hub belongs to the client's. A shared keeper would live as long as the client.
+  keeper_ = hub_->own_keeper(request_.keeper);
   if (request_.healthy) report(true);
   run(shared_from_this());
 }

@@ -6,6 +6,7 @@ import re
 
 import conclave
 from harness import TIMEOUT, main, wait_for
+from programs.cancel_calls import heap_bytes
 from scenario import HERE, Scenario
 
 CALLS = int(os.environ.get("CALLS", 10_000))
@@ -49,7 +50,21 @@ class Cancellation(Scenario):
         self.assertEqual((growth["descriptors"], growth["threads"], growth.get("tasks", 0)), (0, 0, 0))
         # Each of the 42 kinds is called about 240 times.
         self.assertLess(growth["python_blocks"], 200)
-        self.assertLess(growth["heap_bytes"], 256 * 1024)
+        self.assertLess(growth["heap_bytes"], 128 * 1024)
+        # A lease of its own leaves a timer of about 500 bytes until its TTL has passed. The next test shows that this ends.
+        self.assertLess(growth["own_lease_heap_bytes"], 1024 * 2 * CALLS / len(outcomes))
+
+    def test_registrations_leave_no_memory_after_their_ttl(self):
+        with conclave.Client(self.endpoints, timeout=TIMEOUT) as client:
+            def register(times):
+                for _ in range(times):
+                    with client.register("web", ttl=2):
+                        pass
+
+            register(10)
+            before = heap_bytes()
+            register(300)
+            wait_for("the memory is free", lambda: heap_bytes() - before < 300 * 200, details=lambda: heap_bytes() - before)
 
     def test_keyboard_interrupt(self):
         self.check("blocking")

@@ -7,6 +7,7 @@ import collections
 import ctypes
 import gc
 import json
+import math
 import os
 import pathlib
 import random
@@ -21,6 +22,7 @@ import conclave.aio
 
 TASKS = 8
 NAMES = 8
+OWN_LEASE = ("register", "partitions")
 ENDLESS_SECONDS = 0.002
 HORIZON_MAX_SECONDS = 0.01
 WARM_UP = 0.1  # the share of the calls that fills caches and pools before the first measurement
@@ -30,13 +32,19 @@ class Mallinfo(ctypes.Structure):
     _fields_ = [(name, ctypes.c_size_t) for name in "arena ordblks smblks hblks hblkhd usmblks fsmblks uordblks fordblks keepcost".split()]
 
 
+LIBC = ctypes.CDLL(None)
+LIBC.mallinfo2.restype = Mallinfo
+
+
+def heap_bytes():
+    heap = LIBC.mallinfo2()
+    return heap.uordblks + heap.hblkhd
+
+
 def usage():
     gc.collect()
-    mallinfo = ctypes.CDLL(None).mallinfo2
-    mallinfo.restype = Mallinfo
-    heap = mallinfo()
     return {"descriptors": len(os.listdir("/proc/self/fd")), "threads": len(os.listdir("/proc/self/task")),
-            "python_blocks": sys.getallocatedblocks(), "heap_bytes": heap.uordblks + heap.hblkhd}
+            "python_blocks": sys.getallocatedblocks(), "heap_bytes": heap_bytes()}
 
 
 class Plan:
@@ -51,9 +59,16 @@ class Plan:
         self.horizon = {call: ENDLESS_SECONDS for call in self.calls}
         self.outcomes = {call.__name__: collections.Counter() for call in self.calls}
 
-    def draw(self, count):
+    def phases(self, count):
+        """A warm-up, the calls that share the client's lease, and those that have their own. The usage is measured after each."""
+        own = [call for call in self.calls if call.__name__ in OWN_LEASE]
+        shared = [call for call in self.calls if call not in own]
+        share = math.ceil(count / len(self.calls))
+        return [self.draw(self.calls, int(count * WARM_UP)), self.draw(shared, share * len(shared)), self.draw(own, share * len(own))]
+
+    def draw(self, calls, count):
         for _ in range(count):
-            call = self.random.choice(self.calls)
+            call = self.random.choice(calls)
             yield call, f"n{self.random.randrange(NAMES)}", max(1e-6, self.random.uniform(0, self.horizon[call]))
 
     def record(self, call, cancelled):
@@ -62,8 +77,10 @@ class Plan:
         if call in self.finite_calls:
             self.horizon[call] = min(HORIZON_MAX_SECONDS, self.horizon[call] * (1.03 if cancelled else 0.77))
 
-    def report(self, before, after):
-        print(json.dumps({"outcomes": self.outcomes, "growth": {name: after[name] - before[name] for name in before}}))
+    def report(self, before, between, after):
+        growth = {name: after[name] - before[name] for name in before}
+        growth.update(heap_bytes=between["heap_bytes"] - before["heap_bytes"], own_lease_heap_bytes=after["heap_bytes"] - between["heap_bytes"])
+        print(json.dumps({"outcomes": self.outcomes, "growth": growth}))
 
 
 class Interrupter:
@@ -103,8 +120,8 @@ class Interrupter:
 def run_blocking(source, calls):
     plan, interrupter, usages = Plan(re.sub(r"\b(async|await) ", "", source)), Interrupter(), []
     with conclave.Client() as client:
-        for count in int(calls * WARM_UP), calls:
-            for call, name, delay in plan.draw(count):
+        for draws in plan.phases(calls):
+            for call, name, delay in draws:
                 plan.record(call, interrupter.interrupts(delay, call, client, name))
             for call in plan.finite_calls:  # they still work, and late completions arrive meanwhile
                 call(client, "n0")
@@ -131,8 +148,7 @@ async def cancel_each(plan, client, draws):
 async def run_asyncio(source, calls):
     plan, usages = Plan(source), []
     async with conclave.aio.Client() as client:
-        for count in int(calls * WARM_UP), calls:
-            draws = plan.draw(count)
+        for draws in plan.phases(calls):
             await asyncio.gather(*(cancel_each(plan, client, draws) for _ in range(TASKS)))
             for call in plan.finite_calls:  # they still work, and late completions arrive meanwhile
                 await call(client, "n0")
