@@ -29,23 +29,16 @@ class Cancellation(Scenario):
     def transient_keys(self):
         return {key for key in self.stored("/conclave/") if not PERMANENT.match(key)}
 
-    def check(self, form):
-        keys = self.transient_keys()
-        program = self.python(form, HERE / "programs/cancel_calls.py", form, CALLS)
+    def check_report(self, program):
         wait_for("the calls end", lambda: program.check_runs() and '"growth"' in program.output() and program.output().endswith("\n"), 4 * TIMEOUT)
         *warnings, report = program.output().splitlines()
         outcomes, growth = json.loads(report).values()
-        print(form, growth, "cancelled:", sum(counts.get("cancelled", 0) for counts in outcomes.values()))
-        # Ctrl-C between register() and its block drops the registration, which says so.
-        self.assertEqual([warning for warning in warnings if "of service 'web' is given up" not in warning], [])
+        print(program.name, growth, "cancelled:", sum(counts.get("cancelled", 0) for counts in outcomes.values()))
+        # Ctrl-C between a call and its `with` block drops the result, which says so.
+        self.assertEqual([warning for warning in warnings if program.name != "blocking" or "no longer refers to it" not in warning], [])
         for name, counts in outcomes.items():
             self.assertGreater(counts.get("cancelled", 0), 20, name)
             self.assertFalse(name.startswith("endless") and "completed" in counts, name)
-
-        wait_for("the keys of cancelled calls are gone", lambda: self.transient_keys() == keys, details=lambda: self.transient_keys() ^ keys)
-        self.assertEqual([record.get("attempts", 0) for record in self.item_records("kept", "ready")], [0] * ITEMS)
-        self.assertEqual([record for record in self.item_records("worked", "ready") if record.get("attempts")], [])
-        program.check_runs()
 
         self.assertEqual((growth["descriptors"], growth["threads"], growth.get("tasks", 0)), (0, 0, 0))
         # Each of the 42 kinds is called about 240 times.
@@ -66,11 +59,17 @@ class Cancellation(Scenario):
             register(300)
             wait_for("the memory is free", lambda: heap_bytes() - before < 300 * 200, details=lambda: heap_bytes() - before)
 
-    def test_keyboard_interrupt(self):
-        self.check("blocking")
-
-    def test_task_cancellation(self):
-        self.check("asyncio")
+    def test_keyboard_interrupt_and_task_cancellation_leave_nothing(self):
+        keys = self.transient_keys()
+        programs = [self.python(form, HERE / "programs/cancel_calls.py", form, CALLS) for form in ("blocking", "asyncio")]
+        for program in programs:
+            self.check_report(program)
+        wait_for("the keys of cancelled calls are gone", lambda: self.transient_keys() == keys, details=lambda: self.transient_keys() ^ keys)
+        self.assertEqual([record.get("attempts", 0) for record in self.item_records("kept", "ready")], [0] * ITEMS)
+        for queue in "worked_a", "worked_b":
+            self.assertEqual([record for record in self.item_records(queue, "ready") if record.get("attempts")], [])
+        for program in programs:
+            program.check_runs()
 
 
 if __name__ == "__main__":

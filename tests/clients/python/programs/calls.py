@@ -1,6 +1,7 @@
 """One call of every kind, for cancel_calls.py. The blocking client runs this text without its `async` and `await`.
 
-Each function gets the client and a name that few other calls use at the same time. Another client holds all that is named `taken`.
+Each function gets the client and a name that few other calls use at the same time; its first letter stands for the process.
+Another client holds all that is named `taken`.
 """
 import conclave
 from conclave import Compare, Put, prefix
@@ -127,7 +128,7 @@ async def take_batch(client, name):
 
 
 async def push_and_work(client, name):
-    queue = client.queue("worked", ttl=TTL)
+    queue = client.queue(f"worked_{name[0]}", ttl=TTL)
     await queue.push("job", id=name)
     async for item in queue:
         async with item:

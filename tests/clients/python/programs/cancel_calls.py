@@ -50,7 +50,8 @@ def usage():
 class Plan:
     """Chooses calls, and moments that are spread over each call's duration on this machine."""
 
-    def __init__(self, source):
+    def __init__(self, source, initial):
+        self.initial = initial
         namespace = {}
         exec(compile(source, "calls.py", "exec"), namespace)
         self.calls = [call for call in namespace.values() if isinstance(call, types.FunctionType) and call.__globals__ is namespace]
@@ -69,7 +70,7 @@ class Plan:
     def draw(self, calls, count):
         for _ in range(count):
             call = self.random.choice(calls)
-            yield call, f"n{self.random.randrange(NAMES)}", max(1e-6, self.random.uniform(0, self.horizon[call]))
+            yield call, f"{self.initial}{self.random.randrange(NAMES)}", max(1e-6, self.random.uniform(0, self.horizon[call]))
 
     def record(self, call, cancelled):
         """The horizon settles where one call in ten completes."""
@@ -118,13 +119,13 @@ class Interrupter:
 
 
 def run_blocking(source, calls):
-    plan, interrupter, usages = Plan(re.sub(r"\b(async|await) ", "", source)), Interrupter(), []
+    plan, interrupter, usages = Plan(re.sub(r"\b(async|await) ", "", source), "b"), Interrupter(), []
     with conclave.Client() as client:
         for draws in plan.phases(calls):
             for call, name, delay in draws:
                 plan.record(call, interrupter.interrupts(delay, call, client, name))
             for call in plan.finite_calls:  # they still work, and late completions arrive meanwhile
-                call(client, "n0")
+                call(client, "b0")
             usages.append(usage())
         plan.report(*usages)
         time.sleep(600)
@@ -146,12 +147,12 @@ async def cancel_each(plan, client, draws):
 
 
 async def run_asyncio(source, calls):
-    plan, usages = Plan(source), []
+    plan, usages = Plan(source, "a"), []
     async with conclave.aio.Client() as client:
         for draws in plan.phases(calls):
             await asyncio.gather(*(cancel_each(plan, client, draws) for _ in range(TASKS)))
             for call in plan.finite_calls:  # they still work, and late completions arrive meanwhile
-                await call(client, "n0")
+                await call(client, "a0")
             usages.append({**usage(), "tasks": len(asyncio.all_tasks())})
         plan.report(*usages)
         await asyncio.sleep(600)
