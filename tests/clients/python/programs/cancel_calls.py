@@ -109,9 +109,11 @@ class Interrupter:
 
     def interrupts(self, delay, call, *arguments):
         try:
-            self.arm(delay)
-            call(*arguments)
-            self.armed = False
+            try:
+                self.arm(delay)
+                call(*arguments)
+            finally:
+                self.armed = False
         except KeyboardInterrupt:
             return True
         signal.setitimer(signal.ITIMER_REAL, 0)
