@@ -24,7 +24,7 @@ class Cancellation(Scenario):
         self.enterContext(other.election("taken", ttl=600).campaign())
         other.barrier("taken").close()
         other.reboot_lock("taken", machine="other", boot="1").acquire()
-        other.queue("kept").push_batch(["job"] * ITEMS)
+        other.queue("kept").push_batch([conclave.NewItem("job", max_attempts=1000)] * ITEMS)
 
     def transient_keys(self):
         return {key for key in self.stored("/conclave/") if not PERMANENT.match(key)}
