@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "conclave/recipes/own/shared_hold.hpp"
 #include "hold_access.hpp"
 #include "teller.hpp"
 
@@ -131,6 +132,10 @@ Hold HoldAccess::make(std::shared_ptr<ClientLoop> loop, core::PlacePtr place, bo
   state->loop = std::move(loop);
   state->place = std::move(place);
   return Hold(std::move(state));
+}
+
+Hold shared_hold(std::shared_ptr<ClientLoop> loop, core::PlacePtr place) {
+  return HoldAccess::make(std::move(loop), std::move(place), false);
 }
 
 const core::PlacePtr& HoldAccess::place_of(const Hold& hold) { return hold.state_->place; }

@@ -143,10 +143,9 @@ Completion notice_completion(WatchNotice notice) {
   return made;
 }
 
-Completion guard_completion(conclave_completion_kind kind, Guard guard) {
-  Completion made(kind);
-  made.fields.revision = guard.create_revision.value();
-  made.payload = std::make_unique<CopiedGuard>(std::move(guard));
+Completion term_completion(conclave_leadership* leadership) {
+  Completion made = with_handle(CONCLAVE_COMPLETION_TERM, nullptr, leadership, conclave_leadership_free);
+  made.fields.revision = conclave_leadership_token(leadership);
   return made;
 }
 
@@ -206,8 +205,12 @@ void conclave_complete_items(void* tag, const conclave_error* error, conclave_it
   deliver(tag, with_handles(CONCLAVE_COMPLETION_ITEMS, error, items, count, conclave_item_free_unseen));
 }
 void conclave_complete_guard(void* tag, const conclave_error* error, const conclave_guard* guard) {
-  deliver(tag, guard == nullptr ? Completion(CONCLAVE_COMPLETION_GUARD, error)
-                                : guard_completion(CONCLAVE_COMPLETION_GUARD, Arguments().guard(guard)));
+  Completion made(CONCLAVE_COMPLETION_GUARD, error);
+  if (guard != nullptr) {
+    made.fields.revision = guard->create_revision;
+    made.payload = std::make_unique<CopiedGuard>(Arguments().guard(guard));
+  }
+  deliver(tag, std::move(made));
 }
 void conclave_complete_queue_counts(void* tag, const conclave_error* error, const conclave_queue_counts* counts) {
   deliver(tag, with_copy(CONCLAVE_COMPLETION_QUEUE_COUNTS, error, counts));

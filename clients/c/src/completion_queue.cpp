@@ -11,7 +11,7 @@
 namespace conclave::c {
 namespace {
 
-static_assert(sizeof(conclave_completion) == 64, "part of the binary interface");
+static_assert(sizeof(void*) != 8 || sizeof(conclave_completion) == 64, "part of the binary interface");
 
 constexpr std::size_t backlog_max = 1024;
 
@@ -30,8 +30,8 @@ class CompletionQueue::Waiter {
     timespec until{};
     clock_gettime(CLOCK_MONOTONIC, &until);
     const std::int64_t nanos = until.tv_nsec + timeout.count() % 1000 * 1'000'000;
-    until.tv_sec += timeout.count() / 1000 + nanos / 1'000'000'000;
-    until.tv_nsec = nanos % 1'000'000'000;
+    until.tv_sec += static_cast<std::time_t>(timeout.count() / 1000 + nanos / 1'000'000'000);
+    until.tv_nsec = static_cast<decltype(until.tv_nsec)>(nanos % 1'000'000'000);
     sem_clockwait(&semaphore_, CLOCK_MONOTONIC, &until);
   }
 

@@ -2,6 +2,7 @@
 
 #include "conclave/recipes/election.hpp"
 #include "conclave/recipes/own/run.hpp"
+#include "conclave/recipes/own/shared_hold.hpp"
 #include "conclave/recipes_core/election.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "dialogue.hpp"
@@ -134,11 +135,11 @@ conclave_code run_leader(conclave_election* election, conclave_bytes value, conc
   return done ? report_success(error) : report(error, done.error());
 }
 
-recipes::core::Task<Result<bool>> lead_through(std::shared_ptr<Dialogue> dialogue, Guard guard,
+recipes::core::Task<Result<bool>> lead_through(std::shared_ptr<Dialogue> dialogue, std::unique_ptr<conclave_leadership> leadership,
                                                std::shared_ptr<recipes::core::Signal> stop) {
   const auto tell_stop = [to = dialogue.get()] { to->tell(Completion(CONCLAVE_COMPLETION_STOP)); };
   const recipes::core::Subscription on_stop = stop->on_raise(tell_stop);
-  dialogue->tell(guard_completion(CONCLAVE_COMPLETION_TERM, std::move(guard)));
+  dialogue->tell(term_completion(leadership.release()));
   if (stop->raised()) tell_stop();
   auto answering = Dialogue::answer(dialogue);
   const Dialogue::Answer answer = co_await std::move(answering);
@@ -158,8 +159,9 @@ conclave_code begin_leader_loop(conclave_election* election, conclave_bytes valu
   const core::Election candidate(election->base.hub, {options.ttl, options.owner.empty() ? recipes::default_owner() : options.owner},
                                  core::directory_of(core::kind::election, election->name), options.note);
   const auto dialogue = std::make_shared<Dialogue>(election->base.loop, tag);
-  const auto work = [dialogue](const core::PlacePtr& place, std::shared_ptr<core::Signal> stop) {
-    return lead_through(dialogue, place->guard(), std::move(stop));
+  const auto work = [dialogue, operations = election->operations](const core::PlacePtr& place, std::shared_ptr<core::Signal> stop) {
+    Leadership leadership(recipes::shared_hold(operations->loop(), place));
+    return lead_through(dialogue, std::make_unique<conclave_leadership>(*operations, std::move(leadership)), std::move(stop));
   };
   const auto make = [candidate, loop = core::LeaderLoop{std::move(text), work, stop_in_jeopardy}](core::Call call) {
     return core::lead(candidate, loop, std::move(call));

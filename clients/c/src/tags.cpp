@@ -19,7 +19,7 @@ struct conclave_completions {
 namespace conclave::c {
 namespace {
 
-static_assert(sizeof(void*) == sizeof(conclave_tag), "a tag is passed as a pointer");
+constexpr bool pointers_carry_tags = sizeof(void*) >= sizeof(conclave_tag);
 
 // A tag is a top bit that no pointer of a program has, the number of its queue, and a number below CONCLAVE_TAG_COUNT.
 constexpr conclave_tag tag_bit = conclave_tag{1} << 63U;
@@ -82,6 +82,8 @@ std::chrono::milliseconds wait_span(std::int64_t timeout_ms) {
 
 conclave_code new_queue(conclave_completions** queue, conclave_error* error) {
   if (queue == nullptr) return report(error, Error{Errc::invalid_argument, "the out parameter is NULL"});
+  if (!pointers_carry_tags)
+    return report(error, Error{Errc::unsupported, "completion queues need a platform with 64-bit pointers"});
   auto made = std::make_unique<conclave_completions>();
   const int descriptor = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (descriptor < 0)

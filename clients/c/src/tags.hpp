@@ -75,6 +75,7 @@ void expect_notifications(Callback* callback, const void* user) {
 /// A page of a scan, or any other reply.
 [[nodiscard]] Completion reply_completion(const conclave_error* error, const conclave_reply* reply);
 [[nodiscard]] Completion notice_completion(WatchNotice notice);
-[[nodiscard]] Completion guard_completion(conclave_completion_kind kind, Guard guard);
+/// Takes over the handle.
+[[nodiscard]] Completion term_completion(conclave_leadership* leadership);
 
 }  // namespace conclave::c

@@ -60,6 +60,13 @@ static conclave_revision put_many(const char* prefix, int count, int keys) {
   return last;
 }
 
+/* A stall of the machine must not cost what is held. */
+static conclave_lock_options lasting(void) {
+  conclave_lock_options options = CONCLAVE_LOCK_OPTIONS;
+  options.ttl_ms = 2 * PATIENCE;
+  return options;
+}
+
 static void replies_and_errors(void) {
   put_many("k/", 40, 40);
   CHECK(!readable(0) && conclave_completions_open_tags(queue) == 0);
@@ -104,7 +111,7 @@ static void signals_end_waits(conclave_tag idle) {
 
 static void locks(void) {
   conclave_mutex* mutex = NULL;
-  conclave_lock_options options = CONCLAVE_LOCK_OPTIONS;
+  conclave_lock_options options = lasting();
   options.owner = "with a lease of its own";
   WORKS(conclave_mutex_new(client, "m", &options, &mutex, &error));
   conclave_tag tags[4];
@@ -133,7 +140,8 @@ static void locks(void) {
 
 static void items_cost_no_attempt(void) {
   conclave_queue* work = NULL;
-  WORKS(conclave_queue_new(client, "work", NULL, &work, &error));
+  const conclave_lock_options options = lasting();
+  WORKS(conclave_queue_new(client, "work", &options, &work, &error));
   conclave_tag tag = next_tag++;
   STARTS(conclave_queue_push_async(work, conclave_text("job"), NULL, PATIENCE, conclave_complete_pushed, USER(tag)));
   CHECK(((const conclave_pushed*)result(tag, CONCLAVE_COMPLETION_PUSHED).object)->is_new);
@@ -273,7 +281,8 @@ static void scans(void) {
 
 static void leader_loops(void) {
   conclave_election* election = NULL;
-  WORKS(conclave_election_new(client, "e", NULL, &election, &error));
+  const conclave_lock_options options = lasting();
+  WORKS(conclave_election_new(client, "e", &options, &election, &error));
   const conclave_tag first = next_tag++, second = next_tag++, observing = next_tag++;
   STARTS(conclave_election_run_begin(election, conclave_text("one"), false, first));
   const conclave_completion term = result(first, CONCLAVE_COMPLETION_TERM);
@@ -282,13 +291,17 @@ static void leader_loops(void) {
   CHECK(same(((const conclave_leader*)result(observing, CONCLAVE_COMPLETION_LEADER).object)->value, "one"));
   conclave_observation_free(observation);
   conclave_tag_abandon(observing);
-  WORKS(conclave_test_cluster_expire_lease(cluster, ((const conclave_guard*)term.object)->lease, &error));
+  CHECK(conclave_leadership_is_leader(term.object) && conclave_leadership_token(term.object) == term.revision);
+  WORKS(conclave_test_cluster_expire_lease(cluster, conclave_leadership_guard(term.object)->lease, &error));
   after(first, 1, CONCLAVE_COMPLETION_STOP, CONCLAVE_OK);
   STARTS(conclave_tag_answer(first, NULL));
   CHECK(after(first, 2, CONCLAVE_COMPLETION_TERM, CONCLAVE_OK).revision > term.revision);
   STARTS(conclave_election_run_begin(election, conclave_text("two"), false, second));
   conclave_tag_abandon(first);
   result(second, CONCLAVE_COMPLETION_TERM);
+  void* leadership = NULL;
+  STARTS(conclave_tag_claim(second, 0, &leadership));
+  conclave_leadership_free(leadership); /* if this resigned, another term would follow */
   STARTS(conclave_tag_answer(second, NULL));
   CHECK(after(second, 1, CONCLAVE_COMPLETION_DONE, CONCLAVE_OK).last);
   conclave_tag_abandon(second);

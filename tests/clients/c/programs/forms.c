@@ -275,6 +275,10 @@ static void members(conclave_client* client) {
   box_init(&to.box);
   CHECK(conclave_cluster_member_remove(client, NULL, 20000, NULL, &error) == CONCLAVE_INVALID_ARGUMENT);
   CHECK(conclave_cluster_member_add(client, "nx", NULL, 20000, NULL, &error) == CONCLAVE_INVALID_ARGUMENT);
+  CHECK(conclave_cluster_member_update(client, NULL, "127.0.0.1:1", 20000, NULL, &error) == CONCLAVE_INVALID_ARGUMENT);
+  CHECK(conclave_cluster_member_update(client, "nobody", NULL, 20000, NULL, &error) == CONCLAVE_INVALID_ARGUMENT);
+  CHECK(conclave_cluster_member_update(client, "nobody", "127.0.0.1:1", 20000, NULL, &error) != CONCLAVE_OK);
+  CHECK(conclave_code_certainty(error.code) == CONCLAVE_DEFINITE);
   const int before = to.box.count;
   CHECK(conclave_cluster_member_remove_async(client, "nobody", 20000, on_reply, &to) == CONCLAVE_OK);
   box_await(&to.box, before + 1);

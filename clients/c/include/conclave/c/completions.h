@@ -76,11 +76,11 @@ typedef enum conclave_completion_kind CONCLAVE_ENUM {
   CONCLAVE_COMPLETION_VIEW_STEP = 27,      ///< conclave_view_step; revision; value: how many changes
   CONCLAVE_COMPLETION_NOTICE = 28,         ///< conclave_notice; revision; value: how many events; the code of conclave_notice_error
   CONCLAVE_COMPLETION_COMPUTE = 29,        ///< an array of `value` pointers to conclave_kv, NULL for a key that does not exist
-  CONCLAVE_COMPLETION_TERM = 30            ///< conclave_guard of the leadership; revision: its fencing token
+  CONCLAVE_COMPLETION_TERM = 30            ///< the handle conclave_leadership; revision: its fencing token
 } conclave_completion_kind;
 
-/// A result or a notification. Its size is 64 bytes and never changes. What it points to belongs to the tag, and is valid until the
-/// completion has been seen or the tag is abandoned.
+/// A result or a notification. Its size never changes: 64 bytes with 64-bit pointers. What it points to belongs to the tag, and is
+/// valid until the completion has been seen or the tag is abandoned.
 typedef struct conclave_completion {
   conclave_tag tag;               ///< whose it is
   uint64_t index;                 ///< counts the completions of this tag, from 1
@@ -95,7 +95,8 @@ typedef struct conclave_completion {
   bool closed;                    ///< it ends an ..._async and points to nothing, so the tag was closed: no need to abandon it
 } conclave_completion;
 
-/// Makes a queue. Errors: CONCLAVE_IO_ERROR if there is no descriptor left.
+/// Makes a queue. Errors: CONCLAVE_IO_ERROR if there is no descriptor left; CONCLAVE_UNSUPPORTED on a 32-bit platform, where a
+/// pointer cannot carry a tag. Callbacks and blocking functions work there.
 CONCLAVE_API conclave_code conclave_completions_new(conclave_completions** queue, conclave_error* error);
 /// Abandons all tags, now and in future, and wakes whoever waits. The descriptor stays open and readable. May be repeated.
 CONCLAVE_API void conclave_completions_close(conclave_completions* queue);
@@ -140,6 +141,7 @@ CONCLAVE_API conclave_code conclave_scan_begin(conclave_client* client, conclave
 /// conclave_election_run with a tag. CONCLAVE_COMPLETION_TERM says to start the work, CONCLAVE_COMPLETION_STOP to stop it, and
 /// conclave_tag_answer says that it has returned; a STOP may still follow that. The last completion is CONCLAVE_COMPLETION_DONE,
 /// after resigning. `stop_in_jeopardy`: STOP comes already when no renewal was acknowledged for half a TTL.
+/// The loop keeps each term's leadership: freeing its handle does not resign, and resigning counts as a loss.
 CONCLAVE_API conclave_code conclave_election_run_begin(conclave_election* election, conclave_bytes value, bool stop_in_jeopardy,
                                                        conclave_tag tag);
 /// Answers CONCLAVE_COMPLETION_COMPUTE with the THEN branch of `changes` (NULL: none), or CONCLAVE_COMPLETION_TERM with NULL.
