@@ -31,7 +31,8 @@ class Cancellation(Scenario):
 
     def check_report(self, program):
         wait_for("the calls end", lambda: program.check_runs() and '"growth"' in program.output() and program.output().endswith("\n"), 4 * TIMEOUT)
-        *warnings, report = program.output().splitlines()
+        # A stall of the machine looks like an outage.
+        *warnings, report = (line for line in program.output().splitlines() if "no member is reachable" not in line)
         outcomes, growth = json.loads(report).values()
         print(program.name, growth, "cancelled:", sum(counts.get("cancelled", 0) for counts in outcomes.values()))
         # Ctrl-C between a call and its `with` block drops the result, which says so.

@@ -9,7 +9,7 @@ import unittest.mock
 
 import conclave
 from conclave import Compare, Delete, EventKind, Get, Keys, Put, Txn, prefix
-from harness import TIMEOUT, Certificates, Cluster, main
+from harness import TIMEOUT, Certificates, Cluster, free_ports, main
 from two_clients import with_both_clients
 
 
@@ -143,6 +143,13 @@ class Calls:
                 self.assertIs(self.api, conclave, "asyncio did not cancel the block")
         await client.put("k", "the task goes on")
 
+    async def test_a_block_whose_lease_ended_with_the_client_is_no_success(self, client):
+        async with client.lease(600) as revoked:
+            await revoked.revoke()
+        with self.assertRaises(conclave.LostError):
+            async with client.lease(600):
+                await client.close()
+
     async def test_a_lease_is_revoked_with_its_client_unless_it_is_detached(self, client):
         async def is_revoked():
             return not await client.get("kept")
@@ -229,6 +236,18 @@ class Calls:
                      lambda: client.cluster.add_member("n2", "no port"), lambda: client.cluster.move_leader(member.id + 1)):
             with self.assertRaises(conclave.DefiniteError):
                 await call()
+
+    async def test_a_member_is_added_moved_and_removed(self, client):
+        async def others():
+            return {member.name: member.peer_address for member in await client.cluster.members() if member.name != "n1"}
+
+        old, new = (f"127.0.0.1:{port}" for port in free_ports(2))
+        await client.cluster.add_member("n2", old)
+        self.assertEqual(await others(), {"n2": old})
+        await client.cluster.update_member("n2", new)
+        self.assertEqual(await others(), {"n2": new})
+        await client.cluster.remove_member("n2")
+        self.assertEqual(await others(), {})
 
     async def test_users_and_roles_over_tls(self, _):
         files = Certificates(self.folder, "member")

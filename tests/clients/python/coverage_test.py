@@ -10,9 +10,8 @@ from harness import TestCase, main
 CLIENTS = pathlib.Path(__file__).resolve().parents[3] / "clients"
 
 NOT_USED = {
-    "it calls back on a thread of the library; Python has the loop, so that it can run coroutines and be interrupted":
+    "it calls back on a thread of the library; Python uses the form with a tag":
         "election_run scan update update_async",
-    "Election.run campaigns itself, so that the work gets a whole Leadership instead of a guard": "election_run_begin",
     "abandoning a tag cancels its operation": "stop_bind stop_free stop_is_raised stop_new stop_raise part_stop",
     "the value is copied out of the completion, which frees the handle":
         "leader_free line_free notice_free queue_page_free reboot_slot_free reboot_status_free reply_keep",

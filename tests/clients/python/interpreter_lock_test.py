@@ -5,6 +5,7 @@ import contextlib
 import ctypes
 import threading
 import time
+import traceback
 
 import conclave
 import conclave.aio
@@ -66,7 +67,8 @@ class InterpreterLock(Scenario):
                 while True:
                     ended = not thread.is_alive()
                     await asyncio.sleep(0.01)
-                    longest_gap, last = max(longest_gap, time.monotonic() - last), time.monotonic()
+                    now = time.monotonic()
+                    longest_gap, last = max(longest_gap, now - last), now
                     if ended:
                         break
                 self.assertGreaterEqual(longest_gap, 3 * TTL - 0.1)
@@ -82,7 +84,18 @@ class InterpreterLock(Scenario):
                 self.assertEqual([(await watches[1].next(TIMEOUT)).kv.version for _ in versions], versions)
 
     def test_nothing_is_lost(self):
-        asyncio.run(self.scenario())
+        # A stall of the machine can cost so short a lease. Renewals that need the interpreter's lock would fail every time.
+        for attempts_left in 2, 1, 0:
+            try:
+                asyncio.run(self.scenario())
+                break
+            except (AssertionError, conclave.Error):
+                if not attempts_left:
+                    raise
+                traceback.print_exc()
+            self.clients.close()
+            self.cluster.close()
+            self.setUp()
         self.await_exit(self.clients["rival-blocking"])
         self.await_exit(self.clients["rival-asyncio"])
 

@@ -67,7 +67,7 @@ class Locks:
         with self.assertLogs("conclave", "WARNING") as logs:
             await client.lock("a").acquire()
             await self.no_keys(client)
-        self.assertIn("lock 'a' is given up", logs.output[0])
+        self.assertIn("lock 'a' is given up", "".join(logs.output))
 
     async def test_users_of_one_object_take_turns(self, client):
         lock = client.lock("a")
@@ -220,6 +220,32 @@ class Elections:
         with self.assertRaises(conclave.FencedError):
             await client.election("e").run(work)
         self.assertIsNone(await client.election("e").leader())
+
+    async def test_the_leader_loop_ends_when_its_work_resigns_or_fails(self, client):
+        async def resign(leadership):
+            self.assertGreater(leadership.certain_for, 0)
+            await leadership.proclaim("two")
+            self.assertEqual((await election.leader()).text, "two")
+            await leadership.resign()
+            return await election.leader(), leadership.lost.is_set()
+
+        election = client.election("e", ttl=600)
+        self.assertEqual(await election.run(resign, "one"), (None, False))
+        with self.assertRaises(ZeroDivisionError):
+            await election.run(lambda _: 1 / 0)
+        self.assertIsNone(await election.leader())
+
+    async def test_closing_the_client_ends_the_leader_loop_with_an_error(self, client):
+        async def work(leadership):
+            began.append(True)
+            await leadership.lost.wait(TIMEOUT)
+
+        began = []
+        running = self.start(client.election("e").run, work)
+        await self.until("the work has begun", lambda: began)
+        await client.close()
+        with self.assertRaises(conclave.ClosedError):
+            await self.result(running)
 
 
 class Cancellation(Asyncio):

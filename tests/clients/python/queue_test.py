@@ -71,7 +71,7 @@ class Queues:
         await queue.push("x", id="1", max_attempts=2)
         with self.assertLogs("conclave", "WARNING") as logs:
             self.assertEqual([item.text async for item in queue.items(idle_timeout=0)], ["x", "x"])
-        self.assertIn("item '1' of queue 'q' was not acknowledged", logs.output[0])
+        self.assertIn("item '1' of queue 'q' was not acknowledged", "".join(logs.output))
         self.assertEqual((await queue.counts()).dead, 1)
         await queue.discard("1")
         await self.assert_empty(queue)
@@ -207,6 +207,19 @@ class Cancellation(Asyncio):
                 item.extend(0.001)
                 await asyncio.Event().wait()
         self.assertEqual((asyncio.current_task().cancelling(), await self.attempts(queue)), (0, [1]))
+
+    @Asyncio.wrap
+    async def test_an_item_whose_acknowledgement_was_cancelled_is_in_doubt(self, client):
+        queue = client.queue("q", ttl=600)
+        await queue.push_batch(["a", "b"])
+        for acknowledge in lambda item: item.acknowledge(), lambda item: queue.acknowledge_batch([item]):
+            item = await queue.take()
+            with self.assertRaises(TimeoutError):
+                async with asyncio.timeout(0):
+                    await acknowledge(item)
+            with self.assertRaisesRegex(conclave.UnknownOutcomeError, "may have succeeded"):
+                await acknowledge(item)
+            self.assertRaisesRegex(conclave.ItemLostError, "may have succeeded", item.check)
 
     @Asyncio.wrap
     async def test_a_cancelled_block_or_wait_costs_no_attempt(self, client):

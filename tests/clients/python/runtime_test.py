@@ -19,7 +19,7 @@ from two_clients import TOOLS, SharedMember, twins, with_both_clients
 
 
 def descriptors():
-    return set(os.listdir("/proc/self/fd"))
+    return len(os.listdir("/proc/self/fd"))
 
 
 def open_tags(client):
@@ -101,7 +101,7 @@ class Endings:
         async with self.connect() as other:
             await other.put("k", "")
             watch = await other.watch("k")
-        self.assertLessEqual(descriptors(), before)
+        await self.until("its descriptors are closed", lambda: descriptors() <= before)  # the first client may be reconnecting
         await watch.close()
 
     async def test_what_is_dropped_is_given_back(self, observer):

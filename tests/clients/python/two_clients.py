@@ -43,7 +43,7 @@ class SharedMember(TestCase):
             client.delete(conclave.Keys.all())
 
     def connect(self, endpoints=None, **options):
-        return self.api.Client(endpoints or self.endpoints, **{"timeout": TIMEOUT, **options})
+        return self.api.Client(endpoints or self.endpoints, **{"timeout": TIMEOUT, "session_ttl": 2 * TIMEOUT, **options})
 
 
 class Blocking(SharedMember):

@@ -22,6 +22,7 @@ import conclave.aio
 
 TASKS = 8
 NAMES = 8
+SESSION_TTL = 120  # outlasts a stall of the machine
 OWN_LEASE = ("register", "partitions")
 ENDLESS_SECONDS = 0.002
 HORIZON_MAX_SECONDS = 0.01
@@ -122,7 +123,7 @@ class Interrupter:
 
 def run_blocking(source, calls):
     plan, interrupter, usages = Plan(re.sub(r"\b(async|await) ", "", source), "b"), Interrupter(), []
-    with conclave.Client() as client:
+    with conclave.Client(session_ttl=SESSION_TTL) as client:
         for draws in plan.phases(calls):
             for call, name, delay in draws:
                 plan.record(call, interrupter.interrupts(delay, call, client, name))
@@ -150,7 +151,7 @@ async def cancel_each(plan, client, draws):
 
 async def run_asyncio(source, calls):
     plan, usages = Plan(source, "a"), []
-    async with conclave.aio.Client() as client:
+    async with conclave.aio.Client(session_ttl=SESSION_TTL) as client:
         for draws in plan.phases(calls):
             await asyncio.gather(*(cancel_each(plan, client, draws) for _ in range(TASKS)))
             for call in plan.finite_calls:  # they still work, and late completions arrive meanwhile

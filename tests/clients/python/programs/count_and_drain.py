@@ -29,7 +29,7 @@ def drain(client):
 
 
 def run_blocking():
-    with concurrent.futures.ThreadPoolExecutor() as pool, conclave.Client() as client:
+    with concurrent.futures.ThreadPoolExecutor() as pool, conclave.Client(session_ttl=TTL) as client:
         draining = pool.submit(drain, client)
         increments = count(client)
         draining.result()
@@ -56,7 +56,7 @@ async def drain_async(client):
 
 
 async def run_asyncio():
-    async with conclave.aio.Client() as client:
+    async with conclave.aio.Client(session_ttl=TTL) as client:
         increments, _ = await asyncio.gather(count_async(client), drain_async(client))
     return increments
 

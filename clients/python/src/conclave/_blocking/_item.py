@@ -99,6 +99,9 @@ class Item(RenewedHeld, SingleHeld):
         except Error as error:
             self._is_in_doubt |= not error.definite and not isinstance(error, LostError)
             raise
+        except BaseException as error:
+            self._is_in_doubt |= not isinstance(error, Exception)  # it was cancelled, perhaps after it was sent
+            raise
 
     def reject(self, reason: str = "", *, delay: Duration | None = None, timeout: Duration | None = None) -> None:
         """Returns the item after `delay` (2 s to a day; default: the queue's `retry_delay`). It is dead if this was its last attempt."""
@@ -133,7 +136,7 @@ class Item(RenewedHeld, SingleHeld):
             self._ended = False
             self._lost.set()
             if self._is_in_doubt:
-                raise error_for(N.CONCLAVE_UNKNOWN_OUTCOME, f"{self._what} is no longer held; an earlier acknowledgement may have succeeded") from error
+                raise error_for(N.CONCLAVE_UNKNOWN_OUTCOME, str(self._loss())) from error
             raise self._loss() from None
         except Error:
             self._ended = False
@@ -151,6 +154,8 @@ class Item(RenewedHeld, SingleHeld):
             return ItemLostError(f"{self._what} was rejected because the loop read it and went on; use take() to hold several items")
         if self._ended and not self._lost.is_set():
             return ItemLostError(f"{self._what} has already been acknowledged or returned")
+        if self._is_in_doubt:
+            return ItemLostError(f"{self._what} is no longer held; an earlier acknowledgement may have succeeded")
         return ItemLostError(f"{self._what} was lost and will be handed out again")
 
     def _on_lost(self) -> None:

@@ -1,4 +1,5 @@
 """Elections and the leader loop."""
+import contextlib
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
@@ -9,15 +10,15 @@ from .._convert import Data, Duration, GuardLike, c_bytes, c_guard, request_time
 from .._handles import Handle
 from .._recipe_convert import Completion
 from .._recipe_types import Leader, LeadershipLostError
-from ..errors import FencedError, LostError, SessionExpiredError, error_for
+from ..errors import Error, FencedError, LostError, check, error_for
 from ._acquirable import Acquirable
 from ._feed import Feed
 from ._held import SingleHeld, WarnedHeld
-from ._runtime import Runtime, resolve, sleep
+from ._runtime import Runtime, Stream, resolve
 
 T = TypeVar("T")
 
-_CAMPAIGN_PAUSE_SECONDS = 0.1
+_Step = Handle | bool  # of the leader loop: the leadership of a new term, or whether the loop has ended
 
 
 class Leadership(WarnedHeld, SingleHeld):
@@ -43,6 +44,30 @@ class Leadership(WarnedHeld, SingleHeld):
 
     async def _give_back(self, timeout: int) -> None:
         await self._runtime.call(N.conclave_leadership_resign_async, (self._handles[0], timeout), None)
+
+
+class _Term(Leadership):
+    """A leadership of the library's leader loop, which confirms it and resigns after the block."""
+
+    has_resigned = False
+
+    async def release(self, *, timeout: Duration | None = None) -> None:
+        try:
+            await super().release(timeout=timeout)
+        finally:
+            self.has_resigned = self._ended and not self._lost.is_set()
+
+    async def _after_block(self, error: BaseException | None) -> None:
+        await self._end(confirm=False)
+
+
+async def _stop_loop(steps: Stream[_Step]) -> None:
+    """Ends the leader loop after its work has returned, and waits until it has resigned."""
+    steps.cancel()
+    with contextlib.suppress(Error):
+        while True:
+            N.conclave_tag_answer(steps.tag, None)
+            await steps.next()
 
 
 class Campaign(Acquirable[Leadership]):
@@ -97,23 +122,30 @@ class Election:
         """Campaigns and calls `work(leadership)`, again after each loss of the leadership. Outages do not end the loop.
 
         In asyncio the loss cancels `work`; a blocking `work` must watch `leadership.lost` and return. When `work` returns while this
-        program leads, or raises an exception other than FencedError or LostError after the loss, the loop resigns and ends likewise.
+        program leads or after it has resigned, the loop resigns and returns the result. An exception ends the loop likewise, except
+        for a FencedError or LostError after the loss.
         """
         if not callable(work):
             raise wrong_type("work", "a function", work)
-        campaign = self.campaign(value)
-        while True:
-            leadership = None
-            try:
-                async with campaign as leadership:
-                    return await resolve(work(leadership))
-            except (FencedError, LostError):
-                if leadership is not None and not leadership.lost.is_set():
+        result: T
+        with self._runtime.stream(self._read_step) as steps:
+            steps.begin(N.conclave_election_run_begin, (self._handle, c_bytes(value, "value"), False))
+            term = await self._next_term(steps)
+            while term is not None:
+                try:
+                    async with term:
+                        result = await resolve(work(term))
+                except (FencedError, LostError):
+                    if (term := await self._after_term(steps, term)) is None:
+                        raise
+                except GeneratorExit:
                     raise
-            except SessionExpiredError:
-                if leadership is not None:
+                except BaseException:
+                    await _stop_loop(steps)
                     raise
-            await sleep(_CAMPAIGN_PAUSE_SECONDS)
+                else:
+                    term = await self._after_term(steps, term)
+            return result
 
     async def leader(self, *, timeout: Duration | None = None) -> Leader | None:
         """Reads the leader. Returns None if nobody leads."""
@@ -127,3 +159,24 @@ class Election:
         """`Leadership.proclaim` for any program that has the leader's guard."""
         arguments = (self._handle, c_guard(guard), c_bytes(value, "value"), request_timeout(timeout))
         await self._runtime.call(N.conclave_election_proclaim_async, arguments, None)
+
+    def _read_step(self, completion: Completion) -> _Step:
+        if completion.code:
+            raise error_for(completion.code, completion.message)
+        if completion.kind == N.CONCLAVE_COMPLETION_TERM:
+            return self._runtime.adopt(completion, N.conclave_leadership_free)
+        return bool(completion.last)
+
+    async def _next_term(self, steps: Stream[_Step]) -> _Term | None:
+        """Returns None when the loop has ended."""
+        while (step := await steps.next()) is False:  # the work learns of a loss through its leadership
+            pass
+        return _Term(self._runtime, [step], self._what) if isinstance(step, Handle) else None
+
+    async def _after_term(self, steps: Stream[_Step], term: _Term) -> _Term | None:
+        """The library campaigns again if the leadership was lost, and otherwise resigns."""
+        if term.has_resigned:
+            await _stop_loop(steps)
+            return None
+        check(N.conclave_tag_answer(steps.tag, None))
+        return await self._next_term(steps)

@@ -20,8 +20,8 @@ from ._runtime import BlockGuard, Event, Runtime, opening
 class Lease:
     """A lease that the client renews until it is revoked, detached or garbage collected, or the client is closed.
 
-    As a context manager it is revoked at the end of the block, which raises LostError if the lease was lost meanwhile. In asyncio the
-    loss also cancels the block.
+    As a context manager it is revoked at the end of the block, which raises LostError if the lease was lost or the client
+    closed meanwhile. In asyncio the loss also cancels the block.
     """
 
     id: int
@@ -34,6 +34,7 @@ class Lease:
         self._runtime = runtime
         self._handle = Handle(N.conclave_lease_free)
         self._block, self._was_entered = BlockGuard(), False
+        self._ended = False  # the program has revoked or detached it, which is no loss
         self._subscription = runtime.listen(self._on_state, self.lost.set)
 
     def __repr__(self) -> str:
@@ -66,6 +67,7 @@ class Lease:
             pass
 
     async def _revoke(self, timeout_ms: int) -> None:
+        self._ended = self._ended or not self._runtime.closed
         with self._handle:
             self._subscription.close()
             await self._runtime.call(N.conclave_lease_revoke_async, (self._runtime.client, self.id, timeout_ms))
@@ -74,6 +76,7 @@ class Lease:
     def detach(self) -> None:
         """Stops renewing the lease. Its keys stay until it expires."""
         self._runtime.check()
+        self._ended = True
         N.conclave_lease_release(self._handle)
         self._handle.close()
         self._subscription.close()
@@ -93,7 +96,7 @@ class Lease:
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
         was_interrupted = self._block.exit(error)
         if not self._handle or self._runtime.closed:
-            was_lost = was_interrupted
+            was_lost = was_interrupted or not (self._ended or self._runtime.forked)
         else:
             was_lost = self.state is LeaseState.LOST
             try:

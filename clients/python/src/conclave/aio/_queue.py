@@ -13,7 +13,7 @@ from .._convert import Data, Duration, GuardLike, c_bytes, c_guard, c_text, requ
 from .._handles import Handle
 from .._recipe_convert import Completion
 from .._recipe_types import ItemLostError, ItemState, NewItem, Pushed, QueueCounts, QueuedItem
-from ..errors import DeadlineExceededError, Error, HeldError
+from ..errors import DeadlineExceededError, Error, HeldError, error_for
 from ._item import Item
 from ._runtime import Runtime
 
@@ -103,6 +103,7 @@ class Queue:
         except BaseException as error:
             for item in held:
                 item._ended = False
+                item._is_in_doubt |= not (isinstance(error, Error) and error.definite)
                 if not isinstance(error, Error):
                     item._drop()
             raise
@@ -110,6 +111,9 @@ class Queue:
             for item in batch:
                 if not item.is_held:
                     item._drop()
+        if lost and any(item._is_in_doubt for item in batch):
+            raise error_for(N.CONCLAVE_UNKNOWN_OUTCOME, f"{lost} of {len(batch)} items of queue {self._name!r} were no longer held; "
+                                                        "an earlier acknowledgement may have succeeded, and the others are acknowledged")
         if lost:
             raise ItemLostError(f"{lost} of {len(batch)} items of queue {self._name!r} were no longer held; the others are acknowledged")
 
