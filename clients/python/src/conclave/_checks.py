@@ -1,4 +1,5 @@
 """Checks of arguments. ctypes wraps numbers and cuts texts silently, so every argument passes one of these before it reaches C."""
+import inspect
 import math
 from collections.abc import Iterable, Mapping
 from datetime import timedelta
@@ -14,6 +15,13 @@ _MILLIS_MAX = 100 * 365 * 24 * 3600 * 1000
 
 def wrong_type(name: str, expected: str, value: object) -> TypeError:
     return TypeError(f"{name} must be {expected}, not {type(value).__name__}")
+
+
+def not_a_generator(result: T) -> T:
+    """For the result of a user's function. One that contains `yield` has not run at all."""
+    if inspect.isgenerator(result) or inspect.isasyncgen(result):
+        raise TypeError("the function must not be a generator: its body would never run")
+    return result
 
 
 def to_bytes(value: object, name: str) -> bytes:

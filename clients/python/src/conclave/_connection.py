@@ -50,11 +50,6 @@ def completion_error(completion: Completion) -> Error:
     return error_for(completion.code, completion.message)
 
 
-def _log_news(completion: Completion) -> None:
-    level, text = _NEWS.get(completion.value, (logging.WARNING, ""))
-    logger.log(level, "%s", ": ".join(filter(None, (text, from_text(completion.message)))))
-
-
 def _weakly(function: Callable[..., None]) -> Callable[..., None]:
     """A bound method does not keep its object alive. weakref.WeakMethod would run bytecode in a finaliser."""
     if not inspect.ismethod(function):
@@ -94,9 +89,11 @@ class Connection:
         self.readers: dict[object, int] = {}  # the thread of each; a blocking call is listed under its tag
         self.subscriptions: dict[int, weakref.ref[Subscription]] = {}
         self._handles: set[weakref.ref[Handle]] = set()
+        self.is_replaced = False  # the endpoints belong to another cluster, which this client does not follow
+        self._follows_restore = bool(options.follow_restore)
         self._is_close_postponed = False
         self._freeing = threading.RLock()
-        self._news: Subscription | None = Subscription(self, _log_news, None, None)
+        self._news: Subscription | None = Subscription(self, self._on_news, None, None)
         options.on_news, options.news_user = N.conclave_complete_news, self._news.tag
         self.client = Handle(N.conclave_client_free)
         error = N.conclave_error()
@@ -109,6 +106,17 @@ class Connection:
     def check(self) -> None:
         if self.closed:
             raise closed_error(self.closed)
+
+    def _on_news(self, completion: Completion) -> None:
+        level, text = _NEWS.get(completion.value, (logging.WARNING, ""))
+        logger.log(level, "%s", ": ".join(filter(None, (text, from_text(completion.message)))))
+        if completion.value == N.CONCLAVE_NEWS_REACHABLE:
+            self.is_replaced = False
+        elif completion.value == N.CONCLAVE_NEWS_REPLACED and not self._follows_restore:
+            self.is_replaced = True
+            for reference in self.subscriptions.copy().values():
+                if subscription := reference():
+                    subscription.deliver_replacement()
 
     def new_handle(self, free: CFunction) -> Handle:
         handle = Handle(free)
@@ -279,6 +287,10 @@ class Subscription(Reader[None]):
         except ClosedError:
             pass
 
+    def deliver_replacement(self) -> None:
+        if self._on_close and not self._is_closed:
+            self._run(self._on_close)
+
     def deliver_close(self) -> None:
         on_close, self._on_close = self._on_close, None
         if on_close and not self._is_closed:
@@ -304,6 +316,12 @@ class RuntimeBase:
     def check(self) -> None:
         self._connection.check()
 
+    def check_cluster(self) -> None:
+        """For waits that the library does not end when the cluster is replaced."""
+        self.check()
+        if self._connection.is_replaced:
+            raise error_for(N.CONCLAVE_WRONG_CLUSTER, "the cluster was replaced; open a new client, or use follow_restore=True")
+
     def create(self, function: CFunction, arguments: Arguments, free: CFunction) -> Handle:
         """Calls a function whose last parameters are a new handle and an error."""
         self.check()
@@ -323,7 +341,7 @@ class RuntimeBase:
         return Borrow(handle)
 
     def listen(self, handler: Callable[[Completion], None], on_close: Callable[[], None] | None = None) -> Subscription:
-        """`on_close` runs when the client closes. Neither function may block, and a bound method is held weakly."""
+        """`on_close` runs when the client closes or loses its cluster. Neither function may block, and a bound method is held weakly."""
         self.check()
         return Subscription(self._connection, handler, on_close, self)
 

@@ -35,7 +35,10 @@ def deadline_millis(deadline: object) -> int:
     if deadline is None:
         return 0
     if not isinstance(deadline, datetime):
-        deadline = datetime.now(timezone.utc) + timedelta(milliseconds=millis(deadline, "deadline"))
+        duration = timedelta(milliseconds=millis(deadline, "deadline"))
+        if duration > timedelta(days=3650):
+            raise ValueError(f"deadline is {duration.days // 365} years from now; a number is a duration, so pass a time as a datetime")
+        deadline = datetime.now(timezone.utc) + duration
     if not _EPOCH.timestamp() < deadline.timestamp() < _DEADLINE_MAX.timestamp():
         raise ValueError(f"deadline must be between the years 1970 and 2261, not {deadline}")
     return round(deadline.timestamp() * 1000)

@@ -3,7 +3,8 @@
 """Leases: keys that are attached to one are deleted when it ends."""
 import ctypes
 import dataclasses
-from collections.abc import Iterator
+import functools
+from collections.abc import Iterator, Callable
 from types import TracebackType
 
 from .. import _native as N
@@ -11,11 +12,12 @@ from .. import _replies
 from .._checks import flag, millis, positive_or_none
 from .._connection import logger
 from .._convert import Duration, LeaseLike, c_text, lease_id, new_options, request_timeout
-from .._handles import Handle
+from .._handles import Handle, finaliser
 from .._types import LeaseInfo, LeaseState
 from ..errors import ClosedError, Error, LeaseNotFoundError, LostError, error_for
 from ._base import ClientBase
 from ._block_runtime import after_block, guarded_exit
+from ._held import warn_of_drop
 from ._runtime import BlockGuard, Event, Runtime, opening
 
 
@@ -30,6 +32,9 @@ class Lease:
     ttl: float
     lost: Event
     """Set when the lease is lost, or the client is closed: stop the work that depends on it."""
+
+    __del__ = finaliser
+    _finalise: Callable[[], object] = int
 
     def __init__(self, runtime: Runtime) -> None:
         self.id, self.ttl, self.lost = 0, 0.0, Event()
@@ -48,6 +53,7 @@ class Lease:
 
     def _on_state(self, completion: N.conclave_completion) -> None:
         if completion.value == N.CONCLAVE_LEASE_LOST:
+            self._finalise = int
             self.lost.set()
             self._block.interrupt()
 
@@ -69,7 +75,7 @@ class Lease:
             pass
 
     def _revoke(self, timeout_ms: int) -> None:
-        self._ended = self._ended or not self._runtime.closed
+        self._ended, self._finalise = self._ended or not self._runtime.closed, int
         with self._handle:
             self._subscription.close()
             self._runtime.call(N.conclave_lease_revoke_async, (self._runtime.client, self.id, timeout_ms))
@@ -78,7 +84,7 @@ class Lease:
     def detach(self) -> None:
         """Stops renewing the lease. Its keys stay until it expires."""
         self._runtime.check()
-        self._ended = True
+        self._ended, self._finalise = True, int
         N.conclave_lease_release(self._handle)
         self._handle.close()
         self._subscription.close()
@@ -90,7 +96,7 @@ class Lease:
         if self._was_entered:
             raise RuntimeError("a lease can be used in only one `with` block, whose end revokes it")
         after_block(self, self._handle.close)
-        self._was_entered = True
+        self._was_entered, self._finalise = True, int
         self._block.enter()
         return self
 
@@ -127,6 +133,7 @@ class LeaseCalls(ClientBase):
         lease = Lease(self._runtime)
         options.on_state, options.user = N.conclave_complete_lease_state, lease._subscription.tag
         self._runtime.call(N.conclave_lease_open_async, arguments, lease._adopt)
+        lease._finalise = functools.partial(warn_of_drop, self._runtime, f"lease {lease.id}, with its keys,")
         return lease
 
     def grant_lease(self, ttl: Duration, *, id: int | None = None, owner: str | None = None, note: str | None = None,

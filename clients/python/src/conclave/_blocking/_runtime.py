@@ -13,7 +13,7 @@ from threading import get_ident
 from typing import Any, TypeVar, overload
 
 from .. import _native as N
-from .._checks import Duration, seconds_or_none
+from .._checks import Duration, not_a_generator, seconds_or_none
 from .._connection import BATCH, Arguments, Completion, Connection, Queue, Reader, RuntimeBase, closed_error, interrupted_by_close
 from .._handles import CFunction
 from ..errors import error_for
@@ -194,4 +194,4 @@ def resolve(value: T) -> T:
     if inspect.iscoroutine(value):
         value.close()
         raise TypeError("the blocking client cannot run an `async def` function; use conclave.aio")
-    return value
+    return not_a_generator(value)

@@ -1,7 +1,8 @@
 """What `async with` blocks need from asyncio. The blocking form has a file of the same name."""
 import asyncio
+import functools
 from collections.abc import Callable
-from typing import TypeVar
+from typing import Any, TypeVar, cast
 
 Function = TypeVar("Function", bound=Callable[..., object])
 
@@ -12,6 +13,21 @@ def current_owner() -> object:
         return asyncio.current_task()
     except RuntimeError:  # a thread without an event loop
         return None
+
+
+def must_be_awaited(method: Function) -> Function:
+    """Keeps the method's name in `self._unawaited` from its call until it begins to run."""
+    async def run(self: Any, *arguments: object, **keywords: object) -> object:
+        self._unawaited = None
+        return await cast(Any, method)(self, *arguments, **keywords)
+
+    @functools.wraps(method)
+    def call(self: Any, *arguments: object, **keywords: object) -> object:
+        self._unawaited = method.__name__
+        return run(self, *arguments, **keywords)
+
+    run.__qualname__ = method.__qualname__  # for Python's own warning
+    return cast(Function, call)
 
 
 def guarded_exit(function: Function) -> Function:

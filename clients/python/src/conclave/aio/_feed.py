@@ -24,7 +24,8 @@ def _newer(older: T, newer: T) -> T:
 
 
 class Feed(Generic[T]):
-    """An iterator over changes, which ends when it or its source is closed. It raises ClosedError when the client is closed.
+    """An iterator over changes, which ends when it or its source is closed. It raises ClosedError when the client is closed,
+    and WrongClusterError when the cluster was replaced.
 
     Up to 1,024 values wait for a slow reader. Beyond that the newest one absorbs those that follow.
     """
@@ -51,7 +52,7 @@ class Feed(Generic[T]):
                 return found[0]
             if ended:
                 raise copy.copy(self._error) if self._error else ClosedError("the iterator is closed")
-            self._runtime.check()
+            self._runtime.check_cluster()
             if not await changed.wait(None if deadline is None else max(deadline - time.monotonic(), 0)):
                 raise error_for(N.CONCLAVE_DEADLINE_EXCEEDED, f"nothing changed within {seconds} s")
 

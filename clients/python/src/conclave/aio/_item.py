@@ -15,6 +15,7 @@ from .._transactions import Delete, Put, Txn, c_txn
 from .._types import Guard
 from ..errors import Error, FencedError, LostError, error_for
 from ._block_runtime import current_owner
+from ._block_runtime import must_be_awaited  # aio only
 from ._held import RenewedHeld, SingleHeld
 from ._runtime import Runtime
 
@@ -50,6 +51,7 @@ class Item(RenewedHeld, SingleHeld):
     _had_block = False
     _is_in_doubt = False  # an acknowledgement had an unknown outcome
     _was_skipped = False
+    _unawaited: str | None = None  # aio only
     _operations: tuple[Put | Delete, ...] = ()
 
     def __init__(self, runtime: Runtime, handle: Handle, queue: str, retry_delay: int) -> None:
@@ -84,6 +86,7 @@ class Item(RenewedHeld, SingleHeld):
         self.check()
         N.conclave_item_extend(self._handle, milliseconds)
 
+    @must_be_awaited  # aio only
     async def acknowledge(self, *operations: Put | Delete, timeout: Duration | None = None) -> None:
         """Removes the item from the queue. `operations` take effect in the same write, and so exactly once.
 
@@ -101,16 +104,19 @@ class Item(RenewedHeld, SingleHeld):
             self._is_in_doubt |= not isinstance(error, Exception)  # it was cancelled, perhaps after it was sent
             raise
 
+    @must_be_awaited  # aio only
     async def reject(self, reason: str = "", *, delay: Duration | None = None, timeout: Duration | None = None) -> None:
         """Returns the item after `delay` (2 s to a day; default: the queue's `retry_delay`). It is dead if this was its last attempt."""
         milliseconds = self._retry_delay if delay is None else delay_millis(delay, "delay")
         await self._settle(N.conclave_item_reject_async, c_text(reason, "reason"), milliseconds, request_timeout(timeout))
 
+    @must_be_awaited  # aio only
     async def release(self, *, timeout: Duration | None = None) -> None:
         """Returns the item at once, and this attempt does not count. Does nothing if it was acknowledged or returned before."""
         if not self._ended:
             await self._settle(N.conclave_item_release_async, request_timeout(timeout))
 
+    @must_be_awaited  # aio only
     async def detach(self, ttl: Duration, *, timeout: Duration | None = None) -> Guard:
         """Keeps the item out of the queue for `ttl`, whatever becomes of this program.
 
@@ -179,6 +185,10 @@ class Item(RenewedHeld, SingleHeld):
         super()._begin_block()
 
     async def _after_block(self, error: BaseException | None) -> None:
+        if error is None and self._unawaited:  # aio only
+            mistake = RuntimeError(f"{self._unawaited}() was not awaited, so {self._what} returns to the queue")  # aio only
+            await self._after_block(mistake)  # aio only
+            raise mistake  # aio only
         if error is None:
             await self.acknowledge(*self._operations)
             return

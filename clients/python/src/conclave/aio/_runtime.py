@@ -15,7 +15,7 @@ from types import TracebackType
 from typing import Any, ParamSpec, TypeVar, Union, cast, overload
 
 from .. import _native as N
-from .._checks import Duration, seconds_or_none
+from .._checks import Duration, not_a_generator, seconds_or_none
 from .._connection import BATCH, CLOSED, Arguments, Completion, Connection, Queue, Reader, RuntimeBase, interrupted_by_close
 from .._handles import CFunction
 from ..errors import error_for
@@ -362,4 +362,4 @@ async def sleep(seconds: float) -> None:
 
 async def resolve(value: MaybeAwaitable[T]) -> T:
     """The result of a user's function, which may be a coroutine function."""
-    return cast(T, await value if inspect.isawaitable(value) else value)
+    return not_a_generator(cast(T, await value if inspect.isawaitable(value) else value))
