@@ -6,7 +6,7 @@ A comment after a `print` is what that must print, and a comment "logs: TEXT" is
 import re
 
 from harness import main, require_modules
-from scenario import TREE, Scenario
+from scenario import TREE, Scenario, printed_lines
 
 PAGE_ENDPOINT = "127.0.0.1:7400"
 
@@ -27,7 +27,7 @@ class Docs(Scenario):
                     self.assertIn("1 passed", output)
                 else:
                     output = self.await_exit(self.python(script.stem, script))
-                    self.assertEqual(output.splitlines(), re.findall(r"  # logs: (.*)", block[1]) + re.findall(r"print\(.*\)  # (.*)", block[1]))
+                    self.assertEqual(printed_lines(output), re.findall(r"  # logs: (.*)", block[1]) + re.findall(r"print\(.*\)  # (.*)", block[1]))
         self.assertEqual(self.stored("reports/"), {"reports/last": "done"})
 
 

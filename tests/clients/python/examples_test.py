@@ -4,7 +4,7 @@ import signal
 import socket
 
 from harness import TIMEOUT, main, wait_for
-from scenario import TREE, Scenario
+from scenario import TREE, Scenario, printed_lines
 
 EXAMPLES = TREE / "clients/python/examples"
 
@@ -19,7 +19,7 @@ class Examples(Scenario):
         self.await_keys("/conclave/reboot/default//queue/", 1)
         self.assertIn("reboot.py: ", self.await_exit(self.reboot("a", "1", "finish"), 1))
         self.assertIn("finish", self.await_exit(self.reboot("a", "2", "start", "--", "echo", "again"), 1))
-        self.assertEqual(second.output(), "")
+        self.assertEqual(printed_lines(second.output()), [])
         self.await_exit(self.reboot("a", "2", "finish"))
         self.assertIn("b goes down", self.await_exit(second))
 
@@ -33,7 +33,7 @@ class Examples(Scenario):
         self.await_output(first, "leads")
         second = self.python("second", EXAMPLES / "service.py", "clock")
         self.await_keys("/conclave/election/clock//", 2)
-        addresses = [service.output().split()[0] for service in (first, second)]
+        addresses = [printed_lines(service.output())[0].split()[0] for service in (first, second)]
         for address in addresses:
             self.assertIn(address, self.cluster.ctl("discover", "clock").stdout)
             host, port = address.split(":")

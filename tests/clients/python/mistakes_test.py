@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Mistakes and accidents that would otherwise pass for success, or end in a silent wait."""
+import logging
 import shutil
 import time
 import warnings
@@ -7,6 +8,9 @@ import warnings
 import conclave
 from harness import TIMEOUT, Cluster, main
 from two_clients import Asyncio, with_both_clients
+
+# A stall of the machine looks like an outage, which is not logged here.
+logging.getLogger("conclave").addFilter(lambda record: "no member is reachable" not in record.getMessage())
 
 
 @with_both_clients

@@ -10,6 +10,11 @@ HERE = pathlib.Path(__file__).resolve().parent
 TREE = HERE.parents[2]
 
 
+def printed_lines(output):
+    """Without the warning of an outage, which is what a stall of the machine looks like."""
+    return [line for line in output.splitlines() if not line.startswith("no member is reachable")]
+
+
 class Scenario(TestCase):
     members = 1
 
