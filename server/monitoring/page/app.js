@@ -111,8 +111,9 @@ async function round() {
   const state = ownState();
   say(byId("whose"), `served by ${state.name}, conclave ${state.version}`);
   // After a restore the same revisions mean other data, so no watch may be resumed.
-  if (timeline !== null && timeline !== state.timeline) sources.clear();
-  timeline = state.timeline;
+  // A member that is still replaying its log reports the timeline 0.
+  if (timeline !== null && state.timeline !== "0" && timeline !== state.timeline) sources.clear();
+  if (timeline === null || state.timeline !== "0") timeline = state.timeline;
   selectSource();
   setConnected(answered && !document.hidden);
   remember();
