@@ -15,7 +15,6 @@
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
-#include <iterator>
 #include <memory>
 
 #include "conclave/program/connection.hpp"
@@ -72,7 +71,8 @@ struct ProcessEntry {
 /// proc(5): "PID (NAME) STATE PARENT GROUP SESSION ..."; the name may contain any character.
 std::optional<ProcessEntry> entry_of(pid_t pid) {
   std::ifstream file("/proc/" + std::to_string(pid) + "/stat");
-  const std::string text{std::istreambuf_iterator<char>(file), {}};
+  std::string text;
+  std::getline(file, text, '\0');  // unlike an iterator, it does not throw when the process ends between open and read
   const std::size_t name_end = text.rfind(')');
   ProcessEntry entry{pid, 0, 0, 0};
   int group = 0;

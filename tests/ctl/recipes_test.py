@@ -104,6 +104,13 @@ class Recipes(Bench):
         twice = f"test -e second && exit 7; touch second; {depose}"
         self.assertEqual(self.shell(f"conclavectl elect brief me --repeat -- sh -c '{twice}'").returncode, 7)
 
+    def test_processes_that_end_while_proc_is_read_do_not_end_the_holder(self):
+        """Each signal that is passed on makes conclavectl read /proc, where reading fails for a process that has just ended."""
+        churn = "for i in $(seq 3000); do : & kill -CONT $PPID; done; wait"
+        for _ in range(3):
+            done = self.ctl("lock", "churn", "--", "bash", "-c", churn)
+            self.assertEqual((done.returncode, done.stderr), (0, b""))
+
     def test_lines_lose_their_byte_order_mark_and_known_ids_are_reported(self):
         self.out("queue", "push", "text", "--lines", "--id", "x", input=b"\xef\xbb\xbfa\nb")
         self.assertIn(b"2 of 3 IDs are already", self.ctl("queue", "push", "text", "--lines", "--id", "x", input=b"c\nd\ne\n").stderr)
