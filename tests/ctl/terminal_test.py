@@ -60,7 +60,7 @@ class AtATerminal(Bench):
                 self.terminal.wait_for("3\n")
                 self.terminal.type("q")
                 self.terminal.wait_for("READY> ")
-                self.assertIn("0 0", self.terminal.run('echo "${PIPESTATUS[*]}"') + self.terminal.run("echo 0 0"))
+                self.assertEqual(self.terminal.run('echo "${PIPESTATUS[*]}"'), "0 0\n")
 
     def test_a_command_in_a_pipeline_can_ask_at_the_terminal(self):
         self.terminal.type("conclavectl lock t -- sh -c 'printf name?; read x </dev/tty; echo \"<$x>\"' | cat\n")
@@ -100,20 +100,22 @@ class AtATerminal(Bench):
         self.assertEqual(self.ctl("lock", "t", "--try", "--", "true").returncode, 0)
 
     def test_a_shell_under_a_lock_has_jobs(self):
+        """The job ends in the foreground: after `kill %1`, bash 5.2 sometimes misses its end and refuses to exit."""
         self.terminal.type("conclavectl lock t -- bash --norc --noprofile -i\n")
         self.terminal.wait_for("READY> ")
-        self.terminal.type("sh -c 'echo up; exec sleep 600'\n")
+        self.terminal.type("sh -c 'echo up; read x; echo \"<$x>\"'\n")
         self.terminal.wait_for("\nup\n")
         self.terminal.type("\x1a")
         self.terminal.wait_for("Stopped")
         self.terminal.wait_for("READY> ")
-        self.terminal.run("kill %1")
-        wait_for("the job ends, without which the shell refuses to exit", lambda: self.terminal.run("jobs") == "")
-        self.terminal.type("exit\n")
-        self.terminal.wait_for("exit\n")
-        self.terminal.type("\n")
+        self.terminal.type("fg\n")
+        self.terminal.wait_for("fg\nsh -c .*\n")
+        self.terminal.type("me\n")
+        self.terminal.wait_for("<me>\nREADY> ")
+        self.terminal.type("exit 7\n")
         self.terminal.wait_for("READY> ")
-        self.assertIn("0", self.terminal.run("jobs | wc -l"))
+        self.assertEqual(self.terminal.run("echo $?"), "7\n")
+        self.assertEqual(self.ctl("lock", "t", "--try", "--", "true").returncode, 0)
 
 
 if __name__ == "__main__":
