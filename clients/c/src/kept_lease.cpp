@@ -3,6 +3,7 @@
 
 #include "client.hpp"
 #include "conclave/c/lease.h"
+#include "conclave/client/lease_health.hpp"
 #include "conclave/client_loop.hpp"
 #include "gate.hpp"
 
@@ -168,9 +169,8 @@ void conclave_lease_free(conclave_lease* lease) {
 conclave_lease_id conclave_lease_id_of(const conclave_lease* lease) { return lease == nullptr ? 0 : lease->body->id().value(); }
 int64_t conclave_lease_ttl_ms(const conclave_lease* lease) { return lease == nullptr ? 0 : lease->body->ttl(); }
 conclave_lease_state conclave_lease_state_of(const conclave_lease* lease) {
-  const int64_t left = conclave_lease_certain_for_ms(lease);
-  if (left < 0) return CONCLAVE_LEASE_LOST;
-  return left > lease->body->ttl() / 2 ? CONCLAVE_LEASE_ALIVE : CONCLAVE_LEASE_JEOPARDY;
+  const std::chrono::milliseconds ttl(conclave_lease_ttl_ms(lease)), left(conclave_lease_certain_for_ms(lease));
+  return static_cast<conclave_lease_state>(conclave::client::health_of(ttl, left));
 }
 int64_t conclave_lease_certain_for_ms(const conclave_lease* lease) { return lease == nullptr ? -1 : lease->body->certain_for(); }
 void conclave_lease_release(conclave_lease* lease) {

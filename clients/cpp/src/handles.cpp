@@ -2,6 +2,7 @@
 
 #include "client_impl.hpp"
 #include "conclave/client.hpp"
+#include "conclave/client/lease_health.hpp"
 
 namespace conclave {
 
@@ -124,7 +125,9 @@ LeaseId Lease::id() const { return handle_ ? handle_->id : LeaseId{}; }
 std::chrono::milliseconds Lease::ttl() const { return handle_ ? handle_->ttl : std::chrono::milliseconds::zero(); }
 
 LeaseState Lease::state() const {
-  return certain_for().count() > 0 ? (certain_for() > ttl() / 2 ? LeaseState::alive : LeaseState::jeopardy) : LeaseState::lost;
+  const auto left = certain_for();
+  if (left.count() <= 0) return LeaseState::lost;
+  return client::health_of(ttl(), left) == client::LeaseHealth::alive ? LeaseState::alive : LeaseState::jeopardy;
 }
 
 std::chrono::milliseconds Lease::certain_for() const {

@@ -115,6 +115,12 @@ TEST_CASE("the wait for a lease's loss ends with the loss, a stop, or the handle
   must(lost.get());
 }
 
+TEST_CASE("a new lease is alive, however long its TTL") {
+  Members members;
+  for (const auto ttl : {std::chrono::hours(1), std::chrono::hours(24 * 365 * 100)})
+    CHECK(must(members.client.lease(ttl)).state() == LeaseState::alive);
+}
+
 TEST_CASE("a test cluster outlives its leader, takes it back, and says why a member cannot start") {
   Members members(3);
   must(members.client.put("a", "1"));

@@ -2,11 +2,12 @@
 
 #include <algorithm>
 
+#include "conclave/client/lease_health.hpp"
+
 namespace conclave::client {
 namespace {
 constexpr Duration margin = milliseconds(50);
 constexpr Duration retry_pause = milliseconds(100);
-constexpr std::chrono::milliseconds ttl_max = std::chrono::hours(24 * 365);  // longer ones are renewed as if they had this
 }  // namespace
 
 void LeaseWatch::set_wake(LeaseId lease, Entry& entry) {
@@ -28,7 +29,8 @@ std::vector<LeaseId> LeaseWatch::reached(Instant now) const {
 void LeaseWatch::add(LeaseId lease, std::chrono::milliseconds ttl, Instant sent) {
   remove(lease);
   Entry& entry = leases_[lease];
-  entry = {std::min(ttl, ttl_max), sent, sent + Duration(std::min(ttl, ttl_max)) / 5, LeaseHealth::alive, false, {}};
+  const auto tracked = std::min(ttl, tracked_ttl_max);
+  entry = {tracked, sent, sent + Duration(tracked) / 5, LeaseHealth::alive, false, {}};
   set_wake(lease, entry);
   extended_.push_back(lease);
 }

@@ -162,6 +162,14 @@ static void opened_by_a_callback(conclave_client* client) {
   box_end(&mine.box);
 }
 
+static void a_lease_of_a_century_is_alive(conclave_client* client) {
+  conclave_error error;
+  conclave_lease* lease = NULL;
+  WORKS(conclave_lease_open(client, INT64_C(100) * 365 * 24 * 3600 * 1000, NULL, 20000, &lease, &error));
+  CHECK(conclave_lease_state_of(lease) == CONCLAVE_LEASE_ALIVE);
+  conclave_lease_free(lease);
+}
+
 static void a_lease_may_outlive_its_client(const char* endpoints) {
   conclave_client* const client = open_client(endpoints);
   conclave_error error;
@@ -179,6 +187,7 @@ int main(int argc, char** argv) {
   freeing_revokes_and_releasing_does_not(client);
   leases_that_nobody_keeps(client);
   opened_by_a_callback(client);
+  a_lease_of_a_century_is_alive(client);
   CHECK(conclave_client_free(client) == CONCLAVE_OK);
   a_lease_may_outlive_its_client(argv[1]);
   return 0;
