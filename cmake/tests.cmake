@@ -79,15 +79,16 @@ function(conclave_paths_for)
   endforeach()
 endfunction()
 
-# conclave_test(NAME FOLDER [OPTION...] [FILES ...] [LAYERS ...] [INTERNALS LAYER] [LIBS ...] [RUNS PROGRAM...] [FORKS]):
+# conclave_test(NAME FOLDER [OPTION...] [FILES ...] [LAYERS ...] [INTERNALS LAYER] [LIBS ...] [RUNS PROGRAM...] [FORKS] [UNTIMED]):
 # the Catch2 program <NAME>_test, from FOLDER/*.cpp.
 #   FILES      only these sources of a folder that has several programs; the last program of the folder gets the rest
 #   LAYERS     the layers that it links, beside tests/support
 #   INTERNALS  a layer whose private headers it may include
 #   RUNS       programs that it starts; it then links the cluster harness of tests/support/processes
 #   FORKS      its cases fork without running another program
+#   UNTIMED    with ALONE: its cases with the tag [untimed] are the test <NAME>_untimed, which runs beside others
 function(conclave_test name folder)
-  cmake_parse_arguments(T "FORKS" "INTERNALS" "FILES;LAYERS;LIBS;RUNS" ${ARGN})
+  cmake_parse_arguments(T "FORKS;UNTIMED" "INTERNALS" "FILES;LAYERS;LIBS;RUNS" ${ARGN})
   set(target ${name}_test)
   cmake_path(ABSOLUTE_PATH folder NORMALIZE)
   if(T_FILES)
@@ -121,6 +122,10 @@ function(conclave_test name folder)
   endif()
   if("IDLE" IN_LIST T_UNPARSED_ARGUMENTS)
     set_target_properties(${target} PROPERTIES CONCLAVE_IDLE ON)
+  endif()
+  if(T_UNTIMED)
+    conclave_command_test(${name}_untimed COST 50 COMMAND ${command} "[untimed]")
+    list(APPEND command "~[untimed]")
   endif()
   conclave_command_test(${name} ${T_UNPARSED_ARGUMENTS} COMMAND ${command})
 endfunction()

@@ -3,7 +3,7 @@
 # Clients, TLS, kill -9.
 add_library(silent_names MODULE integration/silent_names.c)
 target_link_libraries(silent_names PRIVATE ${CMAKE_DL_LIBS})
-conclave_test(integration integration TIMEOUT 600 COST 100 ALONE LIBS nlohmann_json::nlohmann_json RUNS conclaved conclavectl silent_names)
+conclave_test(integration integration TIMEOUT 600 COST 100 ALONE UNTIMED LIBS nlohmann_json::nlohmann_json RUNS conclaved conclavectl silent_names)
 target_compile_definitions(integration_test PRIVATE CONCLAVE_SILENT_NAMES="$<TARGET_FILE:silent_names>")
 
 # Every request through every member of a healthy cluster, and not one error; by hand with more requests (docs/testing.md).

@@ -4,7 +4,7 @@ import re
 import shlex
 
 from bench import Bench
-from harness import free_ports, main, wait_for
+from harness import free_ports, main, processes, wait_for
 
 RUNS_UNTIL_INTERRUPTED = ("conclavectl watch ", "conclavectl register ", "conclavectl partition ")
 
@@ -28,8 +28,7 @@ class Help(Bench):
             return self.text("output")
 
         wait_for(f"output of {example}", has_printed)
-        process.kill()
-        process.wait()
+        processes.stop_all([process])  # not killed: the commands that it started would outlive the test
 
     def test_every_example_works(self):
         addresses = {"node1.example:7400": self.member.endpoint}

@@ -14,7 +14,7 @@ conclave_man_test(locksmith_man examples/locksmith/man)
 
 conclave_test(scheduler_core scheduler/core IDLE LAYERS scheduler_core)
 conclave_test(scheduler_api scheduler/api IDLE LAYERS scheduler_http LIBS nlohmann_json::nlohmann_json)
-conclave_test(scheduler scheduler/program TIMEOUT 600 ALONE LIBS nlohmann_json::nlohmann_json RUNS conclaved conclavectl conclave-scheduler)
+conclave_test(scheduler scheduler/program TIMEOUT 600 ALONE UNTIMED LIBS nlohmann_json::nlohmann_json RUNS conclaved conclavectl conclave-scheduler)
 foreach(part calls refused schedules secure page page_schedules troubles)
   conclave_script_test(scheduler_http_${part} scheduler/api/${part}.py ARGS "${bin}")
 endforeach()

@@ -8,7 +8,7 @@ get_property(pure_archives GLOBAL PROPERTY CONCLAVE_PURE_LAYERS)
 list(TRANSFORM pure_archives REPLACE "(.+)" "\\1=$<TARGET_FILE:conclave_\\1>")
 conclave_script_test(purity lint/check_purity.py ARGS ${pure_archives})
 conclave_script_test(purity_checker lint/check_purity.py ARGS --self-test)
-conclave_script_test(lint lint/lint.sh)
+conclave_script_test(lint lint/lint.sh IDLE)
 
 # The options of all programs, in one program.
 conclave_test(command_lines command_lines IDLE

@@ -113,7 +113,7 @@ TEST_CASE("20 rounds of kill -9 lose no acknowledged write and repeat none, and 
   check_everything_is_there(cluster, writers);
 }
 
-TEST_CASE("all members killed at once and started again: nothing acknowledged is lost") {
+TEST_CASE("all members killed at once and started again: nothing acknowledged is lost", "[untimed]") {
   Cluster cluster(3);
   Writers writers(cluster, 4);
   for (int round = 0; round < 3; ++round) {

@@ -36,7 +36,7 @@ Ran ctl_as(const Cluster& cluster, const Files& files, const std::string& author
 
 }  // namespace
 
-TEST_CASE("with TLS everywhere the cluster serves who has a certificate and refuses the others with a line") {
+TEST_CASE("with TLS everywhere the cluster serves who has a certificate and refuses the others with a line", "[untimed]") {
   Files files;
   Cluster cluster(3, files.member_flags());
   REQUIRE(await(seconds(30), [&] { return ctl_as(cluster, files, "ca", "alice", {"put", "a", "1"}).code == 0; }));

@@ -309,7 +309,7 @@ TEST_CASE("flags beside submit are refused where they would mean something else,
             .err.find("wrong.json: invalid JSON: line 2: trailing comma") != std::string::npos);
 }
 
-TEST_CASE("a schedule's run is started once, and a command runs when a job has failed for good") {
+TEST_CASE("a schedule's run is started once, and a command runs when a job has failed for good", "[untimed]") {
   ParkOptions options = small();
   options.schedulers = 2;
   Park park(options);
