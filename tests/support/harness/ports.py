@@ -25,7 +25,8 @@ def _reserve(directory: pathlib.Path, port: int) -> bool:
     try:
         lock = os.open(directory / str(port), os.O_RDWR | os.O_CREAT, 0o666)
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        socket.create_server(("127.0.0.1", port)).close()
+        with socket.socket() as probe:  # without SO_REUSEADDR, as some servers bind: closed connections still block those
+            probe.bind(("127.0.0.1", port))
         return True
     except OSError:
         if lock is not None:

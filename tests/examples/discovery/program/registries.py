@@ -57,6 +57,7 @@ def serve(test, address, port):
         request_queue_size = 128
 
         def server_bind(self):
+            self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             self.socket.bind(self.server_address)  # the inherited one asks a name server for its own name
 
         def handle_error(self, *_):
