@@ -4,7 +4,7 @@
 #   TIMEOUT SECONDS   300 unless given
 #   COST SECONDS      for long tests, which then begin first
 #   ALONE             runs with no other beside it, because it bounds time or memory or uses short leases
-#   MEMORY            bounds the memory of a program, which a sanitizer multiplies: ./dev asan and tsan leave it out
+#   MEMORY            bounds a program's memory or processor time, which a sanitizer multiplies: ./dev asan and tsan leave it out
 #   IDLE              has no clock, so it runs at idle priority beside the others (idle.cmake)
 #   DISK              is about files or flushes, so it keeps its files on a real disk, as ALONE and IDLE tests do
 
