@@ -1,5 +1,6 @@
 #include "overlay_reader.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -46,21 +47,24 @@ class OverlayBuilder {
  public:
   OverlayBuilder(StateWriter& writer, mvcc::OverlayQuery query) : writer_(writer), query_(std::move(query)) {}
 
-  Result<mvcc::HistoryOverlay> build() {
-    const auto scanned = writer_.table().scan_changes(
-        query_.keys, query_.at, query_.until, VersionIndex::Keys::all, [&](ByteView key, const VersionIndex::Changes& changes) {
-          const std::size_t first = changes.first_after(query_.at);
-          if (first == changes.size() || found_.contains(key)) return;
-          if (const VersionIndex::Change change = changes[first]; change.revision <= query_.until)
-            add(key, {change.previous, nullptr});
-        });
-    if (!scanned) return fail(scanned.error());
+  Result<mvcc::HistoryOverlay> build(PastVersions known) {
+    if (auto scanned = scan_index(); !scanned) return fail(scanned.error());
     each_unwritten_event(writer_, query_, [&](const mvcc::Event& event) { add(event.kv->key(), {std::nullopt, event.prev}); });
-    cut_at_bytes([](const Before& before) -> std::size_t { return before.place ? before.place->bytes : 0; });
-    if (auto read = read_versions(); !read) return fail(read.error());
-    if (auto resolved = resolve_values(); !resolved) return fail(resolved.error());
-    for (auto& [key, before] : found_) overlay_.rows.emplace_back(key, std::move(before.kv));
-    return std::move(overlay_);
+    for (const auto& [key, kv] : known) {
+      if (const auto row = found_.find(key); row != found_.end()) row->second = {std::nullopt, kv};
+    }
+    return read_rows();
+  }
+
+  Result<mvcc::HistoryOverlay> build_from_index(std::size_t skipped) {
+    if (auto scanned = scan_index(); !scanned) return fail(scanned.error());
+    found_.erase(found_.begin(), std::next(found_.begin(), static_cast<std::ptrdiff_t>(std::min(skipped, found_.size()))));
+    return read_rows();
+  }
+
+  Result<std::size_t> count() {
+    if (auto scanned = scan_index(); !scanned) return fail(scanned.error());
+    return found_.size();
   }
 
  private:
@@ -69,6 +73,24 @@ class OverlayBuilder {
     mvcc::KeyValuePtr kv;
   };
   using Found = absl::btree_map<std::string, Before, std::less<>>;
+
+  Result<void> scan_index() {
+    return writer_.table().scan_changes(query_.keys, query_.at, query_.until, VersionIndex::Keys::all,
+                                        [&](ByteView key, const VersionIndex::Changes& changes) {
+                                          const std::size_t first = changes.first_after(query_.at);
+                                          if (first == changes.size() || found_.contains(key)) return;
+                                          if (const VersionIndex::Change change = changes[first]; change.revision <= query_.until)
+                                            add(key, {change.previous, nullptr});
+                                        });
+  }
+
+  Result<mvcc::HistoryOverlay> read_rows() {
+    cut_at_bytes([](const Before& before) -> std::size_t { return before.place ? before.place->bytes : 0; });
+    if (auto read = read_versions(); !read) return fail(read.error());
+    if (auto resolved = resolve_values(); !resolved) return fail(resolved.error());
+    for (auto& [key, before] : found_) overlay_.rows.emplace_back(key, std::move(before.kv));
+    return std::move(overlay_);
+  }
 
   void add(ByteView key, Before before) {
     found_.try_emplace(std::string(key), std::move(before));
@@ -127,11 +149,21 @@ class OverlayBuilder {
 
 }  // namespace
 
-Result<engine::OverlayRead> read_overlay(StateWriter& writer, std::uint64_t token, const mvcc::OverlayQuery& query) {
+Result<engine::OverlayRead> read_overlay(StateWriter& writer, std::uint64_t token, const mvcc::OverlayQuery& query,
+                                         PastVersions known) {
   if (query.at < writer.handed().compacted) return engine::OverlayRead{token, {}, true};
-  auto overlay = query.want == Want::growth ? read_growth(writer, query) : OverlayBuilder(writer, query).build();
+  auto overlay = query.want == Want::growth ? read_growth(writer, query) : OverlayBuilder(writer, query).build(known);
   if (!overlay) return fail(overlay.error());
   return engine::OverlayRead{token, std::move(*overlay), false};
+}
+
+Result<std::size_t> count_changed_keys(StateWriter& writer, mvcc::OverlayQuery query, std::size_t most) {
+  query.rows_max = most;
+  return OverlayBuilder(writer, std::move(query)).count();
+}
+
+Result<mvcc::HistoryOverlay> read_indexed_rows(StateWriter& writer, const mvcc::OverlayQuery& query, std::size_t skipped) {
+  return OverlayBuilder(writer, query).build_from_index(skipped);
 }
 
 }  // namespace conclave::storage

@@ -189,10 +189,11 @@ void WtStateStore::read_history(std::uint64_t token, const mvcc::WatchSpec& want
 
 void WtStateStore::read_overlay(std::uint64_t token, mvcc::OverlayQuery query) {
   thread_.post([this, token, query = std::move(query)]() -> Result<void> {
-    auto answer = storage::read_overlay(writer(), token, query);
+    auto answer = storage::read_overlay(writer(), token, query, read_ahead_.versions_for(writer(), query));
     if (!answer.has_value()) return fail(answer.error());
+    const std::size_t rows = answer->overlay.cut_at ? 0 : answer->overlay.rows.size();
     completions_.report(std::move(*answer));
-    return {};
+    return read_ahead_.after(writer(), query, rows);
   });
 }
 

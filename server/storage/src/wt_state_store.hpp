@@ -8,6 +8,7 @@
 #include "completions.hpp"
 #include "conclave/engine/ports.hpp"
 #include "history_reader.hpp"
+#include "list_read_ahead.hpp"
 #include "revision_times.hpp"
 #include "shared_index.hpp"
 #include "state_thread.hpp"
@@ -65,6 +66,7 @@ class WtStateStore final : public engine::StateStore {
   StateThread& thread_;
   Completions& completions_;
   LargeBatches large_batches_;
+  ListReadAhead read_ahead_;
   std::atomic<std::size_t> posted_bytes_ = 0;  // of history that the thread has not taken yet
 };
 

@@ -147,6 +147,40 @@ TEST_CASE("overlays and history equal a model, across compaction, checkpoints, c
   }
 }
 
+TEST_CASE("pages that were read ahead have the versions of their own revision, whichever pages a member gets") {
+  constexpr std::uint64_t keys = 400, page = 20, rounds = 3;
+  const auto key = [](std::uint64_t number) { return "k" + std::to_string(1000 + number); };
+  const auto value = [](std::uint64_t round, std::uint64_t number) {
+    return std::to_string(round) + "/" + std::to_string(number) + std::string(number % 3 == 0 ? 10 : 2000, 'v');
+  };
+  Member member(make_wired_tiger_medium);
+  Driver driver(member);
+  driver.raise_version();
+  std::vector<Revision> ends;
+  for (std::uint64_t round = 0; round < rounds; ++round) {
+    for (std::uint64_t number = 0; number < keys; ++number) driver.put({{key(number), value(round, number)}});
+    ends.push_back(driver.machine().revision());
+  }
+  static_cast<void>(driver.checkpoint());
+  const auto ask = [&](std::uint64_t begin, std::uint64_t end, std::uint64_t round, mvcc::OverlayQuery::Want want) {
+    member.state().read_overlay(1, {{key(begin), key(end)}, ends[round], ends.back(), want});
+    return member.wait<engine::OverlayRead>().overlay;
+  };
+  Prng prng(1);
+  for (std::uint64_t list = 0, round = 0; list < 12; ++list) {
+    const std::uint64_t stride = page * (1 + list % 3);
+    for (std::uint64_t begin = 0; begin + page <= keys; begin += stride) {
+      if (prng.chance(1, 4)) round = 1 - round;  // another list asks for the very page that was guessed
+      CAPTURE(stride, begin, round);
+      const auto rows = ask(begin, begin + page, round, mvcc::OverlayQuery::Want::values).rows;
+      REQUIRE(rows.size() == page);
+      for (std::uint64_t i = 0; i < page; ++i)
+        REQUIRE((rows[i].first == key(begin + i) && rows[i].second->value() == value(round, begin + i)));
+      if (begin > 0 && stride > page) CHECK(ask(begin - stride + page, begin, round, mvcc::OverlayQuery::Want::growth).growth == 0);
+    }
+  }
+}
+
 TEST_CASE("a large value is written once, and its space comes back once it is compacted") {
   constexpr std::uint64_t mib = 1 << 20;
   Member member(make_wired_tiger_medium);
