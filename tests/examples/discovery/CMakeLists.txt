@@ -1,0 +1,12 @@
+conclave_test(discovery_core core IDLE LAYERS discovery_core)
+conclave_test(discovery program LAYERS discovery_program)
+# Services found over DNS and behind HAProxy, with real members, agents and web servers.
+conclave_script_test(discovery_live program/live.py ALONE ARGS "${bin}")
+conclave_script_test(discovery_files program/files.py ARGS "${bin}")
+conclave_script_test(discovery_balancers program/balancers.py ARGS "${bin}")
+conclave_script_test(discovery_agents program/agents.py ARGS "${bin}")
+conclave_script_test(discovery_registries program/registries.py ARGS "${bin}")
+conclave_script_test(discovery_rendering program/rendering.py ARGS "${bin}")
+conclave_script_test(discovery_resolvers program/resolvers.py ARGS "${bin}")
+conclave_script_test(discovery_operation program/operation.py ARGS "${bin}")
+conclave_man_test(discovery_man examples/discovery/man)
