@@ -12,10 +12,13 @@ conclave_embed_page(scheduler_http conclave::scheduler::api)
 
 # One program for agents, schedulers and users.
 conclave_program(conclave-scheduler scheduler_program ONE_BATCH OPTIMISE -O1
-  PUBLIC_LIBS nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus PRIVATE_LIBS absl::strings absl::time)
+  PUBLIC_LIBS nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus PRIVATE_LIBS absl::strings absl::time ${SYSTEMD})
 
 conclave_man_pages(man)
 file(GLOB units CONFIGURE_DEPENDS deploy/*.service)
 install(FILES ${units} DESTINATION lib/systemd/system)
+install(PROGRAMS deploy/40-scheduler DESTINATION lib/locksmith/steps.d)
+# A copy under another name, because this package does not depend on the server's.
+install(PROGRAMS "${conclave_SOURCE_DIR}/deploy/systemd/service-hook.sh" DESTINATION libexec/conclave RENAME scheduler-hook)
 install(FILES deploy/conclave-scheduler.sysusers DESTINATION lib/sysusers.d RENAME conclave-scheduler.conf)
 install(FILES deploy/conclave-scheduler.default DESTINATION ${CMAKE_INSTALL_DATADIR}/conclave)

@@ -15,6 +15,7 @@ std::string_view name_of(AgentState state) {
 
 std::optional<AgentState> state_of_agent(const Picture& picture, std::string_view agent, bool has_work) {
   if (const auto row = picture.agents.find(agent); row != picture.agents.end()) {
+    if (row->second.record.reboots) return AgentState::draining;
     if (row->second.record.leaving) return AgentState::leaving;
     return picture.drains.contains(agent) ? AgentState::draining : AgentState::ready;
   }

@@ -108,6 +108,7 @@ Result<void> check_numbers(const std::string& where, const Spec& spec) {
                         {"backoff_max_ms", spec.backoff_max_ms, 0, span_ms_most},
                         {"timeout_ms", spec.timeout_ms, 0, span_ms_most},
                         {"grace_ms", spec.grace_ms, 0, span_ms_most},
+                        {"outlive_ms", spec.outlive_ms.value_or(0), 0, span_ms_most},
                         {"count", spec.count, 0, elements_max}};
   for (const Rule& rule : rules)
     if (const auto good = check_range(where + rule.name, rule.value, rule.least, rule.most); !good) return good;

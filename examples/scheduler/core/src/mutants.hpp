@@ -4,6 +4,12 @@
 
 namespace conclave::scheduler::mutants {
 
+/// A job that runs at most once is started again after a lost run.
+CONCLAVE_PLANTED_BUG(repeat_lost_run);
+
+/// Nobody waits for a run that outlives its agent's lease.
+CONCLAVE_PLANTED_BUG(replace_outliving_run);
+
 /// The scheduler trusts a clock that was set back, and so repeats runs.
 CONCLAVE_PLANTED_BUG(believe_clock_put_back);
 

@@ -105,6 +105,7 @@ Result<Spec> parse_spec(const Json& json, const std::string& where, bool alone, 
   fields.read("timeout_ms", spec.timeout_ms);
   fields.read("grace_ms", spec.grace_ms);
   fields.read("on_failure", spec.on_failure);
+  if (fields.find("outlive_ms") != nullptr) fields.read("outlive_ms", spec.outlive_ms.emplace());
   fields.read("count", spec.count);
   fields.read("after", spec.after);
   if (alone) fields.read("idempotency_key", key);

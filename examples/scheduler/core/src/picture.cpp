@@ -66,7 +66,11 @@ struct Applying {
     set(picture.assignments, key.job, std::move(assignment));
   }
   void operator()(const DrainKey& key) const { set(picture.drains, key.agent, row ? drain_from_json(row->value) : std::nullopt); }
-  void operator()(const GoneKey& key) const { set(picture.gone, key.agent, row ? gone_from_json(row->value) : std::nullopt); }
+  void operator()(const GoneKey& key) const {
+    const auto record = row ? gone_from_json(row->value) : std::nullopt;
+    set(picture.gone, key.agent, record);
+    set(picture.gone_created, key.agent, record ? std::optional(row->created) : std::nullopt);
+  }
   void operator()(const RefusedKey& key) const {
     set(picture.refused, key.agent, row ? refused_from_json(row->value) : std::nullopt);
   }

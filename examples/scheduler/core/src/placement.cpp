@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "conclave/scheduler_core/lost_runs.hpp"
+
 namespace conclave::scheduler {
 namespace {
 
@@ -211,6 +213,7 @@ std::optional<Placement::Eviction> Placement::make_room(const Spec& spec) const 
     for (const Seat& seat : seats) {
       if (is_room() || seat.spec->priority >= spec.priority) break;
       if (seat.job.empty()) continue;  // placed in this round: it is not there yet
+      if (runs_at_most_once(*seat.spec)) continue;  // it could not be requeued
       give(free, seat.spec->resources);
       if (const auto group = groups.find(seat.spec->anti_affinity); group != groups.end()) groups.erase(group);
       eviction.jobs.push_back(seat.job);

@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "conclave/scheduler_core/lost_runs.hpp"
 #include "conclave/scheduler_core/placement.hpp"
 #include "conclave/scheduler_core/retention.hpp"
 
@@ -55,6 +56,7 @@ std::vector<Decision> Planner::plan(const Picture& picture, Instant now, std::in
   ready_.clear();
   held_.clear();
   watch_agents(picture, now);
+  time_absences(picture, now);
   freeze_or_not(picture, now);
   give_up(picture, now);
   settle(picture);
@@ -116,6 +118,25 @@ void Planner::freeze_or_not(const Picture& picture, Instant now) {
     decisions_.emplace_back(BeginFreeze{recent, all});
 }
 
+void Planner::time_absences(const Picture& picture, Instant now) {
+  std::erase_if(absences_, [&](const auto& entry) { return !picture.gone.contains(entry.first) || picture.agents.contains(entry.first); });
+  for (const auto& [agent, created] : picture.gone_created) {
+    if (picture.agents.contains(agent)) continue;
+    Absence& absence = absences_[agent];
+    if (absence.gone_created != created) absence = {created, now};
+  }
+}
+
+/// `agent` is gone. While its run may go on, the job stays assigned, so that no second copy starts and the result still counts.
+bool Planner::may_still_run(const Picture& picture, const std::string& job, const std::string& agent, Instant now) {
+  const Spec* const spec = picture.spec_of(job);
+  const auto row = picture.jobs.find(job);
+  if (spec == nullptr || row == picture.jobs.end() || !may_outlive(*spec, row->second.record)) return false;
+  const Instant until = absences_.at(agent).since + outlive_wait(*spec);
+  if (now < until) wake(until);
+  return now < until;
+}
+
 /// What gone agents had is lost when they were waited for long enough, unless so many went that it is rather the network.
 void Planner::give_up(const Picture& picture, Instant now) {
   const bool freezes = std::any_of(decisions_.begin(), decisions_.end(),
@@ -129,16 +150,17 @@ void Planner::give_up(const Picture& picture, Instant now) {
     else
       decisions_.emplace_back(MarkGone{agent, true});
   }
+  std::set<std::string> awaited;  // agents whose absence is still being timed
   for (const auto& [name, assignment] : picture.assignments) {
     const auto record = picture.gone.find(assignment.agent);
-    if (is_full() || record == picture.gone.end() || !record->second.given_up || picture.agents.contains(assignment.agent))
-      continue;
-    decisions_.emplace_back(Lose{name});
+    if (record == picture.gone.end() || !record->second.given_up || picture.agents.contains(assignment.agent)) continue;
+    awaited.insert(assignment.agent);
+    if (!is_full() && !may_still_run(picture, name, assignment.agent, now)) decisions_.emplace_back(Lose{name});
   }
   std::erase_if(gone_seen_, [&](const auto& entry) { return !picture.gone.contains(entry.first); });
   for (const auto& [agent, record] : picture.gone) {
     const Instant since = gone_seen_.try_emplace(agent, now).first->second;
-    const bool is_idle = record.given_up && !picture.agents.contains(agent);
+    const bool is_idle = record.given_up && !picture.agents.contains(agent) && !awaited.contains(agent);
     if (is_idle && now >= since + settings_.forget_gone_after) decisions_.emplace_back(ForgetGone{agent});
     if (is_idle) wake(std::max(now + seconds(1), since + settings_.forget_gone_after));
   }
@@ -154,6 +176,9 @@ void Planner::settle(const Picture& picture) {
     const Spec* const spec = specs.of(name);
     if (spec == nullptr) {
       decisions_.emplace_back(Settle{name, settled(record, Phase::dead, "the job spec is missing or invalid")});
+    } else if (auto why = forbids_another_run(*spec, record); why && record.phase != Phase::failed) {
+      // Also if it is pending: an older leader requeues such a job.
+      decisions_.emplace_back(Settle{name, settled(record, Phase::dead, std::move(*why))});
     } else if (record.phase == Phase::pending) {
       const Readiness& all = ready(picture, *spec);
       if (all.ready == Ready::never) decisions_.emplace_back(Settle{name, settled(record, Phase::dead, all.reason)});
@@ -206,6 +231,7 @@ void Planner::assign(const Picture& picture, Instant now) {
     if (job.record.phase != Phase::pending) continue;
     const Spec* const spec = specs.of(name);
     if (spec == nullptr || held_.contains(spec) || !is_due(name, job, now) || ready(picture, *spec).ready != Ready::yes) continue;
+    if (forbids_another_run(*spec, job.record)) continue;
     queue.push_back(queued(picture, name, job, *spec));
   }
   std::sort(queue.begin(), queue.end());

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "conclave/scheduler_core/lost_runs.hpp"
 #include "conclave/scheduler_core/placement.hpp"
 #include "conclave/scheduler_core/schedule_runs.hpp"
 
@@ -90,9 +91,15 @@ std::string Waiting::why(const std::string& name) const {
   const auto job = picture_.jobs.find(name);
   if (job == picture_.jobs.end()) return {};
   const JobRecord& record = job->second.record;
-  if (is_active(record.phase) && !picture_.agents.contains(record.agent))
-    return picture_.freeze ? record.agent + " is unreachable, so its run has ended; the job is requeued when the freeze ends"
-                           : record.agent + " is unreachable, so its run has ended; the job will be requeued";
+  if (is_active(record.phase) && !picture_.agents.contains(record.agent)) {
+    const Spec* const spec = picture_.spec_of(name);
+    if (spec != nullptr && may_outlive(*spec, record))
+      return record.agent + " is unreachable, but the run may go on there; if that machine is down, run `conclave-scheduler abandon " +
+             record.agent + "`";
+    const std::string ended = record.agent + " is unreachable, so its run has ended; ";
+    if (spec != nullptr && runs_at_most_once(*spec) && record.phase != Phase::assigned) return ended + "the job will not start again";
+    return ended + (picture_.freeze ? "the job is requeued when the freeze ends" : "the job will be requeued");
+  }
   if (record.phase != Phase::pending && !is_undecided(record.phase)) return {};
   const std::string before = record.reason.empty() ? "" : " (" + record.reason + ")";
   if (picture_.leader() == nullptr && (is_undecided(record.phase) || record.delay_ms != 0))

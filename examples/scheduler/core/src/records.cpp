@@ -99,6 +99,7 @@ std::string to_json(const AgentRecord& record) {
             {"since_ms", record.since_ms}};
   if (record.leaving) json["leaving"] = true;
   if (record.answers) json["answers"] = true;
+  if (record.reboots) json["reboots"] = true;
   return text_of(json);
 }
 
@@ -113,6 +114,7 @@ std::optional<AgentRecord> agent_from_json(std::string_view text) {
   read(*json, "host", record.host);
   read(*json, "leaving", record.leaving);
   read(*json, "answers", record.answers);
+  read(*json, "reboots", record.reboots);
   read(*json, "since_ms", record.since_ms);
   return record;
 }
@@ -149,6 +151,7 @@ std::string to_json(const RunRecord& record) {
   put_output(json, "output", record.output);
   put_output(json, "output_head", record.output_head);
   if (record.output_bytes != 0) json["output_bytes"] = record.output_bytes;
+  if (record.never_started) json["never_started"] = true;
   return text_of(json);
 }
 
@@ -167,6 +170,7 @@ std::optional<RunRecord> run_from_json(std::string_view text) {
   read_output(*json, "output", record.output);
   read_output(*json, "output_head", record.output_head);
   read(*json, "output_bytes", record.output_bytes);
+  read(*json, "never_started", record.never_started);
   return record;
 }
 

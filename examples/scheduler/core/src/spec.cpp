@@ -29,6 +29,7 @@ Json json_of(const Spec& spec) {
   if (submitted_with(spec) < spec.count) json["elements"] = spec.count;
   if (spec.grace_ms != Spec().grace_ms) json["grace_ms"] = spec.grace_ms;
   if (!spec.on_failure.empty()) json["on_failure"] = spec.on_failure;
+  if (spec.outlive_ms) json["outlive_ms"] = *spec.outlive_ms;
   if (!spec.after.empty()) json["after"] = spec.after;
   if (!spec.idempotency_key.empty()) json["idempotency_key"] = spec.idempotency_key;
   return json;
@@ -88,6 +89,7 @@ Result<Spec> spec_from_json(std::string_view text) {
   lenient::read(*json, "elements", spec.count);
   lenient::read(*json, "grace_ms", spec.grace_ms);
   lenient::read(*json, "on_failure", spec.on_failure);
+  if (json->contains("outlive_ms")) lenient::read(*json, "outlive_ms", spec.outlive_ms.emplace());
   lenient::read(*json, "after", spec.after);
   lenient::read(*json, "idempotency_key", spec.idempotency_key);
   // Others may have written it: what is started from it must keep the rules all the same.

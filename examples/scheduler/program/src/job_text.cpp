@@ -7,6 +7,7 @@
 
 #include "conclave/command_line/table.hpp"
 #include "conclave/command_line/text.hpp"
+#include "conclave/scheduler_core/lost_runs.hpp"
 
 namespace conclave::scheduler {
 namespace {
@@ -29,7 +30,7 @@ std::string ran(const JobRecord& record, std::int64_t now_ms) {
   return span_text((is_active(record.phase) ? now_ms : record.changed_ms) - record.started_ms);
 }
 
-/// A job of an unregistered agent has been killed, although its record still says that it runs.
+/// The record of a job on an unregistered agent still says that it runs, which nobody can know.
 std::string phase_text(const Picture& picture, const JobRecord& record) {
   const bool is_cut_off = is_active(record.phase) && !record.agent.empty() && !picture.agents.contains(record.agent);
   return is_cut_off ? "cut off" : std::string(name_of(record.phase));
@@ -118,7 +119,8 @@ std::string facts_of(const Spec& spec) {
   add_fact(text, "priority", std::to_string(spec.priority));
   add_fact(text, "after", absl::StrJoin(spec.after, ", "));
   if (spec.timeout_ms != 0) add_fact(text, "time limit", span_text(static_cast<std::int64_t>(spec.timeout_ms)));
-  add_fact(text, "attempts", "at most " + std::to_string(spec.attempts_max));
+  add_fact(text, "attempts", "at most " + std::to_string(spec.attempts_max) + (runs_at_most_once(spec) ? "" : ", not counting lost runs"));
+  if (outlive_of(spec) > milliseconds(0)) add_fact(text, "outlives", "an outage of " + span_text(outlive_of(spec).count()));
   add_fact(text, "on failure", clean(shell_text(spec.on_failure)));
   return text;
 }

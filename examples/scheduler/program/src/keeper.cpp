@@ -18,6 +18,7 @@
 #include <sstream>
 
 #include "conclave/program/process.hpp"
+#include "conclave/scheduler_core/lost_runs.hpp"
 #include "control_groups.hpp"
 #include "fence.hpp"
 #include "run_files.hpp"
@@ -192,6 +193,7 @@ class RunWatch {
   RunWatch(pid_t command, const Spec& spec, const Fence& fence, bool weighs)
       : command_(command),
         fence_(fence),
+        outlive_(outlive_of(spec)),
         grace_(milliseconds(static_cast<std::int64_t>(spec.grace_ms))),
         timeout_(spec.timeout_ms == 0 ? Instant::max() : Fence::now() + milliseconds(static_cast<std::int64_t>(spec.timeout_ms))),
         memory_bytes_(weighs ? spec.resources.memory_mib << 20U : 0) {
@@ -209,7 +211,7 @@ class RunWatch {
       return false;
     }
     const Instant now = Fence::now();
-    if (now >= fence_.until()) return end(Cause::fence);
+    if (now >= fence_.until() + outlive_) return end(Cause::fence);
     if (uses_too_much(now)) return end(Cause::memory);
     if (now >= kill_at_) return end(cause_);
     if (asked_to_stop != 0)
@@ -256,6 +258,7 @@ class RunWatch {
 
   pid_t command_;
   const Fence& fence_;
+  Duration outlive_;
   Duration grace_;
   Instant timeout_;
   std::uint64_t memory_bytes_;  ///< zero: not watched here
@@ -338,6 +341,7 @@ int keep(const std::vector<std::string>& words) {
   const bool is_late = Fence::now() >= (*fence)->until();
   RunRecord end = is_late ? not_started(fenced) : run(*order, files, **fence, std::strtoull(words[2].c_str(), nullptr, 10));
   if (is_late) end.phase = Phase::lost;
+  end.never_started = is_late;
   return write_whole(files.end(), to_json(end)) ? 0 : 1;
 }
 

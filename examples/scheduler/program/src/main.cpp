@@ -3,11 +3,13 @@
 #include "command_line.hpp"
 #include "conclave/command_line/output.hpp"
 #include "keeper.hpp"
+#include "reboot_step.hpp"
 
 using namespace conclave::scheduler;
 
 int main(int argc, char** argv) {
   if (argc >= 2 && std::string(argv[1]) == "keep") return keep(std::vector<std::string>(argv + 2, argv + argc));
+  if (argc >= 2 && std::string(argv[1]) == "reboot-step") return run_reboot_step(argc >= 3 ? argv[2] : "");
   std::signal(SIGPIPE, SIG_IGN);
   const std::vector<std::string> typed(argv + 1, argv + argc);
   std::vector<std::string> words = typed;

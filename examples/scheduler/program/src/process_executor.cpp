@@ -8,8 +8,10 @@
 #include <cerrno>
 #include <csignal>
 #include <cstring>
+#include <thread>
 
 #include "conclave/program/process.hpp"
+#include "conclave/scheduler_core/lost_runs.hpp"
 
 namespace conclave::scheduler {
 namespace {
@@ -24,6 +26,16 @@ RunState lost(std::string why) {
   return state;
 }
 
+/// The reboot step holds the lock for a moment, to see whether an agent runs.
+bool take_lock(int lock) {
+  constexpr int tries_max = 10;
+  for (int tries = 0; tries < tries_max; ++tries) {
+    if (flock(lock, LOCK_EX | LOCK_NB) == 0) return true;
+    std::this_thread::sleep_for(look_every);
+  }
+  return false;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<ProcessExecutor>> ProcessExecutor::open(recipes::core::Store& store, std::filesystem::path state,
@@ -34,7 +46,7 @@ Result<std::unique_ptr<ProcessExecutor>> ProcessExecutor::open(recipes::core::St
   if (failed) return fail(Errc::io_error, state.string() + ": " + failed.message());
   const int lock = ::open((state / "lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (lock < 0) return fail(Errc::io_error, (state / "lock").string() + ": " + std::strerror(errno));
-  if (flock(lock, LOCK_EX | LOCK_NB) != 0) {
+  if (!take_lock(lock)) {
     close(lock);
     return fail(Errc::already_exists, "another agent is using the state directory " + state.string() + "; choose another --state");
   }
@@ -87,7 +99,13 @@ void ProcessExecutor::take_over(const RunId& id, const RunFiles& files) {
   Run run;
   run.files = files;
   run.keeper = read_mark(files.keeper()).value_or(ProcessMark{});
+  if (const auto order = order_from_json(read_whole(files.order()).value_or(""))) run.outlives_by = outlive_of(order->spec);
   runs_[id] = std::move(run);
+}
+
+milliseconds ProcessExecutor::outlives_by(const RunId& run) const {
+  const auto found = runs_.find(run);
+  return found == runs_.end() ? milliseconds(0) : found->second.outlives_by;
 }
 
 void ProcessExecutor::listen(OnEnd on_end) {
@@ -106,6 +124,7 @@ std::vector<RunId> ProcessExecutor::runs() const {
 void ProcessExecutor::start(const RunOrder& order) {
   Run& run = runs_[order.id];
   run.files.directory = state_ / "runs" / directory_name(order.id);
+  run.outlives_by = outlive_of(order.spec);
   const auto prepared = prepare(order, run.files);
   const auto keeper = prepared ? spawn(run.files) : Result<ProcessMark>(fail(prepared.error()));
   if (keeper)

@@ -39,12 +39,14 @@ class ProcessExecutor final : public Executor {
   void forget(const RunId& run) override;
   [[nodiscard]] Result<OutputPiece> read(const RunId& run, const std::string& file, std::uint64_t from,
                                          std::size_t most) const override;
+  [[nodiscard]] milliseconds outlives_by(const RunId& run) const override;
   void live_until(Instant until) override { fence_->set(until); }
 
  private:
   struct Run {
     RunFiles files;
     ProcessMark keeper;
+    milliseconds outlives_by{0};
     std::optional<RunState> end;
     bool is_told = false;
     bool is_forgotten = false;  ///< ends when its keeper did

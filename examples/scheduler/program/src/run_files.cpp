@@ -44,6 +44,20 @@ std::optional<RunId> run_of(const std::string& directory_name) {
   return RunId{directory_name.substr(0, at), *epoch};
 }
 
+std::vector<RunId> live_runs(const std::filesystem::path& state) {
+  std::vector<RunId> runs;
+  std::error_code failed;
+  for (std::filesystem::directory_iterator entry(state / "runs", failed), end; !failed && entry != end; entry.increment(failed)) {
+    const RunFiles files{entry->path()};
+    std::error_code ignored;
+    if (std::filesystem::exists(files.end(), ignored)) continue;
+    const auto run = run_of(entry->path().filename().string());
+    const auto keeper = read_mark(files.keeper());
+    if (run && keeper && is_alive(*keeper)) runs.push_back(*run);
+  }
+  return runs;
+}
+
 Result<void> write_whole(const std::filesystem::path& path, const std::string& text) {
   return program::write_atomically(path, text, {.mode = 0600, .durable = false});
 }

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "conclave/scheduler/executor.hpp"
 
@@ -37,6 +38,9 @@ struct RunFiles {
 };
 [[nodiscard]] std::string directory_name(const RunId& run);
 [[nodiscard]] std::optional<RunId> run_of(const std::string& directory_name);
+
+/// The runs under an agent's state directory whose keepers are alive. Needs no running agent.
+[[nodiscard]] std::vector<RunId> live_runs(const std::filesystem::path& state);
 
 [[nodiscard]] Result<void> write_whole(const std::filesystem::path& path, const std::string& text);
 [[nodiscard]] std::optional<std::string> read_whole(const std::filesystem::path& path);

@@ -14,6 +14,8 @@
 #include "conclave/scheduler_http/schedule_metrics.hpp"
 #include "metrics_port.hpp"
 #include "process_executor.hpp"
+#include "reboot_files.hpp"
+#include "reboot_watch.hpp"
 #include "supervisor.hpp"
 #include "verbs.hpp"
 
@@ -50,7 +52,7 @@ double in_seconds(Duration span) { return std::chrono::duration<double>(span).co
 
 struct AgentFlags {
   std::string name = program::host_name("agent");
-  std::string state = "/var/lib/conclave-scheduler";
+  std::string state = state_default;
   milliseconds ttl = seconds(10);
   milliseconds leave_within = seconds(10);
   bool leaves = false;  ///< asked to end, it ends its work, too
@@ -73,6 +75,7 @@ Result<AgentOptions> options_of(const AgentFlags& flags) {
   options.record.capacity = flags.capacity;
   options.record.host = program::host_name("agent");
   options.record.answers = true;
+  options.log = print_notice;
   for (const std::string& label : flags.labels) {
     const auto equals = label.find('=');
     if (equals == std::string::npos) return fail(Errc::invalid_argument, "--label " + label + ": expected NAME=VALUE");
@@ -123,19 +126,41 @@ Result<std::optional<ControlGroups>> groups_of(const AgentFlags& flags) {
   return std::optional(std::move(*groups));
 }
 
+/// False if some run still goes on at `deadline`.
+bool await_runs(const AgentFlags& flags, std::chrono::steady_clock::time_point deadline) {
+  while (!live_runs(flags.state).empty()) {
+    if (std::chrono::steady_clock::now() >= deadline) return false;
+    std::this_thread::sleep_for(milliseconds(50));
+  }
+  return true;
+}
+
+/// Gives the jobs `within` to finish, stops the rest, and returns when none runs. True if the cluster knows all results.
+bool end_jobs(const Session& session, const std::shared_ptr<Agent>& agent, Executor& executor, const AgentFlags& flags,
+              milliseconds within) {
+  constexpr milliseconds grace(60'000);  // what a job may take to end when it is asked to
+  const auto deadline = std::chrono::steady_clock::now() + within + grace;
+  const auto left = session.wait_for<bool>([&](Call call) { return Agent::leave(agent, within, std::move(call)); }, within + grace);
+  if (!await_runs(flags, deadline)) {
+    print_notice("killing the jobs that have not ended within 60 s of SIGTERM");
+    executor.live_until(Instant::min());
+    (void)await_runs(flags, std::chrono::steady_clock::now() + seconds(5));
+  }
+  if (left && *left) return true;
+  print_notice("the jobs have ended, but the cluster was not told of all results; the next agent process reports the rest");
+  return false;
+}
+
 /// Its jobs end, or go on without it. True if everything was said that had to be.
-bool end_agent(const Session& session, const std::shared_ptr<Agent>& agent, const AgentFlags& flags, bool leaves) {
+bool end_agent(const Session& session, const std::shared_ptr<Agent>& agent, Executor& executor, const AgentFlags& flags,
+               Supervisor::End end) {
   constexpr std::chrono::milliseconds patience(5000);
-  constexpr std::chrono::milliseconds grace(60'000);  // what a job may take to end when it is asked to
   const auto away = flags.restart_within;
   const bool is_idle = there<bool>(
-      session, [&] { return agent->held() == 0; }, false);
-  if (leaves || is_idle || away <= flags.ttl) {
-    const auto within = flags.leave_within;
-    const auto left =
-        session.wait_for<bool>([&](Call call) { return Agent::leave(agent, within, std::move(call)); }, within + grace);
-    return left && *left;
-  }
+      session, [&] { return agent->held() == 0 && executor.runs().empty(); }, false);
+  if (flags.leaves) return end_jobs(session, agent, executor, flags, flags.leave_within);
+  if (end != Supervisor::End::restart || is_idle) return end_jobs(session, agent, executor, flags, milliseconds(0));
+  if (away <= flags.ttl) return end_jobs(session, agent, executor, flags, flags.leave_within);
   const auto aside = session.wait_for<bool>([&](Call call) { return Agent::step_aside(agent, away, std::move(call)); }, patience);
   if (aside && *aside)
     std::fprintf(stderr, "conclave-scheduler: jobs keep running for %.0f s; restart the agent within that time to take them over\n",
@@ -174,6 +199,7 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
     if (!port) return report(port.error());
     metrics = std::move(*port);
   }
+  watch_for_reboots(session->base(), flags.state, agent, **executor);
   const auto has_lost_name = [&] {
     return there<bool>(
         *session, [&] { return agent->was_replaced(); }, true);
@@ -191,7 +217,7 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
   if (replaced)
     std::fprintf(stderr, "conclave-scheduler: exiting: another agent has registered as %s; give each a unique --agent\n",
                  flags.name.c_str());
-  const bool is_told = end_agent(*session, agent, flags, flags.leaves || replaced) && !replaced;
+  const bool is_told = end_agent(*session, agent, **executor, flags, end) && !replaced;
   // The client first: what still waits for it ends then, and may look at the executor.
   const auto close = [](Session) {};
   close(std::move(*session));
@@ -267,7 +293,7 @@ int run_scheduler(const GlobalFlags& global, const LeaderFlags& flags) {
                                 *session, [&] { return leader->leads(); }, false);
        ++i)
     std::this_thread::sleep_for(std::chrono::milliseconds(50));
-  return end == Supervisor::End::signal ? exit_ok : exit_error;
+  return end == Supervisor::End::restart || end == Supervisor::End::stop ? exit_ok : exit_error;
 }
 
 void add_metrics(CLI::App& command, std::string& address) {
@@ -286,7 +312,7 @@ void add_agent(CLI::App& app, Verb& verb) {
     return command->add_option(flag, value, help)->option_text(type)->capture_default_str();
   };
   add("--agent", flags->name, "NAME", "Unique name of this agent (default: the host name)");
-  add("--state", flags->state, "DIR", "Persistent directory for running jobs and their output");
+  add("--state", flags->state, "DIR", "Persistent directory for running jobs and their output")->envname(state_variable);
   add_span(*command, "--ttl", flags->ttl, "TTL of the agent's lease; jobs are killed if the lease cannot be renewed");
   add_metrics(*command, flags->metrics);
   command->option_defaults()->group("Capacity");
@@ -303,9 +329,9 @@ void add_agent(CLI::App& app, Verb& verb) {
            std::chrono::hours(1));
   command->option_defaults()->group("Shutdown");
   add_span(*command, "--restart-within", flags->restart_within,
-           "After SIGTERM, leave jobs running this long, so that a restarted agent can take them over");
+           "After SIGTERM, leave jobs running this long, so that a restarted agent can take them over; SIGINT stops them");
   const auto* const leave = add_span(*command, "--leave-within", flags->leave_within,
-                                     "After SIGTERM, instead wait this long for jobs to finish, then stop and requeue the rest")
+                                     "After either signal, instead wait this long for jobs to finish, then stop and requeue the rest")
                                 ->default_str("");
   command->callback([flags, leave, &verb] {
     verb = [flags, leave](const GlobalFlags& global) {

@@ -94,12 +94,14 @@ void SpecFlags::add_to(CLI::App& command) {
   span(command, "--time-limit", "timeout_ms", "Maximum run time of one attempt, such as 90s, 1h30m or 01:30:00 (default: none)");
   number(command, "--timeout-ms", "/timeout_ms", "Same as --time-limit, in milliseconds");
   span(command, "--grace", "grace_ms", "Time between SIGTERM and SIGKILL when the job is stopped (default: 10s)");
-  number(command, "--attempts", "/attempts_max", "Maximum number of failed attempts; 1 disables retries (default: 3)");
+  number(command, "--attempts", "/attempts_max", "Maximum number of failed attempts; with 1 the job starts at most once (default: 3)");
+  span(command, "--outlive", "outlive_ms",
+       "Keep running this long while the agent cannot reach the cluster (default: 1h with --attempts 1, otherwise 0)");
   number(command, "--backoff-ms", "/backoff_ms",
          "Delay before the first retry, in milliseconds; doubles each time (default: 1000)");
   const auto hook = std::make_shared<std::string>();
   const auto* const on_failure =
-      command.add_option("--on-failure", *hook, "Shell command to run, as a separate job, when the last attempt has failed")
+      command.add_option("--on-failure", *hook, "Shell command to run, as a separate job, when the job is dead")
           ->type_name("COMMAND");
   fields_.push_back({on_failure, [hook](json& job) -> Result<void> {
                        job["on_failure"] = {"/bin/sh", "-c", *hook};

@@ -1,5 +1,7 @@
 #include "supervisor.hpp"
 
+#include <systemd/sd-daemon.h>
+
 #include <future>
 
 #include "conclave/recipes_core/place.hpp"
@@ -61,7 +63,7 @@ Result<Session> Supervisor::open_session(const GlobalFlags& flags, const std::st
 
 std::optional<Supervisor::End> Supervisor::await_end(milliseconds patience) const {
   const timespec span{patience.count() / 1000, patience.count() % 1000 * 1'000'000};
-  if (sigtimedwait(&signals_, nullptr, &span) >= 0) return End::signal;
+  if (const int signal = sigtimedwait(&signals_, nullptr, &span); signal >= 0) return signal == SIGINT ? End::stop : End::restart;
   return *is_replaced_ ? std::optional(End::cluster_replaced) : std::nullopt;
 }
 
@@ -82,6 +84,8 @@ std::optional<Supervisor::End> Supervisor::await_rights(const Session& session) 
 
 Supervisor::End Supervisor::run(const Session& session, milliseconds check_every, std::function<void()> start,
                                 const std::function<bool()>& is_finished) const {
+  // Before the cluster is reached: a machine must finish booting while the cluster is down.
+  static_cast<void>(sd_notify(0, "READY=1"));
   if (const auto end = await_rights(session)) return *end;
   session.base().loop->post(std::move(start));
   RightsCheck check;

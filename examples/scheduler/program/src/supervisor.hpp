@@ -13,14 +13,16 @@ namespace conclave::scheduler {
 /// they would otherwise look healthy while the cluster refuses their work.
 class Supervisor {
  public:
-  enum class End : std::uint8_t { signal, finished, cluster_replaced, permission_denied };
+  /// `restart` is SIGTERM and `stop` is SIGINT, as the units send them.
+  enum class End : std::uint8_t { restart, stop, finished, cluster_replaced, permission_denied };
 
   /// Blocks SIGTERM and SIGINT, in this thread and in all that it starts afterwards.
   Supervisor();
   /// Opens the daemon's session. The supervisor learns from it when the cluster is replaced.
   [[nodiscard]] Result<Session> open_session(const GlobalFlags& flags, const std::string& name) const;
-  /// Waits until the user has the rights that the daemon needs, calls `start` on the client's thread, and waits for a reason to
-  /// end. The rights are checked again every `check_every`. A refusal and a replaced cluster are logged.
+  /// Tells systemd that the settings are valid, and waits until the user has the rights that the daemon needs. Then calls `start`
+  /// on the client's thread, and waits for a reason to end. The rights are checked again every `check_every`. A refusal and a
+  /// replaced cluster are logged.
   [[nodiscard]] End run(const Session& session, milliseconds check_every, std::function<void()> start,
                         const std::function<bool()>& is_finished) const;
 

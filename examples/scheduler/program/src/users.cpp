@@ -1,4 +1,7 @@
+#include <absl/strings/str_join.h>
+
 #include <cstdio>
+#include <thread>
 
 #include "conclave/scheduler_core/agents.hpp"
 #include "verbs.hpp"
@@ -27,6 +30,22 @@ Result<void> check_agent_exists(const Session& session, const std::string& agent
   return fail(Errc::key_not_found, "agent '" + agent + "' not found; `conclave-scheduler agents` lists them");
 }
 
+/// Waits until no job is assigned to the drained agent. An outage of the cluster does not end the wait.
+int await_drain(const Session& session, const std::string& agent) {
+  constexpr milliseconds poll_interval(250);
+  std::string printed;
+  while (true) {
+    const auto jobs =
+        session.wait_for<std::vector<std::string>>([&](Call call) { return session.board().jobs_to_drain(agent, std::move(call)); });
+    if (jobs && jobs->empty()) return exit_ok;
+    if (!jobs && !recipes::core::may_pass(jobs.error().code) && jobs.error().code != Errc::deadline_exceeded)
+      return report(jobs.error());
+    const std::string line = jobs ? "waiting for " + absl::StrJoin(*jobs, ", ") : "waiting for the cluster: " + jobs.error().message();
+    if (line != std::exchange(printed, line)) print_notice(line);
+    std::this_thread::sleep_for(poll_interval);
+  }
+}
+
 }  // namespace
 
 void add_changing(CLI::App& app, Verb& verb) {
@@ -34,6 +53,7 @@ void add_changing(CLI::App& app, Verb& verb) {
     std::string name;
     milliseconds within = seconds(600);
     std::string reason;
+    bool waits = false;
   };
   const auto add = [&](const char* word, const char* help, const char* what, auto act) {
     auto* const command = app.add_subcommand(word, help);
@@ -66,9 +86,11 @@ void add_changing(CLI::App& app, Verb& verb) {
         if (const auto good = check_word("agent", named.name); !good) return report(good.error());
         if (const auto known = check_agent_exists(session, named.name); !known) return report(known.error());
         const DrainRecord record{static_cast<std::uint64_t>(named.within.count()), named.reason};
-        return done(session.wait_for<bool>([&](Call call) { return session.board().drain(named.name, record, std::move(call)); }));
+        const auto begun = session.wait_for<bool>([&](Call call) { return session.board().drain(named.name, record, std::move(call)); });
+        return begun && named.waits ? await_drain(session, named.name) : done(begun);
       });
-  add_span(*drain, "--within", flags->within, "Time after which jobs still running are moved to other agents");
+  add_span(*drain, "--within", flags->within, "Time after which jobs still running are stopped, and requeued unless they run at most once");
+  drain->add_flag("--wait", flags->waits, "Wait until the agent's jobs have ended or moved");
   drain->add_option("--reason", flags->reason, "Reason to show on the web page and in the API");
   drain->footer("Examples:\n  conclave-scheduler drain rack1 --within 5m --reason 'new disk'");
   add("undrain", "Resume assigning jobs to a drained agent", "agent", [](const Session& session, const Named& named) {
@@ -76,6 +98,12 @@ void add_changing(CLI::App& app, Verb& verb) {
     if (ended && !*ended) program::print_error("conclave-scheduler", "no agent named '" + named.name + "' is drained");
     return done(ended);
   });
+  add("abandon", "Declare that an unreachable agent's machine is down, so that its runs are lost at once", "agent",
+      [](const Session& session, const Named& named) {
+        if (const auto known = check_agent_exists(session, named.name); !known) return report(known.error());
+        return changed(session.wait_for<std::uint64_t>([&](Call call) { return session.board().abandon(named.name, std::move(call)); }),
+                       "runs declared lost");
+      });
   add("unfreeze", "Declare unreachable agents lost and reassign their jobs", "", [](const Session& session, const Named&) {
     const auto count = session.wait_for<std::uint64_t>([&](Call call) { return session.board().unfreeze(std::move(call)); });
     if (!count) return report(count.error());

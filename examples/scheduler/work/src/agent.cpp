@@ -64,8 +64,34 @@ void Agent::stop() {
 
 AgentRecord Agent::wanted() const {
   AgentRecord record = options_.record;
-  record.leaving = leaving_;
+  record.leaving = leaving_ || reboots_;
+  record.reboots = reboots_;
   return record;
+}
+
+void Agent::log(const std::string& line) const {
+  if (options_.log) options_.log(line);
+}
+
+void Agent::drain_for_reboot(bool drains) {
+  if (std::exchange(reboots_, drains) == drains) return;
+  log(drains ? "drained for a reboot of this machine: starting no new jobs" : "the drain for a reboot has ended");
+  if (session_) publish(shared_from_this(), session_);
+}
+
+/// Brings the agent's key up to date. serve() calls this regularly, so a write that fails is repeated.
+Detached Agent::publish(Self self, SessionPtr session) {
+  const std::string value = to_json(self->wanted());
+  if (value == session->stored || self->leaving_ || self->is_over() || std::exchange(session->is_publishing, true)) co_return;
+  PutOp put;
+  put.key = session->guard.key;
+  put.value = value;
+  put.lease = session->lease->id();
+  auto putting =
+      execute(self->store(), Write{std::move(put), {session->guard}}, Call{self->store().now() + write_patience, self->stop_});
+  const Result<Reply> done = co_await std::move(putting);
+  session->stored = done ? value : std::string();
+  session->is_publishing = false;
 }
 
 Detached Agent::run(Self self) {
@@ -104,7 +130,8 @@ Task<Result<Agent::SessionPtr>> Agent::enroll(Self self) {
   put.lease = (*lease)->id();
   Txn txn;
   if (!self->first_) txn.when(Compare::missing(key));
-  txn.then(std::move(put)).otherwise(row_of(key));
+  // The leader times an absence by the key under gone/, so that key must not survive a registration.
+  txn.then(std::move(put)).then(DeleteOp{conclave::Keys::one(self->keys_.gone(self->options_.name)), false}).otherwise(row_of(key));
   auto putting = execute(store, Write{std::move(txn), {}}, call);
   Result<Reply> done = co_await std::move(putting);
   if (!done) co_return fail(std::move(done.error()));
@@ -130,6 +157,7 @@ Task<Result<Agent::SessionPtr>> Agent::enroll(Self self) {
   session->guard = {(*lease)->id(), key, kv.create_revision};
   session->registered = read->header.revision;
   session->since = store.now();
+  session->stored = kv.value;
   co_return session;
 }
 
@@ -205,6 +233,7 @@ Task<Result<bool>> Agent::serve(Self self, SessionPtr session) {
   self->reconcile();
   while (session->lease->is_alive() && !self->stop_->raised() && !store.is_closed() && !self->replaced_) {
     self->keep_fence(*session);
+    publish(self, session);
     Wakener wakener(store, store.now() + Duration(self->options_.ttl) / 20);
     const Subscription on_lost = session->lease->lost().on_raise(wakener.wake());
     const Subscription on_stop = self->stop_->on_raise(wakener.wake());
@@ -214,7 +243,9 @@ Task<Result<bool>> Agent::serve(Self self, SessionPtr session) {
   // What still runs would die by itself; sooner is better.
   if (self->stop_->raised() || store.is_closed()) co_return true;
   ++self->counts_.fenced;
-  for (const RunId& run : self->executor_.runs()) self->executor_.stop(run);
+  self->log("the agent lost its lease; it stops its jobs, except those that outlive an outage");
+  for (const RunId& run : self->executor_.runs())
+    if (self->replaced_ || self->executor_.outlives_by(run) == milliseconds(0)) self->executor_.stop(run);
   co_return true;
 }
 
@@ -271,46 +302,59 @@ void Agent::forget_strays(const MirrorState& state) {
   }
 }
 
+void Agent::give_back_all() {
+  const auto all = held_;
+  for (const auto& [job, held] : all) {
+    if (held->stop == Stop::none) held->reason = "the agent is shutting down";
+    if (held->stop == Stop::none) held->stop = Stop::give_back;
+    held->changed.tell();
+  }
+  // Runs of an earlier process are not held until the cluster has been reached.
+  for (const RunId& run : executor_.runs()) executor_.stop(run);
+}
+
+bool Agent::holds_work_here() const {
+  return std::ranges::any_of(held_, [](const auto& entry) { return !entry.second->is_elsewhere; });
+}
+
 Task<Result<bool>> Agent::leave_in_order(Self self, Duration within, Call call) {
   self->leaving_ = true;
+  const Instant until = self->store().now() + within;
+  // Before the write, which may hang: the jobs' orderly end must not depend on the cluster.
+  if (within <= Duration::zero()) self->give_back_all();
   if (const SessionPtr session = self->session_) {
     PutOp put;
     put.key = session->guard.key;
     put.value = to_json(self->wanted());
     put.lease = session->lease->id();
-    auto putting = execute(self->store(), Write{std::move(put), {session->guard}}, call);
+    auto putting = execute(self->store(), Write{std::move(put), {session->guard}},
+                           Call{std::min(call.deadline, self->store().now() + write_patience), call.stop});
     (void)co_await std::move(putting);
   }
-  const Instant until = self->store().now() + within;
   bool given_back = false;
-  while (!self->held_.empty() && self->session_ && self->store().now() < call.deadline && !self->is_over() &&
+  while (self->holds_work_here() && self->session_ && self->store().now() < call.deadline && !self->is_over() &&
          !call.stop->raised()) {
     const bool is_time = self->store().now() >= until;
-    if (is_time && !given_back) {
-      given_back = true;
-      const auto all = self->held_;
-      for (const auto& [job, held] : all) {
-        if (held->stop == Stop::none) held->reason = "the agent is shutting down";
-        if (held->stop == Stop::none) held->stop = Stop::give_back;
-        held->changed.tell();
-      }
-    }
+    if (is_time && !std::exchange(given_back, true)) self->give_back_all();
     Wakener wakener(self->store(), is_time ? call.deadline : std::min(until, call.deadline));
     const Subscription on_move = self->moved_.add(wakener.wake());
     const Subscription on_stop = call.stop->on_raise(wakener.wake());
-    if (!self->held_.empty()) co_await wakener.woken();
+    if (self->holds_work_here()) co_await wakener.woken();
   }
-  const bool all_told = self->held_.empty();
+  if (!given_back) self->give_back_all();
+  const bool all_told = !self->holds_work_here() && self->executor_.runs().empty();
   const SessionPtr session = self->session_;
   if (session && self->announced_ != self->counts_.refused) {
     auto telling = tell_refused(self, session, call);
     (void)co_await std::move(telling);
   }
+  self->left_ = session;
   self->stop();
-  if (!session) co_return all_told;
+  // A run that was not reported may still be ending, and the lease keeps others from starting its job.
+  if (!session || !all_told) co_return all_told;
   auto revoking = execute(self->store(), Write{Write::LeaseRevoke{session->lease->id()}, {}}, call);
   Result<Reply> revoked = co_await std::move(revoking);
-  co_return all_told&& revoked.has_value();
+  co_return revoked.has_value();
 }
 
 /// Replaces the request by its response. The response is on the requester's lease, so it goes away if nobody reads it. The compare

@@ -4,7 +4,9 @@
 #include "conclave/recipes_core/place.hpp"
 #include "conclave/recipes_core/wakener.hpp"
 #include "conclave/scheduler/agent.hpp"
+#include "conclave/scheduler_core/lost_runs.hpp"
 #include "mutants.hpp"
+#include "reads.hpp"
 
 /// One assignment, from its acceptance to its report.
 namespace conclave::scheduler {
@@ -42,6 +44,18 @@ std::optional<Spec> spec_in(const Result<RangeResult>& range) {
   return spec ? std::optional(std::move(*spec)) : std::nullopt;
 }
 
+/// The output of the last run of `job`, as far as the store has it, as the value of an environment variable.
+Task<std::string> failed_output(Store& store, Keys keys, std::string job, Call call) {
+  auto reading = rows_under(store, keys.runs(job), std::move(call));
+  const Result<std::vector<KeyValue>> rows = co_await std::move(reading);
+  if (!rows) co_return "(cannot read the output: " + rows.error().message() + ")";
+  const auto last = std::ranges::max_element(*rows, {}, &KeyValue::create_revision);
+  const auto run = last == rows->end() ? std::nullopt : run_from_json(last->value);
+  std::string text = run ? LogTail().take(1, *run) : std::string();
+  std::erase(text, '\0');
+  co_return text;
+}
+
 }  // namespace
 
 Detached Agent::handle(Self self, SessionPtr session, HeldPtr held) {
@@ -51,7 +65,9 @@ Detached Agent::handle(Self self, SessionPtr session, HeldPtr held) {
     auto watching = watch_over(self, session, held);
     const bool ended = co_await std::move(watching);
     if (ended) {
-      self->count(self->verdict(*held).phase);
+      const RunRecord end = self->verdict(*held);
+      self->count(end.phase);
+      if (end.phase == Phase::lost && !end.never_started) self->log("the run of job " + held->run.job + " is lost: " + end.reason);
       auto telling = tell(self, session, held, self->verdict(*held));
       (void)co_await std::move(telling);
     }
@@ -74,6 +90,7 @@ void Agent::finish(const HeldPtr& held) {
 /// True when it runs, or has run, here.
 Task<bool> Agent::take_on(Self self, SessionPtr session, HeldPtr held) {
   if (self->executor_.state(held->run)) {
+    held->outlives = self->executor_.outlives_by(held->run) > milliseconds(0);
     auto adopting = adopt(self, held);
     const bool adopted = co_await std::move(adopting);
     co_return adopted;
@@ -90,18 +107,39 @@ Task<bool> Agent::take_on(Self self, SessionPtr session, HeldPtr held) {
   }
   if (acceptance->accepted != Accepted::yes) co_return false;
   ++self->counts_.accepted;
+  held->outlives = outlive_of(acceptance->spec) > milliseconds(0);
+  RunOrder order = self->order(*held, std::move(acceptance->spec));
+  // An --on-failure command has no credentials with which it could read the output itself.
+  if (const auto failed = order.spec.env.find("CONCLAVE_FAILED_JOB"); failed != order.spec.env.end()) {
+    auto reading = failed_output(self->store(), self->keys_, failed->second, Call{self->store().now() + work_write_patience, self->stop_});
+    std::string output = co_await std::move(reading);
+    order.env["CONCLAVE_FAILED_OUTPUT"] = std::move(output);
+  }
   auto waiting = await_renewal(self, session, held);
   const bool in_time = co_await std::move(waiting);
-  if (self->leaving_ || !in_time || held->stop != Stop::none || acceptance->spec.command.empty()) {
-    RunState end;
-    end.agent = self->options_.name;
-    end.phase = acceptance->spec.command.empty() ? Phase::failed : Phase::lost;
-    end.reason = acceptance->spec.command.empty() ? "the job spec is missing or invalid" : "the run was not started";
-    held->end = end;
-    co_return true;
-  }
-  if (!mutants::start_unaccepted) self->executor_.start(self->order(*held, std::move(acceptance->spec)));
+  held->end = self->refusal_to_start(*held, order.spec, in_time);
+  if (!held->end && !mutants::start_unaccepted) self->executor_.start(order);
   co_return true;
+}
+
+/// The end of an accepted run that must not start; nothing if it may.
+std::optional<RunState> Agent::refusal_to_start(const Held& held, const Spec& spec, bool in_time) const {
+  RunState end;
+  end.agent = options_.name;
+  end.phase = Phase::failed;
+  if (spec.command.empty()) {
+    end.reason = "the job spec is missing or invalid";
+  } else if (auto why = forbids_another_run(spec, held.seat.record)) {
+    end.reason = std::move(*why);  // an older leader has requeued it; a failure is what makes that leader mark it dead
+    log("not starting job " + held.run.job + " again: " + end.reason);
+  } else if (leaving_ || reboots_ || !in_time || held.stop != Stop::none) {
+    end.phase = Phase::lost;
+    end.reason = "the run was not started";
+    end.never_started = true;
+  } else {
+    return std::nullopt;
+  }
+  return end;
 }
 
 /// False if the lease is not renewed. While the store changes its leader, answers and renewals are late alike: what was accepted is
@@ -223,7 +261,9 @@ Task<bool> Agent::wait_for_orphan(Self self, SessionPtr session, HeldPtr held) {
     auto waiting = await_change(self, held, self->store().now() + work_pause_after_failure);
     (void)co_await std::move(waiting);
   }
-  if (self->is_over() || !held->there) co_return false;
+  auto outwaiting = outwait_orphan(self, session, held);
+  const bool has_ended = co_await std::move(outwaiting);
+  if (!has_ended) co_return false;
   auto adopting = adopt(self, held);
   const bool read = co_await std::move(adopting);
   if (!read) co_return false;
@@ -231,9 +271,35 @@ Task<bool> Agent::wait_for_orphan(Self self, SessionPtr session, HeldPtr held) {
   end.agent = self->options_.name;
   end.phase = held->stop == Stop::cancel ? Phase::cancelled : Phase::lost;
   end.reason = "the agent has no record of the run";
+  self->log("the run of job " + held->run.job + " is lost: " + end.reason);
   auto telling = tell(self, session, held, end);
   (void)co_await std::move(telling);
   co_return true;
+}
+
+/// Waits for as long as the run may outlive the lease of whoever started it. False if the session or the assignment ends first;
+/// the next session waits anew, because that machine may have registered in between.
+Task<bool> Agent::outwait_orphan(Self self, SessionPtr session, HeldPtr held) {
+  std::optional<Instant> until;
+  while (!self->is_over() && held->there && session->lease->is_alive()) {
+    if (!until) {
+      auto reading = row_at(self->store(), self->keys_.spec(spec_of(held->seat.job)),
+                            Call{self->store().now() + work_write_patience, self->stop_});
+      const Result<std::optional<KeyValue>> row = co_await std::move(reading);
+      const milliseconds wait = row && *row ? outlive_wait(spec_from_json((*row)->value).value_or(Spec())) : milliseconds(0);
+      if (row) until = self->store().now() + wait;
+      held->is_elsewhere = wait > milliseconds(0);
+      if (held->is_elsewhere) {
+        self->log("job " + held->run.job + " may still run on another machine of this name; waiting " + std::to_string(wait / seconds(1)) +
+                  " s for it. If it cannot, stop this agent and run `conclave-scheduler abandon " + self->options_.name + "`");
+        self->moved_.tell();
+      }
+    }
+    if (until && self->store().now() >= *until) co_return true;
+    auto waiting = await_change(self, held, self->store().now() + work_pause_after_failure);
+    (void)co_await std::move(waiting);
+  }
+  co_return false;
 }
 
 /// Until its end, which is true; or until somebody else may have it.
@@ -243,7 +309,9 @@ Task<bool> Agent::watch_over(Self self, SessionPtr session, HeldPtr held) {
   std::uint64_t told_bytes = 0;
   while (!held->end) {
     if (self->is_over()) co_return false;
+    session = self->session_for(*held, session);
     if (!held->there) {
+      self->log("job " + held->run.job + " is no longer assigned to this agent; stopping its run");
       self->executor_.forget(held->run);
       ++self->counts_.refused;
       co_return false;
@@ -299,21 +367,23 @@ RunRecord Agent::verdict(const Held& held) const {
 }
 
 /// Says what came of it, again until it is known to be said or refused. The guard is that of the session it was accepted in: what
-/// ended after the lease did is refused, and counted.
+/// ended after the lease did is refused, and counted. The result of a run that outlives the lease waits for the next session.
 Task<bool> Agent::tell(Self self, SessionPtr session, HeldPtr held, RunRecord run) {
   bool was_sent = false;
   while (!self->is_over()) {
     Call call{self->store().now() + work_write_patience, self->stop_};
+    session = self->session_for(*held, session);
     Write write = report(self->keys_, session->guard, held->seat, run, self->store().wall_millis());
     auto asking = execute(self->store(), std::move(write), call);
     Result<Reply> reply = co_await std::move(asking);
-    if (reply || reply.error().code == Errc::fenced) {
+    const bool is_fenced = !reply && reply.error().code == Errc::fenced;
+    if (is_fenced) session->lease->declare_lost();
+    if (reply || (is_fenced && (!held->outlives || self->replaced_))) {
       const bool counts = reply && txn_succeeded(*reply).value_or(false);
       // Refused after a try that was not answered: that try may have been the one that counted.
       if (counts || was_sent) ++self->counts_.reported;
       if (!counts && !was_sent) ++self->counts_.refused;
       if (reply) self->ended_[held->seat.job] = held->seat.created;
-      if (!reply) session->lease->declare_lost();
       self->executor_.forget(held->run);
       co_return counts;
     }

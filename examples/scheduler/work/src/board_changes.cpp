@@ -173,6 +173,46 @@ Task<Result<bool>> Board::erase(HubPtr hub, std::string key, Call call) {
   co_return erased == nullptr || erased->deleted > 0;
 }
 
+/// No assignment is made while the drain's key exists, so an empty list stays empty.
+Task<Result<std::vector<std::string>>> Board::jobs_to_drain(HubPtr hub, Keys keys, std::string agent, Call call) {
+  auto listing = rows_under(hub->store(), keys.assignments(agent), call);
+  Result<std::vector<KeyValue>> rows = co_await std::move(listing);
+  if (!rows) co_return fail(std::move(rows.error()));
+  auto reading = row_at(hub->store(), keys.drain(agent), call);
+  Result<std::optional<KeyValue>> drain = co_await std::move(reading);
+  if (!drain) co_return fail(std::move(drain.error()));
+  if (!*drain) co_return fail(Errc::key_not_found, "agent '" + agent + "' is no longer drained");
+  std::vector<std::string> jobs;
+  for (const KeyValue& row : *rows) jobs.push_back(row.key.substr(keys.assignments(agent).size()));
+  co_return jobs;
+}
+
+Task<Result<std::uint64_t>> Board::abandon(HubPtr hub, Keys keys, std::string agent, Call call) {
+  std::uint64_t done = 0;
+  for (int tries = 0; tries < tries_max; ++tries) {
+    auto fetching = look(hub, keys, call);
+    Result<Picture> picture = co_await std::move(fetching);
+    if (!picture) co_return fail(std::move(picture.error()));
+    if (picture->agents.contains(agent))
+      co_return fail(Errc::already_exists, "cannot abandon agent '" + agent + "': it is registered; drain it, or cancel its jobs");
+    bool has_conflict = false;
+    for (const auto& [job, assignment] : picture->assignments) {
+      if (assignment.agent != agent) continue;
+      std::optional<Write> write = write_of(Lose{job}, *picture, keys, Guard(), hub->store().wall_millis());
+      if (!write) continue;
+      write->guards.clear();  // a user is no leader; the write's own compares fence it
+      auto writing = execute(hub->store(), std::move(*write), call);
+      Result<Reply> reply = co_await std::move(writing);
+      if (!reply) co_return fail(std::move(reply.error()));
+      const bool is_lost = txn_succeeded(*reply).value_or(false);
+      done += is_lost ? 1 : 0;
+      has_conflict = has_conflict || !is_lost;
+    }
+    if (!has_conflict) co_return done;
+  }
+  co_return fail(Errc::overloaded, "the agent's jobs keep being changed concurrently; try again");
+}
+
 Task<Result<std::uint64_t>> Board::unfreeze(HubPtr hub, Keys keys, Call call) {
   auto fetching = look(hub, keys, call);
   Result<Picture> picture = co_await std::move(fetching);

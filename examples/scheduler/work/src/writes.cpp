@@ -131,11 +131,15 @@ struct Writing {
     const std::string& agent = seat->second.agent;
     RunRecord run;
     run.agent = agent;
-    run.phase = Phase::lost;
+    run.phase = seat->second.record.stop == Stop::cancel ? Phase::cancelled : Phase::lost;
     run.reason = "agent " + agent + " is gone";
+    run.never_started = before->record.phase == Phase::assigned;
     run.ended_ms = wall_ms;
     Txn txn;
     txn.when(Compare::missing(keys.agent(agent)));
+    // If the agent was back meanwhile, its runs have got more time.
+    if (const auto gone = picture.gone_created.find(agent); gone != picture.gone_created.end())
+      txn.when(Compare::create_revision_is(keys.gone(agent), gone->second));
     txn.when(Compare::mod_revision_is(keys.job(decision.job), before->changed));
     txn.when(Compare::create_revision_is(keys.assign(agent, decision.job), seat->second.created));
     txn.then(put_of(keys.job(decision.job), to_json(after_report(before->record, run, wall_ms))));
@@ -284,7 +288,7 @@ JobRecord after_report(const JobRecord& before, const RunRecord& run, std::int64
   after.reason = run.reason;
   after.changed_ms = wall_ms;
   if (run.phase == Phase::failed) ++after.failures;
-  if (run.phase == Phase::lost) ++after.losses;
+  if (run.phase == Phase::lost && !run.never_started) ++after.losses;
   return after;
 }
 

@@ -73,6 +73,7 @@ struct Picture {
   ByName<Assignment> assignments;  ///< by job
   ByName<DrainRecord> drains;
   ByName<GoneRecord> gone;
+  ByName<Revision> gone_created;  ///< an agent deletes that key when it registers, so this names one absence
   ByName<RefusedRecord> refused;
   ByName<ScheduleRow> schedules;
   ByName<HistoryRow> histories;  ///< read them with history_of()

@@ -111,6 +111,8 @@ class Planner {
   void watch_agents(const Picture& picture, Instant now);
   void freeze_or_not(const Picture& picture, Instant now);
   void give_up(const Picture& picture, Instant now);
+  void time_absences(const Picture& picture, Instant now);
+  [[nodiscard]] bool may_still_run(const Picture& picture, const std::string& job, const std::string& agent, Instant now);
   void settle(const Picture& picture);
   void drain(const Picture& picture, Instant now);
   void extend(const Picture& picture);
@@ -139,6 +141,12 @@ class Planner {
   ByName<bool> alive_;        ///< agents as of the last round; true: leaving
   ByName<Instant> vanished_;  ///< and not given up
   ByName<Instant> gone_seen_;
+  /// By agent: since when it is known not to have registered.
+  struct Absence {
+    Revision gone_created;
+    Instant since{};
+  };
+  ByName<Absence> absences_;
   ByName<Instant> drain_seen_;
   ByName<Seen> pending_seen_;
   std::map<const Spec*, Readiness> ready_;  ///< of this round

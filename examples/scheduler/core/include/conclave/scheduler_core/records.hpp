@@ -19,7 +19,7 @@ struct JobRecord {
   Phase phase = Phase::pending;
   std::uint64_t epoch = 0;  ///< of the last assignment; zero: never assigned
   std::uint64_t failures = 0;
-  std::uint64_t losses = 0;
+  std::uint64_t losses = 0;       ///< lost runs that may have started
   std::string agent;              ///< of the last assignment
   std::string reason;             ///< why it is where it is, for people
   std::uint64_t delay_ms = 0;     ///< pending: how long it is held back, counted by whoever leads from when it saw this
@@ -38,6 +38,7 @@ struct AgentRecord {
   bool leaving = false;  ///< it is about to end in good order
   std::int64_t since_ms = 0;
   bool answers = false;  ///< it can be asked for files of its runs (file_request.hpp)
+  bool reboots = false;  ///< it is drained for a reboot; `leaving` is set too, which older schedulers understand
   bool operator==(const AgentRecord&) const = default;
 };
 
@@ -63,6 +64,7 @@ struct RunRecord {
   std::string output;              ///< the end of it, as it was written: any bytes
   std::uint64_t output_bytes = 0;  ///< all of it
   std::string output_head{};       ///< its beginning, if `output` is not all of it
+  bool never_started = false;      ///< it was lost, and its command has surely not run
   bool operator==(const RunRecord&) const = default;
 };
 

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -40,6 +41,8 @@ struct Spec {
   std::string idempotency_key;          ///< of the submission, so that both go together
   std::uint64_t grace_ms = 10'000;      ///< between the request to end and the force; also after the timeout
   std::vector<std::string> on_failure;  ///< a command that is run once the job is dead, as a job of its own
+  /// How long a run goes on while its agent cannot reach the cluster. Read it with outlive_of(), which knows the default.
+  std::optional<std::uint64_t> outlive_ms;
   bool operator==(const Spec&) const = default;
 };
 

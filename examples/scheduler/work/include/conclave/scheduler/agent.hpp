@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -19,6 +20,8 @@ struct AgentOptions {
   std::map<std::string, std::string> env{};  ///< what each run finds beside its own variables
   milliseconds report_running_after{500};
   milliseconds progress_every{2000};
+  /// Receives a line for the log when the lease or a run is lost.
+  std::function<void(const std::string&)> log{};
 };
 
 /// Takes what is assigned to it, has it carried out, and reports.
@@ -27,6 +30,7 @@ struct AgentOptions {
 /// - **It fences itself.** What it runs is ended when no renewal came for two thirds of a TTL, before anybody can give it to
 /// another.
 /// - A report that comes too late is refused and counted; what it told of is done anew elsewhere.
+/// - A run that outlives the lease (lost_runs.hpp) goes on instead, and is reported under the next lease.
 /// - After a restart it goes on with what still runs. An assignment that was accepted and that it knows nothing of may still run
 ///   where it was before: it waits for a TTL before it says that it is lost.
 class Agent : public std::enable_shared_from_this<Agent> {
@@ -44,6 +48,8 @@ class Agent : public std::enable_shared_from_this<Agent> {
   static recipes::core::Task<Result<bool>> step_aside(Self self, milliseconds away, recipes::core::Call call) {
     return step_aside_in_order(std::move(self), away, std::move(call));
   }
+  /// While it is set, the agent starts no job and tells the schedulers so. Running jobs go on. May be called before start().
+  void drain_for_reboot(bool drains);
   /// Lets go of everything at once and tells nobody; what runs goes on until its time is over.
   void stop();
 
@@ -74,6 +80,8 @@ class Agent : public std::enable_shared_from_this<Agent> {
     Guard guard;
     Revision registered;
     Instant since;
+    std::string stored;  ///< the value of the agent's key, as far as it is known
+    bool is_publishing = false;
   };
   using SessionPtr = std::shared_ptr<Session>;
   /// An assignment that is being taken care of.
@@ -83,6 +91,8 @@ class Agent : public std::enable_shared_from_this<Agent> {
     Stop stop = Stop::none;
     std::string reason;
     bool there = true;  ///< the assignment
+    bool outlives = false;      ///< its run may outlive the session that accepted it
+    bool is_elsewhere = false;  ///< it may run on another machine of this name for a long time
     std::optional<RunState> end;
     recipes::core::Listeners<> changed;
   };
@@ -101,6 +111,7 @@ class Agent : public std::enable_shared_from_this<Agent> {
   static recipes::core::Task<Result<bool>> serve(Self self, SessionPtr session);
   static recipes::core::Task<Result<bool>> remember(Self self, recipes::core::Call call);
   static recipes::core::Detached announce(Self self);
+  static recipes::core::Detached publish(Self self, SessionPtr session);
   static recipes::core::Task<Result<bool>> tell_refused(Self self, SessionPtr session, recipes::core::Call call);
   static recipes::core::Detached handle(Self self, SessionPtr session, HeldPtr held);
   static recipes::core::Task<bool> take_on(Self self, SessionPtr session, HeldPtr held);
@@ -108,6 +119,7 @@ class Agent : public std::enable_shared_from_this<Agent> {
   static recipes::core::Task<Result<Acceptance>> accept_it(Self self, SessionPtr session, HeldPtr held);
   static recipes::core::Task<bool> await_renewal(Self self, SessionPtr session, HeldPtr held);
   static recipes::core::Task<bool> wait_for_orphan(Self self, SessionPtr session, HeldPtr held);
+  static recipes::core::Task<bool> outwait_orphan(Self self, SessionPtr session, HeldPtr held);
   static recipes::core::Task<bool> watch_over(Self self, SessionPtr session, HeldPtr held);
   static recipes::core::Task<bool> tell(Self self, SessionPtr session, HeldPtr held, RunRecord run);
   static recipes::core::Task<bool> tell_progress(Self self, SessionPtr session, HeldPtr held, RunRecord run);
@@ -118,6 +130,14 @@ class Agent : public std::enable_shared_from_this<Agent> {
   void keep_fence(const Session& session);
   void finish(const HeldPtr& held);
   void count(Phase phase);
+  void log(const std::string& line) const;
+  void give_back_all();
+  [[nodiscard]] bool holds_work_here() const;
+  [[nodiscard]] std::optional<RunState> refusal_to_start(const Held& held, const Spec& spec, bool in_time) const;
+  /// The session in which to write about `held`, which was accepted in `accepted_in`.
+  [[nodiscard]] SessionPtr session_for(const Held& held, const SessionPtr& accepted_in) const {
+    return held.outlives && session_ ? session_ : accepted_in;
+  }
   void heard(const WatchNotice& notice, const SessionPtr& session);
   [[nodiscard]] bool is_over() const { return stop_->raised() || store().is_closed(); }
   [[nodiscard]] AgentRecord wanted() const;
@@ -146,6 +166,7 @@ class Agent : public std::enable_shared_from_this<Agent> {
   std::uint64_t announced_ = 0;                  ///< refusals of this process that the store knows of
   bool announcing_ = false;
   bool leaving_ = false;
+  bool reboots_ = false;
   bool replaced_ = false;
 };
 

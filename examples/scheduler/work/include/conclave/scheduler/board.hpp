@@ -96,6 +96,15 @@ class Board {
   [[nodiscard]] Task<Result<bool>> undrain(std::string agent, Call call) const {
     return erase(hub_, keys_.drain(agent), std::move(call));
   }
+  /// The jobs that are still assigned to a drained agent. Errors: key_not_found if it is not drained.
+  [[nodiscard]] Task<Result<std::vector<std::string>>> jobs_to_drain(std::string agent, Call call) const {
+    return jobs_to_drain(hub_, keys_, std::move(agent), std::move(call));
+  }
+  /// Declares the runs of an unreachable agent lost at once, also those that may outlive its lease: the caller knows that its
+  /// machine is down. Returns their number. Errors: already_exists if the agent is registered.
+  [[nodiscard]] Task<Result<std::uint64_t>> abandon(std::string agent, Call call) const {
+    return abandon(hub_, keys_, std::move(agent), std::move(call));
+  }
   /// Gives up the agents that are gone and ends the freeze: what they had goes to others. How many agents.
   [[nodiscard]] Task<Result<std::uint64_t>> unfreeze(Call call) const { return unfreeze(hub_, keys_, std::move(call)); }
 
@@ -117,6 +126,8 @@ class Board {
   static Task<Result<bool>> remove_schedule(HubPtr hub, Keys keys, std::string name, Call call);
   static Task<Result<bool>> put(HubPtr hub, std::string key, std::string value, Call call);
   static Task<Result<bool>> erase(HubPtr hub, std::string key, Call call);
+  static Task<Result<std::vector<std::string>>> jobs_to_drain(HubPtr hub, Keys keys, std::string agent, Call call);
+  static Task<Result<std::uint64_t>> abandon(HubPtr hub, Keys keys, std::string agent, Call call);
   static Task<Result<std::uint64_t>> unfreeze(HubPtr hub, Keys keys, Call call);
 
   HubPtr hub_;

@@ -55,7 +55,10 @@ class Executor {
     (void)run, (void)file, (void)from, (void)most;
     return fail(Errc::key_not_found, "this agent does not store job files");
   }
-  /// Whatever happens to this process, nothing runs on this machine after `until` of Store::now() unless this is called again.
+  /// outlive_of() the run's spec; zero for an unknown run.
+  [[nodiscard]] virtual milliseconds outlives_by(const RunId& /*run*/) const { return milliseconds(0); }
+  /// Whatever happens to this process, no run goes on after `until` of Store::now(), plus its outlives_by(), unless this is called
+  /// again.
   virtual void live_until(Instant until) = 0;
 };
 

@@ -1,0 +1,71 @@
+#include "reboot_files.hpp"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <nlohmann/json.hpp>
+
+#include "conclave/base/assert.hpp"
+#include "conclave/program/atomic_file.hpp"
+#include "run_files.hpp"
+
+namespace conclave::scheduler {
+namespace {
+
+constexpr const char* reboot_request_name = "reboot-request";
+constexpr const char* reboot_status_name = "reboot-status";
+constexpr std::size_t reboot_request_bytes_max = 64;
+constexpr std::size_t reboot_status_bytes_max = std::size_t{1} << 20U;
+
+std::string read_without_link(const std::filesystem::path& path, std::size_t bytes_max) {
+  const int file = ::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+  if (file < 0) return {};
+  std::string text(bytes_max, '\0');
+  const ssize_t count = ::read(file, text.data(), text.size());
+  ::close(file);
+  text.resize(count < 0 ? 0 : static_cast<std::size_t>(count));
+  return text;
+}
+
+}  // namespace
+
+Result<void> write_reboot_request(const std::filesystem::path& state, const std::string& id) {
+  CONCLAVE_ASSERT(!id.empty());
+  CONCLAVE_ASSERT(id.size() <= reboot_request_bytes_max);
+  // A unique temporary name is created exclusively, so it cannot be a link that somebody has prepared.
+  auto file = program::AtomicFile::create(state / reboot_request_name, {.suffix = ""});
+  if (!file) return fail(file.error());
+  if (::fchmod(file->descriptor(), 0644) != 0) return fail(Errc::io_error, state.string() + ": " + std::strerror(errno));
+  if (auto appended = file->append(id); !appended) return appended;
+  return file->commit();
+}
+
+Result<void> remove_reboot_request(const std::filesystem::path& state) {
+  const std::filesystem::path path = state / reboot_request_name;
+  if (::unlink(path.c_str()) != 0 && errno != ENOENT) return fail(Errc::io_error, path.string() + ": " + std::strerror(errno));
+  return {};
+}
+
+std::string read_reboot_request(const std::filesystem::path& state) {
+  return read_without_link(state / reboot_request_name, reboot_request_bytes_max);
+}
+
+Result<void> write_reboot_status(const std::filesystem::path& state, const RebootStatus& status) {
+  const nlohmann::json json{{"request", status.request}, {"registered", status.registered}, {"jobs", status.jobs}};
+  return write_whole(state / reboot_status_name, json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+}
+
+std::optional<RebootStatus> read_reboot_status(const std::filesystem::path& state) {
+  try {
+    const auto json = nlohmann::json::parse(read_without_link(state / reboot_status_name, reboot_status_bytes_max));
+    return RebootStatus{json.at("request").get<std::string>(), json.at("registered").get<bool>(),
+                        json.at("jobs").get<std::vector<std::string>>()};
+  } catch (const nlohmann::json::exception&) {
+    return std::nullopt;
+  }
+}
+
+}  // namespace conclave::scheduler

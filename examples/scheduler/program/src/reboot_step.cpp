@@ -1,0 +1,109 @@
+#include "reboot_step.hpp"
+
+#include <absl/strings/str_join.h>
+#include <fcntl.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <chrono>
+#include <cstdio>
+#include <cstdlib>
+#include <cstring>
+#include <thread>
+
+#include "conclave/command_line/text.hpp"
+#include "reboot_files.hpp"
+#include "run_files.hpp"
+#include "session.hpp"
+
+namespace conclave::scheduler {
+namespace {
+
+constexpr milliseconds step_poll_interval(100);
+constexpr std::size_t step_jobs_listed_max = 10;
+
+void print_step_line(const std::string& line) {
+  std::printf("%s\n", terminal::clean(line).c_str());
+  std::fflush(stdout);  // the step may be killed at any time
+}
+
+int fail_step(const std::string& why) {
+  print_step_line(why);
+  return exit_error;
+}
+
+/// An agent holds the lock of its state directory.
+Result<bool> is_agent_running(const std::filesystem::path& state) {
+  const int lock = ::open((state / "lock").c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+  if (lock < 0 && errno == ENOENT) return false;
+  if (lock < 0) return fail(Errc::io_error, (state / "lock").string() + ": " + std::strerror(errno));
+  const bool is_held = ::flock(lock, LOCK_SH | LOCK_NB) != 0;
+  ::close(lock);
+  return is_held;
+}
+
+/// Why the machine may not go down yet; empty if it may.
+std::string drain_obstacle(const std::filesystem::path& state, const std::string& request, bool agent_runs) {
+  std::vector<std::string> jobs;
+  if (agent_runs) {
+    auto status = read_reboot_status(state);
+    if (!status || status->request != request) return "waiting for the scheduler's agent to confirm the drain";
+    jobs = std::move(status->jobs);
+  } else {
+    // Jobs go on while their agent restarts. The next agent process finds the request before it starts any.
+    for (const RunId& run : live_runs(state)) jobs.push_back(run.job);
+  }
+  if (jobs.empty()) return {};
+  const std::size_t unlisted = jobs.size() - std::min(jobs.size(), step_jobs_listed_max);
+  jobs.resize(jobs.size() - unlisted);
+  return "waiting for jobs to end: " + absl::StrJoin(jobs, ", ") +
+         (unlisted == 0 ? "" : " and " + std::to_string(unlisted) + " more");
+}
+
+int drain_step(const std::filesystem::path& state) {
+  const std::string request =
+      std::to_string(getpid()) + "-" + std::to_string(std::chrono::system_clock::now().time_since_epoch().count());
+  if (const auto written = write_reboot_request(state, request); !written)
+    return fail_step("cannot drain the scheduler's agent: " + written.error().context);
+  std::string printed;
+  while (true) {
+    const Result<bool> agent_runs = is_agent_running(state);
+    if (!agent_runs) return fail_step("cannot drain the scheduler's agent: " + agent_runs.error().context);
+    const std::string current = read_reboot_request(state);  // a second drain replaces the request
+    if (current.empty()) return fail_step("the drain of the scheduler's agent was undone");
+    const std::string obstacle = drain_obstacle(state, current, *agent_runs);
+    if (obstacle.empty()) return exit_ok;
+    if (obstacle != std::exchange(printed, obstacle)) print_step_line(obstacle);
+    std::this_thread::sleep_for(step_poll_interval);
+  }
+}
+
+int undrain_step(const std::filesystem::path& state) {
+  const Result<void> removed = remove_reboot_request(state);
+  return removed ? exit_ok : fail_step("cannot undrain the scheduler's agent: " + removed.error().context);
+}
+
+int health_step(const std::filesystem::path& state) {
+  const Result<bool> agent_runs = is_agent_running(state);
+  if (!agent_runs) return fail_step("cannot check the scheduler's agent: " + agent_runs.error().context);
+  if (!*agent_runs) return exit_ok;
+  const auto status = read_reboot_status(state);
+  if (!status || !status->registered) return fail_step("the scheduler's agent is not registered with the cluster");
+  return status->request.empty() ? exit_ok : fail_step("the scheduler's agent is still drained for the reboot");
+}
+
+}  // namespace
+
+int run_reboot_step(const std::string& action) {
+  const char* const chosen = std::getenv(state_variable);
+  const std::filesystem::path state = chosen != nullptr && *chosen != '\0' ? chosen : state_default;
+  std::error_code failed;
+  if (!std::filesystem::exists(state, failed) && !failed) return exit_ok;  // no agent has ever run here
+  if (action == "drain") return drain_step(state);
+  if (action == "undrain") return undrain_step(state);
+  if (action == "health") return health_step(state);
+  return exit_ok;
+}
+
+}  // namespace conclave::scheduler

@@ -1,0 +1,230 @@
+"""Jobs during drains, reboots, stops and outages of the cluster, with real processes.
+
+    interruptions.py BIN_DIRECTORY
+"""
+import json
+import os
+import pathlib
+import signal
+import socket
+import subprocess
+import sys
+
+from harness import TIMEOUT, Cluster, Group, wait_for
+
+STEP = pathlib.Path(__file__).resolve().parents[4] / "examples/scheduler/deploy/40-scheduler"
+# Records its starts and a SIGTERM, and ends when it is told to, or when the test's directory is gone.
+JOB = """trap 'echo TERM >>$F.log; exit 1' TERM; echo $CONCLAVE_AGENT >>$F.log
+for i in $(seq 3000); do [ -e $F.go ] || [ ! -e $F.log ] && break; sleep 0.1; done; echo end >>$F.log"""
+
+
+class Site(Group):
+    """One member, a scheduler and agent a."""
+
+    def __init__(self, programs, ttl=30):
+        super().__init__()
+        self.programs = programs
+        self.ttl = str(ttl)
+        self.cluster = Cluster(programs, 1)
+        self.words = [self.cluster.program("conclave-scheduler"), "--endpoints", self.cluster.endpoints(), "--timeout", str(TIMEOUT)]
+
+    def await_ready(self):
+        self.cluster.start()
+        self.cluster.await_ready()
+        self.spawn("scheduler", [*self.words, "scheduler", "--ttl", self.ttl, "--agent-ttl", self.ttl, "--grace", "200ms"])
+        self.add_agent("a")
+
+    def close(self, failed=False):
+        try:
+            for log in self.path("").glob("*.log"):
+                log.with_suffix(".go").touch()
+            super().close(failed)
+        finally:
+            self.cluster.close(failed)
+
+    def path(self, name):
+        return pathlib.Path(self.directory) / "files" / name
+
+    def add_agent(self, name):
+        self.spawn(name, [*self.words, "agent", "--agent", name, "--state", self.path(name), "--slots", "8", "--ttl", self.ttl])
+        self.await_agent(name, "ready")
+
+    def verb(self, *words, code=0):
+        ran = subprocess.run([*self.words, *words], capture_output=True, text=True, timeout=2 * TIMEOUT, check=False)
+        assert ran.returncode == code, (words, ran.returncode, ran.stdout, ran.stderr)
+        return ran.stdout
+
+    def submit(self, name, *flags):
+        self.verb("submit", "--id", name, "--env", f"F={self.path(name)}", *flags, "--", "sh", "-c", JOB)
+
+    def run_job(self, name, *flags):
+        self.submit(name, *flags)
+        wait_for(f"{name} starts", lambda: self.events(name))
+
+    def events(self, name):
+        log = self.path(name + ".log")
+        return log.read_text().split() if log.exists() else []
+
+    def finish(self, name):
+        self.path(name + ".go").touch()
+
+    def jobs(self):
+        return {job["job"]: job for job in json.loads(self.verb("--json", "list"))["jobs"]}
+
+    def await_phase(self, name, phase):
+        wait_for(f"{name} is {phase}", lambda: self.jobs().get(name, {}).get("phase") == phase, details=self.jobs)
+        return self.jobs()[name]
+
+    def await_agent(self, name, state):
+        def states():
+            return {agent["agent"]: agent["state"] for agent in json.loads(self.verb("--json", "agents"))["agents"]}
+        wait_for(f"{name} is {state}", lambda: states().get(name) == state, details=states)
+
+    def step_command(self, action, agent="a"):
+        return ["env", f"PATH={self.programs}:{os.environ['PATH']}", f"CONCLAVE_SCHEDULER_STATE={self.path(agent)}", str(STEP), action]
+
+    def step(self, action, agent="a"):
+        return subprocess.run(self.step_command(action, agent), capture_output=True, text=True, timeout=TIMEOUT, check=False).returncode
+
+
+def the_reboot_step_waits_for_jobs_and_outlasts_the_reboot(site):
+    assert [site.step(action, "unused") for action in ("gate", "drain", "undrain", "health", "other")] == [0] * 5
+    site.run_job("long")
+    drain = site.spawn("step", site.step_command("drain"))
+    wait_for("the step names the job", lambda: "waiting for jobs to end: long" in drain.output() + drain.log())
+    site.await_agent("a", "draining")
+    site.submit("next", "--attempts", "1")
+    assert site["a"].stop(signal.SIGTERM) == 0 and drain.runs(), "a job that goes on without its agent counts too"
+    site.start("a")
+    site.finish("long")
+    assert drain.process.wait(TIMEOUT) == 0
+    site.await_phase("long", "succeeded")
+    assert site["a"].stop(signal.SIGINT) == 0
+    assert site.step("health") == 0, "a stopped agent is not in use"
+    site.start("a")
+    site.await_agent("a", "draining")
+    assert site.step("health") == 1 and site.events("next") == []
+    site.verb("drain", "a", "--reason", "new disk")
+    assert site.step("undrain") == 0 and site.step("undrain") == 0
+    wait_for("the agent is healthy", lambda: site.step("health") == 0)
+    site.verb("undrain", "a")  # exits with 3 if the step has ended the operator's drain
+    site.finish("next")
+    site.await_phase("next", "succeeded")
+    assert site.events("long") == site.events("next") == ["a", "end"]
+
+
+def a_stop_ends_and_reports_the_jobs(site):
+    site.run_job("again")
+    site.run_job("once", "--attempts", "1")
+    assert site["a"].stop(signal.SIGINT) == 0
+    assert site.events("again") == site.events("once") == ["a", "TERM"]
+    assert site.await_phase("once", "dead")["reason"] == "outcome unknown: the agent is shutting down"
+    site.await_phase("again", "pending")
+    site.finish("again")
+    site.start("a")
+    site.await_phase("again", "succeeded")
+
+
+def a_drain_waits_and_starts_no_job_twice(site):
+    site.run_job("ends")
+    drain = site.spawn("drain", [*site.words, "drain", "a", "--wait"])
+    wait_for("the drain names the job", lambda: "waiting for ends" in drain.log())
+    site.finish("ends")
+    assert drain.process.wait(TIMEOUT) == 0 and site.jobs()["ends"]["phase"] == "succeeded"
+    site.verb("undrain", "a")
+    site.run_job("pay", "--attempts", "1", "--on-failure", 'echo "$CONCLAVE_FAILED_REASON"')
+    site.add_agent("b")
+    site.verb("drain", "a", "--within", "0", "--wait")
+    site.await_phase("pay-failed-1", "succeeded")
+    assert site.verb("logs", "pay-failed-1") == "outcome unknown: the agent is drained\n"
+    assert site.events("pay") == ["a", "TERM"] and "the run of job pay is lost" in site["a"].log()
+
+
+def on_failure_gets_the_output_without_credentials(site):
+    site.verb("submit", "--id", "loud", "--attempts", "1", "--on-failure", 'printf "got %s" "$CONCLAVE_FAILED_OUTPUT"',
+              "--", "sh", "-c", r"printf 'disk\0 full'; exit 1")
+    site.await_phase("loud-failed-1", "succeeded")
+    assert site.verb("logs", "loud-failed-1") == "got disk full"
+
+
+def a_service_is_ready_without_the_cluster_but_not_with_wrong_settings(site):
+    nobody = site.cluster.endpoints()
+    site.cluster.stop()
+    for verb in (["scheduler"], ["agent", "--state", site.path("unit")], ["api", "--listen", "127.0.0.1:0"]):
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+            name = f"conclave-test-{os.getpid()}-{verb[0]}"
+            systemd.bind("\0" + name)
+            command = ["env", "NOTIFY_SOCKET=@" + name, site.words[0], "--endpoints", nobody, *verb]
+            for wrong in (["--cacert", site.path("missing")], ["--user", "ann", "--password-file", site.path("missing")], ["--typo"]):
+                assert subprocess.run([*command, *wrong], capture_output=True, timeout=TIMEOUT, check=False).returncode in (1, 2), (verb, wrong)
+            systemd.setblocking(False)
+            try:
+                raise AssertionError(systemd.recv(100))
+            except BlockingIOError:
+                systemd.settimeout(TIMEOUT)
+            service = site.spawn("unit-" + verb[0], command)
+            assert systemd.recv(100) == b"READY=1"
+            service.stop(signal.SIGKILL)
+
+
+def jobs_outlive_an_outage_and_a_restart_of_their_agent(site):
+    site.run_job("once", "--attempts", "1")
+    site.run_job("asked", "--outlive", "5m")
+    site.run_job("plain")
+    site.cluster.kill(0)
+    wait_for("the agent loses its lease", lambda: "lost its lease" in site["a"].log())
+    site.finish("once")
+    wait_for("the job ends during the outage", lambda: site.events("once") == ["a", "end"])
+    site.kill("a")
+    site.cluster.start()
+    site.add_agent("b")
+    wait_for("the plain job moves", lambda: "b" in site.events("plain"))
+    assert "the run may go on there" in site.verb("show", "--text", "asked")
+    site.start("a")
+    assert site.await_phase("once", "succeeded")["epoch"] == 1
+    site.verb("abandon", "a", code=3)
+    site.finish("asked")
+    assert site.await_phase("asked", "succeeded")["epoch"] == 1 and site.events("asked") == ["a", "end"]
+
+
+def a_result_is_reported_under_the_next_lease(site):
+    site.run_job("once", "--attempts", "1")
+    site["a"].pause()
+    site.await_agent("a", "lost")
+    site.finish("once")
+    wait_for("the job ends", lambda: site.events("once") == ["a", "end"])
+    site["a"].resume()
+    assert site.await_phase("once", "succeeded")["epoch"] == 1
+
+
+def a_job_on_a_lost_machine_is_dead_after_its_limit_or_on_request(site):
+    site.run_job("short", "--attempts", "1", "--outlive", "1s")
+    site.run_job("long", "--attempts", "1")
+    site.kill("a")
+    assert site.await_phase("short", "dead")["reason"] == "outcome unknown: agent a is gone"
+    assert site.jobs()["long"]["phase"] in ("accepted", "running")
+    assert site.verb("abandon", "a") == "1 runs declared lost\n"
+    assert site.await_phase("long", "dead")["reason"] == "outcome unknown: agent a is gone"
+    site.start("a")
+    wait_for("the returning agent stops the run", lambda: site.events("long") == ["a", "TERM"])
+    assert site.events("short") == ["a"]
+
+
+def play(programs, ttl, *parts):
+    with Site(programs, ttl) as site:
+        for part in parts:
+            part(site)
+            print(part.__name__, flush=True)
+
+
+def main(programs):
+    stories = [(30, the_reboot_step_waits_for_jobs_and_outlasts_the_reboot, a_stop_ends_and_reports_the_jobs, a_drain_waits_and_starts_no_job_twice,
+                on_failure_gets_the_output_without_credentials, a_service_is_ready_without_the_cluster_but_not_with_wrong_settings),
+               (4, jobs_outlive_an_outage_and_a_restart_of_their_agent),
+               (4, a_result_is_reported_under_the_next_lease, a_job_on_a_lost_machine_is_dead_after_its_limit_or_on_request)]
+    for story in stories:
+        play(os.path.abspath(programs), *story)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])
