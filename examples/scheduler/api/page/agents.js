@@ -36,6 +36,7 @@ function updateRow(row, agent) {
     is_there && agent.used.memory_mib ? `${agent.used.memory_mib} of ${agent.capacity.memory_mib} MiB` : "",
     agent.gone ? `disconnected ${ago(agent.gone.since_ms)}` : "",
     agent.drain?.reason ?? "",
+    agent.reboots ? "its machine is about to reboot" : "",
     agent.refused ? `${agent.refused} late ${agent.refused === 1 ? "report" : "reports"} rejected` : "",
     ...labels,
   ];

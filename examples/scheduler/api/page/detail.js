@@ -3,7 +3,7 @@
 import { byId, el, onPress, say, shellText, showRows, since, span, visible } from "./dom.js";
 import { act, call } from "./calls.js";
 import { state } from "./state.js";
-import { canRetry, isCutOff, isFinal, specOf } from "./jobs.js";
+import { canRetry, isCutOff, isFinal, specOf, whyCutOff } from "./jobs.js";
 import { whyWaiting } from "./queue.js";
 import { Terminal } from "./terminal.js";
 
@@ -15,11 +15,11 @@ const time = (ms) => (ms ? new Date(ms).toLocaleString() : "");
 function facts(job, spec) {
   const pairs = (map) => Object.entries(map ?? {}).map(([name, value]) => `${name}=${value}`).join(", ");
   const limits = [spec?.timeout_ms ? `${span(spec.timeout_ms)} per attempt` : "", spec?.grace_ms ? `${span(spec.grace_ms)} grace period` : ""];
-  const why = isCutOff(job) ? `${job.agent} is unreachable, so its run has ended` : job.phase === "pending" ? whyWaiting(job) || job.reason : job.reason;
+  const why = isCutOff(job) ? whyCutOff(job) : job.phase === "pending" ? whyWaiting(job) || job.reason : job.reason;
   const ran = job.started_ms ? (isFinal(job) ? span(job.changed_ms - job.started_ms) : since(job.started_ms)) : "";
   const list = [["Phase", isCutOff(job) ? "cut off" : job.phase], ["Reason", why], ["Run time", job.phase === "pending" ? "" : ran], ["Agent", job.agent], ["Attempt", job.epoch || ""],
     ["Failed", job.failures ? `${job.failures} of ${spec?.attempts_max ?? "?"} times` : ""], ["Lost", job.losses ? `${job.losses} times` : ""],
-    ["Command", shellText(spec?.command ?? [])], ["Directory", spec?.directory ?? ""], ["Environment", pairs(spec?.env)], ["Priority", job.priority], ["Depends on", (spec?.after ?? []).join(", ")],
+    ["Command", shellText(spec?.command ?? [])], ["Directory", spec?.directory ?? ""], ["Environment", Object.keys(spec?.env ?? {}).join(", ")], ["Priority", job.priority], ["Depends on", (spec?.after ?? []).join(", ")],
     ["Resources", spec ? Object.entries(spec.resources).filter(([, n]) => n).map(([what, n]) => `${what} ${n}`).join(", ") : ""],
     ["Labels", pairs(spec?.labels)], ["Time limits", limits.filter(Boolean).join(", ")],
     ["Retry backoff", spec ? `${span(spec.backoff_ms)}, doubled up to ${span(spec.backoff_max_ms)}` : ""],

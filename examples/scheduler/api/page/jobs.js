@@ -64,8 +64,13 @@ export function timesOf(job) {
   return ended(job.started_ms, job.changed_ms);
 }
 
+/** Only the jobs of the event stream say whether they outlive an outage. */
+export function whyCutOff({ job, agent }) {
+  return `${agent} is unreachable, ${state.jobs.get(job)?.outlives ? "but its run may go on there" : "so its run has ended"}`;
+}
+
 function whyOf(job) {
-  if (isCutOff(job)) return `${job.agent} is unreachable, so its run has ended`;
+  if (isCutOff(job)) return whyCutOff(job);
   const times = [job.failures ? `failed ${job.failures}×` : "", job.losses ? `lost ${job.losses}×` : ""].filter(Boolean).join(", ");
   const waits = job.phase === "pending" ? whyWaiting(job) : "";
   return [waits, job.phase === "succeeded" || job.reason === job.phase ? "" : job.reason, times].filter(Boolean).join(" · ");

@@ -117,6 +117,7 @@ function updateRow(row, one) {
   showMarks(at(".marks"), one.history, one.time_zone);
   say(at(".problem"), visible(status.kind === "trouble" ? one.why ?? one.overrun ?? status.last.reason : ""));
   say(at(".outlook"), visible(outlookOf(one)));
+  at(".run").hidden = one.paused === true;
   at(".pause").hidden = one.paused === true;
   at(".resume").hidden = !one.paused;
   if (at("details").open) showDetails(at("details"), one);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "conclave/scheduler_core/lost_runs.hpp"
 #include "conclave/scheduler_core/schedule_runs.hpp"
 
 namespace conclave::scheduler::api {
@@ -15,6 +16,13 @@ constexpr std::size_t command_bytes_max = 200;  // of what lists show
 std::string text_of(const Json& json) { return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n"; }
 
 Json parsed(const std::string& text) { return Json::parse(text, nullptr, false); }
+
+/// The values may be secrets. They become null, not a placeholder, so that a copy of the spec is refused when it is submitted.
+Json without_env_values(Json spec) {
+  if (const auto env = spec.find("env"); env != spec.end())
+    for (Json& value : *env) value = nullptr;
+  return spec;
+}
 
 std::string short_command(const Spec& spec) {
   std::vector<std::string> words;
@@ -39,6 +47,7 @@ Json job_object(const std::string& name, const Job& job, const Spec* spec) {
   if (spec == nullptr) return json;
   json["priority"] = spec->priority;
   json["command"] = short_command(*spec);
+  if (may_outlive(*spec, job.record)) json["outlives"] = true;
   if (!spec->after.empty()) json["after"] = spec->after;
   if (const auto schedule = schedule_of(*spec); !schedule.empty()) json["schedule"] = schedule;
   if (const auto schedule = schedule_of_hook(*spec); !schedule.empty()) json["on_failure_of"] = schedule;
@@ -88,6 +97,7 @@ Json leader_object(const Picture& picture) {
 
 Json schedule_object(const ScheduleSummary& summary) {
   Json json = parsed(to_json(summary));
+  if (const auto job = json.find("job"); job != json.end()) *job = without_env_values(std::move(*job));
   json["command"] = short_command(summary.record.job);
   return json;
 }
@@ -185,7 +195,7 @@ std::string shown_json(const Spec& spec, const ByName<Job>& jobs, const Runs& ru
       for (const auto& [epoch, run] : of_job->second) one["runs"][std::to_string(epoch)] = parsed(to_json(run));
     all[name] = std::move(one);
   }
-  return text_of({{"spec", parsed(to_json(spec))}, {"jobs", std::move(all)}});
+  return text_of({{"spec", without_env_values(parsed(to_json(spec)))}, {"jobs", std::move(all)}});
 }
 
 std::string submitted_json(const std::vector<std::string>& specs, bool is_new) {

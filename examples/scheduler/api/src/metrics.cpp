@@ -1,6 +1,7 @@
 #include <chrono>
 
 #include "conclave/scheduler_http/schedule_metrics.hpp"
+#include "logins.hpp"
 #include "parts.hpp"
 
 namespace conclave::scheduler::api {
@@ -84,14 +85,14 @@ void Service::Parts::metrics(const AskPtr& ask) {
     show_agents(page, watcher->live().picture());
     if (*age < ready_age_max) add_schedule_metrics(page, options.name, watcher->live().picture(), options.zones, now_ms());
   }
-  page.gauge("conclave_scheduler_api_streams", "Open event streams", number(streams->size()));
+  page.gauge("conclave_scheduler_api_streams", "Open event streams", number(streams->size() + logins->stream_count()));
   page.gauge("conclave_scheduler_api_feed_bytes", "Size of the event history for clients that reconnect",
              number(watcher->live().feed().bytes()));
   page.counter("conclave_scheduler_api_pictures_total", "Full snapshots sent to event streams", number(streams->pictures()));
-  for (const auto& [route_and_status, count] : replies)
+  for (const auto& [route_and_status, count] : statistics->replies)
     page.counter("conclave_scheduler_api_requests_total", "Requests by route and status", number(count),
                  {{"route", route_and_status.first}, {"status", std::to_string(route_and_status.second)}});
-  for (const auto& [route, histogram] : latencies)
+  for (const auto& [route, histogram] : statistics->latencies)
     page.histogram("conclave_scheduler_api_request_seconds", "Request latency; for streams, the time to the first byte", histogram,
                    {{"route", route}});
   if (server != nullptr) page.server("conclave_scheduler_api", server->counters());

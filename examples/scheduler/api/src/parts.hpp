@@ -34,13 +34,24 @@ using AskPtr = std::shared_ptr<Ask>;
 /// Who may send a request: anybody, whoever calls this by a name of its own, or whoever is no foreign page.
 enum class Door : std::uint8_t { open, named, guarded };
 
+/// Of the requests of all users.
+struct RequestStatistics {
+  std::map<std::pair<std::string, int>, std::uint64_t> replies;
+  std::map<std::string, http::LatencyHistogram> latencies;
+};
+
+/// The service as one user: the API's own, or a caller who has logged in.
 struct Service::Parts : std::enable_shared_from_this<Service::Parts> {
+  class Logins;
   using Act = std::function<void(Parts&, const AskPtr&)>;
   using WithBody = void (Parts::*)(const AskPtr&, const std::string&);
 
   Parts(asio::io_context& context, Client& with, Keys of, ServiceOptions chosen)
       : io(context), client(with), base(with), keys(std::move(of)), options(std::move(chosen)) {}
   void start();
+  /// `client` is not used afterwards.
+  void stop();
+  void end_streams();
   void add_routes(http::Router& router);
   void route(http::Router& router, const std::string& method, const std::string& pattern, Door door, Act act);
 
@@ -88,11 +99,12 @@ struct Service::Parts : std::enable_shared_from_this<Service::Parts> {
     recipes::run<T>(base.loop, recipes::Wait{options.store_timeout, {}}, std::move(make),
                     [self = shared_from_this(), ask, then](Result<T> result) {
                       asio::post(self->io, [self, ask, then, result = std::move(result)]() mutable {
-                        if (!result) return self->refuse(ask, trouble_of(result.error()));
+                        if (!result) return self->refuse(ask, self->trouble_for(result.error()));
                         then(*self, std::move(*result));
                       });
                     });
   }
+  [[nodiscard]] Trouble trouble_for(const Error& error) const { return is_callers ? trouble_of_caller(error) : trouble_of(error); }
   [[nodiscard]] Board board() const { return {base.hub, keys}; }
   [[nodiscard]] std::int64_t now_ms() const { return base.hub->store().wall_millis(); }
 
@@ -109,8 +121,10 @@ struct Service::Parts : std::enable_shared_from_this<Service::Parts> {
   std::shared_ptr<Watcher> watcher;
   std::shared_ptr<Streams> streams;
   std::set<std::shared_ptr<LogFollower>> followers;
-  std::map<std::pair<std::string, int>, std::uint64_t> replies;
-  std::map<std::string, http::LatencyHistogram> latencies;
+  std::shared_ptr<RequestStatistics> statistics = std::make_shared<RequestStatistics>();
+  std::shared_ptr<Logins> logins;  ///< null if `is_callers`
+  bool is_callers = false;
+  bool is_stopped = false;
 };
 
 }  // namespace conclave::scheduler::api

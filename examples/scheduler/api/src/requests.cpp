@@ -108,6 +108,12 @@ std::optional<std::uint64_t> number_in(std::string_view text) {
   return number;
 }
 
+Trouble trouble_of_caller(const Error& error) {
+  if (error.code == Errc::unauthenticated) return {401, "unauthenticated", {}, error.message(), false};
+  if (error.code == Errc::permission_denied) return {403, "permission_denied", {}, error.message(), false};
+  return trouble_of(error);
+}
+
 std::optional<Trouble> check_content_type(const http::RequestHead& head, std::string_view body) {
   if (body.empty()) return std::nullopt;
   std::string_view type = head.fields.get("Content-Type");

@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include "logins.hpp"
 #include "parts.hpp"
 
 namespace conclave::scheduler::api {
@@ -22,6 +23,8 @@ http::Fields with_rules(http::Fields fields) {
 Service::Service(asio::io_context& io, Client& client, Keys keys, ServiceOptions options)
     : parts_(std::make_shared<Parts>(io, client, std::move(keys), std::move(options))) {
   parts_->start();
+  parts_->logins = std::make_shared<Parts::Logins>(*parts_);
+  parts_->logins->start();
 }
 
 Service::~Service() = default;
@@ -30,11 +33,22 @@ void Service::add_routes(http::Router& router) { parts_->add_routes(router); }
 void Service::show_server(const http::Server& server) { parts_->server = &server; }
 
 void Service::stop() {
-  parts_->streams->stop();
-  const auto all = std::exchange(parts_->followers, {});
+  parts_->stop();
+  parts_->logins->stop();
+}
+
+void Service::Parts::stop() {
+  is_stopped = true;
+  end_streams();
+  streams->stop();
+  watcher->stop();
+  server = nullptr;
+}
+
+void Service::Parts::end_streams() {
+  streams->end_all();
+  const auto all = std::exchange(followers, {});
   for (const auto& follower : all) follower->stop();
-  parts_->watcher->stop();
-  parts_->server = nullptr;
 }
 
 void Service::Parts::start() {
@@ -85,14 +99,16 @@ void Service::Parts::add_routes(http::Router& router) {
 }
 
 void Service::Parts::route(http::Router& router, const std::string& method, const std::string& pattern, Door door, Act act) {
+  const bool needs_user = door == Door::guarded || pattern == "/";  // a browser asks for the login when it loads the page
   router.add(method, pattern,
-             [self = shared_from_this(), name = method + " " + pattern, door, act](const http::ExchangePtr& exchange) {
+             [self = shared_from_this(), name = method + " " + pattern, door, needs_user, act](const http::ExchangePtr& exchange) {
                const auto ask = std::make_shared<Ask>(Ask{exchange, name, steady_now()});
                std::optional<Trouble> stranger;
                if (door == Door::named) stranger = refuse_host(ask->head(), self->options.doors);
                if (door == Door::guarded) stranger = refuse_stranger(ask->head(), self->options.doors);
                if (stranger) return self->refuse(ask, *stranger);
-               act(*self, ask);
+               if (!needs_user) return act(*self, ask);
+               self->logins->admit(ask, [ask, act](Parts& user) { act(user, ask); });
              });
 }
 
@@ -116,7 +132,7 @@ void Service::Parts::with_body(const AskPtr& ask, WithBody then) {
 
 void Service::Parts::synced(const AskPtr& ask, std::function<void(Parts&)> then) {
   watcher->sync([self = shared_from_this(), ask, then = std::move(then)](const Result<Revision>& revision) {
-    if (!revision) return self->refuse(ask, trouble_of(revision.error()));
+    if (!revision) return self->refuse(ask, self->trouble_for(revision.error()));
     then(*self);
   });
 }
@@ -135,12 +151,13 @@ void Service::Parts::reply(const AskPtr& ask, http::Reply reply) {
 
 void Service::Parts::refuse(const AskPtr& ask, const Trouble& trouble, http::Fields fields) {
   if (trouble.status == 503) fields.add("Retry-After", "1");
+  if (trouble.status == 401) fields.add("WWW-Authenticate", R"(Basic realm="conclave scheduler", charset="UTF-8")");
   reply(ask, {.status = trouble.status, .body = to_json(trouble), .fields = std::move(fields)});
 }
 
 void Service::Parts::count(const Ask& ask, int status) {
-  ++replies[{ask.route, status}];
-  latencies[ask.route].observe(steady_now() - ask.began);
+  ++statistics->replies[{ask.route, status}];
+  statistics->latencies[ask.route].observe(steady_now() - ask.began);
 }
 
 }  // namespace conclave::scheduler::api

@@ -17,6 +17,10 @@ std::string age_event_data(const Streams::Freshness& freshness) {
 
 void Streams::stop() {
   timer_.cancel();
+  end_all();
+}
+
+void Streams::end_all() {
   const auto all = std::exchange(streams_, {});
   for (const StreamPtr& stream : all) stream->events.finish();
 }

@@ -27,6 +27,8 @@ class Streams : public std::enable_shared_from_this<Streams> {
 
   void start() { beat(); }
   void stop();
+  /// Disconnects the present readers.
+  void end_all();
   [[nodiscard]] bool is_full() const { return streams_.size() >= streams_max; }
   [[nodiscard]] std::size_t size() const { return streams_.size(); }
   [[nodiscard]] std::uint64_t pictures() const { return pictures_; }

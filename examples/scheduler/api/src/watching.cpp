@@ -59,6 +59,7 @@ void Service::Parts::logs(const AskPtr& ask) {
 }
 
 void Service::Parts::follow_logs(const AskPtr& ask, const Board::LogAsk& wanted, bool follows, const Board::LogStep& begun) {
+  if (is_stopped) return refuse(ask, trouble_of(Error{Errc::shutting_down, {}}));
   std::erase_if(followers, [](const auto& follower) { return follower->is_over(); });
   if (followers.size() >= followers_max)
     return refuse(ask, {503, "overloaded", {}, "too many log streams; the limit is " + std::to_string(followers_max), false});

@@ -1,3 +1,5 @@
+#include <systemd/sd-daemon.h>
+
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
 #include <asio/signal_set.hpp>
@@ -18,6 +20,7 @@ struct ApiFlags {
   std::string listen = "127.0.0.1:7480";
   http::TlsFiles tls;
   api::Doors doors;
+  bool requires_login = false;
 };
 
 /// A line on standard error for each event.
@@ -64,6 +67,18 @@ Result<http::Options> options_of(const ApiFlags& flags) {
   return options;
 }
 
+/// A client with the API's endpoints and TLS settings, and a caller's user.
+Result<Client> open_callers_client(const GlobalFlags& global, const api::Credentials& credentials) {
+  program::ConnectionFlags connection = global.connection;
+  connection.user.clear();
+  connection.password_file.clear();
+  auto options = program::client_options(connection, "scheduler api");
+  if (!options) return fail(options.error());
+  options->user = credentials.user;
+  options->password = credentials.password;
+  return Client::open(std::move(*options));
+}
+
 int run_api(const GlobalFlags& global, const ApiFlags& flags) {
   const auto options = options_of(flags);
   if (!options) return report(options.error());
@@ -78,8 +93,10 @@ int run_api(const GlobalFlags& global, const ApiFlags& flags) {
   auto session = Session::open(global, "scheduler api", Session::Kind::daemon, [&io, on_replaced] { asio::post(io, on_replaced); });
   if (!session) return report(session.error());
   const auto on_refusal = [&log](const std::string& why) { log.warning(why); };
+  const api::LoginPolicy login{flags.requires_login, !global.connection.user.empty()};
+  const auto open_client = [&global](const api::Credentials& credentials) { return open_callers_client(global, credentials); };
   api::Service service(io, session->client(), session->keys(),
-                       {flags.doors, global.connection.timeout, zone_of, global.scheduler, on_refusal});
+                       {flags.doors, global.connection.timeout, zone_of, global.scheduler, on_refusal, login, open_client});
   http::Router router;
   service.add_routes(router);
   auto server = http::Server::open(
@@ -92,9 +109,13 @@ int run_api(const GlobalFlags& global, const ApiFlags& flags) {
     (*server)->stop(stop_patience, [&io] { io.stop(); });
   });
   if (!is_loopback(options->host) && !options->tls.require_client_cert)
-    log.warning(
-        "anyone who can reach this port can run commands on the agents; use --tls-require-client-cert to authenticate clients");
+    log.warning(flags.requires_login ? "anyone who can reach this port can run commands on the agents, unless the cluster has users"
+                                     : "anyone who can reach this port can run commands on the agents; use --require-login or "
+                                       "--tls-require-client-cert to authenticate clients");
+  if (!is_loopback(options->host) && !options->tls.enabled() && flags.requires_login)
+    log.warning("passwords cross the network in clear text; use --tls-cert-file");
   log.info("listening", {{"host", options->host}, {"port", static_cast<std::uint64_t>((*server)->port())}});
+  static_cast<void>(sd_notify(0, "READY=1"));
   io.run();
   return exit_code;
 }
@@ -116,6 +137,8 @@ void add_api(CLI::App& app, Verb& verb) {
   tls_file("--tls-client-ca-file", flags->tls.trusted_ca_file, "CA bundle for verifying client certificates (PEM)");
   command->add_flag("--tls-require-client-cert", flags->tls.require_client_cert, "Reject clients without a valid certificate")
       ->group("HTTPS");
+  command->add_flag("--require-login", flags->requires_login,
+                    "If the cluster has users, ask callers to log in even though the API has a user of its own");
   command
       ->add_option("--allow-host", flags->doors.hosts,
                    "Host names to accept in the Host header, besides IP addresses and localhost; * accepts any")

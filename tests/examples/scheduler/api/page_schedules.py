@@ -124,7 +124,8 @@ def use_the_buttons(browser, park):
     press(browser, row("task40") + " .pause")
     browser.until("it is paused", lambda: browser.text(row("task40") + " .status") == "paused")
     assert park.get("/v1/schedules/task40")["paused"]
-    run_now()
+    assert browser.run("return document.querySelector(arguments[0]).offsetHeight", row("task40") + " .run") == 0, "Run now is offered"
+    run_now()  # as from a page that has not seen the pause yet
     browser.until("the pause refuses the run", lambda: "paused" in browser.text(row("task40") + " .refusal"))
     press(browser, row("task40") + " .resume")
     browser.until("it is resumed", lambda: browser.text(row("task40") + " .status") == "last run succeeded")

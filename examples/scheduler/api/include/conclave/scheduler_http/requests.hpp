@@ -27,6 +27,8 @@ struct Trouble {
 
 /// Errors of the scheduler begin with where they are: "after: job 'x' not found".
 [[nodiscard]] Trouble trouble_of(const Error& error);
+/// The same for a request that was made with the caller's own login: a refusal by the cluster is 401 or 403.
+[[nodiscard]] Trouble trouble_of_caller(const Error& error);
 /// What the HTTP server refuses itself.
 [[nodiscard]] Trouble trouble_of(const http::Refusal& refusal);
 

@@ -7,6 +7,7 @@
 #include "conclave/client.hpp"
 #include "conclave/http/router.hpp"
 #include "conclave/http/server.hpp"
+#include "conclave/scheduler_http/login.hpp"
 #include "conclave/scheduler_http/requests.hpp"
 #include "conclave/scheduler_core/keys.hpp"
 #include "conclave/scheduler_core/planner.hpp"
@@ -22,12 +23,16 @@ struct ServiceOptions {
   std::chrono::milliseconds store_timeout{10'000};
   ZoneOf zones{};  ///< to tell when schedules are due
   std::string name{};  ///< the scheduler's --name, a label of the schedules' metrics
-  /// Receives a line for the log when the cluster begins to refuse the view, as for lack of rights.
+  /// Receives a line for the log when the cluster begins to refuse the view, as for lack of rights, or has users whom the service
+  /// does not ask for a login.
   std::function<void(const std::string&)> on_refusal{};
+  LoginPolicy login{};
+  /// Opens a client for a caller who logs in. It must not block.
+  std::function<Result<Client>(const Credentials&)> open_client{};
 };
 
 /// The scheduler's HTTP interface and page over a client. One cached view of the scheduler's keys serves all lists and all
-/// browsers; only what lists do not show is read from the store. Lives on the thread of `io`, which outlives the client.
+/// browsers of a user; only what lists do not show is read from the store. Lives on the thread of `io`, which outlives the client.
 class Service {
  public:
   Service(asio::io_context& io, Client& client, Keys keys, ServiceOptions options);
