@@ -9,6 +9,7 @@ set_source_files_properties(storage/revision_times_test.cpp storage/snapshot_rec
   storage/runs_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 conclave_test(transport transport LAYERS transport)
 conclave_test(app app LAYERS app INTERNALS app)
+conclave_script_test(conclaved_service app/service_test.py ARGS "${bin}")
 conclave_man_test(conclaved_man server/app/man)
 conclave_script_test(conclaved_options ../project/docs/options.py ARGS "${conclaved}")
 
@@ -56,7 +57,7 @@ conclave_test(dashboard_origins monitoring IDLE FILES origins_test.cpp LAYERS mo
 conclave_test(telemetry monitoring IDLE LAYERS monitoring)
 conclave_test(pages monitoring/live LIBS conclave_test_http RUNS conclaved conclavectl)
 conclave_script_test(dashboard monitoring/dashboard/browser.py DISK ARGS "${conclaved}")
-foreach(part secure ipv6 views)
+foreach(part secure ipv6 views reboot)
   conclave_script_test(dashboard_${part} monitoring/dashboard/${part}.py ARGS "${conclaved}")
 endforeach()
 # It bounds the member's processor time, which a sanitizer multiplies as it does memory.
