@@ -4,6 +4,8 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME locksmith)
 conclave_layer(locksmith_core OPTIMISE -O1 PRIVATE_LIBS absl::strings nlohmann_json::nlohmann_json)
 conclave_layer(locksmith_fleet OPTIMISE -O1)
 conclave_layer(locksmith_groups OPTIMISE -O1)
+# Groups and machines as Prometheus metrics, for locksmithd and locksmith-fleetlock.
+conclave_layer(locksmith_metrics OPTIMISE -O1)
 
 conclave_program(locksmithd locksmith_daemon OPTIMISE -O1 PUBLIC_LIBS ${SYSTEMD} PRIVATE_LIBS nlohmann_json::nlohmann_json)
 conclave_program(locksmith-fleetlock locksmith_fleetlock OPTIMISE -O1 PUBLIC_LIBS ${SYSTEMD} PRIVATE_LIBS nlohmann_json::nlohmann_json)

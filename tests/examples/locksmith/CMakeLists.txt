@@ -1,9 +1,10 @@
 conclave_test(locksmith_core core IDLE LAYERS locksmith_core)
 conclave_test(locksmith_groups groups LAYERS locksmith_groups RUNS conclaved)
+conclave_test(locksmith_metrics metrics LAYERS locksmith_metrics LIBS conclave_test_http RUNS conclaved)
 conclave_test(locksmith_daemon daemon TIMEOUT 600 COST 100 LAYERS locksmith_daemon RUNS conclaved locksmithd)
 conclave_test(locksmith_report ctl IDLE FILES golden_test.cpp LAYERS locksmithctl)
 conclave_test_program(locksmithctl_as ctl/as_user/main.cpp LIBS conclave_locksmithctl)
-conclave_test(locksmith_ctl ctl LAYERS locksmithctl LIBS ${SYSTEMD} RUNS conclaved locksmithctl locksmithctl_as)
+conclave_test(locksmith_ctl ctl LAYERS locksmithctl LIBS ${SYSTEMD} RUNS conclaved conclavectl locksmithctl locksmithctl_as)
 target_sources(locksmith_ctl_test PRIVATE daemon/fake_logind.cpp)
 target_include_directories(locksmith_ctl_test PRIVATE daemon)
 conclave_test(locksmith_fleetlock fleetlock LAYERS locksmith_fleetlock LIBS conclave_test_http nlohmann_json::nlohmann_json

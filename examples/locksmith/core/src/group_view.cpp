@@ -61,20 +61,27 @@ std::uint64_t over_committed(const GroupView& view) {
   return view.slots.size() > slots ? view.slots.size() - slots : 0;
 }
 
-std::uint64_t unhealthy_machines(const GroupView& view, WallMillis now) {
-  std::uint64_t count = 0;
+std::vector<std::string> unhealthy_names(const GroupView& view, WallMillis now) {
+  std::vector<std::string> names;
   for (const MachineView& machine : view.machines) {
     if (machine.is_healthy()) continue;
     const SlotView* const slot = slot_of(view, machine.id);
-    if (slot == nullptr ? machine.has_daemon : is_overdue(*slot, now)) ++count;
+    if (slot == nullptr ? machine.has_daemon : is_overdue(*slot, now)) names.push_back(machine.host.empty() ? machine.id : machine.host);
   }
-  return count;
+  return names;
 }
+
+std::uint64_t unhealthy_machines(const GroupView& view, WallMillis now) { return unhealthy_names(view, now).size(); }
 
 std::uint64_t machines_that_need_a_person(const GroupView& view) {
   return static_cast<std::uint64_t>(std::count_if(view.machines.begin(), view.machines.end(), [](const MachineView& machine) {
     return machine.presence && machine.presence->needs_person;
   }));
+}
+
+bool is_frozen(const GroupView& view, WallMillis now) {
+  const auto& limit = view.policy.unhealthy_max;
+  return limit && unhealthy_machines(view, now) > limit->of(view.machines.size());
 }
 
 bool is_overdue(const SlotView& slot, WallMillis now) { return slot.claim.deadline != 0 && slot.claim.deadline < now; }
@@ -96,8 +103,7 @@ std::string_view name_of(GroupState state) {
 GroupState state_of(const GroupView& view, WallMillis now) {
   if (view.broken) return GroupState::broken;
   if (view.policy.paused) return GroupState::paused;
-  const auto& limit = view.policy.unhealthy_max;
-  if (limit && unhealthy_machines(view, now) > limit->of(view.machines.size())) return GroupState::frozen;
+  if (is_frozen(view, now)) return GroupState::frozen;
   const std::uint64_t slots = effective_slots(view) + (mutants::one_slot_too_many ? 1 : 0);
   if (view.slots.size() >= slots) return GroupState::full;
   if (view.is_resting) return GroupState::resting;

@@ -33,6 +33,7 @@ Result<Amount> amount_in(const Fields& fields, std::string_view name) {
     if (!number) return fail(number.error());
     return Amount{Amount::Kind::absolute, *number};
   }
+  if (!fields.at(name).is_string()) return fields.wrong(name, "must be a number, or a percentage such as \"20%\"");
   const auto text = fields.text(name);
   if (!text) return fail(text.error());
   const auto amount = parse_amount(*text);
@@ -224,6 +225,23 @@ Result<Policy> parse_policy(std::string_view text) {
   Policy policy;
   if (const auto read = read_into(policy, fields); !read) return fail(read.error());
   if (const auto ok = check(policy); !ok) return fail(ok.error());
+  return policy;
+}
+
+Policy keep_pause(const Policy& current, Policy replacement) {
+  if (!current.paused) return replacement;
+  replacement.paused = true;
+  replacement.paused_by = current.paused_by;
+  return replacement;
+}
+
+Policy salvage_policy(std::string_view text) {
+  Policy policy;
+  if (text.size() > policy_bytes_max) return policy;
+  const auto json = parse_object(text, "the policy");
+  if (!json || !flag_in(*json, "paused")) return policy;
+  policy.paused = true;
+  policy.paused_by = Fields(*json, "").text("paused_by").value_or("");
   return policy;
 }
 

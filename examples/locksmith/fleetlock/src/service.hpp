@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "conclave/client.hpp"
 #include "conclave/http/metrics.hpp"
@@ -63,6 +64,7 @@ class Service : public std::enable_shared_from_this<Service> {
 
   void ready(const http::ExchangePtr& exchange);
   void metrics(const http::ExchangePtr& exchange);
+  void reply_with_groups(const http::ExchangePtr& exchange, bool is_list_current);
   [[nodiscard]] http::MetricsPage page() const;
 
   [[nodiscard]] Group group(const std::string& name) const;
@@ -75,7 +77,8 @@ class Service : public std::enable_shared_from_this<Service> {
   Options options_;
   LogSink& log_;
   const http::Server* server_ = nullptr;
-  std::set<std::string> groups_seen_;  ///< for the metrics
+  std::set<std::string> groups_seen_;  ///< configured or requested, for the metrics
+  std::vector<std::string> groups_listed_;  ///< in the store at the last scrape that could list them
   std::map<std::pair<std::string, std::string>, std::uint64_t> outcomes_;
   std::map<std::string, http::LatencyHistogram> latencies_;
 };

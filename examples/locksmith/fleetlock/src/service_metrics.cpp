@@ -2,6 +2,7 @@
 #include <asio/post.hpp>
 #include <chrono>
 
+#include "conclave/locksmith_metrics/group_metrics.hpp"
 #include "service.hpp"
 
 namespace conclave::locksmith::fleetlock {
@@ -15,22 +16,6 @@ struct Gathering {
   std::size_t missing = 0;
   http::ExchangePtr exchange;
 };
-
-void show_group(http::MetricsPage& page, const GroupView& view) {
-  const auto now =
-      std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
-  const http::Labels group = {{"group", view.name}};
-  double overdue = 0;
-  for (const SlotView& slot : view.slots) overdue += is_overdue(slot, now) ? 1 : 0;
-  page.gauge("locksmith_group_slots", "Slots that the policy allows", static_cast<double>(effective_slots(view)), group);
-  page.gauge("locksmith_group_holders", "Slots that are taken", static_cast<double>(view.slots.size()), group);
-  page.gauge("locksmith_group_overdue", "Slots held past the policy's deadline", overdue, group);
-  page.gauge("locksmith_group_waiters", "Machines in the queue", static_cast<double>(view.waiters.size()), group);
-  page.gauge("locksmith_group_need_person", "Machines that are waiting for an operator",
-             static_cast<double>(machines_that_need_a_person(view)), group);
-  page.gauge("locksmith_group_paused", "1 if the group is paused", view.policy.paused ? 1 : 0,
-             group);
-}
 
 }  // namespace
 
@@ -50,17 +35,31 @@ http::MetricsPage Service::page() const {
 }
 
 void Service::metrics(const http::ExchangePtr& exchange) {
-  const auto gathering = std::make_shared<Gathering>(Gathering{page(), groups_seen_.size(), exchange});
+  const auto listed = [self = shared_from_this(), exchange](Result<std::vector<std::string>> names) {
+    asio::post(self->io_, [self, exchange, names = std::move(names)] {
+      if (names) self->groups_listed_ = *names;
+      self->reply_with_groups(exchange, names.has_value());
+    });
+  };
+  list_groups(listed, client_, {patience, {}});
+}
+
+void Service::reply_with_groups(const http::ExchangePtr& exchange, bool is_list_current) {
+  // Without a current list, each group of the last one reports for itself whether it can be read.
+  std::set<std::string> names = groups_seen_;
+  names.insert(groups_listed_.begin(), groups_listed_.end());
+  const auto gathering = std::make_shared<Gathering>(Gathering{page(), names.size(), exchange});
+  locksmith::metrics::add_up(gathering->page, is_list_current);
   const auto reply_if_complete = [gathering] {
     if (gathering->missing == 0) gathering->exchange->reply(gathering->page.reply());
   };
   reply_if_complete();
-  for (const std::string& name : groups_seen_) {
+  for (const std::string& name : names) {
     group(name).status(
         [self = shared_from_this(), gathering, reply_if_complete, name](Result<GroupView> view) {
           asio::post(self->io_, [self, gathering, reply_if_complete, name, view = std::move(view)] {
-            gathering->page.gauge("locksmith_group_up", "1 if the group could be read", view ? 1 : 0, {{"group", name}});
-            if (view) show_group(gathering->page, *view);
+            const auto now = std::chrono::duration_cast<milliseconds>(std::chrono::system_clock::now().time_since_epoch());
+            locksmith::metrics::add_group(gathering->page, name, view, now.count());
             --gathering->missing;
             reply_if_complete();
           });

@@ -165,7 +165,7 @@ Result<Policy> Group::change(Edit edit, std::string what, std::string by, Wait w
 
 Result<Policy> Group::replace(Policy policy, std::string by, Wait wait) {
   if (const auto zone = check_zone_of(policy); !zone) return fail(zone.error());
-  const Edit edit = [policy](const Policy&) { return Result<Policy>(policy); };
+  const Edit edit = [policy](const Policy& current) { return Result<Policy>(keep_pause(current, policy)); };
   return state_->change(edit, {0, Deed::changed, {}, {}, "the whole policy", std::move(by)}, wait, true);
 }
 
@@ -216,12 +216,13 @@ Result<void> Group::need_reboot(std::string machine, std::string reason, std::st
 
 Result<std::vector<std::string>> list_groups(Client& client, Wait wait) {
   const recipes::Base base(client);
-  using Names = std::vector<std::string>;
-  return recipes::blocking<Names>(*base.loop, [&](auto done) {
-    recipes::run<Names>(
-        base.loop, bounded(std::move(wait)), [hub = base.hub](Call call) { return fleet::group_names(hub, std::move(call)); },
-        std::move(done));
-  });
+  return recipes::blocking<std::vector<std::string>>(*base.loop, [&](auto done) { list_groups(std::move(done), client, wait); });
+}
+void list_groups(std::function<void(Result<std::vector<std::string>>)> done, Client& client, Wait wait) {
+  const recipes::Base base(client);
+  recipes::run<std::vector<std::string>>(
+      base.loop, bounded(std::move(wait)), [hub = base.hub](Call call) { return fleet::group_names(hub, std::move(call)); },
+      std::move(done));
 }
 
 Result<Claim> this_machine(const MachineFiles& files) {

@@ -142,3 +142,17 @@ TEST_CASE("windows are read as people write them") {
   CHECK(window_text(policy->windows[0]) == "fri,sat 03:15 1h15m");
   CHECK(window_text(policy->windows[1]) == "09:00 1h30m");
 }
+
+TEST_CASE("a policy that replaces a paused one is paused, even if the old one cannot be read") {
+  Policy replacement;
+  replacement.slots.number = 3;
+  const Policy kept = keep_pause(salvage_policy(R"({"paused": true, "paused_by": "ann", "colour": 1})"), replacement);
+  CHECK(kept.paused);
+  CHECK(kept.paused_by == "ann");
+  CHECK(kept.slots.number == 3);
+  CHECK(keep_pause(salvage_policy("{"), replacement) == replacement);
+}
+
+TEST_CASE("an amount of the wrong type is told what it may be") {
+  CHECK(parse_policy(R"({"slots": null})").error().context == R"(slots: must be a number, or a percentage such as "20%")");
+}

@@ -114,3 +114,17 @@ TEST_CASE("FleetLock: systemd is told when the server is ready and when it ends"
   CHECK(systemd.hears("STOPPING=1"));
   CHECK(server.wait(std::chrono::seconds(20)) == 0);
 }
+
+TEST_CASE("FleetLock: metrics include groups and machines that never sent it a request") {
+  Claim claim;
+  claim.machine = "mq-1";
+  REQUIRE(Group(store(), "unasked").lock(claim));
+  const FleetLock server({"--groups", "other"});
+  std::string page;
+  CHECK(conclave::test::await(std::chrono::seconds(20), [&] {
+    page = server.ask(http_request("GET", "/metrics")).body;
+    return page.find("locksmith_machine_holds_slot{group=\"unasked\",machine=\"mq-1\",host=\"mq-1\"} 1\n") != std::string::npos;
+  }));
+  CHECK(page.find("locksmith_group_holders{group=\"unasked\"} 1\n") != std::string::npos);
+  CHECK(page.find("locksmith_up 1\n") != std::string::npos);
+}

@@ -13,7 +13,7 @@ import sys
 
 from harness import require
 
-METRIC = re.compile(r"\b(?:conclave|process)_[a-z_]+\b")
+METRIC = re.compile(r"\b(?:conclave|locksmith|process)_[a-z_]+\b")
 
 
 def metrics_of(root):
@@ -64,7 +64,7 @@ def check_example(root, rules):
     """The rules of examples/NAME use only metrics that its sources name."""
     sources = (root / "examples" / rules.name.removesuffix(".rules.yml")).rglob("*.cpp")
     known = {name for source in sources for name in METRIC.findall(source.read_text())}
-    used = {base_of(name, known) for name in METRIC.findall(rules.read_text()) if name.startswith("conclave_")}
+    used = {base_of(name, known) for name in METRIC.findall(rules.read_text()) if not name.startswith("process_")}
     assert used and used <= known, f"{rules.name} uses metrics that the program lacks: {sorted(used - known)}"
 
 

@@ -56,6 +56,7 @@ struct GroupView {
   std::uint64_t unknown_lost = 0;  ///< machines that lost their slot as they stayed away, and are not among `machines`
   bool is_resting = false;         ///< a slot was given less than the policy's spacing ago
   std::vector<WishView> wishes;
+  bool rests_after_release = false;  ///< the spacing also counts from a release; false for a policy that 0.2.0 wrote
 };
 
 [[nodiscard]] const SlotView* slot_of(const GroupView& view, std::string_view machine);
@@ -65,8 +66,12 @@ struct GroupView {
 [[nodiscard]] std::uint64_t over_committed(const GroupView& view);
 /// Machines that are not heard or say that they are not well. Who has a slot that is not overdue may be so.
 [[nodiscard]] std::uint64_t unhealthy_machines(const GroupView& view, WallMillis now);
+/// Their host names, or else their ids.
+[[nodiscard]] std::vector<std::string> unhealthy_names(const GroupView& view, WallMillis now);
 /// That do nothing before somebody has looked at them.
 [[nodiscard]] std::uint64_t machines_that_need_a_person(const GroupView& view);
+/// More machines are unhealthy than the policy allows. Unlike state_of(), it also holds for a paused group.
+[[nodiscard]] bool is_frozen(const GroupView& view, WallMillis now);
 [[nodiscard]] bool is_overdue(const SlotView& slot, WallMillis now);
 /// The queue in the order in which slots are given.
 [[nodiscard]] std::vector<WaiterView> queue_order(const GroupView& view);

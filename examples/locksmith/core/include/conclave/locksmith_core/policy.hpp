@@ -74,6 +74,11 @@ struct Policy {
 /// database.
 [[nodiscard]] Result<void> check(const Policy& policy);
 
+/// `replacement`, but paused if `current` is: only a resume ends a pause.
+[[nodiscard]] Policy keep_pause(const Policy& current, Policy replacement);
+/// For a record that parse_policy() rejects: the default policy, paused if the record says so.
+[[nodiscard]] Policy salvage_policy(std::string_view json);
+
 /// A change of single fields, by the names that the record has: "slots" "3", "windows" "mon 02:00 1h; sat 22:00 6h",
 /// "unhealthy_max" "none". Errors: invalid_argument with the name and what is wrong.
 [[nodiscard]] Result<Policy> with_field(Policy policy, std::string_view name, std::string_view value);

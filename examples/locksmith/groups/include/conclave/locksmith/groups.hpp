@@ -31,7 +31,8 @@ struct Attempt {
   std::string why_not;  ///< "2 of 2 slots are taken, by web-1 and web-2"
 };
 
-/// Where a machine's claim is concerned, the fields that matter are machine, boot, host, reason, by and priority.
+/// Where a machine's claim is concerned, the fields that matter are machine, boot, host, reason, by and priority. A deadline
+/// in it replaces the policy's.
 ///
 /// - **Safety.** At no revision are more slots given than the policy then allowed, and no machine has two. A slot outlives
 /// processes,
@@ -79,7 +80,7 @@ class Group {
   /// Makes the group if there is none. Zones of windows must be known to this machine.
   using Edit = std::function<Result<Policy>(Policy)>;
   Result<Policy> change(Edit edit, std::string what, std::string by, Wait wait = {});
-  /// Puts a whole policy in place, also of a record that cannot be read.
+  /// Puts a whole policy in place, also of a record that cannot be read. A paused group stays paused.
   Result<Policy> replace(Policy policy, std::string by, Wait wait = {});
   /// One field, as with_field() takes it.
   Result<Policy> set(std::string field, std::string value, std::string by, Wait wait = {});
@@ -99,6 +100,7 @@ class Group {
 
 /// The names of all groups, in order.
 [[nodiscard]] Result<std::vector<std::string>> list_groups(Client& client, Wait wait = {});
+void list_groups(std::function<void(Result<std::vector<std::string>>)> done, Client& client, Wait wait = {});
 
 /// This machine's own id, boot id and host name. The paths are options of the programs.
 struct MachineFiles {
