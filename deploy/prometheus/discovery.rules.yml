@@ -12,6 +12,21 @@ groups:
           summary: "conclave-discovery on {{ $labels.instance }} is unreachable"
           description: "If it is an agent, its services are no longer registered. Check the machine and the unit's log."
 
+      - alert: ConclaveDiscoveryRestarting
+        expr: changes(process_start_time_seconds{job="conclave-discovery"}[15m]) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: "conclave-discovery on {{ $labels.instance }} keeps restarting"
+          description: "It has started more than three times in 15 minutes. The unit's log has the cause."
+
+      - alert: ConclaveDiscoveryLongMaintenance
+        expr: conclave_discovery_agent_maintenance == 1
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "The machine of the agent on {{ $labels.instance }} has been in maintenance for a day"
+          description: "Its instances get no traffic. Run conclave-discovery ls for the reason."
+
       - alert: ConclaveDiscoveryServiceDown
         expr: max by (job, service) (conclave_discovery_agent_healthy) == 0
         for: 1m

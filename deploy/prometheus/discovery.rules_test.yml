@@ -16,6 +16,34 @@ tests:
       - eval_time: 12m
         alertname: ConclaveDiscoveryDown
         exp_alerts: []
+  - name: ConclaveDiscoveryRestarting
+    interval: 1m
+    input_series:
+      - {series: 'process_start_time_seconds{job="conclave-discovery",instance="a"}', values: "0+60x9 540x20"}
+      - {series: 'process_start_time_seconds{job="conclave-discovery",instance="b"}', values: "0x4 300x25"}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: ConclaveDiscoveryRestarting
+        exp_alerts:
+          - exp_labels: {"severity": "warning", "job": "conclave-discovery", "instance": "a"}
+            exp_annotations: {"summary": "conclave-discovery on a keeps restarting", "description": "It has started more than three times in 15 minutes. The unit's log has the cause."}
+      - eval_time: 28m
+        alertname: ConclaveDiscoveryRestarting
+        exp_alerts: []
+  - name: ConclaveDiscoveryLongMaintenance
+    interval: 4m
+    input_series:
+      - {series: 'conclave_discovery_agent_maintenance{job="conclave-discovery",instance="a"}', values: "1x370 0x9"}
+      - {series: 'conclave_discovery_agent_maintenance{job="conclave-discovery",instance="b"}', values: "0x350 1x29"}
+    alert_rule_test:
+      - eval_time: 1450m
+        alertname: ConclaveDiscoveryLongMaintenance
+        exp_alerts:
+          - exp_labels: {"severity": "warning", "job": "conclave-discovery", "instance": "a"}
+            exp_annotations: {"summary": "The machine of the agent on a has been in maintenance for a day", "description": "Its instances get no traffic. Run conclave-discovery ls for the reason."}
+      - eval_time: 1500m
+        alertname: ConclaveDiscoveryLongMaintenance
+        exp_alerts: []
   - name: ConclaveDiscoveryServiceDown
     interval: 1m
     input_series:

@@ -5,7 +5,7 @@ conclave_layer(discovery_core PRIVATE_LIBS absl::strings)
 
 # One program: the agent, the DNS server, the renderer and the operator commands.
 conclave_program(conclave-discovery discovery_program ONE_BATCH OPTIMISE -O2
-  PUBLIC_LIBS nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus ${LDNS} PRIVATE_LIBS CURL::libcurl absl::strings)
+  PUBLIC_LIBS nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus ${LDNS} ${SYSTEMD} PRIVATE_LIBS CURL::libcurl absl::strings)
 # g++ 12 reports a false mismatch when it inlines only one of the custom new and delete of asio::awaitable's frames.
 target_compile_options(conclave_discovery_program PRIVATE -Wno-mismatched-new-delete)
 
@@ -24,4 +24,5 @@ target_sources(conclave_discovery_program PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/r
 conclave_man_pages(man)
 file(GLOB units CONFIGURE_DEPENDS deploy/*.service)
 install(FILES ${units} DESTINATION lib/systemd/system)
+install(PROGRAMS deploy/20-discovery DESTINATION lib/locksmith/steps.d)
 install(FILES deploy/conclave-discovery.default DESTINATION ${CMAKE_INSTALL_DATADIR}/conclave)

@@ -1,5 +1,9 @@
 #include "conclave/discovery_core/services.hpp"
 
+#include <absl/strings/match.h>
+
+#include <algorithm>
+
 namespace conclave::discovery {
 
 using recipes::core::ServiceState;
@@ -25,6 +29,17 @@ Services services_in(const std::map<std::string, KeyValue, std::less<>>& keys) {
     auto record = name ? recipes::core::service_from_json(kv.value) : std::nullopt;
     if (record) services[std::move(name->service)].emplace(std::move(name->id), std::move(*record));
   }
+  return services;
+}
+
+Services select_by_tags(Services services, const std::vector<std::string>& tags) {
+  if (tags.empty() || std::ranges::find(tags, "*") != tags.end()) return services;
+  const auto is_wanted = [&tags](const std::string& tag) {
+    return std::ranges::any_of(tags, [&tag](const std::string& wanted) { return absl::EqualsIgnoreCase(tag, wanted); });
+  };
+  for (auto& [name, instances] : services)
+    std::erase_if(instances, [&](const auto& instance) { return std::ranges::none_of(instance.second.tags, is_wanted); });
+  std::erase_if(services, [](const auto& service) { return service.second.empty(); });
   return services;
 }
 

@@ -1,6 +1,7 @@
 #include "command_line.hpp"
 
 #include <absl/strings/str_replace.h>
+#include <systemd/sd-daemon.h>
 
 #include "conclave/program/environment_file.hpp"
 
@@ -21,6 +22,9 @@ CommandLine::CommandLine()
   add_render(app, verb);
   add_listing(app, verb);
   add_draining(app, verb);
+  add_maintenance(app, verb);
+  add_reload(app, verb);
+  add_reboot_step(app, verb);
 }
 
 Result<Client> connect(const GlobalFlags& flags, const std::string& name, std::function<void()> on_replaced) {
@@ -58,6 +62,8 @@ int report(const Error& error) {
 }
 
 void log_line(const std::string& line) { program::print_error("conclave-discovery", line); }
+
+void notify_ready() { static_cast<void>(sd_notify(0, "READY=1")); }
 
 Instant time_now() { return Instant(std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now().time_since_epoch())); }
 

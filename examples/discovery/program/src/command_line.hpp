@@ -14,7 +14,7 @@ namespace conclave::discovery {
 inline constexpr int exit_ok = 0;
 inline constexpr int exit_error = 1;      ///< the request failed
 inline constexpr int exit_usage = 2;      ///< invalid usage or input
-inline constexpr int exit_condition = 3;  ///< the service or instance does not exist
+inline constexpr int exit_condition = 3;  ///< the service, instance or machine does not exist
 
 struct GlobalFlags {
   program::ConnectionFlags connection{.timeout = std::chrono::seconds(10)};
@@ -41,6 +41,9 @@ void add_dns(CLI::App& app, Verb& verb);
 void add_render(CLI::App& app, Verb& verb);
 void add_listing(CLI::App& app, Verb& verb);   ///< ls, top, show
 void add_draining(CLI::App& app, Verb& verb);  ///< drain, undrain
+void add_maintenance(CLI::App& app, Verb& verb);
+void add_reload(CLI::App& app, Verb& verb);
+void add_reboot_step(CLI::App& app, Verb& verb);
 
 /// Opens a client that logs when it loses or regains the cluster, and follows a restore. `name` is shown beside its session.
 /// `on_replaced` is called on the client's thread.
@@ -48,6 +51,8 @@ void add_draining(CLI::App& app, Verb& verb);  ///< drain, undrain
 /// Prints the error on standard error and returns its exit code.
 int report(const Error& error);
 void log_line(const std::string& line);
+/// Tells systemd that the daemon has accepted its settings and opened its ports. The cluster may still be unreachable.
+void notify_ready();
 [[nodiscard]] Instant time_now();
 
 }  // namespace conclave::discovery

@@ -63,10 +63,10 @@ int set_draining(const GlobalFlags& flags, const InstanceName& name, bool drain)
   }
   if (instance.await(drain, timeout)) return exit_ok;
   if (!drain)
-    return report(Error{
-        Errc::deadline_exceeded,
-        "the instance is still draining; check for `drain = true` in its service file, and that its agent runs and may read " +
-            std::string(drains_prefix)});
+    return report(Error{Errc::deadline_exceeded,
+                        "the instance is still draining; check with `show` whether its machine is in maintenance, check for "
+                        "`drain = true` in its service file, and that its agent runs and may read " +
+                            std::string(drains_prefix)});
   const auto taken_back = client->erase(Keys::one(request));
   return report(Error{Errc::deadline_exceeded,
                       "the instance did not start draining: either no running agent manages it, or its agent may not read " +

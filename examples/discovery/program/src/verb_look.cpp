@@ -13,6 +13,7 @@
 #include "agent/records.hpp"
 #include "command_line.hpp"
 #include "conclave/command_line/output.hpp"
+#include "conclave/discovery_core/maintenance.hpp"
 #include "conclave/discovery_core/services.hpp"
 #include "conclave/recipes/cached_view.hpp"
 
@@ -28,6 +29,7 @@ struct Overview {
   Services services;
   std::map<InstanceName, std::vector<ServiceRecord>> clashes;  ///< the records that wait for an instance's id
   std::set<InstanceName> restarting;                           ///< instances whose agent is away for a restart
+  std::map<std::string, Maintenance> maintenance;              ///< by machine; all are active
 };
 
 class OverviewReader {
@@ -36,13 +38,16 @@ class OverviewReader {
       : services_(client, std::string(services_prefix),
                   {.on_change = [this](const recipes::ViewStep&) { is_refused_ = false; },
                    .on_error = [this](const Error&) { is_refused_ = true; }}),
-        clashes_(client, std::string(clashes_prefix)) {}
+        clashes_(client, std::string(clashes_prefix)),
+        requests_(client, std::string(maintenance_prefix)) {}
 
   [[nodiscard]] bool is_refused() const { return is_refused_; }
 
   /// A role that may read only the services gets a warning instead of the clashes.
   [[nodiscard]] Result<void> ready(milliseconds timeout) {
     if (auto read = services_.ready({timeout, {}}); !read) return read;
+    // Without the right to read the requests, only machines that have no instances are missing from the maintenance.
+    if (auto read = requests_.ready({timeout, {}}); !read && read.error().code != Errc::permission_denied) return read;
     auto read = clashes_.ready({timeout, {}});
     if (read || read.error().code != Errc::permission_denied) return read;
     log_line("id clashes are not shown: this user may not read " + std::string(clashes_prefix));
@@ -52,7 +57,8 @@ class OverviewReader {
   [[nodiscard]] Overview read() const {
     const auto instances = services_.snapshot().keys;
     const auto clashes = clashes_.snapshot().keys;
-    Overview overview{services_in(*instances), {}, {}};
+    Overview overview{services_in(*instances), {}, {}, {}};
+    add_maintenance_to(overview);
     for (const auto& [key, kv] : *instances)
       if (const auto name = instance_name(key); name && is_restarting(kv.value)) overview.restarting.insert(*name);
     if (!clashes) return overview;
@@ -65,9 +71,21 @@ class OverviewReader {
   }
 
  private:
+  void add_maintenance_to(Overview& overview) const {
+    for (const auto& [service, instances] : overview.services)
+      for (const auto& [id, record] : instances)
+        if (const Maintenance found = maintenance_in(record); found.is_active()) overview.maintenance[machine_of(record)] = found;
+    const auto requests = requests_.snapshot().keys;
+    if (!requests) return;
+    for (const auto& [key, kv] : *requests)
+      if (const auto machine = machine_of_maintenance_key(key))
+        overview.maintenance[*machine].by_operator = reason_in_request(kv.value);
+  }
+
   std::atomic<bool> is_refused_ = false;
   recipes::CachedView services_;
   recipes::CachedView clashes_;
+  recipes::CachedView requests_;  ///< for maintenance
 };
 
 Result<Overview> read_overview(const GlobalFlags& flags) {
@@ -96,7 +114,8 @@ void print_json(const json& object) {
 }
 
 struct Counts {
-  std::size_t up = 0, draining = 0, unhealthy = 0, never_passed = 0, id_clashes = 0, restarting = 0, weight_zero = 0;
+  std::size_t up = 0, draining = 0, unhealthy = 0, never_passed = 0, id_clashes = 0, restarting = 0, weight_zero = 0,
+              maintenance = 0;
 };
 Counts counts_of(const Overview& overview, const std::string& service) {
   Counts counts;
@@ -104,6 +123,7 @@ Counts counts_of(const Overview& overview, const std::string& service) {
     ++(record.state == ServiceState::up ? counts.up : record.state == ServiceState::draining ? counts.draining : counts.unhealthy);
     if (record.state == ServiceState::up && !accepts_traffic(record)) ++counts.weight_zero;
     if (!report_in(record).never_passed.empty()) ++counts.never_passed;
+    if (maintenance_in(record).is_active()) ++counts.maintenance;
     counts.id_clashes += overview.clashes.count({service, id});
     counts.restarting += overview.restarting.count({service, id});
   }
@@ -117,6 +137,7 @@ void print_counts(const std::string& name, const Counts& counts) {
     if (count > 0) notes += (notes.empty() ? "  (" : ", ") + std::to_string(count) + what;
   };
   note(counts.weight_zero, " up with weight 0: no traffic");
+  note(counts.maintenance, " in maintenance");
   note(counts.never_passed, " never passed");
   note(counts.id_clashes, " with an id clash");
   note(counts.restarting, " with a restarting agent");
@@ -139,6 +160,10 @@ std::string clash_of(const Overview& overview, const InstanceName& name, const S
   return clean(text);
 }
 
+std::string maintenance_line(const std::string& machine, const Maintenance& maintenance) {
+  return clean("machine " + machine + " is in maintenance: " + describe(maintenance));
+}
+
 int list(const GlobalFlags& flags) {
   const auto overview = read_overview(flags);
   if (!overview) return report(overview.error());
@@ -154,11 +179,17 @@ int list(const GlobalFlags& flags) {
                      {"weight_zero", counts.weight_zero},
                      {"never_passed", counts.never_passed},
                      {"id_clashes", counts.id_clashes},
-                     {"restarting", counts.restarting}});
+                     {"restarting", counts.restarting},
+                     {"maintenance", counts.maintenance}});
     else
       print_counts(name, counts);
   }
-  if (flags.json) print_json({{"services", all}});
+  json machines = json::array();
+  for (const auto& [machine, maintenance] : overview->maintenance) {
+    machines.push_back({{"machine", machine}, {"reason", describe(maintenance)}});
+    if (!flags.json) std::printf("%s%s\n", machines.size() == 1 ? "\n" : "", maintenance_line(machine, maintenance).c_str());
+  }
+  if (flags.json) print_json({{"services", all}, {"maintenance", machines}});
   return exit_ok;
 }
 
@@ -174,7 +205,7 @@ std::size_t lines_of_screen() {
   return is_known ? size.ws_row : std::size_t{1'000'000};
 }
 
-/// Prints the services with the most unhealthy instances first, and then the failing checks and id clashes.
+/// Prints the services with the most unhealthy instances first, and then the failing checks, id clashes and maintenance.
 void print_top(const Overview& overview, std::size_t lines) {
   std::vector<std::pair<std::string, Counts>> rows;
   std::vector<std::string> failing;
@@ -187,6 +218,7 @@ void print_top(const Overview& overview, std::size_t lines) {
       for (const std::string& problem : {current_failure(record), clash_of(overview, {name, id}, record)})
         if (!problem.empty()) failing.push_back(clean(name) + " " + clean(id) + ": " + problem);
   }
+  for (const auto& [machine, maintenance] : overview.maintenance) failing.push_back(maintenance_line(machine, maintenance));
   std::stable_sort(rows.begin(), rows.end(), [](const auto& left, const auto& right) {
     return std::tie(right.second.unhealthy, right.second.id_clashes, left.second.up) <
            std::tie(left.second.unhealthy, left.second.id_clashes, right.second.up);
@@ -230,6 +262,7 @@ json instance_json(const Overview& overview, const InstanceName& name, const Ser
   one["id"] = name.id;
   one["state"] = name_of(record.state);
   if (overview.restarting.contains(name)) one["restarting"] = true;
+  if (const Maintenance maintenance = maintenance_in(record); maintenance.is_active()) one["maintenance"] = describe(maintenance);
   if (const auto found = overview.clashes.find(name); found != overview.clashes.end())
     for (const ServiceRecord& waiting : found->second)
       one["id_clashes"].push_back({{"machine", machine_of(waiting)}, {"address", waiting.address}, {"port", waiting.port}});
@@ -261,6 +294,8 @@ int show(const GlobalFlags& flags, const std::string& service) {
                 std::string(name_of(record.state)).c_str(), static_cast<unsigned long long>(record.weight),
                 joined(record.tags).c_str(), failure_of(record).c_str());
     if (const std::string clash = clash_of(*overview, {service, id}, record); !clash.empty()) std::printf("  %s\n", clash.c_str());
+    if (const Maintenance maintenance = maintenance_in(record); maintenance.is_active())
+      std::printf("  %s\n", maintenance_line(machine_of(record), maintenance).c_str());
     if (overview->restarting.contains({service, id}))
       std::printf("  its agent is restarting: the instance is not checked, and expires unless the agent returns\n");
   }

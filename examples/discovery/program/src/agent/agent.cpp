@@ -185,18 +185,34 @@ asio::awaitable<void> Agent::follow_check(ServedPtr served, ChecksPtr checks, st
 }
 
 void Agent::publish(Served& served) {
-  const bool drain = served.file.drain || drains_.contains(served.name());
+  const bool drain = served.file.drain || drains_.contains(served.name()) || maintenance_.is_active();
   if (std::exchange(served.is_draining, drain) != drain)
     log_line(title_of(served.file) + (drain ? ": draining" : ": accepting traffic again"));
   const HealthReport& report = served.health.report();
   if (!report.is_healthy.has_value()) return;
   if (std::exchange(served.logged_health, report.is_healthy) != report.is_healthy)
     log_line(title_of(served.file) + (*report.is_healthy ? ": healthy" : ": unhealthy: " + report.failing));
-  served.publisher->publish({served.shown(), *report.is_healthy, drain});
+  recipes::ServiceInstance instance = served.shown();
+  store_maintenance(maintenance_, instance.meta);
+  served.publisher->publish({std::move(instance), *report.is_healthy, drain, maintenance_.is_active()});
+}
+
+void Agent::set_maintenance(Maintenance maintenance) {
+  if (maintenance == maintenance_) return;
+  maintenance_ = std::move(maintenance);
+  log_line(maintenance_.is_active() ? "this machine is in maintenance: " + describe(maintenance_) : "the maintenance has ended");
+}
+
+void Agent::set_reboot_reason(std::optional<std::string> reason) {
+  set_maintenance({maintenance_.by_operator, std::move(reason)});
+  for (const auto& [file, served] : served_) publish(*served);
 }
 
 void Agent::drains_changed(const recipes::ViewStep& step) {
   for (const recipes::ViewChange& change : step.changes) {
+    if (change.key == maintenance_key(options_.host))
+      set_maintenance(
+          {change.after ? std::optional(reason_in_request(change.after->value)) : std::nullopt, maintenance_.for_reboot});
     const auto name = instance_name(change.key, drains_prefix);
     if (!name) continue;
     if (change.after)
@@ -251,7 +267,22 @@ Result<void> Agent::hand_over(std::chrono::milliseconds within) {
   return result;
 }
 
+AgentStatus Agent::status() const {
+  AgentStatus status{drains_known_, maintenance_.for_reboot.has_value(), options_.drain_time, {}, invalid_};
+  for (const auto& [name, text] : waiting_)
+    if (const auto file = parse(name, text); !file) status.invalid_files[name] = file.error().context;
+  for (const auto& [name, served] : served_) {
+    const HealthReport& report = served->health.report();
+    const bool has_passed = served->checks && served->health.has_passed();
+    status.instances.push_back(
+        {name, served->name(), report.is_healthy, has_passed, served->publisher->is_published(), report.failing});
+  }
+  return status;
+}
+
 void Agent::fill(http::MetricsPage& page) const {
+  page.gauge("conclave_discovery_agent_maintenance", "1 if the machine is in maintenance, by an operator or for a reboot",
+             maintenance_.is_active() ? 1 : 0);
   page.gauge("conclave_discovery_agent_started", "1 once the cluster has answered and the agent has read its service files",
              drains_known_ ? 1 : 0);
   page.gauge("conclave_discovery_agent_invalid_files", "Service files that were rejected", static_cast<double>(invalid_.size()));

@@ -10,6 +10,8 @@
 
 #include "check_runner.hpp"
 #include "conclave/client.hpp"
+#include "conclave/discovery_core/maintenance.hpp"
+#include "conclave/discovery_core/reboot_step.hpp"
 #include "conclave/discovery_core/services.hpp"
 #include "conclave/http/metrics.hpp"
 #include "live_view.hpp"
@@ -24,6 +26,9 @@ struct AgentOptions {
   std::chrono::milliseconds ttl{10'000};
   /// The time for which a service drains before it is deregistered.
   std::chrono::milliseconds leave_after{1000};
+  /// The time for which the instances drain before a reboot. The default covers render's interval and reload, the TTL of DNS
+  /// records, and the 10 s for which a replaced HAProxy process keeps idle connections.
+  std::chrono::milliseconds drain_time{15'000};
 };
 
 /// Registers the services of this machine's files with the results of their checks. Lives on the io_context's thread.
@@ -42,6 +47,10 @@ class Agent {
   /// io_context has stopped. After an error some records are still on the leases that closing the client revokes.
   [[nodiscard]] Result<void> hand_over(std::chrono::milliseconds within);
 
+  /// Drains all instances while there is a reason.
+  void set_reboot_reason(std::optional<std::string> reason);
+
+  [[nodiscard]] AgentStatus status() const;
   void fill(http::MetricsPage& page) const;
 
  private:
@@ -56,6 +65,7 @@ class Agent {
   void start_checks(const ServedPtr& served);
   [[nodiscard]] asio::awaitable<void> follow_check(ServedPtr served, ChecksPtr checks, std::size_t number);
   void publish(Served& served);
+  void set_maintenance(Maintenance maintenance);
   void drains_changed(const recipes::ViewStep& step);
   [[nodiscard]] asio::awaitable<void> retire(ServedPtr served);
   void start_retiring(ServedPtr served);
@@ -68,6 +78,7 @@ class Agent {
   std::map<std::string, ServedPtr> served_;     ///< by file
   std::map<std::string, std::string> invalid_;  ///< the reported error of each invalid file
   std::set<InstanceName> drains_;               ///< drain requests in the store
+  Maintenance maintenance_;
   bool drains_known_ = false;
   ServiceDirectory::Files waiting_;  ///< files held back until the drain requests are known
   std::size_t registrations_ = 0;

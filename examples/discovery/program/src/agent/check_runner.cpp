@@ -19,6 +19,7 @@
 
 #include "conclave/command_line/text.hpp"
 #include "conclave/program/process.hpp"
+#include "sandbox.hpp"
 #include "socket_deadline.hpp"
 
 namespace conclave::discovery {
@@ -170,7 +171,7 @@ asio::awaitable<CheckResult> check_command(CommandCheck check, std::chrono::mill
 
 std::string check_heartbeat(const HeartbeatCheck& check) {
   struct stat file {};
-  if (stat(check.file.c_str(), &file) != 0) return std::strerror(errno);
+  if (stat(host_path(check.file).c_str(), &file) != 0) return std::strerror(errno);
   const auto touched = std::chrono::seconds(file.st_mtim.tv_sec) + std::chrono::nanoseconds(file.st_mtim.tv_nsec);
   const auto silent = std::chrono::system_clock::now().time_since_epoch() - touched;
   if (silent <= check.within) return {};

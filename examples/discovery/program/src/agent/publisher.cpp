@@ -11,6 +11,7 @@
 
 #include "command_line.hpp"
 #include "conclave/client_asio.hpp"
+#include "conclave/discovery_core/maintenance.hpp"
 #include "conclave/program/process.hpp"
 #include "conclave/recipes/asio.hpp"
 #include "records.hpp"
@@ -56,9 +57,11 @@ void Publisher::publish(Publication publication) {
   const std::optional<Publication> before = std::exchange(wanted_, publication);
   if (before == publication || is_retiring_) return;
   if (!registration_ || !before) return claim_or_wait();
+  // Each call may cause a write, and none of these may show as up an instance that is to drain.
+  if (publication.is_draining && !before->is_draining) set_drain(*registration_, true);
   if (publication.instance != before->instance) registration_->update(publication.instance);
   registration_->report_health(publication.is_healthy);
-  if (publication.is_draining != before->is_draining) set_drain(*registration_, publication.is_draining);
+  if (!publication.is_draining && before->is_draining) set_drain(*registration_, false);
 }
 
 std::optional<Publisher::Holder> Publisher::holder() const {
@@ -82,8 +85,18 @@ std::optional<recipes::core::ServiceRecord> Publisher::inherited(const recipes::
 
 bool Publisher::is_registered() const { return registration_ && registration_->state() == recipes::RegistrationState::registered; }
 
+bool Publisher::is_published() const {
+  using State = recipes::core::ServiceState;
+  if (has_clash()) return true;
+  const auto stored = holder();
+  if (!wanted_ || !stored || stored->record.owner != options_.owner) return false;
+  return stored->record.state == (wanted_->is_draining ? State::draining : wanted_->is_healthy ? State::up : State::unhealthy);
+}
+
 /// Two publishers never take the id from each other for ever: only the first claim replaces a live and healthy holder.
 bool Publisher::may_replace(const Holder& holder, const Publication& wanted) const {
+  if (wanted.is_in_maintenance && !is_from_this_machine(holder.record)) return false;
+  if (wanted.is_healthy && !wanted.is_in_maintenance && maintenance_in(holder.record).is_active()) return true;
   if (claims_ == 0 && (wanted.is_healthy || inherited(wanted.instance))) return true;
   if (holder.is_restarting) return wanted.is_healthy || is_from_this_machine(holder.record);
   return wanted.is_healthy && holder.record.state == recipes::core::ServiceState::unhealthy;

@@ -28,12 +28,14 @@ struct Publication {
   recipes::ServiceInstance instance;
   bool is_healthy = false;
   bool is_draining = false;
+  bool is_in_maintenance = false;  ///< implies is_draining
   bool operator==(const Publication&) const = default;
 };
 
 /// Keeps the record of one instance in the store. While another process holds the id, it reports the clash and waits: a healthy
 /// instance takes the id when it first appears, and afterwards only if the id is free or its holder is unhealthy or restarting.
-/// Lives on the io_context's thread.
+/// An instance in maintenance takes the id from no other machine, and yields it to one that is healthy. Lives on the io_context's
+/// thread.
 class Publisher : public std::enable_shared_from_this<Publisher> {
  public:
   using Ptr = std::shared_ptr<Publisher>;
@@ -54,6 +56,8 @@ class Publisher : public std::enable_shared_from_this<Publisher> {
   [[nodiscard]] std::optional<recipes::core::ServiceRecord> inherited(const recipes::ServiceInstance& instance) const;
   [[nodiscard]] bool has_registration() const { return registration_ != nullptr; }
   [[nodiscard]] bool is_registered() const;
+  /// Whether the stored record has the state of the latest publish(), or another process holds the id.
+  [[nodiscard]] bool is_published() const;
   [[nodiscard]] bool has_clash() const { return clash_ != nullptr; }
 
  private:

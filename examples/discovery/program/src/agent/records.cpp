@@ -2,10 +2,13 @@
 
 #include <nlohmann/json.hpp>
 
+#include "conclave/command_line/text.hpp"
+
 namespace conclave::discovery {
 namespace {
 
 constexpr const char* restarting_field = "restarting";
+constexpr std::size_t reason_columns_max = 200;
 
 }  // namespace
 
@@ -14,6 +17,10 @@ std::optional<InstanceName> clashing_instance(std::string_view key) {
 }
 
 std::string machine_of(const recipes::core::ServiceRecord& record) { return record.owner.substr(0, record.owner.rfind(':')); }
+
+bool has_agent(const recipes::core::ServiceRecord& record) {
+  return record.owner.find('/', record.owner.rfind(':')) != std::string::npos;
+}
 
 std::string origin_of(const recipes::core::ServiceRecord& record) {
   return (record.owner.empty() ? "an unknown machine" : machine_of(record)) + " (" + endpoint_of(record) + ")";
@@ -40,6 +47,18 @@ HealthReport report_in(const recipes::core::ServiceRecord& record) {
   const bool is_healthy = record.state != recipes::core::ServiceState::unhealthy && text(failing_field).empty();
   return {is_healthy, text(failing_field), text(failed_field), is_healthy ? std::string() : text(never_passed_field)};
 }
+
+std::string maintenance_request(std::string_view reason) {
+  return nlohmann::json{{"reason", reason}}.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+std::string reason_in_request(std::string_view request) {
+  const auto parsed = nlohmann::json::parse(request, nullptr, false);
+  const auto found = parsed.find("reason");
+  return found != parsed.end() && found->is_string() ? published_reason(found->get<std::string>()) : std::string();
+}
+
+std::string published_reason(std::string_view reason) { return terminal::shorten(terminal::clean(reason), reason_columns_max); }
 
 std::string restarting_json(recipes::core::ServiceRecord record) {
   record.incarnation += "-restarting";

@@ -19,6 +19,8 @@ inline constexpr const char* never_passed_field = "never_passed";
 [[nodiscard]] std::optional<InstanceName> clashing_instance(std::string_view key);
 /// The machine on which the record's owner runs.
 [[nodiscard]] std::string machine_of(const recipes::core::ServiceRecord& record);
+/// Whether an agent registered the instance, and not its own program.
+[[nodiscard]] bool has_agent(const recipes::core::ServiceRecord& record);
 /// "MACHINE (ADDRESS:PORT)", which also tells machines with one name apart.
 [[nodiscard]] std::string origin_of(const recipes::core::ServiceRecord& record);
 /// "ADDRESS:PORT", with an IPv6 address in brackets.
@@ -27,6 +29,13 @@ inline constexpr const char* never_passed_field = "never_passed";
 /// Replaces the fields of `meta` that hold the report.
 void store_report(const HealthReport& report, std::map<std::string, std::string>& meta);
 [[nodiscard]] HealthReport report_in(const recipes::core::ServiceRecord& record);
+
+/// The value of an operator's request for maintenance.
+[[nodiscard]] std::string maintenance_request(std::string_view reason);
+/// The reason as agents publish it. Any value is a request; one that cannot be read has an empty reason.
+[[nodiscard]] std::string reason_in_request(std::string_view request);
+/// One printable line, short enough to be repeated in every record of a machine.
+[[nodiscard]] std::string published_reason(std::string_view reason);
 
 /// The record as an agent leaves it for its successor. It has another incarnation, so its Registration stops maintaining it.
 [[nodiscard]] std::string restarting_json(recipes::core::ServiceRecord record);

@@ -39,7 +39,7 @@ Result<std::unique_ptr<ServiceDirectory>> ServiceDirectory::open(asio::io_contex
     return fail(Errc::io_error, "cannot watch the service directory " + path + ": " + std::strerror(errno));
   directory->await_change();
   directory->await_time();
-  directory->read_all();
+  if (const auto read = directory->read_all(); !read) return fail(read.error());
   return directory;
 }
 
@@ -49,7 +49,7 @@ ServiceDirectory::ServiceDirectory(asio::io_context& io, int descriptor, std::st
 void ServiceDirectory::await_change() {
   notices_.async_read_some(asio::buffer(notice_), [this](std::error_code error, std::size_t) {
     if (error) return;
-    read_all();
+    (void)read_all();
     await_change();
   });
 }
@@ -58,12 +58,12 @@ void ServiceDirectory::await_time() {
   timer_.expires_after(poll_interval);
   timer_.async_wait([this](std::error_code cancelled) {
     if (cancelled) return;
-    read_all();
+    (void)read_all();
     await_time();
   });
 }
 
-void ServiceDirectory::read_all() {
+Result<void> ServiceDirectory::read_all() {
   Files files;
   std::set<std::string> skipped;
   std::error_code error;
@@ -75,13 +75,18 @@ void ServiceDirectory::read_all() {
     else
       skipped.insert(name);
   }
-  if (error) return log_line("cannot list " + path_ + ": " + error.message() + "; keeping the current services");
+  if (error) {
+    const std::string cause = "cannot list " + path_ + ": " + error.message();
+    log_line(cause + "; keeping the current services");
+    return fail(Errc::io_error, cause);
+  }
   for (const std::string& name : skipped)
     if (!skipped_.contains(name)) log_line(name + ": skipped, because its name does not end in .toml");
   skipped_ = std::move(skipped);
-  if (std::exchange(is_known_, true) && files == files_) return;
+  if (std::exchange(is_known_, true) && files == files_) return {};
   files_ = std::move(files);
   changed_(files_);
+  return {};
 }
 
 }  // namespace conclave::discovery

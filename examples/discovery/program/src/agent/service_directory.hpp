@@ -25,8 +25,8 @@ class ServiceDirectory {
   /// removed. Polling finds changes that inotify misses, such as one to the target of a symbolic link, within 10 s.
   [[nodiscard]] static Result<std::unique_ptr<ServiceDirectory>> open(asio::io_context& io, const std::string& path,
                                                                       Changed changed);
-  /// Looks for changes now.
-  void read_all();
+  /// Looks for changes now. Also logs the error that it returns.
+  Result<void> read_all();
 
  private:
   ServiceDirectory(asio::io_context& io, int descriptor, std::string path, Changed changed);

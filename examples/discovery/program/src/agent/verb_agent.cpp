@@ -6,7 +6,12 @@
 #include "agent.hpp"
 #include "command_line.hpp"
 #include "conclave/program/process.hpp"
+#include "control/control_socket.hpp"
+#include "control/reboot_state.hpp"
+#include "control/startup_files.hpp"
 #include "metrics_server.hpp"
+#include "records.hpp"
+#include "sandbox.hpp"
 
 namespace conclave::discovery {
 namespace {
@@ -35,9 +40,26 @@ void reread_on_signal(asio::signal_set& signals, ServiceDirectory& directory) {
   signals.async_wait([&](std::error_code failed, int) {
     if (failed) return;
     log_line("SIGHUP: reading the service files again");
-    directory.read_all();
+    (void)directory.read_all();
     reread_on_signal(signals, directory);
   });
+}
+
+/// A file that cannot be read changes nothing.
+void apply_reboot_state(Agent& agent) {
+  if (state_directory().empty()) return;
+  const auto state = read_reboot_state(state_directory());
+  if (!state) return log_line(state.error().context);
+  agent.set_reboot_reason(state->reason ? std::optional(published_reason(*state->reason)) : std::nullopt);
+}
+
+Result<std::string> reload_agent(const Agent& agent, ServiceDirectory& directory, const StartupFiles& startup_files) {
+  if (const auto read = directory.read_all(); !read) return fail(read.error());
+  std::string errors;
+  for (const auto& [name, error] : agent.status().invalid_files) errors += (errors.empty() ? "" : "; ") + name + ": " + error;
+  if (!errors.empty()) return fail(Errc::invalid_argument, errors);
+  if (const auto unchanged = startup_files.check_unchanged(); !unchanged) return fail(unchanged.error());
+  return std::string();
 }
 
 void exit_for_restart(Agent& agent, std::chrono::milliseconds within) {
@@ -50,6 +72,8 @@ void exit_for_restart(Agent& agent, std::chrono::milliseconds within) {
 int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
   const auto options = agent_options(flags);
   if (!options) return report(options.error());
+  if (const auto withheld = withhold_read_capability_from_commands(); !withheld) return report(withheld.error());
+  const auto startup_files = StartupFiles::of_process("agent", global.environment_file);
   const auto restart_within = flags.restart_within.value_or(options->ttl);
   asio::io_context io(1);
   asio::signal_set signals(io, SIGTERM, SIGINT);
@@ -63,6 +87,15 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
   const auto directory =
       ServiceDirectory::open(io, flags.directory, [&](const ServiceDirectory::Files& files) { agent.apply(files); });
   if (!directory) return report(directory.error());
+  const auto control = ControlServer::open(io, "agent", [&](const std::string& request) -> Result<std::string> {
+    if (request == reload_request) return reload_agent(agent, **directory, startup_files);
+    if (request != status_request) return fail(Errc::invalid_argument, "the agent does not know the request '" + request + "'");
+    apply_reboot_state(agent);
+    return agent_status_json(agent.status());
+  });
+  if (!control) return report(control.error());
+  // After the socket is open, so that no change by the step is missed, and before io.run() publishes anything.
+  apply_reboot_state(agent);
   log_line("watching service files in " + flags.directory);
   reread_on_signal(hangups, **directory);
   bool is_restart = false;
@@ -73,6 +106,7 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
     agent.leave([&] { io.stop(); });
     signals.async_wait([&](std::error_code, int) { io.stop(); });  // a second signal exits immediately
   });
+  notify_ready();
   io.run();
   if (is_restart) exit_for_restart(agent, restart_within);
   return exit_ok;
@@ -97,6 +131,8 @@ void add_agent(CLI::App& app, Verb& verb) {
                              "Lease TTL: the services expire this long after the machine dies");
   command_line::add_duration(*command, "--leave-after", flags->options.leave_after,
                              "How long a service drains before it is deregistered");
+  command_line::add_duration(*command, "--drain-time", flags->options.drain_time,
+                             "How long the services drain before locksmithd may go on with a reboot");
   command_line::add_duration(
       *command, "--restart-within", flags->restart_within,
       "How long the services stay registered, unchecked, after SIGTERM; 0 deregisters them (default: --ttl)");

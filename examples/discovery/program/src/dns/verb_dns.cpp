@@ -139,6 +139,7 @@ int run_dns(const GlobalFlags& global, const DnsFlags& flags) {
   });
   if (!metrics) return report(metrics.error());
   log_line("serving zone " + flags.zone + " on " + flags.listen);
+  notify_ready();
   io.run();
   return exit_ok;
 }

@@ -36,7 +36,7 @@ bool Renderer::refresh(bool forced) {
   const bool hosts_changed = resolver_.refresh();
   if (!(forced ? file_.can_reload() : file_.poll_changed())) return hosts_changed || forced;
   const auto loaded = load_template();
-  has_invalid_template_ = !loaded;
+  last_load_ = loaded;
   log_line(loaded ? options_.source + ": read again" : loaded.error().context + "; keeping the previous template");
   return loaded || hosts_changed || forced;
 }
@@ -44,6 +44,10 @@ bool Renderer::refresh(bool forced) {
 Result<std::string> Renderer::text_for(TemplateData data, std::vector<std::string> notes) {
   if (!page_) return fail(Errc::invalid_argument, "no template is loaded");
   data.settings = options_.settings;
+  const bool had_services = !data.services.empty();
+  data.services = select_by_tags(std::move(data.services), options_.tags);
+  if (had_services && data.services.empty())
+    notes.push_back("--tag: no instance has the tag " + absl::StrJoin(options_.tags, " or "));
   data.hosts = resolver_.resolve(page_->uses("resolved") ? host_names_in(data.services) : std::set<std::string>(),
                                  has_rendered_ ? later_lookup_timeout : first_lookup_timeout);
   has_rendered_ = true;

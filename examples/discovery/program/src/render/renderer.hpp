@@ -17,6 +17,7 @@ struct RendererOptions {
   std::string source;  ///< of the template
   OutputFile file;
   Settings settings;
+  std::vector<std::string> tags{};  ///< the template sees only what select_by_tags() selects
   bool has_keys = false;
   bool strict = false;  ///< mistakes in the template or the flags are errors, not warnings
 };
@@ -39,8 +40,8 @@ class Renderer {
   [[nodiscard]] Result<void> publish(const std::string& text);
   /// Repeats a reload that failed. The last good file must be loaded even while newer texts are refused.
   void retry_reload();
-  /// Whether the template's files are invalid, so that an earlier version is in use.
-  [[nodiscard]] bool has_invalid_template() const { return has_invalid_template_; }
+  /// An error if the template's files are invalid, so that an earlier version is in use.
+  [[nodiscard]] const Result<void>& last_load() const { return last_load_; }
 
  private:
   void log_new(std::vector<std::string> warnings);
@@ -51,7 +52,7 @@ class Renderer {
   HostResolver resolver_;
   std::set<std::string> logged_;
   bool has_rendered_ = false;
-  bool has_invalid_template_ = false;
+  Result<void> last_load_;
   bool reload_owed_;  ///< at the start too: an earlier run may have written the file and failed to have it loaded
   bool reload_failed_ = false;
 };

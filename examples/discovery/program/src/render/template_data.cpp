@@ -62,6 +62,14 @@ Table table_of(const std::map<std::string, std::string>& texts) {
   return entries;
 }
 
+/// Adds the instance's tags to the table `has_tag`, as they are and in lower case.
+void add_tags(const ServiceRecord& record, Table& tags) {
+  for (const std::string& tag : record.tags) {
+    tags.emplace(tag, flag(true));
+    tags.emplace(absl::AsciiStrToLower(tag), flag(true));
+  }
+}
+
 Value pair_of(std::string key, std::string value) {
   return mustache::record({{"key", mustache::text(std::move(key))}, {"value", mustache::text(std::move(value))}});
 }
@@ -136,12 +144,26 @@ class DataBuilder {
     add("share", [&] { return text(std::to_string(share_of(record.weight, largest))); });
     add("version", [&] { return text(record.version); });
     add("meta", [&] { return mustache::table(table_of(record.meta)); });
+    add("has_tag", [&] {
+      Table tags;
+      add_tags(record, tags);
+      return mustache::table(std::move(tags));
+    });
     add("tags", [&] {
       List tags;
       for (const std::string& tag : record.tags) tags.push_back(text(tag));
       return mustache::list(std::move(tags));
     });
     return fields;
+  }
+
+  /// Includes the instances that accept no traffic, so that a service keeps its tags while it is down.
+  [[nodiscard]] Value tags_of(const std::vector<std::string>& services) const {
+    Table tags;
+    if (uses("has_tag"))
+      for (const std::string& service : services)
+        for (const auto& [id, record] : data_.services.at(service)) add_tags(record, tags);
+    return mustache::table(std::move(tags));
   }
 
   void add_services(Record& all) const {
@@ -158,6 +180,7 @@ class DataBuilder {
       services.push_back(mustache::record({{"name", mustache::text(name)},
                                            {"word", mustache::text(word_of(name))},
                                            {"up", flag(!instances.empty())},
+                                           {"has_tag", tags_of({name})},
                                            {"instances", shared}}));
       by_name.emplace(name, shared);
     }
@@ -224,6 +247,7 @@ class DataBuilder {
                     {"pattern", mustache::text(pattern)},
                     {"short", flag(hashed)},
                     {"is_default", flag(route.host == fallback)},
+                    {"has_tag", tags_of(route.services)},
                     {"up", flag(!instances.empty())}};
       has_default = has_default || route.host == fallback;
       if (uses("instances")) fields.emplace_back("instances", servers_of(instances));

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <asio/io_context.hpp>
 #include <asio/signal_set.hpp>
 #include <asio/steady_timer.hpp>
@@ -7,6 +8,8 @@
 #include "conclave/command_line/output.hpp"
 #include "conclave/discovery_core/coalescer.hpp"
 #include "conclave/recipes/cached_view.hpp"
+#include "control/control_socket.hpp"
+#include "control/startup_files.hpp"
 #include "live_view.hpp"
 #include "metrics_server.hpp"
 #include "output_file.hpp"
@@ -24,6 +27,7 @@ struct RenderFlags {
   OutputFile file;
   std::string keys;
   std::vector<std::string> settings;
+  std::vector<std::string> tags;
   milliseconds interval{1000};
   milliseconds settle{100};
   milliseconds restore_grace = default_restore_grace;
@@ -43,11 +47,20 @@ Result<std::map<std::string, std::string>> settings_from(const std::vector<std::
   return settings;
 }
 
+bool is_ready_balancer(const RenderFlags& flags) { return flags.source == "nginx" || flags.source == "haproxy"; }
+
+/// A template takes any text for true, also "no".
+Result<void> check_behind_proxy(const RenderFlags& flags, const templates::Settings& settings) {
+  const auto found = settings.find("behind_proxy");
+  if (!is_ready_balancer(flags) || found == settings.end() || found->second.empty() || found->second == "true") return {};
+  return fail(Errc::invalid_argument, "--set behind_proxy: '" + found->second + "' is not true; omit the setting to turn it off");
+}
+
 /// `routes` writes the domain into host names and patterns.
 Result<void> check_domain(const RenderFlags& flags, const templates::Settings& settings) {
   const auto domain = settings.find("domain");
-  const bool is_balancer = flags.source == "nginx" || flags.source == "haproxy";
-  if (!is_balancer || domain == settings.end() || domain->second.empty() || templates::is_dotted_name(domain->second)) return {};
+  if (!is_ready_balancer(flags) || domain == settings.end() || domain->second.empty() || templates::is_dotted_name(domain->second))
+    return {};
   return fail(Errc::invalid_argument, "--set domain: '" + domain->second + "' is not a domain such as example.org");
 }
 
@@ -139,7 +152,14 @@ class RenderLoop {
     wait_until_due();
   }
 
-  [[nodiscard]] bool is_failing() const { return has_failed_ || renderer_.has_invalid_template(); }
+  [[nodiscard]] bool is_failing() const { return has_failed_ || !renderer_.last_load(); }
+
+  /// Loads the template and renders at once. Before start() it only loads the template.
+  [[nodiscard]] Result<void> reload_now() {
+    (void)renderer_.refresh(true);
+    if (!renderer_.last_load() || sources_ == nullptr) return renderer_.last_load();
+    return render_and_note();
+  }
 
   void refresh_on(asio::signal_set& signals) {
     signals.async_wait([this, &signals](std::error_code cancelled, int) {
@@ -173,13 +193,19 @@ class RenderLoop {
       if (cancelled) return;
       // A change can reset the timer after it has expired, and this handler still runs. Check that the action is really due.
       if (const auto now_due = coalescer_.due(); !now_due || *now_due > time_now()) return wait_until_due();
-      const auto done = render();
-      coalescer_.note_action(time_now());  // count from the end, because rendering time varies
-      has_failed_ = !done;
-      if (done) return;
-      log_line(done.error().context);
-      try_again();
+      (void)render_and_note();
     });
+  }
+
+  /// Logs an error and retries after it.
+  Result<void> render_and_note() {
+    const auto done = render();
+    coalescer_.note_action(time_now());  // count from the end, because rendering time varies
+    has_failed_ = !done;
+    if (done) return done;
+    log_line(done.error().context);
+    try_again();
+    return done;
   }
 
   void try_again() {
@@ -223,8 +249,16 @@ int run_render(const GlobalFlags& global, const RenderFlags& flags) {
   const auto settings = settings_from(flags.settings);
   if (!settings) return report(settings.error());
   if (const auto valid = check_domain(flags, *settings); !valid) return report(valid.error());
-  templates::Renderer renderer(
-      {.source = flags.source, .file = flags.file, .settings = *settings, .has_keys = !flags.keys.empty(), .strict = flags.strict});
+  if (const auto valid = check_behind_proxy(flags, *settings); !valid) return report(valid.error());
+  if (std::ranges::find(flags.tags, "") != flags.tags.end()) return report({Errc::invalid_argument, "--tag: must not be empty"});
+  if (is_ready_balancer(flags) && flags.tags.empty())
+    log_line("warning: the balancer publishes every service, also internal ones; choose with --tag TAG, or confirm with --tag '*'");
+  templates::Renderer renderer({.source = flags.source,
+                                .file = flags.file,
+                                .settings = *settings,
+                                .tags = flags.tags,
+                                .has_keys = !flags.keys.empty(),
+                                .strict = flags.strict});
   if (const auto loaded = renderer.load_template(); !loaded) return report(loaded.error());
 
   // Also for a single run: a signal must not end the program between the write and the reload.
@@ -248,6 +282,14 @@ int run_render(const GlobalFlags& global, const RenderFlags& flags) {
                loop.is_failing() ? 1 : 0);
   });
   if (!metrics) return report(metrics.error());
+  const auto startup_files = StartupFiles::of_process("render", global.environment_file);
+  const auto control = ControlServer::open(io, "render", [&](const std::string& request) -> Result<std::string> {
+    if (request != reload_request) return fail(Errc::invalid_argument, "render does not know the request '" + request + "'");
+    if (const auto reloaded = loop.reload_now(); !reloaded) return fail(reloaded.error());
+    if (const auto unchanged = startup_files.check_unchanged(); !unchanged) return fail(unchanged.error());
+    return std::string();
+  });
+  if (!control) return report(control.error());
   sources.when_ready([&](const Result<void>& ready) {
     if (ready) return loop.start(sources);
     // A refusal at the start is a mistake in the setup, and a program that stayed would look healthy.
@@ -255,6 +297,7 @@ int run_render(const GlobalFlags& global, const RenderFlags& flags) {
     exit_code = exit_error;
     io.stop();
   });
+  notify_ready();
   io.run();
   return exit_code;
 }
@@ -266,7 +309,7 @@ void add_render(CLI::App& app, Verb& verb) {
   command->group("Daemons")->footer(
       "Examples:\n"
       "  conclave-discovery render --template prometheus\n"
-      "  conclave-discovery render --template haproxy --output /etc/haproxy/haproxy.cfg \\\n"
+      "  conclave-discovery render --template haproxy --tag public --output /etc/haproxy/haproxy.cfg \\\n"
       "      --check 'haproxy -c -f $FILE' --reload 'systemctl reload haproxy'");
   const auto flags = std::make_shared<RenderFlags>();
   command->add_option("--template", flags->source, "Mustache template file, or a built-in template: haproxy, nginx or prometheus")
@@ -274,6 +317,9 @@ void add_render(CLI::App& app, Verb& verb) {
       ->required();
   command->add_option("-o,--output", flags->file.path, "File to write (default: print the result once and exit)")
       ->type_name("FILE");
+  command->add_option("--tag", flags->tags, "Publish only the instances that have one of these tags; repeatable (default: all)")
+      ->type_name("TAG")
+      ->allow_extra_args(false);
   command->add_option("--keys", flags->keys, "Make the keys under this prefix available to the template")->type_name("PREFIX");
   command->add_option("--set", flags->settings, "Define {{set.NAME}} for the template; repeatable")
       ->type_name("NAME=VALUE")

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "conclave/client/types.hpp"
 #include "conclave/recipes_core/service_record.hpp"
@@ -34,6 +35,10 @@ using Instances = std::map<std::string, recipes::core::ServiceRecord>;  ///< by 
 using Services = std::map<std::string, Instances>;                      ///< by name
 /// Skips keys whose values are not service records.
 [[nodiscard]] Services services_in(const std::map<std::string, KeyValue, std::less<>>& keys);
+
+/// The instances that have one of `tags`, in any case as in DNS, and only the services that have such an instance. No tags, or
+/// the tag "*", select all.
+[[nodiscard]] Services select_by_tags(Services services, const std::vector<std::string>& tags);
 
 [[nodiscard]] std::string_view name_of(recipes::core::ServiceState state);
 /// Whether the instance should receive new traffic.

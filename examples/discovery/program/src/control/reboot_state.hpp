@@ -1,0 +1,22 @@
+#pragma once
+
+#include <filesystem>
+#include <string>
+#include <string_view>
+
+#include "conclave/base/result.hpp"
+#include "conclave/discovery_core/reboot_step.hpp"
+
+/// What the reboot step and the agent exchange, as JSON. The step writes its state to a file in the agent's state directory. The
+/// agent reads that file when it starts and before it answers a request for its status.
+namespace conclave::discovery {
+
+/// A missing file is an empty state.
+[[nodiscard]] Result<RebootState> read_reboot_state(const std::filesystem::path& directory);
+/// Atomic and durable. An empty state removes the file.
+[[nodiscard]] Result<void> write_reboot_state(const std::filesystem::path& directory, const RebootState& state);
+
+[[nodiscard]] std::string agent_status_json(const AgentStatus& status);
+[[nodiscard]] Result<AgentStatus> agent_status_from(std::string_view text);
+
+}  // namespace conclave::discovery
