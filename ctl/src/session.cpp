@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "conclave/program/member_probe.hpp"
 #include "secret_input.hpp"
 
 namespace conclave::ctl {
@@ -19,15 +20,6 @@ const char* heading_of(ClientNews::Kind kind) {
     case ClientNews::Kind::warning: return "warning";
   }
   return "";
-}
-
-Result<Client> open_one_endpoint(ClientOptions one, const std::string& endpoint, bool fail_fast) {
-  one.endpoints = {endpoint};
-  one.follow_leader = false;
-  one.zone.clear();
-  one.exactly_once = false;
-  one.fail_fast = fail_fast;
-  return Client::open(std::move(one));
 }
 
 }  // namespace
@@ -63,14 +55,14 @@ Client& Session::client() {
 }
 
 Result<Client> Session::client_of(const std::string& endpoint, bool fail_fast) const {
-  return open_one_endpoint(options(), endpoint, fail_fast);
+  return program::open_one_endpoint(options(), endpoint, fail_fast);
 }
 
 Result<Client> Session::anonymous_client_of(const std::string& endpoint) const {
   ClientOptions anonymous = options_;
   anonymous.user.clear();
   anonymous.password_file.clear();
-  return open_one_endpoint(std::move(anonymous), endpoint, false);
+  return program::open_one_endpoint(std::move(anonymous), endpoint, false);
 }
 
 int report(const Error& error) {

@@ -53,11 +53,10 @@ class Session {
   /// The same, for a verb whose user has set an option that a recipe may warn about.
   void show_warnings() { shows_warnings_ = true; }
   [[nodiscard]] CallOptions call(std::vector<Guard> guards = {}) const { return {timeout(), std::move(guards)}; }
-
- private:
   /// Prompts for the user's password, once, unless a file or certificate is given. Ends the program if the prompt fails.
   [[nodiscard]] ClientOptions options() const;
 
+ private:
   GlobalFlags flags_;
   ClientOptions options_;
   mutable std::optional<std::string> password_;  ///< as it was typed, so that nobody is asked twice
