@@ -26,7 +26,7 @@ const std::vector<NamedScenario>& scenarios() {
                                               {"schedules", run_schedule_world},  {"members", run_members_world},
                                               {"replacements", run_replacements_world}, {"founding", run_founding_world},
                                               {"groups", run_group_world},        {"cancels", run_cancel_world},
-                                              {"zones", run_zones_world}};
+                                              {"zones", run_zones_world},         {"reboots", run_reboots_world}};
   return all;
 }
 

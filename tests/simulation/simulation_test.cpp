@@ -1,6 +1,7 @@
 #include "conclave/test/catch.hpp"
 
 #include "founding/founding_world.hpp"
+#include "locksmith/locksmith_world.hpp"
 #include "scenarios.hpp"
 #include "scheduler/schedule_ledger.hpp"
 #include "scheduler/schedule_world.hpp"
@@ -24,7 +25,8 @@ void check_schedules_were_changed(const ScheduleReport& report) {
 
 void check_every_world(std::uint64_t first_seed, std::uint64_t last_seed) {
   for (const auto& scenario : scenarios()) {
-    if (scenario.name == "zones" || scenario.name == "schedules") continue;  // their seeds take longer, so they have their own cases
+    if (scenario.name == "zones" || scenario.name == "schedules" || scenario.name == "reboots")
+      continue;  // their seeds take longer, so they have their own cases
     for (std::uint64_t seed = first_seed; seed <= last_seed; ++seed) {
       INFO(scenario.name << " seed " << seed);
       RunOptions options;
@@ -72,6 +74,20 @@ TEST_CASE("the schedules world keeps its rules, and really replaces, pauses, res
     REQUIRE(failure.value_or("") == "");
   }
   check_schedules_were_changed(report);
+}
+
+TEST_CASE("in the reboots world voters go down one at a time, and a member that does not start stops the rollout") {
+  LocksmithWorld report;
+  const Scenario counted = [&](World& world, const RunOptions& options) { run_reboots(world, options, report); };
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+    CAPTURE(seed);
+    const auto failure = seed <= 3 ? check_seed(counted, seed, RunOptions{}) : run_once(counted, seed, RunOptions{}).violation;
+    REQUIRE(failure.value_or("") == "");
+  }
+  CHECK(report.member_reboots >= 100);
+  CHECK(report.failed_starts >= 5);
+  CHECK(report.held_for_cluster >= 50);
+  CHECK(report.held_for_member >= 5);
 }
 
 // It takes half a minute, so it runs only when it is named.

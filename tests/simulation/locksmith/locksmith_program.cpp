@@ -4,6 +4,7 @@
 #include <array>
 
 #include "conclave/recipes_core/names.hpp"
+#include "engine/engine_node.hpp"
 #include "locksmith/locksmith_judge.hpp"
 
 namespace conclave::sim {
@@ -49,7 +50,7 @@ struct LocksmithProgram::Life {
   Life(LocksmithProgram& program, milliseconds ttl)
       : store(program.shared_, program.client_),
         hub(std::make_shared<Hub>(store)),
-        host(program.shared_, store, program.machine_, program.prng_.split(1), health_hold,
+        host(program.shared_, store, *program.common_, program.machine_, program.prng_.split(1), health_hold,
              {[&program] { program.go_down(); }, [&program] { program.crash_soon(); }, [&program] { return program.has_slot(); }}),
         group(hub, {ttl, "client " + std::to_string(program.client_.endpoint())}, program.machine_.group),
         agent(std::make_shared<fleet::Agent>(group, host, some_options(program.machine_, program.prng_))) {}
@@ -64,7 +65,12 @@ LocksmithProgram::LocksmithProgram(EngineWorld& shared, SimClient& client, std::
     : shared_(shared), client_(client), common_(std::move(common)), prng_(shared.world.stream(9000 + client.endpoint())) {
   machine_.id = "m" + std::to_string(client.endpoint());
   machine_.group = group_names.front();
-  machine_.windows = some_windows(prng_);
+  if (!common_->runs_members) machine_.windows = some_windows(prng_);
+  if (const MemberId next(common_->machines.size() + 1); common_->runs_members && shared_.nodes.contains(next)) {
+    machine_.member = next;
+    machine_.group = group_names[prng_.below(group_names.size())];
+    machine_.need_new_kernel();
+  }
   common_->machines[machine_.id] = &machine_;
   client_.on_crash = [this] {
     end_life();
@@ -85,6 +91,7 @@ void LocksmithProgram::begin_life() {
   misfortunes(life);
   operate(life);
   if (proving_from_) open_groups(life);
+  retry_lost_reboots(life);
 }
 
 void LocksmithProgram::end_life() {
@@ -101,7 +108,27 @@ void LocksmithProgram::crash_soon() {
   });
 }
 
+void LocksmithProgram::stop_member() {
+  ++member_stops_;
+  if (!machine_.member_down_since) machine_.member_down_since = shared_.world.now();
+  shared_.nodes.at(machine_.member)->crash();
+}
+
+void LocksmithProgram::start_member_after(Duration delay) {
+  shared_.world.after(delay, "member starts", [this, stops = member_stops_] {
+    if (stops != member_stops_) return;
+    machine_.member_down_since.reset();
+    machine_.member_is_awaited = false;
+    if (EngineNode& node = *shared_.nodes.at(machine_.member); !node.is_up()) node.boot();
+  });
+}
+
 void LocksmithProgram::go_down() {
+  if (!machine_.member.is_zero()) {
+    stop_member();
+    machine_.member_is_awaited = true;
+    ++common_->member_reboots;
+  }
   machine_.going_down = false;
   machine_.down = true;
   client_.crash();
@@ -113,6 +140,11 @@ void LocksmithProgram::go_down() {
     if (machine_.honest || prng_.chance(5, 6)) machine_.needs = 0;
     if (!machine_.honest && prng_.chance(1, 5)) machine_.group = group_names[prng_.below(group_names.size())];
     if (!machine_.honest && prng_.chance(1, 3)) machine_.well = false;
+    if (!machine_.member.is_zero()) {
+      const bool fails_to_start = !machine_.honest && prng_.chance(1, 3);
+      common_->failed_starts += fails_to_start ? 1 : 0;
+      start_member_after(fails_to_start ? prng_.between(seconds(5), seconds(12)) : prng_.between(Duration(1), seconds(1)));
+    }
     begin_life();
   });
 }
@@ -142,6 +174,12 @@ Detached LocksmithProgram::misfortunes(LifePtr life) {
         machine_.needs = 0;
     }
     machine_.well = prng_.chance(3, 4);
+    if (!machine_.gate_closed) machine_.gate_closed_at = shared_.world.now();
+    machine_.gate_closed = prng_.chance(1, 10);
+    if (!machine_.member.is_zero() && !machine_.member_down_since && prng_.chance(1, 25)) {
+      stop_member();
+      start_member_after(prng_.between(seconds(1), seconds(5)));
+    }
   }
 }
 
@@ -155,7 +193,7 @@ Policy LocksmithProgram::some_policy(Policy policy) {
   if (prng_.chance(1, 4)) policy.unhealthy_max = Amount{Amount::Kind::absolute, 1};
   policy.deadline = milliseconds(2000);
   policy.auto_release.reset();
-  if (prng_.chance(1, 5)) policy.auto_release = AutoRelease{milliseconds(5000), 1};
+  if (!common_->runs_members && prng_.chance(1, 5)) policy.auto_release = AutoRelease{milliseconds(5000), 1};
   return policy;
 }
 
@@ -169,10 +207,12 @@ Detached LocksmithProgram::operate(LifePtr life) {
     const auto whom = std::next(common_->machines.begin(), static_cast<std::ptrdiff_t>(prng_.below(common_->machines.size())));
     const std::uint64_t deed = prng_.below(6);
     if (deed < 3) {
+      Entry entry;
+      entry.deed = Deed::changed;
       auto changing =
-          life->group.change([this](Policy policy) { return Result<Policy>(some_policy(std::move(policy))); }, Entry{}, call);
+          life->group.change([this](Policy policy) { return Result<Policy>(some_policy(std::move(policy))); }, entry, call);
       (void)co_await std::move(changing);
-    } else if (deed == 3) {
+    } else if (deed == 3 && !common_->runs_members) {
       whom->second->evicted_at = shared_.world.now();  // and once more when the answer comes
       fleet::ReleaseRequest request;
       request.machine = whom->first;
@@ -193,6 +233,7 @@ Detached LocksmithProgram::operate(LifePtr life) {
 void LocksmithProgram::prove_life() {
   proving_from_ = machine_.reboots;
   machine_.honest = machine_.well = true;
+  machine_.gate_closed = false;
   machine_.need_new_kernel();
   if (life_) open_groups(life_);
 }
@@ -210,6 +251,20 @@ Detached LocksmithProgram::open_groups(LifePtr life) {
       Result<Policy> changed = co_await std::move(changing);
       is_open = changed.has_value();
     }
+  }
+}
+
+/// The operator, who is called when the daemon has stopped asking for a reboot that does not come.
+Detached LocksmithProgram::retry_lost_reboots(LifePtr life) {
+  while (life == life_) {
+    Task<Result<bool>> waiting = pause(life->store, seconds(2), Call{});
+    (void)co_await std::move(waiting);
+    const locksmith::Life& daemon = life->agent->life();
+    if (life != life_ || !proving_from_ || daemon.stage() != Stage::rebooting || !daemon.needs_person()) continue;
+    Call call;
+    call.deadline = life->store.now() + seconds(5);
+    auto wishing = life->group.wish(machine_.id, Wish{}, call);
+    (void)co_await std::move(wishing);
   }
 }
 

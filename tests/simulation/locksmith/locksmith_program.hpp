@@ -10,11 +10,6 @@
 
 namespace conclave::sim {
 
-/// What the machines of one world have in common.
-struct LocksmithWorld {
-  std::map<std::string, SimMachine*> machines;
-};
-
 /// A machine with a locksmithd that dies at any step, needs reboots, and is unwell now and then; and an operator who changes the
 /// group's policy, pauses it and takes slots away.
 class LocksmithProgram final : public Program {
@@ -38,12 +33,15 @@ class LocksmithProgram final : public Program {
   void end_life();
   void go_down();
   void crash_soon();
+  void stop_member();
+  void start_member_after(Duration delay);
   /// Of the machine's group, or of any.
   [[nodiscard]] bool has_slot(bool anywhere = false) const;
   [[nodiscard]] bool goes_on(const LifePtr& life) const { return !stopped_ && life == life_; }
   recipes::core::Detached misfortunes(LifePtr life);
   recipes::core::Detached operate(LifePtr life);
   recipes::core::Detached open_groups(LifePtr life);
+  recipes::core::Detached retry_lost_reboots(LifePtr life);
   [[nodiscard]] locksmith::Policy some_policy(locksmith::Policy policy);
 
   EngineWorld& shared_;
@@ -52,6 +50,7 @@ class LocksmithProgram final : public Program {
   Prng prng_;
   SimMachine machine_;
   bool stopped_ = false;
+  std::uint64_t member_stops_ = 0;
   std::optional<std::uint64_t> proving_from_;  ///< reboots when the proof of life began
   LifePtr life_;
   std::vector<LifePtr> lives_;  ///< what died stays in memory, because its callbacks may still be on their way

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "engine/engine_node.hpp"
+
 namespace conclave::sim {
 
 using namespace conclave::locksmith;
@@ -30,6 +32,10 @@ void SimHost::check_saved(const Journal& journal) const {
   }
   if (journal.stage == Stage::undoing || journal.stage == Stage::returning)
     require(!machine_.going_down, [&] { return "machine " + machine_.id + " gives its slot back while it goes down"; });
+  if (journal.stage == Stage::releasing) {
+    require(!machine_.member_is_awaited, [&] { return "machine " + machine_.id + " releases its slot before its member is back"; });
+    require(!machine_.drained, [&] { return "machine " + machine_.id + " releases its slot while it is drained"; });
+  }
   if (journal.stage == Stage::releasing) machine_.releasing.insert(journal.token);
   if (journal.stage == Stage::returning) machine_.returning.insert(journal.token);
 }
@@ -51,14 +57,55 @@ void SimHost::check_need(std::function<void(Need)> done) {
   });
 }
 
-void SimHost::check_shutdown(std::function<void(bool goes_down)> done) {
-  later(milliseconds(50), [this, done = std::move(done)] { done(machine_.going_down); });
+void SimHost::check_shutdown(bool, std::function<void(bool goes_down)> done) {
+  later(milliseconds(50), [this, done = std::move(done)] { done(machine_.going_down && !machine_.shutdown_is_hidden); });
+}
+
+void SimHost::check_machine(std::function<void(MachineChecks)> done) {
+  later(milliseconds(50), [this, done = std::move(done)] { done({.gate = machine_.gate_closed ? "closed" : ""}); });
+}
+
+std::string SimHost::problem_of(MemberId member) const {
+  for (const auto& [id, machine] : fleet_.machines)
+    if (machine->member == member && machine->member_down_since) return "it is stopped";
+  const auto status_of = [&](MemberId id) {
+    const EngineNode& node = *shared_.nodes.at(id);
+    return node.is_up() && !node.is_paused() ? std::optional(node.engine()->status()) : std::nullopt;
+  };
+  const auto own = status_of(member);
+  if (!own) return "it does not respond";
+  const auto leader = own->leader.is_zero() ? std::nullopt : status_of(own->leader);
+  return leader && leader->leader == own->leader && leader->term == own->term ? "" : "it has no leader";
+}
+
+void SimHost::check_members(std::vector<std::string>, std::function<void(MemberChecks)> done) {
+  later(milliseconds(50), [this, done = std::move(done)] {
+    MemberChecks checks;
+    for (const auto& [id, node] : shared_.nodes) checks.members.push_back({"n" + to_string(id), true, problem_of(id)});
+    if (!machine_.member.is_zero()) checks.local = {"n" + to_string(machine_.member)};
+    done(checks);
+  });
+}
+
+void SimHost::check_cluster_can_spare_member() const {
+  for (const auto& [id, other] : fleet_.machines) {
+    if (other == &machine_ || other->member.is_zero()) continue;
+    // A member that fails by itself after the drain may have passed the last check.
+    const bool was_down = other->member_down_since && *other->member_down_since < machine_.drained_at;
+    require(!other->going_down && !other->member_is_awaited && !was_down,
+            [&, &id = id] { return "machine " + machine_.id + " takes its member down while that of " + id + " is out"; });
+  }
+}
+
+void SimHost::show(const fleet::Shown& shown) {
+  if (shown.blocked_by == Cause::cluster) ++(shown.stage == Stage::verifying ? fleet_.held_for_member : fleet_.held_for_cluster);
 }
 
 void SimHost::run_hooks(bool before, std::function<void(Done)> done) {
   later(seconds(1), [this, before, done = std::move(done)] {
     if (!machine_.honest && prng_.chance(1, 8)) return done({false, "no"});
     machine_.drained = before;
+    machine_.drained_at = shared_.world.now();
     done({});
   });
 }
@@ -75,6 +122,10 @@ void SimHost::reboot(std::function<void(NoReboot)> failed) {
   require(is_open(machine_.windows, fixed_offset(0), wall()),
           [&] { return "machine " + machine_.id + " reboots outside its window"; });
   require(machine_.drained, [&] { return "machine " + machine_.id + " reboots without being drained"; });
+  require(!machine_.gate_closed || machine_.gate_closed_at >= machine_.drained_at,
+          [&] { return "machine " + machine_.id + " reboots although its gate is closed"; });
+  if (!machine_.member.is_zero()) check_cluster_can_spare_member();
+  if (machine_.going_down && machine_.shutdown_is_hidden) return;
   require(!machine_.going_down, [&] { return "machine " + machine_.id + " reboots twice"; });
   require(!journal->wish.is_zero() || !machine_.rebooted_for.contains(journal->reason),
           [&] { return "machine " + machine_.id + " reboots again for " + journal->reason; });
@@ -87,10 +138,11 @@ void SimHost::reboot(std::function<void(NoReboot)> failed) {
   if (luck == 2) return;  // and no reboot either
   machine_.going_down = true;
   const bool held_up = !machine_.honest && prng_.chance(1, 4);  // by who saves its work first, longer than the daemon's patience
+  machine_.shutdown_is_hidden = held_up && fleet_.runs_members && machine_.needs > 0 && prng_.chance(1, 2);
   shared_.world.after(prng_.between(Duration(1), seconds(held_up ? 20 : 2)), "goes down", hooks_.go_down);
 }
 
-void SimHost::check_health(std::function<void(Done)> done) {
+void SimHost::check_health(bool, std::function<void(Done)> done) {
   later(milliseconds(100), [this, done = std::move(done)] {
     const bool well = machine_.well;
     if (!well) well_since_.reset();

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -29,8 +30,27 @@ struct SimMachine {
   std::set<Revision> releasing;  ///< slots that the daemon was allowed to give back after a reboot
   std::set<Revision> returning;  ///< and without one
   Instant evicted_at{};
+  bool gate_closed = false;
+  Instant gate_closed_at{};
+  Instant drained_at{};
+  bool shutdown_is_hidden = false;  ///< the system does not report that the machine is going down
+
+  MemberId member{};  ///< of the cluster, that runs on this machine; zero: none
+  std::optional<Instant> member_down_since;
+  bool member_is_awaited = false;  ///< it has not started since the machine went down
   void need_new_kernel() { needs = ++kernels; }
   [[nodiscard]] std::string boot_id() const { return "boot-" + std::to_string(boot); }
+};
+
+/// What the machines of one world have in common.
+struct LocksmithWorld {
+  /// Machines run the cluster's members, and no slot is ever taken away. They have no windows.
+  bool runs_members = false;
+  std::map<std::string, SimMachine*> machines{};
+  std::uint64_t member_reboots = 0;
+  std::uint64_t failed_starts = 0;    ///< of members, after a reboot
+  std::uint64_t held_for_cluster = 0;  ///< times that a daemon reported that the cluster cannot spare its member
+  std::uint64_t held_for_member = 0;   ///< times that a daemon reported that its member is not back
 };
 
 /// A machine as its daemon sees it, for one life of the daemon. A simulated second is a minute of the machine's own clock.
@@ -41,28 +61,41 @@ class SimHost final : public locksmith::fleet::Host {
     std::function<void()> crash;     ///< the daemon dies
     std::function<bool()> has_slot;  ///< in the store
   };
-  SimHost(EngineWorld& shared, SimStore& store, SimMachine& machine, Prng prng, Duration health_hold, Hooks hooks)
-      : shared_(shared), store_(store), machine_(machine), prng_(prng), health_hold_(health_hold), hooks_(std::move(hooks)) {}
+  SimHost(EngineWorld& shared, SimStore& store, LocksmithWorld& fleet, SimMachine& machine, Prng prng, Duration health_hold,
+          Hooks hooks)
+      : shared_(shared),
+        store_(store),
+        fleet_(fleet),
+        machine_(machine),
+        prng_(prng),
+        health_hold_(health_hold),
+        hooks_(std::move(hooks)) {}
 
   [[nodiscard]] locksmith::WallMillis wall() const override;
   Result<void> save(const std::string& journal) override;
   void check_need(std::function<void(locksmith::Need)> done) override;
-  void check_shutdown(std::function<void(bool goes_down)> done) override;
+  void check_shutdown(bool or_scheduled, std::function<void(bool goes_down)> done) override;
+  void check_machine(std::function<void(locksmith::MachineChecks)> done) override;
+  void check_members(std::vector<std::string> claimed, std::function<void(locksmith::MemberChecks)> done) override;
+  void notify(const locksmith::todo::Notify&) override {}
   void run_hooks(bool before, std::function<void(locksmith::fleet::Done)> done) override;
   void warn_users(std::function<void(bool)> done) override;
   void reboot(std::function<void(locksmith::fleet::NoReboot)> failed) override;
-  void check_health(std::function<void(locksmith::fleet::Done)> done) override;
+  void check_health(bool undrained, std::function<void(locksmith::fleet::Done)> done) override;
   [[nodiscard]] Result<locksmith::OffsetAt> zone(const std::string& name) override;
-  void show(const locksmith::fleet::Shown&) override {}
+  void show(const locksmith::fleet::Shown& shown) override;
   void give_up(const Error&) override { hooks_.crash(); }
 
  private:
   /// A little later, unless the daemon is dead by then.
   void later(Duration most, std::function<void()> work);
   void check_saved(const locksmith::Journal& journal) const;
+  void check_cluster_can_spare_member() const;
+  [[nodiscard]] std::string problem_of(MemberId member) const;
 
   EngineWorld& shared_;
   SimStore& store_;
+  LocksmithWorld& fleet_;
   SimMachine& machine_;
   Prng prng_;
   Duration health_hold_;

@@ -14,9 +14,9 @@ namespace {
 constexpr std::string_view magic = "locksmith-journal 1 ";
 constexpr std::string_view magic_any_version = "locksmith-journal ";
 constexpr std::size_t checksum_digits = 8;
-constexpr std::array<std::string_view, 13> stage_names{"idle",      "waiting",    "queueing",  "admitting", "draining",
+constexpr std::array<std::string_view, 14> stage_names{"idle",      "waiting",    "queueing",  "admitting", "draining",
                                                        "warning",   "confirming", "rebooting", "checking",  "restoring",
-                                                       "releasing", "undoing",    "returning"};
+                                                       "releasing", "undoing",    "returning", "verifying"};
 
 std::string checksum_of(std::string_view body) {
   return absl::StrCat(absl::Hex(crc32c(body), absl::kZeroPad8));
@@ -31,7 +31,7 @@ Result<Revision> revision_in(const Fields& fields, std::string_view name) {
 }
 
 Result<Journal> read(const Fields& fields) {
-  if (const auto only = fields.only({"stage", "boot", "token", "wish", "reason"}); !only) return fail(only.error());
+  if (const auto only = fields.only({"stage", "boot", "token", "wish", "reason", "repeats"}); !only) return fail(only.error());
   const auto stage = fields.text("stage");
   if (!stage) return fail(stage.error());
   const auto found = std::find(stage_names.begin(), stage_names.end(), *stage);
@@ -44,7 +44,9 @@ Result<Journal> read(const Fields& fields) {
   if (!token) return fail(token.error());
   const auto wish = revision_in(fields, "wish");
   if (!wish) return fail(wish.error());
-  return Journal{static_cast<Stage>(found - stage_names.begin()), *boot, *token, *wish, *reason};
+  const auto repeats = fields.has("repeats") ? fields.number("repeats", 0, 1000) : Result<std::uint64_t>(0);
+  if (!repeats) return fail(repeats.error());
+  return Journal{static_cast<Stage>(found - stage_names.begin()), *boot, *token, *wish, *reason, static_cast<int>(*repeats)};
 }
 
 }  // namespace
@@ -52,11 +54,12 @@ Result<Journal> read(const Fields& fields) {
 std::string_view name_of(Stage stage) { return stage_names[static_cast<std::size_t>(stage)]; }
 
 std::string encode(const Journal& journal) {
-  const Json json{{"stage", std::string(name_of(journal.stage))},
-                  {"boot", journal.boot},
-                  {"token", journal.token.value()},
-                  {"wish", journal.wish.value()},
-                  {"reason", journal.reason}};
+  Json json{{"stage", std::string(name_of(journal.stage))},
+            {"boot", journal.boot},
+            {"token", journal.token.value()},
+            {"wish", journal.wish.value()},
+            {"reason", journal.reason}};
+  if (journal.repeats != 0) json["repeats"] = journal.repeats;
   const std::string body = text_of(json) + "\n";
   return std::string(magic) + checksum_of(body) + "\n" + body;
 }

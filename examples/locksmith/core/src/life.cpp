@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <string>
 
+#include "conclave/base/assert.hpp"
 #include "mutants.hpp"
 
 namespace conclave::locksmith {
@@ -24,21 +25,65 @@ Result<Strategy> parse_strategy(std::string_view text) {
   return fail(Errc::invalid_argument, "'" + std::string(text) + "' is not a strategy; use off, reboot or lock");
 }
 
+bool needs_slot(Strategy strategy, const MemberChecks& cluster) {
+  return strategy != Strategy::reboot || runs_protected_voter(cluster);
+}
+
+namespace {
+/// Appended to the journal's reason for the second reboot in a row with that reason. There is no third.
+constexpr const char* second_time = " again";
+
+bool reports_failure(const Effect& effect) {
+  const auto* notify = std::get_if<todo::Notify>(&effect);
+  return notify != nullptr && notify->event == "failure";
+}
+}  // namespace
+
 std::vector<Effect> Life::step(const Event& event, const Now& now) {
   Effects out;
+  const bool needed_operator = needs_person();
   std::visit([&](const auto& what) { on(what, now, out); }, event);
+  if (needs_person() && !needed_operator && std::ranges::none_of(out, reports_failure))
+    out.emplace_back(todo::Notify{"failure", status(now).detail});
   return out;
+}
+
+Obstacle Life::status(const Now& now) const {
+  if (keeps_failing() && !needs_operator_)
+    return {failure_.cause, std::to_string(failed_attempts_) + " attempts have failed; " + failure_.detail, true};
+  if (stage_ != Stage::queueing) return {cause_, detail_, needs_operator_};
+  const auto obstacle = may_go_down(now);
+  return obstacle && is_enforced_by_queue(obstacle->cause) ? *obstacle : Obstacle{Cause::queue, detail_};
+}
+
+/// An update can create the sentinel file just after a boot, so a renewed need gets one more reboot. A boot script may create it as
+/// well, so it does not get two.
+bool Life::was_in_vain() const {
+  if (!need_.needed || !need_.wish.is_zero() || rebooted_for_.empty()) return false;
+  return rebooted_for_ == need_.reason + second_time || (rebooted_for_ == need_.reason && !need_.renewed);
+}
+
+/// A request that was accepted may be carried out at any later time, as with `at` or a slow management controller. An operator can
+/// overrule that by evicting the machine. A restart of the daemon that removed the need was a soft reboot, which keeps the boot id.
+bool Life::may_still_reboot() const {
+  return asked_ > 0 && !slot_.is_zero() && options_.strategy != Strategy::off && !(restarted_ && !need_.needed);
 }
 
 bool Life::is_looking() const {
   return stage_ == Stage::admitting || stage_ == Stage::confirming || (stage_ == Stage::rebooting && !wake_at_);
 }
 
-bool Life::is_healthy() const { return healthy_ && stage_ != Stage::checking; }
+bool Life::is_healthy() const { return healthy_ && stage_ != Stage::checking && stage_ != Stage::verifying; }
 
-void Life::enter(Stage stage, std::string detail) {
+void Life::enter(Stage stage, std::string detail) { enter(stage, Obstacle{Cause::none, std::move(detail)}); }
+
+void Life::enter(Stage stage, Obstacle obstacle) {
   stage_ = stage;
-  detail_ = std::move(detail);
+  detail_ = std::move(obstacle.detail);
+  cause_ = obstacle.cause;
+  needs_operator_ = obstacle.needs_operator;
+  holding_ = false;
+  stalled_since_.reset();
   wake_at_.reset();
 }
 
@@ -54,6 +99,7 @@ void Life::be_idle(const Now& now, Effects& out) {
   journal_.reason = rebooted_for_;
   slot_ = {};
   drained_ = false;
+  asked_ = 0;
   enter(Stage::idle);
   if (journal_ != before) out.emplace_back(todo::Save{journal_});
   consider(now, out);
@@ -82,6 +128,8 @@ void Life::on(const happened::Began& began, const Now& now, Effects& out) {
       if (has_rebooted()) return check_health(now, out);
       // Perhaps the machine is about to go down: neither is the slot given back nor the reboot asked for twice.
       enter(Stage::rebooting, "a reboot was requested");
+      asked_ = 1 + journal_.repeats;
+      restarted_ = true;
       return wake_in(options_.reboot_patience, now);
     case Stage::undoing:
     case Stage::returning:
@@ -90,6 +138,7 @@ void Life::on(const happened::Began& began, const Now& now, Effects& out) {
       return undo(out, "interrupted by a daemon restart");
     case Stage::checking:
     case Stage::restoring:
+    case Stage::verifying:
     case Stage::releasing: drained_ = true; return check_health(now, out);
   }
 }
@@ -97,15 +146,17 @@ void Life::on(const happened::Began& began, const Now& now, Effects& out) {
 void Life::on(const happened::NeedKnown& known, const Now& now, Effects& out) {
   const Need before = std::exchange(need_, known.need);
   if (stage_ != Stage::idle && stage_ != Stage::waiting && stage_ != Stage::queueing) return;  // it is looked at where it matters
-  if (!rebooted_for_.empty() && (!need_.needed || need_.reason != rebooted_for_)) {
+  const bool is_same_need = need_.needed && (rebooted_for_ == need_.reason || rebooted_for_ == need_.reason + second_time);
+  if (!rebooted_for_.empty() && !is_same_need && need_.problem.empty()) {
     rebooted_for_.clear();
     journal_.reason.clear();
     out.emplace_back(todo::Save{journal_});
   }
   if (stage_ != Stage::queueing) return consider(now, out);
-  if (!need_.needed || need_.priority != before.priority) out.emplace_back(todo::LeaveQueue{});
+  if (need_.needed && need_.priority == before.priority && !why_not_queue(now)) return;
+  out.emplace_back(todo::LeaveQueue{});
   if (!need_.needed) return be_idle(now, out);
-  if (need_.priority != before.priority) consider(now, out);
+  consider(now, out);
 }
 
 void Life::on(const happened::SlotSeen& seen, const Now& now, Effects& out) {
@@ -131,12 +182,12 @@ void Life::on(const happened::SlotGone&, const Now& now, Effects& out) {
   slot_ = {};
   switch (stage_) {
     case Stage::admitting:
-      if (options_.strategy == Strategy::reboot) return;
+      if (!needs_slot(options_.strategy, now.cluster)) return;
       if (!drained_) return be_idle(now, out);
       return undo(out, "the slot was revoked");
     case Stage::warning:
     case Stage::confirming:
-      if (options_.strategy == Strategy::reboot) return;
+      if (!needs_slot(options_.strategy, now.cluster)) return;
       return undo(out, "the slot was revoked");
     case Stage::draining:  // hooks that run come to their end before others undo them
       detail_ = "the slot was revoked";
@@ -148,6 +199,7 @@ void Life::on(const happened::SlotGone&, const Now& now, Effects& out) {
     case Stage::rebooting:  // too late
     case Stage::checking:
     case Stage::restoring:
+    case Stage::verifying:
     case Stage::releasing:
     case Stage::undoing: return;
   }
@@ -155,7 +207,8 @@ void Life::on(const happened::SlotGone&, const Now& now, Effects& out) {
 
 void Life::on(const happened::QueueFailed& failed, const Now& now, Effects&) {
   if (stage_ != Stage::queueing) return;
-  enter(Stage::waiting, failed.detail);
+  queue_failure_ = {Cause::connection, failed.detail};
+  enter(Stage::waiting, queue_failure_);
   not_before_ = now.time + options_.retry_pause;
   wake_at_ = not_before_;
 }
@@ -176,73 +229,136 @@ void Life::await_shutdown(const Now& now, Effects& out) {
 
 void Life::on(const happened::Looked& looked, const Now& now, Effects& out) {
   if (!is_looking()) return;
+  const bool was_cancelled = std::exchange(saw_shutdown_, looked.goes_down) && !looked.goes_down;
   if (looked.goes_down) return await_shutdown(now, out);
+  if (was_cancelled) asked_ = 0;
   need_ = looked.need;
   slot_ = looked.token;
-  if (const std::string why = why_not(looked, now); !why.empty()) {
-    if (drained_ && !now.window_open) window_fit_.call_off(now.wall, journal_.wish);
-    if (drained_) return undo(out, why);
-    if (slot_.is_zero()) {
-      enter(Stage::idle, why);
-      return consider(now, out);
-    }
-    journal_.boot = boot_;
-    enter_for_good(Stage::returning, out, why);
-    out.emplace_back(todo::Release{Deed::returned, slot_});
-    return;
+  if (auto why = why_not(looked, now)) return call_off(std::move(*why), now, out);
+  if (asked_ >= options_.requests_max) {
+    if (need_.wish.is_zero() || need_.wish == journal_.wish)
+      return hold({Cause::reboot,
+                   "the reboot was requested " + std::to_string(asked_) +
+                       " times, but the boot id has not changed; reboot the machine, or retry with `locksmithctl need-reboot`",
+                   true},
+                  now);
+    asked_ = 1;
   }
   journal_.boot = boot_;
   journal_.wish = need_.wish;
-  journal_.reason = need_.reason;
-  if (stage_ == Stage::admitting) {
-    window_fit_.begin(now.wall, now.window_changes);
-    drained_ = true;
-    refusals_ = asked_ = 0;
-    enter_for_good(Stage::draining, out, need_.reason);
-    out.emplace_back(todo::PreHooks{});
-    return;
+  journal_.reason = need_.reason + (need_.renewed && rebooted_for_.starts_with(need_.reason) ? second_time : "");
+  if (stage_ != Stage::admitting) return request_reboot(now, out);
+  window_fit_.begin(now.wall, now.window_changes);
+  drained_ = true;
+  refusals_ = asked_ = 0;
+  enter_for_good(Stage::draining, out, need_.reason);
+  out.emplace_back(todo::Notify{"drain", need_.reason});
+  out.emplace_back(todo::PreHooks{});
+}
+
+void Life::request_reboot(const Now& now, Effects& out) {
+  CONCLAVE_ASSERT(drained_);
+  journal_.repeats = asked_;
+  enter_for_good(Stage::rebooting, out, need_.reason);
+  if (asked_ > 0) {
+    cause_ = Cause::reboot;
+    detail_ = "reboot requested " + std::to_string(asked_) + (asked_ == 1 ? " time" : " times") + ", but the machine is still up";
   }
-  enter_for_good(Stage::rebooting, out,
-                 asked_ == 0 ? need_.reason
-                             : "reboot requested " + std::to_string(asked_) + (asked_ == 1 ? " time" : " times") +
-                                   ", but the machine is still up");
   ++asked_;
+  restarted_ = false;
   wake_in(options_.reboot_patience, now);
+  out.emplace_back(todo::Notify{"reboot", detail_});
   out.emplace_back(todo::Reboot{});
+}
+
+void Life::call_off(Obstacle why, const Now& now, Effects& out) {
+  if (may_still_reboot()) {
+    why.detail += "; the reboot that was requested may still happen, so the machine keeps its slot; if you have cancelled it, run "
+                  "`locksmithctl evict`";
+    return hold({Cause::reboot, std::move(why.detail), true}, now);
+  }
+  // The drain itself may have caused these, as when it makes an alert fire. Without a pause the machine would drain in a loop.
+  const bool may_recur = why.cause == Cause::inhibitor || why.cause == Cause::gate || why.cause == Cause::cluster ||
+                         why.cause == Cause::connection || why.cause == Cause::reboot;
+  if (stage_ == Stage::confirming && may_recur) return retry_or_fail(std::move(why), now, out);
+  if (drained_ && !now.window_open) window_fit_.call_off(now.wall, journal_.wish);
+  if (drained_) return undo(out, std::move(why.detail));
+  if (slot_.is_zero()) {
+    enter(Stage::idle, std::move(why.detail));
+    return consider(now, out);
+  }
+  journal_.boot = boot_;
+  release(Stage::returning, std::move(why.detail), out);
+}
+
+void Life::retry_or_fail(Obstacle why, const Now& now, Effects& out) {
+  if (++refusals_ >= options_.refusals_max) {
+    if (!may_still_reboot()) return fail_try(out, std::move(why));
+    asked_ = options_.requests_max;
+    return hold({why.cause, std::move(why.detail), true}, now);
+  }
+  why.needs_operator = false;
+  enter(Stage::confirming, std::move(why));
+  wake_in(options_.retry_pause, now);
+}
+
+void Life::hold(Obstacle why, const Now& now) {
+  enter(Stage::rebooting, std::move(why));
+  holding_ = true;
+  wake_in(options_.reboot_patience, now);
+}
+
+void Life::stall(Cause cause, std::string detail, const Now& now) {
+  cause_ = cause;
+  detail_ = std::move(detail);
+  if (!stalled_since_) stalled_since_ = now.time;
+  if (now.time - *stalled_since_ >= options_.failure_pause) needs_operator_ = true;
+}
+
+void Life::release(Stage stage, std::string detail, Effects& out) {
+  CONCLAVE_ASSERT(stage == Stage::releasing || stage == Stage::returning);
+  release_detail_ = detail;
+  enter_for_good(stage, out, std::move(detail));
+  out.emplace_back(todo::Release{stage == Stage::releasing ? Deed::released : Deed::returned, slot_, release_detail_});
 }
 
 void Life::on(const happened::LookFailed& failed, const Now& now, Effects&) {
   if (!is_looking()) return;
+  cause_ = Cause::connection;
   detail_ = failed.detail;
   wake_in(options_.retry_pause, now);
 }
 
 void Life::undo(Effects& out, std::string why) {
   journal_.boot = boot_;
+  release_detail_ = why;
   enter_for_good(Stage::undoing, out, std::move(why));
+  out.emplace_back(todo::Notify{failed_ ? "failure" : "cancel", detail_});
   out.emplace_back(todo::PostHooks{});
 }
 
-void Life::fail_try(Effects& out, std::string why) {
+void Life::fail_try(Effects& out, Obstacle why) {
   failed_ = true;
-  failure_ = why;
-  undo(out, std::move(why));
+  ++failed_attempts_;
+  failure_ = {why.cause, why.detail};
+  queue_failure_ = {};
+  undo(out, std::move(why.detail));
 }
 
 void Life::on(const happened::HooksDone& done, const Now& now, Effects& out) {
   switch (stage_) {
     case Stage::draining:
       if (!done.ok) {
-        return fail_try(out, "pre-reboot hooks failed: " + done.detail);
+        return fail_try(out, {Cause::drain, "pre-reboot hooks failed: " + done.detail});
       }
-      if (slot_.is_zero() && options_.strategy == Strategy::lock) return undo(out, "the slot was revoked");
+      if (slot_.is_zero() && needs_slot(options_.strategy, now.cluster)) return undo(out, "the slot was revoked");
       enter(Stage::warning, need_.reason);
       out.emplace_back(todo::WarnUsers{});
       return;
     case Stage::restoring:
     case Stage::undoing:
       if (!done.ok) {
-        detail_ = "post-reboot hooks failed: " + done.detail;
+        stall(Cause::undrain, "post-reboot hooks failed: " + done.detail, now);
         healthy_ = false;
         return wake_in(options_.retry_pause, now);
       }
@@ -252,13 +368,10 @@ void Life::on(const happened::HooksDone& done, const Now& now, Effects& out) {
         failed_ = false;
         return be_idle(now, out);
       }
-      if (stage_ == Stage::undoing) {
-        enter_for_good(Stage::returning, out, detail_);
-        out.emplace_back(todo::Release{Deed::returned, slot_});
-        return;
-      }
-      enter_for_good(Stage::releasing, out, "health checks passed");
-      out.emplace_back(todo::Release{Deed::released, slot_});
+      if (stage_ == Stage::undoing) return release(Stage::returning, release_detail_, out);
+      healthy_since_.reset();
+      enter(Stage::verifying, "after the post-reboot hooks");
+      out.emplace_back(todo::CheckHealth{true});
       return;
     case Stage::idle:
     case Stage::waiting:
@@ -268,6 +381,7 @@ void Life::on(const happened::HooksDone& done, const Now& now, Effects& out) {
     case Stage::confirming:
     case Stage::rebooting:
     case Stage::checking:
+    case Stage::verifying:
     case Stage::releasing:
     case Stage::returning: return;
   }
@@ -284,26 +398,25 @@ void Life::on(const happened::UsersWarned& warned, const Now& now, Effects& out)
 }
 
 void Life::on(const happened::RebootFailed& failed, const Now& now, Effects& out) {
-  if (stage_ != Stage::rebooting) return;
+  if (stage_ != Stage::rebooting || asked_ == 0) return;
   if (!failed.certain) {  // as if it had been accepted, but people are told
     detail_ = "the outcome of the reboot request is unknown: " + failed.detail;
     return;
   }
   // The machine is not about to go down. What refuses may change its mind in a moment; others do not wait for it for long.
   --asked_;
-  if (++refusals_ >= options_.refusals_max) return fail_try(out, "the reboot failed: " + failed.detail);
-  enter(Stage::confirming, "the reboot failed: " + failed.detail);
-  wake_in(options_.retry_pause, now);
+  retry_or_fail({Cause::reboot, "the reboot failed: " + failed.detail}, now, out);
 }
 
 void Life::on(const happened::Woken&, const Now& now, Effects& out) {
   const bool at_rest = stage_ == Stage::idle || stage_ == Stage::waiting || stage_ == Stage::queueing;
-  if (!at_rest && (!wake_at_ || now.time < *wake_at_)) return;  // the window may have changed, which matters only at rest
+  // The window or the group may have changed, which matters only to a machine that waits for that.
+  if (!at_rest && (!wake_at_ || (now.time < *wake_at_ && !holding_))) return;
   switch (stage_) {
     case Stage::idle:
     case Stage::waiting: return consider(now, out);
     case Stage::queueing:
-      if (now.window_open && now.hindrance.empty()) return wake_at_window(now);
+      if (!why_not_queue(now)) return wake_at_window(now);
       out.emplace_back(todo::LeaveQueue{});
       return consider(now, out);
     case Stage::warning:
@@ -313,11 +426,12 @@ void Life::on(const happened::Woken&, const Now& now, Effects& out) {
     case Stage::rebooting:  // it did not come; until more is known the machine may go down yet
     case Stage::admitting:
     case Stage::confirming: out.emplace_back(todo::Look{}); return wake_at_.reset();
-    case Stage::checking: out.emplace_back(todo::CheckHealth{}); return wake_at_.reset();
+    case Stage::checking:
+    case Stage::verifying: out.emplace_back(todo::CheckHealth{stage_ == Stage::verifying}); return wake_at_.reset();
     case Stage::restoring:
     case Stage::undoing: out.emplace_back(todo::PostHooks{}); return wake_at_.reset();
-    case Stage::releasing: out.emplace_back(todo::Release{Deed::released, slot_}); return wake_at_.reset();
-    case Stage::returning: out.emplace_back(todo::Release{Deed::returned, slot_}); return wake_at_.reset();
+    case Stage::releasing: out.emplace_back(todo::Release{Deed::released, slot_, release_detail_}); return wake_at_.reset();
+    case Stage::returning: out.emplace_back(todo::Release{Deed::returned, slot_, release_detail_}); return wake_at_.reset();
     case Stage::draining: return;
   }
 }
@@ -325,10 +439,9 @@ void Life::on(const happened::Woken&, const Now& now, Effects& out) {
 namespace {
 /// The wall clock can jump, so the window is checked at least this often, however far away it is.
 constexpr Duration window_look_max = std::chrono::minutes(1);
-constexpr const char* window_closed = "the reboot window is closed";
 
-std::string in_vain(const std::string& reason) {
-  return reason + ", even after a reboot; remove the cause, or retry with `locksmithctl need-reboot`";
+Obstacle in_vain(const std::string& reason) {
+  return {Cause::need, reason + ", even after a reboot; remove the cause, or retry with `locksmithctl need-reboot`", true};
 }
 }  // namespace
 
@@ -341,29 +454,41 @@ void Life::wake_at_window(const Now& now) {
 bool Life::is_window_right(const Now& now) {
   if (!now.window_open) {
     was_closed_ = true;
-    enter(Stage::waiting, needs_longer_window_ ? window_fit_.why_not() : window_closed);
+    enter(Stage::waiting, needs_longer_window_ ? Obstacle{Cause::window, window_fit_.why_not(), true} : *why_not_queue(now));
     return false;
   }
   const bool has_just_opened = std::exchange(was_closed_, false);
   if (has_just_opened) window_fit_.open();
   const bool fits = window_fit_.allows(now.wall, now.window_changes, need_.wish);
   needs_longer_window_ = !fits && (needs_longer_window_ || has_just_opened);
-  if (!fits) enter(Stage::waiting, window_fit_.why_not());
+  if (!fits) enter(Stage::waiting, Obstacle{Cause::window, window_fit_.why_not(), needs_longer_window_});
   return fits;
 }
 
+std::optional<Obstacle> Life::why_not_queue(const Now& now) const {
+  const auto obstacle = may_go_down(now, {.required = needs_slot(options_.strategy, now.cluster)});
+  return obstacle && is_enforced_by_queue(obstacle->cause) ? std::nullopt : obstacle;
+}
+
 void Life::consider(const Now& now, Effects& out) {
-  if (options_.strategy == Strategy::off || !need_.needed)
+  if (options_.strategy == Strategy::off || !need_.needed) {
+    failed_attempts_ = 0;
+    if (!need_.problem.empty()) return enter(Stage::idle, Obstacle{Cause::need, need_.problem, true});
     return enter(Stage::idle, need_.needed ? "a reboot is needed: " + need_.reason : "");
+  }
   if (was_in_vain()) return enter(Stage::waiting, in_vain(need_.reason));
   if (not_before_ && now.time < *not_before_) {
-    enter(Stage::waiting, detail_.empty() ? failure_ : detail_);
+    enter(Stage::waiting, queue_failure_.cause == Cause::none ? failure_ : queue_failure_);
     wake_at_ = *not_before_;
     return;
   }
-  if (!now.hindrance.empty()) return enter(Stage::waiting, now.hindrance);
+  // A closed window is left to is_window_right(), which counts the windows that pass.
+  if (auto obstacle = why_not_queue(now); obstacle && (now.window_open || !now.windows_meet || obstacle->cause != Cause::window)) {
+    enter(Stage::waiting, std::move(*obstacle));
+    return wake_at_window(now);
+  }
   if (!is_window_right(now)) return wake_at_window(now);
-  if (options_.strategy == Strategy::reboot) {
+  if (!needs_slot(options_.strategy, now.cluster)) {
     enter(Stage::admitting, need_.reason);
     out.emplace_back(todo::Look{});
     return;
@@ -373,43 +498,49 @@ void Life::consider(const Now& now, Effects& out) {
   out.emplace_back(todo::Queue{need_.reason, need_.priority});
 }
 
-std::string Life::why_not(const happened::Looked& looked, const Now& now) const {
-  if (options_.strategy == Strategy::off) return "the strategy is off";
-  if (options_.strategy == Strategy::lock && looked.token.is_zero()) return "the slot was revoked";
-  if (looked.moved) return "the slot was acquired under this machine's previous group or id";
-  if (!looked.need.needed) return "a reboot is no longer needed";
+std::optional<Obstacle> Life::why_not(const happened::Looked& looked, const Now& now) const {
+  const OwnSlot slot{needs_slot(options_.strategy, now.cluster), looked.token, looked.members};
+  if (options_.strategy == Strategy::off) return Obstacle{Cause::none, "the strategy is off"};
+  if (slot.required && looked.token.is_zero()) return Obstacle{Cause::none, "the slot was revoked"};
+  if (looked.moved) return Obstacle{Cause::none, "the slot was acquired under this machine's previous group or id"};
+  if (!looked.need.needed) return Obstacle{Cause::none, need_.problem.empty() ? "a reboot is no longer needed" : need_.problem};
   if (was_in_vain()) return in_vain(need_.reason);
-  if (!now.hindrance.empty()) return now.hindrance;
-  if (!now.window_open && !mutants::trust_old_window) return window_closed;
-  if (!drained_ && !window_fit_.allows(now.wall, now.window_changes, looked.need.wish)) return window_fit_.why_not();
-  if (looked.paused && options_.strategy == Strategy::lock) return "the group is paused";
-  return {};
+  if (auto obstacle = may_go_down(now, slot)) return obstacle;
+  if (!drained_ && !window_fit_.allows(now.wall, now.window_changes, looked.need.wish))
+    return Obstacle{Cause::window, window_fit_.why_not()};
+  return std::nullopt;
 }
 
 void Life::check_health(const Now&, Effects& out) {
   healthy_since_.reset();
+  journal_.repeats = 0;
   enter_for_good(Stage::checking, out, "after the boot");
   out.emplace_back(todo::CheckHealth{});
 }
 
 void Life::on(const happened::Health& health, const Now& now, Effects& out) {
-  if (stage_ != Stage::checking) {
+  if (stage_ != Stage::checking && stage_ != Stage::verifying) {
     if (stage_ == Stage::idle || stage_ == Stage::waiting || stage_ == Stage::queueing) healthy_ = health.ok;
     return;
   }
   if (mutants::release_unhealthy) healthy_since_ = now.time - options_.health_hold;
   if (!health.ok && !mutants::release_unhealthy) {
     healthy_since_.reset();
-    detail_ = "unhealthy: " + health.detail;
+    stall(health.cause, "unhealthy: " + health.detail, now);
     return wake_in(options_.health_pause, now);
   }
+  // A machine that has already held its health need not hold it twice, unless the post-reboot hooks have broken something.
+  const bool has_held = stage_ == Stage::verifying && !stalled_since_;
+  const Duration hold = has_held ? std::min(options_.health_pause, options_.health_hold) : options_.health_hold;
   if (!healthy_since_) healthy_since_ = now.time;
   const Duration held = now.time - *healthy_since_;
-  if (held < options_.health_hold) {
+  if (held < hold) {
+    if (!needs_operator_) cause_ = Cause::none;
     detail_ = "healthy for " + std::to_string(std::chrono::duration_cast<seconds>(held).count()) + " s";
-    return wake_in(std::min(options_.health_pause, options_.health_hold - held), now);
+    return wake_in(std::min(options_.health_pause, hold - held), now);
   }
   healthy_ = true;
+  if (stage_ == Stage::verifying) return release(Stage::releasing, "health checks passed", out);
   enter_for_good(Stage::restoring, out, "health checks passed");
   out.emplace_back(todo::PostHooks{});
 }
@@ -423,6 +554,7 @@ void Life::on(const happened::Released&, const Now& now, Effects& out) {
   if (stage_ == Stage::releasing) {  // check again whether the reboot removed the need
     need_ = {};
     rebooted_for_ = journal_.reason;
+    out.emplace_back(todo::Notify{"return", release_detail_});
   }
   if (failed_) not_before_ = now.time + options_.failure_pause;
   failed_ = false;
@@ -431,7 +563,7 @@ void Life::on(const happened::Released&, const Now& now, Effects& out) {
 
 void Life::on(const happened::ReleaseFailed& failed, const Now& now, Effects&) {
   if (stage_ != Stage::releasing && stage_ != Stage::returning) return;
-  detail_ = "cannot release the slot: " + failed.detail;
+  stall(Cause::connection, "cannot release the slot: " + failed.detail, now);
   wake_in(options_.retry_pause, now);
 }
 

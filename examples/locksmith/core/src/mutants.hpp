@@ -16,4 +16,10 @@ CONCLAVE_PLANTED_BUG(release_unhealthy);
 /// What was going on before a crash is forgotten.
 CONCLAVE_PLANTED_BUG(forget_journal);
 
+/// A machine with a voter does not look at the slots of other such machines.
+CONCLAVE_PLANTED_BUG(ignore_other_voters);
+
+/// The slot is released although the machine's member has not caught up.
+CONCLAVE_PLANTED_BUG(release_before_catch_up);
+
 }  // namespace conclave::locksmith::mutants

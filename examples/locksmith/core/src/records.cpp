@@ -56,6 +56,7 @@ std::string to_json(const Claim& claim) {
   set_unless_zero(json, "deadline_ms", claim.deadline);
   set_unless_zero(json, "taken_again", claim.taken_again);
   if (claim.auto_release) json["auto_release"] = true;
+  if (!claim.members.empty()) json["members"] = claim.members;
   return text_of(json);
 }
 
@@ -72,6 +73,9 @@ Claim claim_from_json(std::string_view text) {
   claim.deadline = integer_in(json, "deadline_ms");
   claim.auto_release = flag_in(json, "auto_release");
   claim.taken_again = integer_in(json, "taken_again");
+  if (const auto members = json.find("members"); members != json.end() && members->is_array())
+    for (const Json& name : *members)
+      if (name.is_string()) claim.members.push_back(name.get<std::string>());
   return claim;
 }
 
@@ -80,6 +84,8 @@ std::string to_json(const Presence& presence) {
   set_unless_empty(json, "detail", presence.detail);
   set_unless_zero(json, "since_ms", presence.since);
   if (presence.needs_person) json["needs_person"] = true;
+  set_unless_zero(json, "needed_since_ms", presence.needed_since);
+  set_unless_empty(json, "blocked_by", presence.blocked_by);
   return text_of(json);
 }
 
@@ -93,6 +99,8 @@ Presence presence_from_json(std::string_view text) {
   presence.healthy = flag_in(json, "healthy");
   presence.since = integer_in(json, "since_ms");
   presence.needs_person = flag_in(json, "needs_person", false);
+  presence.needed_since = integer_in(json, "needed_since_ms");
+  presence.blocked_by = text_in(json, "blocked_by");
   return presence;
 }
 

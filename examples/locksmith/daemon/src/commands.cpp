@@ -1,18 +1,87 @@
 #include "commands.hpp"
 
+#include <fcntl.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
+#include <array>
+#include <cstdio>
+
+#include "conclave/command_line/text.hpp"
 #include "conclave/program/process.hpp"
 
 namespace conclave::locksmith::daemon {
+namespace {
 
-Ran run_command(const std::string& command, const std::map<std::string, std::string>& variables, milliseconds timeout,
-                const std::stop_token& stop) {
-  const auto ran = program::run({.command = {"/bin/sh", "-c", command}, .variables = variables, .die_with_parent = true},
-                                {.timeout = timeout, .cancelled = [&stop] { return stop.stop_requested(); }});
+Ran outcome_of(const Result<program::Finished>& ran) {
   if (!ran) return {-1, ran.error().context, ran.error().code != Errc::timeout && ran.error().code != Errc::cancelled};
   if (ran->status == 0) return {0, ""};
   return {WIFEXITED(ran->status) ? WEXITSTATUS(ran->status) : 128 + WTERMSIG(ran->status), program::describe_exit(ran->status)};
+}
+
+/// A pipe for the output of a command, of which it keeps only the end.
+class OutputTail {
+ public:
+  explicit OutputTail(bool quiet) : quiet_(quiet) {
+    if (pipe2(ends_.data(), O_CLOEXEC) == 0) fcntl(ends_[0], F_SETFL, O_NONBLOCK);
+  }
+  OutputTail(const OutputTail&) = delete;
+  OutputTail& operator=(const OutputTail&) = delete;
+  ~OutputTail() {
+    for (const int end : ends_)
+      if (end >= 0) close(end);
+  }
+  /// program::inherited if there is no pipe.
+  [[nodiscard]] int write_end() const { return ends_[1]; }
+
+  /// Reads as much as a pipe holds and no more, so that a command that never stops writing still meets its timeout.
+  void read_some() {
+    std::string bytes(pipe_bytes, '\0');
+    const ssize_t count = ends_[0] < 0 ? 0 : read(ends_[0], bytes.data(), bytes.size());
+    if (count <= 0) return;
+    bytes.resize(static_cast<std::size_t>(count));
+    if (!quiet_) std::fwrite(bytes.data(), 1, bytes.size(), stderr);
+    tail_ += bytes;
+    if (tail_.size() > tail_bytes_max) tail_.erase(0, tail_.size() - tail_bytes_max);
+  }
+
+  [[nodiscard]] std::string last_line() const {
+    const std::string text = tail_.substr(0, tail_.find_last_not_of(" \t\r\n") + 1);
+    return terminal::clean(text.substr(text.rfind('\n') + 1));
+  }
+
+ private:
+  static constexpr std::size_t pipe_bytes = 64 * 1024;
+  static constexpr std::size_t tail_bytes_max = 400;
+  bool quiet_;
+  std::array<int, 2> ends_{program::inherited, program::inherited};
+  std::string tail_;
+};
+
+}  // namespace
+
+Ran run_command(const std::string& command, const std::map<std::string, std::string>& variables, milliseconds timeout,
+                const std::stop_token& stop) {
+  return outcome_of(program::run({.command = {"/bin/sh", "-c", command}, .variables = variables, .die_with_parent = true},
+                                 {.timeout = timeout, .cancelled = [&stop] { return stop.stop_requested(); }}));
+}
+
+Ran run_explained(std::vector<std::string> command, const std::map<std::string, std::string>& variables, milliseconds timeout,
+                  const std::stop_token& stop, bool quiet) {
+  OutputTail output(quiet);
+  const auto poll = [&] {
+    output.read_some();
+    return stop.stop_requested();
+  };
+  Ran ran = outcome_of(program::run({.command = std::move(command),
+                                     .variables = variables,
+                                     .output = output.write_end(),
+                                     .errors = output.write_end(),
+                                     .die_with_parent = true},
+                                    {.timeout = timeout, .cancelled = poll}));
+  output.read_some();
+  if (const std::string line = output.last_line(); !ran.ok() && !line.empty()) ran.detail += ": " + line;
+  return ran;
 }
 
 }  // namespace conclave::locksmith::daemon

@@ -3,6 +3,7 @@
 #include <map>
 #include <stop_token>
 #include <string>
+#include <vector>
 
 #include "conclave/base/time.hpp"
 
@@ -13,10 +14,16 @@ struct Ran {
   std::string detail;  ///< why it failed, for people; empty if it did not
   bool ended = true;   ///< by itself, or did not start; else it was stopped in the middle
   [[nodiscard]] bool ok() const { return code == 0; }
+  /// The shell did not find the command, or could not execute it.
+  [[nodiscard]] bool is_missing() const { return code == 126 || code == 127; }
 };
 /// Runs a command by /bin/sh in a process group of its own, which is killed at the deadline or when `stop` is requested; it dies
 /// with this process. Its output goes where this one's goes.
 [[nodiscard]] Ran run_command(const std::string& command, const std::map<std::string, std::string>& variables, milliseconds timeout,
                               const std::stop_token& stop);
+/// The same for a program and its arguments, whose last line of output becomes part of `detail` if it fails. `quiet`: the output is
+/// not passed on, as suits a check that runs every minute.
+[[nodiscard]] Ran run_explained(std::vector<std::string> command, const std::map<std::string, std::string>& variables,
+                                milliseconds timeout, const std::stop_token& stop, bool quiet);
 
 }  // namespace conclave::locksmith::daemon

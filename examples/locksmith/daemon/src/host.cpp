@@ -8,8 +8,8 @@
 #include <cstdio>
 #include <filesystem>
 #include <nlohmann/json.hpp>
+#include <utility>
 
-#include "commands.hpp"
 #include "conclave/command_line/zones.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
 #include "conclave/command_line/text.hpp"
@@ -23,23 +23,18 @@ namespace {
 /// What logind knows is worth asking for, but no reason to wait for long.
 constexpr milliseconds logind_patience{5'000};
 
-/// Runs one after the other until one fails.
-fleet::Done run_all(const std::vector<std::string>& commands, const std::map<std::string, std::string>& variables,
-                    milliseconds timeout, const std::stop_token& stop) {
-  const auto until = std::chrono::steady_clock::now() + timeout;
-  for (const std::string& command : commands) {
-    const auto left = std::chrono::duration_cast<milliseconds>(until - std::chrono::steady_clock::now());
-    const Ran ran = run_command(command, variables, left, stop);
-    if (!ran.ok()) return {false, "'" + command + "' " + ran.detail};
-  }
-  return {};
-}
+/// The notice of a reboot must leave before the machine goes down, but the last check must not grow old meanwhile.
+constexpr milliseconds reboot_notice_timeout{5'000};
 
 }  // namespace
 
-SystemHost::SystemHost(const Options& options, StateDirectory& state, std::shared_ptr<ClientLoop> loop,
-                       std::function<void(Error)> gave_up)
-    : options_(options), state_(state), loop_(std::move(loop)), gave_up_(std::move(gave_up)) {}
+SystemHost::SystemHost(const Options& options, StateDirectory& state, Client& client, std::function<void(Error)> gave_up)
+    : options_(options),
+      state_(state),
+      loop_(client.loop()),
+      gave_up_(std::move(gave_up)),
+      tasks_(options, client),
+      notifier_(options.notify_command, options.health_timeout) {}
 
 SystemHost::~SystemHost() { stop_jobs(); }
 
@@ -67,61 +62,65 @@ void SystemHost::start(std::function<std::function<void()>(std::stop_token)> wor
 std::map<std::string, std::string> SystemHost::variables() const {
   return {{"LOCKSMITH_GROUP", options_.group},
           {"LOCKSMITH_MACHINE", options_.agent.machine.machine},
+          {"LOCKSMITH_HOST", options_.agent.machine.host},
           {"LOCKSMITH_BOOT", options_.agent.machine.boot},
           {"LOCKSMITH_REASON", reason_}};
 }
 
 void SystemHost::check_need(std::function<void(Need)> done) {
-  start([this, done = std::move(done)](const std::stop_token& stop) -> std::function<void()> {
-    Need need;
-    need.priority = options_.priority;
-    std::error_code error;
-    if (!options_.sentinel_file.empty() && std::filesystem::exists(options_.sentinel_file, error)) {
-      need.needed = true;
-      need.reason = options_.sentinel_file + " exists";
-    } else if (!options_.need_command.empty() && run_command(options_.need_command, {}, options_.health_timeout, stop).ok()) {
-      need.needed = true;
-      // The journal compares this text across a reboot, which may upgrade the daemon: new wording would cause a second reboot.
-      need.reason = "'" + options_.need_command + "' says so";
-    }
-    return [done, need] { done(need); };
+  start(std::move(done), [this](const std::stop_token& stop) { return tasks_.need(wall(), stop); });
+}
+
+void SystemHost::check_shutdown(bool or_scheduled, std::function<void(bool goes_down)> done) {
+  start(std::move(done), [or_scheduled](const std::stop_token& stop) {
+    return (or_scheduled && is_shutdown_scheduled(logind_patience, stop)) || is_shutting_down(logind_patience, stop);
   });
 }
 
-void SystemHost::check_shutdown(std::function<void(bool goes_down)> done) {
-  start([done = std::move(done)](const std::stop_token& stop) -> std::function<void()> {
-    const bool goes_down = is_shutting_down(logind_patience, stop);
-    return [done, goes_down] { done(goes_down); };
-  });
+void SystemHost::check_machine(std::function<void(MachineChecks)> done) {
+  start(std::move(done), [this, known = variables()](const std::stop_token& stop) { return tasks_.check_machine(known, stop); });
+}
+
+void SystemHost::check_members(std::vector<std::string> claimed, std::function<void(MemberChecks)> done) {
+  start(std::move(done), [this, claimed = std::move(claimed)](const std::stop_token& stop) { return tasks_.members(claimed, stop); });
 }
 
 void SystemHost::run_hooks(bool before, std::function<void(fleet::Done)> done) {
-  start([this, before, known = variables(), done = std::move(done)](const std::stop_token& stop) -> std::function<void()> {
-    const auto ran = run_all(before ? options_.pre_hooks : options_.post_hooks, known, options_.hook_timeout, stop);
-    return [done, ran] { done(ran); };
+  const std::string cancelled = std::exchange(has_warned_users_, false) && !before ? wall_message("will not reboot now") : "";
+  start(std::move(done), [this, before, cancelled, known = variables()](const std::stop_token& stop) {
+    if (!cancelled.empty()) (void)tell_users(cancelled, logind_patience, stop);
+    return before ? tasks_.drain(known, stop) : tasks_.undrain(known, stop);
   });
 }
 
-void SystemHost::check_health(std::function<void(fleet::Done)> done) {
-  start([this, known = variables(), done = std::move(done)](const std::stop_token& stop) -> std::function<void()> {
-    const auto ran = run_all(options_.health_commands, known, options_.health_timeout, stop);
-    return [done, ran] { done(ran); };
-  });
+void SystemHost::check_health(bool undrained, std::function<void(fleet::Done)> done) {
+  start(std::move(done),
+        [this, undrained, known = variables()](const std::stop_token& stop) { return tasks_.health(undrained, known, stop); });
+}
+
+void SystemHost::notify(const todo::Notify& notice) {
+  auto all = variables();
+  all["LOCKSMITH_EVENT"] = notice.event;
+  all["LOCKSMITH_DETAIL"] = terminal::clean(notice.detail);
+  notifier_.send(std::move(all));
+}
+
+std::string SystemHost::wall_message(const std::string& text) const {
+  return "\r\n*** " + terminal::clean(options_.agent.machine.host + " " + text) + " (locksmithd) ***\r\n";
 }
 
 void SystemHost::warn_users(std::function<void(bool)> done) {
   const Duration warn_time = options_.agent.life.warn_time;
   const std::string when = duration_text(std::chrono::duration_cast<milliseconds>(warn_time));
-  const std::string text =
-      "\r\n*** " + terminal::clean(options_.agent.machine.host + " reboots in " + when + ": " + reason_) + " (locksmithd) ***\r\n";
-  start([warn_time, text, done = std::move(done)](const std::stop_token& stop) -> std::function<void()> {
-    const bool anybody = warn_time > Duration::zero() && tell_users(text, logind_patience, stop) > 0;
-    return [done, anybody] { done(anybody); };
+  has_warned_users_ = warn_time > Duration::zero();
+  start(std::move(done), [warn_time, text = wall_message("reboots in " + when + ": " + reason_)](const std::stop_token& stop) {
+    return warn_time > Duration::zero() && tell_users(text, logind_patience, stop) > 0;
   });
 }
 
 void SystemHost::reboot(std::function<void(fleet::NoReboot)> failed) {
   start([this, known = variables(), failed = std::move(failed)](const std::stop_token& stop) -> std::function<void()> {
+    notifier_.flush(reboot_notice_timeout, stop);
     // An answer that comes when the reboot is asked for again would be taken for the second one's.
     const auto patience = std::chrono::duration_cast<milliseconds>(options_.agent.life.reboot_patience);
     const auto answer = ask_to_reboot(options_.reboot_command, known, std::min(options_.reboot_timeout, patience), stop);
@@ -139,6 +138,9 @@ void SystemHost::set_connection_trouble(std::string trouble) {
 }
 
 void SystemHost::show(const fleet::Shown& shown) {
+  for (const std::string& warning : shown.warnings)
+    if (!shown_ || std::ranges::count(shown_->warnings, warning) == 0)
+      std::fprintf(stderr, "locksmithd: warning: %s\n", terminal::clean(warning).c_str());
   shown_ = shown;
   const std::string& trouble = connection_trouble_.empty() ? shown.trouble : connection_trouble_;
   reason_ = shown.need.reason;
@@ -154,7 +156,10 @@ void SystemHost::show(const fleet::Shown& shown) {
                       {"slot", shown.slot.value()},
                       {"window_open", shown.window_open},
                       {"trouble", trouble},
-                      {"needs_person", shown.needs_person}};
+                      {"needs_person", shown.needs_person},
+                      {"blocked_by", std::string(name_of(shown.blocked_by))},
+                      {"warnings", shown.warnings}};
+  if (shown.need.needed) json["needed_since_ms"] = shown.need.since;
   if (shown.window_changes != 0) json["window_changes_ms"] = shown.window_changes;
   const std::string text = json.dump(2, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
   if (!options_.show_file.empty()) {

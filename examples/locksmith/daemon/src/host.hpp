@@ -12,6 +12,8 @@
 #include "conclave/client_loop.hpp"
 #include "conclave/locksmith_fleet/agent.hpp"
 #include "files.hpp"
+#include "machine_tasks.hpp"
+#include "notifier.hpp"
 #include "options.hpp"
 
 namespace conclave::locksmith::daemon {
@@ -20,17 +22,20 @@ namespace conclave::locksmith::daemon {
 class SystemHost final : public fleet::Host {
  public:
   /// `gave_up`: called at most once, on the client's thread.
-  SystemHost(const Options& options, StateDirectory& state, std::shared_ptr<ClientLoop> loop, std::function<void(Error)> gave_up);
+  SystemHost(const Options& options, StateDirectory& state, Client& client, std::function<void(Error)> gave_up);
   ~SystemHost() override;
 
   [[nodiscard]] WallMillis wall() const override;
   Result<void> save(const std::string& journal) override { return state_.save(journal); }
   void check_need(std::function<void(Need)> done) override;
-  void check_shutdown(std::function<void(bool goes_down)> done) override;
+  void check_shutdown(bool or_scheduled, std::function<void(bool goes_down)> done) override;
+  void check_machine(std::function<void(MachineChecks)> done) override;
+  void check_members(std::vector<std::string> claimed, std::function<void(MemberChecks)> done) override;
   void run_hooks(bool before, std::function<void(fleet::Done)> done) override;
   void warn_users(std::function<void(bool)> done) override;
   void reboot(std::function<void(fleet::NoReboot)> failed) override;
-  void check_health(std::function<void(fleet::Done)> done) override;
+  void check_health(bool undrained, std::function<void(fleet::Done)> done) override;
+  void notify(const todo::Notify& notice) override;
   [[nodiscard]] Result<OffsetAt> zone(const std::string& name) override;
   void show(const fleet::Shown& shown) override;
   void give_up(const Error& why) override;
@@ -44,12 +49,23 @@ class SystemHost final : public fleet::Host {
  private:
   /// Runs `work` on a thread of its own and what it returns on the client's.
   void start(std::function<std::function<void()>(std::stop_token)> work);
+  /// The same for work whose result goes to `done`.
+  template <class T, class Work>
+  void start(std::function<void(T)> done, Work work) {
+    start([done = std::move(done), work = std::move(work)](const std::stop_token& stop) -> std::function<void()> {
+      return [done, result = work(stop)] { done(result); };
+    });
+  }
   [[nodiscard]] std::map<std::string, std::string> variables() const;
+  [[nodiscard]] std::string wall_message(const std::string& text) const;
 
   const Options& options_;
   StateDirectory& state_;
   std::shared_ptr<ClientLoop> loop_;
   std::function<void(Error)> gave_up_;
+  MachineTasks tasks_;
+  Notifier notifier_;
+  bool has_warned_users_ = false;
   struct Job {
     std::atomic<bool> done = false;
     std::jthread thread;

@@ -178,17 +178,31 @@ std::vector<std::pair<std::string, std::string>> sessions_in(sd_bus_message& lis
 
 }  // namespace
 
+Result<std::string> shutdown_inhibitor(milliseconds timeout, const std::stop_token& stop) {
+  const auto bus = open_bus();
+  if (!bus) return fail(bus.error());
+  const Reply inhibitors = call_manager(**bus, "ListInhibitors", patience_of(timeout, stop));
+  if (inhibitors.message) return blocker_in(*inhibitors.message);
+  if (inhibitors.name == SD_BUS_ERROR_UNKNOWN_METHOD) return std::string();
+  return fail(inhibitors.certain ? Errc::io_error : Errc::timeout, inhibitors.error);
+}
+
 RebootAnswer reboot_by_logind(milliseconds patience, const std::stop_token& stop) {
+  const auto inhibitor = shutdown_inhibitor(patience, stop);
+  if (!inhibitor || !inhibitor->empty()) return {RebootAnswer::Kind::refused, inhibitor ? *inhibitor : inhibitor.error().context};
   const auto bus = open_bus();
   if (!bus) return {RebootAnswer::Kind::refused, bus.error().context};
-  const Patience together = patience_of(patience, stop);
-  const Reply inhibitors = call_manager(**bus, "ListInhibitors", together);
-  if (!inhibitors.message && inhibitors.name != SD_BUS_ERROR_UNKNOWN_METHOD)
-    return {RebootAnswer::Kind::refused, inhibitors.error};  // no reboot was asked for yet
-  if (inhibitors.message)
-    if (std::string blocker = blocker_in(*inhibitors.message); !blocker.empty())
-      return {RebootAnswer::Kind::refused, std::move(blocker)};
-  return answer_of(call_manager(**bus, "Reboot", together));
+  return answer_of(call_manager(**bus, "Reboot", patience_of(patience, stop)));
+}
+
+bool is_shutdown_scheduled(milliseconds timeout, const std::stop_token& stop) {
+  const auto bus = open_bus();
+  if (!bus) return false;
+  const Message answer = property(**bus, manager_path, manager, "ScheduledShutdown", patience_of(timeout, stop));
+  const char* type = nullptr;
+  std::uint64_t when = 0;
+  if (!answer || sd_bus_message_read(answer.get(), "v", "(st)", &type, &when) <= 0) return false;
+  return *type != '\0' && !std::string_view(type).starts_with("dry-");  // `shutdown -k` only warns
 }
 
 bool is_shutting_down(milliseconds patience, const std::stop_token& stop) {
@@ -197,6 +211,14 @@ bool is_shutting_down(milliseconds patience, const std::stop_token& stop) {
   const Message answer = property(**bus, manager_path, manager, "PreparingForShutdown", patience_of(patience, stop));
   int under_way = 0;
   return answer && sd_bus_message_read(answer.get(), "v", "b", &under_way) > 0 && under_way != 0;
+}
+
+MachineChecks check_logind(bool needs_logind, milliseconds timeout, const std::stop_token& stop) {
+  const auto inhibitor = shutdown_inhibitor(timeout, stop);
+  if (inhibitor) return {.inhibitor = *inhibitor};
+  if (inhibitor.error().code == Errc::timeout) return {.inhibitor = "cannot list the inhibitor locks: " + inhibitor.error().context};
+  if (!needs_logind) return {};
+  return {.cannot_reboot = "cannot reboot: " + inhibitor.error().context + "; install and start D-Bus, or set --reboot-command"};
 }
 
 RebootAnswer ask_to_reboot(const std::string& command, const std::map<std::string, std::string>& variables, milliseconds patience,

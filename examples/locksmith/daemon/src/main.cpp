@@ -17,6 +17,7 @@
 
 #include "conclave/recipes/own/run.hpp"
 #include "conclave/command_line/parse.hpp"
+#include "conclave/locksmith_metrics/daemon_metrics.hpp"
 #include "conclave/program/connection.hpp"
 #include "conclave/program/connection_events.hpp"
 #include "host.hpp"
@@ -124,10 +125,15 @@ int run(Options options) {
   auto client = Client::open(options.client);
   if (!client) return complain(client.error());
 
+  Result<std::unique_ptr<metrics::DaemonMetrics>> metrics;
+  if (!options.metrics_address.empty())
+    metrics = metrics::DaemonMetrics::open(options.metrics_address, *client, options.group, options.agent.machine.machine);
+  if (!metrics) return complain(metrics.error());
+
   const recipes::Base base(*client);
   std::optional<Error> failure;
   const pthread_t main_thread = pthread_self();
-  SystemHost host(options, *state, base.loop, [&](Error why) {
+  SystemHost host(options, *state, *client, [&](Error why) {
     failure = std::move(why);
     pthread_kill(main_thread, SIGUSR1);
   });

@@ -1,6 +1,8 @@
 #include "options.hpp"
 
 #include <algorithm>
+#include <filesystem>
+#include <sstream>
 
 #include "command_line.hpp"
 #include "conclave/command_line/zones.hpp"
@@ -80,6 +82,26 @@ Result<void> set_priority(Options& options, const Values& values) {
   return {};
 }
 
+Result<void> set_members(Options& options, const Values& values) {
+  options.members.emplace();
+  for (const std::string& value : values) {
+    std::istringstream names(value);
+    for (std::string name; std::getline(names, name, ',');) options.members->push_back(name);
+  }
+  if (options.members->empty() || std::ranges::count(*options.members, "") > 0)
+    return fail(Errc::invalid_argument, "the name is empty");
+  if (*options.members == Values{"none"}) options.members->clear();
+  return {};
+}
+
+Result<void> set_steps_directory(Options& options, const Values& values) {
+  std::error_code error;
+  if (!std::filesystem::is_directory(values.back(), error))
+    return fail(Errc::invalid_argument, "'" + values.back() + "' is not a directory");
+  options.step_directories = {values.back()};
+  return {};
+}
+
 const std::vector<Spec>& table() {
   static const std::vector<Spec> specs{
       {"strategy",
@@ -98,6 +120,16 @@ const std::vector<Spec>& table() {
          return o.need_command;
        })},
       {"priority", "NUMBER", "Queue priority, highest first, if the policy has order=priority (default: 0)", {}, set_priority},
+      {"gate-command",
+       "COMMAND",
+       "Shell command that exits with 0 if the machine may go down now, such as a check for firing alerts; repeatable",
+       {},
+       into_list([](Options& o) -> Values& { return o.gate_commands; })},
+      {"member",
+       "NAME",
+       "conclave member that runs on this machine, or none; repeatable (default: members whose peer address is local)",
+       {},
+       set_members},
       {"pre-hook",
        "COMMAND",
        "Shell command to run before the reboot, such as a drain; repeatable",
@@ -108,9 +140,14 @@ const std::vector<Spec>& table() {
        "Shell command to run after the reboot, or after a cancelled one; repeatable",
        {},
        into_list([](Options& o) -> Values& { return o.post_hooks; })},
+      {"steps-dir",
+       "DIR",
+       "Directory of drain steps (default: /usr/lib/locksmith/steps.d and /etc/locksmith/steps.d)",
+       {},
+       set_steps_directory},
       {"hook-timeout",
        "DURATION",
-       "Timeout for all pre-reboot or all post-reboot hooks together (default: 10m)",
+       "Timeout for all hooks together, and for all steps together, before and after the reboot (default: 10m)",
        {},
        into_span([](Options& o) -> milliseconds& { return o.hook_timeout; })},
       {"health-command",
@@ -130,7 +167,7 @@ const std::vector<Spec>& table() {
        into_span([](Options& o) -> Duration& { return o.agent.life.health_pause; })},
       {"health-timeout",
        "DURATION",
-       "Timeout for the health commands, and for --need-command (default: 30s)",
+       "Timeout for the health, gate, need and notify commands (default: 30s)",
        {},
        into_span([](Options& o) -> milliseconds& { return o.health_timeout; })},
       {"warn-time",
@@ -153,6 +190,16 @@ const std::vector<Spec>& table() {
        "Repeat the reboot request if the machine is still up after this long (default: 5m)",
        {},
        into_span([](Options& o) -> Duration& { return o.agent.life.reboot_patience; })},
+      {"notify-command",
+       "COMMAND",
+       "Shell command to run on each drain, reboot, return, cancellation and failure; see locksmithd(8) for its variables",
+       {},
+       into([](Options& o) -> std::string& { return o.notify_command; })},
+      {"metrics",
+       "HOST:PORT",
+       "Address at which to serve Prometheus metrics (default: none)",
+       {},
+       into([](Options& o) -> std::string& { return o.metrics_address; })},
       {"check-interval",
        "DURATION",
        "Interval between checks for a needed reboot and for health (default: 1m)",
@@ -205,6 +252,7 @@ const std::vector<Spec>& table() {
 /// The heading in the help that begins with an option of the table.
 const std::map<std::string, std::string> headings = {
     {"strategy", "When to reboot"}, {"pre-hook", "Hooks and health checks"}, {"warn-time", "Rebooting"},
+    {"notify-command", "Monitoring"},
     {"check-interval", "Timing"},   {"state-dir", "Files and identity"}};
 
 command_line::Sources sources_of(const Environment& environment) {
@@ -214,7 +262,7 @@ command_line::Sources sources_of(const Environment& environment) {
   sources.environment = environment;
   command_line::KnownSettings& known = sources.known;
   known.prefix = "LOCKSMITHD_";
-  known.commands = {"need-command", "pre-hook", "post-hook", "health-command", "reboot-command"};
+  known.commands = {"need-command", "pre-hook", "post-hook", "health-command", "reboot-command", "gate-command", "notify-command"};
   // The files may be shared: GROUP is the release channel in /etc/coreos/update.conf, and hooks and other programs have their own
   // connection settings.
   known.foreign = {"GROUP", "LOCKSMITHCTL_GROUP", "LOCKSMITH_FLEETLOCK_CA_FILE", "LOCKSMITH_FLEETLOCK_CERT_FILE",
@@ -250,7 +298,7 @@ Result<void> set_window(Options& options, const CommandLine& line, const command
 
 /// These name things outside the program. A bad value has the exit code of a failed start, not that of a usage error.
 bool names_a_resource(const std::string& option) {
-  return option == "group" || option == "zone" || option == "state-dir" || option.ends_with("-id-file");
+  return option == "group" || option == "zone" || option == "state-dir" || option == "steps-dir" || option.ends_with("-id-file");
 }
 
 Result<Options> assemble(const CommandLine& line, const command_line::Settings& used) {

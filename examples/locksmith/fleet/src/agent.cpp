@@ -54,14 +54,6 @@ void Agent::carry_out(const Effect& effect) {
   std::visit([this](const auto& what) { act(what); }, effect);
 }
 
-template <class... T, class Work>
-std::function<void(T...)> Agent::if_running(Work work) {
-  return [weak = weak_from_this(), work = std::move(work)](T... values) {
-    const auto self = weak.lock();
-    if (self && !self->stop_->raised()) work(*self, std::move(values)...);
-  };
-}
-
 // --- What is to be done
 // ---------------------------------------------------------------------------------------------------------------
 
@@ -78,6 +70,7 @@ void Agent::act(const todo::Queue& what) {
   claim.reason = what.reason;
   claim.priority = what.priority;
   claim.by = "locksmithd";
+  claim.members = protected_members(conditions_.cluster);
   if (leave_queue_) leave_queue_->raise();
   leave_queue_ = std::make_shared<Signal>();
   queue(shared_from_this(), std::move(claim), Call{Instant::max(), leave_queue_});
@@ -86,14 +79,6 @@ void Agent::act(const todo::Queue& what) {
 void Agent::act(const todo::LeaveQueue&) {
   if (leave_queue_) leave_queue_->raise();
   leave_queue_.reset();
-}
-
-void Agent::act(const todo::Look&) {
-  host_.check_need(if_running<Need>([](Agent& self, const Need& local) {
-    self.local_need_ = local;
-    self.host_.check_shutdown(
-        self.if_running<bool>([local](Agent& agent, bool goes_down) { look(agent.shared_from_this(), local, goes_down); }));
-  }));
 }
 
 void Agent::act(const todo::PreHooks&) {
@@ -118,16 +103,9 @@ void Agent::act(const todo::Reboot&) {
   }));
 }
 
-void Agent::act(const todo::CheckHealth&) {
-  if (std::exchange(checking_health_, true)) return;
-  host_.check_health(if_running<Done>([](Agent& self, const Done& done) {
-    self.checking_health_ = false;
-    self.handle(happened::Health{done.ok, done.detail});
-  }));
-}
-
 void Agent::act(const todo::Release& what) { release(shared_from_this(), what); }
 void Agent::act(const todo::Fulfil& what) { fulfil(shared_from_this(), what.wish); }
+void Agent::act(const todo::Notify& what) { host_.notify(what); }
 
 // --- Its coroutines
 // -----------------------------------------------------------------------------------------------------------------
@@ -167,35 +145,6 @@ Task<Result<bool>> Agent::await_registration(Self self, Call call) {
   co_return true;
 }
 
-Detached Agent::look(Self self, Need local, bool goes_down) {
-  if (self->options_.life.strategy == Strategy::reboot) {
-    // It asks nobody: what is known of the group is enough.
-    self->handle(happened::Looked{self->whole_need(), false, self->life_.slot(), goes_down});
-    co_return;
-  }
-  Call call{self->group_.store().now() + seconds(10), self->stop_};
-  auto asking = await_registration(self, call);
-  Result<bool> asked = co_await std::move(asking);
-  if (self->stop_->raised()) co_return;
-  if (asked) {
-    auto looking_behind = look_behind(self, call);
-    asked = co_await std::move(looking_behind);
-    if (self->stop_->raised()) co_return;
-  }
-  auto looking = self->group_.look(call);
-  Result<GroupView> view = co_await std::move(looking);
-  if (self->stop_->raised()) co_return;
-  if (!asked || !view) {
-    self->handle(happened::LookFailed{asked ? view.error().message() : asked.error().message()});
-    co_return;
-  }
-  self->use_policy(*view);
-  const SlotView* const slot = self->own_slot(*view);
-  const bool moved = self->left_behind_ && slot == &self->left_behind_->slot;
-  self->handle(happened::Looked{self->need_of(*view, local), view->policy.paused || view->broken,
-                                slot == nullptr ? Revision{} : slot->token, goes_down, moved});
-}
-
 Detached Agent::fulfil(Self self, Revision wish) {
   self->fulfilled_ = std::max(self->fulfilled_, wish);
   self->wish_ = {};
@@ -216,9 +165,9 @@ Detached Agent::poll(Self self) {
   while (!self->stop_->raised() && !store.is_closed()) {
     self->host_.check_need(self->if_running<Need>([](Agent& agent, const Need& local) {
       agent.local_need_ = local;
-      agent.handle(happened::NeedKnown{agent.whole_need()});
+      agent.check_while_waiting();
     }));
-    if (self->life_.stage() != Stage::checking) self->act(todo::CheckHealth{});
+    if (self->is_at_rest()) self->act(todo::CheckHealth{});
     Waiting waiting(store, Call{store.now() + self->options_.check_pause, self->stop_});
     const Subscription on_asked = self->poll_now_.add([promise = waiting.promise()] { promise->set(true); });
     (void)co_await waiting.wait();
@@ -266,7 +215,7 @@ Detached Agent::follow(Self self) {
 Need Agent::need_of(const GroupView& view, const Need& local) const {
   for (const WishView& wish : view.wishes) {
     if (wish.machine != options_.machine.machine || wish.revision <= fulfilled_) continue;
-    if (!local.needed) return {true, wish.wish.reason, wish.wish.priority, wish.revision};
+    if (!local.needed) return {true, wish.wish.reason, wish.wish.priority, wish.revision, wish.wish.at};
     Need both = local;  // one reboot does for both
     both.wish = wish.revision;
     return both;
@@ -276,17 +225,10 @@ Need Agent::need_of(const GroupView& view, const Need& local) const {
 
 /// One reboot does for both, the machine's own need and somebody's wish.
 Need Agent::whole_need() const {
-  if (!local_need_ || !local_need_->needed) return wish_;
+  if (!local_need_ || (!local_need_->needed && wish_.needed)) return wish_;
   Need both = *local_need_;
   both.wish = wish_.wish;
   return both;
-}
-
-/// Who asks nobody needs no id of its own.
-std::string Agent::hindrance() const {
-  if (options_.life.strategy != Strategy::lock) return {};
-  if (!registrar_->is_settled()) return "not yet connected to the cluster";
-  return registrar_->hindrance().empty() ? other_slot_ : registrar_->hindrance();
 }
 
 void Agent::seen(const GroupView& view) {
@@ -303,44 +245,27 @@ void Agent::seen(const GroupView& view) {
                           "); if that is this machine's previous name, release the slot with `locksmithctl unlock`";
   const Revision token = slot == nullptr ? Revision{} : slot->token;
   const Revision before = std::exchange(slot_seen_, token);
+  slot_members_ = slot == nullptr ? std::vector<std::string>() : slot->claim.members;
   if (slot != nullptr && (token > released_ || (left_behind_ && slot == &left_behind_->slot))) {
     handle(happened::SlotSeen{token, slot->claim.boot, slot->claim.by == "locksmithd", slot->claim.reason});
   } else if (slot == nullptr && !life_.slot().is_zero() && view.revision >= life_.slot()) {
     handle(happened::SlotGone{});
   }
   if (local_need_ && (wish_changed || before != token)) handle(happened::NeedKnown{whole_need()});
+  if (local_need_ && wish_changed) check_while_waiting();
   handle(happened::Woken{});  // the window may be another
 }
 
 void Agent::use_policy(const GroupView& view) {
   policy_is_known_ = true;
-  policy_is_broken_ = view.broken.has_value();
+  set_group(conditions_, view, host_.wall());
+  has_old_spacing_ = view.policy.spacing.count() > 0 && !view.rests_after_release;
   group_windows_ = view.policy.windows;
   if (auto zone = host_.zone(view.policy.zone)) {
     group_zone_ = std::move(*zone);
   } else {
-    policy_is_broken_ = true;
-    trouble_ = zone.error().message();
+    conditions_.policy_error = trouble_ = zone.error().message();
   }
-}
-
-Now Agent::now() const {
-  Now at;
-  at.time = group_.store().now();
-  at.wall = host_.wall();
-  // Who asks nobody reboots without a group, too; who asks for slots waits until it knows the group's windows.
-  const bool knows = options_.life.strategy == Strategy::reboot || (policy_is_known_ && !policy_is_broken_);
-  const bool own = is_open(options_.windows, own_zone_, at.wall);
-  const bool group = is_open(group_windows_, group_zone_, at.wall);
-  at.window_open = knows && own && group;
-  at.hindrance = hindrance();
-  const auto change = [&](const std::vector<Window>& windows, const OffsetAt& zone, bool open) -> WallMillis {
-    if (!open) return next_opening(windows, zone, at.wall);
-    return closing(windows, zone, at.wall).value_or(0);
-  };
-  for (const WallMillis next : {change(options_.windows, own_zone_, own), change(group_windows_, group_zone_, group)})
-    if (next > at.wall && (at.window_changes == 0 || next < at.window_changes)) at.window_changes = next;
-  return at;
 }
 
 void Agent::arm() {
@@ -358,17 +283,20 @@ void Agent::tell() {
   presence.state =
       std::string(life_.stage() == Stage::idle && options_.life.strategy == Strategy::off ? "off" : name_of(life_.stage()));
   // What is wrong, but not how long it has been right: that would be a write for each look.
-  if (!life_.detail().starts_with("healthy for ")) presence.detail = life_.detail();
+  const Obstacle status = life_.status(at);
+  if (!status.detail.starts_with("healthy for ")) presence.detail = status.detail;
+  presence.blocked_by = name_of(status.cause);
+  presence.needed_since = life_.need().needed ? life_.need().since : 0;
   presence.healthy = life_.is_healthy();
   presence.needs_person = life_.needs_person();
   presence.since = at.wall;
   registrar_->tell(std::move(presence));
   std::string trouble;
-  for (const std::string& one : {trouble_, at.hindrance, waits_for_, doubtful_slot_})
+  for (const std::string& one : {trouble_, at.connection, at.identity, waits_for_, doubtful_slot_})
     if (trouble.empty()) trouble = one;
-  if (trouble == life_.detail()) trouble.clear();
-  Shown shown{life_.stage(),  life_.detail(),    life_.need(),       life_.is_healthy(),  life_.slot(),
-              at.window_open, at.window_changes, std::move(trouble), life_.needs_person()};
+  if (trouble == status.detail) trouble.clear();
+  Shown shown{life_.stage(),     status.detail,      life_.need(),         life_.is_healthy(), life_.slot(), at.window_open,
+              at.window_changes, std::move(trouble), life_.needs_person(), status.cause,       warnings()};
   if (shown == shown_) return;
   shown_ = shown;
   host_.show(shown);

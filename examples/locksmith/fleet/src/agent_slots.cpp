@@ -12,26 +12,6 @@ namespace {
 
 constexpr int forget_tries_max = 10;
 
-/// Returns the first slot in any group that matches `is_it`. Only reads, one group after the other.
-Task<Result<std::optional<LeftBehind>>> find_left_behind(Group own,
-                                                         std::function<bool(const Group& group, const SlotView& slot)> is_it,
-                                                         Call call) {
-  auto naming = group_names(own.hub(), call);
-  Result<std::vector<std::string>> names = co_await std::move(naming);
-  if (!names) co_return fail(std::move(names.error()));
-  for (const std::string& name : *names) {
-    const Group group = own.sibling(name);
-    auto asked = execute<RangeResult>(own.store(), newest(rows_of(group.directory("slot"))), call);
-    auto rows = co_await std::move(asked);
-    if (!rows) co_return fail(std::move(rows.error()));
-    for (const KeyValue& kv : rows->kvs) {
-      SlotView slot{kv.key, 0, kv.create_revision, claim_from_json(kv.value), false};
-      if (is_it(group, slot)) co_return LeftBehind{group, std::move(slot)};
-    }
-  }
-  co_return std::nullopt;
-}
-
 }  // namespace
 
 bool Agent::is_here(const Claim& claim) const { return claim.host == options_.machine.host || claim.host == options_.system_host; }
@@ -66,11 +46,11 @@ bool Agent::is_left_behind(const Group& group, const SlotView& slot) {
 Task<Result<bool>> Agent::look_behind(Self self, Call call) {
   if (self->looked_behind_) co_return true;
   self->doubtful_slot_.clear();
-  auto finding = find_left_behind(
-      self->group_, [self](const Group& group, const SlotView& slot) { return self->is_left_behind(group, slot); }, call);
-  Result<std::optional<LeftBehind>> found = co_await std::move(finding);
-  if (!found) co_return fail(std::move(found.error()));
-  self->left_behind_ = std::move(*found);
+  auto reading = all_slots(self->group_, call);
+  Result<std::vector<GroupSlot>> slots = co_await std::move(reading);
+  if (!slots) co_return fail(std::move(slots.error()));
+  const auto found = std::ranges::find_if(*slots, [&](const GroupSlot& one) { return self->is_left_behind(one.group, one.slot); });
+  self->left_behind_ = found == slots->end() ? std::nullopt : std::optional(*found);
   self->looked_behind_ = true;
   co_return true;
 }
@@ -98,7 +78,7 @@ Detached Agent::release(Self self, todo::Release what) {
     request.boot = self->options_.machine.boot;
     request.deed = what.deed;
     request.by = "locksmithd";
-    request.detail = self->life_.detail();
+    request.detail = what.detail;
     request.token = what.token;
     auto releasing = group.release(std::move(request), call);
     released = co_await std::move(releasing);
@@ -114,6 +94,7 @@ Detached Agent::release(Self self, todo::Release what) {
     co_return;
   }
   self->released_ = std::max(self->released_, what.token);
+  if (what.deed == Deed::released) self->conditions_.checked = false;
   self->handle(happened::Released{});
   self->look_now();
 }

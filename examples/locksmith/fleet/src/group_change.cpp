@@ -51,6 +51,14 @@ Task<Result<bool>> Group::give_back(Group self, ReleaseRequest request, Call cal
     txn.then(put(self.key("lost", request.machine), to_json(slot.claim)));
   }
   txn.then(erase(slot.key)).then(erase(self.key("machine", request.machine))).then(erase(self.key("due", request.machine)));
+  const bool has_rebooted = request.deed == Deed::released || request.deed == Deed::unlocked;
+  if (has_rebooted && view->rests_after_release && view->policy.spacing.count() > 0) {
+    Write::LeaseGrant grant{LeaseId{}, view->policy.spacing, self.keeper_.owner, "locksmith: spacing"};
+    auto granting = execute<LeaseGranted>(self.store(), Write{std::move(grant), {}}, call);
+    auto rest = co_await std::move(granting);
+    if (!rest) co_return fail(std::move(rest.error()));
+    txn.then(put(self.rest_key(), request.machine, rest->id));
+  }
   txn.then(self.entry_op({0, request.deed, request.machine, slot.claim.host, request.detail, request.by}));
   auto writing = execute(self.store(), write_of(std::move(txn)), call);
   Result<Reply> reply = co_await std::move(writing);
@@ -70,19 +78,24 @@ Task<Result<Policy>> Group::change_policy(Group self, Edit edit, Entry entry, bo
       unchanged = Compare::mod_revision_is(self.budget_, row->kvs.front().mod_revision);
       auto parsed = parse_policy(row->kvs.front().value);
       if (!parsed && !over_broken) co_return fail(std::move(parsed.error()));
-      if (parsed) policy = std::move(*parsed);
+      policy = parsed ? std::move(*parsed) : salvage_policy(row->kvs.front().value);
     }
     Result<Policy> edited = edit(policy);
     if (!edited) co_return fail(std::move(edited.error()));
     if (const auto valid = check(*edited); !valid) co_return fail(valid.error());
-    if (!row->kvs.empty() && to_json(*edited) == row->kvs.front().value) co_return edited;
+    const bool is_same = !row->kvs.empty() && to_json(*edited) == row->kvs.front().value;
+    const bool sets_spacing = entry.deed == Deed::changed && edited->spacing.count() > 0;
+    if (is_same && !sets_spacing) co_return edited;
     Txn txn;
-    txn.when(std::move(unchanged)).then(put(self.budget_, to_json(*edited)));
+    txn.when(std::move(unchanged));
+    if (is_same) txn.when(Compare::missing(self.rest_after_release_key()));
+    if (!is_same) txn.then(put(self.budget_, to_json(*edited)));
+    if (sets_spacing) txn.then(put(self.rest_after_release_key(), {}));
     if (!entry.by.empty()) txn.then(self.entry_op(entry));
     auto writing = execute(self.store(), write_of(std::move(txn)), call);
     Result<Reply> written = co_await std::move(writing);
     if (!written) co_return fail(std::move(written.error()));
-    if (succeeded(*written)) co_return edited;
+    if (succeeded(*written) || is_same) co_return edited;
   }
 }
 

@@ -40,12 +40,12 @@ Task<Result<GroupView>> Group::look_at(Group self, Call call) {
   query.then(row_of(self.budget_)).then(rows_of(self.directory("slot"))).then(rows_of(self.directory("queue")));
   query.then(rows_of(self.directory("known"))).then(rows_of(self.directory("alive"))).then(row_of(self.rest_key()));
   query.then(rows_of(self.directory("lost"))).then(rows_of(self.directory("due"))).then(rows_of(self.directory("wish")));
-  query.then(rows_of(self.directory("visitor")));
+  query.then(rows_of(self.directory("visitor"))).then(row_of(self.rest_after_release_key()));
   auto asked = execute<TxnResult>(self.store(), read_of(std::move(query)), call);
   auto txn = co_await std::move(asked);
   if (!txn) co_return fail(std::move(txn.error()));
   std::vector<RangeResult> parts;
-  for (std::size_t i = 0; i < 10; ++i) {
+  for (std::size_t i = 0; i < 11; ++i) {
     auto part = result_at<RangeResult>(txn->results, i);
     if (!part) co_return fail(std::move(part.error()));
     parts.push_back(std::move(*part));
@@ -87,6 +87,7 @@ Task<Result<GroupView>> Group::look_at(Group self, Call call) {
   }
   view.unknown_lost = lost.size();
   view.is_resting = !parts[5].kvs.empty();
+  view.rests_after_release = !parts[10].kvs.empty();
   for (const KeyValue& kv : parts[8].kvs)
     view.wishes.push_back({name_in(kv, self.directory("wish")), wish_from_json(kv.value), kv.mod_revision});
   co_return view;

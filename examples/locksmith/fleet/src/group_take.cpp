@@ -179,7 +179,7 @@ Task<Result<Taken>> Group::convert(Group self, PlacePtr place, GroupView view, s
     co_return Taken{};
   }
   claim.at = store.wall_millis();
-  claim.deadline = view.policy.deadline.count() == 0 ? 0 : claim.at + view.policy.deadline.count();
+  if (claim.deadline == 0 && view.policy.deadline.count() != 0) claim.deadline = claim.at + view.policy.deadline.count();
   claim.auto_release = !terms->due.is_zero();
   const std::string value = to_json(claim);
   std::vector<Guard> guards;

@@ -19,9 +19,10 @@ inline std::string name_of_effect(const Effect& effect) {
     std::string operator()(const todo::PostHooks&) const { return "restore"; }
     std::string operator()(const todo::WarnUsers&) const { return "warn"; }
     std::string operator()(const todo::Reboot&) const { return "reboot"; }
-    std::string operator()(const todo::CheckHealth&) const { return "health"; }
+    std::string operator()(const todo::CheckHealth& check) const { return check.undrained ? "verify" : "health"; }
     std::string operator()(const todo::Release& release) const { return std::string(name_of(release.deed)); }
     std::string operator()(const todo::Fulfil&) const { return "fulfil"; }
+    std::string operator()(const todo::Notify&) const { return "notify"; }
   };
   return std::visit(Namer{}, effect);
 }
@@ -44,6 +45,11 @@ struct Bench {
     std::string text;
     for (const Effect& effect : life.step(event, now)) {
       if (const auto* save = std::get_if<todo::Save>(&effect)) disk = save->journal;
+      if (const auto* notice = std::get_if<todo::Notify>(&effect)) {
+        notices.push_back(notice->event);
+        continue;
+      }
+      if (const auto* release = std::get_if<todo::Release>(&effect)) history = release->detail;
       text += (text.empty() ? "" : ", ") + name_of_effect(effect);
     }
     return text;
@@ -62,13 +68,13 @@ struct Bench {
   void to_drain() {
     to_queue();
     REQUIRE(happens(slot_seen("boot-1")) == "leave, look");
-    REQUIRE(happens(happened::Looked{need, false, Revision(7)}) == "save draining, drain");
+    REQUIRE(happens(happened::Looked{need, Revision(7)}) == "save draining, drain");
   }
   void to_reboot() {
     to_drain();
     REQUIRE(happens(happened::HooksDone{}) == "warn");
     REQUIRE(happens(happened::UsersWarned{}) == "look");
-    REQUIRE(happens(happened::Looked{need, false, Revision(7)}) == "save rebooting, reboot");
+    REQUIRE(happens(happened::Looked{need, Revision(7)}) == "save rebooting, reboot");
   }
   /// From a reboot to the slot's return, in good health.
   void to_release(const std::string& boot) {
@@ -76,8 +82,15 @@ struct Bench {
     happens(happened::Health{});
     now.time += 30s;
     REQUIRE(happens(happened::Health{}) == "save restoring, restore");
-    REQUIRE(happens(happened::HooksDone{}) == "save releasing, released");
+    REQUIRE(undrains() == "save releasing, released");
     happens(happened::Released{});
+  }
+  /// The post-reboot hooks end, and the machine stays healthy.
+  std::string undrains() {
+    REQUIRE(happens(happened::HooksDone{}) == "verify");
+    REQUIRE(happens(happened::Health{}).empty());
+    REQUIRE(wakes() == "verify");
+    return happens(happened::Health{});
   }
   /// The daemon is killed and started again, perhaps after a boot.
   std::string restarts(const std::string& boot) {
@@ -89,6 +102,8 @@ struct Bench {
   Now now;
   Need need{true, "kernel", 0, {}};
   std::optional<Journal> disk;
+  std::vector<std::string> notices;
+  std::string history;  ///< the detail of the last release
 };
 
 }  // namespace conclave::locksmith::test

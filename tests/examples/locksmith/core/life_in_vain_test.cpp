@@ -26,10 +26,10 @@ TEST_CASE("a machine that needs what it rebooted for waits for a person, also af
     CHECK(bench.happens(happened::NeedKnown{wished}) == "queue");
     CHECK_FALSE(bench.life.needs_person());
     bench.happens(happened::SlotSeen{Revision(8), "boot-3", true, {}});
-    bench.happens(happened::Looked{wished, false, Revision(8)});
+    bench.happens(happened::Looked{wished, Revision(8)});
     bench.happens(happened::HooksDone{});
     bench.happens(happened::UsersWarned{});
-    CHECK(bench.happens(happened::Looked{wished, false, Revision(8)}) == "save rebooting, reboot");
+    CHECK(bench.happens(happened::Looked{wished, Revision(8)}) == "save rebooting, reboot");
     bench.to_release("boot-4");
     CHECK(bench.happens(happened::NeedKnown{bench.need}).empty());
     CHECK(bench.life.needs_person());
@@ -49,7 +49,7 @@ TEST_CASE("a machine without a disk learns from its slot what it rebooted for") 
   bench.happens(happened::Health{});
   bench.now.time += 30s;
   bench.happens(happened::Health{});
-  bench.happens(happened::HooksDone{});
+  bench.undrains();
   bench.happens(happened::Released{});
   CHECK(bench.happens(happened::NeedKnown{bench.need}).empty());
   CHECK(bench.life.needs_person());
@@ -61,7 +61,7 @@ TEST_CASE("a machine that asks nobody stops after a useless reboot, too") {
   bench.happens(happened::Health{});
   bench.now.time += 30s;
   bench.happens(happened::Health{});
-  bench.happens(happened::HooksDone{});
+  bench.undrains();
   bench.happens(happened::Released{});
   CHECK(bench.happens(happened::NeedKnown{bench.need}).empty());
   CHECK(bench.life.needs_person());
@@ -71,7 +71,7 @@ TEST_CASE("a slot of a group that the machine left is given back, and another on
   Bench bench;
   bench.to_drain();
   CHECK(bench.restarts("boot-1") == "look");
-  CHECK(bench.happens(happened::Looked{bench.need, false, Revision(7), false, true}) == "save undoing, restore");
+  CHECK(bench.happens(happened::Looked{bench.need, Revision(7), false, true}) == "save undoing, restore");
   CHECK(bench.happens(happened::HooksDone{}) == "save returning, returned");
   CHECK(bench.happens(happened::Released{}) == "save idle, queue");
 }

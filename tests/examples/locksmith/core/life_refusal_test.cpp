@@ -14,7 +14,7 @@ TEST_CASE("a reboot that is refused again and again is called off, so that other
   for (int refusals = 1; refusals < 3; ++refusals) {
     CHECK(bench.happens(happened::RebootFailed{"not authorized"}).empty());
     CHECK(bench.wakes() == "look");
-    CHECK(bench.happens(happened::Looked{bench.need, false, Revision(7)}) == "save rebooting, reboot");
+    CHECK(bench.happens(happened::Looked{bench.need, Revision(7)}) == "save rebooting, reboot");
   }
   CHECK(bench.happens(happened::RebootFailed{"not authorized"}) == "save undoing, restore");
   CHECK(bench.happens(happened::HooksDone{}) == "save returning, returned");
@@ -42,7 +42,7 @@ TEST_CASE("a reboot that was accepted and does not come is asked for again, and 
   bench.to_reboot();
   for (const char* times : {"1 time", "2 times"}) {
     CHECK(bench.wakes() == "look");
-    CHECK(bench.happens(happened::Looked{bench.need, false, Revision(7)}) == "save rebooting, reboot");
+    CHECK(bench.happens(happened::Looked{bench.need, Revision(7)}) == "save rebooting, reboot");
     CHECK(bench.life.detail() == "reboot requested " + std::string(times) + ", but the machine is still up");
   }
 }
@@ -54,14 +54,14 @@ TEST_CASE("a machine that goes down keeps its slot and is asked nothing, however
   for (int hour = 0; hour < 12; ++hour) {
     CHECK(bench.wakes() == "look");
     CHECK(bench.happens(happened::SlotGone{}).empty());
-    CHECK(bench.happens(happened::Looked{{}, true, Revision(7), true}).empty());
+    CHECK(bench.happens(happened::Looked{{}, Revision(7), true}).empty());
     CHECK(bench.life.stage() == Stage::rebooting);
     CHECK(bench.life.detail() == "a shutdown is in progress");
   }
   SECTION("until it is down") { CHECK(bench.restarts("boot-2") == "save checking, health"); }
   SECTION("or the shutdown is called off") {
     CHECK(bench.wakes() == "look");
-    CHECK(bench.happens(happened::Looked{bench.need, false, Revision(7)}) == "save undoing, restore");
+    CHECK(bench.happens(happened::Looked{bench.need, Revision(7)}) == "save undoing, restore");
   }
 }
 
@@ -70,7 +70,7 @@ TEST_CASE("a shutdown that somebody else asked for is as good as the daemon's ow
   bench.to_drain();
   bench.happens(happened::HooksDone{});
   bench.happens(happened::UsersWarned{});
-  CHECK(bench.happens(happened::Looked{bench.need, false, Revision(7), true}) == "save rebooting");
+  CHECK(bench.happens(happened::Looked{bench.need, Revision(7), true}) == "save rebooting");
   CHECK(bench.restarts("boot-2") == "save checking, health");
 }
 
@@ -78,9 +78,9 @@ TEST_CASE("a machine that gets its slot while it goes down keeps it, and is drai
   Bench bench;
   bench.to_queue();
   bench.happens(slot_seen("boot-1"));
-  CHECK(bench.happens(happened::Looked{bench.need, false, Revision(7), true}).empty());
+  CHECK(bench.happens(happened::Looked{bench.need, Revision(7), true}).empty());
   CHECK(bench.wakes() == "look");
-  CHECK(bench.happens(happened::Looked{bench.need, false, Revision(7)}) == "save draining, drain");
+  CHECK(bench.happens(happened::Looked{bench.need, Revision(7)}) == "save draining, drain");
 }
 
 TEST_CASE("while another machine is heard under its id a machine neither queues nor reboots") {
@@ -88,25 +88,25 @@ TEST_CASE("while another machine is heard under its id a machine neither queues 
   const std::string why = "the machine id is used twice";
   SECTION("from the beginning") {
     bench.happens(happened::Began{"boot-1", {}});
-    bench.now.hindrance = why;
+    bench.now.identity = why;
     CHECK(bench.happens(happened::NeedKnown{bench.need}).empty());
     CHECK(bench.life.stage() == Stage::waiting);
     CHECK(bench.life.detail() == why);
-    bench.now.hindrance.clear();
+    bench.now.identity.clear();
     CHECK(bench.happens(happened::Woken{}) == "queue");
   }
   SECTION("in the queue") {
     bench.to_queue();
-    bench.now.hindrance = why;
+    bench.now.identity = why;
     CHECK(bench.happens(happened::Woken{}) == "leave");
     CHECK(bench.life.stage() == Stage::waiting);
   }
   SECTION("drained") {
     bench.to_drain();
     bench.happens(happened::HooksDone{});
-    bench.now.hindrance = why;
+    bench.now.identity = why;
     CHECK(bench.happens(happened::UsersWarned{}) == "look");
-    CHECK(bench.happens(happened::Looked{bench.need, false, Revision(7)}) == "save undoing, restore");
+    CHECK(bench.happens(happened::Looked{bench.need, Revision(7)}) == "save undoing, restore");
     CHECK(bench.life.detail() == why);
   }
 }

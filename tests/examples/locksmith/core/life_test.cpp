@@ -22,7 +22,7 @@ TEST_CASE("a reboot goes its whole way") {
   }
   CHECK(bench.wakes() == "health");
   CHECK(bench.happens(happened::Health{}) == "save restoring, restore");
-  CHECK(bench.happens(happened::HooksDone{}) == "save releasing, released");
+  CHECK(bench.undrains() == "save releasing, released");
   CHECK(bench.happens(happened::Released{}) == "fulfil, save idle");
   CHECK(bench.life.stage() == Stage::idle);
   CHECK(bench.happens(happened::NeedKnown{}) == "save idle");
@@ -64,7 +64,7 @@ TEST_CASE("a slot that comes after the window has closed is given back unused") 
   bench.to_queue();
   bench.now.window_open = false;
   bench.happens(slot_seen("boot-1"));
-  CHECK(bench.happens(happened::Looked{bench.need, false, Revision(7)}) == "save returning, returned");
+  CHECK(bench.happens(happened::Looked{bench.need, Revision(7)}) == "save returning, returned");
   CHECK(bench.happens(happened::Released{}) == "save idle");
   CHECK(bench.life.stage() == Stage::waiting);
 }
@@ -73,7 +73,7 @@ TEST_CASE("a slot that nobody needs any more is given back unused") {
   Bench bench;
   bench.to_queue();
   bench.happens(slot_seen("boot-1"));
-  CHECK(bench.happens(happened::Looked{{}, false, Revision(7)}) == "save returning, returned");
+  CHECK(bench.happens(happened::Looked{{}, Revision(7)}) == "save returning, returned");
 }
 
 TEST_CASE("a window that closes while the machine drains calls the reboot off") {
@@ -84,7 +84,7 @@ TEST_CASE("a window that closes while the machine drains calls the reboot off") 
   CHECK(bench.life.stage() == Stage::warning);
   bench.now.window_open = false;
   CHECK(bench.wakes() == "look");
-  CHECK(bench.happens(happened::Looked{bench.need, false, Revision(7)}) == "save undoing, restore");
+  CHECK(bench.happens(happened::Looked{bench.need, Revision(7)}) == "save undoing, restore");
   CHECK(bench.happens(happened::HooksDone{}) == "save returning, returned");
 }
 
@@ -93,7 +93,8 @@ TEST_CASE("a pause in the middle calls off what has not rebooted yet") {
   bench.to_drain();
   bench.happens(happened::HooksDone{});
   bench.happens(happened::UsersWarned{});
-  CHECK(bench.happens(happened::Looked{bench.need, true, Revision(7)}) == "save undoing, restore");
+  bench.now.group = GroupState::paused;
+  CHECK(bench.happens(happened::Looked{bench.need, Revision(7)}) == "save undoing, restore");
 }
 
 TEST_CASE("a crash between taking the slot and rebooting is gone on from") {
@@ -101,11 +102,11 @@ TEST_CASE("a crash between taking the slot and rebooting is gone on from") {
   bench.to_drain();
   CHECK(bench.restarts("boot-1") == "look");
   SECTION("the reboot goes on") {
-    CHECK(bench.happens(happened::Looked{bench.need, false, Revision(7)}) == "save draining, drain");
+    CHECK(bench.happens(happened::Looked{bench.need, Revision(7)}) == "save draining, drain");
   }
-  SECTION("or is undone") { CHECK(bench.happens(happened::Looked{{}, false, Revision(7)}) == "save undoing, restore"); }
+  SECTION("or is undone") { CHECK(bench.happens(happened::Looked{{}, Revision(7)}) == "save undoing, restore"); }
   SECTION("or the slot was taken away meanwhile") {
-    CHECK(bench.happens(happened::Looked{bench.need, false, {}}) == "save undoing, restore");
+    CHECK(bench.happens(happened::Looked{bench.need, {}}) == "save undoing, restore");
   }
 }
 
@@ -113,7 +114,7 @@ TEST_CASE("a crash before the slot was written down finds it in the store") {
   Bench bench;
   CHECK(bench.restarts("boot-1").empty());
   CHECK(bench.happens(slot_seen("boot-1")) == "look");
-  CHECK(bench.happens(happened::Looked{bench.need, false, Revision(7)}) == "save draining, drain");
+  CHECK(bench.happens(happened::Looked{bench.need, Revision(7)}) == "save draining, drain");
 }
 
 TEST_CASE("a crash between booting and releasing checks health anew") {
@@ -134,7 +135,7 @@ TEST_CASE("a daemon that starts again while its machine goes down neither gives 
   CHECK(bench.happens(happened::NeedKnown{{}}).empty());
   CHECK(bench.happens(slot_seen("boot-1")).empty());
   CHECK(bench.wakes() == "look");  // after a long patience
-  CHECK(bench.happens(happened::Looked{bench.need, false, Revision(7)}) == "save rebooting, reboot");
+  CHECK(bench.happens(happened::Looked{bench.need, Revision(7)}) == "save rebooting, reboot");
 }
 
 TEST_CASE("news of the window does not ask for the reboot twice") {
@@ -153,7 +154,7 @@ TEST_CASE("strategy off still releases a slot that is held") {
   bench.happens(happened::Health{});
   bench.now.time += 30s;
   CHECK(bench.happens(happened::Health{}) == "save restoring, restore");
-  CHECK(bench.happens(happened::HooksDone{}) == "save releasing, released");
+  CHECK(bench.undrains() == "save releasing, released");
   CHECK(bench.happens(happened::Released{}) == "save idle");
   CHECK(bench.life.stage() == Stage::idle);
 }
@@ -163,7 +164,7 @@ TEST_CASE("strategy off gives back a slot of the same boot, after undoing what w
   bench.to_drain();
   bench.life = Life(Bench::options(Strategy::off));
   CHECK(bench.happens(happened::Began{"boot-1", bench.disk}) == "look");
-  CHECK(bench.happens(happened::Looked{bench.need, false, Revision(7)}) == "save undoing, restore");
+  CHECK(bench.happens(happened::Looked{bench.need, Revision(7)}) == "save undoing, restore");
   CHECK(bench.happens(happened::HooksDone{}) == "save returning, returned");
 }
 
@@ -171,10 +172,11 @@ TEST_CASE("strategy reboot asks nobody") {
   Bench bench(Strategy::reboot);
   bench.happens(happened::Began{"boot-1", {}});
   CHECK(bench.happens(happened::NeedKnown{bench.need}) == "look");
-  CHECK(bench.happens(happened::Looked{bench.need, true, {}}) == "save draining, drain");
+  bench.now.group = GroupState::paused;
+  CHECK(bench.happens(happened::Looked{bench.need, {}}) == "save draining, drain");
   bench.happens(happened::HooksDone{});
   bench.happens(happened::UsersWarned{});
-  CHECK(bench.happens(happened::Looked{bench.need, false, {}}) == "save rebooting, reboot");
+  CHECK(bench.happens(happened::Looked{bench.need, {}}) == "save rebooting, reboot");
 }
 
 TEST_CASE("hooks that fail before the reboot are undone, the slot goes back, and the next try waits") {
@@ -211,7 +213,7 @@ TEST_CASE("a reboot that fails for certain is tried again, after another look") 
   CHECK(bench.happens(happened::RebootFailed{"inhibited"}).empty());
   CHECK(bench.wakes() == "look");
   bench.now.window_open = false;
-  CHECK(bench.happens(happened::Looked{bench.need, false, Revision(7)}) == "save undoing, restore");
+  CHECK(bench.happens(happened::Looked{bench.need, Revision(7)}) == "save undoing, restore");
 }
 
 TEST_CASE("whatever happens in whatever order, nothing is done that was not written down, and no slot goes back unhealthy") {
@@ -224,6 +226,8 @@ TEST_CASE("whatever happens in whatever order, nothing is done that was not writ
     for (int step = 0; step < 60; ++step) {
       bench.now.time += Duration(prng.below(40'000'000'000));
       bench.now.window_open = prng.chance(3, 4);
+      bench.now.group = prng.chance(1, 12) ? GroupState::paused : GroupState::open;
+      bench.now.machine.gate = prng.chance(1, 12) ? "closed" : "";
       const Revision token(prng.chance(1, 4) ? 0 : 7);
       const Need need{prng.chance(3, 4), "x", 0, Revision(prng.below(2))};
       const std::string of_boot = "boot-" + std::to_string(prng.between(boot > 1 ? boot - 1 : 1, boot));
@@ -231,8 +235,8 @@ TEST_CASE("whatever happens in whatever order, nothing is done that was not writ
                                  slot_seen(of_boot, prng.chance(3, 4)),
                                  happened::SlotGone{},
                                  happened::QueueFailed{"x"},
-                                 happened::Looked{need, prng.chance(1, 6), token},
-                                 happened::Looked{need, false, token},
+                                 happened::Looked{need, token, prng.chance(1, 6)},
+                                 happened::Looked{need, token},
                                  happened::LookFailed{"x"},
                                  happened::HooksDone{prng.chance(4, 5), "x"},
                                  happened::UsersWarned{prng.chance(1, 2)},
@@ -257,6 +261,7 @@ TEST_CASE("whatever happens in whatever order, nothing is done that was not writ
           REQUIRE(bench.disk->stage == Stage::rebooting);
           REQUIRE(bench.disk->boot == boot_name());
           REQUIRE(bench.now.window_open);
+          REQUIRE(bench.now.machine.gate.empty());
         }
         if (name == "released") {
           REQUIRE(bench.disk->stage == Stage::releasing);

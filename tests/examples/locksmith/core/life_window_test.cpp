@@ -21,11 +21,11 @@ struct Late : Bench {
   /// From the queue until it is idle again.
   void drain_in_vain() {
     happens(happened::SlotSeen{slot = slot.next(), "boot-1", true, {}});
-    REQUIRE(happens(happened::Looked{need, false, slot}) == "save draining, drain");
+    REQUIRE(happens(happened::Looked{need, slot}) == "save draining, drain");
     closes();
     happens(happened::HooksDone{});
     happens(happened::UsersWarned{});
-    REQUIRE(happens(happened::Looked{need, false, slot}) == "save undoing, restore");
+    REQUIRE(happens(happened::Looked{need, slot}) == "save undoing, restore");
     REQUIRE(happens(happened::HooksDone{}) == "save returning, returned");
     REQUIRE(happens(happened::Released{}) == "save idle");
   }
@@ -77,7 +77,7 @@ TEST_CASE("a slot that comes so late in the window that the machine did not get 
   REQUIRE(bench.opens(180 * minute) == "queue");
   bench.now.wall = bench.now.window_changes - 9 * minute;
   REQUIRE(bench.happens(happened::SlotSeen{Revision(9), "boot-1", true, {}}) == "leave, look");
-  CHECK(bench.happens(happened::Looked{bench.need, false, Revision(9)}) == "save returning, returned");
+  CHECK(bench.happens(happened::Looked{bench.need, Revision(9)}) == "save returning, returned");
   CHECK(bench.happens(happened::Released{}) == "save idle");
   CHECK_FALSE(bench.life.needs_person());
   bench.closes();
@@ -93,7 +93,7 @@ TEST_CASE("a window that somebody closed says nothing about the machine") {
   bench.now.window_open = false;
   bench.happens(happened::HooksDone{});
   bench.happens(happened::UsersWarned{});
-  REQUIRE(bench.happens(happened::Looked{bench.need, false, Revision(7)}) == "save undoing, restore");
+  REQUIRE(bench.happens(happened::Looked{bench.need, Revision(7)}) == "save undoing, restore");
   bench.happens(happened::HooksDone{});
   bench.happens(happened::Released{});
   bench.now.window_open = true;

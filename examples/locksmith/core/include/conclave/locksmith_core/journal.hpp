@@ -24,6 +24,7 @@ enum class Stage : std::uint8_t {
   releasing,   ///< the slot is given back
   undoing,     ///< post-reboot hooks run, because it will not reboot after all
   returning,   ///< the slot is given back unused
+  verifying,   ///< after the post-reboot hooks: health must pass again; the journal stays at `restoring`
 };
 [[nodiscard]] std::string_view name_of(Stage stage);
 
@@ -34,6 +35,7 @@ struct Journal {
   Revision token;    ///< of the slot; zero: none
   Revision wish;     ///< that is fulfilled by the reboot; zero: none
   std::string reason;
+  int repeats = 0;  ///< how often the reboot request was repeated; written only if not zero, so that 0.2.0 reads a usual journal
   bool operator==(const Journal&) const = default;
 };
 

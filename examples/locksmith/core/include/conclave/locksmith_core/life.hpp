@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "conclave/base/time.hpp"
+#include "conclave/locksmith_core/clearance.hpp"
 #include "conclave/locksmith_core/journal.hpp"
 #include "conclave/locksmith_core/records.hpp"
 #include "conclave/locksmith_core/window_fit.hpp"
@@ -16,12 +17,15 @@ namespace conclave::locksmith {
 
 enum class Strategy : std::uint8_t {
   off,     ///< never reboots; gives back what is held from before
-  reboot,  ///< in the window, asking nobody
+  reboot,  ///< in the window, without a slot unless the machine runs a voter of conclave
   lock,    ///< in the window, with a slot of the group
 };
 [[nodiscard]] std::string_view name_of(Strategy strategy);
 /// "etcd-lock" is an old name of lock.
 [[nodiscard]] Result<Strategy> parse_strategy(std::string_view text);
+
+/// Machines with voters take turns whatever their strategy: with equal windows they would otherwise go down together.
+[[nodiscard]] bool needs_slot(Strategy strategy, const MemberChecks& cluster);
 
 struct LifeOptions {
   Strategy strategy = Strategy::lock;
@@ -32,6 +36,8 @@ struct LifeOptions {
   Duration retry_pause = std::chrono::seconds(5);      ///< after what the network or the disk made fail
   Duration failure_pause = std::chrono::minutes(10);   ///< after hooks that failed or refusals, before the next try to reboot
   int refusals_max = 3;                                ///< of the reboot in a row; then the slot goes to others meanwhile
+  int requests_max = 3;                                ///< reboot requests that were accepted without effect; then no more are made
+  int failed_attempts_max = 3;                         ///< in a row; then the machine needs an operator, but keeps trying
 };
 
 /// Why a reboot is needed, if it is.
@@ -40,16 +46,17 @@ struct Need {
   std::string reason;
   std::int64_t priority = 0;
   Revision wish;  ///< if it is somebody's wish
+  WallMillis since = 0;   ///< when the need arose
+  bool renewed = false;   ///< it arose after the last drain, although it may have the same reason as the need before
+  std::string problem{};  ///< why it cannot be determined whether a reboot is needed
   bool operator==(const Need&) const = default;
 };
 
-/// The moment at which something happens.
-struct Now {
+/// The moment at which something happens, with the conditions as they were last checked. With Looked they are fresh.
+struct Now : Conditions {
   Instant time{};  ///< of a clock that is never set
   WallMillis wall = 0;
-  bool window_open = true;
-  WallMillis window_changes = 0;  ///< when it opens or closes next; zero: not foreseen
-  std::string hindrance;          ///< why no reboot may begin or go on, window or not; empty: nothing
+  WallMillis window_changes = 0;  ///< when the window opens or closes next; zero: not foreseen
 };
 
 namespace happened {
@@ -75,10 +82,10 @@ struct QueueFailed {
 /// The answer to Look.
 struct Looked {
   Need need;
-  bool paused = false;
   Revision token;          ///< of the machine's slot; zero: none
   bool goes_down = false;  ///< a shutdown is under way, whoever asked for it
   bool moved = false;      ///< the slot is from before the machine got another group or id
+  std::vector<std::string> members{};  ///< that the slot's claim names
 };
 struct LookFailed {
   std::string detail;
@@ -97,6 +104,7 @@ struct RebootFailed {
 struct Health {
   bool ok = true;
   std::string detail;
+  Cause cause = Cause::health;  ///< if it is not ok
 };
 struct Released {};
 struct ReleaseFailed {
@@ -119,24 +127,32 @@ struct Queue {
   std::int64_t priority = 0;
 };
 struct LeaveQueue {};
-/// At need, group and slot: linearizable, and answered by Looked or LookFailed.
+/// At need, slot and all conditions: linearizable, and answered by Looked or LookFailed.
 struct Look {};
 struct PreHooks {};
 struct PostHooks {};
 struct WarnUsers {};
 /// Answered only if it is refused, or if nobody knows.
 struct Reboot {};
-struct CheckHealth {};
+struct CheckHealth {
+  bool undrained = false;  ///< include the checks that a drained machine cannot pass, and the machine's conclave members
+};
 struct Release {
   Deed deed = Deed::released;
   Revision token;
+  std::string detail;  ///< for the history
 };
 struct Fulfil {
   Revision wish;
 };
+/// Runs the operator's notify command. Not answered.
+struct Notify {
+  std::string event;  ///< drain, reboot, return, cancel or failure
+  std::string detail;
+};
 }  // namespace todo
 using Effect = std::variant<todo::Save, todo::Queue, todo::LeaveQueue, todo::Look, todo::PreHooks, todo::PostHooks, todo::WarnUsers,
-                            todo::Reboot, todo::CheckHealth, todo::Release, todo::Fulfil>;
+                            todo::Reboot, todo::CheckHealth, todo::Release, todo::Fulfil, todo::Notify>;
 
 class Life {
  public:
@@ -149,8 +165,10 @@ class Life {
   [[nodiscard]] const std::string& detail() const { return detail_; }
   [[nodiscard]] const Need& need() const { return need_; }
   [[nodiscard]] bool is_healthy() const;
-  /// Whether it waits for somebody to look: the last reboot did not remove its need, or its windows are too short.
-  [[nodiscard]] bool needs_person() const { return stage_ == Stage::waiting && (was_in_vain() || needs_longer_window_); }
+  /// Whether the machine will not get through its reboot unless an operator acts.
+  [[nodiscard]] bool needs_person() const { return needs_operator_ || keeps_failing(); }
+  /// What holds the machine up, for its group. The cause is none while it is idle or makes progress.
+  [[nodiscard]] Obstacle status(const Now& now) const;
   /// When it wants to be woken.
   [[nodiscard]] std::optional<Instant> wake_at() const { return wake_at_; }
   [[nodiscard]] const Journal& journal() const { return journal_; }
@@ -174,6 +192,7 @@ class Life {
   void on(const happened::Woken& woken, const Now& now, Effects& out);
 
   void enter(Stage stage, std::string detail = {});
+  void enter(Stage stage, Obstacle obstacle);
   /// The same, and it is on the disk before what follows.
   void enter_for_good(Stage stage, Effects& out, std::string detail = {});
   void be_idle(const Now& now, Effects& out);
@@ -183,12 +202,23 @@ class Life {
   void await_shutdown(const Now& now, Effects& out);
   void undo(Effects& out, std::string why);
   /// The same, and the next try waits.
-  void fail_try(Effects& out, std::string why);
+  void fail_try(Effects& out, Obstacle why);
+  /// An obstacle at the last check is often brief, so the drain is undone only after a few more checks.
+  void retry_or_fail(Obstacle why, const Now& now, Effects& out);
+  void call_off(Obstacle why, const Now& now, Effects& out);
+  void request_reboot(const Now& now, Effects& out);
+  /// Keeps the slot and the drain, and makes no request: an earlier one may still take effect.
+  void hold(Obstacle why, const Now& now);
+  /// A health check or a post-reboot hook has failed. It is retried without limit, but after a while an operator is needed.
+  void stall(Cause cause, std::string detail, const Now& now);
+  void release(Stage stage, std::string detail, Effects& out);
+  [[nodiscard]] bool keeps_failing() const { return failed_attempts_ >= options_.failed_attempts_max; }
+  [[nodiscard]] bool may_still_reboot() const;
   /// Whether the machine needs again, or still, what it rebooted for, and nobody wishes that it tries once more.
-  [[nodiscard]] bool was_in_vain() const {
-    return need_.needed && need_.wish.is_zero() && !rebooted_for_.empty() && need_.reason == rebooted_for_;
-  }
-  [[nodiscard]] std::string why_not(const happened::Looked& looked, const Now& now) const;
+  [[nodiscard]] bool was_in_vain() const;
+  [[nodiscard]] std::optional<Obstacle> why_not(const happened::Looked& looked, const Now& now) const;
+  /// The obstacle that keeps the machine out of the queue, if any.
+  [[nodiscard]] std::optional<Obstacle> why_not_queue(const Now& now) const;
   /// Whether a try may begin now as far as windows go; else it waits for the next one.
   bool is_window_right(const Now& now);
   void wake_in(Duration span, const Now& now) { wake_at_ = now.time + span; }
@@ -201,6 +231,8 @@ class Life {
   std::string boot_;
   Stage stage_ = Stage::idle;
   std::string detail_;
+  Cause cause_ = Cause::none;
+  bool needs_operator_ = false;  ///< in this stage
   Need need_;
   Revision slot_;
   Journal journal_;           ///< as it is on the disk
@@ -210,12 +242,19 @@ class Life {
   bool failed_ = false;   ///< the try that is being undone failed, rather than being called off
   int refusals_ = 0;      ///< of the reboot, in this try
   int asked_ = 0;         ///< how often a reboot was asked for in this try and not refused
+  int failed_attempts_ = 0;    ///< in a row, for this need
+  bool saw_shutdown_ = false;  ///< at the last Look
+  bool restarted_ = false;     ///< the daemon has restarted since the last reboot request, under the same boot id
+  bool holding_ = false;       ///< see hold()
+  std::string release_detail_;
+  std::optional<Instant> stalled_since_;  ///< the first failure in this stage
   WindowFit window_fit_;
   bool was_closed_ = false;           ///< the window, when it was looked at last
   bool needs_longer_window_ = false;  ///< not even all of a window is enough
   std::optional<Instant> healthy_since_;
   std::optional<Instant> not_before_;  ///< no new try
-  std::string failure_ = "after a failure";
+  Obstacle failure_;                   ///< of the last attempt that failed
+  Obstacle queue_failure_;             ///< if `not_before_` is due to the queue and not to `failure_`
   std::optional<Instant> wake_at_;
 };
 

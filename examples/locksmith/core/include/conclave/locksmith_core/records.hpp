@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "conclave/locksmith_core/windows.hpp"
 
@@ -31,6 +32,7 @@ struct Claim {
   /// Of a slot: how often its machine asked for one while it had this. Whoever was told that it has the slot has changed the
   /// record, so that who took it without hearing so does not give it back.
   std::int64_t taken_again = 0;
+  std::vector<std::string> members{};  ///< the conclave members that go down with the machine
   bool operator==(const Claim&) const = default;
 };
 /// The names are those of a reboot lock's slot and of a place in a queue.
@@ -46,6 +48,8 @@ struct Presence {
   bool healthy = true;
   WallMillis since = 0;       ///< this state
   bool needs_person = false;  ///< it does nothing before somebody has looked; `detail` says at what
+  WallMillis needed_since = 0;  ///< when the daemon first saw that a reboot is needed; zero: none is needed
+  std::string blocked_by{};     ///< what keeps a needed reboot from going on, as one word (clearance.hpp); `detail` explains it
   bool operator==(const Presence&) const = default;
 };
 [[nodiscard]] std::string to_json(const Presence& presence);

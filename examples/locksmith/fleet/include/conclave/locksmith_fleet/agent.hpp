@@ -12,12 +12,6 @@
 
 namespace conclave::locksmith::fleet {
 
-/// A slot that a machine acquired before its group or id changed.
-struct LeftBehind {
-  Group group;
-  SlotView slot;
-};
-
 struct Done {
   bool ok = true;
   std::string detail;
@@ -39,14 +33,19 @@ class Host {
   virtual Result<void> save(const std::string& journal) = 0;
   /// Whether the machine itself needs a reboot.
   virtual void check_need(std::function<void(Need)> done) = 0;
-  /// Whether the machine is going down already, whoever asked for it.
-  virtual void check_shutdown(std::function<void(bool goes_down)> done) = 0;
+  /// Whether the machine is going down already, whoever asked for it. With `or_scheduled`, a shutdown at a later time counts too.
+  virtual void check_shutdown(bool or_scheduled, std::function<void(bool goes_down)> done) = 0;
+  virtual void check_machine(std::function<void(MachineChecks)> done) = 0;
+  /// Need not probe any member if none runs on this machine and `claimed` is empty.
+  virtual void check_members(std::vector<std::string> claimed, std::function<void(MemberChecks)> done) = 0;
   /// Before the reboot (drain) or after it. Commands that take too long are stopped and have failed.
   virtual void run_hooks(bool before, std::function<void(Done)> done) = 0;
   virtual void warn_users(std::function<void(bool anybody)> done) = 0;
   /// Called back unless the machine reboots, presently.
   virtual void reboot(std::function<void(NoReboot)> failed) = 0;
-  virtual void check_health(std::function<void(Done)> done) = 0;
+  /// `undrained`: the post-reboot hooks have run, so the checks that fail on a drained machine are included.
+  virtual void check_health(bool undrained, std::function<void(Done)> done) = 0;
+  virtual void notify(const todo::Notify& notice) = 0;
   [[nodiscard]] virtual Result<OffsetAt> zone(const std::string& name) = 0;
   /// Something that people may want to know has changed.
   virtual void show(const struct Shown& shown) = 0;
@@ -65,6 +64,8 @@ struct Shown {
   WallMillis window_changes = 0;
   std::string trouble;        ///< with the policy or the store
   bool needs_person = false;  ///< it does nothing before somebody has looked
+  Cause blocked_by = Cause::none;
+  std::vector<std::string> warnings{};  ///< about settings that work, but perhaps not as the operator expects
   bool operator==(const Shown&) const = default;
 };
 
@@ -107,16 +108,31 @@ class Agent : public std::enable_shared_from_this<Agent> {
   void act(const todo::CheckHealth& what);
   void act(const todo::Release& what);
   void act(const todo::Fulfil& what);
+  void act(const todo::Notify& what);
   /// A callback that does nothing once this has stopped.
   template <class... T, class Work>
-  std::function<void(T...)> if_running(Work work);
+  std::function<void(T...)> if_running(Work work) {
+    return [weak = weak_from_this(), work = std::move(work)](T... values) {
+      const auto self = weak.lock();
+      if (self && !self->stop_->raised()) work(*self, std::move(values)...);
+    };
+  }
+  /// Reads the slots that matter to may_go_down(), and stores them with the results of the host's checks.
+  static Task<Result<bool>> store_checks(Self self, MachineChecks machine, MemberChecks cluster, Call call);
+  /// Checks the conditions while the machine waits, and then reports its need.
+  void check_while_waiting();
+  static Detached finish_check(Self self, MachineChecks machine, MemberChecks cluster);
+  void check_members_are_back();
+  [[nodiscard]] bool is_at_rest() const;
+  [[nodiscard]] bool uses_slot() const { return needs_slot(options_.life.strategy, conditions_.cluster); }
+  [[nodiscard]] std::vector<std::string> warnings() const;
 
   static Detached follow(Self self);
   static Detached poll(Self self);
   static Detached queue(Self self, Claim claim, Call call);
   static Task<Result<bool>> await_registration(Self self, Call call);
   static Task<Result<bool>> look_behind(Self self, Call call);
-  static Detached look(Self self, Need local, bool goes_down);
+  static Detached look(Self self, bool goes_down, MachineChecks machine, MemberChecks cluster);
   static Detached release(Self self, todo::Release what);
   static Detached forget_behind(Self self, Group group, std::string machine);
   static Detached fulfil(Self self, Revision wish);
@@ -131,7 +147,6 @@ class Agent : public std::enable_shared_from_this<Agent> {
   [[nodiscard]] bool is_left_behind(const Group& group, const SlotView& slot);
   [[nodiscard]] bool is_noted(const SlotView& slot) const;  ///< in the journal
   [[nodiscard]] bool is_here(const Claim& claim) const;     ///< by the host's name
-  [[nodiscard]] std::string hindrance() const;
   [[nodiscard]] Now now() const;
   void arm();
   void tell();
@@ -152,7 +167,10 @@ class Agent : public std::enable_shared_from_this<Agent> {
   OffsetAt group_zone_ = fixed_offset(0);
   OffsetAt own_zone_ = fixed_offset(0);
   bool policy_is_known_ = false;
-  bool policy_is_broken_ = false;
+  bool has_old_spacing_ = false;  ///< see GroupView::rests_after_release
+  Conditions conditions_{.checked = false};  ///< as last checked; now() adds the windows and the registration
+  bool is_checking_ = false;                 ///< check_while_waiting() is under way
+  std::vector<std::string> slot_members_;    ///< that the machine's slot names
   Revision released_;   ///< slots up to this one were given back
   Revision fulfilled_;  ///< and wishes up to this one
   Revision slot_seen_;
@@ -161,7 +179,7 @@ class Agent : public std::enable_shared_from_this<Agent> {
   std::string trouble_;         ///< with the store or the policy
   std::string waits_for_;       ///< in the queue
   std::string other_slot_;      ///< who has a slot under this machine's id
-  std::optional<LeftBehind> left_behind_;
+  std::optional<GroupSlot> left_behind_;  ///< a slot that the machine acquired before its group or id changed
   bool looked_behind_ = false;
   std::string doubtful_slot_;  ///< that may have been left behind
 };

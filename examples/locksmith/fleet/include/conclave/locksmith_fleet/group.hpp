@@ -101,6 +101,8 @@ class Group {
   }
   [[nodiscard]] std::string slot_key(std::uint64_t number) const;
   [[nodiscard]] std::string rest_key() const { return budget_ + "//rest"; }
+  /// A key and not a field of the policy, because daemons of 0.2.0 refuse a policy with a field that they do not know.
+  [[nodiscard]] std::string rest_after_release_key() const { return budget_ + "//rest-after-release"; }
 
  private:
   struct Terms;  ///< leases that a slot needs by the policy
@@ -137,5 +139,14 @@ class Group {
 
 /// The names of the groups that there are, in order.
 [[nodiscard]] Task<Result<std::vector<std::string>>> group_names(HubPtr hub, Call call);
+
+struct GroupSlot {
+  Group group;
+  SlotView slot;  ///< without its number
+};
+/// The slots of all groups, read one group after the other. It has every slot that exists from before the call until after it.
+[[nodiscard]] Task<Result<std::vector<GroupSlot>>> all_slots(Group any, Call call);
+/// Those of them that name conclave members, except that of `machine` in the group `own`: Conditions::other_slots.
+[[nodiscard]] Task<Result<std::vector<SlotView>>> other_member_slots(Group own, std::string machine, Call call);
 
 }  // namespace conclave::locksmith::fleet

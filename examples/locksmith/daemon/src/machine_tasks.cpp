@@ -1,0 +1,182 @@
+#include "machine_tasks.hpp"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <system_error>
+#include <utility>
+
+#include "commands.hpp"
+#include "conclave/locksmith/member_checks.hpp"
+#include "conclave/program/connection.hpp"
+#include "logind.hpp"
+#include "steps.hpp"
+
+namespace conclave::locksmith::daemon {
+namespace {
+
+/// A machine with the strategy `reboot` may have no cluster at all, and must not wait for one at each check.
+constexpr milliseconds optional_cluster_timeout{1'000};
+/// From here on, the shell's exit codes mean that the command was not found, could not be run, or was killed.
+constexpr int first_shell_failure = 126;
+
+/// Runs one after the other until one fails.
+fleet::Done run_all(const std::vector<std::string>& commands, const std::map<std::string, std::string>& variables,
+                    milliseconds timeout, const std::stop_token& stop) {
+  const auto until = std::chrono::steady_clock::now() + timeout;
+  for (const std::string& command : commands) {
+    const auto left = std::chrono::ceil<milliseconds>(until - std::chrono::steady_clock::now());
+    const Ran ran = run_command(command, variables, left, stop);
+    if (!ran.ok()) return {false, "'" + command + "' " + ran.detail};
+  }
+  return {};
+}
+
+fleet::Done done_unless(std::string failure) { return {failure.empty(), std::move(failure)}; }
+
+/// When the file was last modified; nothing if there is no such file.
+Result<std::optional<WallMillis>> modified_at(const std::string& path) {
+  struct stat status {};
+  if (stat(path.c_str(), &status) == 0) return status.st_mtim.tv_sec * 1000 + status.st_mtim.tv_nsec / 1'000'000;
+  if (errno == ENOENT || errno == ENOTDIR) return std::nullopt;
+  return fail(Errc::io_error, "cannot check " + path + ": " + std::generic_category().message(errno));
+}
+
+bool contains(const std::vector<std::string>& list, const std::string& item) { return std::ranges::count(list, item) > 0; }
+
+}  // namespace
+
+MachineTasks::MachineTasks(const Options& options, Client& client)
+    : options_(options), client_(client), notes_(std::filesystem::path(options.state_directory) / "notes") {}
+
+Need MachineTasks::need(WallMillis now, const std::stop_token& stop) {
+  Need need;
+  need.priority = options_.priority;
+  const auto sentinel = modified_at(options_.sentinel_file);
+  if (!sentinel) need.problem = sentinel.error().context;
+  if (sentinel && *sentinel) {
+    const WallMillis at_drain = notes_.get().sentinel_at_drain;
+    need.needed = true;
+    need.reason = options_.sentinel_file + " exists";
+    need.renewed = at_drain != 0 && at_drain != **sentinel;
+    now = std::clamp<WallMillis>(**sentinel, 1, now);
+  } else if (!options_.need_command.empty()) {
+    const Ran ran = run_command(options_.need_command, {}, options_.health_timeout, stop);
+    need.needed = ran.ok();
+    // The journal compares this text across a reboot, which may upgrade the daemon: new wording would cause a second reboot.
+    if (ran.ok()) need.reason = "'" + options_.need_command + "' says so";
+    if (ran.code < 0 || ran.code >= first_shell_failure)
+      need.problem = "cannot tell whether a reboot is needed: '" + options_.need_command + "' " + ran.detail;
+  }
+  if (!need.needed && !need.problem.empty()) return need;
+  need.problem.clear();
+  const auto note_start = [&](Notes& notes) {
+    if (!need.needed || notes.needed_since == 0) notes.needed_since = need.needed ? now : 0;
+  };
+  need.since = notes_.update(note_start).needed_since;
+  return need;
+}
+
+MachineChecks MachineTasks::check_machine(const Variables& variables, const std::stop_token& stop) const {
+  std::string gate = run_steps(options_.step_directories, StepAction::gate, variables, options_.health_timeout, stop);
+  bool is_broken = !find_steps(options_.step_directories);
+  for (const std::string& command : options_.gate_commands) {
+    if (!gate.empty()) break;
+    const Ran ran = run_explained({"/bin/sh", "-c", command}, variables, options_.health_timeout, stop, true);
+    if (!ran.ok()) gate = "the gate command '" + command + "' " + ran.detail;
+    is_broken = ran.is_missing();
+  }
+  MachineChecks checks = check_logind(options_.reboot_command.empty(), options_.reboot_timeout, stop);
+  checks.gate = std::move(gate);
+  checks.gate_is_broken = is_broken;
+  return checks;
+}
+
+MemberChecks MachineTasks::last_members() const {
+  const std::scoped_lock lock(mutex_);
+  return last_members_;
+}
+
+MemberChecks MachineTasks::members(std::vector<std::string> claimed, const std::stop_token& stop) {
+  const auto& named = options_.members;
+  MemberQuery query{on_this_machine(options_.client.endpoints), std::move(claimed), options_.client.request_timeout, stop};
+  if (named) query.locator = [&named](const Member& member) { return contains(*named, member.name); };
+  if (!needs_slot(options_.agent.life.strategy, last_members()) && query.claimed.empty())
+    query.connect_timeout = optional_cluster_timeout;
+  MemberChecks checks = check_members(client_, options_.client, query);
+  const std::scoped_lock lock(mutex_);
+  if (checks.members.empty()) return {last_members_.members, last_members_.local, checks.error};
+  for (const std::string& name : named.value_or(std::vector<std::string>()))
+    if (!contains(checks.local, name)) checks.error = "--member: the cluster has no member '" + name + "'";
+  return last_members_ = checks;
+}
+
+std::vector<std::string> MachineTasks::passing(const std::vector<std::string>& commands, const Variables& variables,
+                                               const std::stop_token& stop) const {
+  std::vector<std::string> passed;
+  for (const std::string& command : commands)
+    if (run_command(command, variables, options_.health_timeout, stop).ok()) passed.push_back(command);
+  return passed;
+}
+
+/// A health command that the drain itself makes fail, as Ceph's does while `noout` is set, would keep the machine drained for ever.
+/// So the commands run on both sides of the drain, and health() leaves out those that it broke until it has been undone.
+fleet::Done MachineTasks::drain(const Variables& variables, const std::stop_token& stop) {
+  // After a crash the machine may be half drained, so the earlier result stands.
+  const auto earlier = notes_.get().passed_before_drain;
+  const std::vector<std::string> before = earlier ? *earlier : passing(options_.health_commands, variables, stop);
+  if (stop.stop_requested()) return {false, "the daemon is stopping"};
+  notes_.update([&](Notes& notes) { notes.passed_before_drain = before; });
+  fleet::Done done = done_unless(run_steps(options_.step_directories, StepAction::drain, variables, options_.hook_timeout, stop));
+  if (done.ok) done = run_all(options_.pre_hooks, variables, options_.hook_timeout, stop);
+  if (!done.ok) return done;
+  const std::vector<std::string> after = passing(before, variables, stop);
+  if (stop.stop_requested()) return {false, "the daemon is stopping"};
+  notes_.update([&](Notes& notes) {
+    notes.broken_by_drain = before;
+    std::erase_if(notes.broken_by_drain, [&](const std::string& command) { return contains(after, command); });
+    notes.sentinel_at_drain = modified_at(options_.sentinel_file).value_or(std::nullopt).value_or(0);
+  });
+  transfer_leadership(stop);
+  return done;
+}
+
+/// A leader also transfers its leadership when it is stopped, so a failure here costs nothing.
+void MachineTasks::transfer_leadership(const std::stop_token& stop) {
+  const MemberChecks cluster = last_members();
+  if (!runs_protected_voter(cluster)) return;
+  const auto status = client_.status({.stop = stop});
+  const auto list = client_.members({.stop = stop});
+  if (!status || !list) return;
+  const auto leader = std::ranges::find(list->members, status->leader, &Member::id);
+  if (leader == list->members.end() || !contains(cluster.local, leader->name)) return;
+  const auto moved = client_.move_leader({}, {.stop = stop});
+  program::print_error("locksmithd", moved ? "member " + leader->name + " has transferred its leadership"
+                                           : "member " + leader->name + " will transfer its leadership when it stops, not now: " +
+                                                 moved.error().message());
+}
+
+fleet::Done MachineTasks::undrain(const Variables& variables, const std::stop_token& stop) {
+  fleet::Done done = run_all(options_.post_hooks, variables, options_.hook_timeout, stop);
+  if (done.ok)
+    done = done_unless(run_steps(options_.step_directories, StepAction::undrain, variables, options_.hook_timeout, stop));
+  if (!done.ok) return done;
+  notes_.update([](Notes& notes) {
+    notes.passed_before_drain.reset();
+    notes.broken_by_drain.clear();
+  });
+  return done;
+}
+
+fleet::Done MachineTasks::health(bool undrained, const Variables& variables, const std::stop_token& stop) const {
+  std::vector<std::string> commands = options_.health_commands;
+  const std::vector<std::string> broken = notes_.get().broken_by_drain;
+  if (!undrained) std::erase_if(commands, [&](const std::string& command) { return contains(broken, command); });
+  const fleet::Done done = run_all(commands, variables, options_.health_timeout, stop);
+  if (!done.ok || !undrained) return done;
+  return done_unless(run_steps(options_.step_directories, StepAction::health, variables, options_.health_timeout, stop));
+}
+
+}  // namespace conclave::locksmith::daemon

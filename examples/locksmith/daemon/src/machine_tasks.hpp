@@ -1,0 +1,43 @@
+#pragma once
+
+#include <map>
+#include <mutex>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "conclave/locksmith_fleet/agent.hpp"
+#include "notes.hpp"
+#include "options.hpp"
+
+namespace conclave::locksmith::daemon {
+
+/// The checks and hooks of this machine. Every call blocks until its commands have ended or `stop` is requested. Thread-safe.
+class MachineTasks {
+ public:
+  using Variables = std::map<std::string, std::string>;
+  MachineTasks(const Options& options, Client& client);
+
+  [[nodiscard]] Need need(WallMillis now, const std::stop_token& stop);
+  [[nodiscard]] MachineChecks check_machine(const Variables& variables, const std::stop_token& stop) const;
+  [[nodiscard]] MemberChecks members(std::vector<std::string> claimed, const std::stop_token& stop);
+  /// The steps, then the pre-reboot hooks, then the transfer of conclave's leadership.
+  [[nodiscard]] fleet::Done drain(const Variables& variables, const std::stop_token& stop);
+  /// The post-reboot hooks, then the steps in reverse.
+  [[nodiscard]] fleet::Done undrain(const Variables& variables, const std::stop_token& stop);
+  [[nodiscard]] fleet::Done health(bool undrained, const Variables& variables, const std::stop_token& stop) const;
+
+ private:
+  [[nodiscard]] std::vector<std::string> passing(const std::vector<std::string>& commands, const Variables& variables,
+                                                 const std::stop_token& stop) const;
+  [[nodiscard]] MemberChecks last_members() const;
+  void transfer_leadership(const std::stop_token& stop);
+
+  const Options& options_;
+  Client& client_;
+  NotesFile notes_;
+  mutable std::mutex mutex_;
+  MemberChecks last_members_;  ///< of the last check that any member responded to
+};
+
+}  // namespace conclave::locksmith::daemon

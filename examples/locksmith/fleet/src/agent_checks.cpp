@@ -1,0 +1,163 @@
+#include <utility>
+
+#include "conclave/locksmith_fleet/agent.hpp"
+
+/// How an agent gathers the facts that may_go_down() and member_not_back() judge.
+namespace conclave::locksmith::fleet {
+
+using namespace recipes::core;
+
+namespace {
+constexpr Duration check_timeout = seconds(10);
+constexpr const char* not_connected = "not yet connected to the cluster";
+}  // namespace
+
+bool Agent::is_at_rest() const {
+  return life_.stage() == Stage::idle || life_.stage() == Stage::waiting || life_.stage() == Stage::queueing;
+}
+
+Task<Result<bool>> Agent::store_checks(Self self, MachineChecks machine, MemberChecks cluster, Call call) {
+  std::vector<SlotView> others;
+  if (runs_protected_voter(cluster) && cluster.error.empty()) {
+    auto reading = other_member_slots(self->group_, self->options_.machine.machine, call);
+    Result<std::vector<SlotView>> slots = co_await std::move(reading);
+    if (!slots) co_return fail(std::move(slots.error()));
+    others = std::move(*slots);
+  }
+  self->conditions_.checked = true;
+  self->conditions_.machine = std::move(machine);
+  self->conditions_.cluster = std::move(cluster);
+  self->conditions_.other_slots = std::move(others);
+  co_return true;
+}
+
+void Agent::check_while_waiting() {
+  const bool is_wanted = whole_need().needed && options_.life.strategy != Strategy::off;
+  if (!is_wanted && is_at_rest()) {
+    conditions_.checked = false;
+    conditions_.machine = {};
+  }
+  if (!is_wanted || !is_at_rest()) return handle(happened::NeedKnown{whole_need()});
+  if (std::exchange(is_checking_, true)) return;
+  host_.check_machine(if_running<MachineChecks>([](Agent& self, const MachineChecks& machine) {
+    self.host_.check_members({}, self.if_running<MemberChecks>([machine](Agent& agent, MemberChecks cluster) {
+      finish_check(agent.shared_from_this(), machine, std::move(cluster));
+    }));
+  }));
+}
+
+Detached Agent::finish_check(Self self, MachineChecks machine, MemberChecks cluster) {
+  const Call call{self->group_.store().now() + check_timeout, self->stop_};
+  auto storing = store_checks(self, std::move(machine), cluster, call);
+  Result<bool> stored = co_await std::move(storing);
+  if (!stored) {
+    cluster.error = stored.error().message();
+    self->conditions_.checked = true;
+    self->conditions_.cluster = std::move(cluster);
+  }
+  self->is_checking_ = false;
+  self->handle(happened::NeedKnown{self->whole_need()});
+}
+
+/// The slow checks come first, so that the quick ones are fresh when the machine acts on them.
+void Agent::act(const todo::Look&) {
+  host_.check_need(if_running<Need>([](Agent& self, const Need& local) {
+    self.local_need_ = local;
+    self.host_.check_machine(self.if_running<MachineChecks>([](Agent& agent, const MachineChecks& machine) {
+      agent.host_.check_members({}, agent.if_running<MemberChecks>([machine](Agent& same, const MemberChecks& cluster) {
+        same.host_.check_shutdown(same.life_.stage() == Stage::rebooting,
+                                  same.if_running<bool>([machine, cluster](Agent& last, bool goes_down) {
+                                    look(last.shared_from_this(), goes_down, machine, cluster);
+                                  }));
+      }));
+    }));
+  }));
+}
+
+Detached Agent::look(Self self, bool goes_down, MachineChecks machine, MemberChecks cluster) {
+  const Call call{self->group_.store().now() + check_timeout, self->stop_};
+  const bool with_slot = needs_slot(self->options_.life.strategy, cluster);
+  Result<bool> asked = true;
+  if (with_slot) {
+    auto asking = await_registration(self, call);
+    asked = co_await std::move(asking);
+  }
+  if (asked && with_slot) {
+    auto looking_behind = look_behind(self, call);
+    asked = co_await std::move(looking_behind);
+  }
+  if (asked) {
+    auto storing = store_checks(self, machine, cluster, call);
+    asked = co_await std::move(storing);
+  }
+  if (!asked) co_return self->handle(happened::LookFailed{asked.error().message()});
+  // Without a slot the machine does not depend on the cluster: what it knows of the group is enough.
+  if (!with_slot) co_return self->handle(happened::Looked{self->whole_need(), self->life_.slot(), goes_down});
+  // A check that began while the machine waited may end during the read, and its results are older than the slot.
+  const Conditions fresh = self->conditions_;
+  auto looking = self->group_.look(call);
+  Result<GroupView> view = co_await std::move(looking);
+  if (!view) co_return self->handle(happened::LookFailed{view.error().message()});
+  self->conditions_ = fresh;
+  self->use_policy(*view);
+  happened::Looked looked{self->need_of(*view, *self->local_need_), {}, goes_down};
+  if (const SlotView* const slot = self->own_slot(*view)) {
+    looked.token = slot->token;
+    looked.moved = self->left_behind_ && slot == &self->left_behind_->slot;
+    looked.members = slot->claim.members;
+  }
+  self->handle(looked);
+}
+
+void Agent::act(const todo::CheckHealth& what) {
+  if (std::exchange(checking_health_, true)) return;
+  host_.check_health(what.undrained, if_running<Done>([what](Agent& self, const Done& done) {
+                       self.checking_health_ = false;
+                       if (done.ok && what.undrained) return self.check_members_are_back();
+                       self.handle(happened::Health{done.ok, done.detail});
+                     }));
+}
+
+void Agent::check_members_are_back() {
+  const bool has_slot = !life_.slot().is_zero();
+  if (has_slot && !policy_is_known_) return handle(happened::Health{false, not_connected, Cause::connection});
+  host_.check_members(slot_members_, if_running<MemberChecks>([has_slot](Agent& self, const MemberChecks& cluster) {
+                        // A slot of 0.2.0, or one taken by hand, names no members, so only the list tells whether there are any.
+                        std::string why = member_not_back(cluster, self.slot_members_);
+                        if (why.empty() && has_slot) why = cluster.error;
+                        self.handle(happened::Health{why.empty(), why, Cause::cluster});
+                      }));
+}
+
+Now Agent::now() const {
+  Now at{conditions_};
+  at.time = group_.store().now();
+  at.wall = host_.wall();
+  if (uses_slot() && options_.life.strategy != Strategy::off) {
+    if (!registrar_->is_settled() || !policy_is_known_) at.connection = not_connected;
+    at.identity = registrar_->hindrance().empty() ? other_slot_ : registrar_->hindrance();
+  }
+  const bool own = is_open(options_.windows, own_zone_, at.wall);
+  const bool group = is_open(group_windows_, group_zone_, at.wall);
+  at.window_open = own && group && (!uses_slot() || (policy_is_known_ && at.policy_error.empty()));
+  at.windows_meet = (own && group) || windows_meet(options_.windows, own_zone_, group_windows_, group_zone_, at.wall);
+  const auto change = [&](const std::vector<Window>& windows, const OffsetAt& zone, bool open) -> WallMillis {
+    if (!open) return next_opening(windows, zone, at.wall);
+    return closing(windows, zone, at.wall).value_or(0);
+  };
+  for (const WallMillis next : {change(options_.windows, own_zone_, own), change(group_windows_, group_zone_, group)})
+    if (next > at.wall && (at.window_changes == 0 || next < at.window_changes)) at.window_changes = next;
+  return at;
+}
+
+std::vector<std::string> Agent::warnings() const {
+  std::vector<std::string> all;
+  if (std::string outage = outage_warning(conditions_.cluster); !outage.empty()) all.push_back(std::move(outage));
+  if (has_old_spacing_)
+    all.emplace_back(
+        "the group's spacing was set by locksmith 0.2.0 and counts only from the grant of a slot; set it again with "
+        "`locksmithctl group set spacing=...` to make it count from the release too");
+  return all;
+}
+
+}  // namespace conclave::locksmith::fleet
