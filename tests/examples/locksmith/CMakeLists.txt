@@ -12,3 +12,6 @@ conclave_test(locksmith_fleetlock fleetlock LAYERS locksmith_fleetlock LIBS conc
 target_sources(locksmith_fleetlock_test PRIVATE daemon/notify_socket.cpp)
 target_include_directories(locksmith_fleetlock_test PRIVATE daemon)
 conclave_man_test(locksmith_man examples/locksmith/man)
+conclave_script_test(locksmith_guards fleet/guards.py ARGS "${bin}")
+conclave_script_test(locksmith_stories fleet/stories.py COST 60 ARGS "${bin}")
+conclave_script_test(locksmith_fleetlock_members fleet/fleetlock_members.py ARGS "${bin}")

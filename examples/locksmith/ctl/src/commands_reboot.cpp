@@ -1,9 +1,13 @@
+#include <chrono>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <thread>
 
 #include "commands.hpp"
 #include "conclave/command_line/text.hpp"
+#include "conclave/locksmith/member_checks.hpp"
 #include "daemon/src/logind.hpp"
+#include "hand_over.hpp"
 
 namespace conclave::locksmith::ctl {
 namespace {
@@ -11,6 +15,7 @@ namespace {
 /// logind answers at once; a command may take longer.
 constexpr milliseconds logind_timeout = seconds(30);
 constexpr milliseconds command_timeout = std::chrono::minutes(10);
+constexpr milliseconds obstacle_recheck_interval = seconds(5);
 
 struct RebootFlags {
   std::string reason, wait, command;
@@ -48,6 +53,42 @@ int report_no_reboot(Session& session, Group& group, const Claim& claim, const A
   return exit_error;
 }
 
+Result<Clearance> clearance_of(Session& session, const Claim& claim, std::optional<SlotView> slot = {}) {
+  const auto options = program::client_options(session.connection(), "locksmithctl");
+  if (!options) return fail(options.error());
+  return check_clearance(session.client(), *options,
+                         {session.group_name(), claim.machine, on_this_machine(options->endpoints),
+                          daemon::check_logind(false, logind_timeout, {}), std::move(slot)});
+}
+
+/// Waits for the obstacles that the queue does not wait for.
+Result<Clearance> await_clearance(Session& session, const Claim& claim, const Wait& wait) {
+  const auto began = std::chrono::steady_clock::now();
+  for (bool is_first = true;; is_first = false) {
+    auto clearance = clearance_of(session, claim);
+    if (clearance && clearance->obstacle && is_enforced_by_queue(clearance->obstacle->cause)) clearance->obstacle.reset();
+    const auto waited = std::chrono::steady_clock::now() - began;
+    if (!clearance || !clearance->obstacle || (wait.timeout && waited + obstacle_recheck_interval > *wait.timeout)) return clearance;
+    if (is_first) complain("waiting: " + clearance->obstacle->detail);
+    std::this_thread::sleep_for(obstacle_recheck_interval);
+  }
+}
+
+int report_obstacle(const Claim& claim, const Obstacle& obstacle) {
+  const int code = refuse(claim.machine + " may not reboot now: " + obstacle.detail);
+  return obstacle.cause == Cause::inhibitor ? exit_error : code;  // as when systemd-logind refuses
+}
+
+/// The exit code if the machine, which has its slot, must not go down after all.
+std::optional<int> confirm(Session& session, Group& group, const Claim& claim, const Attempt& attempt) {
+  const auto clearance = clearance_of(session, claim, attempt.slot);
+  if (clearance && !clearance->obstacle) return std::nullopt;
+  const int code = clearance ? report_obstacle(claim, *clearance->obstacle) : report_error(clearance.error());
+  if (attempt.had_it || !group.unlock(claim.machine, session.by(), session.wait()))
+    complain("the machine still holds a slot; to release it, run `locksmithctl unlock`");
+  return code;
+}
+
 int run_reboot(Session& session, const RebootFlags& flags, bool is_superuser) {
   if (!is_superuser) {
     complain("only the superuser may reboot the machine; use sudo");
@@ -58,9 +99,24 @@ int run_reboot(Session& session, const RebootFlags& flags, bool is_superuser) {
   claim->reason = flags.reason.empty() ? "requested by " + session.by() : flags.reason;
   claim->by = session.by();
   Group group = session.group();
+  const auto wait = patience_of(flags.wait);
+  if (!wait) return report_error(wait.error());
+  const auto view = group.status(session.wait());
+  if (!view) return report_error(view.error());
+  if (has_active_daemon(*view, *claim)) {
+    if (!flags.command.empty()) complain("warning: locksmithd runs on this machine and uses its own reboot command");
+    return hand_over_reboot(session, *view, *claim, *wait);
+  }
+  const auto clearance = await_clearance(session, *claim, *wait);
+  if (!clearance) return report_error(clearance.error());
+  if (clearance->obstacle) return report_obstacle(*claim, *clearance->obstacle);
+  claim->members = clearance->members;
   const auto attempt = take_slot(group, *claim, flags.wait);
   if (!attempt) return report_error(attempt.error());
   if (!attempt->slot) return refuse("no slot for " + claim->machine + ": " + attempt->why_not);
+  if (const auto refused = confirm(session, group, *claim, *attempt)) return *refused;
+  complain("warning: no locksmithd of group " + session.group_name() + " is active on this machine, so no drain or gate command runs");
+  if (!clearance->warning.empty()) complain("warning: " + clearance->warning);
   const daemon::RebootAnswer answer = start_reboot(session, *claim, flags.command);
   if (answer.kind != daemon::RebootAnswer::Kind::accepted) return report_no_reboot(session, group, *claim, *attempt, answer);
   if (session.json())
@@ -75,12 +131,12 @@ int run_reboot(Session& session, const RebootFlags& flags, bool is_superuser) {
 
 void add_reboot(CLI::App& app, Run& run, Ports ports) {
   auto flags = std::make_shared<RebootFlags>();
-  CLI::App* command = app.add_subcommand("reboot", "Acquire a slot for this machine and reboot it")->group("Slots");
+  CLI::App* command = app.add_subcommand("reboot", "Reboot this machine if it may go down now, through locksmithd if that runs")->group("Slots");
   command->footer("Examples:\n  sudo locksmithctl reboot --reason 'kernel 6.1.90' --wait 1h");
   command->add_option("--reason", flags->reason, "Reason to show in the status and history");
-  command->add_option("--wait", flags->wait, "Maximum time to wait for a slot, such as 10m, or forever (default: do not wait)")
+  command->add_option("--wait", flags->wait, "Maximum time to wait until it may go down, such as 10m, or forever (default: do not wait)")
         ->type_name("DURATION");
-  command->add_option("--reboot-command", flags->command, "Shell command that reboots the machine (default: use systemd-logind)")
+  command->add_option("--reboot-command", flags->command, "Shell command that reboots a machine without locksmithd (default: use systemd-logind)")
       ->type_name("COMMAND");
   command->callback([flags, &run, ports = std::move(ports)] {
     run = [flags, ports](Session& session) { return run_reboot(session, *flags, ports.is_superuser()); };

@@ -2,6 +2,7 @@
 
 #include <asio/io_context.hpp>
 #include <asio/signal_set.hpp>
+#include <asio/thread_pool.hpp>
 #include <cstdio>
 #include <memory>
 #include <string>
@@ -17,6 +18,7 @@ using namespace conclave;
 using namespace conclave::locksmith::fleetlock;
 
 constexpr Duration stop_patience = seconds(20);
+constexpr std::size_t check_threads = 8;
 
 /// A line on standard error for each event, which the journal of systemd takes in with its level.
 class StderrLog final : public LogSink {
@@ -58,7 +60,8 @@ int run(const Options& options) {
   };
   auto client = Client::open(std::move(connection));
   if (!client) return complain(client.error());
-  const auto service = std::make_shared<Service>(io, *client, options, log);
+  asio::thread_pool workers(check_threads);
+  const auto service = std::make_shared<Service>(io, workers, *client, options, log);
   http::Router router;
   service->add_routes(router);
   auto server = http::Server::open(
@@ -75,6 +78,8 @@ int run(const Options& options) {
   log.info("listening", {{"host", options.http.host}, {"port", static_cast<std::uint64_t>((*server)->port())}});
   (void)sd_notify(0, "READY=1");
   io.run();
+  workers.stop();
+  workers.join();
   return 0;
 }
 

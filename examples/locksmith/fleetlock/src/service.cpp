@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
+#include <asio/thread_pool.hpp>
 #include <chrono>
 #include <stop_token>
 
-#include "conclave/command_line/zones.hpp"
 
 namespace conclave::locksmith::fleetlock {
 namespace {
@@ -29,10 +29,19 @@ std::string kind_of(GroupState state) {
   return "failed_lock_group_" + std::string(name_of(state));
 }
 
+std::string kind_of(Cause cause) {
+  return cause == Cause::window ? "failed_lock_window_closed" : "failed_lock_" + std::string(name_of(cause));
+}
+
 }  // namespace
 
-Service::Service(asio::io_context& io, Client& client, const Options& options, LogSink& log)
-    : io_(io), client_(client), options_(options), log_(log), groups_seen_(options.groups.begin(), options.groups.end()) {}
+Service::Service(asio::io_context& io, asio::thread_pool& workers, Client& client, const Options& options, LogSink& log)
+    : io_(io),
+      workers_(workers),
+      client_(client),
+      options_(options),
+      log_(log),
+      groups_seen_(options.groups.begin(), options.groups.end()) {}
 
 template <class Value, class Then>
 std::function<void(Value)> Service::here(Then then) {
@@ -109,19 +118,40 @@ void Service::look(const CallPtr& call, void (Service::*then)(const CallPtr&, co
 void Service::pre_reboot(const CallPtr& call) { look(call, &Service::take); }
 
 void Service::take(const CallPtr& call, const GroupView& view) {
-  if (slot_of(view, call->params.id) != nullptr) return done(call);
-  if (!view.policy.windows.empty() && !view.broken) {
-    const auto zone = command_line::load_zone(view.policy.zone);
-    if (!zone) return refuse(call, zone.error());
-    if (!is_open(view.policy.windows, *zone, wall_now())) {
-      return refuse(call, {status_locked, "failed_lock_window_closed", "the group's reboot window is closed"});
-    }
-  }
+  if (const SlotView* const slot = slot_of(view, call->params.id)) return confirm(call, *slot);
+  if (view.broken) return lock(call);  // which reports it
+  check(call, std::nullopt, &Service::lock);
+}
+
+void Service::check(const CallPtr& call, std::optional<SlotView> slot, void (Service::*then)(const CallPtr&)) {
+  auto checked = here<Result<Clearance>>([call, then](Service& self, Result<Clearance> clearance) {
+    if (!clearance) return self.refuse(call, clearance.error());
+    const std::optional<Obstacle>& obstacle = clearance->obstacle;
+    if (obstacle && obstacle->cause == Cause::connection) return self.refuse(call, Error{Errc::not_sent, obstacle->detail});
+    if (obstacle && !is_enforced_by_queue(obstacle->cause))
+      return self.refuse(call, {status_locked, kind_of(obstacle->cause), obstacle->detail});
+    call->members = clearance->members;
+    call->warning = clearance->warning;
+    (self.*then)(call);
+  });
+  const ClearanceQuery query{call->params.group, call->params.id, at_address(call->exchange->request().remote.address), {}, slot};
+  asio::post(workers_, [this, checked, query] { checked(check_clearance(client_, options_.client, query)); });
+}
+
+/// Another machine with a voter may have got a slot, in another group, since the first check. After a refusal the machine keeps its
+/// slot for its next request, because an earlier request may have been told to go ahead.
+void Service::confirm(const CallPtr& call, const SlotView& slot) {
+  if (slot.claim.members.empty()) return done(call);
+  check(call, slot, &Service::done);
+}
+
+void Service::lock(const CallPtr& call) {
   Claim claim;
   claim.machine = call->params.id;
   claim.reason = "FleetLock from " + call->exchange->request().remote.address;
   claim.by = call->taker;
   claim.at = wall_now();
+  claim.members = call->members;
   // Who goes away while it waits gives up its place.
   std::stop_source gone;
   call->exchange->on_gone([gone]() mutable { gone.request_stop(); });
@@ -136,8 +166,9 @@ void Service::taken(const CallPtr& call, Result<Attempt> attempt) {
   if (!may_touch(call->taker, attempt->slot->claim.by)) {
     return refuse(call, {403, "failed_identity", "the slot of '" + call->params.id + "' was taken with another certificate"});
   }
+  if (!call->warning.empty()) log_.warning("cluster outage", {{"machine", call->params.id}, {"why", call->warning}});
   if (!attempt->had_it) log_.info("slot taken", {{"group", call->params.group}, {"machine", call->params.id}, {"by", call->taker}});
-  done(call);
+  confirm(call, *attempt->slot);
 }
 
 void Service::explain_refusal(const CallPtr& call, const std::string& why_not) {
@@ -153,6 +184,17 @@ void Service::steady_state(const CallPtr& call) { look(call, &Service::give_back
 void Service::give_back(const CallPtr& call, const GroupView& view) {
   const SlotView* const slot = slot_of(view, call->params.id);
   if (slot == nullptr) return done(call);
+  if (slot->claim.members.empty()) return unlock(call, slot->token);
+  auto checked = here<std::string>([call, token = slot->token](Service& self, const std::string& why_not) {
+    why_not.empty() ? self.unlock(call, token) : self.refuse(call, {status_locked, "failed_unlock_cluster", why_not});
+  });
+  asio::post(workers_, [this, checked, members = slot->claim.members] {
+    const MemberQuery query{[](const Member&) { return false; }, members, options_.store_timeout};
+    checked(member_not_back(check_members(client_, options_.client, query), members));
+  });
+}
+
+void Service::unlock(const CallPtr& call, Revision token) {
   auto given = here<Result<bool>>([call](Service& self, Result<bool> was_there) {
     if (!was_there && was_there.error().code == Errc::invalid_argument) {
       return self.refuse(call, {409, "failed_unlock", was_there.error().context});
@@ -163,7 +205,7 @@ void Service::give_back(const CallPtr& call, const GroupView& view) {
     self.done(call);
   });
   // Only the slot that was looked at: one that the machine took since may be another certificate's.
-  group(call->params.group).unlock_slot(std::move(given), call->params.id, slot->token, call->taker, {options_.store_timeout, {}});
+  group(call->params.group).unlock_slot(std::move(given), call->params.id, token, call->taker, {options_.store_timeout, {}});
 }
 
 void Service::done(const CallPtr& call) {

@@ -14,11 +14,13 @@
 #include "conclave/http/router.hpp"
 #include "conclave/http/server.hpp"
 #include "conclave/locksmith/groups.hpp"
+#include "conclave/locksmith/member_checks.hpp"
 #include "options.hpp"
 #include "protocol.hpp"
 
 namespace asio {
 class io_context;
+class thread_pool;
 }
 
 namespace conclave::locksmith::fleetlock {
@@ -30,7 +32,8 @@ namespace conclave::locksmith::fleetlock {
 /// A slot that was taken by somebody with a certificate is given back to nobody with another name or none.
 class Service : public std::enable_shared_from_this<Service> {
  public:
-  Service(asio::io_context& io, Client& client, const Options& options, LogSink& log);
+  /// `workers` run the checks that block, and must be joined before `client` is destroyed.
+  Service(asio::io_context& io, asio::thread_pool& workers, Client& client, const Options& options, LogSink& log);
 
   void add_routes(http::Router& router);
   /// Whose counters are on /metrics; may be set once the server is there.
@@ -44,6 +47,8 @@ class Service : public std::enable_shared_from_this<Service> {
     ClientParams params;
     std::string taker;
     Instant started;
+    std::vector<std::string> members{};  ///< of conclave, on the client's machine
+    std::string warning{};               ///< outage_warning()
   };
   using CallPtr = std::shared_ptr<Call>;
 
@@ -51,6 +56,11 @@ class Service : public std::enable_shared_from_this<Service> {
   [[nodiscard]] std::optional<http::Refusal> identify(Call& call, std::string_view body) const;
   void pre_reboot(const CallPtr& call);
   void take(const CallPtr& call, const GroupView& view);
+  /// Goes on with `then` if the machine may go down, or may wait for that in the queue.
+  void check(const CallPtr& call, std::optional<SlotView> slot, void (Service::*then)(const CallPtr&));
+  void confirm(const CallPtr& call, const SlotView& slot);
+  void lock(const CallPtr& call);
+  void unlock(const CallPtr& call, Revision token);
   void taken(const CallPtr& call, Result<Attempt> attempt);
   void explain_refusal(const CallPtr& call, const std::string& why_not);
   void steady_state(const CallPtr& call);
@@ -73,6 +83,7 @@ class Service : public std::enable_shared_from_this<Service> {
   [[nodiscard]] std::function<void(Value)> here(Then then);
 
   asio::io_context& io_;
+  asio::thread_pool& workers_;
   Client& client_;
   Options options_;
   LogSink& log_;

@@ -1,0 +1,56 @@
+#!/usr/bin/env python3
+"""Machines that speak FleetLock and run the cluster's members. fleetlock_members.py BIN_DIRECTORY"""
+import contextlib
+import http.client
+import json
+
+from harness import MemberGroup, TestCase, free_ports, main, wait_for
+from harness.cluster import Member
+
+
+class MemberAt(Member):
+    """Its peer address is a loopback address of its own, which stands for its machine."""
+
+    def __init__(self, group, number):
+        super().__init__(group, f"n{number}")
+        self.address = f"127.0.0.{number + 1}"
+
+    def command(self):
+        members = ",".join(f"{one.name}={one.address}:{one.peer}" for one in self.group.nodes.values() if isinstance(one, MemberAt))
+        return [f"{self.address}:{self.peer}" if word == f"127.0.0.1:{self.peer}" else word for word in super().command()] + ["--members", members]
+
+
+class FleetLockMembersTest(TestCase):
+    def request(self, verb, address):
+        """Each machine has a group of its own. Returns the kind of the refusal, or ok."""
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=60, source_address=(address, 0))) as connection:
+            connection.request("POST", f"/v1/{verb}", json.dumps({"client_params": {"id": address, "group": "g" + address[-1]}}), {"fleet-lock-protocol": "true"})
+            response = connection.getresponse()
+            return "ok" if response.status == 200 else json.load(response)["kind"]
+
+    def await_answer(self, verb, address, expected):
+        wait_for(f"{verb} of {address} gets {expected}", lambda: self.request(verb, address) == expected, ignore=OSError,
+                 details=lambda: self.request(verb, address))
+
+    def test_voters_go_down_one_at_a_time_and_keep_their_slot_until_their_member_is_back(self):
+        cluster = self.own(MemberGroup(self.programs))
+        first, second, _ = (MemberAt(cluster, number) for number in (1, 2, 3))
+        cluster.start()
+        cluster.await_ready()
+        self.port, = free_ports(1)
+        cluster.spawn("fleetlock", [cluster.program("locksmith-fleetlock"), "--endpoints", cluster.endpoints(), "--listen", f"127.0.0.1:{self.port}"])
+        self.await_answer("pre-reboot", first.address, "ok")
+        self.assertEqual(self.request("pre-reboot", second.address), "failed_lock_cluster")
+        self.assertEqual(self.request("pre-reboot", "127.0.0.9"), "ok")
+        cluster.kill(first)
+        self.await_answer("steady-state", first.address, "failed_unlock_cluster")
+        first.start()
+        self.await_answer("steady-state", first.address, "ok")
+        cluster.kill(first)
+        self.await_answer("pre-reboot", second.address, "failed_lock_cluster")
+        first.start()
+        self.await_answer("pre-reboot", second.address, "ok")
+
+
+if __name__ == "__main__":
+    main()
