@@ -9,7 +9,7 @@ namespace conclave::discovery {
 
 TEST_CASE("a reload notices changed settings and TLS files of its own unit only") {
   const test::ScratchDir scratch;
-  const std::filesystem::path root = scratch.path();
+  const std::filesystem::path& root = scratch.path();
   const auto write = [&root](const std::string& name, const std::string& text) {
     std::filesystem::create_directories((root / name).parent_path());
     std::ofstream(root / name) << text;
