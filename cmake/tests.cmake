@@ -18,7 +18,8 @@ if(shm_bytes GREATER 10000000000 AND NOT shm MATCHES "noexec")  # each member re
   set(files_in_memory ON)
 endif()
 
-# conclave_command_test(NAME [OPTION...] COMMAND WORD...). Exit status 77 shows as skipped: it is only for what the system forbids.
+# conclave_command_test(NAME [OPTION...] COMMAND WORD...). Exit status 77 shows as skipped: it is only for what the system forbids
+# or Debian lacks. A line of output that begins with "skipped: " gives the reason, which ./dev test lists at its end.
 function(conclave_command_test name)
   cmake_parse_arguments(T "ALONE;MEMORY;IDLE;DISK" "TIMEOUT;COST" "COMMAND" ${ARGN})
   if(T_IDLE)

@@ -52,7 +52,7 @@ conclave_script_test(docs_changing_steps docs/changing.py ARGS "${bin}")
 
 conclave_script_test(deploy_units packaging/units.py ARGS "${tree}")
 conclave_script_test(deploy_maintainer_scripts packaging/maintainer_scripts.py ARGS "${tree}")
-foreach(part progress one_build first_run)
+foreach(part progress one_build first_run skipped)
   conclave_script_test(dev_${part} dev/${part}.sh TIMEOUT 60 ARGS "${tree}")
 endforeach()
 
@@ -60,6 +60,8 @@ endforeach()
 if(CONCLAVE_SANITIZE)
   return()
 endif()
+
+conclave_script_test(dev_debian_alone dev/debian_alone.py ARGS "${bin}")
 
 # Headers compile alone: those that are installed, and in a build without batches those of every layer.
 if(CONCLAVE_UNITY)

@@ -10,7 +10,7 @@ import sys
 from harness import TIMEOUT, MemberGroup, TestCase, free_ports, http_get, main, wait_for
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "server/backup"))
-from minio_server import CREDENTIALS, Minio, find_minio  # noqa: E402
+from minio_server import CREDENTIALS, s3_server  # noqa: E402
 
 MARGIN = 1_000_000_000
 
@@ -182,11 +182,8 @@ class RecoveryTest(TestCase):
         self.await_serving("new", n1, n2, n3)
 
     def test_the_same_options_restore_from_a_bucket_after_every_total_loss(self):
-        minio = self.own(Minio(find_minio(self.programs.parent)))
-        minio.start()
-        minio.await_ready()
-        minio.make_bucket("backups")
-        source = ("s3://backups/production", "--backup-endpoint", minio.endpoint)
+        endpoint, _ = self.enterContext(s3_server(self.programs.parent))
+        source = ("s3://backups/production", "--backup-endpoint", endpoint)
         n1, _, _ = self.deploy("--backup-to", *source)
         self.group.flags += ["--root-password-file", self.password]
         self.login = ("--user", "root", "--password-file", self.password)

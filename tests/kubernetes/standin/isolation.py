@@ -4,11 +4,10 @@ import pathlib
 import subprocess
 import sys
 
-from harness import require
+from harness import cannot_run, require
 from harness.processes import start
 
 from .commands import run
-from .programs import cannot_run
 
 STATE = pathlib.Path("/run/standin")  # in memory, and visible only inside
 OUTER_PID = "CONCLAVE_STANDIN_PID"

@@ -3,22 +3,14 @@ import fcntl
 import os
 import pathlib
 import shutil
-import sys
 
-from harness import skip
+from harness import cannot_run
 
 from .commands import run
 
 KUBERNETES = ("kubernetes-server=1.34.3", "kubernetes-client=1.34.3", "kubernetes-helm=4.2.0")
 MINIO = ("minio-server=2025.01.20.14.49.07",)
 INSTALL_SECONDS = 600
-
-
-def cannot_run(reason: str) -> None:
-    """Ends the test as skipped, or as failed in CI, which must not pass without it."""
-    if os.environ.get("CI") == "true":
-        sys.exit(reason)
-    skip(reason)
 
 
 def provide(packages: tuple[str, ...], *programs: str) -> None:

@@ -9,6 +9,7 @@ fake() { printf '#!/bin/sh\n%s\n' "$2" >"bin/$1" && chmod +x "bin/$1"; }
 dev_test() { PATH=$scratch/bin:$PATH ./dev test >said 2>&1; }
 
 ln -s "$(realpath "$1/dev")" "$scratch/dev"
+ln -s "$(realpath "$1/tests")" "$scratch/tests"
 cd "$scratch" || exit
 mkdir bin build
 for name in dpkg-query apt-get cmake ctest; do fake "$name" true; done

@@ -46,5 +46,6 @@ added '*.py' ':!tests' ':!clients/python' | check "${MYPY[@]}"
 added 'clients/python/*.py' | MYPYPATH=clients/python/src:clients/python/tools check /usr/bin/python3 -m mypy --strict --explicit-package-bases
 added 'tests/bench/*.py' 'tests/project/lint/*.py' 'tests/support/*.py' 'tests/kubernetes/*.py' ':!tests/bench/self_test' ':!tests/kubernetes/*_test.py' |
   MYPYPATH=clients/python/src check "${MYPY[@]}"
+added 'tests/machines/*.py' ':!tests/machines/*_test.py' | MYPYPATH=tests/support:tests/machines check "${MYPY[@]}"
 added '*.sh' | check shellcheck --severity=warning --shell=bash
 exit "$failed"

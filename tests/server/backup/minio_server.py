@@ -1,19 +1,21 @@
-"""A real MinIO on a loopback port. Unlike the mocks it checks signatures and checksums as S3 does."""
+"""A real MinIO on a loopback port. Unlike the mocks it checks signatures and checksums as S3 does. Debian has no package of it."""
+import contextlib
 import fcntl
 import os
 import pathlib
 import shutil
 import subprocess
-import sys
 
-from harness import Group, Process, free_ports, http_get, require, skip, wait_for
+from harness import Group, Process, free_ports, http_get, report_skipped, require, wait_for
+from scripted_aws import ScriptedAws
 
 CREDENTIALS = {"AWS_ACCESS_KEY_ID": "conclave", "AWS_SECRET_ACCESS_KEY": "a/secret+with:signs", "AWS_REGION": "eu-north-1"}
 INSTALL_SECONDS = 300
+NO_MINIO = "the checks against a real MinIO; put minio on PATH, or install micromamba so that the tests install it"
 
 
 def find_minio(build):
-    """The program from PATH, else conda-forge's, installed once below `build`."""
+    """The program from PATH, else conda-forge's, installed once below `build`, else None."""
     if found := shutil.which("minio"):
         return pathlib.Path(found)
     folder = pathlib.Path(build) / "minio"
@@ -27,11 +29,20 @@ def find_minio(build):
                             "minio-server"], timeout=INSTALL_SECONDS, check=True)
     finally:
         os.close(lock)
-    if not program.exists() and os.environ.get("CONCLAVE_WITHOUT_MINIO"):  # set by ./dev, which cannot install it
-        skip("Debian has no package of minio; install it, or micromamba")
-    if not program.exists():
-        sys.exit("minio is not on PATH, and Debian has no package of it: install minio, or micromamba so that this test installs conda-forge's minio-server")
-    return program
+    return program if program.exists() else None
+
+
+@contextlib.contextmanager
+def s3_server(build):
+    """Yields the endpoint of a server with the bucket `backups`, and its Minio. Without MinIO that is None, and the server is ScriptedAws."""
+    if program := find_minio(build):
+        with Minio(program) as minio:
+            minio.make_bucket("backups")
+            yield minio.endpoint, minio
+    else:
+        report_skipped(NO_MINIO)
+        with contextlib.closing(ScriptedAws()) as stand_in:
+            yield stand_in.url, None
 
 
 class Minio(Group):

@@ -77,7 +77,7 @@ class RestoreProgramTest(BackupTest):
         if os.geteuid() != 0:  # nobody else can give files away: they stay the caller's, and no chown is needed
             self.assertNotIn("chown", self.run_restore("--from", source, "--to", self.folder / "new").stderr)
             self.assertEqual({user for user, _ in owners(self.folder / "new")}, {os.geteuid()})
-            self.skipTest("only root may change the owner of a file")
+            self.skipTest("only root may change the owner of a file; run the tests as root")
         advised = self.run_restore("--from", source, "--data-dir", self.folder / "plain")
         self.assertIn(f"chown -R conclave: {self.folder / 'plain'}", advised.stderr)
         shutil.rmtree(self.folder / "plain")

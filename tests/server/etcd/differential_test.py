@@ -74,7 +74,7 @@ def main():
     if not options.only and not report.left_out:
         failures += [f"this accepted difference was not seen: {phrase}" for phrase, _ in accepted.RULES if phrase not in report.accepted]
     for what in sorted(report.left_out):
-        print(f"left out, because etcd {report.version} differs from 3.5.30: {what}")
+        print(f"skipped: {what}, in which etcd {report.version} differs; put etcd 3.5.30 on PATH")
     print(f"etcd {report.version}: {sum(report.compared.values())} comparisons of {len(report.compared)} methods, "
           f"{len(report.accepted)} kinds of accepted difference, {len(failures)} failures")
     if failures:

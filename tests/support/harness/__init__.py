@@ -9,7 +9,7 @@ ctest and ./dev put tests/support on PYTHONPATH; set that variable yourself to r
 """
 from .browser import Browser
 from .certificates import Certificates
-from .checks import TIMEOUT, Failure, eventually, require, require_modules, skip, wait_for
+from .checks import TIMEOUT, Failure, cannot_run, eventually, report_skipped, require, require_modules, skip, wait_for
 from .cluster import Cluster, Member, MemberGroup
 from .etcd import ETCDCTL, Etcd
 from .ports import free_ports
@@ -18,5 +18,5 @@ from .unit import TestCase, main
 from .web import Stream, decode, encode, http_get
 
 __all__ = ["ETCDCTL", "TIMEOUT", "Browser", "Certificates", "Cluster", "Etcd", "Failure", "Group", "Member", "MemberGroup", "Process", "Stream", "TestCase",
-           "decode", "encode", "eventually", "free_ports", "http_get", "main", "processor_seconds", "require", "require_modules", "resident",
-           "skip", "wait_for"]
+           "cannot_run", "decode", "encode", "eventually", "free_ports", "http_get", "main", "processor_seconds", "report_skipped", "require",
+           "require_modules", "resident", "skip", "wait_for"]

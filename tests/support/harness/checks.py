@@ -1,8 +1,10 @@
 """Waiting for conditions, and ending a test that cannot run."""
 import importlib.util
+import os
 import shutil
 import sys
 import time
+import unittest
 from collections.abc import Callable
 from typing import NoReturn, TypeVar
 
@@ -13,11 +15,18 @@ TIMEOUT = 60.0  # seconds that any one step may take on a busy machine
 SKIPPED = 77  # SKIP_RETURN_CODE in cmake/tests.cmake
 # The Debian packages of the programs whose package has another name.
 PACKAGES = {"chromedriver": "chromium-driver", "dig": "bind9-dnsutils", "etcd": "etcd-server", "etcdctl": "etcd-client", "go": "golang-go",
-            "ip": "iproute2", "nft": "nftables", "nginx": "nginx-light", "node": "nodejs", "promtool": "prometheus", "systemd-analyze": "systemd"}
+            "ip": "iproute2", "mkfs.ext4": "e2fsprogs", "qemu-img": "qemu-utils", "qemu-system-x86_64": "qemu-system-x86",
+            "nft": "nftables", "nginx": "nginx-light", "node": "nodejs", "promtool": "prometheus", "systemd-analyze": "systemd"}
 
 
 class Failure(AssertionError):
     """A process did not start, or a condition did not come true in time."""
+
+
+class Skipped(unittest.SkipTest, SystemExit):
+    """unittest counts it as a skip. Outside of a case it ends the script with the exit code of a skip."""
+
+    code = SKIPPED
 
 
 def wait_for(what: str, holds: Callable[[], T | None], timeout: float = TIMEOUT, ignore: Errors = (), details: Callable[[], object] = str) -> T:
@@ -54,7 +63,19 @@ def require_modules(**packages: str) -> None:
             sys.exit(f"{sys.executable} has no module {module}: install the Debian package {package}")
 
 
+def report_skipped(reason: str) -> None:
+    """For a test that goes on without one of its parts. ./dev test lists the reason at its end, so it should say how to get the part."""
+    print(f"skipped: {reason}", flush=True)
+
+
 def skip(reason: str) -> NoReturn:
-    """Only for what the system forbids, never for a missing program."""
-    print(f"skipped: {reason}")
-    sys.exit(SKIPPED)
+    """Ends a unittest case, or else the script, as skipped. Only for what the system forbids or Debian lacks."""
+    report_skipped(reason)
+    raise Skipped(reason)
+
+
+def cannot_run(reason: str) -> NoReturn:
+    """Like skip, but a failure in CI, which must not pass without this test."""
+    if os.environ.get("CI") == "true":
+        sys.exit(reason)
+    skip(reason)

@@ -4,7 +4,7 @@ import sys
 import tempfile
 import unittest
 
-from .checks import skip
+from .checks import SKIPPED, report_skipped
 from .processes import G
 
 
@@ -36,7 +36,10 @@ def main() -> None:
     """Runs the tests of a script whose command line is BIN_DIR [TEST...]. If one is skipped and none fails, ctest shows a skip."""
     TestCase.programs = pathlib.Path(sys.argv[1]).resolve()
     result = unittest.main(argv=[sys.argv[0], *sys.argv[2:]], exit=False).result
-    if not result.wasSuccessful() or result.testsRun == 0:
+    # A class that is skipped as a whole runs no test.
+    if not result.wasSuccessful() or not (result.testsRun or result.skipped):
         sys.exit(1)
+    for reason in sorted({reason for _, reason in result.skipped}):
+        report_skipped(reason)
     if result.skipped:
-        skip("; ".join(reason for _, reason in result.skipped))
+        sys.exit(SKIPPED)

@@ -1,0 +1,10 @@
+"""Debian machines with a live systemd and real reboots, under software emulation.
+
+    image      the disk image and the kernel
+    network    the closed network of the guests and the test
+    guest      one machine: boot, commands, files, reboot
+    packages   the Debian packages under test
+    case       the base class of the tests, with the settings that they share
+    recorder   collects what jobs and hooks report
+    load       requests, writes and jobs that go on during a rollout
+"""

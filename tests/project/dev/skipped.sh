@@ -1,0 +1,48 @@
+#!/bin/bash
+# skipped.sh TREE: a skip is no failure, wherever a test calls it, and ./dev test ends with the reasons.
+set -euo pipefail
+# shellcheck source=/dev/null
+. "$1/tests/project/dev/fakes.sh"
+rm bin/ctest
+fake ninja true
+
+cat >cases.py <<'PYTHON'
+from harness import TestCase, main, report_skipped, skip
+
+
+class InCase(TestCase):
+    def test_skips(self):
+        print("a long output\n" * 1000)
+        skip("install one")
+
+
+class InClass(TestCase):
+    @classmethod
+    def setUpClass(cls):
+        skip("install two")
+
+    def test_is_not_reached(self):
+        self.fail()
+
+
+class InPart(TestCase):
+    def test_goes_on(self):
+        report_skipped("install three")
+
+
+main()
+PYTHON
+cat >build/CTestTestfile.cmake <<CMAKE
+foreach(name InCase InClass InPart)
+  add_test(\${name} /usr/bin/python3 $PWD/cases.py . \${name})
+endforeach()
+add_test(script /usr/bin/python3 -c "import harness; harness.skip('install four')")
+add_test(silent /bin/sh -c "exit 77")
+add_test(whole /bin/true)
+set_tests_properties(InCase InClass InPart script silent PROPERTIES SKIP_RETURN_CODE 77)
+set_tests_properties(script whole PROPERTIES LABELS idle)
+CMAKE
+
+dev_test || fail "a skip made it fail"
+tail -n 6 said | diff - <(printf '%s\n' 'Skipped, wholly or in part:' '  InCase: install one' '  InClass: install two' '  InPart: install three' \
+  '  script: install four' '  silent: no reason given (SKIP_RETURN_CODE=77)') || fail "it does not end with the reasons"
