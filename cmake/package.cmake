@@ -23,8 +23,9 @@ set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libs)
 
 # conclave_debian(COMPONENT NAME DESCRIPTION [DEPENDS ...] [UNITS ...] [USERS ...] [SETTINGS SOURCE=/etc/FILE ...])
-# UNITS are stopped by a removal and, except for the member, restarted by an upgrade; USERS are files below /usr/lib/sysusers.d;
-# SETTINGS are installed as configuration files, which dpkg keeps as the administrator changed them.
+# UNITS are stopped by a removal, started again by a reinstallation and, except for the member, restarted by an upgrade; USERS are
+# files below /usr/lib/sysusers.d; SETTINGS are installed as configuration files, which dpkg keeps as the administrator
+# changed them.
 function(conclave_debian component name description)
   cmake_parse_arguments(D "" "" "DEPENDS;UNITS;USERS;SETTINGS" ${ARGN})
   string(TOUPPER ${component} upper)
@@ -40,6 +41,8 @@ service discovery. It also serves the API of etcd." PARENT_SCOPE)
   if(NOT D_UNITS)
     return()
   endif()
+  # Each package has its own copy, so that none depends on another.
+  install(PROGRAMS "${conclave_SOURCE_DIR}/deploy/systemd/crash-hook.sh" DESTINATION libexec/${name} RENAME crash-hook COMPONENT ${component})
   set(control "${conclave_BINARY_DIR}/debian/${name}")
   string(REPLACE ";" " " UNITS "${D_UNITS}")
   string(REPLACE ";" " " USERS "${D_USERS}")
@@ -70,7 +73,7 @@ conclave_debian(development libconclave-dev "coordination service: development f
   DEPENDS "libconclave0 (= ${PROJECT_VERSION})" libssl-dev libexpected-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SUGGESTS "libasio-dev, conclave-server")
 conclave_debian(locksmith conclave-locksmith "coordination service: reboot manager"
-  DEPENDS tzdata
+  DEPENDS tzdata "default-dbus-system-bus | dbus-system-bus"
   UNITS locksmithd.service locksmith-fleetlock.service
   SETTINGS examples/locksmith/deploy/locksmithd.default=/etc/default/locksmithd
     examples/locksmith/fleetlock/deploy/fleetlock.toml=/etc/conclave/fleetlock.toml)

@@ -2,18 +2,24 @@
 
 #include <fcntl.h>
 #include <openssl/err.h>
+#include <openssl/sha.h>
 #include <openssl/x509v3.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
+#include <fstream>
 #include <new>
+#include <sstream>
 #include <system_error>
+#include <utility>
 
 #include "certificate_rules.hpp"
 #include "handshake_rules.hpp"
+#include "latest_rules.hpp"
 
 namespace conclave::net {
 namespace {
@@ -67,6 +73,25 @@ Result<void> check_readable(const char* what, const std::string& file) {
   }
   if (code != 0) return cannot_use(what, file, std::generic_category().message(code));
   return {};
+}
+
+/// Changes whenever the file is written or replaced.
+std::string stamp_of(const char* file) {
+  struct stat info {};
+  if (*file == '\0' || ::stat(file, &info) != 0 || S_ISFIFO(info.st_mode)) return ";";
+  return std::to_string(info.st_ino) + ':' + std::to_string(info.st_size) + ':' + std::to_string(info.st_mtim.tv_sec) + '.' +
+         std::to_string(info.st_mtim.tv_nsec) + ';';
+}
+
+/// Of a regular file's contents. Anything else counts as empty, because a pipe can be read only once.
+std::string digest_of(const std::string& file) {
+  struct stat info {};
+  std::ostringstream contents;
+  if (::stat(file.c_str(), &info) == 0 && S_ISREG(info.st_mode)) contents << std::ifstream(file, std::ios::binary).rdbuf();
+  const std::string bytes = contents.str();
+  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
+  SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), digest.data());
+  return {digest.begin(), digest.end()};
 }
 
 int no_pass_phrase(char*, int, int, void*) { return 0; }
@@ -146,25 +171,39 @@ int slot() {
   return index;
 }
 
-void free_rules(void*, void* rules, CRYPTO_EX_DATA*, int, long, void*) { delete static_cast<CertificateRules*>(rules); }
+/// The ex-data index under which a connection stores the generation of the LatestRules that it was last checked against.
+int checked_slot() {
+  static const int index = SSL_get_ex_new_index(0, nullptr, nullptr, nullptr, nullptr);
+  return index;
+}
 
-/// The ex-data index under which a context owns its CertificateRules. A connection keeps its context alive, also after a reload.
+struct ContextRules {
+  std::shared_ptr<const CertificateRules> own;
+  std::shared_ptr<const LatestRules> latest;
+};
+
+void free_rules(void*, void* rules, CRYPTO_EX_DATA*, int, long, void*) { delete static_cast<ContextRules*>(rules); }
+
+/// The ex-data index under which a context owns its ContextRules. A connection keeps its context alive, also after a reload.
 int rules_slot() {
   static const int index = SSL_CTX_get_ex_new_index(0, nullptr, nullptr, nullptr, free_rules);
   return index;
 }
 
-const CertificateRules& rules_of(const SSL* ssl) {
-  return *static_cast<const CertificateRules*>(SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), rules_slot()));
+const ContextRules& rules_in(const SSL_CTX* context) {
+  return *static_cast<const ContextRules*>(SSL_CTX_get_ex_data(context, rules_slot()));
 }
 
-Result<void> attach_rules(SSL_CTX* context, const TlsRules& rules) {
+const CertificateRules& rules_of(const SSL* ssl) { return *rules_in(SSL_get_SSL_CTX(ssl)).own; }
+
+Result<void> attach_rules(SSL_CTX* context, const TlsRules& rules, std::shared_ptr<const LatestRules> latest) {
   constexpr const char* what = "revocation list";
   if (!rules.crl_file.empty())
     if (auto readable = check_readable(what, rules.crl_file); !readable) return readable;
   auto loaded = CertificateRules::load(rules);
   if (!loaded) return cannot_use(what, rules.crl_file, loaded.error().context);
-  auto owned = std::make_unique<CertificateRules>(std::move(*loaded));
+  auto owned =
+      std::make_unique<ContextRules>(ContextRules{std::make_shared<CertificateRules>(std::move(*loaded)), std::move(latest)});
   if (SSL_CTX_set_ex_data(context, rules_slot(), owned.get()) != 1) throw std::bad_alloc();
   static_cast<void>(owned.release());
   return {};
@@ -221,7 +260,10 @@ Result<std::unique_ptr<TlsContext>> TlsContext::open(TlsSettings settings) {
   if (checks_certificates && settings.verify_mode == SSL_VERIFY_NONE)
     return fail(Errc::invalid_argument, "a revocation list or allowed names require a trusted certificate authority");
   std::unique_ptr<TlsContext> made(new TlsContext(std::move(settings)));
+  made->latest_rules_ = std::make_shared<LatestRules>();
   made->stamp_ = made->stamp();
+  made->crl_stamp_ = stamp_of(made->settings_.rules.crl_file.c_str());
+  made->digest_ = made->digest();
   auto context = made->load(true);
   if (!context.has_value()) return fail(context.error());
   made->context_ = std::move(*context);
@@ -230,13 +272,7 @@ Result<std::unique_ptr<TlsContext>> TlsContext::open(TlsSettings settings) {
 
 std::string TlsContext::stamp() const {
   std::string stamp;
-  const auto add = [&stamp](const char* file) {
-    struct stat info {};
-    if (*file != '\0' && ::stat(file, &info) == 0 && !S_ISFIFO(info.st_mode))
-      stamp += std::to_string(info.st_ino) + ':' + std::to_string(info.st_size) + ':' + std::to_string(info.st_mtim.tv_sec) + '.' +
-               std::to_string(info.st_mtim.tv_nsec);
-    stamp += ';';
-  };
+  const auto add = [&stamp](const char* file) { stamp += stamp_of(file); };
   for (const std::string* file : {&settings_.cert_file, &settings_.key_file, &settings_.ca_file, &settings_.rules.crl_file})
     add(file->c_str());
   if (settings_.system_trust && settings_.ca_file.empty()) {
@@ -244,6 +280,11 @@ std::string TlsContext::stamp() const {
     add(X509_get_default_cert_dir());
   }
   return stamp;
+}
+
+std::string TlsContext::digest() const {
+  return digest_of(settings_.cert_file) + digest_of(settings_.key_file) + digest_of(settings_.ca_file) +
+         digest_of(settings_.rules.crl_file);
 }
 
 /// `may_prompt`: OpenSSL asks at the terminal for the pass phrase of a key. Only when the program starts.
@@ -257,7 +298,7 @@ Result<SslContextPtr> TlsContext::load(bool may_prompt) const {
     SSL_CTX_set_alpn_select_cb(context.get(), choose_protocol, const_cast<char*>(settings_.protocols));
   SSL_CTX_set_verify(context.get(), settings_.verify_mode, judge_certificate);
   if (auto restricted = restrict_handshakes(context.get(), settings_.rules); !restricted) return fail(restricted.error());
-  if (auto attached = attach_rules(context.get(), settings_.rules); !attached) return fail(attached.error());
+  if (auto attached = attach_rules(context.get(), settings_.rules, latest_rules_); !attached) return fail(attached.error());
   if (auto read = read_files(context.get()); !read.has_value()) return fail(read.error());
   return context;
 }
@@ -312,18 +353,34 @@ SslPtr TlsContext::connecting(const std::string& host) {
 }
 
 void TlsContext::look_for_changes() {
-  std::string seen = stamp();
-  if (seen != stamp_) replace(std::move(seen));
+  if (stamp() != stamp_) report(replace());
 }
 
-void TlsContext::reload() { replace(stamp()); }
+void TlsContext::look_for_revocations() {
+  if (stamp_of(settings_.rules.crl_file.c_str()) != crl_stamp_) report(replace());
+}
 
-void TlsContext::replace(std::string stamp) {
-  stamp_ = std::move(stamp);
+Result<bool> TlsContext::reload() {
+  auto changed = replace();
+  if (!changed.has_value() || *changed) report(changed);
+  return changed;
+}
+
+/// Returns whether the contents differ from those that were in force. The stamps are taken first, so that a file which changes
+/// during the load is loaded again.
+Result<bool> TlsContext::replace() {
+  stamp_ = stamp();
+  crl_stamp_ = stamp_of(settings_.rules.crl_file.c_str());
+  const std::string contents = digest();
   auto context = load(false);
-  if (context.has_value()) context_ = std::move(*context);
-  if (!settings_.reloaded) return;
-  settings_.reloaded(context.has_value() ? Result<void>() : Result<void>(fail(context.error())));
+  if (!context.has_value()) return fail(context.error());
+  context_ = std::move(*context);
+  if (!settings_.rules.crl_file.empty()) latest_rules_->set(rules_in(context_.get()).own);
+  return std::exchange(digest_, contents) != contents;
+}
+
+void TlsContext::report(const Result<bool>& outcome) const {
+  if (settings_.reloaded) settings_.reloaded(outcome.has_value() ? Result<void>() : Result<void>(fail(outcome.error())));
 }
 
 bool is_address(const std::string& host) {
@@ -340,6 +397,23 @@ const ASN1_STRING* user_in_certificate(const SSL* ssl) {
   const auto names = common_names(certificate);
   if (names.empty() || user == CertificateUser::none) return nullptr;
   return user == CertificateUser::first_common_name ? names.front() : names.back();
+}
+
+std::optional<std::string> revocation_of(SSL* ssl) {
+  const LatestRules& latest = *rules_in(SSL_get_SSL_CTX(ssl)).latest;
+  const std::uintptr_t generation = latest.generation();
+  if (reinterpret_cast<std::uintptr_t>(SSL_get_ex_data(ssl, checked_slot())) == generation) return std::nullopt;
+  // A handshake that began before the reload uses the old lists, so it is checked when it has ended.
+  if (SSL_is_init_finished(ssl) != 1) return std::nullopt;
+  SSL_set_ex_data(ssl, checked_slot(), reinterpret_cast<void*>(generation));
+  const auto rules = latest.get();
+  const auto* chain = SSL_get0_verified_chain(ssl);  // null, with a count of -1, if no certificate was presented
+  for (int depth = 0; depth < sk_X509_num(chain); ++depth) {
+    X509* certificate = sk_X509_value(chain, depth);
+    if (const auto violation = rules->check(certificate, depth))
+      return "the certificate of " + name_text(X509_get_subject_name(certificate)) + " " + violation->why;
+  }
+  return std::nullopt;
 }
 
 std::string tls_failure(SSL* ssl, unsigned long code) {

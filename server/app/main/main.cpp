@@ -22,7 +22,8 @@ int main(int argc, char** argv) {
   if (std::filesystem::path(argv[0]).filename() == "etcd") arguments.insert(arguments.begin(), "--as-etcd");
   std::vector<std::string> environment;
   for (char** variable = environ; *variable != nullptr; ++variable) environment.emplace_back(*variable);
-  const app::Parsed parsed = app::parse_options(arguments, version, environment);
+  const auto parse = [&] { return app::parse_options(arguments, version, environment); };
+  const app::Parsed parsed = parse();
   if (!parsed.options) {
     std::fputs(parsed.output.c_str(), parsed.exit_code == 0 ? stdout : stderr);
     return parsed.exit_code;
@@ -32,7 +33,7 @@ int main(int argc, char** argv) {
   app::StreamLog warnings(stderr, LogLevel::warning, parsed.options->log_format, parsed.options->name);
   for (const std::string& warning : parsed.warnings) warnings.warning("configuration", {{"what", warning}});
   try {
-    return app::run(*parsed.options, version, log);
+    return app::run(*parsed.options, version, parse, log);
   } catch (const std::exception& error) {  // out of memory, or a bug
     log.error("stopped by an exception", {{"what", error.what()}});
     return app::exit_failed;

@@ -26,6 +26,7 @@
 #include "event_relay.hpp"
 #include "metrics_port.hpp"
 #include "rejoin.hpp"
+#include "reloader.hpp"
 #include "scheduling.hpp"
 #include "service_manager.hpp"
 #include "settings.hpp"
@@ -160,9 +161,14 @@ int print_formats() {
 /// The parts of a running member, in the order in which they need each other.
 class Member {
  public:
-  /// `metrics_port` is null without --listen-metrics; it outlives the member.
-  Member(const Options& options, const std::string& version, MetricsPort* metrics_port, LogSink& log)
-      : options_(options), version_(version), metrics_port_(metrics_port), log_(log), descriptors_(take_descriptors(log)) {}
+  /// `metrics_port` is null without --listen-metrics; it and `reloader` outlive the member.
+  Member(const Options& options, const std::string& version, MetricsPort* metrics_port, Reloader& reloader, LogSink& log)
+      : options_(options),
+        version_(version),
+        metrics_port_(metrics_port),
+        reloader_(reloader),
+        log_(log),
+        descriptors_(take_descriptors(log)) {}
   ~Member() {
     leave_metrics_port();
     relay_.detach();
@@ -191,6 +197,7 @@ class Member {
   const Options& options_;
   std::string version_;
   MetricsPort* metrics_port_;
+  Reloader& reloader_;
   LogSink& log_;
   Descriptors descriptors_;
   EventRelay relay_;
@@ -218,6 +225,7 @@ class Member {
 
 Result<void> Member::open(const FirstStart& first) {
   if (metrics_port_ != nullptr) metrics_port_->not_running("this member is starting: it loads its data");
+  notify_status("starting: loading the data");
   auto opened = open_storage(options_, first, batches_, relay_, log_);
   if (!opened.has_value()) return fail(opened.error());
   storage_ = std::move(opened->storage);
@@ -391,7 +399,7 @@ void Member::leave(const Error& outcome) {
 void Member::on_signal(int signal) {
   if (signal == SIGHUP) {
     if (audit_log_ != nullptr) audit_log_->reopen();
-    return transport_->reload_certificates();
+    return reloader_.reload(*transport_);
   }
   if (std::exchange(signalled_, true)) {
     log_.warning("stopped at once by a second signal");
@@ -414,16 +422,16 @@ void Member::tell_ready() const {
               with_port(options_.listen_client, transport_->client_port()).c_str(),
               with_port(options_.listen_peer, transport_->peer_port()).c_str(), http.c_str(), options_.data_dir.c_str());
   std::fflush(stdout);
-  notify_ready();
+  notify_ready(running_status);
 }
 
 /// One life of the member, from finding its cluster to its end. Returns the exit code; nothing: it is to start again.
-std::optional<int> run_member(Options options, const std::string& version, MetricsPort* metrics_port, LogSink& log) {
+std::optional<int> run_member(Options options, const std::string& version, MetricsPort* metrics_port, Reloader& reloader, LogSink& log) {
   const auto first = find_cluster(options, metrics_port, log);
   if (!first.has_value()) return refuse_to_start(log, first.error());
   log.info("starting",
            {{"version", version}, {"name", options.name}, {"data", options.data_dir}, {"cluster", to_string(cluster_id(options))}});
-  auto member = std::make_unique<Member>(options, version, metrics_port, log);
+  auto member = std::make_unique<Member>(options, version, metrics_port, reloader, log);
   if (auto opened = member->open(*first); !opened.has_value()) return refuse_to_start(log, opened.error());
   const Error outcome = member->run();
   if (outcome.code == Errc::shutting_down) {
@@ -444,7 +452,7 @@ std::optional<int> run_member(Options options, const std::string& version, Metri
 
 }  // namespace
 
-int run(const Options& given, const std::string& version, LogSink& log) {
+int run(const Options& given, const std::string& version, const ParseAgain& parse_again, LogSink& log) {
   if (given.formats) return print_formats();
   if (given.check) return check_data(given, log);
   Options options = given;
@@ -458,9 +466,12 @@ int run(const Options& given, const std::string& version, LogSink& log) {
     if (!opened.has_value()) return refuse_to_start(log, opened.error());
     metrics_port = std::move(*opened);
   }
+  const auto slow_start_timer = notify_ready_if_slow(options, log);
+  if (!slow_start_timer.has_value()) return refuse_to_start(log, slow_start_timer.error());
+  Reloader reloader(given, parse_again, log);
   find_zone(options, log);
   for (;;) {
-    if (const auto exit_code = run_member(options, version, metrics_port.get(), log)) return *exit_code;
+    if (const auto exit_code = run_member(options, version, metrics_port.get(), reloader, log)) return *exit_code;
   }
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "conclave/http_core/response.hpp"
+#include "service_manager.hpp"
 #include "settings.hpp"
 
 namespace conclave::app {
@@ -63,6 +64,8 @@ void WaitingPorts::announce(PeerReport report, const std::string& reason) {
   const Instant now = transport::Transport::clock();
   if (reason == logged_reason_ && now - logged_ < reminder_interval) return;
   log_.warning("waiting to start", {{"why", reason}});
+  // An operator who starts the members one after the other must get past the first.
+  notify_ready("waiting to start: " + reason);
   logged_reason_ = reason;
   logged_ = now;
 }

@@ -234,6 +234,9 @@ void Link::established(std::size_t payload_bytes_max) {
 
 void Link::check_deadlines(Instant now) {
   if (!open_) return;
+  if (ssl() != nullptr) {
+    if (const auto revoked = net::revocation_of(ssl())) return refuse(Refusal::tls_failed, *revoked);
+  }
   const Limits& limits = hub_.config.limits;
   if (!established_) {
     if (now - opened_ > limits.handshake_deadline) refuse(Refusal::handshake_timeout, "the handshake timed out");

@@ -111,6 +111,8 @@ void Transport::Parts::stop() {
 }
 
 void Transport::Parts::sweep() {
+  if (client_tls != nullptr) client_tls->look_for_revocations();
+  if (peer_tls != nullptr) peer_tls->look_for_revocations();
   hub.sweep();
   sweeper.expires_after(sweep_interval);
   sweeper.async_wait([this](std::error_code cancelled) {
@@ -178,9 +180,18 @@ void Transport::on_disowned(std::function<void(Disowned, const Error&)> handler)
 
 void Transport::set_waiting(Waiting waiting) { parts_->hub.waiting = std::move(waiting); }
 
-void Transport::reload_certificates() {
-  if (parts_->client_tls != nullptr) parts_->client_tls->reload();
-  if (parts_->peer_tls != nullptr) parts_->peer_tls->reload();
+Result<bool> Transport::reload_certificates() {
+  const auto reload = [this](net::TlsContext* tls, const TlsFiles& files) {
+    if (tls == nullptr) return Result<bool>(false);
+    auto changed = tls->reload();
+    if (changed.has_value() && !*changed) parts_->log.info("certificates unchanged", {{"file", files.cert_file}});
+    return changed;
+  };
+  const auto clients = reload(parts_->client_tls.get(), parts_->config.client_tls);
+  const auto peers = reload(parts_->peer_tls.get(), parts_->config.peer_tls);
+  if (!clients.has_value()) return clients;
+  if (!peers.has_value()) return peers;
+  return *clients || *peers;
 }
 
 std::vector<CertificateExpiry> Transport::certificates() {

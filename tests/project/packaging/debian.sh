@@ -32,6 +32,9 @@ for file in "$scratch"/packages/*.deb; do dpkg-deb -x "$file" "$scratch/contents
 for file in reference/cpp/classconclave_1_1Client.html reference/c/kv_8h.html examples/c/first.c examples/recipes/mutex.cpp; do
   [ -s "$scratch/contents/usr/share/doc/libconclave-dev/$file" ] || fail "libconclave-dev lacks $file"
 done
+for hook in $(grep -h -o '/usr/libexec/[^ ]*' "$scratch"/contents/usr/lib/systemd/system/*.service | sort -u); do
+  [ -x "$scratch/contents$hook" ] || fail "a unit runs $hook, which no package has"
+done
 shared=$(find "$scratch/contents" -name libconclave.so)
 [ -e "$shared" ] || fail "no package has libconclave.so"
 for program in "$scratch"/contents/usr/bin/* "$shared"; do

@@ -102,7 +102,25 @@ class MaintainerScripts(unittest.TestCase):
         self.assertEqual(self.calls()[2:], ["deb-systemd-invoke try-restart locksmithd.service"])
         self.run_script("prerm", "locksmithd.service", "upgrade", "0.2.0")
         self.run_script("prerm", "locksmithd.service", "remove")
-        self.assertEqual(self.calls()[3:], ["systemctl --no-reload disable locksmithd.service", "deb-systemd-invoke stop locksmithd.service"])
+        self.assertEqual(self.calls()[3:], ["systemctl --quiet is-active locksmithd.service", "deb-systemd-invoke stop locksmithd.service"])
+
+    def test_a_reinstallation_starts_the_units_that_the_removal_stopped(self):
+        units = "locksmithd.service locksmith-fleetlock.service"
+        self.write("tools/systemctl", '#!/bin/sh\n[ "$*" != "--quiet is-active locksmith-fleetlock.service" ]\n')
+        self.run_script("prerm", units, "remove")
+        self.run_script("postrm", units, "remove")
+        for _ in range(2):
+            self.run_script("postinst", units, "configure", "0.2.0")
+        self.assertEqual([call for call in self.calls() if " start " in call], ["deb-systemd-invoke start locksmithd.service"])
+
+    def test_only_a_purge_disables_a_unit(self):
+        own, other = (self.write(f"etc/systemd/system/multi-user.target.wants/{name}.service", "") for name in ("locksmithd", "conclaved"))
+        self.run_script("prerm", "locksmithd.service", "remove")
+        self.run_script("postrm", "locksmithd.service", "remove")
+        self.assertTrue(own.exists())
+        self.assertNotIn("disable", " ".join(self.calls()))
+        self.run_script("postrm", "locksmithd.service", "purge")
+        self.assertEqual((own.exists(), other.exists(), list(self.root.glob("var/lib/misc/*"))), (False, True, []))
 
     def test_a_machine_without_a_running_systemd_is_left_alone(self):
         shutil.rmtree(self.root / "run")

@@ -38,7 +38,7 @@ def check_environment(name, settings):
 
 
 def check_keys(unit, settings):
-    if not {"DynamicUser", "User", "LoadCredential"} & settings.keys():
+    if settings.get("User", ["root"]) == ["root"] and not {"DynamicUser", "LoadCredential"} & settings.keys():
         return  # root reads them where they are
     # systemd loads a directory recursively, so no unit's directory may contain another's.
     assert settings["LoadCredential"] == [f"tls:{DIRECTORY}/{unit.stem}"], f"{unit.name} does not get exactly its own keys"
@@ -52,7 +52,7 @@ def check_keys(unit, settings):
 
 def check_user(unit, settings):
     declared = [line.split()[1] for path in unit.parent.glob("*.sysusers") for line in path.read_text().splitlines()]
-    assert all(user in declared for user in settings.get("User", [])), f"no package creates the user of {unit.name}"
+    assert all(user in ("root", *declared) for user in settings.get("User", [])), f"no package creates the user of {unit.name}"
 
 
 def check_member(root):
@@ -60,6 +60,8 @@ def check_member(root):
     settings = settings_of(root / "deploy/systemd/conclaved.service")
     assert "DynamicUser" not in settings and settings["User"] == ["conclave"]
     assert settings["EnvironmentFile"] == ["-/etc/default/conclaved"]
+    assert settings["Type"] == ["notify"], "a start with invalid settings would succeed"
+    assert "remote-fs.target" in settings["After"][0].split(), "the member would start before the share of its backup"
     writable = [path.lstrip("-") for line in settings["ReadWritePaths"] for path in line.split()]
     writable += ["/var/lib/" + settings["StateDirectory"][0], "/var/log/" + settings["LogsDirectory"][0]]
     pages = [root / "docs/operations.md", root / "docs/systemd.md", root / "deploy/systemd/conclaved.toml", root / "deploy/debian/conclaved.toml"]
@@ -82,7 +84,7 @@ def verify(units):
         copies = []
         for unit in units:
             copies.append(pathlib.Path(folder) / unit.name)
-            copies[-1].write_text(re.sub(r"^ExecStart=\S+", "ExecStart=/bin/true", unit.read_text(), flags=re.M))
+            copies[-1].write_text(re.sub(r"^(Exec\w+=[-+]*)\S+", r"\1/bin/true", unit.read_text(), flags=re.M))
         ran = subprocess.run(["systemd-analyze", "verify", "--man=no", *copies], capture_output=True, text=True, timeout=60, check=False)
         said = [line for line in ran.stderr.splitlines() if any(unit.name in line for unit in units)]
         # Before version 254 the agent does without a control group of its own.

@@ -18,7 +18,7 @@ SERVICE_ID = 64740  # stands for the unit's user, which this machine need not ha
 SSH = """#!/bin/bash
 host=$1; shift
 export HOST_FOLDER="$HOSTS/$host"
-command=$(sed -e "s|/etc/conclave|$HOST_FOLDER/etc|g; s|/var/lib/conclave|$HOST_FOLDER/var|g; s|/mnt/backup|$HOSTS/backup|g" <<<"$*")
+command=$(sed -e "s|/etc/conclave|$HOST_FOLDER/etc|g; s|/var/lib/conclave|$HOST_FOLDER/var|g; s|/mnt/backup/conclave|$HOSTS/backup|g" <<<"$*")
 exec bash -c "$command"
 """
 SYSTEMCTL = """#!/bin/bash
@@ -47,7 +47,7 @@ class NightTest(BackupTest):
         self.assertRegex(UNIT, r"(?m)^User=conclave$")
         self.is_root = os.geteuid() == 0
         if not self.is_root:
-            print("not root: the members run as the same user as the commands")
+            print("skipped: members that run as another user than the commands; run the tests as root")
         self.folder.chmod(0o755)
         tools = self.folder / "tools"
         tools.mkdir()

@@ -210,7 +210,7 @@ class AsEtcd(TestCase):
             systemd.bind(str(self.folder / "notify"))
             systemd.settimeout(TIMEOUT)
             client, _ = self.start_alone(NOTIFY_SOCKET=self.folder / "notify")
-            self.assertEqual(systemd.recv(100), b"READY=1")
+            self.assertEqual([systemd.recv(100), systemd.recv(100)], [b"STATUS=starting: loading the data", b"READY=1\nSTATUS=running"])
         self.assertEqual(http_get(f"{client}/version")[0], 200)
 
     def test_a_data_directory_of_etcd_is_left_untouched(self):

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "conclave/base/result.hpp"
@@ -17,6 +18,8 @@ struct SslFree {
 };
 using SslPtr = std::unique_ptr<SSL, SslFree>;
 using SslContextPtr = std::unique_ptr<SSL_CTX, SslFree>;
+
+class LatestRules;
 
 /// One side of TLS, for as long as the program lives.
 struct TlsSettings {
@@ -34,9 +37,9 @@ struct TlsSettings {
 };
 
 /// TLS 1.2 or later, without resumption, so that every handshake is judged by the certificates in force. The files are checked
-/// for each connection and read again when they have changed; a connection keeps what it was opened with. Files that are
-/// half-written, missing or do not fit together leave the old ones in force, and `reloaded` reports that once for each change. Not
-/// thread-safe.
+/// for each connection and read again when they have changed; a connection keeps what it was opened with, but see
+/// revocation_of(). Files that are half-written, missing or do not fit together leave the old ones in force, and `reloaded` reports
+/// that once for each change. Not thread-safe.
 class TlsContext {
  public:
   /// Errors: io_error, which names the file and what is wrong with it; invalid_argument for rules that cannot be enforced.
@@ -46,8 +49,12 @@ class TlsContext {
   [[nodiscard]] SslPtr accepting();
   /// For a connection to `host`, a name or a literal address, which the other side's certificate must name.
   [[nodiscard]] SslPtr connecting(const std::string& host);
-  /// Reads the files again whether they have changed or not.
-  void reload();
+  /// Reads the files again whether they seem to have changed or not. Returns false, without calling `reloaded`, if their contents
+  /// are those in force. Errors: as for open().
+  Result<bool> reload();
+  /// Reloads the files if that of the revocation lists has changed. A server calls it often, so that a revocation does not wait for
+  /// the next connection.
+  void look_for_revocations();
 
  private:
   explicit TlsContext(TlsSettings settings) : settings_(std::move(settings)) {}
@@ -55,11 +62,16 @@ class TlsContext {
   [[nodiscard]] Result<SslContextPtr> load(bool may_prompt) const;
   [[nodiscard]] Result<void> read_files(SSL_CTX* context) const;
   void look_for_changes();
-  void replace(std::string stamp);
+  [[nodiscard]] std::string digest() const;
+  Result<bool> replace();
+  void report(const Result<bool>& outcome) const;
 
   TlsSettings settings_;
   SslContextPtr context_;
-  std::string stamp_;  ///< of the files as loaded, or as last failed
+  std::shared_ptr<LatestRules> latest_rules_;
+  std::string stamp_;      ///< of the files as loaded, or as last failed
+  std::string crl_stamp_;  ///< the same for the revocation lists alone
+  std::string digest_;     ///< of the contents in force
 };
 
 /// True if `host` is a literal address and no name.
@@ -68,6 +80,10 @@ class TlsContext {
 /// The common name under which the other side's verified certificate logs in, by the rules of the TlsContext that made `ssl`. It
 /// lives as long as `ssl`. Null if there is none.
 [[nodiscard]] const ASN1_STRING* user_in_certificate(const SSL* ssl);
+
+/// Why an open connection must be closed: its TlsContext has since loaded a list that revokes the other side's certificate. Says so
+/// once for each reload, and is cheap otherwise. Call it on the connection's thread; the context may be on another, or gone.
+[[nodiscard]] std::optional<std::string> revocation_of(SSL* ssl);
 
 /// Why a handshake, a read or a write failed: whose certificate was refused and for what, or what else OpenSSL says. `code`: of its
 /// error queue.

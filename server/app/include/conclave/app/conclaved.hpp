@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "conclave/app/options.hpp"
@@ -10,9 +11,12 @@ namespace conclave::app {
 inline constexpr int exit_ok = 0;
 inline constexpr int exit_failed = 1;
 
+/// Parses the same arguments and variables again, with the present contents of the --config file.
+using ParseAgain = std::function<Parsed()>;
+
 /// Runs a member until it is told to stop or cannot go on, and gives the exit code. Prints one line to standard output when clients
 /// can connect. SIGTERM and SIGINT end it in order (a leader hands over first), a second one at once; SIGHUP reads the certificates
 /// again. `log` is thread-safe.
-[[nodiscard]] int run(const Options& options, const std::string& version, LogSink& log);
+[[nodiscard]] int run(const Options& options, const std::string& version, const ParseAgain& parse_again, LogSink& log);
 
 }  // namespace conclave::app

@@ -97,8 +97,9 @@ class Transport {
   void on_disowned(std::function<void(Disowned, const Error&)> handler);
   /// From now on nobody is let in, and everybody is told this. Before run(), or on the loop thread.
   void set_waiting(Waiting waiting);
-  /// Reads the certificate files again now, not only when they changed.
-  void reload_certificates();
+  /// Reads the certificate files again now, not only when they changed. Returns whether any had new contents. Errors name a file
+  /// that cannot be used; the old files of its port stay in force.
+  Result<bool> reload_certificates();
   /// The certificates in force on both ports. Like a new connection, it reloads files that have changed.
   [[nodiscard]] std::vector<CertificateExpiry> certificates();
 
