@@ -15,7 +15,8 @@ using Run = std::function<int(Session&)>;
 void add_looks(CLI::App& app, Run& run);                ///< status, groups, machines, history
 void add_slots(CLI::App& app, Run& run);                ///< lock, unlock, evict, need-reboot, forget
 void add_reboot(CLI::App& app, Run& run, Ports ports);  ///< reboot
-CLI::App& add_policy(CLI::App& app, Run& run);          ///< set-max, group show, set and edit, pause, resume; gives `group`
+CLI::App& add_policy(CLI::App& app, Run& run);          ///< set-max, group show, set and edit; gives `group`
+void add_pause(CLI::App& app, Run& run);                ///< pause, resume
 void add_import(CLI::App& app, Run& run);               ///< import
 
 /// The group after a change: its status as JSON, or `text` and what is wrong with the group since.

@@ -10,16 +10,6 @@ namespace {
 
 using report::Json;
 
-/// Why somebody has to look at the group, or empty.
-std::string worry_of(const GroupView& view, WallMillis now) {
-  if (view.broken) return "the group's policy cannot be read";
-  if (const auto late = report::overdue(view, now); late > 0)
-    return terminal::count_text(late, "holder is", "holders are") + " overdue";
-  if (const auto stuck = machines_that_need_a_person(view); stuck > 0)
-    return terminal::count_text(stuck, "machine needs", "machines need") + " an operator";
-  return {};
-}
-
 int run_status(Session& session, bool checks) {
   Group group = session.group();
   const auto view = group.status(session.wait());
@@ -29,8 +19,10 @@ int run_status(Session& session, bool checks) {
     print_json(report::json_of(*view, viewer));
   else
     print(report::status_text(*view, viewer, session.look()));
-  const std::string worry = checks ? worry_of(*view, viewer.now) : "";
-  return worry.empty() ? exit_ok : refuse("group " + view->name + ": " + worry);
+  if (!checks) return exit_ok;
+  const std::vector<std::string> problems = report::problems_of(*view, viewer.now);
+  for (const std::string& problem : problems) complain("group " + view->name + ": " + problem);
+  return problems.empty() ? exit_ok : exit_refused;
 }
 
 int run_groups(Session& session) {
@@ -65,7 +57,8 @@ int run_machines(Session& session) {
     return exit_ok;
   }
   Json list = Json::array();
-  for (const MachineView& machine : view->machines) list.push_back(report::json_of(machine, *view, viewer));
+  for (const MachineStatus& machine : machine_statuses(*view, viewer.now))
+    if (machine_of(*view, machine.id) != nullptr) list.push_back(report::json_of(machine, *view, viewer));
   print_json({{"group", view->name}, {"machines", std::move(list)}});
   return exit_ok;
 }
@@ -90,7 +83,7 @@ void add_looks(CLI::App& app, Run& run) {
   CLI::App* status = app.add_subcommand("status", "Show the group's slots, holders and queue")->group("Status");
   status->footer("Examples:\n  locksmithctl --group web status\n  locksmithctl -o json status --check");
   status->add_flag("--check", *checks,
-                   "Exit with code 3 if a holder is overdue, a machine needs an operator or the policy is invalid");
+                   "Exit with code 3 if the group is frozen, a holder is overdue, a machine needs an operator or the policy is invalid");
   status->callback([checks, &run] { run = [checks](Session& session) { return run_status(session, *checks); }; });
   app.add_subcommand("groups", "List all groups")->group("Status")->callback([&run] { run = run_groups; });
   app.add_subcommand("machines", "List the group's machines with their state and health")->group("Status")->callback([&run] {

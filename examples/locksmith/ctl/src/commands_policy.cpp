@@ -66,7 +66,9 @@ int run_edit(Session& session, const std::string& path) {
   auto policy = parse_policy(*text);
   if (!policy) return report_error({policy.error().code, name_of_input(path) + ": " + policy.error().context});
   Group group = session.group();
-  return show_change(session, group, group.replace(std::move(*policy), session.by(), session.wait()), {});
+  const auto replaced = group.replace(std::move(*policy), session.by(), session.wait());
+  if (replaced && replaced->paused) complain("group " + group.name() + " is paused until `locksmithctl resume`");
+  return show_change(session, group, replaced, {});
 }
 
 int run_remove(Session& session) {
@@ -78,17 +80,6 @@ int run_remove(Session& session) {
   else
     print("group " + session.group_name() + (*removed ? " removed\n" : " does not exist\n"));
   return exit_ok;
-}
-
-int run_pause(Session& session, const std::string& reason) {
-  Group group = session.group();
-  return show_change(session, group, group.pause(session.by(), reason, session.wait()),
-                     "group " + group.name() + " is paused: no slots are granted until `locksmithctl resume`\n");
-}
-
-int run_resume(Session& session) {
-  Group group = session.group();
-  return show_change(session, group, group.resume(session.by(), session.wait()), "group " + group.name() + " resumed\n");
 }
 
 std::string settings_help() {
@@ -141,13 +132,6 @@ CLI::App& add_policy(CLI::App& app, Run& run) {
   edit->callback([path, &run] { run = [path](Session& session) { return run_edit(session, *path); }; });
 
   group->add_subcommand("remove", "Remove an unused group with its policy and history")->callback([&run] { run = run_remove; });
-
-  auto reason = std::make_shared<std::string>();
-  CLI::App* pause = app.add_subcommand("pause", "Stop granting slots until the group is resumed")->group("Groups");
-  pause->footer("Examples:\n  locksmithctl pause --reason 'release 2.4'");
-  pause->add_option("--reason", *reason, "Reason to show in the status and history");
-  pause->callback([reason, &run] { run = [reason](Session& session) { return run_pause(session, *reason); }; });
-  app.add_subcommand("resume", "Resume granting slots after a pause")->group("Groups")->callback([&run] { run = run_resume; });
   return *group;
 }
 

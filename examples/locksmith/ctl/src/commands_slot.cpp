@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
 
@@ -5,6 +6,7 @@
 #include "conclave/locksmith_core/duration_text.hpp"
 #include "conclave/command_line/text.hpp"
 #include "interrupt.hpp"
+#include "machine_names.hpp"
 
 namespace conclave::locksmith::ctl {
 namespace {
@@ -24,16 +26,15 @@ std::string name_of_machine(const Claim& claim) {
 }
 
 /// Which machine is meant: the own, or another of which the group knows host and boot perhaps.
-Result<Claim> claim_for(Session& session, Group& group, const std::string& id) {
-  auto self = session.self();
-  if (self && (id.empty() || id == self->machine)) return self;
-  if (id.empty()) return self;
+Result<Claim> claim_for(Session& session, Group& group, const std::string& name) {
+  const auto id = machine_id_of(session, name, IfUnknown::use_as_id);
+  if (!id) return fail(id.error());
+  if (auto self = session.self(); self && *id == self->machine) return self;
   Claim claim;
-  claim.machine = id;
-  if (!can_be_machine(id)) return fail(Errc::invalid_argument, wrong_id);
+  claim.machine = *id;
   const auto view = group.status(session.wait());
   if (!view) return fail(view.error());
-  if (const MachineView* const known = machine_of(*view, id)) {
+  if (const MachineView* const known = machine_of(*view, *id)) {
     claim.host = known->host;
     if (known->presence) claim.boot = known->presence->boot;
   }
@@ -81,10 +82,10 @@ int show_unlocked(Session& session, const std::string& machine, bool unlocked, c
 }
 
 int run_unlock(Session& session, const SlotFlags& flags) {
+  const auto found = machine_id_of(session, flags.id, IfUnknown::use_as_id);
+  if (!found) return report_error(found.error());
+  const std::string& id = *found;
   const auto self = session.self();
-  if (!self && flags.id.empty()) return report_error(self.error());
-  const std::string id = flags.id.empty() ? self->machine : flags.id;
-  if (!can_be_machine(id)) return usage_error(wrong_id);
   if (!self || id != self->machine)
     return refuse(id +
                   " is another machine and may be rebooting; to revoke its slot anyway, run: "
@@ -109,19 +110,20 @@ int warn_of_eviction(Session& session, Group& group, const std::string& id) {
 }
 
 int run_evict(Session& session, const SlotFlags& flags) {
-  if (!can_be_machine(flags.id)) return usage_error(wrong_id);
+  if (flags.id.empty()) return usage_error(wrong_id);
+  const auto id = machine_id_of(session, flags.id, IfUnknown::expect_gone);
+  if (!id) return report_error(id.error());
   Group group = session.group();
-  if (!flags.force) return warn_of_eviction(session, group, flags.id);
-  const auto evicted = group.evict(flags.id, session.by(), flags.reason, session.wait());
+  if (!flags.force) return warn_of_eviction(session, group, *id);
+  const auto evicted = group.evict(*id, session.by(), flags.reason, session.wait());
   if (!evicted) return report_error(evicted.error());
-  return show_unlocked(session, flags.id, *evicted, " lost its slot\n");
+  return show_unlocked(session, *id, *evicted, " lost its slot\n");
 }
 
 int run_need_reboot(Session& session, const SlotFlags& flags) {
-  const auto self = session.self();
-  if (!self && flags.id.empty()) return report_error(self.error());
-  const std::string id = flags.id.empty() ? self->machine : flags.id;
-  if (!can_be_machine(id)) return usage_error(wrong_id);
+  const auto found = machine_id_of(session, flags.id, IfUnknown::expect_to_join);
+  if (!found) return report_error(found.error());
+  const std::string& id = *found;
   const std::string reason = flags.reason.empty() ? "requested by " + session.by() : flags.reason;
   Group group = session.group();
   const auto wished = group.need_reboot(id, reason, session.by(), flags.priority, session.wait());
@@ -139,12 +141,18 @@ int run_need_reboot(Session& session, const SlotFlags& flags) {
 }
 
 int run_forget(Session& session, const SlotFlags& flags) {
-  if (!can_be_machine(flags.id)) return usage_error(wrong_id);
-  const auto forgotten = session.group().forget(flags.id, session.by(), session.wait());
+  if (flags.id.empty()) return usage_error(wrong_id);
+  const auto view = session.group().status(session.wait());
+  if (!view) return report_error(view.error());
+  // A request that was made under a host name can be cancelled without forgetting the machine of that name.
+  const bool is_request = std::ranges::any_of(view->wishes, [&](const WishView& wish) { return wish.machine == flags.id; });
+  const auto id = is_request ? Result<std::string>(flags.id) : machine_id_of(session, flags.id, IfUnknown::expect_gone);
+  if (!id) return report_error(id.error());
+  const auto forgotten = session.group().forget(*id, session.by(), session.wait());
   if (!forgotten && forgotten.error().code == Errc::invalid_argument) return refuse(forgotten.error().context);
   if (!forgotten) return report_error(forgotten.error());
   if (session.json())
-    print_json({{"group", session.group_name()}, {"machine", flags.id}, {"forgotten", *forgotten}});
+    print_json({{"group", session.group_name()}, {"machine", *id}, {"forgotten", *forgotten}});
   else
     print(terminal::clean(flags.id) + (*forgotten ? " removed from the group\n" : " is not in the group\n"));
   return exit_ok;
@@ -181,10 +189,10 @@ void add_slots(CLI::App& app, Run& run) {
     command->callback([flags, act, &run] { run = [flags, act](Session& session) { return act(session, *flags); }; });
   };
   const auto with_id = [](CLI::App& command, SlotFlags& flags) {
-    command.add_option("ID", flags.id, "Machine id (default: this machine)");
+    command.add_option("ID", flags.id, "Machine id or host name (default: this machine)");
   };
   const auto with_other_id = [](CLI::App& command, SlotFlags& flags) {
-    command.add_option("ID", flags.id, "Machine id")->required();
+    command.add_option("ID", flags.id, "Machine id or host name")->required();
   };
   const auto with_reason = [](CLI::App& command, SlotFlags& flags) {
     command.add_option("--reason", flags.reason, "Reason to show in the status and history");

@@ -16,6 +16,8 @@ void add_global_flags(CLI::App& app, GlobalFlags& flags) {
   add("-o,--output", "FORMAT", flags.output, "Output format: text or json")->check(CLI::IsMember({"text", "json"}));
   add("--machine", "ID", flags.machine, "ID of this machine (default: read from /etc/machine-id)");
   add("--boot", "ID", flags.boot, "ID of this boot (default: read from /proc/sys/kernel/random/boot_id)");
+  add("--environment-file", "FILE", flags.environment_file,
+      "Settings of locksmithd, which give the group and the connection unless a flag or variable does");
   app.add_flag("--debug", flags.debug, "Print the group, endpoints and timeout to standard error")->envname("LOCKSMITHCTL_DEBUG");
   program::add_connection_flags(app, flags.connection, {.variable_prefix = "LOCKSMITHCTL_"});
   // The name of locksmith 0.6 wins.
@@ -36,7 +38,7 @@ std::vector<std::string> modern_words_of(int argc, const char* const* argv) {
                        "key",      "etcd-keyfile", "etcd-username", "etcd-password",  "server-name", "timeout", "output",
                        "machine",  "boot",         "debug",         "version",        "help",        "reason",  "wait",
                        "force",    "priority",     "count",         "reboot-command", "check",
-                       "user",     "password-file", "ca-file", "cert-file", "key-file", "zone"});
+                       "user",     "password-file", "ca-file", "cert-file", "key-file", "zone", "all", "environment-file"});
 }
 
 }  // namespace conclave::locksmith::ctl

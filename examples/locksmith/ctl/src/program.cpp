@@ -4,6 +4,7 @@
 
 #include "command_line.hpp"
 #include "commands.hpp"
+#include "daemon_settings.hpp"
 #include "flags.hpp"
 #include "interrupt.hpp"
 
@@ -32,6 +33,7 @@ void add_verbs(CLI::App& app, Run& run, Early& early, const Ports& ports) {
   add_slots(app, run);
   add_reboot(app, run, ports);
   add_policy(app, run);
+  add_pause(app, run);
   add_import(app, run);
   app.add_subcommand("version", "Print the version")->group("Other")->callback([&early] {
     early = [] {
@@ -67,6 +69,7 @@ int run_program(int argc, const char* const* argv, const Ports& ports) {
     return command_line::answer(line.app, error);
   }
   if (line.early) return line.early();
+  apply_daemon_settings(line.app, line.flags);
   auto session = Session::open(std::move(line.flags));
   if (!session) return report_error(session.error());
   release_signals();

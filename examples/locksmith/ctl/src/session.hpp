@@ -24,6 +24,7 @@ struct GlobalFlags {
   std::string group{default_group};
   std::string output = "text";
   std::string machine, boot;
+  std::string environment_file = "/etc/default/locksmithd";
   bool debug = false;
 };
 
@@ -34,6 +35,7 @@ class Session {
   [[nodiscard]] static Result<Session> open(GlobalFlags flags);
 
   [[nodiscard]] Client& client() { return client_; }
+  [[nodiscard]] const program::ConnectionFlags& connection() const { return flags_.connection; }
   [[nodiscard]] Group group() { return Group(client_, flags_.group); }
   [[nodiscard]] const std::string& group_name() const { return flags_.group; }
   [[nodiscard]] Wait wait() const { return {timeout_, {}}; }

@@ -116,6 +116,8 @@ class Fixture {
     presence.healthy = command.number_or("healthy", 1) == 1;
     presence.detail = command.text_or("detail", "");
     presence.needs_person = command.number_or("needs_person", 0) == 1;
+    presence.needed_since = command.has("needed") ? ago(command, "needed") : 0;
+    presence.blocked_by = command.text_or("blocked_by", "");
     one.presence = std::move(presence);
     return {};
   }
@@ -146,7 +148,8 @@ class Fixture {
     if (command.name == "policy") return policy_text(groups_.back(), with);
     if (command.name == "status-json") return pretty(document(json_of(groups_.back(), viewer)));
     if (command.name == "history-json") return pretty(document(json_of(history_.back())));
-    if (command.name == "machine-json") return pretty(document(json_of(groups_.back().machines.back(), groups_.back(), viewer)));
+    if (command.name == "machine-json")
+      return pretty(document(json_of(machine_statuses(groups_.back(), now_ms).back(), groups_.back(), viewer)));
     return "no such command\n";
   }
   /// A document is one line; a reviewer reads many.

@@ -85,6 +85,7 @@ TEST_CASE("the policy that is shipped as an example is one") {
 
 TEST_CASE("a paused group says who paused it and why, gives no slot, and does again after resume") {
   const Desk desk("pausing");
+  CHECK(desk.run({"set-max", "1"}).code == 0);
   CHECK(desk.run({"pause", "--reason", "a release is going out"}).code == 0);
   const Json status = desk.status();
   CHECK(status["state"] == "paused");

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "conclave/base/assert.hpp"
 #include "conclave/command_line/text.hpp"
 
 namespace conclave::locksmith::report {
@@ -90,12 +91,15 @@ Json json_of(const Entry& entry) {
           {"by", or_null(entry.by)},           {"detail", or_null(entry.detail)}};
 }
 
-Json json_of(const MachineView& machine, const GroupView& group, const Viewer& viewer) {
+Json json_of(const MachineStatus& status, const GroupView& group, const Viewer& viewer) {
+  const MachineView* const known = machine_of(group, status.id);
+  CONCLAVE_ASSERT(known != nullptr);
+  const MachineView& machine = *known;
   const Presence presence = machine.presence.value_or(Presence{});
   const auto wish =
       std::find_if(group.wishes.begin(), group.wishes.end(), [&](const auto& one) { return one.machine == machine.id; });
   return {{"machine", machine.id},
-          {"host", or_null(machine.host)},
+          {"host", or_null(status.host)},
           {"present", machine.presence.has_value()},
           {"daemon", machine.has_daemon},
           {"state", state_text(group, machine.id)},
@@ -104,6 +108,9 @@ Json json_of(const MachineView& machine, const GroupView& group, const Viewer& v
           {"needs_person", presence.needs_person},
           {"boot", or_null(presence.boot)},
           {"detail", or_null(presence.detail)},
+          {"reboot_needed", status.needs_reboot},
+          {"needed_since", time_or_null(status.needed_since)},
+          {"blocked_by", or_null(status.blocked_by)},
           {"reboot_wished", wish != group.wishes.end()},
           {"reboot_reason", wish != group.wishes.end() ? or_null(wish->wish.reason) : Json(nullptr)},
           {"lost_slot", machine.was_auto_released},

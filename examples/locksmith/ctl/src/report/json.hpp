@@ -17,7 +17,8 @@ inline constexpr int json_schema = 1;
 [[nodiscard]] Json json_of(const GroupView& group, const Viewer& viewer);
 [[nodiscard]] Json json_of(const SlotView& slot, const GroupView& group, const Viewer& viewer);
 [[nodiscard]] Json json_of(const Entry& entry);
-[[nodiscard]] Json json_of(const MachineView& machine, const GroupView& group, const Viewer& viewer);
+/// Of a machine that the group knows.
+[[nodiscard]] Json json_of(const MachineStatus& status, const GroupView& group, const Viewer& viewer);
 /// The record as it is stored.
 [[nodiscard]] Json json_of(const Policy& policy);
 

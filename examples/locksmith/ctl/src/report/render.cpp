@@ -62,7 +62,6 @@ std::string holders_text(const GroupView& group, const Viewer& viewer, const Loo
 }
 
 std::string queue_text(const GroupView& group, const Viewer& viewer, const Look& look) {
-  if (group.waiters.empty()) return "No machine is waiting.\n";
   const std::vector<WaiterView> queue = queue_order(group);
   const bool priorities = std::any_of(queue.begin(), queue.end(), [](const WaiterView& one) { return one.claim.priority != 0; });
   std::vector<Column> columns = {
@@ -80,6 +79,49 @@ std::string queue_text(const GroupView& group, const Viewer& viewer, const Look&
   return table(columns, rows, look);
 }
 
+/// "web-1, web-2, web-3 and 4 more"
+std::string names_text(const std::vector<std::string>& names) {
+  constexpr std::size_t shown_max = 3;
+  std::string text;
+  for (std::size_t i = 0; i < std::min(names.size(), shown_max); ++i) text += (i == 0 ? "" : ", ") + names[i];
+  return names.size() > shown_max ? text + " and " + std::to_string(names.size() - shown_max) + " more" : text;
+}
+
+std::vector<std::string> names_with(const std::vector<MachineStatus>& machines, bool MachineStatus::*flag) {
+  std::vector<std::string> names;
+  for (const MachineStatus& machine : machines)
+    if (machine.*flag) names.push_back(machine.name());
+  return names;
+}
+
+Cell needed_cell(const MachineStatus& machine, WallMillis now) {
+  if (!machine.needs_reboot) return or_dash({});
+  return {machine.needed_since == 0 ? "needed" : "needed " + span_text(now - machine.needed_since), Tone::warning};
+}
+
+Cell blocked_cell(const MachineStatus& machine) { return or_dash(machine.blocked_by, machine.needs_operator ? Tone::bad : Tone::warning); }
+
+/// The queue, and then the machines that need a reboot and cannot queue yet, such as those whose window is closed.
+std::string waiting_text(const GroupView& group, const Viewer& viewer, const Look& look) {
+  constexpr std::size_t rows_max = 20;
+  std::vector<MachineStatus> machines = machine_statuses(group, viewer.now);
+  std::erase_if(machines, [](const MachineStatus& machine) { return !machine.is_waiting() || machine.is_queued; });
+  const std::string queue = group.waiters.empty() ? "" : queue_text(group, viewer, look);
+  if (machines.empty()) return queue.empty() ? "No machine is waiting.\n" : queue;
+  std::ranges::stable_partition(machines, &MachineStatus::needs_operator);
+  std::vector<std::vector<Cell>> rows;
+  for (const MachineStatus& machine : machines)
+    if (rows.size() < rows_max)
+      rows.push_back({machine_cell(machine.id, viewer), or_dash(machine.host), needed_cell(machine, viewer.now), blocked_cell(machine),
+                      or_dash(machine.detail)});
+  // The first title is not "MACHINE ID": scripts for locksmith 0.6 take what is listed under that for the holders.
+  const std::vector<Column> columns = {
+      {"NOT QUEUED", 0, id_width_min}, {"HOST", 1, text_width_min}, {"REBOOT", 2}, {"BLOCKED BY", 0}, {"DETAIL", 3, text_width_min}};
+  const std::size_t more = machines.size() - rows.size();
+  return queue + (queue.empty() ? "" : "\n") + table(columns, rows, look) +
+         (more == 0 ? "" : "and " + std::to_string(more) + " more; see locksmithctl machines\n");
+}
+
 std::string warnings_text(const GroupView& group, const Viewer& viewer, const Look& look) {
   std::string out;
   if (over_committed(group) > 0)
@@ -90,6 +132,10 @@ std::string warnings_text(const GroupView& group, const Viewer& viewer, const Lo
   if (const auto count = machines_that_need_a_person(group); count > 0)
     out += line("Warning", count_text(count, "machine needs", "machines need") + " an operator; see locksmithctl machines",
                 Tone::bad, look);
+  if (is_frozen(group, viewer.now)) out += line("Warning", "frozen by " + names_text(unhealthy_names(group, viewer.now)), Tone::bad, look);
+  for (const MachineStatus& machine : machine_statuses(group, viewer.now))
+    if (machine.holds_slot && machine.is_reporting && !machine.blocked_by.empty() && !machine.detail.empty())
+      out += line("Warning", machine.name() + " is blocked by " + machine.blocked_by + ": " + machine.detail, Tone::warning, look);
   return out;
 }
 
@@ -117,6 +163,19 @@ std::string state_of_group(const GroupView& group, const OffsetAt& zone, WallMil
 
 }  // namespace
 
+std::vector<std::string> problems_of(const GroupView& group, WallMillis now) {
+  std::vector<std::string> problems;
+  const auto add = [&](const std::vector<std::string>& names, const char* one, const char* many, const std::string& rest) {
+    if (!names.empty()) problems.push_back(count_text(names.size(), one, many) + rest + ": " + names_text(names));
+  };
+  if (group.broken) problems.emplace_back("the group's policy cannot be read");
+  const std::vector<MachineStatus> machines = machine_statuses(group, now);
+  add(names_with(machines, &MachineStatus::is_overdue), "holder is", "holders are", " overdue");
+  add(names_with(machines, &MachineStatus::needs_operator), "machine needs", "machines need", " an operator");
+  if (is_frozen(group, now)) add(unhealthy_names(group, now), "machine is", "machines are", " unhealthy, so the group is frozen");
+  return problems;
+}
+
 std::uint64_t available(const GroupView& group) {
   const std::uint64_t slots = effective_slots(group);
   return slots > group.slots.size() ? slots - group.slots.size() : 0;
@@ -140,7 +199,7 @@ std::optional<WallMillis> window_changes(const Policy& policy, const Viewer& vie
 }
 
 std::string status_text(const GroupView& group, const Viewer& viewer, const Look& look) {
-  return summary_text(group, viewer, look) + "\n" + holders_text(group, viewer, look) + "\n" + queue_text(group, viewer, look);
+  return summary_text(group, viewer, look) + "\n" + holders_text(group, viewer, look) + "\n" + waiting_text(group, viewer, look);
 }
 
 std::string groups_text(const std::vector<ZonedGroup>& groups, WallMillis now, const Look& look) {
@@ -168,26 +227,27 @@ std::string machines_text(const GroupView& group, const Viewer& viewer, const Lo
                                        {"FOR", 3},
                                        {"HEALTH", 1},
                                        {"REBOOT", 2},
+                                       {"BLOCKED BY", 2},
                                        {"BOOT", 5},
                                        {"DETAIL", 4, text_width_min}};
   std::vector<std::vector<Cell>> rows;
-  for (const MachineView& one : group.machines) {
-    const Presence presence = one.presence.value_or(Presence{});
-    const bool wished =
-        std::any_of(group.wishes.begin(), group.wishes.end(), [&](const auto& wish) { return wish.machine == one.id; });
-    const Cell health = !one.presence ? or_dash({}) : presence.healthy ? Cell("ok", Tone::good) : Cell("unhealthy", Tone::bad);
-    const Cell state = !one.has_daemon         ? Cell("FleetLock")
-                       : !one.presence         ? Cell("away", Tone::warning)
-                       : presence.needs_person ? Cell("needs a person", Tone::bad)
-                                               : or_dash(presence.state);
-    rows.push_back({machine_cell(one.id, viewer), or_dash(one.host), state, age_cell(presence.since, viewer.now), health,
-                    wished ? Cell("wished", Tone::warning) : or_dash({}), or_dash(presence.boot.substr(0, boot_shown)),
-                    one.was_auto_released ? Cell("lost its slot: unreachable", Tone::warning) : or_dash(presence.detail)});
+  for (const MachineStatus& machine : machine_statuses(group, viewer.now)) {
+    const MachineView* const known = machine_of(group, machine.id);
+    const auto wish = std::ranges::find(group.wishes, machine.id, &WishView::machine);
+    if (known == nullptr && wish == group.wishes.end()) continue;
+    const Presence presence = known == nullptr ? Presence{} : known->presence.value_or(Presence{});
+    const Cell health = !machine.is_reporting ? or_dash({}) : machine.is_healthy ? Cell("ok", Tone::good) : Cell("unhealthy", Tone::bad);
+    const Cell state = known == nullptr         ? Cell("not known", Tone::warning)
+                       : !machine.has_daemon    ? Cell("FleetLock")
+                       : !machine.is_reporting  ? Cell("away", Tone::warning)
+                       : machine.needs_operator ? Cell("needs an operator", Tone::bad)
+                                                : or_dash(machine.stage);
+    const Cell detail = known == nullptr           ? or_dash(wish->wish.reason)
+                        : known->was_auto_released ? Cell("lost its slot: unreachable", Tone::warning)
+                                                   : or_dash(machine.detail);
+    rows.push_back({machine_cell(machine.id, viewer), or_dash(machine.host), state, age_cell(presence.since, viewer.now), health,
+                    needed_cell(machine, viewer.now), blocked_cell(machine), or_dash(presence.boot.substr(0, boot_shown)), detail});
   }
-  for (const WishView& wish : group.wishes)
-    if (machine_of(group, wish.machine) == nullptr)
-      rows.push_back({machine_cell(wish.machine, viewer), or_dash({}), Cell("not known", Tone::warning), or_dash({}), or_dash({}),
-                      Cell("wished", Tone::warning), or_dash({}), or_dash(wish.wish.reason)});
   return table(columns, rows, look);
 }
 

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "conclave/locksmith_core/group_view.hpp"
+#include "conclave/locksmith_core/machine_status.hpp"
 #include "conclave/command_line/table.hpp"
 
 /// Groups as text for people. Each text ends with a newline.
@@ -34,6 +34,9 @@ using ZonedGroup = std::pair<GroupView, OffsetAt>;
 /// The name and value of each setting; with_field() takes them.
 using Settings = std::vector<std::pair<std::string, std::string>>;
 [[nodiscard]] Settings settings_of(const Policy& policy);
+
+/// What fails `status --check`: one sentence for each problem, which names the machines.
+[[nodiscard]] std::vector<std::string> problems_of(const GroupView& group, WallMillis now);
 
 /// Slots that would be given at once if machines asked.
 [[nodiscard]] std::uint64_t available(const GroupView& group);

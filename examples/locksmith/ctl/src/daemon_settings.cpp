@@ -1,0 +1,47 @@
+#include "daemon_settings.hpp"
+
+#include <filesystem>
+#include <optional>
+#include <string>
+
+#include "daemon/src/options.hpp"
+
+namespace conclave::locksmith::ctl {
+namespace {
+
+void apply_daemon_connection(const ClientOptions& daemon, program::ConnectionFlags& flags) {
+  flags.endpoints.clear();
+  for (const std::string& endpoint : daemon.endpoints) flags.endpoints += (daemon.tls ? "https://" : "") + endpoint + ",";
+  const TlsOptions tls = daemon.tls.value_or(TlsOptions{});
+  if (flags.ca_file.empty()) flags.ca_file = tls.ca_file;
+  if (flags.server_name.empty()) flags.server_name = tls.server_name;
+  // An operator who gives a certificate or a user acts under that name, and may be unable to read the daemon's key.
+  if (!(flags.cert_file + flags.key_file + flags.user + flags.password_file).empty()) return;
+  flags.cert_file = tls.cert_file;
+  flags.key_file = tls.key_file;
+  flags.user = daemon.user;
+  flags.password_file = daemon.password_file;
+}
+
+}  // namespace
+
+void apply_daemon_settings(const CLI::App& app, GlobalFlags& flags) {
+  const bool has_group = app.count("--group") > 0;
+  const bool has_endpoints = app.count("--endpoints") > 0;
+  if (has_group && has_endpoints) return;
+  if (std::error_code ignored; !std::filesystem::exists(flags.environment_file, ignored)) {
+    if (app.count("--environment-file") > 0) complain("warning: " + flags.environment_file + " does not exist");
+    return;
+  }
+  // The service does not see this process's variables, so they do not count.
+  const auto no_variables = [](const std::string&) { return std::optional<std::string>(); };
+  const daemon::Parsed parsed = daemon::parse_options({"--environment-file", flags.environment_file}, no_variables);
+  if (!parsed.options) {
+    complain("warning: ignoring the settings of " + parsed.text.substr(0, parsed.text.find('\n')));
+    return;
+  }
+  if (!has_group) flags.group = parsed.options->group;
+  if (!has_endpoints) apply_daemon_connection(parsed.options->client, flags.connection);
+}
+
+}  // namespace conclave::locksmith::ctl

@@ -1,0 +1,13 @@
+#pragma once
+
+#include <CLI/CLI.hpp>
+
+#include "session.hpp"
+
+namespace conclave::locksmith::ctl {
+
+/// Takes the group and the connection from the settings of this machine's locksmithd, unless a flag or variable of the parsed `app`
+/// names them. The daemon's credentials are used only with the daemon's endpoints. Settings that cannot be read cause a warning.
+void apply_daemon_settings(const CLI::App& app, GlobalFlags& flags);
+
+}  // namespace conclave::locksmith::ctl

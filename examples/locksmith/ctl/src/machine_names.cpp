@@ -1,0 +1,49 @@
+#include "machine_names.hpp"
+
+#include <algorithm>
+
+#include "conclave/locksmith_core/machine_status.hpp"
+#include "conclave/locksmith_fleet/group.hpp"
+
+namespace conclave::locksmith::ctl {
+namespace {
+
+bool is_systemd_machine_id(const std::string& name) {
+  return name.size() == 32 && name.find_first_not_of("0123456789abcdef") == std::string::npos;
+}
+
+/// The newest event of a machine with that id or host name gives its id. Empty if there is none.
+Result<std::string> id_in_history(Session& session, const std::string& name) {
+  const auto history = session.group().history(fleet::history_entries_max, session.wait());
+  if (!history) return fail(history.error());
+  const auto found = std::find_if(history->rbegin(), history->rend(), [&](const Entry& entry) {
+    return !entry.machine.empty() && (entry.machine == name || entry.host == name);
+  });
+  return found == history->rend() ? std::string() : found->machine;
+}
+
+}  // namespace
+
+Result<std::string> machine_id_of(Session& session, const std::string& name, IfUnknown if_unknown) {
+  const auto self = session.self();
+  if (name.empty() && !self) return fail(self.error());
+  if (self && (name.empty() || name == self->machine)) return self->machine;
+  if (!can_be_machine(name)) return fail(Errc::invalid_argument, "a machine id must be valid text of 1 to 1024 bytes");
+  const auto view = session.group().status(session.wait());
+  if (!view) return fail(view.error());
+  auto id = resolve_machine(*view, name);
+  if (id || id.error().code != Errc::key_not_found) return id;
+
+  if (if_unknown == IfUnknown::use_as_id || is_systemd_machine_id(name)) return name;
+  if (if_unknown == IfUnknown::expect_to_join && std::ranges::none_of(view->machines, &MachineView::has_daemon)) return name;
+  if (if_unknown == IfUnknown::expect_gone) {
+    const auto former = id_in_history(session, name);
+    if (!former) return former;
+    // A machine that is still in the group under another host name is not the one that was meant.
+    if (!former->empty() && !resolve_machine(*view, *former)) return former;
+    if (is_in_use(*view) && view->machines.empty() && view->slots.empty()) return name;  // there is none to mistake it for
+  }
+  return fail(Errc::invalid_argument, id.error().context + "; see `locksmithctl machines`");
+}
+
+}  // namespace conclave::locksmith::ctl

@@ -1,0 +1,195 @@
+#include <chrono>
+#include <fstream>
+
+#include "conclave/locksmith_core/records.hpp"
+#include "conclave/test/catch.hpp"
+#include "conclave/test/scratch_dir.hpp"
+#include "fixture.hpp"
+
+using namespace conclave::locksmith::test;
+using conclave::locksmith::Presence;
+
+namespace {
+
+/// Writes what the daemon of the machine "id-HOST" would. Without a stage the daemon is not reporting.
+void add_daemon(const Desk& desk, const std::string& host, const std::string& stage, Presence presence = {}) {
+  presence.host = host;
+  presence.state = stage;
+  const std::string group = "/conclave/reboot/" + desk.group();
+  auto client = cluster().client();
+  REQUIRE(client.put(group + "//known/id-" + host, to_json(presence)));
+  if (!stage.empty()) REQUIRE(client.put(group + "//alive/id-" + host, to_json(presence)));
+}
+
+/// A daily window of an hour that opens in six hours.
+std::string closed_window() {
+  const auto hours = std::chrono::duration_cast<std::chrono::hours>(std::chrono::system_clock::now().time_since_epoch()).count();
+  return "windows=" + conclave::locksmith::time_of_day_text(static_cast<std::uint32_t>((hours + 6) % 24 * 60)) + " 1h";
+}
+
+std::vector<std::string> take_words(const Desk& desk, const std::string& machine, const std::string& wait) {
+  return {"reboot", "take", desk.group(), "--machine", machine, "--boot", "b1", "--wait", wait};
+}
+
+}  // namespace
+
+TEST_CASE("a pause outlasts a new policy and an import") {
+  const Desk desk("pause-lasts");
+  add_daemon(desk, "a", "idle");
+  CHECK(desk.run({"pause", "--reason", "incident"}).code == 0);
+  const Ran edited = desk.run({"group", "edit"}, R"({"slots": 2, "paused": false})");
+  CHECK(edited.code == 0);
+  CHECK(has(edited.err, "is paused until"));
+  CHECK(desk.run({"import"}, R"({"total_slots": 3})").code == 0);
+  CHECK(has(desk.status()["state_text"], "incident"));
+  REQUIRE(cluster().client().put("/conclave/reboot/pause-lasts", R"({"paused": true, "typo": 1})"));
+  CHECK(desk.json({"group", "edit"}, 0, "{}")["state"] == "paused");
+  CHECK(desk.json({"resume"})["state"] == "open");
+}
+
+TEST_CASE("pause and resume refuse an unknown group, and list the known ones") {
+  add_daemon(Desk("spelt-right"), "a", "idle");
+  const auto before = revision();
+  for (const char* const verb : {"pause", "resume"}) {
+    const Ran ran = Desk("spelt-wrong").run({verb});
+    CHECK(ran.code == 2);
+    CHECK(has(ran.err, "spelt-right"));
+  }
+  CHECK(revision() == before);
+}
+
+TEST_CASE("pause --all pauses every group, and names the machines that it cannot stop") {
+  const Desk one("all-one");
+  const Desk two("all-two");
+  CHECK(one.run({"set-max", "2"}).code == 0);
+  add_daemon(one, "gone", "rebooting");
+  add_daemon(one, "slow", "draining");
+  add_daemon(two, "calm", "idle");
+  for (const char* const host : {"gone", "slow"}) CHECK(one.run({"lock", host}).code == 0);
+  const Ran paused = Desk("none").run({"pause", "--all"});
+  CHECK(paused.code == 0);
+  CHECK(has(paused.err, "does not stop gone in group all-one"));
+  CHECK_FALSE(has(paused.err, "slow"));
+  CHECK(one.json({"pause"})["not_stopped"] == Json::array({"id-gone"}));
+  CHECK(two.status()["state"] == "paused");
+  CHECK(one.json({"resume", "--all"})["groups"].size() >= 2);
+  CHECK(two.status()["state"] == "open");
+}
+
+TEST_CASE("status --check fails for a frozen group and for a machine that needs an operator, and names the machine") {
+  const Desk desk("check-frozen");
+  add_daemon(desk, "down", "");
+  CHECK(desk.run({"status", "--check"}).code == 0);
+  CHECK(desk.run({"group", "set", "unhealthy_max=0"}).code == 0);
+  CHECK(desk.run({"pause"}).code == 0);
+  Presence stuck;
+  stuck.needs_person = true;
+  stuck.needed_since = 1000;
+  stuck.blocked_by = "window";
+  add_daemon(desk, "stuck", "waiting", stuck);
+  const Ran checked = desk.run({"status", "--check"});
+  CHECK(checked.code == 3);
+  CHECK(has(checked.err, "so the group is frozen: down"));
+  CHECK(has(checked.err, "1 machine needs an operator: stuck"));
+  CHECK_FALSE(has(checked.out, "No machine is waiting"));
+  const Json machine = desk.json({"machines"})["machines"][1];
+  CHECK(machine["needed_since"] == "1970-01-01T00:00:01Z");
+  CHECK(machine["blocked_by"] == "window");
+}
+
+TEST_CASE("every verb takes a host name, and an unknown name is an error") {
+  const Desk desk("by-host");
+  add_daemon(desk, "h", "");
+  add_daemon(desk, "stays", "idle");
+  CHECK(desk.run({"lock", "h"}).code == 0);
+  CHECK(desk.holders() == std::vector<std::string>{"id-h"});
+  const auto before = revision();
+  for (const std::vector<std::string>& words : std::vector<std::vector<std::string>>{
+           {"evict", "typo", "--force"}, {"evict", "typo"}, {"forget", "typo"}, {"need-reboot", "typo"}}) {
+    const Ran ran = desk.run(words);
+    CHECK(ran.code == 2);
+    CHECK(has(ran.err, "no machine with the id or host name 'typo'"));
+  }
+  CHECK(Desk("by-host-typo").run({"evict", "h", "--force"}).code == 2);
+  CHECK(revision() == before);
+  CHECK(desk.json({"evict", "h", "--force"})["unlocked"] == true);
+  CHECK(desk.json({"evict", "h", "--force"})["unlocked"] == false);
+  CHECK(desk.json({"need-reboot", "h"})["machine"] == "id-h");
+  CHECK(desk.json({"forget", "h"})["forgotten"] == true);
+  CHECK(desk.json({"forget", "h"})["forgotten"] == false);
+  CHECK(desk.json({"need-reboot", std::string(32, 'a')})["known"] == false);
+
+  add_daemon(desk, "own", "idle");
+  const auto as_own = [&](const char* verb) { return desk.json({"-machine", "id-own", verb, "own"}); };
+  CHECK(as_own("lock")["machine"] == "id-own");
+  CHECK(as_own("unlock")["unlocked"] == true);
+}
+
+TEST_CASE("the daemon's settings give the group and the connection, unless something else does") {
+  const conclave::test::ScratchDir scratch;
+  const std::string file = scratch.path() / "locksmithd";
+  const std::string toml = scratch.path() / "locksmithd.toml";
+  const auto status = [&](std::vector<std::string> words) {
+    words.insert(words.begin(),
+                 {conclave::test::program("locksmithctl"), "--environment-file", file, "--timeout", "20s", "status"});
+    return conclave::test::run(words);
+  };
+  std::ofstream(file) << "LOCKSMITHD_ENDPOINTS=" << cluster().endpoints() << "\nLOCKSMITHD_CONFIG=" << toml << "\n";
+  std::ofstream(toml) << "group = 'from-toml'\n";
+  CHECK(has(status({}).out, "Group:     from-toml"));
+  CHECK(has(status({"--group", "from-flag"}).out, "Group:     from-flag"));
+
+  std::ofstream(toml) << "group = 'from-toml'\nca-file = '/nowhere/ca.pem'\n";
+  CHECK(has(status({}).err, "/nowhere/ca.pem"));
+  CHECK(has(status({"--endpoints", cluster().endpoints()}).out, "Group:     from-toml"));
+
+  std::ofstream(toml) << "gruop = 'typo'\n";
+  const Ran invalid = status({"--endpoints", cluster().endpoints()});
+  CHECK(invalid.code == 0);
+  CHECK(has(invalid.err, "gruop"));
+}
+
+TEST_CASE("conclavectl reboot take gets no slot in a frozen group") {
+  const Desk desk("take-frozen");
+  add_daemon(desk, "down", "");
+  CHECK(desk.run({"group", "set", "unhealthy_max=0"}).code == 0);
+  const Ran refused = cluster().ctl(take_words(desk, "m1", "0s"));
+  CHECK(refused.code == 3);
+  CHECK(has(refused.err, "1 machine is unhealthy"));
+  CHECK(desk.run({"forget", "down"}).code == 0);
+  CHECK(cluster().ctl(take_words(desk, "m1", "0s")).code == 0);
+}
+
+TEST_CASE("conclavectl reboot take waits for the window, even one that closes while it is queued") {
+  const Desk desk("take-window");
+  CHECK(cluster().ctl(take_words(desk, "m1", "20s")).code == 0);
+  std::vector<std::string> command = take_words(desk, "m2", "5m");
+  command.insert(command.begin(), {conclave::test::program("conclavectl"), "--endpoints", cluster().endpoints()});
+  conclave::test::Process waiting(command, cluster().directory() / "take-window.log");
+  REQUIRE(conclave::test::await(std::chrono::seconds(20), [&] { return desk.status()["queue"].size() == 1; }));
+  CHECK(desk.run({"group", "set", closed_window()}).code == 0);
+  CHECK(cluster().ctl(take_words(desk, "m1", "0s")).code == 0);
+  CHECK(desk.run({"evict", "m1", "--force"}).code == 0);
+  REQUIRE(conclave::test::await(std::chrono::seconds(20),
+                                [&] { return desk.json({"history"})["history"].back()["event"] == "unlocked"; }));
+  const Ran refused = cluster().ctl(take_words(desk, "m3", "0s"));
+  CHECK(refused.code == 3);
+  CHECK(has(refused.err, "window is closed"));
+  CHECK(desk.holders().empty());
+  CHECK(desk.run({"group", "set", "windows=none"}).code == 0);
+  CHECK(waiting.wait(std::chrono::seconds(20)) == 0);
+  CHECK(desk.holders() == std::vector<std::string>{"m2"});
+}
+
+TEST_CASE("conclavectl reboot: --slots sets up only a new group, and a budget replaces a percentage") {
+  const Desk desk("take-slots");
+  for (const std::string machine : {"m1", "m2"}) {
+    std::vector<std::string> words = take_words(desk, machine, "20s");
+    words.insert(words.end(), {"--slots", machine == "m1" ? "2" : "5"});
+    CHECK(cluster().ctl(words).code == 0);
+  }
+  CHECK(desk.status()["max"] == 2);
+  CHECK(desk.run({"set-max", "10%"}).code == 0);
+  CHECK(cluster().ctl({"reboot", "budget", desk.group(), "4"}).code == 0);
+  CHECK(desk.status()["max"] == 4);
+}
