@@ -4,8 +4,12 @@
 #include <set>
 
 #include "commands.hpp"
+#include "conclave/locksmith/groups.hpp"
+#include "conclave/locksmith_core/machine_status.hpp"
+#include "conclave/program/connection.hpp"
 #include "conclave/recipes/reboot_lock.hpp"
 #include "held.hpp"
+#include "reboot_take.hpp"
 
 namespace conclave::ctl {
 namespace {
@@ -49,16 +53,10 @@ int with_lock(Session& session, const RebootFlags& flags, Work work) {
 // --- take, release ---
 
 int run_take(Session& session, const RebootFlags& flags) {
-  std::optional<std::chrono::system_clock::time_point> deadline;
-  if (flags.deadline) deadline = std::chrono::system_clock::now() + *flags.deadline;
-  const auto events = begin_waiting(session);
-  RebootLock lock(session.client(), flags.group, flags.options);
-  // Waiting has no end of its own: that no member answers is to be told at once.
-  if (const auto answer = lock.mine({session.timeout_of_first(flags.wait), {}}); !answer) return report(answer.error());
-  const auto got = await_result<RebootSlot>(
-      events, [&](auto done, Wait wait) { lock.acquire(std::move(done), flags.reason, deadline, wait); }, flags.wait);
-  if (!got.result) return not_taken(got.result.error(), got.signal, "a reboot slot in group '" + flags.group + "'");
-  session.json() ? print_json(json_of(*got.result)) : static_cast<void>(std::puts(guard_text(got.result->guard).c_str()));
+  const auto got = take_reboot_slot(session, {flags.group, flags.options, flags.reason, flags.deadline, flags.wait});
+  if (const int* const exit_code = std::get_if<int>(&got)) return *exit_code;
+  const auto& slot = std::get<RebootSlot>(got);
+  session.json() ? print_json(json_of(slot)) : static_cast<void>(std::puts(guard_text(slot.guard).c_str()));
   return exit_ok;
 }
 
@@ -160,7 +158,8 @@ void add_take(CLI::App& reboot, Run& run, const Flags& flags) {
                flags, run_take);
   take->add_option("--reason", flags->reason, "Reason for the reboot, shown in 'reboot status'");
   add_duration(*take, "--deadline", flags->deadline,
-               "Expected duration of the reboot; after it 'reboot status' shows the machine as overdue, but the slot stays held");
+               "Expected duration of the reboot; after it 'reboot status' shows the machine as overdue, but the slot stays held "
+               "(default: the group's deadline)");
   add_duration(*take, "--wait", flags->wait, "Exit with code 3 after waiting this long (default: wait forever)");
   take->add_option("--slots", flags->options.slots, "Number of slots, if this call creates the group")->capture_default_str();
   take->add_option("--host", flags->options.host, "Host name shown in 'reboot status' (default: this machine's host name)");
@@ -178,12 +177,23 @@ int run_evict(Session& session, const RebootFlags& flags) {
   });
 }
 int run_pause(Session& session, const RebootFlags& flags) {
+  const auto view = locksmith::Group(session.client(), flags.group).status({session.timeout(), {}});
+  if (!view) return report(view.error());
+  if (!locksmith::is_in_use(*view))
+    program::print_error("conclavectl", "warning: no machine has used group '" + flags.group + "'; see 'conclavectl reboot groups'");
   return with_lock(session, flags, [&](RebootLock& lock, const Wait& wait) { return told(session, lock.pause(wait), "paused"); });
 }
 int run_resume(Session& session, const RebootFlags& flags) {
   return with_lock(session, flags, [&](RebootLock& lock, const Wait& wait) { return told(session, lock.resume(wait), "resumed"); });
 }
 int run_budget(Session& session, const RebootFlags& flags) {
+  locksmith::Group group(session.client(), flags.group);
+  const auto view = group.status({session.timeout(), {}});
+  if (!view) return report(view.error());
+  if (view->policy.slots.kind == locksmith::Amount::Kind::percent) {  // RebootLock would leave the percentage in force
+    const auto policy = group.set_max(flags.budget, "conclavectl", {session.timeout(), {}});
+    return policy ? told(session, {}, "resized") : report(policy.error());
+  }
   return with_lock(session, flags,
                    [&](RebootLock& lock, const Wait& wait) { return told(session, lock.resize(flags.budget, wait), "resized"); });
 }
