@@ -24,7 +24,5 @@ target_sources(conclave_discovery_program PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/r
 conclave_man_pages(man)
 file(GLOB units CONFIGURE_DEPENDS deploy/*.service)
 install(FILES ${units} DESTINATION lib/systemd/system)
-# A copy under another name, because this package does not depend on the server's.
-install(PROGRAMS "${conclave_SOURCE_DIR}/deploy/systemd/service-hook.sh" DESTINATION libexec/conclave RENAME discovery-hook)
 install(PROGRAMS deploy/20-discovery DESTINATION lib/locksmith/steps.d)
 install(FILES deploy/conclave-discovery.default DESTINATION ${CMAKE_INSTALL_DATADIR}/conclave)
