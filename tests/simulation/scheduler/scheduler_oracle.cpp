@@ -8,7 +8,8 @@ namespace conclave::sim {
 
 using namespace scheduler;
 
-void SchedulerOracle::started(const RunId& run, const std::vector<test::WatchedBatch>& batches) {
+void SchedulerOracle::started(const RunOrder& order, const std::vector<test::WatchedBatch>& batches) {
+  const RunId& run = order.id;
   ++runs_;
   const auto [other, is_alone] = going_.try_emplace(run.job, run);
   require(is_alone, [&, old = other->second] {
@@ -16,11 +17,14 @@ void SchedulerOracle::started(const RunId& run, const std::vector<test::WatchedB
            " runs";
   });
   advance(batches);
-  const Truth& truth = jobs_[run.job];
+  Truth& truth = jobs_[run.job];
   require(truth.record.epoch == run.epoch && truth.record.phase == Phase::accepted, [&] {
     return "job " + run.job + " starts in epoch " + std::to_string(run.epoch) + " and is " +
            std::string(name_of(truth.record.phase)) + " in epoch " + std::to_string(truth.record.epoch);
   });
+  ++truth.starts;
+  require(order.spec.attempts_max != 1 || truth.starts == 1,
+          [&] { return "job " + run.job + " runs at most once, and starts again in epoch " + std::to_string(run.epoch); });
 }
 
 void SchedulerOracle::ended(const RunId& run) {
@@ -55,6 +59,7 @@ void SchedulerOracle::take_job(const std::string& name, const test::WatchedEvent
     const std::uint64_t epoch = before.epoch + (after->phase == Phase::assigned ? 1 : 0);
     require(after->epoch == epoch, [&] { return "job " + name + " changes its epoch" + when; });
   }
+  if (is_final(before.phase) && after->phase == Phase::pending) truth.starts = 0;
   if (after->phase == Phase::succeeded) ++successes_;
   if (after->phase == Phase::lost) ++losses_;
   truth.known = true;

@@ -19,7 +19,8 @@ class SchedulerOracle {
   explicit SchedulerOracle(scheduler::Keys keys) : keys_(std::move(keys)) {}
 
   /// A machine begins a run. No other run of that job may go on anywhere, and the store must say that this one was accepted.
-  void started(const scheduler::RunId& run, const std::vector<test::WatchedBatch>& batches);
+  /// A job with one attempt starts only once, unless a user retries it.
+  void started(const scheduler::RunOrder& order, const std::vector<test::WatchedBatch>& batches);
   void ended(const scheduler::RunId& run);
   /// A submission was known to have succeeded.
   void submitted(const std::vector<std::string>& specs);
@@ -37,6 +38,7 @@ class SchedulerOracle {
     scheduler::JobRecord record;
     std::map<std::string, std::uint64_t> seats;  ///< agent -> epoch
     std::uint64_t effects = 0;
+    std::uint64_t starts = 0;  ///< since it was submitted or retried
     bool known = false;
     bool gone = false;
   };

@@ -131,6 +131,10 @@ Detached SchedulerProgram::misfortunes(LifePtr life) {
         auto stepping = Agent::step_aside(life->agent, away, some_call(life));
         (void)co_await std::move(stepping);
         if (!goes_on(life)) co_return;
+      } else if (prng_.chance(1, 3)) {  // it is stopped, and ends its work
+        auto leaving = Agent::leave(life->agent, Duration::zero(), some_call(life));
+        (void)co_await std::move(leaving);
+        if (!goes_on(life)) co_return;
       }
       // From outside: a process does not kill itself in the middle of a step.
       shared_.world.after(Duration(1), "kill", [this, life] {
@@ -138,6 +142,11 @@ Detached SchedulerProgram::misfortunes(LifePtr life) {
       });
     } else if (prng_.chance(1, 2)) {
       client_.pause(prng_.between(milliseconds(10), prng_.chance(1, 2) ? seconds(9) : seconds(1)));
+    } else if (prng_.chance(1, 3)) {
+      life->agent->drain_for_reboot(true);
+      auto draining = pause(life->store, prng_.between(milliseconds(10), seconds(3)), Call{});
+      (void)co_await std::move(draining);
+      life->agent->drain_for_reboot(false);
     }
   }
 }
@@ -150,6 +159,8 @@ scheduler::Submission SchedulerProgram::some_submission() {
     spec.command = {"work"};
     spec.priority = prng_.below(3);
     spec.attempts_max = prng_.between(1, 4);
+    // The default of a job with one attempt is longer than a world lasts.
+    if (spec.attempts_max == 1 || prng_.chance(1, 2)) spec.outlive_ms = prng_.chance(1, 5) ? 0 : prng_.below(10'000);
     spec.backoff_ms = prng_.below(1000);
     spec.backoff_max_ms = 2000;
     if (prng_.chance(1, 4)) spec.count = prng_.between(1, 5);

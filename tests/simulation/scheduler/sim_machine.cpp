@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "conclave/scheduler_core/lost_runs.hpp"
+
 namespace conclave::sim {
 
 using namespace scheduler;
@@ -30,7 +32,8 @@ void AgentMachine::start(const RunOrder& order) {
   run.state.phase = Phase::running;
   run.as = prng_.chance(1, 6) ? Phase::failed : Phase::succeeded;
   run.ends = shared_.world.now() + std::min(some_length(prng_), longest_);
-  oracle_.started(order.id, shared_.store.reference());
+  run.outlives_by = outlive_of(order.spec);
+  oracle_.started(order, shared_.store.reference());
   if (std::exchange(ticking_, true)) return;
   shared_.world.after(look_every, "machine", [this] { tick(); });
 }
@@ -46,6 +49,11 @@ std::optional<RunState> AgentMachine::state(const RunId& id) const {
   return found == runs_.end() ? std::nullopt : std::optional(found->second.state);
 }
 
+milliseconds AgentMachine::outlives_by(const RunId& id) const {
+  const auto found = runs_.find(id);
+  return found == runs_.end() ? milliseconds(0) : found->second.outlives_by;
+}
+
 void AgentMachine::forget(const RunId& id) {
   if (runs_.erase(id) != 0) oracle_.ended(id);
 }
@@ -54,7 +62,7 @@ void AgentMachine::tick() {
   bool goes_on = false;
   for (auto& [id, run] : runs_) {
     if (run.state.phase != Phase::running) continue;
-    if (client_.now() >= until_)
+    if (client_.now() >= until_ + run.outlives_by)
       end(id, run, Phase::lost, "the agent lost its lease");
     else if (shared_.world.now() >= run.ends)
       end(id, run, run.as, run.as == Phase::failed ? "exit code 1" : "");

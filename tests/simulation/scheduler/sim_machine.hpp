@@ -25,6 +25,7 @@ class AgentMachine final : public scheduler::Executor {
   void stop(const scheduler::RunId& run) override;
   [[nodiscard]] std::optional<scheduler::RunState> state(const scheduler::RunId& run) const override;
   void forget(const scheduler::RunId& run) override;
+  [[nodiscard]] milliseconds outlives_by(const scheduler::RunId& run) const override;
   void live_until(Instant until) override { until_ = until; }
   /// The process died: nobody listens.
   void detach() { on_end_ = nullptr; }
@@ -33,6 +34,7 @@ class AgentMachine final : public scheduler::Executor {
   struct Run {
     scheduler::RunState state;
     Instant ends;  ///< of the world, by itself
+    milliseconds outlives_by{0};
     scheduler::Phase as = scheduler::Phase::succeeded;
   };
   void tick();

@@ -312,7 +312,7 @@ void add_agent(CLI::App& app, Verb& verb) {
     return command->add_option(flag, value, help)->option_text(type)->capture_default_str();
   };
   add("--agent", flags->name, "NAME", "Unique name of this agent (default: the host name)");
-  add("--state", flags->state, "DIR", "Persistent directory for running jobs and their output")->envname(state_variable);
+  add("--state", flags->state, "DIR", "Persistent directory for running jobs and their output");
   add_span(*command, "--ttl", flags->ttl, "TTL of the agent's lease; jobs are killed if the lease cannot be renewed");
   add_metrics(*command, flags->metrics);
   command->option_defaults()->group("Capacity");

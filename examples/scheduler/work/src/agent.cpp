@@ -352,6 +352,7 @@ Task<Result<bool>> Agent::leave_in_order(Self self, Duration within, Call call) 
   self->stop();
   // A run that was not reported may still be ending, and the lease keeps others from starting its job.
   if (!session || !all_told) co_return all_told;
+  session->lease->declare_lost();  // the client must not trust a lease that the servers may have ended
   auto revoking = execute(self->store(), Write{Write::LeaseRevoke{session->lease->id()}, {}}, call);
   Result<Reply> revoked = co_await std::move(revoking);
   co_return revoked.has_value();

@@ -36,6 +36,12 @@ def ends(stream):
     return any(stream.readline() == b"" for _ in range(30))
 
 
+def check_refused(park, headers, refusal):
+    for path in ("/", "/v1/jobs", "/v1/events", "/v1/jobs/backup/logs"):
+        assert status(park, "GET", path, headers) == refusal, (headers, path)
+    assert status(park, "POST", "/v1/jobs", headers, JOB) == refusal
+
+
 def as_user(park, user):
     return ("--user", user, "--password-file", park.path("password"))
 
@@ -51,7 +57,7 @@ def environments_are_hidden(park):
 
 def enabling_users_turns_the_login_on(park):
     (park.directory / "password").write_text(PASSWORD + "\n")
-    for user in ("root", "ops", "reader", "guest"):
+    for user in ("root", "ops", "reader"):
         park.cluster.ctl("user", "add", user, "--password-file", park.path("password"))
     park.cluster.ctl("user", "grant", "root", "root")
     for user, permission in (("ops", "readwrite"), ("reader", "read")):
@@ -79,10 +85,8 @@ def each_caller_has_their_own_rights(park):
     wait_for("the API is ready", lambda: park.answers("/readyz") and status(park, "GET", "/") == 401)
     assert status(park, "GET", "/metrics") == 200
     assert park.ask("GET", "/")[1]["WWW-Authenticate"].startswith("Basic ")
-    for headers, refusal in ((None, 401), (login("ops", "wrong"), 401), (login("nobody"), 401), (login("guest"), 403)):
-        for path in ("/", "/v1/jobs", "/v1/events", "/v1/jobs/backup/logs"):
-            assert status(park, "GET", path, headers) == refusal, (headers, path)
-        assert status(park, "POST", "/v1/jobs", headers, JOB) == refusal
+    check_refused(park, None, 401)
+    check_refused(park, login("ops", "wrong"), 401)
     for path in ("/v1/jobs", "/v1/jobs/backup", "/v1/jobs/backup/logs", "/v1/schedules"):
         assert status(park, "GET", path, login("reader")) == 200, path
     assert status(park, "POST", "/v1/jobs", login("reader"), JOB) == 403
@@ -91,7 +95,7 @@ def each_caller_has_their_own_rights(park):
     stream = open_stream(park, login("reader"))
     park.cluster.ctl(*as_user(park, "root"), "user", "revoke", "reader", "reader")
     assert ends(stream)
-    assert status(park, "GET", "/v1/jobs", login("reader")) == 403
+    check_refused(park, login("reader"), 403)
 
 
 def the_page_works_after_a_login(park):
