@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -35,6 +36,8 @@ class Channel {
   [[nodiscard]] virtual std::string why_refused(std::error_code failed) = 0;
   /// Of the certificate that was shown and verified; else empty.
   [[nodiscard]] virtual std::string common_name() = 0;
+  /// Why the connection must be closed, if the client's certificate was revoked after the handshake.
+  [[nodiscard]] virtual std::optional<std::string> revocation() = 0;
 };
 
 [[nodiscard]] std::unique_ptr<Channel> plain_channel(asio::ip::tcp::socket socket);

@@ -219,6 +219,7 @@ void Connection::linger() {
 
 void Connection::sweep() {
   const auto self = shared_from_this();
+  if (channel_ != nullptr && shared_->refuses_revoked(*channel_, remote_)) return close();
   const Limits& limits = shared_->options.limits;
   const auto passed = [this](Instant from, Duration most) { return shared_->now - from > most; };
   if (queued_bytes() > 0 && passed(wrote_, limits.write_stall_max)) {

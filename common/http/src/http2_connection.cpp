@@ -145,6 +145,7 @@ void Http2Connection::on_written(std::error_code failed, std::size_t size) {
 
 void Http2Connection::sweep() {
   const auto self = shared_from_this();
+  if (channel_ != nullptr && shared_->refuses_revoked(*channel_, remote_)) return close();
   if (writing_ && shared_->now - wrote_ > shared_->options.limits.write_stall_max) {
     shared_->refused("slow_reader");
     return close();

@@ -161,6 +161,7 @@ void Server::Parts::sweep() {
   shared->now += std::min(now - swept, step_max);
   swept = now;
   shared->date = date_now();
+  if (certificates != nullptr) certificates->look_for_revocations();
   const auto connections = shared->connections;  // some close and leave the set
   for (const auto& connection : connections) connection->sweep();
   if (shared->stopping) stopped_when_empty();

@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 
+#include "channel.hpp"
 #include "conclave/base/log_sink.hpp"
 #include "conclave/http/counters.hpp"
 #include "conclave/http/exchange.hpp"
@@ -41,6 +42,14 @@ struct Shared {
   std::string date;  // for replies, made once a sweep
 
   void refused(const std::string& kind) { ++counters.refused[kind]; }
+  /// Counts and logs a client whose certificate was revoked after its handshake. The caller closes the connection.
+  [[nodiscard]] bool refuses_revoked(Channel& channel, const Remote& remote) {
+    const auto why = channel.revocation();
+    if (!why) return false;
+    refused("tls_failed");
+    log.info("HTTP client refused", {{"from", remote.address}, {"why", "TLS: " + *why}});
+    return true;
+  }
   void remove(const std::shared_ptr<AnyConnection>& connection) {
     assigned -= connections.erase(connection);
     counters.connections = connections.size();

@@ -50,6 +50,7 @@ class TlsChannel final : public Channel {
     // A zero byte within would make two names of it for whoever compares up to there.
     return name.find('\0') == std::string::npos ? name : std::string();
   }
+  [[nodiscard]] std::optional<std::string> revocation() override { return net::revocation_of(stream_.native_handle()); }
 
  private:
   asio::ssl::stream<asio::ip::tcp::socket> stream_;

@@ -1,9 +1,12 @@
 #!/usr/bin/env python3
 """tls_rules_test.py BIN_DIR: TLS versions, cipher suites, revocation lists and allowed names, in handshakes with every port."""
+import http.client
+import json
+import re
 import socket
 import ssl
 
-from harness import TIMEOUT, Certificates, MemberGroup, TestCase, main, wait_for
+from harness import TIMEOUT, Certificates, MemberGroup, TestCase, encode, main, wait_for
 
 TLS12, TLS13 = ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3
 AES128, CHACHA = "ECDHE-ECDSA-AES128-GCM-SHA256", "ECDHE-ECDSA-CHACHA20-POLY1305"
@@ -82,6 +85,39 @@ class TlsRules(TestCase):
         self.replace_crl(empty + empty[:100])
         self.only_ann_is_accepted(ports, "CERTIFICATE_REVOKED")
         self.member.await_output("incomplete or damaged")
+
+    def test_a_revocation_closes_open_connections(self):
+        self.replace_crl(self.certificates.revocation_list())
+        self.start("--client-crl-file", self.crl)
+        self.group.tls = self.certificates.client_context("ann")
+        wait_for("the member is healthy", lambda: self.member.get("/health")[0] == 200)
+        watches, sessions = {}, {}
+        for name in ("ann", "bo"):
+            login = ["--endpoints", self.member.endpoint, "--cacert", self.certificates.ca, "--cert", self.certificates.certificate(name),
+                     "--key", self.certificates.key(name), "--timeout", "30s"]
+            watches[name] = self.group.spawn(name, [self.group.program("conclavectl"), *login, "watch", "k", "--rev", "1"])
+            sessions[name] = http.client.HTTPSConnection("localhost", self.member.http, timeout=TIMEOUT, context=self.certificates.client_context(name))
+            self.addCleanup(sessions[name].close)
+
+        def put(name, value):
+            sessions[name].request("POST", "/v3/kv/put", json.dumps({"key": encode("k"), "value": encode(value)}))
+            self.assertIn(b"revision", sessions[name].getresponse().read())
+
+        for name in sessions:
+            put(name, "before")
+            watches[name].await_output("before")
+        http2 = self.certificates.client_context("bo")
+        http2.set_alpn_protocols(["h2"])
+        with http2.wrap_socket(socket.create_connection(("127.0.0.1", self.member.http), TIMEOUT), server_hostname="localhost") as stream:
+            stream.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0")
+            self.assertTrue(stream.recv(1000))
+            self.replace_crl(self.certificates.revocation_list("bo"))
+            wait_for("both HTTP connections are refused", lambda: len(re.findall("HTTP client refused.*CN=bo is revoked", self.member.output())) == 2)
+        wait_for("the native connection is refused", lambda: re.search("link refused.*CN=bo is revoked", self.member.output()))
+        self.assertRaises(OSError, put, "bo", "revoked")
+        put("ann", "after")
+        watches["ann"].await_output("after")
+        self.assertNotIn("after", watches["bo"].output().splitlines())
 
     def test_common_names_of_clients_and_hosts_of_peers(self):
         self.certificates.issue("ann", "DNS:*.members.example")
