@@ -50,7 +50,7 @@ class Programs(MachineTest):
             end()
             self.assertIn(name, self.recorder.texts("cleaned"))
             self.await_writable()
-            slow_wait("the job is dead", lambda: self.job(name)["state"] == "dead", details=lambda: self.job(name))
+            slow_wait("the job is dead", lambda: self.job(name)["phase"] == "dead", details=lambda: self.job(name))
             self.assertNotIn("lost", [run["phase"] for run in self.job(name)["runs"].values()], self.job(name))
         self.assertEqual(self.recorder.texts("started"), ["stop", "reboot"])
 

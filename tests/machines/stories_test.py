@@ -120,7 +120,7 @@ class Fleet(MachineTest):
         return [guest.name for guest in down if len(down) == 1 or is_down(guest)]
 
     def start_load(self):
-        self.loads = [Load(self.request, 0.2), Load(self.write, 1), Load(self.submit, JOB_PAUSE_SECONDS), Load(self.members_down, 3)]
+        self.loads = [Load(self.request, 0.2), Load(self.write, 2), Load(self.submit, JOB_PAUSE_SECONDS), Load(self.members_down, 3)]
         self.requests, self.writes, self.jobs, self.outages = self.loads
         for load in self.loads:
             self.addCleanup(load.stop)
@@ -140,8 +140,8 @@ class Fleet(MachineTest):
         self.assertEqual(max(map(len, self.outages.values())), 1, "exactly one member is down at a time")
         self.assertEqual(set(self.call("conclavectl", "get", "load/", "--prefix", "--keys-only").split()), set(self.writes.values()))
         for name in self.jobs.values():
-            slow_wait(f"{name} ends", lambda: self.job(name)["state"] in ("succeeded", "dead"), ignore=Failure, details=lambda: self.job(name))
-            self.assertEqual(self.job(name)["state"], "succeeded", self.job(name))
+            slow_wait(f"{name} ends", lambda: self.job(name)["phase"] in ("succeeded", "dead"), ignore=Failure, details=lambda: self.job(name))
+            self.assertEqual(self.job(name)["phase"], "succeeded", self.job(name))
         for kind in ("started", "ended"):
             self.assertEqual(collections.Counter(self.recorder.texts(kind)), collections.Counter(self.jobs.values()), f"each job has {kind} once")
         # HAProxy's retries would hide a missing drain.

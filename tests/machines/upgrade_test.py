@@ -61,7 +61,7 @@ class Upgrade(MachineTest):
         self.assertEqual([unit for unit, pid in self.pids().items() if pid not in (before[unit], "0")], RESTARTED)
         self.assertEqual(guest.system_state(), "running")
         guest.run("touch /run/go-on")
-        slow_wait("the job succeeds", lambda: self.job("long")["state"] == "succeeded", details=lambda: self.job("long"))
+        slow_wait("the job succeeds", lambda: self.job("long")["phase"] == "succeeded", details=lambda: self.job("long"))
         self.assertEqual(len(self.recorder.reports("started")), 1)
 
         # The old member runs under the new unit.

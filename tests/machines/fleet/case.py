@@ -139,4 +139,4 @@ class MachineTest(TestCase):
         slow_wait("no machine holds a slot", lambda: not self.locksmith("status")["holders"], ignore=Failure, details=lambda: self.locksmith("machines"))
 
     def job(self, name: str) -> Any:
-        return json.loads(self.call("conclave-scheduler", "show", "--json", name))
+        return json.loads(self.call("conclave-scheduler", "--json", "show", name))["jobs"][name]
