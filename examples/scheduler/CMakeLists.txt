@@ -18,7 +18,5 @@ conclave_man_pages(man)
 file(GLOB units CONFIGURE_DEPENDS deploy/*.service)
 install(FILES ${units} DESTINATION lib/systemd/system)
 install(PROGRAMS deploy/40-scheduler DESTINATION lib/locksmith/steps.d)
-# A copy under another name, because this package does not depend on the server's.
-install(PROGRAMS "${conclave_SOURCE_DIR}/deploy/systemd/service-hook.sh" DESTINATION libexec/conclave RENAME scheduler-hook)
 install(FILES deploy/conclave-scheduler.sysusers DESTINATION lib/sysusers.d RENAME conclave-scheduler.conf)
 install(FILES deploy/conclave-scheduler.default DESTINATION ${CMAKE_INSTALL_DATADIR}/conclave)
