@@ -57,10 +57,13 @@ Need MachineTasks::need(WallMillis now, const std::stop_token& stop) {
   const auto sentinel = modified_at(options_.sentinel_file);
   if (!sentinel) need.problem = sentinel.error().context;
   if (sentinel && *sentinel) {
-    const WallMillis at_drain = notes_.get().sentinel_at_drain;
+    const std::string& boot = options_.agent.machine.boot;
+    const auto note_renewal = [&](Notes& notes) {
+      if (notes.sentinel_at_drain != 0 && notes.sentinel_at_drain != **sentinel) notes.sentinel_renewed_in = boot;
+    };
     need.needed = true;
     need.reason = options_.sentinel_file + " exists";
-    need.renewed = at_drain != 0 && at_drain != **sentinel;
+    need.renewed = notes_.update(note_renewal).sentinel_renewed_in == boot;
     now = std::clamp<WallMillis>(**sentinel, 1, now);
   } else if (!options_.need_command.empty()) {
     const Ran ran = run_command(options_.need_command, {}, options_.health_timeout, stop);

@@ -15,6 +15,7 @@ Notes read_notes(const std::filesystem::path& path) {
   try {
     const auto json = nlohmann::json::parse(std::ifstream(path));
     Notes notes{json.at("needed_since_ms").get<WallMillis>(), json.at("sentinel_at_drain_ms").get<WallMillis>()};
+    notes.sentinel_renewed_in = json.at("sentinel_renewed_in").get<std::string>();
     if (json.contains("passed_before_drain")) notes.passed_before_drain = json.at("passed_before_drain").get<Commands>();
     notes.broken_by_drain = json.at("broken_by_drain").get<Commands>();
     return notes;
@@ -26,6 +27,7 @@ Notes read_notes(const std::filesystem::path& path) {
 std::string notes_text(const Notes& notes) {
   nlohmann::json json{{"needed_since_ms", notes.needed_since},
                       {"sentinel_at_drain_ms", notes.sentinel_at_drain},
+                      {"sentinel_renewed_in", notes.sentinel_renewed_in},
                       {"broken_by_drain", notes.broken_by_drain}};
   if (notes.passed_before_drain) json["passed_before_drain"] = *notes.passed_before_drain;
   return json.dump(2, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";

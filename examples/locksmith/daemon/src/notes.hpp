@@ -15,7 +15,8 @@ namespace conclave::locksmith::daemon {
 /// machine then waits where it could have gone on, but never the reverse.
 struct Notes {
   WallMillis needed_since = 0;
-  WallMillis sentinel_at_drain = 0;  ///< the modification time of the sentinel file at the last drain
+  WallMillis sentinel_at_drain = 0;   ///< the modification time of the sentinel file at the last drain
+  std::string sentinel_renewed_in{};  ///< the boot in which it was last found to be newer than that
   /// While the machine is drained: the health commands that passed just before.
   std::optional<std::vector<std::string>> passed_before_drain{};
   /// Those of them that failed just after the drain. They cannot pass before the post-reboot hooks.
