@@ -94,10 +94,12 @@ std::string Waiting::why(const std::string& name) const {
   if (is_active(record.phase) && !picture_.agents.contains(record.agent)) {
     const Spec* const spec = picture_.spec_of(name);
     if (spec != nullptr && may_outlive(*spec, record))
-      return record.agent + " is unreachable, but the run may go on there; if that machine is down, run `conclave-scheduler abandon " +
+      return record.agent +
+             " is unreachable, but the run may go on there; if that machine is down, run `conclave-scheduler abandon " +
              record.agent + "`";
     const std::string ended = record.agent + " is unreachable, so its run has ended; ";
-    if (spec != nullptr && runs_at_most_once(*spec) && record.phase != Phase::assigned) return ended + "the job will not start again";
+    if (spec != nullptr && runs_at_most_once(*spec) && record.phase != Phase::assigned)
+      return ended + "the job will not start again";
     return ended + (picture_.freeze ? "the job is requeued when the freeze ends" : "the job will be requeued");
   }
   if (record.phase != Phase::pending && !is_undecided(record.phase)) return {};

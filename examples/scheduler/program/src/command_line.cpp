@@ -18,8 +18,7 @@ const CLI::Option* option_named(const std::vector<const CLI::App*>& verbs, const
 }  // namespace
 
 CommandLine::CommandLine()
-    : app("Run jobs on a group of machines. A job runs at least once, or with --attempts 1 at most once.",
-          "conclave-scheduler") {
+    : app("Run jobs on a group of machines. A job runs at least once, or with --attempts 1 at most once.", "conclave-scheduler") {
   app.require_subcommand(1);
   app.fallthrough();
   app.set_version_flag("--version", "conclave-scheduler " CONCLAVE_VERSION, "Print the version and exit");

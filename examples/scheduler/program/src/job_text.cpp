@@ -119,7 +119,8 @@ std::string facts_of(const Spec& spec) {
   add_fact(text, "priority", std::to_string(spec.priority));
   add_fact(text, "after", absl::StrJoin(spec.after, ", "));
   if (spec.timeout_ms != 0) add_fact(text, "time limit", span_text(static_cast<std::int64_t>(spec.timeout_ms)));
-  add_fact(text, "attempts", "at most " + std::to_string(spec.attempts_max) + (runs_at_most_once(spec) ? "" : ", not counting lost runs"));
+  add_fact(text, "attempts",
+           "at most " + std::to_string(spec.attempts_max) + (runs_at_most_once(spec) ? "" : ", not counting lost runs"));
   if (outlive_of(spec) > milliseconds(0)) add_fact(text, "outlives", "an outage of " + span_text(outlive_of(spec).count()));
   add_fact(text, "on failure", clean(shell_text(spec.on_failure)));
   return text;

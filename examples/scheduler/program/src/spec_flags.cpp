@@ -94,7 +94,8 @@ void SpecFlags::add_to(CLI::App& command) {
   span(command, "--time-limit", "timeout_ms", "Maximum run time of one attempt, such as 90s, 1h30m or 01:30:00 (default: none)");
   number(command, "--timeout-ms", "/timeout_ms", "Same as --time-limit, in milliseconds");
   span(command, "--grace", "grace_ms", "Time between SIGTERM and SIGKILL when the job is stopped (default: 10s)");
-  number(command, "--attempts", "/attempts_max", "Maximum number of failed attempts; with 1 the job starts at most once (default: 3)");
+  number(command, "--attempts", "/attempts_max",
+         "Maximum number of failed attempts; with 1 the job starts at most once (default: 3)");
   span(command, "--outlive", "outlive_ms",
        "Keep running this long while the agent cannot reach the cluster (default: 1h with --attempts 1, otherwise 0)");
   number(command, "--backoff-ms", "/backoff_ms",

@@ -160,7 +160,9 @@ class ProxyingTest(TestCase):
         self.assertIn("is not true", self.world.run("render", "--template", "nginx", "--set", "behind_proxy=false").stderr)
 
     def test_tags(self):
-        self.assertIn("publishes every service", self.render("haproxy"))
+        warnings = self.render("haproxy")
+        self.assertIn("publishes every service", warnings)
+        self.assertIn("pass --set behind_proxy=true", warnings)
         self.assertIn("backend admin", self.output.read_text())
         self.assertNotIn("warning", self.render("haproxy", "--tag", "*"))
         self.assertIn("no instance has the tag pubilc", self.render("haproxy", "--tag", "pubilc"))

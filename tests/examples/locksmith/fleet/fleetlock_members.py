@@ -4,7 +4,7 @@ import contextlib
 import http.client
 import json
 
-from harness import MemberGroup, TestCase, free_ports, main, wait_for
+from harness import Group, MemberGroup, TestCase, free_ports, main, wait_for
 from harness.cluster import Member
 
 
@@ -16,7 +16,7 @@ class MemberAt(Member):
         self.address = f"127.0.0.{number + 1}"
 
     def command(self):
-        members = ",".join(f"{one.name}={one.address}:{one.peer}" for one in self.group.nodes.values() if isinstance(one, MemberAt))
+        members = ",".join(f"{one.name}={one.address}:{one.peer}" for one in self.group.nodes.values())
         return [f"{self.address}:{self.peer}" if word == f"127.0.0.1:{self.peer}" else word for word in super().command()] + ["--members", members]
 
 
@@ -38,7 +38,7 @@ class FleetLockMembersTest(TestCase):
         cluster.start()
         cluster.await_ready()
         self.port, = free_ports(1)
-        cluster.spawn("fleetlock", [cluster.program("locksmith-fleetlock"), "--endpoints", cluster.endpoints(), "--listen", f"127.0.0.1:{self.port}"])
+        self.own(Group()).spawn("fleetlock", [cluster.program("locksmith-fleetlock"), "--endpoints", cluster.endpoints(), "--listen", f"127.0.0.1:{self.port}"])
         self.await_answer("pre-reboot", first.address, "ok")
         self.assertEqual(self.request("pre-reboot", second.address), "failed_lock_cluster")
         self.assertEqual(self.request("pre-reboot", "127.0.0.9"), "ok")

@@ -48,7 +48,7 @@ class GuardsTest(FleetTest):
         machine.touch("hold-40-late-drain")
         machine.start_daemon()
         wait_for("the drain is half done", lambda: "40-late drain" in self.log_of(machine))
-        self.cluster.kill(machine.daemon)
+        self.others.kill(machine.daemon)
         self.locksmithctl("pause")
         machine.start_daemon().await_state(stage="queueing", blocked_by="paused")
         self.assertEqual(self.log_of(machine)[2:], ["post-hook", "40-late undrain", "20-early undrain"])

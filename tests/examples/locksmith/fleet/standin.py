@@ -3,7 +3,7 @@ import json
 import os
 import subprocess
 
-from harness import Cluster, TestCase, free_ports, wait_for
+from harness import Cluster, Group, TestCase, free_ports, wait_for
 
 QUICK = {"health-hold": "300ms", "health-interval": "100ms", "check-interval": "200ms", "retry-pause": "200ms", "failure-pause": "1s",
          "warn-time": "0s", "presence-ttl": "3s", "reboot-patience": "10m"}
@@ -23,7 +23,7 @@ class Machine:
         (self.folder / "boot").write_text("1")
 
     def spawn(self, what, *command):
-        return self.test.cluster.spawn(f"{what} of {self.name}", ["env", *(f"{name}={value}" for name, value in self.environment.items()), *command])
+        return self.test.others.spawn(f"{what} of {self.name}", ["env", *(f"{name}={value}" for name, value in self.environment.items()), *command])
 
     def start_daemon(self):
         files = {"machine-id-file": "id", "boot-id-file": "boot", "state-dir": "state", "show-file": "state.json", "sentinel-file": "need",
@@ -60,7 +60,7 @@ class Machine:
         wait_for(f"{self.name} requests its reboot", lambda: self.has("reboot"), details=self.state)
 
     def go_down(self):
-        self.test.cluster.kill(self.daemon)
+        self.test.others.kill(self.daemon)
         for file in ("reboot", "need"):
             (self.folder / file).unlink(missing_ok=True)
         self.boots += 1
@@ -80,6 +80,7 @@ class FleetTest(TestCase):
         self.cluster = self.own(Cluster(self.programs, self.members))
         self.cluster.start()
         self.cluster.await_ready()
+        self.others = self.own(Group())
         self.endpoints = self.cluster.endpoints()
 
     def call(self, program, *words, code=0):

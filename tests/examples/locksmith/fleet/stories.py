@@ -40,7 +40,7 @@ class Server(Machine):
             self.spawn("web", sys.executable, "-c", WEB, self.address, self.test.web_port),
             self.spawn("discovery", "conclave-discovery", *connection, "agent", "--host", self.name, "--services", self.folder / "services",
                        "--drain-time", "3", "--leave-after", "0"),
-            self.spawn("scheduler", "conclave-scheduler", *connection, "agent", "--id", self.name, "--state", self.folder / "jobs", "--slots", 4)]
+            self.spawn("scheduler", "conclave-scheduler", *connection, "agent", "--agent", self.name, "--state", self.folder / "jobs", "--slots", 4)]
         self.start_daemon()
 
     def reboot(self):
@@ -48,7 +48,8 @@ class Server(Machine):
         self.await_reboot_request()
         self.test.check_may_go_down(self)
         self.go_down()
-        self.test.cluster.kill(self.member, *self.programs)
+        self.test.others.kill(*self.programs)
+        self.test.cluster.kill(self.member)
         self.member.start()
         self.start_programs()
 
@@ -63,12 +64,12 @@ class Stories(FleetTest):
         self.servers = [Server(self, number) for number in (1, 2, 3)]
         for server in self.servers:
             server.start_programs()
-        self.cluster.spawn("scheduler", [self.cluster.program("conclave-scheduler"), "--endpoints", self.endpoints, "scheduler"])
+        self.others.spawn("scheduler", [self.cluster.program("conclave-scheduler"), "--endpoints", self.endpoints, "scheduler"])
         self.addCleanup(self.stop_balancer)
         reload = f'cd "{self.folder}" && haproxy -D -f "$FILE" -p haproxy.pid -sf $(cat haproxy.pid 2>/dev/null)'
-        self.cluster.spawn("render", [self.cluster.program("conclave-discovery"), "--endpoints", self.endpoints, "render", "--template", "haproxy",
-                                      "--tag", "public", "--set", f"bind=127.0.0.1:{self.proxy_port}", "--interval", "0.1",
-                                      "--output", self.folder / "haproxy.cfg", "--reload", reload])
+        self.others.spawn("render", [self.cluster.program("conclave-discovery"), "--endpoints", self.endpoints, "render", "--template", "haproxy",
+                                     "--tag", "public", "--set", f"bind=127.0.0.1:{self.proxy_port}", "--interval", "0.1",
+                                     "--output", self.folder / "haproxy.cfg", "--reload", reload])
         self.await_all_serve()
         self.loads = self.requests, self.writes, self.jobs = Load(self.request, 0.02), Load(self.write, 0.2), Load(self.submit, 1)
         for load in self.loads:
@@ -76,7 +77,7 @@ class Stories(FleetTest):
         wait_for("a job runs", lambda: self.marks("started"))
 
     def stop_balancer(self):
-        self.cluster.kill("render")
+        self.others.kill("render")
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
             os.kill(int((self.folder / "haproxy.pid").read_text()), signal.SIGKILL)
 
