@@ -122,13 +122,15 @@ class Stories(FleetTest):
         self.assertEqual([failure for load in self.loads for failure in load.failures], [])
         self.assertEqual(set(self.cluster.ctl("get", "load/", "--prefix", "--keys-only").stdout.split()), set(self.writes.values()))
         for job in self.jobs.values():
-            wait_for(f"{job} succeeds", lambda: json.loads(self.call("conclave-scheduler", "--json", "show", job).stdout)["state"] == "succeeded")
+            wait_for(f"{job} succeeds", lambda: json.loads(self.call("conclave-scheduler", "--json", "show", job).stdout)["phase"] == "succeeded")
         for kind in ("started", "ended"):
             self.assertEqual(collections.Counter(job for job, _ in self.marks(kind)), collections.Counter(self.jobs.values()))
 
     def check_alert(self, server):
         """Evaluates the shipped rules over ten minutes of what the machine's daemon exports now."""
-        lines = [line.rsplit(" ", 1) for line in http_get(f"http://127.0.0.1:{server.metrics_port}/metrics")[1].splitlines() if line[:1] not in ("#", "")]
+        url = f"http://127.0.0.1:{server.metrics_port}/metrics"
+        page = wait_for("the metrics name the cause", lambda: 'cause="cluster"' in (text := http_get(url)[1]) and text)
+        lines = [line.rsplit(" ", 1) for line in page.splitlines() if line[:1] not in ("#", "")]
         alert = f'ALERTS{{alertname="LocksmithRolloutStopped", alertstate="firing", host="{server.name}", cause="cluster"}}'
         (self.folder / "alert.yml").write_text(json.dumps({
             "rule_files": [str(TREE / "deploy/prometheus/locksmith.rules.yml")],
