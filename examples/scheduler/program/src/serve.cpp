@@ -328,14 +328,18 @@ void add_agent(CLI::App& app, Verb& verb) {
   add_span(*command, "--keep-hours", flags->keep, "How long to keep a finished job's output and files; a bare number is hours",
            std::chrono::hours(1));
   command->option_defaults()->group("Shutdown");
-  add_span(*command, "--restart-within", flags->restart_within,
-           "After SIGTERM, leave jobs running this long, so that a restarted agent can take them over; SIGINT stops them");
+  const auto* const restart =
+      add_span(*command, "--restart-within", flags->restart_within,
+               "After SIGTERM, leave jobs running this long, so that a restarted agent can take them over; SIGINT stops them")
+          ->default_str("1m, or twice --ttl");
   const auto* const leave = add_span(*command, "--leave-within", flags->leave_within,
                                      "After either signal, instead wait this long for jobs to finish, then stop and requeue the rest")
                                 ->default_str("");
-  command->callback([flags, leave, &verb] {
-    verb = [flags, leave](const GlobalFlags& global) {
+  command->callback([flags, restart, leave, &verb] {
+    verb = [flags, restart, leave](const GlobalFlags& global) {
       flags->leaves = leave->count() > 0;
+      // A time within the TTL stops the jobs, which only the user may ask for.
+      if (restart->count() == 0) flags->restart_within = std::max(flags->restart_within, 2 * flags->ttl);
       return run_agent(global, *flags);
     };
   });
