@@ -58,8 +58,9 @@ class Fleet(MachineTest):
         guest.run("systemctl enable --now conclaved")
 
     def enable_access_control(self):
+        (self.folder / "password").write_text("secret\n")
         for user, prefixes in {"root": [], **ROLES}.items():
-            self.call("conclavectl", "user", "add", user, "--no-password")
+            self.call("conclavectl", "user", "add", user, *(["--no-password"] if prefixes else ["--password-file", self.folder / "password"]))
             if prefixes:
                 self.call("conclavectl", "role", "add", user)
             for prefix in prefixes:
