@@ -122,7 +122,8 @@ class Stories(FleetTest):
         self.assertEqual([failure for load in self.loads for failure in load.failures], [])
         self.assertEqual(set(self.cluster.ctl("get", "load/", "--prefix", "--keys-only").stdout.split()), set(self.writes.values()))
         for job in self.jobs.values():
-            wait_for(f"{job} succeeds", lambda: json.loads(self.call("conclave-scheduler", "--json", "show", job).stdout)["phase"] == "succeeded")
+            show = ("conclave-scheduler", "--json", "show", job)
+            wait_for(f"{job} succeeds", lambda: json.loads(self.call(*show).stdout)["jobs"][job]["phase"] == "succeeded")
         for kind in ("started", "ended"):
             self.assertEqual(collections.Counter(job for job, _ in self.marks(kind)), collections.Counter(self.jobs.values()))
 
