@@ -2,14 +2,13 @@
 
 #include <algorithm>
 
-#include "conclave/base/limits.hpp"
 #include "conclave/recipes_core/place.hpp"
 #include "mutants.hpp"
 
 namespace conclave::recipes::core {
 namespace {
 
-constexpr std::size_t update_keys_max = limits::txn_ops_min;
+constexpr std::size_t update_keys_max = 128;
 
 struct ReadKeys {
   Update::Values values;
