@@ -41,7 +41,7 @@ conclave_layer(backup OPTIMISE -O2 PRIVATE_LIBS OpenSSL::Crypto absl::strings ab
 conclave_layer(archive OPTIMISE -O1 PUBLIC_LIBS Threads::Threads
   PRIVATE_LIBS CURL::libcurl OpenSSL::Crypto pugixml::pugixml nlohmann_json::nlohmann_json absl::time)
 conclave_layer(restore_core ONE_BATCH OPTIMISE -O2 PRIVATE_LIBS nlohmann_json::nlohmann_json absl::flat_hash_map)
-conclave_program(conclave-restore restore OPTIMISE -O1)
+conclave_program(conclave-restore restore OPTIMISE -O1 PRIVATE_LIBS tomlplusplus::tomlplusplus)
 
 conclave_man_pages(app/man)
 conclave_man_pages(restore/man)

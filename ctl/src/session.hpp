@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "conclave/base/duration_text.hpp"
+#include "conclave/base/limits.hpp"
 #include "conclave/client.hpp"
 #include "conclave/program/connection.hpp"
 
@@ -17,7 +18,7 @@ inline constexpr int exit_error = 1;      ///< the request failed; standard erro
 inline constexpr int exit_usage = 2;      ///< wrong words on the command line or in the input
 inline constexpr int exit_condition = 3;  ///< a condition (--if-..., a guard) did not hold; nothing was done
 
-inline constexpr std::size_t value_bytes_max = std::size_t{10} << 20U;  ///< the most that any member accepts
+inline constexpr std::size_t value_bytes_max = limits::request_bytes_max;  ///< the most that any member accepts
 
 enum class Format { simple, json };
 

@@ -14,8 +14,8 @@ namespace {
 
 class SettingsWait {
  public:
-  SettingsWait(Session& session, ClusterSettings wanted, SettingsApplied applied)
-      : session_(session), wanted_(std::move(wanted)), applied_(std::move(applied)), deadline_(session.timeout()) {}
+  SettingsWait(Session& session, WantedSettings wanted, SettingsApplied applied)
+      : session_(session), wanted_for_(std::move(wanted)), applied_(std::move(applied)), deadline_(session.timeout()) {}
 
   Result<void> run() {
     Result<bool> done = round();
@@ -38,6 +38,7 @@ class SettingsWait {
     }
     const auto list = client_->members({deadline_.for_request()});
     if (!list) return fail(list.error());
+    wanted_ = wanted_for_(list->settings);
     wanted_.version = list->settings.version;
     const bool in_force = list->settings == wanted_;
     is_overruled_ = !in_force && confirmed_version_ && list->settings.version > *confirmed_version_;
@@ -71,6 +72,7 @@ class SettingsWait {
   }
 
   Session& session_;
+  WantedSettings wanted_for_;
   ClusterSettings wanted_;
   SettingsApplied applied_;
   Deadline deadline_;
@@ -84,7 +86,7 @@ class SettingsWait {
 
 }  // namespace
 
-Result<void> apply_and_wait(Session& session, const ClusterSettings& wanted, const SettingsApplied& applied) {
+Result<void> apply_and_wait(Session& session, const WantedSettings& wanted, const SettingsApplied& applied) {
   static_cast<void>(session.client());  // wrong options are no reason to try again
   return SettingsWait(session, wanted, applied).run();
 }

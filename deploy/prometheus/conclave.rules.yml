@@ -4,6 +4,21 @@
 groups:
   - name: conclave
     rules:
+      - alert: ConclaveSplitCluster
+        expr: max by (job) (conclave_alarm{alarm="split-cluster"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Another cluster claims to replace {{ $labels.job }}"
+          description: "Both may serve. Run conclavectl doctor."
+
+      - alert: ConclaveDataLost
+        expr: max by (job) (conclave_alarm{alarm="data-lost"}) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has recovered from a disaster without an operator"
+          description: "Run conclavectl doctor to see what was lost."
+
       - alert: ConclaveMemberDown
         expr: up{job="conclave"} == 0
         for: 1m
@@ -35,6 +50,14 @@ groups:
         annotations:
           summary: "The cluster lacks {{ $value }} of its declared members"
           description: "Run conclavectl health to see which. Start them, or take them out of the cluster settings."
+
+      - alert: ConclaveLogLost
+        expr: conclave_alarm{alarm="log-lost"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Member {{ $labels.instance }} has lost acknowledged log entries"
+          description: "The member neither votes nor serves, as after a rollback of its disk. Run conclavectl status for the remedy."
 
       - alert: ConclaveNoLeader
         expr: conclave_raft_has_leader == 0
@@ -105,6 +128,14 @@ groups:
         annotations:
           summary: "The continuous backup of {{ $labels.instance }} is behind or cannot be restored"
           description: "Run conclavectl backup status to see the reason."
+
+      - alert: ConclaveBackupMissing
+        expr: conclave_alarm{alarm="backup-missing"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster had a continuous backup, and its leader {{ $labels.instance }} keeps none"
+          description: "Run conclavectl backup status to see the location and the remedy."
 
       - alert: ConclaveBackupWarning
         expr: conclave_backup_warning == 1

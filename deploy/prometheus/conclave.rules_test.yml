@@ -244,6 +244,20 @@ tests:
         exp_alerts:
           - exp_labels: {"severity": "critical", "instance": "a", "alarm": "backup-behind"}
             exp_annotations: {"summary": "The continuous backup of a is behind or cannot be restored", "description": "Run conclavectl backup status to see the reason."}
+  - name: ConclaveBackupMissing
+    interval: 15s
+    input_series:
+      - {series: "conclave_alarm{instance=\"a\",alarm=\"backup-missing\"}", values: "1x20"}
+      - {series: "conclave_alarm{instance=\"b\",alarm=\"backup-missing\"}", values: "1 1 0x20"}
+    alert_rule_test:
+      - eval_time: 30s
+        alertname: ConclaveBackupMissing
+        exp_alerts: []
+      - eval_time: 2m
+        alertname: ConclaveBackupMissing
+        exp_alerts:
+          - exp_labels: {"severity": "critical", "instance": "a", "alarm": "backup-missing"}
+            exp_annotations: {"summary": "The cluster had a continuous backup, and its leader a keeps none", "description": "Run conclavectl backup status to see the location and the remedy."}
   - name: ConclaveBackupWarning
     interval: 15s
     input_series:
@@ -370,6 +384,20 @@ tests:
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a", "port": "peer", "subject": "CN=n1", "serial": "01"}
             exp_annotations: {"summary": "The certificate CN=n1 on the peer port of a has expired or expires within 14 days", "description": "New connections fail once it has expired. Replace the file, or remove an authority that is no longer used; the member reloads it without a restart."}
+  - name: ConclaveLogLost, unless the member rejoins at once
+    interval: 1m
+    input_series:
+      - {series: "conclave_alarm{instance=\"a\",alarm=\"log-lost\"}", values: "0 1x5"}
+      - {series: "conclave_alarm{instance=\"b\",alarm=\"log-lost\"}", values: "0 0 1 0x3"}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: ConclaveLogLost
+        exp_alerts: []
+      - eval_time: 2m
+        alertname: ConclaveLogLost
+        exp_alerts:
+          - exp_labels: {"severity": "critical", "instance": "a", "alarm": "log-lost"}
+            exp_annotations: {"summary": "Member a has lost acknowledged log entries", "description": "The member neither votes nor serves, as after a rollback of its disk. Run conclavectl status for the remedy."}
   - name: ConclaveZoneAtRisk, across a change of leader
     interval: 1m
     input_series:
@@ -405,3 +433,28 @@ tests:
       - eval_time: 25m
         alertname: ConclaveDeclaredMemberMissing
         exp_alerts: []
+
+  - name: a disaster needs an operator
+    interval: 1m
+    input_series:
+      - {series: "conclave_alarm{job=\"conclave\",instance=\"a\",alarm=\"split-cluster\"}", values: "1x3"}
+      - {series: "conclave_alarm{job=\"conclave\",instance=\"a\",alarm=\"data-lost\"}", values: "0 1x2"}
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: ConclaveSplitCluster
+        exp_alerts: []
+      - eval_time: 0m
+        alertname: ConclaveDataLost
+        exp_alerts: []
+      - eval_time: 2m
+        alertname: ConclaveSplitCluster
+        exp_alerts:
+          - exp_labels: {job: conclave, severity: critical}
+            exp_annotations: {summary: "Another cluster claims to replace conclave", description: "Both may serve. Run conclavectl doctor."}
+      - eval_time: 2m
+        alertname: ConclaveDataLost
+        exp_alerts:
+          - exp_labels: {job: conclave, severity: critical}
+            exp_annotations:
+              summary: "conclave has recovered from a disaster without an operator"
+              description: "Run conclavectl doctor to see what was lost."

@@ -57,6 +57,11 @@ class Templates(TestCase):
                 found = variables(render(volume={"size": size}, memory=memory))
                 self.assertEqual((found["CONCLAVED_QUOTA_BYTES"], found["CONCLAVED_HISTORY_BYTES"]), (f"{quota}MiB", f"{history}MiB"))
 
+    def test_a_backup_can_be_turned_off(self):
+        done = template({"settings": {"backup-to": "off"}})
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stdout, r'backup-to = \\?"off')
+
     def test_values_that_cannot_work_are_refused_with_the_reason(self):
         for values, reason in [
                 ({"members": 4}, "even number"), ({"members": 0}, "members"), ({"members": 1, "spares": 1}, "at least 3 members"),
@@ -68,6 +73,7 @@ class Templates(TestCase):
                 ({"tls": {"existingSecret": "s", "enabled": False}}, "would not be used"),
                 ({"backup": {"keySecret": "k"}}, "set backup.to"), ({"backup": {"to": "/data/backup"}}, "shared volume"),
                 ({"restoreFrom": "s3://b/p", "auth": {}}, "set auth.existingSecret"), ({"recovery": {"from": "conclave-3"}}, "not a pod of this release"),
+                ({"backup": {"to": "s3://b/p"}, "settings": {"backup-to": "off"}}, "settings.backup-to"),
                 ({"options": {"initial-cluster": "a=b:1"}}, "options.initial-cluster"), ({"settings": {"voters": 3}}, "settings.voters")]:
             with self.subTest(values=values):
                 done = template(values)
@@ -89,11 +95,16 @@ class Templates(TestCase):
         self.assertEqual([container(found, f"conclave-{role}")["args"] for role in ("spare", "replica")], [["--standby"], ["--replica"]])
 
     def test_every_variable_is_an_option_of_conclaved(self):
-        found = variables(render(backup=BACKUP, restoreFrom="s3://b/p", recovery={"from": "conclave-0"}))
+        found = variables(render(backup=BACKUP, restoreFrom="s3://b/p", recovery={"from": "conclave-0"}, recoverAfter="10m"))
         flags = {"--" + name.removeprefix("CONCLAVED_").lower().replace("_", "-") for name in found if name.startswith("CONCLAVED_")}
         known = re.findall(r"^  (--[a-z-]+)", subprocess.check_output([self.programs / "conclaved", "--help"], text=True), re.MULTILINE)
         self.assertIn("--recover-from", flags)
         self.assertEqual(flags - set(known), set())
+
+    def test_recovery_without_an_operator_is_off_unless_it_is_set(self):
+        self.assertNotIn("CONCLAVED_RECOVER_AFTER", variables(render()))
+        self.assertIn({"name": "CONCLAVED_RECOVER_AFTER", "value": "10m"}, container(render(recoverAfter="10m"))["env"])
+        self.assertIn("recoverAfter", template({"recoverAfter": "soon"}).stderr)
 
     def test_options_become_flags(self):
         found = render(options={"snapshot-entries": 1_000_000, "never-lead": True, "realtime": False, "log-format": "json"})

@@ -1,6 +1,6 @@
 # The simulated worlds, the program that runs their seeds, and the test that runs some of them.
 file(GLOB simulation_sources CONFIGURE_DEPENDS scenarios.cpp core/*.cpp raft/*.cpp engine/*.cpp recipes/*.cpp scheduler/*.cpp locksmith/*.cpp members/*.cpp)
-file(GLOB later_sources CONFIGURE_DEPENDS founding/*.cpp zones/*.cpp)
+file(GLOB later_sources CONFIGURE_DEPENDS founding/*.cpp zones/*.cpp disasters/*.cpp)
 add_library(conclave_simulation STATIC ${simulation_sources} ${later_sources})
 target_include_directories(conclave_simulation PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}")
 target_link_libraries(conclave_simulation PUBLIC conclave_base conclave_raft conclave_mvcc conclave_engine

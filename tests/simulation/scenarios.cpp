@@ -1,5 +1,7 @@
 #include "scenarios.hpp"
 
+#include "disasters/disasters_world.hpp"
+#include "disasters/rollbacks_world.hpp"
 #include "engine/engine_cluster.hpp"
 #include "engine/healthy_program.hpp"
 #include "founding/founding_world.hpp"
@@ -26,7 +28,8 @@ const std::vector<NamedScenario>& scenarios() {
                                               {"schedules", run_schedule_world},  {"members", run_members_world},
                                               {"replacements", run_replacements_world}, {"founding", run_founding_world},
                                               {"groups", run_group_world},        {"cancels", run_cancel_world},
-                                              {"zones", run_zones_world},         {"reboots", run_reboots_world}};
+                                              {"zones", run_zones_world},         {"reboots", run_reboots_world},
+                                              {"disasters", run_disasters_world}, {"rollbacks", run_rollbacks_world}};
   return all;
 }
 

@@ -1,5 +1,7 @@
 #include "conclave/test/catch.hpp"
 
+#include "disasters/disasters_world.hpp"
+#include "disasters/rollbacks_world.hpp"
 #include "founding/founding_world.hpp"
 #include "locksmith/locksmith_world.hpp"
 #include "scenarios.hpp"
@@ -117,6 +119,28 @@ TEST_CASE("the zones world keeps its rules, and really removes, replaces, rejoin
   CHECK(report.zone_outages >= 10);
   CHECK(report.alarms_raised >= 500);
   CHECK(report.alarms_quiet >= 500);
+}
+
+TEST_CASE("the disasters world keeps its rules, and really recovers, refuses, yields and evicts") {
+  DisastersReport report;
+  const Scenario counted = [&](World& world, const RunOptions& options) { run_disasters(world, options, report); };
+  for (std::uint64_t seed = 1; seed <= 2000; ++seed) {
+    CAPTURE(seed);
+    REQUIRE(run_once(counted, seed, RunOptions{}).violation.value_or("") == "");
+  }
+  for (const std::uint64_t count :
+       {report.from_members, report.from_backups, report.unattended, report.refusals, report.yields, report.contests, report.evictions})
+    CHECK(count >= 20);
+}
+
+TEST_CASE("the rollbacks world keeps its rules, and members really find their loss") {
+  std::uint64_t losses = 0;
+  const Scenario counted = [&](World& world, const RunOptions&) { losses += run_rollback(world) ? 1U : 0U; };
+  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+    CAPTURE(seed);
+    REQUIRE(run_once(counted, seed, RunOptions{}).violation.value_or("") == "");
+  }
+  CHECK(losses >= 30);
 }
 
 TEST_CASE("seeds that found bugs stay good") {

@@ -22,6 +22,20 @@ constexpr std::size_t buffer_bytes_kept = 256 * 1024;
 constexpr std::chrono::milliseconds lookup_patience(400);
 }  // namespace
 
+Result<std::shared_ptr<TlsSetup>> make_tls(const TlsOptions& options, std::function<void(const Result<void>&)> reloaded) {
+  net::TlsSettings settings;
+  settings.cert_file = options.cert_file;
+  settings.key_file = options.key_file;
+  settings.ca_file = options.ca_file;
+  settings.protocols = "\012conclave/1";  // ALPN: a length, then the name
+  settings.verify_mode = SSL_VERIFY_PEER;
+  settings.system_trust = true;
+  settings.reloaded = std::move(reloaded);
+  auto context = net::TlsContext::open(std::move(settings));
+  if (!context) return fail(context.error());
+  return std::make_shared<TlsSetup>(TlsSetup{std::move(*context), options.server_name});
+}
+
 Result<std::pair<std::string, std::string>> split_endpoint(const std::string& endpoint) {
   if (const std::size_t scheme = endpoint.find("://"); scheme != std::string::npos) {
     const std::string rest = endpoint.substr(scheme + 3, endpoint.find_first_of("/?#", scheme + 3) - scheme - 3);

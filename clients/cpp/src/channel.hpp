@@ -10,6 +10,7 @@
 #include <string>
 
 #include "conclave/base/result.hpp"
+#include "conclave/client.hpp"
 #include "conclave/net/lookups.hpp"
 #include "conclave/net/tls_context.hpp"
 #include "conclave/protocol/frame.hpp"
@@ -21,6 +22,9 @@ struct TlsSetup {
   std::unique_ptr<net::TlsContext> context;
   std::string server_name;  ///< empty: the endpoint's host
 };
+
+/// `reloaded` learns whether changed files could be used; it may be empty.
+[[nodiscard]] Result<std::shared_ptr<TlsSetup>> make_tls(const TlsOptions& options, std::function<void(const Result<void>&)> reloaded);
 
 /// One connection to one member: resolves, connects, does TLS, cuts frames, writes what is queued in as few system calls as it can.
 /// All on the io_context's thread. After close() no handler is called any more.

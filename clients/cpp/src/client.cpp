@@ -32,21 +32,6 @@ Result<void> validate(const ClientOptions& options) {
   return validate_login(options);
 }
 
-/// `reloaded` learns whether changed files could be used.
-Result<std::shared_ptr<client::TlsSetup>> make_tls(const TlsOptions& options, std::function<void(const Result<void>&)> reloaded) {
-  net::TlsSettings settings;
-  settings.cert_file = options.cert_file;
-  settings.key_file = options.key_file;
-  settings.ca_file = options.ca_file;
-  settings.protocols = "\012conclave/1";  // ALPN: a length, then the name
-  settings.verify_mode = SSL_VERIFY_PEER;
-  settings.system_trust = true;
-  settings.reloaded = std::move(reloaded);
-  auto context = net::TlsContext::open(std::move(settings));
-  if (!context) return fail(context.error());
-  return std::make_shared<client::TlsSetup>(client::TlsSetup{std::move(*context), options.server_name});
-}
-
 /// Asks and waits.
 template <class T>
 Result<Answer<T>> call(Client& client, Request request, const CallOptions& options) {
@@ -78,7 +63,7 @@ Result<Client> Client::open(ClientOptions options) {
   std::shared_ptr<client::TlsSetup> tls;
   if (options.tls) {
     // Told on the client's thread, where the links are made.
-    auto made = make_tls(*options.tls, [tell = options.on_news](const Result<void>& outcome) {
+    auto made = client::make_tls(*options.tls, [tell = options.on_news](const Result<void>& outcome) {
       if (!outcome && tell) tell({ClientNews::Kind::files_not_read, outcome.error().context});
     });
     if (!made) return fail(made.error());

@@ -2,10 +2,13 @@
 
 #include <flatbuffers/flatbuffers.h>
 
+#include <cstring>
+
 #include "conclave/base/limit.hpp"
 #include "conclave/protocol/client_generated.h"
 #include "conclave/protocol/common_generated.h"
 #include "conclave/protocol/frame.hpp"
+#include "conclave/protocol/operator.hpp"
 #include "conclave/protocol/peer_generated.h"
 #include "conclave/protocol/vectors.hpp"
 
@@ -21,8 +24,8 @@ Bytes finish(flatbuffers::FlatBufferBuilder& builder, FrameKind kind) {
 }
 
 template <class Table>
-Result<const Table*> verified(const Bytes& payload) {
-  if (payload.size() > hello_bytes_max) return too_large("a handshake frame", payload.size(), "bytes", hello_bytes_max);
+Result<const Table*> verified(const Bytes& payload, std::size_t bytes_max = hello_bytes_max) {
+  if (payload.size() > bytes_max) return too_large("a handshake frame", payload.size(), "bytes", bytes_max);
   flatbuffers::Verifier verifier(reinterpret_cast<const std::uint8_t*>(payload.data()), payload.size(), hello_verify.depth_max,
                                  hello_verify.tables_max);
   if (payload.empty() || !verifier.VerifyBuffer<Table>(nullptr)) return fail(Errc::malformed, "the handshake frame is invalid");
@@ -50,6 +53,32 @@ Result<std::string> text(const flatbuffers::String* string, std::size_t bytes_ma
   return string->str();
 }
 
+flatbuffers::Offset<flatbuffers::Vector<const wire::StateCopy*>> write_copies(flatbuffers::FlatBufferBuilder& builder,
+                                                                              const std::vector<StateCopy>& copies) {
+  constexpr std::size_t copies_max = 4;
+  std::vector<wire::StateCopy> written;
+  for (const StateCopy& copy : copies) {
+    if (written.size() == copies_max) break;
+    written.emplace_back(copy.cluster.value(), copy.timeline.value(), copy.parent.value(), copy.restored_from.value(), copy.term.value(),
+                         copy.index.value(), copy.revision.value(), copy.millis, static_cast<std::uint8_t>(copy.kind), copy.recovered,
+                         copy.open, copy.serves);
+  }
+  return written.empty() ? 0 : builder.CreateVectorOfStructs(written);
+}
+
+std::vector<StateCopy> read_copies(const wire::PeerReport& report) {
+  std::vector<StateCopy> copies;
+  for (flatbuffers::uoffset_t i = 0; report.copies() != nullptr && i < report.copies()->size(); ++i) {
+    wire::StateCopy copy;  // the verifier does not check the alignment of a vector's elements
+    std::memcpy(&copy, report.copies()->Data() + i * sizeof copy, sizeof copy);
+    if (copy.kind() > static_cast<std::uint8_t>(StateCopy::Kind::snapshot)) continue;
+    copies.push_back({static_cast<StateCopy::Kind>(copy.kind()), {}, {}, ClusterId(copy.cluster()), TimelineId(copy.timeline()),
+                      TimelineId(copy.parent()), Revision(copy.restored_from()), copy.recovered(), Term(copy.term()), Index(copy.index()),
+                      Revision(copy.revision()), copy.millis(), copy.open(), copy.serves()});
+  }
+  return copies;
+}
+
 flatbuffers::Offset<wire::PeerReport> write_report(flatbuffers::FlatBufferBuilder& builder, const PeerReport& report) {
   // The other side takes hello_bytes_max and a few tables before the handshake is complete.
   constexpr std::size_t voter_bytes_max = hello_bytes_max - 512;
@@ -57,6 +86,9 @@ flatbuffers::Offset<wire::PeerReport> write_report(flatbuffers::FlatBufferBuilde
   constexpr std::size_t voters_max = hello_verify.tables_max - 2;
   const auto obstacle = builder.CreateString(report.obstacle.substr(0, text_bytes_max));
   const auto declared = report.declared.empty() ? 0 : builder.CreateVector(report.declared);
+  const auto client_address = report.client_address.empty() ? 0 : builder.CreateString(report.client_address);
+  const auto copies = write_copies(builder, report.copies);
+  const auto waits_for = report.waits_for.empty() ? 0 : builder.CreateString(report.waits_for.substr(0, text_bytes_max / 2));
   std::vector<flatbuffers::Offset<wire::Member>> voters;
   for (const PeerReport::Voter& voter : report.voters) {
     const std::size_t bytes = voter_overhead_bytes + voter.name.size() + voter.peer_address.size() + voter.client_address.size();
@@ -67,7 +99,7 @@ flatbuffers::Offset<wire::PeerReport> write_report(flatbuffers::FlatBufferBuilde
   const bool founding = report.founding && voters.size() == report.voters.size();
   return wire::CreatePeerReport(builder, report.empty, report.plan, obstacle, report.backup_index.value(), report.leads, founding,
                                 report.asker_listed, report.asker_connected, report.asker_standby, builder.CreateVector(voters),
-                                report.asker_id.value(), report.asker_replica, declared);
+                                report.asker_id.value(), report.asker_replica, declared, client_address, copies, waits_for, report.recovering);
 }
 
 PeerReport read_report(const wire::PeerReport& wire) {
@@ -78,6 +110,10 @@ PeerReport read_report(const wire::PeerReport& wire) {
   report.asker_replica = wire.asker_replica();
   for (flatbuffers::uoffset_t i = 0; wire.declared() != nullptr && i < wire.declared()->size(); ++i)
     report.declared.push_back(number_at(*wire.declared(), i));
+  report.client_address = GetString(wire.client_address());
+  report.copies = read_copies(wire);
+  report.waits_for = GetString(wire.waits_for());
+  report.recovering = wire.recovering();
   if (wire.voters() == nullptr) return report;
   for (const wire::Member* voter : *wire.voters()) {
     report.voters.push_back({Incarnation(voter->incarnation()), GetString(voter->name()), GetString(voter->peer_address()),
@@ -127,6 +163,42 @@ Bytes encode(const PeerWelcome& welcome) {
                                          report, welcome.term.value(), welcome.parent_cluster.value(),
                                          welcome.parent_timeline.value(), welcome.last_term.value(), welcome.last_index.value()));
   return finish(builder, FrameKind::peer_welcome);
+}
+
+Bytes encode(const OperatorRequest& request) {
+  flatbuffers::FlatBufferBuilder builder(256);
+  const auto user = builder.CreateString(request.user);
+  const auto password = builder.CreateString(request.password);
+  const auto plan = builder.CreateString(request.plan);
+  builder.Finish(wire::CreateOperatorRequest(builder, static_cast<std::uint8_t>(request.action), user, password, plan));
+  return finish(builder, FrameKind::operator_request);
+}
+
+Bytes encode(const OperatorReply& reply) {
+  flatbuffers::FlatBufferBuilder builder(1024);
+  const auto report = reply.report ? write_report(builder, *reply.report) : 0;
+  const auto json = builder.CreateString(reply.json);
+  builder.Finish(wire::CreateOperatorReply(builder, json, report));
+  return finish(builder, FrameKind::operator_reply);
+}
+
+Result<OperatorRequest> decode_operator_request(const Bytes& payload) {
+  using flatbuffers::GetString;
+  const auto table = verified<wire::OperatorRequest>(payload);
+  if (!table) return fail(table.error());
+  const wire::OperatorRequest& wire = **table;
+  if (wire.action() > static_cast<std::uint8_t>(OperatorRequest::Action::clear_alarm))
+    return fail(Errc::unsupported, "this member does not know the operator's request; upgrade it");
+  return OperatorRequest{static_cast<OperatorRequest::Action>(wire.action()), GetString(wire.user()), GetString(wire.password()),
+                         GetString(wire.plan())};
+}
+
+Result<OperatorReply> decode_operator_reply(const Bytes& payload) {
+  const auto table = verified<wire::OperatorReply>(payload, reply_bytes_max);
+  if (!table) return fail(table.error());
+  OperatorReply reply{flatbuffers::GetString((*table)->json())};
+  if ((*table)->report() != nullptr) reply.report = read_report(*(*table)->report());
+  return reply;
 }
 
 Bytes encode_farewell(const Error& why) {

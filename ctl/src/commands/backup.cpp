@@ -84,6 +84,7 @@ void print_backup_text(const Status& leader, const std::string& problem) {
   };
   line("place:", backup.place);
   line("leader:", leader.name);
+  if (std::ranges::count(leader.alarms, "backup-missing") != 0) return;
   line("restorable:", backup.first_millis == 0 ? "not confirmed"
                                                : moment(backup.first_millis, backup.first_revision) + " to " +
                                                      moment(backup.last_millis, backup.last_revision));

@@ -54,16 +54,19 @@ struct StatusReport {
   }
 };
 
+/// Only a leader has a step, and a member that serves nothing but its status: it is joining, or has the alarm log-lost.
+bool serves_only_status(const Status& status) { return !status.step.empty() && status.leader != status.member; }
+
 /// A member lists the others without a quorum, but not without a user if access control is on. Then zones stay unknown, and the
 /// leader has a name only if it is among the endpoints. The leader's list is the newest.
 void learn_members(const Session& session, Client& client, const Status& status, StatusReport& all) {
-  if (all.members.contains(status.member) && status.leader != status.member) return;
+  if (serves_only_status(status) || (all.members.contains(status.member) && status.leader != status.member)) return;
   if (const auto list = client.members(session.call()))
     for (const Member& member : list->members) all.members[member.id] = member;
 }
 
-/// A login needs a quorum, and the status matters most when there is none. A member without a leader is therefore asked again
-/// without the user.
+/// A login may need a quorum, and the status matters most when there is none. A member without a leader, or one that takes no login
+/// yet, is therefore asked again without the user.
 Result<Answer<Status>> ask_status(const Session& session, Client& client, const std::string& endpoint, StatusReport& all) {
   auto status = client.status(session.call());
   if (status) learn_members(session, client, *status, all);
@@ -72,7 +75,7 @@ Result<Answer<Status>> ask_status(const Session& session, Client& client, const 
   if (!anonymous) return status;
   // The endpoint may simply be down, and has had a whole timeout already.
   auto own = anonymous->status({std::min<std::chrono::milliseconds>(session.timeout(), std::chrono::seconds(2)), {}});
-  if (own && own->leader.is_zero()) return own;
+  if (own && (own->leader.is_zero() || serves_only_status(*own))) return own;
   return status;
 }
 
@@ -142,8 +145,14 @@ std::vector<std::string> status_notes(const StatusReport& all, const std::string
   std::vector<std::string> notes;
   for (const auto& [endpoint, status] : all.answers) {
     if (!status.step.empty()) notes.push_back(status.step);
+    for (const std::string alarm : {"split-cluster", "data-lost"}) {
+      const std::string note = alarm + ": run `conclavectl doctor`";
+      if (std::ranges::count(status.alarms, alarm) != 0 && std::ranges::count(notes, note) == 0) notes.push_back(note);
+    }
     if (status.backup && status.backup->failing) notes.push_back("backup fails: " + status.backup->error);
     if (status.backup && !status.backup->warning.empty()) notes.push_back("backup warning: " + status.backup->warning);
+    if (!status.backup && std::ranges::count(status.alarms, "backup-missing") != 0)
+      notes.emplace_back("backup-missing: the cluster had a backup, and its leader keeps none; run `conclavectl backup status` as root");
     if (std::ranges::count(status.alarms, "zone-at-risk") != 0)
       notes.emplace_back("zone-at-risk: the cluster would not survive the loss of a zone; run voters or spares in three zones");
   }

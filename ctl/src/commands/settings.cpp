@@ -116,6 +116,14 @@ constexpr SettingKey names_key(std::string_view name) {
   return {name, names_value<Field>, nullptr, Field, "none are declared"};
 }
 
+Result<void> set_backup_to(ClusterSettings& settings, const std::string& text) {
+  if (text.empty())
+    return fail(Errc::invalid_argument,
+                R"(a valid path or URL; "off" stops the backup, and "default" uses each member's own option)");
+  settings.backup_to = text == "default" ? "" : text;
+  return {};
+}
+
 Result<void> set_leader_zone(ClusterSettings& settings, const std::string& text) {
   settings.leader_zone = text;
   return {};
@@ -133,7 +141,7 @@ constexpr std::array<SettingKey, 18> setting_keys = {{
     {"history-bytes", bytes_value<&ClusterSettings::history_bytes>, set_bytes<&ClusterSettings::history_bytes>},
     {"max-request-bytes", bytes_value<&ClusterSettings::max_request_bytes>, set_bytes<&ClusterSettings::max_request_bytes>},
     {"max-txn-ops", count_value<&ClusterSettings::max_txn_ops>, set_count<&ClusterSettings::max_txn_ops>},
-    {"backup-to", text_value<&ClusterSettings::backup_to>, set_text<&ClusterSettings::backup_to>},
+    {"backup-to", text_value<&ClusterSettings::backup_to>, set_backup_to},
     {"backup-endpoint", text_value<&ClusterSettings::backup_endpoint>, set_text<&ClusterSettings::backup_endpoint>},
     {"backup-key-file", text_value<&ClusterSettings::backup_key_file>, set_text<&ClusterSettings::backup_key_file>},
     {"backup-copy-every", duration_value<&ClusterSettings::backup_copy_every>, set_duration<&ClusterSettings::backup_copy_every>},
@@ -169,12 +177,34 @@ Result<void> set_from_file(ClusterSettings& settings, const SettingKey& key, con
   return done ? done : fail(Errc::invalid_argument, "'" + text + "' is not " + done.error().context);
 }
 
-/// Omitted settings get their defaults. Errors: invalid_argument, naming the file and the wrong key or line.
-Result<ClusterSettings> read_settings_file(const std::string& path) {
+struct SettingsFile {
+  ClusterSettings settings;  ///< omitted ones have their defaults
+  bool has_backup_to = false;
+
+  /// A file about something else must not stop or redirect the backup, so without backup-to the omitted backup settings stay.
+  /// "off" does not: it would silently overrule a --backup-to that is given later.
+  [[nodiscard]] ClusterSettings over(const ClusterSettings& current) const {
+    ClusterSettings wanted = settings;
+    wanted.version = current.version;
+    if (has_backup_to) return wanted;
+    if (current.backup_to != "off") wanted.backup_to = current.backup_to;
+    if (wanted.backup_endpoint.empty()) wanted.backup_endpoint = current.backup_endpoint;
+    if (wanted.backup_key_file.empty()) wanted.backup_key_file = current.backup_key_file;
+    if (wanted.backup_copy_every == milliseconds(0)) wanted.backup_copy_every = current.backup_copy_every;
+    if (wanted.backup_keep == milliseconds(0)) wanted.backup_keep = current.backup_keep;
+    return wanted;
+  }
+};
+
+/// Errors: invalid_argument, naming the file and the wrong key or line.
+Result<SettingsFile> read_settings_file(const std::string& path) {
   command_line::KnownSettings known;
   for (const SettingKey& key : setting_keys) known.flags.emplace_back(key.name);
   const auto file = command_line::read_settings(path, command_line::FileKind::toml, known);
   if (!file) return fail(Errc::invalid_argument, file.error().context);
+  // A failed `cluster show > FILE` leaves an empty file.
+  if (file->empty())
+    return fail(Errc::invalid_argument, path + " has no settings, so nothing was applied; to reset the settings, write voters = 0");
   ClusterSettings settings;
   for (const SettingKey& key : setting_keys) {
     const auto found = file->find(std::string(key.name));
@@ -185,7 +215,7 @@ Result<ClusterSettings> read_settings_file(const std::string& path) {
     if (const auto valid = validate_settings(settings); !valid)
       return fail(Errc::invalid_argument, found->second.place + ": " + valid.error().context);
   }
-  return settings;
+  return SettingsFile{settings, file->contains("backup-to")};
 }
 
 /// Every setting with its value in TOML; the value of an unset setting is empty.
@@ -252,11 +282,12 @@ Result<void> check_knows_declarations(Session& session, const ClusterSettings& w
 }
 
 int run_cluster_apply_and_wait(Session& session, const std::string& path) {
-  const auto wanted = read_settings_file(path);
-  if (!wanted) return usage_error(wanted.error().context);
+  const auto file = read_settings_file(path);
+  if (!file) return usage_error(file.error().context);
   std::vector<std::string> changes;
-  const auto done = apply_and_wait(session, *wanted, [&](const std::optional<ClusterSettings>& before) {
-    if (before) changes = differences(*before, *wanted);
+  const auto wanted = [&](const ClusterSettings& current) { return file->over(current); };
+  const auto done = apply_and_wait(session, wanted, [&](const std::optional<ClusterSettings>& before) {
+    if (before) changes = differences(*before, wanted(*before));
     if (session.json()) return;
     for (const std::string& change : changes) std::puts(change.c_str());
     std::puts(changes.empty() ? "nothing changes" : "applied");
@@ -269,27 +300,31 @@ int run_cluster_apply_and_wait(Session& session, const std::string& path) {
   }
   if (session.json())
     print_json({{"changes", changes}, {"applied", !changes.empty()}});
-  else if (!wanted->members.empty())
+  else if (!file->settings.members.empty())
     std::puts("no undeclared member is left");
   return exit_ok;
 }
 
 int run_cluster_apply(Session& session, const std::string& path, bool dry_run) {
-  auto wanted = read_settings_file(path);
-  if (!wanted) return usage_error(wanted.error().context);
+  const auto file = read_settings_file(path);
+  if (!file) return usage_error(file.error().context);
   const auto now = session.client().members(session.call());
   if (!now) return report(now.error());
-  wanted->version = now->settings.version;
-  const auto changes = differences(now->settings, *wanted);
+  const ClusterSettings wanted = file->over(now->settings);
+  const auto changes = differences(now->settings, wanted);
+  if (!file->has_backup_to && !wanted.backup_to.empty())
+    program::print_error("conclavectl",
+                         path + " has no backup-to, so the backup to " + wanted.backup_to +
+                             R"( goes on; backup-to = "off" stops it, and "default" leaves it to the members' options)");
   if (!session.json())
     for (const std::string& change : changes) std::puts(change.c_str());
   if (!changes.empty() && !dry_run) {
-    if (const auto done = session.client().cluster_apply(*wanted, session.call()); !done)
+    if (const auto done = session.client().cluster_apply(wanted, session.call()); !done)
       return report(with_upgrade_hint(done.error()));
   }
   if (!changes.empty() && dry_run) {
     if (const auto allowed = check_may_apply(session); !allowed) return report(allowed.error());
-    if (const auto known = check_knows_declarations(session, *wanted); !known) return report(known.error());
+    if (const auto known = check_knows_declarations(session, wanted); !known) return report(known.error());
   }
   const char* outcome = changes.empty() ? "nothing changes" : dry_run ? "not applied: --dry-run" : "applied";
   if (session.json())
@@ -311,7 +346,10 @@ void add_settings(CLI::App& app, Run& run) {
   auto path = std::make_shared<std::string>();
   auto dry_run = std::make_shared<bool>(false);
   CLI::App* apply = cluster->add_subcommand("apply", "Apply the cluster settings in a file and print the changes");
-  apply->add_option("FILE", *path, "Settings file in TOML; omitted settings are reset to their defaults")->required();
+  apply
+      ->add_option("FILE", *path,
+                   "Settings file in TOML; omitted settings are reset, except those of the backup if backup-to is omitted")
+      ->required();
   CLI::Option* const dry = apply->add_flag("--dry-run", *dry_run, "Validate the file and print the changes without applying them");
   auto wait = std::make_shared<bool>(false);
   apply->add_flag("--wait", *wait, "Wait up to --timeout for the cluster to start, and until no undeclared member is left")

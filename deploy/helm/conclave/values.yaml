@@ -89,6 +89,9 @@ restoreFrom: ""
 recovery:
   from: ""
   id: "1"
+# How long most voters must be back with empty volumes before the cluster recovers from its newest copy by itself, such as 10m.
+# That can lose the last writes. Default: it waits for an operator.
+recoverAfter: ""
 
 # How long a member is silent before a spare takes its vote, or `never`.
 replaceAfter: 10m

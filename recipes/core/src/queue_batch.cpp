@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "conclave/base/limits.hpp"
 #include "conclave/recipes_core/record.hpp"
 #include "conclave/recipes_core/work_queue.hpp"
 #include "item_claim.hpp"
@@ -9,9 +10,9 @@ namespace conclave::recipes::core {
 namespace {
 
 constexpr std::size_t batch_items_max = 10'000;
-// A transaction has room for 128 operations and 128 compares. A claim takes two of each, an acknowledgement three operations.
 constexpr std::size_t claims_per_write = 60;
-constexpr std::size_t acknowledgements_per_write = 42;
+static_assert(2 * claims_per_write < limits::txn_ops_min, "each takes two operations and two compares");
+constexpr std::size_t acknowledgements_per_write = limits::txn_ops_min / 3;  // each takes three operations
 /// After so many lost races a batch is returned as it is.
 constexpr int claim_races_max = 4;
 

@@ -1,11 +1,13 @@
 #include <algorithm>
 
+#include "conclave/base/limits.hpp"
 #include "conclave/recipes_core/work_queue.hpp"
 
 namespace conclave::recipes::core {
 namespace {
 
-constexpr std::size_t purges_per_write = 30;  // each takes up to four of a transaction's 128 operations
+constexpr std::size_t purges_per_write = 30;
+static_assert(4 * purges_per_write <= limits::txn_ops_min, "each takes up to four operations");
 
 /// Deletes the item of the record `row`, if the record is unchanged, no consumer holds it, and it was pushed by revision `began`.
 Txn purge_of(const QueueKeys& keys, const KeyValue& row, Revision began) {

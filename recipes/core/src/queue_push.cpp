@@ -2,16 +2,18 @@
 #include <set>
 
 #include "conclave/base/hex.hpp"
+#include "conclave/base/limits.hpp"
 #include "conclave/base/little_endian.hpp"
 #include "conclave/recipes_core/work_queue.hpp"
 
 namespace conclave::recipes::core {
 namespace {
 
-// Of one write. A member accepts 128 operations and, unless it is set lower, 1.5 MiB.
-constexpr std::size_t push_operations_max = 128;
+/// Items are sent in writes of this size, which is halved while the members refuse it. A larger item has a write of its own.
 constexpr std::size_t push_bytes_max = std::size_t{1} << 20U;
-constexpr std::size_t body_bytes_max = std::size_t{1536} << 10U;
+
+/// A larger item must be pushed alone: members that refuse it would have taken the items before it.
+constexpr std::size_t batch_item_bytes_max = std::size_t{1536} << 10U;
 
 std::string random_id(Store& store) {
   char bytes[16];
@@ -19,11 +21,13 @@ std::string random_id(Store& store) {
   return to_hex({bytes, sizeof bytes});
 }
 
-Result<void> check(const PushRequest& request) {
+Result<void> check(const PushRequest& request, bool is_alone) {
   if (!request.id.empty())
     if (const auto valid = check_item_id(request.id); !valid) return valid;
-  if (request.body.size() > body_bytes_max)
-    return fail(Errc::too_large, "the item has too many bytes; the limit is " + std::to_string(body_bytes_max));
+  if (request.body.size() > limits::request_bytes_max)
+    return fail(Errc::too_large, "the item has too many bytes; the limit is " + std::to_string(limits::request_bytes_max));
+  if (!is_alone && request.body.size() > batch_item_bytes_max)
+    return fail(Errc::too_large, "an item of more than " + std::to_string(batch_item_bytes_max) + " bytes must be pushed alone");
   if (request.priority > priority_max) return fail(Errc::invalid_argument, "the priority must be at most 99");
   if (request.attempts_max == 0) return fail(Errc::invalid_argument, "the maximum number of attempts must be at least 1");
   if (request.delay < milliseconds::zero() || request.delay > delay_max)
@@ -43,7 +47,7 @@ std::size_t end_of_write(const std::vector<PlannedPush>& pushes, std::size_t beg
   for (; end < pushes.size(); ++end) {
     operations += pushes[end].puts.size();
     for (const PutOp& put : pushes[end].puts) bytes += 2 * put.key.size() + put.value.size();
-    if (end > begin && (operations > push_operations_max || bytes > bytes_max)) break;
+    if (end > begin && (operations > limits::txn_ops_min || bytes > bytes_max)) break;
   }
   return end;
 }
@@ -104,7 +108,7 @@ Task<Result<LeaseId>> grant_delay(Store& store, milliseconds ttl, std::string ow
 
 Task<Result<std::vector<Pushed>>> WorkQueue::push_items(WorkQueue self, std::vector<PushRequest> requests, Call call) {
   for (const PushRequest& request : requests)
-    if (auto valid = check(request); !valid) co_return fail(std::move(valid.error()));
+    if (auto valid = check(request, requests.size() == 1); !valid) co_return fail(std::move(valid.error()));
   Store& store = self.hub_->store();
   std::vector<Pushed> pushed;
   std::vector<PlannedPush> pushes;

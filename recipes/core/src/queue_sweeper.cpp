@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "conclave/base/limits.hpp"
 #include "conclave/recipes_core/record.hpp"
 
 namespace conclave::recipes::core {
@@ -13,7 +14,8 @@ constexpr Duration pause_after_failure = milliseconds(500);
 constexpr Duration patience = seconds(10);
 constexpr unsigned workers_max = 16;
 constexpr std::size_t swept_once_max = 1000;
-constexpr std::size_t returns_per_write = 40;  // each takes three of a transaction's 128 operations and compares
+constexpr std::size_t returns_per_write = 40;
+static_assert(3 * returns_per_write <= limits::txn_ops_min, "each takes three operations and three compares");
 
 /// The id in a key under held/: "item/ID", "claim/ID/PLACE", "delay/ID".
 std::string id_in(std::string_view rest) {

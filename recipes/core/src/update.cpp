@@ -2,13 +2,14 @@
 
 #include <algorithm>
 
+#include "conclave/base/limits.hpp"
 #include "conclave/recipes_core/place.hpp"
 #include "mutants.hpp"
 
 namespace conclave::recipes::core {
 namespace {
 
-constexpr std::size_t update_keys_max = 128;
+constexpr std::size_t update_keys_max = limits::txn_ops_min;
 
 struct ReadKeys {
   Update::Values values;

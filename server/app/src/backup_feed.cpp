@@ -144,6 +144,7 @@ uploader::Member::Now BackupFeed::current_state() const {
   now.leads = engine_.core().is_leader();
   now.term = status.term;
   now.applied = {state.applied_term, state.applied};
+  now.durable = status.durable;
   now.time = cluster_time_from_millis(status.cluster_time_millis);
   now.revision = state.revision;
   now.timeline = engine_.timeline().id;

@@ -15,7 +15,6 @@
 #include <tuple>
 
 #include "conclave/app/identity.hpp"
-#include "conclave/engine/member_id.hpp"
 #include "conclave/storage/replacement.hpp"
 #include "conclave/storage/storage.hpp"
 #include "conclave/transport/transport.hpp"
@@ -212,143 +211,104 @@ Result<void> discover_by_srv(Options& options) {
 
 /// Fills in `initial_cluster` and, unless it was given, the cluster token.
 Result<void> discover(Options& options, LogSink& log) {
-  auto found = options.discovery.empty() ? discover_by_srv(options) : discover_by_url(options, log);
-  if (!found.has_value())
-    return fail(found.error().code,
-                std::string(options.discovery.empty() ? "--discovery-srv: " : "--discovery: ") + found.error().context);
+  const bool by_url = options.mode == StartMode::discovery_url;
+  auto found = by_url ? discover_by_url(options, log) : discover_by_srv(options);
+  if (!found.has_value()) return fail(found.error().code, (by_url ? "--discovery: " : "--discovery-srv: ") + found.error().context);
   std::ranges::sort(options.initial_cluster, {}, &InitialMember::name);
-  options.cluster_given = true;
+  options.mode = StartMode::initial_cluster;
   return {};
 }
 
-Result<void> submit_and_wait(Client& client, Ask ask) {
-  auto reply = client.submit(std::move(ask)).get();
-  if (!reply.has_value()) return fail(reply.error());
-  return {};
+namespace start = engine::start;
+
+/// A follower may not have heard yet that this member was added.
+constexpr Duration addition_timeout = seconds(10);
+constexpr Duration addition_retry = milliseconds(200);
+
+Result<start::DirectStep> decide(const Options& options, std::span<const engine::PeerAnswer> answers, ClusterId only_cluster) {
+  const engine::StartPlan plan({.token = options.cluster_token,
+                                .name = options.name,
+                                .incarnation = {},
+                                .members = options.initial_cluster,
+                                .mode = options.mode,
+                                .peer_address = options.advertise_peer,
+                                .data_dir = options.data_dir,
+                                .only_cluster = only_cluster});
+  return plan.decide(answers);
 }
 
-/// A member that takes the entry which etcd's API has added for its address keeps that id. The member that responds may lag, but
-/// then it has that entry still, unless the cluster has replaced the id.
-MemberId id_in(const std::vector<conclave::Member>& members, const Options& options, MachineVersion version) {
-  const auto named = std::ranges::find(members, options.name, &conclave::Member::name);
-  if (named != members.end()) return named->id;
-  const auto nameless = std::ranges::find(members, options.advertise_peer, &conclave::Member::name);
-  return nameless != members.end() && version >= engine::stable_ids_since ? nameless->id : MemberId();
+/// Returns the member list as the response to a probe, which members of 0.1.0 do not give. Sets the cluster token.
+Result<engine::PeerAnswer> read_member_list(Client& client, Options& options) {
+  const auto cluster = client.members();
+  if (!cluster.has_value()) return fail(cluster.error());
+  const auto status = client.status();
+  if (!status.has_value()) return fail(status.error());
+  if (cluster->cluster_token.empty())
+    return fail(Errc::unsupported, "cannot join: the cluster runs an older version, or --join-user lacks the root role");
+  options.cluster_token = cluster->cluster_token;
+  engine::PeerAnswer answer{.name = status->name, .cluster = status->cluster, .membership_index = status->committed};
+  PeerReport& report = answer.report.emplace();
+  for (const conclave::Member& member : cluster->members) {
+    if (member.voter) report.voters.push_back({Incarnation(), member.name, member.peer_address, member.client_address, member.id});
+    if (member.name != options.name) continue;
+    report.asker_listed = true;
+    report.asker_id = member.id;
+    answer.known_address = member.peer_address;
+  }
+  return answer;
 }
 
-/// Adds this member, or updates its address. Does nothing if an operator has already added it with this address.
-Result<void> add_self(Client& client, const Options& options, const std::vector<conclave::Member>& members) {
-  const auto known = std::ranges::find(members, options.name, &conclave::Member::name);
-  if (known == members.end())
-    return submit_and_wait(client, Ask{Ask::MemberAdd{options.name, options.advertise_peer, options.standby, options.replica}});
-  if (known->voter || known->peer_address == options.advertise_peer) return {};
-  return client.member_update(options.name, options.advertise_peer);
-}
-
-Result<void> join(Options& options, LogSink& log) {
+Result<FirstStart> join_at_endpoint(Options& options, LogSink& log) {
   auto client = join_client(options, options.join_endpoints);
   if (!client.has_value()) return fail(client.error());
-  const auto cluster = client->members();
-  if (!cluster.has_value()) return fail(cluster.error());
-  const auto status = client->status();
-  if (!status.has_value()) return fail(status.error());
-  if (cluster->cluster_token.empty()) {
-    return fail(Errc::unsupported, "cannot join: the cluster runs an older version, or --join-user lacks the root role");
-  }
-  options.cluster = status->cluster;
-  options.cluster_token = cluster->cluster_token;
-  options.initial_cluster.clear();
-  for (const conclave::Member& member : cluster->members) {
-    if (member.voter && member.name != options.name)
-      options.initial_cluster.push_back({member.name, member.peer_address, member.id});
-  }
-  if (options.initial_cluster.empty())
-    return fail(Errc::wrong_member, "the cluster's only voter is also named " + options.name + "; choose another --name");
-  log.info(
-      "joining",
-      {{"cluster", to_string(options.cluster)}, {"token", options.cluster_token}, {"standby", options.standby ? "yes" : "no"}});
-  if (auto known = add_self(*client, options, cluster->members); !known.has_value()) return known;
-  const auto joined = client->members();
-  if (!joined.has_value()) return fail(joined.error());
-  options.member = id_in(joined->members, options, MachineVersion(status->machine_version));
-  if (const auto now = client->status(); now.has_value()) options.let_in_at = now->committed;
-  return {};
-}
-
-/// The id of a cluster that was restored or founded with --members does not follow from --initial-cluster. A member that has been
-/// added to it, or replaced, learns the id from the others. `reasons` gets what each of them has said otherwise.
-FirstStart join_if_expected(Options& options, std::string& reasons) {
-  const auto answers = transport::probe_peers(inquiry_settings(options, Incarnation()),
-                                              other_members(options, options.initial_cluster), probe_timeout);
-  reasons = answers.has_value() ? "" : answers.error().context;
-  if (!answers.has_value()) return {};  // the start reports the certificate error
-  for (const engine::PeerAnswer& answer : *answers) {
-    reasons += (reasons.empty() ? "" : "; ") + answer.name + ": " +
-               (answer.failure.empty() ? "expects no such new member" : answer.failure);
-    if (!answer.report || answer.report->empty || !answer.report->asker_listed) continue;
-    const bool votes = std::ranges::count(answer.report->voters, options.name, &PeerReport::Voter::name) != 0;
-    const bool lost = !answer.known_incarnation.is_zero();
-    if (lost) {  // so that the start probes this cluster as that member, and is rejected
-      options.cluster = answer.cluster;
-      options.member = answer.report->asker_id;
-    }
-    if (lost || votes) continue;
-    auto bootstrap = engine::joining_membership(options.cluster_token, *answer.report, options.name);
-    if (!bootstrap.has_value()) continue;
-    options.cluster = answer.cluster;
-    options.let_in_at = answer.membership_index;
-    options.member = answer.report->asker_id;
-    return {Incarnation(), std::move(*bootstrap)};
-  }
-  return {};
-}
-
-/// An import has conclave's default token unless it was given one, while etcd's flags still have the old one.
-std::vector<std::string> tokens_to_try(const Options& options) {
-  const std::string imported = Options().cluster_token;
-  if (options.cluster_token == imported) return {imported};
-  return {options.cluster_token, imported};
-}
-
-/// With etcd's flags, members without data bootstrap a cluster. Beside a member that has imported the data, that would be a second,
-/// empty one.
-Result<void> check_no_other_cluster(const Options& options) {
-  Options asking = options;
-  for (const std::string& token : tokens_to_try(options)) {
-    asking.cluster_token = token;
-    const auto answers = transport::probe_peers(inquiry_settings(asking, Incarnation()),
-                                                other_members(asking, asking.initial_cluster), probe_timeout);
-    if (!answers.has_value()) return fail(answers.error());
-    for (const engine::PeerAnswer& answer : *answers) {
-      if (!answer.report || answer.report->empty || answer.cluster == cluster_id(options)) continue;
-      if (std::ranges::count(answer.report->voters, options.name, &PeerReport::Voter::name) == 0) continue;
-      return fail(Errc::wrong_cluster, options.data_dir + " is empty, but " + answer.name +
-                                           " has the data of a cluster that lists " + options.name +
-                                           "; import the same file here with conclave-restore, or, if this member has lost " +
-                                           "its data, run `etcdctl member remove` and `member add`");
+  for (std::optional<Instant> until;;) {
+    const auto step = read_member_list(*client, options).and_then([&](const auto& list) {
+      return decide(options, {&list, 1}, {});
+    });
+    if (!step.has_value()) return fail(step.error());
+    if (const auto* join = std::get_if<start::Join>(&*step)) return join_cluster(options, *join, Incarnation(), log);
+    if (!until) {
+      const Result<void> requested = std::get<start::RequestAdmission>(*step).move
+                                         ? client->member_update(options.name, options.advertise_peer)
+                                         : add_self(*client, options);
+      if (!requested.has_value()) return fail(requested.error());
+      until = transport::Transport::clock() + addition_timeout;
+    } else if (transport::Transport::clock() < *until) {
+      std::this_thread::sleep_for(addition_retry);
+    } else {
+      return fail(Errc::timeout, "the cluster added " + options.name + ", but does not list it; start it again");
     }
   }
-  return {};
 }
 
-/// etcd's list for a running cluster has today's members, so no cluster id follows from it: without a peer that expects this
-/// member, no directory may be made. A follower may not have heard of the addition yet.
-Result<FirstStart> join_existing(Options& options) {
-  constexpr Duration timeout = seconds(10);
-  const Instant until = transport::Transport::clock() + timeout;
-  const std::vector<std::string> tokens = tokens_to_try(options);
-  std::vector<std::string> reasons(tokens.size());
-  do {
-    for (std::size_t i = 0; i < tokens.size(); ++i) {
-      options.cluster_token = tokens[i];
-      FirstStart first = join_if_expected(options, reasons[i]);
-      if (!options.cluster.is_zero()) return first;
+Result<start::DirectStep> probe_and_decide(const Options& options, ClusterId only_cluster) {
+  return transport::probe_peers(inquiry_settings(options, Incarnation()), other_members(options, options.initial_cluster),
+                                probe_timeout)
+      .and_then([&](const auto& answers) { return decide(options, answers, only_cluster); });
+}
+
+Result<FirstStart> start_from_list(Options& options, LogSink& log) {
+  const auto is_final = [](const Result<start::DirectStep>& step) { return !step || std::holds_alternative<start::Join>(*step); };
+  const ClusterId only_cluster = options.as_etcd && options.mode == StartMode::initial_cluster ? cluster_id(options) : ClusterId();
+  // An import has conclave's default token unless it was given one, while etcd's flags still have the old one.
+  Options imported = options;
+  imported.cluster_token = Options().cluster_token;
+  for (const Instant until = transport::Transport::clock() + addition_timeout;; std::this_thread::sleep_for(addition_retry)) {
+    auto step = probe_and_decide(options, only_cluster);
+    if (!is_final(step) && options.as_etcd && options.cluster_token != imported.cluster_token) {
+      if (auto other = probe_and_decide(imported, only_cluster); is_final(other)) {
+        options.cluster_token = imported.cluster_token;
+        step = std::move(other);
+      }
     }
-    std::this_thread::sleep_for(milliseconds(200));
-  } while (transport::Transport::clock() < until);
-  return fail(Errc::wrong_member, "cannot join the existing cluster (" + reasons.front() +
-                                      "); run `etcdctl member add` with the peer URL of " + options.advertise_peer +
-                                      " first, and pass the cluster's --initial-cluster-token");
+    if (!step.has_value()) return fail(step.error());
+    if (const auto* join = std::get_if<start::Join>(&*step)) return join_cluster(options, *join, Incarnation(), log);
+    if (std::holds_alternative<start::AssumeList>(*step)) return FirstStart{};
+    if (transport::Transport::clock() >= until)
+      return fail(Errc::wrong_member, "cannot join the existing cluster (" + std::get<start::Wait>(*step).reason +
+                                          "); run `etcdctl member add` with the peer URL of " + options.advertise_peer +
+                                          " first, and pass the cluster's --initial-cluster-token");
+  }
 }
 
 Result<FirstStart> bootstrap_alone(Options& options) {
@@ -383,10 +343,27 @@ Result<Client> join_client(const Options& options, const std::vector<std::string
   return Client::open(std::move(client));
 }
 
-Result<FirstStart> find_cluster(Options& options, MetricsPort* metrics_port, LogSink& log) {
+Result<void> add_self(Client& client, const Options& options) {
+  const auto added =
+      client.submit(Ask{Ask::MemberAdd{options.name, options.advertise_peer, options.standby, options.replica}}).get();
+  return added ? Result<void>() : fail(added.error());
+}
+
+FirstStart join_cluster(Options& options, const start::Join& step, Incarnation incarnation, LogSink& log) {
+  log.info("joining",
+           {{"cluster", to_string(step.cluster)}, {"token", options.cluster_token}, {"standby", options.standby ? "yes" : "no"}});
+  options.cluster = step.cluster;
+  options.let_in_at = step.let_in_at;
+  options.member = step.self;
+  return FirstStart{incarnation, step.bootstrap};
+}
+
+Result<FirstStart> find_cluster(Options& options, MetricsPort* metrics_port, Doctor& doctor, LogSink& log) {
   if (auto finished = storage::finish_replacement(options.data_dir); !finished.has_value()) return fail(finished.error());
-  if (auto recovered = recover_if_due(options, metrics_port, log); !recovered.has_value()) return fail(recovered.error());
+  doctor.prepare(options, set_aside_copy(options, log));
+  if (auto recovered = recover_if_due(options, metrics_port, doctor, log); !recovered.has_value()) return fail(recovered.error());
   if (auto checked = set_aside_if_replaced(options, log); !checked.has_value()) return fail(checked.error());
+  doctor.prepare(options, set_aside_copy(options, log));
   const auto owner = storage::owner_of(options.data_dir);
   if (!owner.has_value()) return fail(owner.error());
   if (owner->has_value()) {
@@ -398,21 +375,13 @@ Result<FirstStart> find_cluster(Options& options, MetricsPort* metrics_port, Log
     if (!options.restore_from.empty()) log.info("--restore-from is not used: this member has data");
     return FirstStart{};
   }
-  if (options.members_given) return start_as_listed(options, metrics_port, log);
-  if (!options.join_endpoints.empty()) {
-    if (auto joined = join(options, log); !joined.has_value())
-      return fail(joined.error().code, "--join: " + joined.error().context);
-    return FirstStart{};
-  }
-  if (!options.discovery.empty() || !options.discovery_srv.empty()) {
+  if (options.mode == StartMode::discovery_url || options.mode == StartMode::discovery_srv) {
     if (auto found = discover(options, log); !found.has_value()) return fail(found.error());
   }
-  if (options.cluster_exists) return join_existing(options);
-  if (options.as_etcd && options.cluster_given) {
-    if (auto alone = check_no_other_cluster(options); !alone.has_value()) return fail(alone.error());
-  }
-  std::string reasons;
-  return options.cluster_given ? join_if_expected(options, reasons) : bootstrap_alone(options);
+  if (options.mode == StartMode::alone) return bootstrap_alone(options);
+  if (options.mode == StartMode::members) return start_as_listed(options, metrics_port, doctor, log);
+  if (options.mode != StartMode::join_endpoint) return start_from_list(options, log);
+  return join_at_endpoint(options, log).map_error([](const Error& why) { return Error{why.code, "--join: " + why.context}; });
 }
 
 }  // namespace conclave::app

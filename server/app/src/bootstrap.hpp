@@ -9,6 +9,7 @@
 #include "conclave/base/result.hpp"
 #include "conclave/client.hpp"
 #include "conclave/engine/start_plan.hpp"
+#include "doctor.hpp"
 #include "metrics_port.hpp"
 
 /// How a member finds its cluster before it opens its data directory. All calls block.
@@ -25,7 +26,7 @@ struct FirstStart {
 
 /// Sets this member's cluster in `options`: from its data directory if there is one, else from the cluster that it joins, from
 /// discovery, or from the flags. `metrics_port`, here and below, may be null; it says why the member waits.
-[[nodiscard]] Result<FirstStart> find_cluster(Options& options, MetricsPort* metrics_port, LogSink& log);
+[[nodiscard]] Result<FirstStart> find_cluster(Options& options, MetricsPort* metrics_port, Doctor& doctor, LogSink& log);
 
 /// The members of --members, and the survivor of --recover-from.
 [[nodiscard]] std::vector<InitialMember> known_members(const Options& options);
@@ -34,16 +35,20 @@ struct FirstStart {
 
 /// A client of the cluster at these endpoints. It presents this member's certificate, and its timeout allows for an election.
 [[nodiscard]] Result<Client> join_client(const Options& options, const std::vector<std::string>& endpoints);
+/// Asks the cluster to add this member as a learner, in the role that the options give it.
+[[nodiscard]] Result<void> add_self(Client& client, const Options& options);
+/// Executes a start::Join: sets the ids of the cluster and of this member in `options`.
+[[nodiscard]] FirstStart join_cluster(Options& options, const engine::start::Join& step, Incarnation incarnation, LogSink& log);
 
 /// Starts a member with --members and an empty data directory: executes engine::StartPlan until the member has bootstrapped a
 /// cluster or may join one, however long that takes. Meanwhile its ports say why it waits. Fails only where waiting does not help:
-/// the directory, an address in use, certificate files.
-[[nodiscard]] Result<FirstStart> start_as_listed(Options& options, MetricsPort* metrics_port, LogSink& log);
+/// the directory, an address in use, certificate files; and with `cancelled` if `doctor` has an order for the next start.
+[[nodiscard]] Result<FirstStart> start_as_listed(Options& options, MetricsPort* metrics_port, Doctor& doctor, LogSink& log);
 
-/// If --recover-from names this member and its --recovery-id is new here, replaces the data directory with that of a new cluster of
-/// one, or logs why it refuses to. Either way the id is used afterwards. Waits while it cannot tell whether the old cluster has a
-/// quorum. Errors: those of the directory and the ports.
-[[nodiscard]] Result<void> recover_if_due(const Options& options, MetricsPort* metrics_port, LogSink& log);
+/// If `doctor` has that order, or if --recover-from names this member and its --recovery-id is new here, replaces the data
+/// directory with that of the cluster's successor, or logs why it refuses to. Either way the id is used afterwards. Waits while it
+/// cannot tell whether the old cluster has a quorum. Errors: those of the directory and the ports.
+[[nodiscard]] Result<void> recover_if_due(const Options& options, MetricsPort* metrics_port, Doctor& doctor, LogSink& log);
 
 struct BackupCheck {
   std::string obstacle;  ///< why no cluster may be bootstrapped; empty: one may

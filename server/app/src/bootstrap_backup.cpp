@@ -3,6 +3,7 @@
 
 #include "bootstrap.hpp"
 #include "conclave/archive/archive.hpp"
+#include "conclave/archive/mounts.hpp"
 #include "conclave/archive/succession.hpp"
 #include "conclave/backup/archive_names.hpp"
 #include "conclave/backup/key.hpp"
@@ -121,6 +122,9 @@ bool has_no_parent(const std::string& location) {
 BackupCheck check_backups(const Options& options) {
   BackupCheck check{{}, restorable_index(options)};
   if (options.backup_to.empty()) return check;
+  if (const std::string share = archive::unmounted_share_of(options.backup_to); !share.empty())
+    return {"cannot check whether " + options.backup_to + " holds the backup of a cluster: " + share +
+            " is in /etc/fstab but not mounted; mount it, or correct --backup-to"};
   if (is_same_location(options.backup_to, options.restore_from)) return {obstacle_to_restoring_again(options), check.restorable};
   const auto newest = newest_index_in(options.backup_to, options);
   if (!newest) {
@@ -129,8 +133,10 @@ BackupCheck check_backups(const Options& options) {
     check.obstacle = "cannot check whether " + options.backup_to +
                      " holds the backup of a cluster: its parent directory is missing; mount or create it, or correct --backup-to";
   } else if (*newest) {
-    check.obstacle = options.backup_to + " holds the backup of a cluster; to restore it, start every member with --restore-from " +
-                     options.backup_to + "; to start an empty cluster, set --backup-to to an empty location";
+    check.obstacle =
+        options.backup_to +
+        " holds the backup of a cluster; to restore it, run `conclavectl recover` or start every member with --restore-from " +
+        options.backup_to + "; to start an empty cluster, set --backup-to to an empty location";
     if (!options.restore_from.empty()) check.obstacle = "--restore-from names " + options.restore_from + ", but " + check.obstacle;
   }
   return check;
@@ -167,6 +173,9 @@ Result<void> bootstrap_from_backup(const Options& options, const engine::start::
     cluster->membership.timeline.parent_cluster = parent.cluster;
     cluster->membership.timeline.parent = parent.timeline;
   }
+  // So that the alarm backup-missing is raised if the location was only in the settings, which a restore does not bring back.
+  if (!is_snapshot_file(options.restore_from) && !restore::is_etcd_source(options.restore_from))
+    cluster->membership.timeline.backup_place = options.backup_to.empty() ? options.restore_from : options.backup_to;
   if (auto written = restore::write_member(*cluster, options.name, options.data_dir, log); !written) return written;
   if (!is_same_location(options.backup_to, options.restore_from)) return {};
   if (const auto marked = mark_as_restored(options, step.cluster); !marked)

@@ -3,142 +3,213 @@
 #include <utility>
 
 #include "bootstrap.hpp"
+#include "conclave/backup/times.hpp"
 #include "conclave/base/duration_text.hpp"
-#include "conclave/engine/rejoin_plan.hpp"
+#include "conclave/engine/member_id.hpp"
 #include "conclave/restore/recovery.hpp"
+#include "conclave/restore/stored_copies.hpp"
 #include "conclave/storage/replacement.hpp"
-#include "settings.hpp"
+#include "conclave/storage/storage.hpp"
 #include "waiting_ports.hpp"
 
 namespace conclave::app {
 namespace {
 
-using Verdict = restore::RecoveryVerdict;
-
-constexpr std::chrono::milliseconds survivor_query_timeout = seconds(2);
+using Verdict = engine::RecoveryVerdict;
 
 Incarnation random_incarnation() {
   std::random_device device;
   return Incarnation(std::uniform_int_distribution<std::uint64_t>(1)(device));
 }
 
+/// Founds the successor of a cluster without a quorum, from the newest copy that this member has or can read.
 class Recovery {
  public:
-  Recovery(const Options& options, const storage::Owner& owner, LogSink& log)
-      : options_(options), owner_(owner), log_(log), report_(report_with_data(owner.cluster)) {}
+  /// `owner` is nothing if the directory is empty.
+  Recovery(const Options& options, std::optional<storage::Owner> owner, Doctor::Order order, Doctor& doctor, LogSink& log)
+      : owner_(std::move(owner)), order_(std::move(order)), doctor_(doctor), log_(log), view_{options} {}
 
-  Result<void> run(MetricsPort* metrics_port);
+  /// Returns why it did not recover, or an empty string. Errors: those of the directory and the ports.
+  Result<std::string> run(MetricsPort* metrics_port);
 
  private:
-  [[nodiscard]] Result<restore::Survivor> read_own_data();
-  [[nodiscard]] Result<Verdict> ask_others(const restore::Survivor& survivor);
-  [[nodiscard]] Result<Verdict> await_decision(const restore::Survivor& survivor);
-  [[nodiscard]] Result<void> replace_own_data(restore::Survivor survivor);
+  [[nodiscard]] Result<Verdict> await_decision();
+  [[nodiscard]] Result<std::string> found_successor(const StateCopy& source);
+  [[nodiscard]] std::vector<raft::Member> waiting_members() const;
+  [[nodiscard]] Result<void> write(restore::NewCluster cluster);
 
-  const Options& options_;
-  const storage::Owner& owner_;
+  const std::optional<storage::Owner> owner_;
+  Doctor::Order order_;
+  Doctor& doctor_;
   LogSink& log_;
-  const PeerReport report_;
-  const Incarnation incarnation_ = random_incarnation();
+  OwnView view_;
+  std::optional<restore::Survivor> survivor_;
   std::unique_ptr<WaitingPorts> ports_;
-  std::vector<engine::PeerAnswer> answers_;
+  Surveyor::Findings findings_;
 };
 
-Result<void> Recovery::run(MetricsPort* metrics_port) {
-  auto ports = WaitingPorts::open(options_, incarnation_, report_, metrics_port, log_);
+Result<std::string> Recovery::run(MetricsPort* metrics_port) {
+  const Options options = view_.options;
+  const auto incarnation = owner_ ? random_incarnation() : storage::reserve_incarnation(options.data_dir);
+  if (!incarnation) return fail(incarnation.error());
+  view_ = {options, *incarnation, owner_ ? report_with_data(owner_->cluster) : PeerReport{.empty = true}};
+  view_.administrators = Administrators{true};
+  auto ports = WaitingPorts::open(view_, metrics_port, doctor_, log_);
   if (!ports) return fail(ports.error());
   ports_ = std::move(*ports);
-  ports_->update(report_, "reading its data to recover the cluster");
-  auto survivor = read_own_data();
-  if (!survivor && survivor.error().code != Errc::invalid_argument) return fail(survivor.error());
-  const auto verdict = survivor ? await_decision(*survivor) : Verdict{Verdict::Kind::refuse, survivor.error().context};
-  if (!verdict) return fail(verdict.error());
-  if (verdict->kind == Verdict::Kind::proceed) return replace_own_data(std::move(*survivor));
-  log_.error("recovery refused; starting as usual",
-             {{"why", verdict->reason}, {"advice", "a later recovery from this member needs another --recovery-id"}});
-  // Otherwise an option that was set by mistake would take effect at some later outage.
-  return storage::mark_recovery_used(options_.data_dir, options_.recovery_id);
-}
-
-/// A container may have no other writable place than the data directory.
-Result<restore::Survivor> Recovery::read_own_data() {
-  const auto scratch = storage::make_scratch_directory(options_.data_dir);
-  if (!scratch) return fail(scratch.error());
-  auto survivor = restore::open_survivor(options_.data_dir, log_, *scratch);
-  if (auto cleaned = storage::finish_replacement(options_.data_dir); !cleaned) return fail(cleaned.error());
-  return survivor;
-}
-
-Result<Verdict> Recovery::ask_others(const restore::Survivor& survivor) {
-  const auto others = restore::ask_members(survivor, client_tls_of(options_), survivor_query_timeout);
-  if (!others) return fail(others.error());
-  engine::OwnDirectory own{options_.name, owner_.member, incarnation_, owner_.cluster};
-  for (const raft::Member& member : survivor.membership.members) own.members.push_back({member.name, member.peer_address});
-  const auto peers = other_members(options_, engine::peers_to_ask(own, options_.initial_cluster, answers_));
-  auto answers = transport::probe_peers(inquiry_settings(options_, incarnation_), peers, probe_timeout);
-  if (!answers) return fail(answers.error());
-  answers_ = std::move(*answers);
-  return restore::judge_recovery(survivor, answers_, *others);
-}
-
-Result<Verdict> Recovery::await_decision(const restore::Survivor& survivor) {
-  for (Instant since = transport::Transport::clock();;) {
-    auto verdict = ask_others(survivor);
-    if (!verdict || verdict->kind == Verdict::Kind::refuse) return verdict;
-    const Instant now = transport::Transport::clock();
-    if (verdict->kind == Verdict::Kind::wait) {
-      since = now;
-      ports_->announce(report_, "cannot recover the cluster yet: " + verdict->reason);
-    } else {
-      const Duration needed = options_.election_timeout * verdict->election_timeouts;
-      if (now - since >= needed) return verdict;
-      ports_->announce(report_,
-                       verdict->reason + "; recovering it from this member unless one forms within " + duration_text(needed));
+  if (owner_) {
+    ports_->update(view_.report, "reading its data to recover the cluster");
+    auto survivor = read_closed_directory(options, options.data_dir, log_);
+    // One that has never received any state can still recover from the backup.
+    if (!survivor && survivor.error().code != Errc::invalid_argument) return fail(survivor.error());
+    if (survivor) {
+      survivor_ = std::move(*survivor);
+      const std::string obstacle = view_.report.obstacle;
+      view_ = view_of(options, *incarnation, *survivor_);
+      view_.report.obstacle = obstacle;
+      ports_->set_view(view_);
     }
-    std::this_thread::sleep_for(options_.election_timeout / 2);
+  }
+  const auto verdict = await_decision();
+  if (!verdict) return fail(verdict.error());
+  return verdict->kind == Verdict::Kind::proceed ? found_successor(verdict->source) : verdict->reason;
+}
+
+Result<Verdict> Recovery::await_decision() {
+  const Options& options = view_.options;
+  for (Instant since = transport::Transport::clock();;) {
+    OwnView view = view_;
+    view.callers = ports_->recent_callers();
+    doctor_.complete(view.report);
+    auto findings = doctor_.surveyor().run(view);
+    if (!findings) return fail(findings.error());
+    findings_ = std::move(*findings);
+    Verdict verdict = engine::judge_recovery(findings_.survey, findings_.diagnosis, options.name, order_.recovery);
+    if (verdict.kind == Verdict::Kind::refuse) return verdict;
+    const Instant now = transport::Transport::clock();
+    if (verdict.kind == Verdict::Kind::wait) {
+      // An operator who accepts the loss takes the decision over.
+      if (doctor_.order()->recovery.origin != order_.recovery.origin) order_ = *doctor_.order();
+      since = now;
+      ports_->announce(view_.report, "cannot recover the cluster yet: " + verdict.reason);
+    } else {
+      const Duration needed = options.election_timeout * findings_.diagnosis.election_timeouts;
+      if (now - since >= needed) return verdict;
+      ports_->announce(view_.report, verdict.reason + "; recovering it from " + engine::describe(verdict.source) +
+                                         " unless one forms within " + duration_text(needed));
+    }
+    std::this_thread::sleep_for(options.election_timeout / 2);
   }
 }
 
-Result<void> Recovery::replace_own_data(restore::Survivor survivor) {
-  ports_->update(report_, "recovering the cluster from its data");
-  const Revision revision = survivor.state.meta.revision;
-  const auto cluster =
-      restore::plan_recovery(std::move(survivor), {options_.name, options_.advertise_peer}, options_.initial_cluster,
-                             engine::drawn_cluster_id(options_.cluster_token, incarnation_));
+/// In the roles that they had.
+std::vector<raft::Member> Recovery::waiting_members() const {
+  const Options& options = view_.options;
+  std::vector<raft::Member> members;
+  for (std::size_t i = 0; i < findings_.peers.size(); ++i) {
+    const InitialMember& peer = findings_.peers[i];
+    const auto is_in = [&](const auto& list) { return std::ranges::count(list, peer.name, &InitialMember::name) != 0; };
+    const auto known = std::ranges::find(view_.membership.members, peer.name, &raft::Member::name);
+    const bool is_known = known != view_.membership.members.end();
+    if (!findings_.survey.answers.at(i).report || !(is_known || is_in(options.initial_cluster) || is_in(options.standby_members)))
+      continue;
+    members.push_back({engine::member_id(options.cluster_token, peer.name),
+                       Incarnation(),
+                       peer.name,
+                       peer.peer_address,
+                       {},
+                       {},
+                       is_known ? known->standby : !is_in(options.initial_cluster),
+                       is_known && known->replica});
+  }
+  return members;
+}
+
+Result<std::string> Recovery::found_successor(const StateCopy& source) {
+  const Options& options = view_.options;
+  ports_->update(view_.report, "recovering the cluster from " + engine::describe(source));
+  const auto key = key_of(backup_of(view_));
+  const bool is_own = source.kind == StateCopy::Kind::member;
+  auto own = std::exchange(survivor_, std::nullopt);
+  if (!is_own) own.reset();  // its memory is needed
+  auto state = is_own ? std::move(own->state) : key ? read_copy(view_, source, key->get(), log_) : fail(key.error());
+  if (!state) return "cannot read " + engine::name_of(source) + ": " + state.error().context;
+  if (engine::lacks_writes_of(restore::with_position_of(*state, source), source)) return engine::name_of(source) + " has changed";
+  const auto& members = view_.membership.members;
+  if (is_own && std::ranges::count(members, options.name, &raft::Member::name) == 0)
+    log_.warning("restore", {{"warning", "this member was removed from its cluster, and lacks all writes since then"}});
+  restore::Succession succession{options.cluster_token,
+                                 engine::drawn_cluster_id(options.cluster_token, view_.incarnation),
+                                 {options.name, options.advertise_peer},
+                                 options.initial_cluster,
+                                 waiting_members(),
+                                 view_.membership.settings,
+                                 backup_of(view_).to};
+  const std::string& loses = findings_.diagnosis.loses;
+  if (order_.recovery.origin == engine::RecoveryOrder::Origin::deadline)
+    succession.loss = "the recovery at " + backup::text_of_time(std::chrono::floor<seconds>(backup::time_now())) + " lost " + loses;
+  auto cluster = restore::plan_recovery(std::move(*state), succession);
   if (!cluster) return fail(cluster.error());
-  auto replaced = storage::replace_data(options_.data_dir, options_.recovery_id, [&](const std::filesystem::path& directory) {
-    return restore::write_member(*cluster, options_.name, directory, log_);
-  });
-  if (!replaced) return replaced;
+  if (auto written = write(std::move(*cluster)); !written) return fail(written.error());
   log_.warning("recovered the cluster from this member; writes after its last revision are lost",
-               {{"revision", revision.value()},
-                {"old_cluster", to_string(owner_.cluster)},
-                {"cluster", to_string(cluster->id)},
-                {"old_data", options_.data_dir + "/" + storage::set_aside_name}});
+               {{"revision", source.revision.value()},
+                {"from", engine::describe(source)},
+                {"loses", loses},
+                {"why", order_.reason},
+                {"old_cluster", to_string(source.cluster)},
+                {"cluster", to_string(succession.id)},
+                {"old_data", owner_ ? options.data_dir + "/" + storage::set_aside_name : "none"}});
+  return std::string();
+}
+
+Result<void> Recovery::write(restore::NewCluster cluster) {
+  const Options& options = view_.options;
+  std::ranges::find(cluster.membership.members, options.name, &raft::Member::name)->incarnation = view_.incarnation;
+  const auto fill = [&](const std::filesystem::path& directory) {
+    return restore::write_member(cluster, options.name, directory, log_);
+  };
+  if (!owner_) return fill(options.data_dir);
+  if (auto replaced = storage::replace_data(options.data_dir, options.recovery_id, fill); !replaced) return replaced;
+  if (!view_.report.copies.empty()) static_cast<void>(set_aside_copy(options, log_, view_.report.copies.front()));
   return {};
+}
+
+/// The order that --recover-from gives, if it gives one at this start.
+Result<std::optional<Doctor::Order>> order_of_flags(const Options& options, const std::optional<storage::Owner>& owner,
+                                                    LogSink& log) {
+  if (options.recover_from.name != options.name || !owner) return std::nullopt;
+  const auto used = storage::is_recovery_used(options.data_dir, options.recovery_id);
+  if (!used) return fail(used.error());
+  if (!*used) return Doctor::Order{.reason = "--recover-from"};
+  log.warning("--recover-from is not used: this member has seen that --recovery-id before; a new recovery needs another",
+              {{"id", options.recovery_id}});
+  return std::nullopt;
 }
 
 }  // namespace
 
-Result<void> recover_if_due(const Options& options, MetricsPort* metrics_port, LogSink& log) {
-  if (options.recover_from.name != options.name) return {};
+Result<void> recover_if_due(const Options& options, MetricsPort* metrics_port, Doctor& doctor, LogSink& log) {
   const auto owner = storage::owner_of(options.data_dir);
   if (!owner) return fail(owner.error());
+  Options own = options;
+  if (*owner && !options.token_given) own.cluster_token = (*owner)->cluster_token;
+  if (*owner && !options.name_given) own.name = (*owner)->name;
   // The start reports a directory of another member.
-  if (!*owner || (*owner)->name != options.name || (options.token_given && (*owner)->cluster_token != options.cluster_token))
-    return {};
-  const auto used = storage::is_recovery_used(options.data_dir, options.recovery_id);
-  if (!used) return fail(used.error());
-  if (*used) {
-    log.warning("--recover-from is not used: this member has seen that --recovery-id before; a new recovery needs another",
-                {{"id", options.recovery_id}});
-    return {};
-  }
-  Options survivor = options;
-  survivor.cluster_token = (*owner)->cluster_token;
-  if (auto done = Recovery(survivor, **owner, log).run(metrics_port); !done)
-    return fail(done.error().code, "--recover-from: " + done.error().context);
-  return {};
+  if (*owner && ((*owner)->name != own.name || (*owner)->cluster_token != own.cluster_token)) return {};
+  const auto order = doctor.order() ? doctor.order() : order_of_flags(own, *owner, log);
+  if (!order) return fail(order.error());
+  if (!*order) return {};
+  doctor.begin(**order);
+  const auto refusal = Recovery(own, *owner, **order, doctor, log).run(metrics_port);
+  doctor.finish(refusal.value_or(""));
+  const bool by_flag = (*order)->recovery.origin == engine::RecoveryOrder::Origin::flag;
+  if (!refusal) return fail(refusal.error().code, (by_flag ? "--recover-from: " : "recovery: ") + refusal.error().context);
+  if (refusal->empty()) return {};
+  log.error("recovery refused; starting as usual",
+            {{"why", *refusal},
+             {"advice", by_flag ? "a later recovery from this member needs another --recovery-id" : "run `conclavectl doctor`"}});
+  // Otherwise an option that was set by mistake would take effect at some later outage.
+  return by_flag ? storage::mark_recovery_used(options.data_dir, options.recovery_id) : Result<void>();
 }
 
 }  // namespace conclave::app

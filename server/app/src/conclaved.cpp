@@ -95,7 +95,7 @@ Result<storage::Opened> open_storage(const Options& options, const FirstStart& f
 /// What helps a member whose data directory is not the one its cluster knows.
 std::string way_back(const Options& options) {
   const std::string& name = options.name;
-  if (options.members_given) return "Restore the original data directory. If it is lost, start " + name + " with an empty directory";
+  if (options.mode == StartMode::members) return "Restore the original data directory. If it is lost, start " + name + " with an empty directory";
   return "Restore the original data directory. If it is lost, run `conclavectl member replace " + name +
          "` against the other members and start " + name + " with an empty directory";
 }
@@ -118,7 +118,7 @@ std::string way_in(const Options& options) {
 /// happened.
 Result<void> ask_whether_known(const Options& options, Incarnation incarnation, LogSink& log) {
   const auto others = other_members(options, options.initial_cluster);
-  if (others.empty() || options.members_given || !options.let_in_at.is_zero()) return {};
+  if (others.empty() || options.mode == StartMode::members || !options.let_in_at.is_zero()) return {};
   auto verdict = transport::ask_peers(transport_settings(options, incarnation, random_seed()), others, probe_timeout, log);
   if (verdict.has_value()) return {};
   return fail(verdict.error().code, verdict.error().context + ", and the data directory " + options.data_dir +
@@ -161,15 +161,17 @@ int print_formats() {
 /// The parts of a running member, in the order in which they need each other.
 class Member {
  public:
-  /// `metrics_port` is null without --listen-metrics; it and `reloader` outlive the member.
-  Member(const Options& options, const std::string& version, MetricsPort* metrics_port, Reloader& reloader, LogSink& log)
+  /// `metrics_port` is null without --listen-metrics; it, `reloader` and `doctor` outlive the member.
+  Member(const Options& options, const std::string& version, MetricsPort* metrics_port, Reloader& reloader, Doctor& doctor, LogSink& log)
       : options_(options),
         version_(version),
         metrics_port_(metrics_port),
         reloader_(reloader),
+        doctor_(doctor),
         log_(log),
         descriptors_(take_descriptors(log)) {}
   ~Member() {
+    doctor_.withdraw();
     leave_metrics_port();
     relay_.detach();
   }
@@ -198,6 +200,7 @@ class Member {
   std::string version_;
   MetricsPort* metrics_port_;
   Reloader& reloader_;
+  Doctor& doctor_;
   LogSink& log_;
   Descriptors descriptors_;
   EventRelay relay_;
@@ -366,26 +369,35 @@ Error Member::run() {
   transport_->on_disowned([this](transport::Disowned how, const Error& why) {
     const auto advice = how == transport::Disowned::removed ? way_in : how == transport::Disowned::older_history ? way_to_one_history : way_back;
     const Error outcome{why.code, why.context + ". " + advice(options_)};
-    if (options_.members_given && how != transport::Disowned::older_history) exclusion_.emplace();
+    if (options_.mode == StartMode::members && how != transport::Disowned::older_history) exclusion_.emplace();
     how == transport::Disowned::removed ? leave(outcome) : driver_->stop(outcome);
   });
+  const auto complete = [this](PeerReport& report) {
+    report.copies = {copy_of(options_, *engine_)};
+    doctor_.complete(report);
+  };
+  transport_->set_examiner({complete, [this](transport::OperatorCall call) {
+                              doctor_.take(std::move(call), view_of(options_, incarnation_, *engine_),
+                                           [this] { transport_->post(engine::LossAcknowledged{}); });
+                            }});
   const auto watch = watch_for_exclusion();
   threads_.run([this] { return transport_->run(*driver_); }, [this] { static_cast<void>(come_first(options_)); });
   exit_on_signals_during_stop(*transport_);
   if (exclusion_) exclusion_->own = own_directory(options_, incarnation_, *engine_);
+  if (exclusion_) exclusion_->view = view_of(options_, incarnation_, *engine_);
   leave_metrics_port();
   feed_->close();
   return driver_->outcome();
 }
 
 std::unique_ptr<ExclusionWatch> Member::watch_for_exclusion() {
-  if (!options_.members_given) return nullptr;
+  if (options_.mode != StartMode::members) return nullptr;
   const auto excluded = [this](Exclusion exclusion) {
     if (shutting_down_ || driver_->finished()) return;
     exclusion_ = std::move(exclusion);
     leave({Errc::wrong_member, "the cluster has gone on without this member"});
   };
-  return std::make_unique<ExclusionWatch>(ExclusionWatch::Watched{options_, incarnation_, *engine_, *transport_}, excluded);
+  return std::make_unique<ExclusionWatch>(ExclusionWatch::Watched{options_, incarnation_, *engine_, *transport_, doctor_, log_}, excluded);
 }
 
 /// The client that has removed this member may still wait for the response.
@@ -426,12 +438,14 @@ void Member::tell_ready() const {
 }
 
 /// One life of the member, from finding its cluster to its end. Returns the exit code; nothing: it is to start again.
-std::optional<int> run_member(Options options, const std::string& version, MetricsPort* metrics_port, Reloader& reloader, LogSink& log) {
-  const auto first = find_cluster(options, metrics_port, log);
+std::optional<int> run_member(Options options, const std::string& version, MetricsPort* metrics_port, Reloader& reloader, Doctor& doctor,
+                              LogSink& log) {
+  const auto first = find_cluster(options, metrics_port, doctor, log);
+  if (!first.has_value() && first.error().code == Errc::cancelled && doctor.order()) return std::nullopt;
   if (!first.has_value()) return refuse_to_start(log, first.error());
   log.info("starting",
            {{"version", version}, {"name", options.name}, {"data", options.data_dir}, {"cluster", to_string(cluster_id(options))}});
-  auto member = std::make_unique<Member>(options, version, metrics_port, reloader, log);
+  auto member = std::make_unique<Member>(options, version, metrics_port, reloader, doctor, log);
   if (auto opened = member->open(*first); !opened.has_value()) return refuse_to_start(log, opened.error());
   const Error outcome = member->run();
   if (outcome.code == Errc::shutting_down) {
@@ -442,7 +456,7 @@ std::optional<int> run_member(Options options, const std::string& version, Metri
   if (exclusion && outcome.code == Errc::wrong_member) {
     exit_on_signals_during_start();
     member.reset();
-    const auto again = await_rejoin(options, *exclusion, metrics_port, log);
+    const auto again = await_rejoin(options, *exclusion, metrics_port, doctor, log);
     if (!again.has_value()) return refuse_to_start(log, again.error());
     if (*again) return std::nullopt;
   }
@@ -455,6 +469,7 @@ std::optional<int> run_member(Options options, const std::string& version, Metri
 int run(const Options& given, const std::string& version, const ParseAgain& parse_again, LogSink& log) {
   if (given.formats) return print_formats();
   if (given.check) return check_data(given, log);
+  if (given.doctor) return diagnose_stopped_member(given, log);
   Options options = given;
   exit_on_signals_during_start();
   if (auto may = come_first(options); !may.has_value()) return refuse_to_start(log, may.error());
@@ -470,8 +485,9 @@ int run(const Options& given, const std::string& version, const ParseAgain& pars
   if (!slow_start_timer.has_value()) return refuse_to_start(log, slow_start_timer.error());
   Reloader reloader(given, parse_again, log);
   find_zone(options, log);
+  Doctor doctor(log);
   for (;;) {
-    if (const auto exit_code = run_member(options, version, metrics_port.get(), reloader, log)) return *exit_code;
+    if (const auto exit_code = run_member(options, version, metrics_port.get(), reloader, doctor, log)) return *exit_code;
   }
 }
 

@@ -8,6 +8,7 @@
 #include <cstdlib>
 
 #include "conclave/base/assert.hpp"
+#include "conclave/base/limits.hpp"
 #include "conclave/command_line/quantity.hpp"
 #include "etcd_flags.hpp"
 #include "option_limits.hpp"
@@ -57,7 +58,7 @@ Result<EtcdTranslation> EtcdTranslation::of(EtcdArguments arguments) {
 void EtcdTranslation::adjust(Options& options) const {
   options.as_etcd = true;
   options.plain_http = plain_http_;
-  options.cluster_exists = cluster_exists_;
+  if (cluster_exists_) options.mode = StartMode::etcd_existing;
   options.token_given = false;  // as in etcd, the token of an existing data directory wins
   // etcd demands a certificate as soon as it has an authority, but logs its owner in only with --client-cert-auth.
   options.client_tls.rules.user = text_of("client-cert-auth") == "true" ? CertificateUser::last_common_name : CertificateUser::none;
@@ -156,7 +157,7 @@ Result<void> EtcdTranslation::translate_limits() {
   for (const char* const flag : {"quota-backend-bytes", "snapshot-count", "max-concurrent-streams"})
     if (text_of(flag) == "0") etcd_.erase(flag);
   if (const std::string quota = text_of("quota-backend-bytes"); quota.starts_with('-') && go_number(quota.substr(1))) {
-    set_within("quota-backend-bytes", UINT64_MAX, {data_bytes_min, data_bytes_max});
+    set_within("quota-backend-bytes", UINT64_MAX, {limits::data_bytes_min, limits::data_bytes_max});
     etcd_.erase("quota-backend-bytes");
   }
   given_.try_emplace("max-concurrent-streams", std::to_string(streams_max));  // etcd has no limit
@@ -164,9 +165,9 @@ Result<void> EtcdTranslation::translate_limits() {
       {"heartbeat-interval", {in_milliseconds(heartbeat_min), in_milliseconds(heartbeat_max), "ms"}},
       {"election-timeout", {in_milliseconds(election_min), in_milliseconds(election_max), "ms"}},
       {"snapshot-count", {snapshot_entries_min, snapshot_entries_max}},
-      {"quota-backend-bytes", {data_bytes_min, data_bytes_max}},
-      {"max-request-bytes", {request_bytes_min, request_bytes_max}},
-      {"max-txn-ops", {1, txn_ops_max}},
+      {"quota-backend-bytes", {limits::data_bytes_min, limits::data_bytes_max}},
+      {"max-request-bytes", {limits::request_bytes_min, limits::request_bytes_max}},
+      {"max-txn-ops", {limits::txn_ops_min, limits::txn_ops_max}},
       {"max-concurrent-streams", {1, streams_max}},
   };
   for (const auto& [flag, range] : numbers)
@@ -176,7 +177,6 @@ Result<void> EtcdTranslation::translate_limits() {
 
 /// etcd compacts only on request, and its history can fill its quota. conclave must not drop revisions that etcd would have kept.
 Result<void> EtcdTranslation::translate_history() {
-  using namespace option_limits;
   constexpr std::uint64_t hours_max = 1'000'000;
   const std::string mode = text_of("auto-compaction-mode", "periodic");
   if (mode != "periodic" && mode != "revision") return wrong_value("auto-compaction-mode", "periodic or revision");
@@ -185,10 +185,11 @@ Result<void> EtcdTranslation::translate_history() {
   const auto millis = hours ? std::optional(std::min(*hours, hours_max) * 3'600'000) : go_milliseconds(text);
   if (!millis) return wrong_value("auto-compaction-retention", "a number of hours, or a duration such as 30m");
   if (*millis != 0 && mode == "periodic")
-    set_within("auto-compaction-retention", *millis, {in_milliseconds(retention_min), in_milliseconds(retention_max), "ms"});
+    set_within("auto-compaction-retention", *millis,
+               {in_milliseconds(limits::retention_min), in_milliseconds(limits::retention_max), "ms"});
   if (*millis != 0 && mode == "revision")
     ignore("auto-compaction-retention", "conclave does not compact by revisions, but by --history-bytes and --history-retention");
-  given_.try_emplace("history-retention", std::to_string(in_milliseconds(retention_max)) + "ms");
+  given_.try_emplace("history-retention", std::to_string(in_milliseconds(limits::retention_max)) + "ms");
   const auto quota = given_.find("quota-bytes");
   if (quota != given_.end() && command_line::parse_bytes(quota->second).value_or(0) > Options{}.history_bytes)
     given_.try_emplace("history-bytes", quota->second);

@@ -12,7 +12,7 @@ std::uint64_t token_hash(const std::string& token) { return NameHash().add("toke
 
 ClusterId cluster_id(const Options& options) {
   if (!options.cluster.is_zero()) return options.cluster;
-  return engine::cluster_id(options.cluster_token, options.initial_cluster, !options.cluster_given);
+  return engine::cluster_id(options.cluster_token, options.initial_cluster, options.mode == StartMode::alone);
 }
 
 MemberId own_id(const Options& options) {

@@ -14,6 +14,7 @@ constexpr Duration round_pause_min = milliseconds(20);
 constexpr Duration round_pause_max = milliseconds(500);
 /// The pause between expensive attempts: listing or reading a backup, logging in.
 constexpr Duration costly_retry = seconds(5);
+constexpr std::chrono::milliseconds admission_status_timeout = seconds(5);
 
 bool is_listed(const Options& options, const std::string& name) {
   return std::ranges::count(options.initial_cluster, name, &InitialMember::name) != 0;
@@ -29,14 +30,15 @@ engine::StartPlan::Options plan_options(const Options& options, Incarnation inca
 
 class ListedStart {
  public:
-  ListedStart(Options& options, Incarnation incarnation, LogSink& log)
-      : options_(options), incarnation_(incarnation), log_(log), plan_(plan_options(options, incarnation)) {}
+  ListedStart(Options& options, Incarnation incarnation, Doctor& doctor, LogSink& log)
+      : options_(options), incarnation_(incarnation), doctor_(doctor), log_(log), plan_(plan_options(options, incarnation)) {}
 
   Result<FirstStart> run(MetricsPort* metrics_port);
 
  private:
   using Outcome = std::optional<FirstStart>;  // nothing: probe again
 
+  [[nodiscard]] Result<std::vector<engine::PeerAnswer>> probe() const;
   [[nodiscard]] std::string obstacle() const;
   void check_backups_if_due();
   Outcome execute(const engine::start::Wait& step);
@@ -49,6 +51,8 @@ class ListedStart {
 
   Options& options_;
   const Incarnation incarnation_;
+  const Instant began_ = transport::Transport::clock();
+  Doctor& doctor_;
   LogSink& log_;
   engine::StartPlan plan_;
   std::unique_ptr<WaitingPorts> ports_;
@@ -59,12 +63,12 @@ class ListedStart {
 };
 
 Result<FirstStart> ListedStart::run(MetricsPort* metrics_port) {
-  auto ports = WaitingPorts::open(options_, incarnation_, plan_.report(backups_.obstacle, {}), metrics_port, log_);
+  auto ports = WaitingPorts::open({options_, incarnation_, plan_.report(backups_.obstacle, {})}, metrics_port, doctor_, log_);
   if (!ports) return fail(ports.error());
   ports_ = std::move(*ports);
   for (;;) {
-    const auto answers =
-        transport::probe_peers(inquiry_settings(options_, incarnation_), other_members(options_, plan_.peers()), probe_timeout);
+    if (doctor_.order()) return fail(Errc::cancelled);
+    const auto answers = probe();
     if (!answers) return fail(answers.error());
     // Joining must not depend on the backup, which may be unreachable on the same bad day.
     if (std::ranges::all_of(*answers, [](const engine::PeerAnswer& answer) { return answer.cluster.is_zero(); }))
@@ -74,11 +78,36 @@ Result<FirstStart> ListedStart::run(MetricsPort* metrics_port) {
   }
 }
 
+/// A spare that has recovered the cluster leads it, and only its calls tell the listed members of it.
+Result<std::vector<engine::PeerAnswer>> ListedStart::probe() const {
+  std::vector<InitialMember> peers = plan_.peers();
+  const auto is_planned = [this](const std::string& name) {
+    return std::ranges::count(plan_.peers(), name, &InitialMember::name) != 0;
+  };
+  for (const InitialMember& caller : ports_->recent_callers())
+    if (!is_planned(caller.name)) peers.push_back(caller);
+  auto answers = transport::probe_peers(inquiry_settings(options_, incarnation_), other_members(options_, peers), probe_timeout);
+  if (answers) {
+    std::erase_if(*answers, [&](const engine::PeerAnswer& answer) {
+      return !is_planned(answer.name) && !(answer.report && answer.report->leads);
+    });
+  }
+  return answers;
+}
+
 std::string ListedStart::obstacle() const {
   const std::string caller = ports_->recent_caller();
-  if (caller.empty()) return backups_.obstacle;
-  return "member " + caller + " is running and connects to " + options_.name +
-         ": recover the cluster from it (--recover-from), add it to --members, or stop it";
+  if (!caller.empty())
+    return "member " + caller + " is running and connects to " + options_.name +
+           ": run `conclavectl doctor`, add it to --members, or stop it";
+  PeerReport report;
+  doctor_.complete(report);
+  if (!report.copies.empty())
+    return options_.data_dir + "/" + storage::set_aside_name +
+           " holds data of a cluster: run `conclavectl doctor`, or move it away";
+  // With a short --members, only their calls show that other members have newer data.
+  const bool has_listened = transport::Transport::clock() - began_ >= callers_remembered || options_.restore_from.empty();
+  return backups_.obstacle.empty() && !has_listened ? "listening for running members before it restores" : backups_.obstacle;
 }
 
 void ListedStart::check_backups_if_due() {
@@ -110,7 +139,9 @@ ListedStart::Outcome ListedStart::execute(const engine::start::Found& step) {
   if (options_.restore_from.empty()) {
     log_.info("founding a new cluster", {{"cluster", to_string(step.cluster)}});
   } else {
-    ports_->update(plan_.report({}, backups_.restorable), "restoring from " + options_.restore_from);
+    PeerReport report = plan_.report({}, backups_.restorable);
+    report.recovering = true;
+    ports_->update(std::move(report), "restoring from " + options_.restore_from);
     if (auto restored = bootstrap_from_backup(options_, step, log_); !restored)
       return retry_later("cannot restore from " + options_.restore_from + ": " + restored.error().context);
   }
@@ -119,13 +150,7 @@ ListedStart::Outcome ListedStart::execute(const engine::start::Found& step) {
 }
 
 ListedStart::Outcome ListedStart::execute(const engine::start::Join& step) {
-  log_.info(
-      "joining",
-      {{"cluster", to_string(step.cluster)}, {"token", options_.cluster_token}, {"standby", options_.standby ? "yes" : "no"}});
-  options_.cluster = step.cluster;
-  options_.let_in_at = step.let_in_at;
-  options_.member = step.self;
-  return FirstStart{incarnation_, step.bootstrap};
+  return join_cluster(options_, step, incarnation_, log_);
 }
 
 ListedStart::Outcome ListedStart::execute(const engine::start::RequestAdmission& step) {
@@ -134,30 +159,33 @@ ListedStart::Outcome ListedStart::execute(const engine::start::RequestAdmission&
     options_.replica = step.replica;
     options_.standby = step.standby && !step.replica;
   }
-  announce("requesting cluster " + to_string(step.cluster) +
-           (step.replace ? " to replace the lost data directory of " : " to add ") + options_.name);
+  if (!reason_.starts_with(engine::not_admitted))  // the last failure says more than the next attempt
+    announce("requesting cluster " + to_string(step.cluster) +
+             (step.replace ? " to replace the lost data directory of " : " to add ") + options_.name);
   const auto done = request_admission(step);
   if (done) {
     std::this_thread::sleep_for(round_pause_min);
     return std::nullopt;
   }
   const Errc code = done.error().code;
-  const std::string reason = "the cluster did not admit this member: " + done.error().message();
-  if (code != Errc::unauthenticated && code != Errc::permission_denied) {
-    announce(reason);
+  const std::string reason = std::string(engine::not_admitted) + done.error().message();
+  if (code == Errc::membership_busy || code == Errc::not_leader || code == Errc::no_leader || code == Errc::unknown_outcome) {
+    announce("the cluster cannot admit this member yet: " + done.error().message());
     std::this_thread::sleep_for(round_pause_max);
     return std::nullopt;
   }
   const std::string by_hand = step.replace ? "replace " + options_.name : "add " + options_.name + "=" + options_.advertise_peer;
-  return retry_later(reason +
-                     "; set --join-user and --join-password-file to a user with the root role, or run `conclavectl member " +
-                     by_hand + "`");
+  return retry_later(reason + "; " +
+                     (code == Errc::unauthenticated || code == Errc::permission_denied
+                          ? "set --join-user and --join-password-file to a user with the root role"
+                          : "check --advertise-client, --cert-file and --trusted-ca-file") +
+                     ", or run `conclavectl member " + by_hand + "`");
 }
 
 Result<void> ListedStart::request_admission(const engine::start::RequestAdmission& step) {
   auto client = join_client(options_, step.endpoints);
   if (!client) return fail(client.error());
-  const auto status = client->status();  // from here on the client stays with the cluster that answered
+  const auto status = client->status({admission_status_timeout});  // from here on the client stays with the cluster that answered
   if (!status) return fail(status.error());
   if (status->cluster != step.cluster)
     return fail(Errc::wrong_cluster, "the client address of " + status->name + " belongs to another cluster, " +
@@ -165,14 +193,12 @@ Result<void> ListedStart::request_admission(const engine::start::RequestAdmissio
   if (step.replace) {
     if (auto removed = client->member_remove(options_.name); !removed) return removed;
   }
-  const auto added =
-      client->submit(Ask{Ask::MemberAdd{options_.name, options_.advertise_peer, options_.standby, options_.replica}}).get();
-  return added ? Result<void>() : fail(added.error());
+  return add_self(*client, options_);
 }
 
 }  // namespace
 
-Result<FirstStart> start_as_listed(Options& options, MetricsPort* metrics_port, LogSink& log) {
+Result<FirstStart> start_as_listed(Options& options, MetricsPort* metrics_port, Doctor& doctor, LogSink& log) {
   const auto incarnation = storage::reserve_incarnation(options.data_dir);
   if (!incarnation) return fail(incarnation.error());
   // The data that this directory is about to get is not what the operator meant to recover from.
@@ -180,7 +206,7 @@ Result<FirstStart> start_as_listed(Options& options, MetricsPort* metrics_port, 
     if (options.recover_from.name == options.name) log.warning("--recover-from is not used: this member has no data");
     if (auto marked = storage::mark_recovery_used(options.data_dir, options.recovery_id); !marked) return fail(marked.error());
   }
-  return ListedStart(options, *incarnation, log).run(metrics_port);
+  return ListedStart(options, *incarnation, doctor, log).run(metrics_port);
 }
 
 }  // namespace conclave::app

@@ -24,42 +24,44 @@ Result<void> fill_advertised(std::string& advertised, const std::string& listen,
   return {};
 }
 
-/// The list is the one the cluster was made with: it is what tells one cluster from another.
-Result<void> check_joining(Options& options) {
-  if (!options.join_endpoints.empty()) {
-    if (options.cluster_given) return invalid("--initial-cluster cannot be combined with --join ENDPOINT");
-    return fill_advertised(options.advertise_peer, options.listen_peer, "peer");
+Result<StartMode> start_mode(const Options& options, const std::map<std::string, std::string>& given) {
+  const bool has_list = given.contains("initial-cluster");
+  const bool joins = given.contains("join") && given.at("join") != "false";
+  const bool by_url = given.contains("discovery");
+  const bool by_srv = given.contains("discovery-srv");
+  if (given.contains("members")) {
+    if (!has_list && !joins && !by_url && !by_srv) return StartMode::members;
+    return fail(Errc::invalid_argument, "--members cannot be combined with --initial-cluster, --join, --discovery or --discovery-srv");
   }
-  if (options.standby) return invalid("--standby requires --members or --join ENDPOINT");
-  if (!options.cluster_given)
-    return invalid("--join requires a client endpoint of the cluster, or --initial-cluster with the cluster's original members");
-  if (std::ranges::find(options.initial_cluster, options.name, &InitialMember::name) != options.initial_cluster.end()) {
-    return invalid("--join is for new members, but " + options.name + " is in --initial-cluster; remove --join");
+  if (by_url || by_srv) {
+    if (!has_list && !joins && by_url != by_srv) return by_url ? StartMode::discovery_url : StartMode::discovery_srv;
+    return fail(Errc::invalid_argument, "use only one of --discovery, --discovery-srv, --join and --initial-cluster");
   }
-  return fill_advertised(options.advertise_peer, options.listen_peer, "peer");
+  if (!joins) return has_list ? StartMode::initial_cluster : StartMode::alone;
+  if (options.join_endpoints.empty()) {
+    if (has_list) return StartMode::join_added;
+    return fail(Errc::invalid_argument,
+                "--join requires a client endpoint of the cluster, or --initial-cluster with the cluster's original members");
+  }
+  if (has_list) return fail(Errc::invalid_argument, "--initial-cluster cannot be combined with --join ENDPOINT");
+  return StartMode::join_endpoint;
 }
 
+bool lists_itself(StartMode mode) { return mode == StartMode::members || mode == StartMode::initial_cluster; }
+
 Result<void> fill_cluster(Options& options) {
-  const bool discovered = !options.discovery.empty() || !options.discovery_srv.empty();
-  if (options.members_given && (discovered || options.join || options.cluster_given))
-    return fail(Errc::invalid_argument, "--members cannot be combined with --initial-cluster, --join, --discovery or --discovery-srv");
-  if (!options.restore_from.empty() && !options.members_given)
-    return fail(Errc::invalid_argument, "--restore-from needs --members, even for a cluster of one member");
-  if (discovered && (options.join || options.cluster_given || (!options.discovery.empty() && !options.discovery_srv.empty())))
-    return invalid("use only one of --discovery, --discovery-srv, --join and --initial-cluster");
-  if (discovered) return fill_advertised(options.advertise_peer, options.listen_peer, "peer");
-  if (options.join) return check_joining(options);
-  if (options.standby && !options.members_given) return invalid("--standby requires --members or --join ENDPOINT");
-  const std::string list = options.members_given ? "--members" : "--initial-cluster";
-  if (!options.cluster_given && !options.members_given) {
+  const auto self = std::ranges::find(options.initial_cluster, options.name, &InitialMember::name);
+  if (!lists_itself(options.mode)) {
+    if (self != options.initial_cluster.end())
+      return invalid("--join is for new members, but " + options.name + " is in --initial-cluster; remove --join");
     if (auto filled = fill_advertised(options.advertise_peer, options.listen_peer, "peer"); !filled.has_value()) return filled;
-    options.initial_cluster = {{options.name, options.advertise_peer}};
+    if (options.mode == StartMode::alone) options.initial_cluster = {{options.name, options.advertise_peer}};
     return {};
   }
-  const auto self = std::ranges::find(options.initial_cluster, options.name, &InitialMember::name);
+  const std::string list = options.mode == StartMode::members ? "--members" : "--initial-cluster";
   if (self == options.initial_cluster.end()) {
     // Such a member only joins. One that has data may be on its way out of a cluster that shrinks.
-    if (options.members_given && (options.standby || options.replica || !is_first_start(options.data_dir)))
+    if (options.mode == StartMode::members && (options.standby || options.replica || !is_first_start(options.data_dir)))
       return fill_advertised(options.advertise_peer, options.listen_peer, "peer");
     std::string names;
     for (const InitialMember& member : options.initial_cluster) names += (names.empty() ? "" : ", ") + member.name;
@@ -77,9 +79,11 @@ Result<void> fill_cluster(Options& options) {
 Result<void> check_role(const Options& options) {
   if (options.replica && options.standby)
     return invalid("--replica cannot be combined with --standby: a replica never votes, and a spare may");
-  if (options.replica && !options.members_given && options.join_endpoints.empty())
-    return invalid("--replica requires --members or --join ENDPOINT");
-  const bool finds_others = options.join || !options.discovery.empty() || !options.discovery_srv.empty();
+  const bool adds_itself = options.mode == StartMode::members || options.mode == StartMode::join_endpoint;
+  const bool discovers = options.mode == StartMode::discovery_url || options.mode == StartMode::discovery_srv;
+  if (options.replica && !adds_itself) return invalid("--replica requires --members or --join ENDPOINT");
+  if (options.standby && !adds_itself && !discovers) return invalid("--standby requires --members or --join ENDPOINT");
+  const bool finds_others = options.mode != StartMode::alone && !lists_itself(options.mode);
   const auto is_this = [&](const InitialMember& member) { return member.name == options.name; };
   if (options.never_lead && !finds_others && std::ranges::all_of(options.initial_cluster, is_this) && is_first_start(options.data_dir))
     return invalid("--never-lead needs another member that can lead; list it in --members");
@@ -88,17 +92,20 @@ Result<void> check_role(const Options& options) {
 
 /// The login for joining also goes to the cluster behind a discovery URL, which must not learn this one's password.
 void fill_join_login(Options& options) {
-  if (options.root_password_file.empty() || !options.discovery.empty()) return;
+  if (options.root_password_file.empty() || options.mode == StartMode::discovery_url) return;
   if (options.join_user.empty()) options.join_user = "root";
   if (options.join_user == "root" && options.join_password_file.empty()) options.join_password_file = options.root_password_file;
 }
 
 Result<void> check_recovery(Options& options) {
-  if (!options.standby_members.empty() && !options.members_given) return invalid("--standby-members requires --members");
+  const bool has_members = options.mode == StartMode::members;
+  if (!options.restore_from.empty() && !has_members) return invalid("--restore-from needs --members, even for a cluster of one member");
+  if (!options.standby_members.empty() && !has_members) return invalid("--standby-members requires --members");
+  if (options.recover_after != Duration::zero() && !has_members) return invalid("--recover-after requires --members");
   InitialMember& survivor = options.recover_from;
   if (survivor.name.empty() != options.recovery_id.empty()) return invalid("--recover-from and --recovery-id must be given together");
   if (survivor.name.empty()) return {};
-  if (!options.members_given) return invalid("--recover-from requires --members");
+  if (!has_members) return invalid("--recover-from requires --members");
   const auto listed = std::ranges::find(options.initial_cluster, survivor.name, &InitialMember::name);
   if (listed != options.initial_cluster.end()) survivor = *listed;
   if (!survivor.peer_address.empty()) return {};
@@ -166,13 +173,16 @@ bool is_first_start(const std::string& data_dir) {
   return !std::filesystem::exists(std::filesystem::path(data_dir) / "IDENTITY", failed);
 }
 
-Result<void> complete(Options& options) {
+Result<void> complete(Options& options, const std::map<std::string, std::string>& given) {
   if (auto filled = fill_advertised(options.advertise_client, options.listen_client, "client"); !filled.has_value()) return filled;
   if (auto http = check_http(options); !http.has_value()) return http;
+  const auto mode = start_mode(options, given);
+  if (!mode.has_value()) return fail(mode.error());
+  options.mode = *mode;
   if (auto role = check_role(options); !role.has_value()) return role;
   fill_join_login(options);
-  if (auto filled = fill_cluster(options); !filled.has_value()) return filled;
   if (auto recovery = check_recovery(options); !recovery.has_value()) return recovery;
+  if (auto filled = fill_cluster(options); !filled.has_value()) return filled;
   if (options.election_timeout < 3 * options.heartbeat_interval) {
     return invalid_value("election-timeout", duration_text(options.election_timeout),
                          "at least three times --heartbeat-interval, " + duration_text(3 * options.heartbeat_interval));

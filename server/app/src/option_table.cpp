@@ -6,6 +6,7 @@
 
 #include "conclave/base/address.hpp"
 #include "conclave/base/duration_text.hpp"
+#include "conclave/base/limits.hpp"
 #include "conclave/base/member_list.hpp"
 #include "conclave/command_line/quantity.hpp"
 #include "conclave/net/cipher_suites.hpp"
@@ -113,21 +114,13 @@ Result<void> set_name(Options& options, std::string_view value) {
   return {};
 }
 
-Setter list_setter(bool Options::*given) {
-  return [given](Options& options, std::string_view value) -> Result<void> {
+Setter list_setter(std::vector<InitialMember> Options::*field) {
+  return [field](Options& options, std::string_view value) -> Result<void> {
     auto members = parse_member_list(value);
     if (!members.has_value()) return wrong();
-    options.initial_cluster = std::move(*members);
-    options.*given = true;
+    options.*field = std::move(*members);
     return {};
   };
-}
-
-Result<void> set_standby_members(Options& options, std::string_view value) {
-  auto members = parse_member_list(value);
-  if (!members.has_value()) return wrong();
-  options.standby_members = std::move(*members);
-  return {};
 }
 
 Result<void> set_recover_from(Options& options, std::string_view value) {
@@ -214,7 +207,6 @@ Result<void> set_discovery(Options& options, std::string_view value) {
 }
 
 Result<void> set_join(Options& options, std::string_view value) {
-  options.join = value != "false";
   options.join_endpoints = value == "true" || value == "false" ? std::vector<std::string>() : items_of(value);
   return are_addresses(options.join_endpoints) ? Result<void>() : wrong();
 }
@@ -254,10 +246,15 @@ Result<void> set_cors(Options& options, std::string_view value) {
 const std::string name_allowed = "1 to 64 letters, digits, '-', '_' or '.'";
 const std::string cluster_allowed = "1 to 9 entries NAME=HOST:PORT, separated by commas, with no name twice and no address twice";
 
-std::vector<OptionSpec> member_options() {
+/// Enough for a first cluster.
+std::vector<OptionSpec> basic_options() {
   return {
       {"name", "NAME", "Name of this member: " + name_allowed, Options{}.name, name_allowed, set_name},
       text("data-dir", "DIR", "Data directory; created if missing", &Options::data_dir),
+      {"members", "NAME=HOST:PORT,...",
+       "Names and peer addresses of all members (at most 9), the same on every member and at every start. A member without data "
+       "joins the running cluster, or bootstraps a new one once all listed members are running and empty",
+       "this member alone", cluster_allowed, list_setter(&Options::initial_cluster)},
       address("listen-client", "Address to listen on for clients of the native protocol", &Options::listen_client, true),
       listen_addresses("listen-peer", "Addresses to listen on for other members", &Options::listen_peer, &Options::more_peer),
       with_default(listen_addresses("listen-http",
@@ -265,13 +262,27 @@ std::vector<OptionSpec> member_options() {
                                     "dashboard at /ui; uses the TLS settings of the client port",
                                     &Options::listen_http, &Options::more_http),
                    "no HTTP or gRPC"),
+      with_default(address("advertise-client", "Client address to advertise; required if --listen-client is 0.0.0.0 or [::]",
+                           &Options::advertise_client),
+                   "the listen address"),
+      with_default(text("backup-to", "LOCATION",
+                        "Back up every write within a second to a directory that all members share, or to s3://BUCKET/PREFIX; use the "
+                        "same location on every member",
+                        &Options::backup_to),
+                   "no backup"),
+      text("root-password-file", "FILE",
+           "Give a new cluster the user root with the password in this file, and serve no client until access control is on; "
+           "never changes a cluster that has keys or users. Also the default login for joining",
+           &Options::root_password_file),
+  };
+}
+
+std::vector<OptionSpec> member_options() {
+  return {
       with_default(listen_addresses("listen-metrics",
                                     "Addresses to listen on for /metrics, /health, /livez and /readyz only, without TLS or authentication",
                                     &Options::listen_metrics, &Options::more_metrics),
                    "none"),
-      with_default(address("advertise-client", "Client address to advertise; required if --listen-client is 0.0.0.0 or [::]",
-                           &Options::advertise_client),
-                   "the listen address"),
       with_default(address("advertise-peer", "Peer address to advertise to other members", &Options::advertise_peer),
                    "this member's address in --members, else the listen address"),
       with_default(address("advertise-http", "HTTP and gRPC address to advertise; required if --listen-http is 0.0.0.0 or [::]",
@@ -294,18 +305,10 @@ std::vector<OptionSpec> member_options() {
 
 std::vector<OptionSpec> cluster_options() {
   return {
-      {"members", "NAME=HOST:PORT,...",
-       "Names and peer addresses of all members (at most 9), the same on every member and at every start. A member without data "
-       "joins the running cluster, or bootstraps a new one once all listed members are running and empty",
-       "this member alone", cluster_allowed, list_setter(&Options::members_given)},
       {"standby-members", "NAME=HOST:PORT,...",
        "Names and peer addresses of spares and replicas (at most 9). No new cluster is bootstrapped while one of them responds that "
        "it has data; requires --members",
-       "", cluster_allowed, set_standby_members},
-      {"initial-cluster", "NAME=HOST:PORT,...",
-       "Like --members, but does not wait for the other members, so a majority that has lost its data bootstraps a new, empty "
-       "cluster; prefer --members",
-       "", cluster_allowed, list_setter(&Options::cluster_given)},
+       "", cluster_allowed, list_setter(&Options::standby_members)},
       {"cluster-token", "TOKEN", "Name that distinguishes this cluster from others with the same member names",
        Options{}.cluster_token, name_allowed, set_token},
       {"join", "[ENDPOINT,...]",
@@ -316,17 +319,8 @@ std::vector<OptionSpec> cluster_options() {
            &Options::standby),
       flag("replica", "Join as a read replica: a learner that is never promoted; requires --members or --join ENDPOINT",
            &Options::replica),
-      text("root-password-file", "FILE",
-           "Give a new cluster the user root with the password in this file, and serve no client until access control is on; "
-           "never changes a cluster that has keys or users. Also the default login for joining",
-           &Options::root_password_file),
       text("join-user", "NAME", "User to join the cluster as if authentication is enabled; needs the root role", &Options::join_user),
       text("join-password-file", "FILE", "File with the password of --join-user", &Options::join_password_file),
-      {"discovery", "URL", "Bootstrap a new cluster by finding its members through this URL from `conclavectl discovery new`", "",
-       "conclave://HOST:PORT,.../TOKEN", set_discovery},
-      text("discovery-srv", "DOMAIN",
-           "Bootstrap a new cluster from the DNS SRV records of `_conclave-peer._tcp.DOMAIN`; members are named after their hosts",
-           &Options::discovery_srv),
   };
 }
 
@@ -362,11 +356,6 @@ std::vector<OptionSpec> tls_options() {
 
 std::vector<OptionSpec> backup_options() {
   return {
-      with_default(text("backup-to", "LOCATION",
-                        "Back up every write within a second to a directory that all members share, or to s3://BUCKET/PREFIX; use the "
-                        "same location on every member",
-                        &Options::backup_to),
-                   "no backup"),
       with_default(text("backup-endpoint", "URL", "URL of the S3-compatible server, as http(s)://HOST[:PORT]", &Options::backup_endpoint),
                    "Amazon S3"),
       with_default(text("backup-key-file", "FILE",
@@ -387,6 +376,11 @@ std::vector<OptionSpec> backup_options() {
        "", "the name of a member, or NAME=HOST:PORT", set_recover_from},
       checked_text(text("recovery-id", "NAME", "Names one recovery, so that --recover-from may stay set", &Options::recovery_id), is_name,
                    "1 to 64 letters, digits, '-', '_' or '.'"),
+      with_default(duration("recover-after",
+                            "With --members: recover the cluster from its newest copy without an operator, once most voters have been "
+                            "back empty for this long",
+                            &Options::recover_after, Duration::zero(), std::chrono::hours(24 * 365)),
+                   "0s, which is off"),
   };
 }
 
@@ -398,24 +392,24 @@ std::vector<OptionSpec> tuning_options() {
                &Options::election_timeout, bounds::election_min, bounds::election_max),
       number("snapshot-entries", "Log entries between checkpoints of the state to disk", &Options::snapshot_entries, bounds::snapshot_entries_min,
              bounds::snapshot_entries_max),
-      bytes("max-request-bytes", "Maximum size of a client request", &Options::max_request_bytes, bounds::request_bytes_min,
-            bounds::request_bytes_max),
-      number("max-txn-ops", "Maximum operations in a transaction", &Options::max_txn_ops, 1, bounds::txn_ops_max),
+      bytes("max-request-bytes", "Maximum size of a client request", &Options::max_request_bytes, limits::request_bytes_min,
+            limits::request_bytes_max),
+      number("max-txn-ops", "Maximum operations in a transaction", &Options::max_txn_ops, limits::txn_ops_min, limits::txn_ops_max),
       duration("watch-progress-notify-interval", "Time between progress notifications to watches that ask for them",
                &Options::watch_progress_interval, bounds::progress_min, bounds::progress_max),
       number("max-concurrent-streams", "Maximum concurrent requests on one gRPC (HTTP/2) connection", &Options::max_concurrent_streams,
              1, bounds::streams_max),
       with_default(number("http-threads", "Threads that serve HTTP and gRPC connections", &Options::http_threads, 1, 16),
                    "half the processors, at most 8"),
-      duration("history-retention", "Age at which old revisions are compacted", &Options::history_retention, bounds::retention_min,
-               bounds::retention_max),
+      duration("history-retention", "Age at which old revisions are compacted", &Options::history_retention, limits::retention_min,
+               limits::retention_max),
       bytes("preallocate-bytes",
             "Size of each file of the Raft log, four times which is reserved on disk; lower it only for tests",
             &Options::preallocate_bytes, 1ULL << 20, 64ULL << 20),
       bytes("history-bytes", "Size of the history above which the oldest revisions are compacted", &Options::history_bytes,
-            bounds::data_bytes_min, bounds::data_bytes_max),
+            limits::data_bytes_min, limits::data_bytes_max),
       bytes("quota-bytes", "Size of current keys and values above which writes are rejected", &Options::quota_bytes,
-            bounds::data_bytes_min, bounds::data_bytes_max),
+            limits::data_bytes_min, limits::data_bytes_max),
       with_default(bytes("memory-max", "Memory limit of this process, near which writes that add data are rejected", &Options::memory_max,
                          64ULL << 20, 1ULL << 50),
                    "the cgroup's limit, else the machine's memory"),
@@ -445,8 +439,24 @@ std::vector<OptionSpec> other_options() {
   return {
       flag("check", "Verify the checksums, log and state in the --data-dir of a stopped member, and exit; exit status 1 on failure",
            &Options::check),
+      flag("doctor", "Describe the copies of the state as JSON and exit; `conclavectl doctor --config` runs this", &Options::doctor),
       flag("formats", "Print the data directory format, wire protocol and machine version that this program supports, and exit",
            &Options::formats),
+  };
+}
+
+/// The ways to start that --members replaces.
+std::vector<OptionSpec> older_start_options() {
+  return {
+      {"initial-cluster", "NAME=HOST:PORT,...",
+       "Like --members, but does not wait for the other members, so a majority that has lost its data bootstraps a new, empty "
+       "cluster; prefer --members",
+       "", cluster_allowed, list_setter(&Options::initial_cluster)},
+      {"discovery", "URL", "Bootstrap a new cluster by finding its members through this URL from `conclavectl discovery new`", "",
+       "conclave://HOST:PORT,.../TOKEN", set_discovery},
+      text("discovery-srv", "DOMAIN",
+           "Bootstrap a new cluster from the DNS SRV records of `_conclave-peer._tcp.DOMAIN`; members are named after their hosts",
+           &Options::discovery_srv),
   };
 }
 
@@ -458,6 +468,7 @@ const std::vector<OptionSpec>& option_table() {
     const auto add = [&all](const char* group, std::vector<OptionSpec> specs) {
       for (OptionSpec& spec : specs) all.emplace_back(std::move(spec)).group = group;
     };
+    add(basic_group, basic_options());
     add("Member", member_options());
     add("Cluster", cluster_options());
     add("TLS", tls_options());
@@ -465,6 +476,7 @@ const std::vector<OptionSpec>& option_table() {
     add("Tuning", tuning_options());
     add("Logging", logging_options());
     add(general_group, other_options());
+    add("Older start", older_start_options());
     return all;
   }();
   return table;

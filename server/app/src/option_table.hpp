@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,6 +22,7 @@ struct OptionSpec {
   std::string group{};  ///< its heading in the help
 };
 
+inline constexpr const char* basic_group = "Basic";
 inline constexpr const char* general_group = "General";
 
 /// All of them, in the order of the help text.
@@ -32,7 +34,8 @@ inline constexpr const char* general_group = "General";
 /// True unless `data_dir` belongs to a member already.
 [[nodiscard]] bool is_first_start(const std::string& data_dir);
 
-/// Fills in what was left out and checks what belongs together.
-[[nodiscard]] Result<void> complete(Options& options);
+/// Sets the start mode, fills in what was left out and checks what belongs together. `given` has the values that `options` was
+/// made from, by their flags.
+[[nodiscard]] Result<void> complete(Options& options, const std::map<std::string, std::string>& given);
 
 }  // namespace conclave::app

@@ -1,6 +1,8 @@
 #include "conclave/app/options.hpp"
 
 #include "command_line.hpp"
+#include "conclave/base/limits.hpp"
+#include "conclave/command_line/quantity.hpp"
 #include "etcd_translation.hpp"
 #include "option_table.hpp"
 #include "variables.hpp"
@@ -40,6 +42,15 @@ void read_switches(CommandLine& line) {
   }
 }
 
+/// Version 0.2.0 accepted a --max-txn-ops from 1, so such a command line still starts. Returns the warning, if any.
+std::optional<std::string> raise_txn_ops(std::map<std::string, std::string>& given) {
+  const auto value = given.find("max-txn-ops");
+  const std::uint64_t number = value == given.end() ? 0 : command_line::parse_number(value->second).value_or(0);
+  if (number == 0 || number >= limits::txn_ops_min) return std::nullopt;
+  value->second = std::to_string(limits::txn_ops_min);
+  return "--max-txn-ops: " + std::to_string(number) + " is too few for queues and `conclavectl undo`; using " + value->second;
+}
+
 Result<Options> assemble(const std::map<std::string, std::string>& given) {
   Options options;
   for (const OptionSpec& spec : option_table()) {
@@ -47,7 +58,7 @@ Result<Options> assemble(const std::map<std::string, std::string>& given) {
     if (found != given.end() && !spec.set(options, found->second).has_value())
       return invalid_value(spec.name, found->second, spec.allowed);
   }
-  if (auto completed = complete(options); !completed.has_value()) return fail(completed.error());
+  if (auto completed = complete(options, given); !completed.has_value()) return fail(completed.error());
   return options;
 }
 
@@ -91,7 +102,7 @@ Parsed parse_as_etcd(std::span<const std::string> arguments, const std::string& 
 CommandLine::CommandLine(const std::string& version)
     : app("Run a member of a conclave cluster. Without options, run a single member on 127.0.0.1:7400.", "conclaved") {
   app.footer(help_footer);
-  app.get_help_ptr()->group(general_group);
+  app.set_help_flag();  // added below, because the help lists the groups in the order of their first options
   for (const OptionSpec& spec : option_table()) {
     const auto keep = [this, name = spec.name](const std::string& value) { given[name] = value; };
     const std::string help = spec.default_text.empty() ? spec.help : spec.help + " (default: " + spec.default_text + ")";
@@ -105,12 +116,13 @@ CommandLine::CommandLine(const std::string& version)
   }
   app.add_option("--config", config, "Read options from this TOML file, whose keys are the flags without dashes")
       ->type_name("FILE")
-      ->group(general_group);
+      ->group(basic_group);
   // parse_options() handles the flag before CLI11 runs, so only a form with a value arrives here.
   app.add_flag("--as-etcd")
       ->description("Take etcd's flags and ETCD_* variables, beside the options that etcd does not have")
       ->group(general_group);
   app.add_flag("--list-options", lists_options)->group("");
+  app.set_help_flag("-h,--help", "Print this help message and exit")->group(general_group);
   app.set_version_flag("--version", "conclaved " + version, "Print the version and exit")->group(general_group);
 }
 
@@ -137,6 +149,7 @@ Parsed parse_options(std::span<const std::string> arguments, const std::string& 
   if (line.lists_options) return {std::nullopt, option_list(), 0};
   if (line.app.count("--as-etcd") != 0) return usage_error("--as-etcd takes no value, and cannot be set in a file");
   read_switches(line);
+  const auto raised = raise_txn_ops(line.given);
   auto options = assemble(line.given);
   if (!options.has_value()) {
     const std::string& error = options.error().context;
@@ -144,6 +157,7 @@ Parsed parse_options(std::span<const std::string> arguments, const std::string& 
   }
   std::vector<std::string> warnings = unused_etcd_variables(environment);
   warnings.insert(warnings.end(), variables.warnings().begin(), variables.warnings().end());
+  if (raised) warnings.push_back(*raised);
   return {std::move(*options), {}, 0, std::move(warnings)};
 }
 

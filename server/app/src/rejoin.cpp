@@ -9,6 +9,8 @@
 #include "bootstrap.hpp"
 #include "conclave/app/identity.hpp"
 #include "conclave/engine/declaration.hpp"
+#include "conclave/raft/log_loss.hpp"
+#include "conclave/raft/membership_change.hpp"
 #include "conclave/storage/replacement.hpp"
 #include "settings.hpp"
 #include "waiting_ports.hpp"
@@ -24,12 +26,37 @@ Result<std::vector<engine::PeerAnswer>> probe_for_leader(const Options& options,
                                 other_members(options, engine::peers_to_ask(own, known_members(options), previous)), probe_timeout);
 }
 
-Result<rejoin::Step> await_verdict(const Options& options, const engine::OwnDirectory& own, MetricsPort* metrics_port,
+/// What the doctor has ordered. A recovery begins with the next start.
+std::optional<rejoin::Step> ordered_step(Doctor& doctor) {
+  const auto order = doctor.order();
+  if (!order) return std::nullopt;
+  if (order->kind == Doctor::Order::Kind::recover) return rejoin::Resume{};
+  doctor.finish({});
+  return rejoin::SetAside{order->reason};
+}
+
+Result<void> set_aside(const Options& options, const std::string& reason, const std::vector<StateCopy>& copies, LogSink& log) {
+  log.warning("setting the data aside to join again", {{"why", reason}, {"to", options.data_dir + "/" + storage::set_aside_name}});
+  if (auto moved = storage::set_data_aside(options.data_dir); !moved) return moved;
+  if (!copies.empty()) static_cast<void>(set_aside_copy(options, log, copies.front()));
+  return {};
+}
+
+Result<rejoin::Step> await_verdict(const Options& options, const Exclusion& exclusion, MetricsPort* metrics_port, Doctor& doctor,
                                    LogSink& log) {
-  const PeerReport report = report_with_data(own.cluster);
-  const auto ports = WaitingPorts::open(options, own.incarnation, report, metrics_port, log);
+  engine::OwnDirectory own = exclusion.own;
+  own.has_leader = false;
+  OwnView view = exclusion.view;
+  PeerReport report = report_with_data(own.cluster);
+  report.voters = view.report.voters;
+  report.copies = view.report.copies;
+  for (StateCopy& copy : report.copies) copy.open = copy.serves = false;
+  view.report = report;
+  view.status.reset();
+  const auto ports = WaitingPorts::open(std::move(view), metrics_port, doctor, log);
   if (!ports) return fail(ports.error());
   for (std::vector<engine::PeerAnswer> answers;;) {
+    if (auto ordered = ordered_step(doctor)) return std::move(*ordered);
     auto probed = probe_for_leader(options, own, answers);
     if (!probed) return fail(probed.error());
     answers = std::move(*probed);
@@ -49,31 +76,34 @@ engine::OwnDirectory own_directory(const Options& options, Incarnation incarnati
   engine::OwnDirectory own{options.name, own_id(options), incarnation, cluster_id(options), engine.timeline().id, core.term()};
   own.membership_index = std::max(core.membership_index(), options.let_in_at);
   own.has_declaration = engine::has_declaration(core.membership().settings);
-  for (const raft::Member& member : core.membership().members) own.members.push_back({member.name, member.peer_address});
+  for (const raft::Member& member : core.membership().members) {
+    own.members.push_back({member.name, member.peer_address});
+    if (raft::is_voter(core.membership(), member.id)) own.voters.push_back(member.name);
+  }
+  own.revision = engine.machine().revision();
+  own.has_leader = core.leader().has_value();
   return own;
 }
 
-Result<bool> await_rejoin(const Options& options, const Exclusion& exclusion, MetricsPort* metrics_port, LogSink& log) {
+Result<bool> await_rejoin(const Options& options, const Exclusion& exclusion, MetricsPort* metrics_port, Doctor& doctor,
+                          LogSink& log) {
   const auto step =
-      exclusion.verdict ? Result<rejoin::Step>(*exclusion.verdict) : await_verdict(options, exclusion.own, metrics_port, log);
+      exclusion.verdict ? Result<rejoin::Step>(*exclusion.verdict) : await_verdict(options, exclusion, metrics_port, doctor, log);
   if (!step) return fail(step.error());
   const auto start_again = [] { return true; };
   if (const auto* discard = std::get_if<rejoin::Discard>(&*step)) {
     log.warning("discarding the data to join again", {{"why", discard->reason}, {"data", options.data_dir}});
     return storage::discard_data(options.data_dir).map(start_again);
   }
-  if (const auto* aside = std::get_if<rejoin::SetAside>(&*step)) {
-    log.warning("setting the data aside to join again",
-                {{"why", aside->reason}, {"to", options.data_dir + "/" + storage::set_aside_name}});
-    return storage::set_data_aside(options.data_dir).map(start_again);
-  }
+  if (const auto* aside = std::get_if<rejoin::SetAside>(&*step))
+    return set_aside(options, aside->reason, exclusion.view.report.copies, log).map(start_again);
   return std::holds_alternative<rejoin::Resume>(*step);
 }
 
 Result<void> set_aside_if_replaced(const Options& options, LogSink& log) {
   const auto owner = storage::owner_of(options.data_dir);
   if (!owner) return fail(owner.error());
-  if (!options.members_given || !*owner || (*owner)->name != options.name) return {};
+  if (options.mode != StartMode::members || !*owner || (*owner)->name != options.name) return {};
   Options asking = options;
   if (!options.token_given) asking.cluster_token = (*owner)->cluster_token;
   const engine::OwnDirectory own{options.name, (*owner)->member, Incarnation(), (*owner)->cluster};
@@ -81,7 +111,7 @@ Result<void> set_aside_if_replaced(const Options& options, LogSink& log) {
   if (!answers) return {};  // the start reports the certificate error
   auto step = engine::judge_succession(own, *answers);
   if (!step || !std::holds_alternative<rejoin::SetAside>(*step)) return {};
-  return await_rejoin(options, {own, std::move(step)}, nullptr, log).map([](bool) {});
+  return set_aside(options, std::get<rejoin::SetAside>(*step).reason, {}, log);
 }
 
 ExclusionWatch::ExclusionWatch(Watched member, std::function<void(Exclusion)> excluded)
@@ -117,8 +147,17 @@ void ExclusionWatch::run() {
 /// Judges by what the member knows now, which may be more than when the probes were sent.
 void ExclusionWatch::judge(const std::vector<engine::PeerAnswer>& answers) {
   const engine::OwnDirectory own = own_directory(member_.options, member_.incarnation, member_.engine);
-  if (auto replaced = engine::judge_succession(own, answers))
+  if (auto ordered = ordered_step(member_.doctor)) return excluded_({own, std::move(ordered)});
+  auto replaced = engine::judge_succession(own, answers);
+  const auto* contest = replaced ? std::get_if<rejoin::Contest>(&*replaced) : nullptr;
+  if (replaced && contest == nullptr)
     return excluded_({own, std::holds_alternative<rejoin::Wait>(*replaced) ? std::nullopt : std::move(replaced)});
+  note_rival(contest);
+  if (member_.options.recover_after != Duration(0))
+    member_.doctor.observe(own.has_leader ? std::nullopt
+                                          : std::optional(view_of(member_.options, member_.incarnation, member_.engine)));
+  if (const auto loss = raft::log_loss(member_.engine.core()); loss && loss->replaceable)
+    return excluded_({own, rejoin::SetAside{"this member lacks log entries that it had acknowledged"}});
   std::vector<InitialMember> targets = unheard_members();
   if (!member_.engine.core().leader()) {
     rejoin::Step step = engine::judge_directory(own, answers);
@@ -128,6 +167,12 @@ void ExclusionWatch::judge(const std::vector<engine::PeerAnswer>& answers) {
   }
   const std::scoped_lock lock(mutex_);
   targets_ = std::move(targets);
+}
+
+void ExclusionWatch::note_rival(const rejoin::Contest* contest) {
+  if (std::exchange(has_rival_, contest != nullptr) == (contest != nullptr)) return;
+  if (contest != nullptr) member_.log.error("another cluster claims to replace this one", {{"why", contest->reason}});
+  member_.transport.post(engine::RivalCluster{has_rival_});
 }
 
 std::vector<InitialMember> ExclusionWatch::unheard_members() {

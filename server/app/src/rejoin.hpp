@@ -14,6 +14,7 @@
 #include "conclave/engine/engine.hpp"
 #include "conclave/engine/rejoin_plan.hpp"
 #include "conclave/transport/transport.hpp"
+#include "doctor.hpp"
 #include "metrics_port.hpp"
 
 /// What a member with --members does when its cluster has gone on without it.
@@ -23,6 +24,7 @@ namespace conclave::app {
 struct Exclusion {
   engine::OwnDirectory own;
   std::optional<engine::rejoin::Step> verdict{};  ///< nothing: a peer has rejected it, and the leader has not been asked yet
+  OwnView view{};                                 ///< as it stopped
 };
 
 /// On the loop thread, or after the loop has ended.
@@ -31,7 +33,7 @@ struct Exclusion {
 /// Blocks until the member may start again, with its data or with an empty directory. Meanwhile its ports say why it waits. False:
 /// it is to exit. The data directory is closed; `metrics_port` may be null.
 [[nodiscard]] Result<bool> await_rejoin(const Options& options, const Exclusion& exclusion, MetricsPort* metrics_port,
-                                        LogSink& log);
+                                        Doctor& doctor, LogSink& log);
 
 /// Sets the data aside if a listed member leads the cluster that has replaced this member's. Called before the directory is opened,
 /// so that members which return together do not serve their old state first.
@@ -46,6 +48,8 @@ class ExclusionWatch {
     Incarnation incarnation;
     const engine::Engine& engine;
     transport::Transport& transport;
+    Doctor& doctor;
+    LogSink& log;
   };
   /// `excluded` runs on the loop thread when the member is to stop. What `member` refers to outlives this, which is destroyed after
   /// the loop has ended.
@@ -56,6 +60,7 @@ class ExclusionWatch {
 
  private:
   void run();
+  void note_rival(const engine::rejoin::Contest* contest);
   void judge(const std::vector<engine::PeerAnswer>& answers);
   [[nodiscard]] std::vector<InitialMember> unheard_members();
 
@@ -66,6 +71,7 @@ class ExclusionWatch {
 
   const Watched member_;
   const std::function<void(Exclusion)> excluded_;
+  bool has_rival_ = false;                  // loop thread only
   std::map<std::string, Traffic> traffic_;  // by name; loop thread only
   /// Shared with the handlers that are still queued in the loop.
   const std::shared_ptr<std::atomic<bool>> closed_ = std::make_shared<std::atomic<bool>>(false);

@@ -9,11 +9,16 @@
 #include "conclave/app/identity.hpp"
 #include "conclave/base/address.hpp"
 #include "conclave/base/assert.hpp"
+#include "conclave/base/limits.hpp"
 #include "conclave/engine/member_id.hpp"
 #include "scheduling.hpp"
 
 namespace conclave::app {
 namespace {
+
+// The state machine's limits change only with its version, so the ranges of the options must stay within them.
+static_assert(limits::txn_ops_min <= mvcc::default_txn_operations && limits::txn_ops_max <= mvcc::Limits{}.txn_operations_max);
+static_assert(limits::request_bytes_max <= mvcc::Limits{}.value_bytes_max);
 
 // Memory of a member beside its data: entries for followers that lag (older ones are read from disk) and WiredTiger's cache, which
 // holds only what is on its way to the disk, because reads are answered from memory.

@@ -16,7 +16,7 @@ namespace conclave::app {
 namespace {
 
 /// These end the program instead of running a member. Left in an environment, one would make every start look like a success.
-constexpr std::array<std::string_view, 4> one_time_flags = {"check", "formats", "help", "version"};
+constexpr std::array<std::string_view, 5> one_time_flags = {"check", "doctor", "formats", "help", "version"};
 
 std::string variable_of(std::string_view flag) { return command_line::variable_name(variable_prefix, std::string(flag)); }
 

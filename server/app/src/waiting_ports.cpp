@@ -10,15 +10,15 @@
 namespace conclave::app {
 
 PeerReport report_with_data(ClusterId cluster) {
-  return {.empty = true,
-          .obstacle = "it has data of cluster " + to_string(cluster) + "; recover from it (--recover-from), or delete that data"};
+  return {.empty = true, .obstacle = "it has data of cluster " + to_string(cluster) + "; run `conclavectl doctor`"};
 }
 
-Result<std::unique_ptr<WaitingPorts>> WaitingPorts::open(const Options& options, Incarnation incarnation, PeerReport report,
-                                                         MetricsPort* metrics_port, LogSink& log) {
-  std::unique_ptr<WaitingPorts> ports(new WaitingPorts(metrics_port, log));
+Result<std::unique_ptr<WaitingPorts>> WaitingPorts::open(OwnView view, MetricsPort* metrics_port, Doctor& doctor, LogSink& log) {
+  std::unique_ptr<WaitingPorts> ports(new WaitingPorts(metrics_port, doctor, log));
   WaitingPorts* const self = ports.get();
-  auto transport = transport::Transport::open(inquiry_settings(options, incarnation), log);
+  self->view_ = std::move(view);
+  const Options& options = self->view_.options;
+  auto transport = transport::Transport::open(inquiry_settings(options, self->view_.incarnation), log);
   if (!transport) return fail(transport.error());
   self->transport_ = std::move(*transport);
   if (!options.listen_http.empty()) {
@@ -28,11 +28,9 @@ Result<std::unique_ptr<WaitingPorts>> WaitingPorts::open(const Options& options,
     if (!server) return fail(server.error());
     self->http_ = std::move(*server);
   }
-  self->waiting_ = {std::move(report), "contacting the other members", [self](const std::string& name, ClusterId cluster) {
-                      const std::scoped_lock lock(self->mutex_);
-                      self->caller_ = name + " of cluster " + to_string(cluster);
-                      self->called_ = transport::Transport::clock();
-                    }};
+  self->waiting_ = {self->view_.report, "contacting the other members", std::bind_front(&WaitingPorts::note_caller, self)};
+  self->transport_->set_examiner({[&doctor](PeerReport& report) { doctor.complete(report); },
+                                  [self](transport::OperatorCall call) { self->doctor_.take(std::move(call), self->view()); }});
   self->transport_->set_waiting(self->waiting_);
   self->thread_ = std::thread([self] { static_cast<void>(self->transport_->run(*self)); });
   return ports;
@@ -46,6 +44,7 @@ WaitingPorts::~WaitingPorts() {
   }
   transport_->post(engine::ShutdownAsked{});  // any event wakes the loop
   thread_.join();
+  doctor_.withdraw();
 }
 
 void WaitingPorts::update(PeerReport report, std::string reason) {
@@ -53,8 +52,10 @@ void WaitingPorts::update(PeerReport report, std::string reason) {
   {
     const std::scoped_lock lock(mutex_);
     waiting_.report = std::move(report);
+    waiting_.report.waits_for = reason;
     waiting_.reason = std::move(reason);
   }
+  if (view_.options.recover_after != Duration(0)) doctor_.observe(view());
   transport_->post(engine::ShutdownAsked{});
 }
 
@@ -70,10 +71,43 @@ void WaitingPorts::announce(PeerReport report, const std::string& reason) {
   logged_ = now;
 }
 
-std::string WaitingPorts::recent_caller() const {
-  constexpr Duration remembered = seconds(3);  // a member dials at least once a second
+void WaitingPorts::note_caller(const std::string& name, const std::string& peer_address, ClusterId cluster) {
+  const Instant now = transport::Transport::clock();
   const std::scoped_lock lock(mutex_);
-  return transport::Transport::clock() - called_ < remembered ? caller_ : std::string();
+  std::erase_if(callers_, [now](const auto& caller) { return now - caller.second.called >= callers_remembered; });
+  if (callers_.size() < protocol::members_max || callers_.contains(name)) callers_[name] = {peer_address, cluster, now};
+}
+
+std::string WaitingPorts::recent_caller() const {
+  const std::scoped_lock lock(mutex_);
+  for (const auto& [name, caller] : callers_)
+    if (transport::Transport::clock() - caller.called < callers_remembered)
+      return name + " of cluster " + to_string(caller.cluster);
+  return {};
+}
+
+std::vector<InitialMember> WaitingPorts::recent_callers() const {
+  const std::scoped_lock lock(mutex_);
+  std::vector<InitialMember> members;
+  for (const auto& [name, caller] : callers_) {
+    if (transport::Transport::clock() - caller.called < callers_remembered && !caller.peer_address.empty())
+      members.push_back({name, caller.peer_address});
+  }
+  return members;
+}
+
+OwnView WaitingPorts::view() const {
+  auto callers = recent_callers();
+  const std::scoped_lock lock(mutex_);
+  OwnView view = view_;
+  view.report = waiting_.report;
+  view.callers = std::move(callers);
+  return view;
+}
+
+void WaitingPorts::set_view(OwnView view) {
+  const std::scoped_lock lock(mutex_);
+  view_ = std::move(view);
 }
 
 void WaitingPorts::run_once(Instant) {

@@ -24,6 +24,7 @@ struct Successor {
 };
 
 std::optional<Successor> parse_successor(const std::string& name) {
+  if (!name.starts_with(successor_prefix)) return std::nullopt;
   std::array<std::uint64_t, 3> numbers{};
   const char* next = name.data() + successor_prefix.size();
   const char* const end = name.data() + name.size();
@@ -36,14 +37,18 @@ std::optional<Successor> parse_successor(const std::string& name) {
 }
 
 /// Oldest first.
-Result<std::vector<Successor>> successors_in(Archive& root) {
-  const auto files = root.list_files(successor_prefix);
-  if (!files) return fail(files.error());
+std::vector<Successor> successors_among(std::span<const FileInfo> files) {
   std::vector<Successor> successors;
-  for (const FileInfo& file : *files)
+  for (const FileInfo& file : files)
     if (const auto successor = parse_successor(file.name)) successors.push_back(*successor);
   std::ranges::sort(successors, {}, &Successor::number);
   return successors;
+}
+
+Result<std::vector<Successor>> successors_in(Archive& root) {
+  const auto files = root.list_files(successor_prefix);
+  if (!files) return fail(files.error());
+  return successors_among(*files);
 }
 
 Result<Index> end_of_backup(const std::string& location, const std::string& endpoint, const std::atomic<bool>* over) {
@@ -82,21 +87,61 @@ Result<std::optional<Index>> newest_index_in(Archive& archive) {
   return newest;
 }
 
-Result<std::string> newest_location(const std::string& location, const std::string& endpoint) {
+Result<std::vector<std::string>> places_of_timelines(const std::string& location, const std::string& endpoint) {
   const auto root = open_archive(location, endpoint);
+  const auto successors = root ? successors_in(**root) : fail(root.error());
+  if (!successors) return fail(successors.error());
+  std::vector<std::string> places{location};
+  for (const Successor& successor : *successors) places.push_back(successor.place_in(location));
+  return places;
+}
+
+SuccessorFiles successor_files_of(TimelineId timeline, std::span<const FileInfo> files) {
+  const std::vector<Successor> successors = successors_among(files);
+  const auto own = std::ranges::find(successors, timeline, &Successor::timeline);
+  SuccessorFiles found;
+  if (own != successors.end()) found.own = own->file();
+  for (const Successor& other : successors)
+    if (own == successors.end() || (&other != &*own && other.number >= own->number)) found.rivals.push_back(other.file());
+  return found;
+}
+
+Result<std::string> newest_location(const std::string& location, const std::string& endpoint) {
+  return newest_location(location, endpoint, nullptr);
+}
+
+Result<std::string> newest_location(const std::string& location, const std::string& endpoint, const std::atomic<bool>* over) {
+  const auto root = open_archive(location, endpoint, over);
   if (!root) return fail(root.error());
   const auto successors = successors_in(**root);
   if (!successors) return fail(successors.error());
   std::string place = location;
   std::uint64_t number = 0;
   for (const Successor& successor : *successors) {
-    const auto end = end_of_backup(place, endpoint, nullptr);
+    const auto end = end_of_backup(place, endpoint, over);
     if (!end) return fail(end.error());
     if (*end > successor.predecessor_end || successor.number == number) return fail(parallel_timelines(location, place, successor));
     place = successor.place_in(location);
     number = successor.number;
   }
   return place;
+}
+
+Result<void> revoke_succession(const std::string& location, const std::string& endpoint, const backup::History& self) {
+  const auto root = open_archive(location, endpoint);
+  const auto successors = root ? successors_in(**root) : fail(root.error());
+  if (!successors) return fail(successors.error());
+  std::vector<Successor> left = *successors;
+  if (!left.empty() && left.back().timeline == self.timeline) {
+    if (auto removed = (*root)->remove(left.back().file()); !removed) return removed;
+    left.pop_back();
+  }
+  const auto newest = open_archive(left.empty() ? location : left.back().place_in(location), endpoint);
+  if (!newest) return fail(newest.error());
+  const std::string mark = std::string(restored_prefix) + to_string(self.cluster);
+  const auto marks = (*newest)->list_files(mark);
+  if (!marks) return fail(marks.error());
+  return std::ranges::count(*marks, mark, &FileInfo::name) == 0 ? Result<void>() : (*newest)->remove(mark);
 }
 
 Result<std::string> continue_at(const std::string& location, const std::string& endpoint, const backup::History& self,

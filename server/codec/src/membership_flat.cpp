@@ -60,13 +60,16 @@ bool read_members(const flatbuffers::Vector<flatbuffers::Offset<wire::Member>>* 
 flatbuffers::Offset<wire::Timeline> write_timeline(Builder& builder, const raft::Timeline& timeline) {
   if (timeline == raft::Timeline{}) return 0;
   const auto secret = bytes_of(builder, ByteView(timeline.login_secret));
+  const auto backup_place = timeline.backup_place.empty() ? 0 : builder.CreateString(timeline.backup_place);
+  const auto loss = timeline.loss.empty() ? 0 : builder.CreateString(timeline.loss);
   return wire::CreateTimeline(builder, timeline.id.value(), timeline.founding, timeline.adopted, timeline.restored_from.value(), secret,
-                              timeline.parent_cluster.value(), timeline.parent.value());
+                              timeline.parent_cluster.value(), timeline.parent.value(), timeline.recovered, backup_place, loss);
 }
 
 raft::Timeline read_timeline(const wire::Timeline& wire) {
   return {TimelineId(wire.id()), wire.founding(), wire.adopted(), Revision(wire.restored_from()),
-          std::string(view_of(wire.login_secret())), ClusterId(wire.parent_cluster()), TimelineId(wire.parent())};
+          std::string(view_of(wire.login_secret())), ClusterId(wire.parent_cluster()), TimelineId(wire.parent()),
+          wire.recovered(), flatbuffers::GetString(wire.backup_place()), flatbuffers::GetString(wire.loss())};
 }
 
 }  // namespace

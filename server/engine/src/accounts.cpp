@@ -26,8 +26,19 @@ void Accounts::login(ConnectionId connection, RequestId request, LoginRequest lo
   // If access control was never configured, the password is ignored even without a leader.
   if (context_.machine->access().revision == 0 && !context_.core.leader())
     return accept_unverified(connection, request, login.user);
+  // A password that has since been changed gains only this member's old state: every later request is checked against the
+  // credential, and whatever needs a leader is checked on a current state.
+  if (context_.machine->access().enabled && context_.leaderless && !context_.core.leader())
+    return check_password(connection, request, login, true);
   reads_.ask_then(connection, request, {},
-                  [this, connection, request, login = std::move(login)] { check_password(connection, request, login); });
+                  [this, connection, request, login = std::move(login)] { check_password(connection, request, login, false); });
+}
+
+/// The cluster may know the user or the password, so the client should try another member.
+void Accounts::refuse_stale_login(ConnectionId connection, RequestId request) {
+  context_.refuse(
+      connection, request, Errc::no_leader,
+      "this member has no leader, and its own state, which may be outdated, does not accept the user name and password");
 }
 
 /// While access control is off every login succeeds, and gets the user's namespace without proof.
@@ -97,7 +108,7 @@ void Accounts::tick(const WatchFeed& watches) {
   }
 }
 
-void Accounts::check_password(ConnectionId connection, RequestId request, const LoginRequest& login) {
+void Accounts::check_password(ConnectionId connection, RequestId request, const LoginRequest& login, bool stale) {
   const mvcc::UserRow* user = context_.machine->user(login.user);
   if (user == nullptr && !context_.machine->access().enabled) return accept_unverified(connection, request, login.user);
   const auto client = context_.clients.find(connection);
@@ -107,7 +118,7 @@ void Accounts::check_password(ConnectionId connection, RequestId request, const 
   if (user != nullptr && shown_by_certificate)  // the client only wants its namespace
     return context_.reply(connection, request, LoggedIn{user->name, {}, user->home, context_.machine->access().enabled});
   // An unknown user takes as long as a wrong password, so that timing does not reveal which users exist.
-  Waiting waiting{connection, request, login.user, user == nullptr ? 0 : user->credential, {}, true};
+  Waiting waiting{connection, request, login.user, user == nullptr ? 0 : user->credential, {}, true, stale};
   context_.ports.passwords.check(
       await_password(std::move(waiting)),
       {login.user, addresses_[connection], user == nullptr ? std::string() : user->verifier, login.password});
@@ -143,8 +154,10 @@ void Accounts::on_password_done(PasswordDone& done) {
 
 void Accounts::finish_password_login(const Waiting& waiting, bool is_right) {
   const mvcc::UserRow* user = context_.machine->user(waiting.user);
+  const bool accepted = is_right && user != nullptr && user->credential == waiting.credential;
+  if (!accepted && waiting.stale) return refuse_stale_login(waiting.connection, waiting.request);
   if (!is_right && !context_.machine->access().enabled) return accept_unverified(waiting.connection, waiting.request, waiting.user);
-  if (!is_right || user == nullptr || user->credential != waiting.credential)
+  if (!accepted)
     return context_.refuse(waiting.connection, waiting.request, Errc::unauthenticated,
                            std::string(mvcc::access_text::login_failed));
   accept_login(waiting.connection, waiting.request, {user->name, user->credential}, tokens_.issue(*user));

@@ -43,6 +43,7 @@ class Accounts {
     std::uint64_t credential = 0;  // of a login: what the verifier belonged to
     AccessRequest change{};
     bool is_login = false;
+    bool stale = false;  // of a login: no leader has confirmed the state that it is checked against
   };
   /// Counts a user's requests in one second.
   struct Second {
@@ -68,7 +69,8 @@ class Accounts {
   void accept_unverified(ConnectionId connection, RequestId request, const std::string& name);
   /// Replies with the user that the connection already has from a certificate or an earlier login.
   void reply_current_user(ConnectionId connection, RequestId request);
-  void check_password(ConnectionId connection, RequestId request, const LoginRequest& login);
+  void check_password(ConnectionId connection, RequestId request, const LoginRequest& login, bool stale);
+  void refuse_stale_login(ConnectionId connection, RequestId request);
   void accept_login(ConnectionId connection, RequestId request, Identity identity, std::string token);
   void submit(ConnectionId connection, RequestId request, const AccessRequest& change, const std::string& verifier);
   /// Returns the ticket by which the password port answers.

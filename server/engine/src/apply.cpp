@@ -75,7 +75,7 @@ void Engine::Parts::apply(const raft::EntryPtr& entry) {
 void Engine::Parts::on_applied(const raft::Entry& entry, const mvcc::Batch& batch, mvcc::ApplyResult result, const LongApply* long_done) {
   CONCLAVE_ASSERT(result.responses.size() == batch.commands.size());
   if (const auto* membership = std::get_if<raft::Membership>(&entry.body)) {
-    context.take_timeline(*membership);
+    on_membership_applied(*membership);
     context.ports.snapshots.set_membership(entry.id.index, *membership);
   }
   leases.on_applied_stamp(context.machine->stamp());
@@ -95,6 +95,15 @@ void Engine::Parts::on_applied(const raft::Entry& entry, const mvcc::Batch& batc
   }
   hashes.on_applied();
   context.core.on_applied(entry.id.index);
+}
+
+/// An initial member that starts late finds out here that the cluster has a history. The first record precedes the first write, so
+/// its clients have seen nothing of that yet.
+void Engine::Parts::on_membership_applied(const raft::Membership& membership) {
+  context.take_timeline(membership);
+  if (admission == Admission::admitted) return;
+  const Admission before = std::exchange(admission, admission_in(membership, context.config.self, context.config.incarnation));
+  if (before == Admission::founding && admission == Admission::joining) turn_clients_away();
 }
 
 void Engine::Parts::on_access_changed() {

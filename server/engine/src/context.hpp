@@ -61,6 +61,8 @@ struct Context {
   bool leaderless = false;  ///< clients were told that this member has had no leader for an election timeout
   bool disk_low = false;
   bool disk_full = false;
+  bool has_rival = false;
+  bool loss_acknowledged = false;
   bool memory_low = false;
   bool others_memory_low = false;  ///< of a member that is connected
   std::optional<Instant> backup_complete{};  ///< writes before this moment are in the backup that this member keeps

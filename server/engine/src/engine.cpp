@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "conclave/base/assert.hpp"
+#include "conclave/raft/log_loss.hpp"
 #include "parts.hpp"
 
 namespace conclave::engine {
@@ -37,8 +38,8 @@ Engine::Parts::Parts(const Config& config, Recovered recovered, const Ports& por
       history(context, proposals, watches),
       hashes(context),
       stewardship(context, proposals, checkpoints),
-      members(context),
-      member_changes(context, members, stewardship),
+      members(context, stewardship),
+      member_changes(context, members),
       reconciler(context, members, stewardship),
       client_snapshots(context),
       accounts(context, proposals, reads, leases),
@@ -47,7 +48,7 @@ Engine::Parts::Parts(const Config& config, Recovered recovered, const Ports& por
       leader_seen(now) {
   context.db_size = recovered.db_size;
   CONCLAVE_ASSERT(context.machine != nullptr);
-  context.take_timeline(applied_membership);
+  on_membership_applied(applied_membership);
   ports.peers.set_members(context.core.membership());
   ports.snapshots.set_membership(context.machine->applied(), applied_membership);
   const auto& voters = context.core.membership().voters;
@@ -98,6 +99,7 @@ void Engine::Parts::tick() {
   if (long_apply) return;
   proposals.expire_patience();
   reads.expire_patience();
+  watch_for_log_loss();
   stewardship.tick();
   members.tick();
   member_changes.tick();
@@ -196,7 +198,6 @@ void Engine::Parts::leader_changed() {
   proposals.on_leader_changed();
   stewardship.on_leader_changed();
   members.on_leader_changed();
-  member_changes.on_leader_changed();
 }
 
 /// A member without a leader for an election timeout says so, and says when there is one again.
@@ -210,6 +211,14 @@ void Engine::Parts::watch_for_silence() {
   if (context.leaderless || context.now - leader_seen < context.config.election_timeout) return;
   context.leaderless = true;
   watches.tell_leader(false);
+}
+
+void Engine::Parts::watch_for_log_loss() {
+  const auto loss = raft::log_loss(context.core);
+  if (!loss || std::exchange(log_lost, true)) return;
+  context.log.error("acknowledged log entries are lost",
+                    {{"acknowledged", loss->acknowledged.value()}, {"last", loss->last.value()}, {"why", why_not_serving()}});
+  turn_clients_away();
 }
 
 Instant Engine::next_deadline() const {
@@ -260,19 +269,24 @@ StatusReply Engine::Parts::status() const {
   if (context.disk_full) reply.alarms.emplace_back("disk-full");
   if (context.disk_low) reply.alarms.emplace_back("disk-low");
   if (proposals.disk_stalled()) reply.alarms.emplace_back("disk-stalled");
+  if (log_lost) reply.alarms.emplace_back("log-lost");
   if (context.memory_low) reply.alarms.emplace_back("memory-low");
   const bool short_of_room = long_apply ? long_apply->before.short_of_room : context.machine->short_of_room();
   if (short_of_room || reply.data_bytes > context.quota_bytes()) reply.alarms.emplace_back("quota");
   if (reconciler.member_down()) reply.alarms.emplace_back("member-down");
   if (reconciler.spare_missing()) reply.alarms.emplace_back("spare-missing");
   if (reconciler.zone_at_risk()) reply.alarms.emplace_back("zone-at-risk");
+  if (context.has_rival) reply.alarms.emplace_back("split-cluster");
+  if (!context.timeline.loss.empty()) reply.alarms.emplace_back("data-lost");
   reply.quota_bytes = context.quota_bytes();
-  reply.step = reconciler.step();
+  reply.step = why_not_serving();
+  if (reply.step.empty()) reply.step = reconciler.step();
   reply.timeline = context.timeline.id;
   if (context.backup_status) reply.backup = *context.backup_status;
   // The lag grows by itself, because an uploader that waits for a hanging request sends no news.
   if (context.backup_complete) reply.backup_behind = context.now - *context.backup_complete;
   if (reply.backup_behind > backup_behind_max || (reply.backup && reply.backup->failing)) reply.alarms.emplace_back("backup-behind");
+  stewardship.backup_record().add_alarm(reply);
   return reply;
 }
 

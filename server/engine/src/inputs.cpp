@@ -23,7 +23,6 @@ void Engine::Parts::handle(Event& event) {
                    reads.on_connection_closed(closed.connection);
                    stewardship.on_connection_closed(closed.connection);
                    stewardship.on_clients(context.clients.size());
-                   members.on_connection_closed(closed.connection);
                    member_changes.on_connection_closed(closed.connection);
                    client_snapshots.on_connection_closed(closed.connection);
                  },
@@ -74,6 +73,8 @@ void Engine::Parts::handle(Event& event) {
                  [](WorkDone&) {},  // handle_or_defer() takes it
                  [&](StorageFailed& failed) { context.finished = std::move(failed.error); },
                  [&](MemberRemoved&) { member_changes.on_removed(); },
+                 [&](RivalCluster& rival) { context.has_rival = rival.seen; },
+                 [&](LossAcknowledged&) { context.loss_acknowledged = context.core.is_leader(); },
                  [&](ShutdownAsked&) {
                    stewardship.shut_down();
                    reads.refuse_all(Errc::shutting_down);
@@ -116,7 +117,8 @@ void Engine::Parts::handle_request(ClientAsked& asked) {
                  [&](StatusRequest&) {
                    StatusReply reply = status();
                    // Anybody may ask for the status, but the place and errors of the backup are not for anybody.
-                   if (!context.machine->permits_all(context.clients.at(connection).caller(), {})) reply.backup.reset();
+                   if (admission == Admission::joining || !context.machine->permits_all(context.clients.at(connection).caller(), {}))
+                     reply.backup.reset();
                    context.reply(connection, request, reply);
                  },
                  [&](MemberListRequest&) {
@@ -142,9 +144,29 @@ void Engine::Parts::handle_request(ClientAsked& asked) {
              asked.body);
 }
 
+std::string Engine::Parts::why_not_serving() const {
+  const std::string& name = context.config.name;
+  if (log_lost) {
+    return name + " lacks log entries that it had acknowledged, as after a rollback of its disk, and neither votes nor serves. " +
+           "With --members it rejoins by itself once the others have a quorum; otherwise stop it, empty its data directory, run " +
+           "`conclavectl member replace " + name + "` and start it";
+  }
+  if (admission == Admission::joining) return name + " is joining the cluster, and serves no requests until it has caught up";
+  return {};
+}
+
+/// Clients of all versions repeat both at another member.
+void Engine::Parts::turn_clients_away() {
+  reads.refuse_all(Errc::no_leader);
+  watches.end_all(Errc::shutting_down);
+}
+
 /// What is no command and reads no keys: whatever changes the cluster, or shows all of the state, is for root.
 Result<void> Engine::Parts::may_ask(ConnectionId connection, const ClientBody& body) {
-  if (auto secured = root_setup.check_done(); !secured && !std::holds_alternative<StatusRequest>(body)) return secured;
+  if (!std::holds_alternative<StatusRequest>(body)) {
+    if (std::string why = why_not_serving(); !why.empty()) return fail(Errc::no_leader, std::move(why));
+    if (auto secured = root_setup.check_done(); !secured) return secured;
+  }
   if (!context.machine->access().enabled || std::holds_alternative<LoginRequest>(body)) return {};
   if (std::holds_alternative<WatchCancel>(body)) return {};  // a watch outlives its token, and must still be able to end
   if (const auto admitted = accounts.admit(connection); !admitted) return admitted;
@@ -253,7 +275,7 @@ void Engine::Parts::handle_machine(MachineLoaded& loaded) {
   context.machine = std::move(loaded.machine);
   context.db_size = loaded.db_size;
   context.ports.snapshots.set_membership(loaded.meta.last.index, loaded.meta.membership);
-  context.take_timeline(loaded.meta.membership);
+  on_membership_applied(loaded.meta.membership);
   installing.reset();
   ++context.counters.snapshots_installed;
   context.log.info("snapshot installed",

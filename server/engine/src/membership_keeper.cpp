@@ -9,7 +9,9 @@
 #include "conclave/base/settings_rules.hpp"
 #include "conclave/engine/declaration.hpp"
 #include "conclave/engine/member_id.hpp"
+#include "conclave/raft/membership_change.hpp"
 #include "mutants.hpp"
+#include "quorum_rule.hpp"
 
 namespace conclave::engine {
 namespace {
@@ -20,6 +22,8 @@ constexpr MachineVersion settings_since{2};
 constexpr MachineVersion backup_since{3};
 /// Older ones would forget the declaration and the leader's zone, and promote a read replica.
 constexpr MachineVersion declaration_since{6};
+/// Under load a learner always lacks the entries that are on their way.
+constexpr std::uint64_t promotion_lag_max = 1000;
 
 bool sets_backup(const raft::ClusterSettings& settings) {
   return !settings.backup_to.empty() || !settings.backup_endpoint.empty() || !settings.backup_key_file.empty() ||
@@ -42,6 +46,21 @@ raft::Member in_declared_role(const raft::ClusterSettings& settings, raft::Membe
   return learner;
 }
 
+Result<void> declared_only() {
+  return fail(Errc::invalid_argument, "the members of this cluster are declared; change them with `conclavectl cluster apply`");
+}
+
+/// The voters, and whether they respond to this leader.
+ClusterSeen voters_seen_by(const raft::Core& leader) {
+  const raft::Status status = leader.status();
+  ClusterSeen seen;
+  for (const MemberId id : leader.membership().voters) {
+    const auto peer = std::ranges::find(status.peers, id, &raft::PeerStatus::id);
+    seen.members.push_back({.id = id, .name = {}, .votes = true, .answers = peer == status.peers.end() || peer->active});
+  }
+  return seen;
+}
+
 }  // namespace
 
 Roles roles_of(const raft::Membership& membership) {
@@ -52,7 +71,75 @@ Roles roles_of(const raft::Membership& membership) {
   return roles;
 }
 
-MemberId MembershipKeeper::id_for(const MemberAddRequest& wanted) const {
+// --- Requests
+
+void MembershipKeeper::add(ConnectionId connection, RequestId request, const MemberAddRequest& wanted) {
+  submit({native_api, Verb::add, {{}, {}, wanted.name, wanted.peer_address, "", "", wanted.standby, wanted.replica}},
+         reply_to(connection, request));
+}
+
+void MembershipKeeper::remove(ConnectionId connection, RequestId request, const MemberRemoveRequest& wanted) {
+  submit({native_api, Verb::remove, {{}, {}, wanted.name, "", ""}}, reply_to(connection, request));
+}
+
+void MembershipKeeper::update(ConnectionId connection, RequestId request, const MemberUpdateRequest& wanted) {
+  submit({native_api, Verb::update, {{}, {}, wanted.name, wanted.peer_address, ""}}, reply_to(connection, request));
+}
+
+void MembershipKeeper::apply(ConnectionId connection, RequestId request, const ClusterApplyRequest& wanted) {
+  await_commit(propose_settings(wanted.settings), native_api, reply_to(connection, request));
+}
+
+void MembershipKeeper::change(const MemberChange& wanted, Done done) {
+  Change change{etcd_api, Verb::add, {wanted.id, {}, wanted.peer_address, wanted.peer_address, ""}};
+  switch (wanted.verb) {
+    case MemberChange::Verb::add: break;
+    // Older programs give the member a new id when it starts, so nobody could promote it.
+    case MemberChange::Verb::add_learner: change.member.standby = check_version(stable_ids_since).has_value(); break;
+    case MemberChange::Verb::remove: change.verb = Verb::remove; break;
+    case MemberChange::Verb::update: change.verb = Verb::update; break;
+    case MemberChange::Verb::promote: change.verb = Verb::promote; break;
+  }
+  submit(change, std::move(done));
+}
+
+MembershipKeeper::Done MembershipKeeper::reply_to(ConnectionId connection, RequestId request) const {
+  return [this, connection, request](const Result<void>& result) {
+    if (!context_.clients.contains(connection)) return;
+    if (result) return context_.reply(connection, request, Acknowledged{});
+    context_.refuse(connection, request, result.error().code, result.error().context);
+  };
+}
+
+void MembershipKeeper::submit(const Change& change, Done done) { await_commit(propose_change(change), change.api, std::move(done)); }
+
+/// Also a change that needed no entry waits: the membership that already has it may not be committed yet.
+void MembershipKeeper::await_commit(const Result<void>& proposed, const Api& api, Done done) {
+  if (!proposed) return done(proposed);
+  const Instant deadline = context_.now + api.commit_timeouts * context_.config.election_timeout;
+  waiting_.push_back({context_.core.term(), context_.core.membership_index(), deadline, std::move(done)});
+}
+
+// --- The rules
+
+Result<void> MembershipKeeper::propose_change(const Change& change) {
+  if (!context_.core.is_leader()) return fail(Errc::not_leader, "only the leader can change the membership");
+  const raft::Member& wanted = change.member;
+  if ((change.verb == Verb::add || change.verb == Verb::update) && !parse_address(wanted.peer_address))
+    return fail(Errc::invalid_argument, "invalid peer address '" + wanted.peer_address + "': expected HOST:PORT");
+  if (change.verb == Verb::add) return propose_addition(change);
+  const raft::Membership& now = context_.core.membership();
+  const raft::Member* member =
+      change.api.by_name ? record_with(now, &raft::Member::name, wanted.name) : record_with(now, &raft::Member::id, wanted.id);
+  if (member == nullptr) {
+    const std::string which = change.api.by_name ? "named " + wanted.name : "with id " + to_string(wanted.id);
+    return fail(change.api.unknown_member, "there is no member " + which + "; see `conclavectl member list`");
+  }
+  if (change.verb == Verb::remove) return propose_removal(change.api, member->id);
+  return change.verb == Verb::update ? propose_address(change, *member) : propose_promotion(*member);
+}
+
+MemberId MembershipKeeper::id_for(const raft::Member& wanted) const {
   const raft::Membership& now = context_.core.membership();
   if (const raft::Member* known = record_with(now, &raft::Member::name, wanted.name)) return known->id;
   const raft::Member* occupant = record_with(now, &raft::Member::peer_address, wanted.peer_address);
@@ -60,51 +147,30 @@ MemberId MembershipKeeper::id_for(const MemberAddRequest& wanted) const {
   return inherits ? occupant->id : member_id(context_.config.cluster_token, wanted.name);
 }
 
-void MembershipKeeper::add(ConnectionId connection, RequestId request, const MemberAddRequest& wanted) {
-  const MemberId id = id_for(wanted);
-  begin({connection, request, id, true, context_.now}, propose_with(wanted, id));
-}
-
-void MembershipKeeper::remove(ConnectionId connection, RequestId request, const MemberRemoveRequest& wanted) {
-  const raft::Member* known = record_with(context_.core.membership(), &raft::Member::name, wanted.name);
-  if (known == nullptr)
-    return context_.refuse(connection, request, Errc::invalid_argument,
-                           "there is no member named " + wanted.name + "; see `conclavectl member list`");
-  begin({connection, request, known->id, false, context_.now}, propose_without(known->id));
-}
-
-void MembershipKeeper::update(ConnectionId connection, RequestId request, const MemberUpdateRequest& wanted) {
-  const raft::Member* known = record_with(context_.core.membership(), &raft::Member::name, wanted.name);
-  if (known == nullptr)
-    return context_.refuse(connection, request, Errc::invalid_argument,
-                           "there is no member named " + wanted.name + "; see `conclavectl member list`");
-  begin({connection, request, known->id, true, context_.now}, propose_address(wanted));
-}
-
-void MembershipKeeper::apply(ConnectionId connection, RequestId request, const ClusterApplyRequest& wanted) {
-  begin({connection, request, context_.config.self, true, context_.now}, propose_settings(wanted.settings));
-}
-
-void MembershipKeeper::begin(Waiting waiting, const Result<void>& proposed) {
-  if (proposed) {
-    waiting_.push_back(waiting);
-  } else {
-    context_.refuse(waiting.connection, waiting.request, proposed.error().code, proposed.error().context);
-  }
-}
-
-/// A request that comes again finds its own learner and is answered like the first.
-Result<void> MembershipKeeper::propose_with(const MemberAddRequest& wanted, MemberId id) {
-  if (!context_.core.is_leader()) return fail(Errc::not_leader, "only the leader can change the membership");
-  if (wanted.name.empty()) return fail(Errc::invalid_argument, "the member name must not be empty");
-  if (!parse_address(wanted.peer_address)) {
-    return fail(Errc::invalid_argument, "invalid peer address '" + wanted.peer_address + "': expected HOST:PORT");
-  }
+/// A member that is added by name takes the place of a learner that was added by its address alone.
+Result<void> MembershipKeeper::check_address_is_free(const Change& change, MemberId owner) const {
   const raft::Membership& now = context_.core.membership();
-  if (has_declaration(now.settings) && declared_as(now.settings, wanted.name) == Declared::no)
-    return fail(Errc::invalid_argument, wanted.name + " is not a declared member; declare it first with `conclavectl cluster apply`");
+  const raft::Member* occupant = record_with(now, &raft::Member::peer_address, change.member.peer_address);
+  if (occupant == nullptr || occupant->id == owner) return {};
+  if (change.verb == Verb::add && change.api.by_name && is_nameless(*occupant) && !votes(now, occupant->id)) return {};
+  return fail(change.api.address_in_use, "peer address " + occupant->peer_address + " is already used by member " + occupant->name);
+}
+
+/// A request by name that comes again finds its own learner and is answered like the first.
+Result<void> MembershipKeeper::propose_addition(const Change& change) {
+  const raft::Member& wanted = change.member;
+  if (wanted.name.empty()) return fail(Errc::invalid_argument, "the member name must not be empty");
+  const raft::Membership& now = context_.core.membership();
+  const MemberId id = change.api.by_name ? id_for(wanted) : MemberId(context_.prng.next() | 1U);
   const raft::Member* known = record_with(now, &raft::Member::id, id);
   const bool inherits = known != nullptr && is_nameless(*known) && known->name != wanted.name;
+  if (known == nullptr || inherits) {
+    if (auto is_free = check_address_is_free(change, MemberId()); !is_free) return is_free;
+  }
+  if (has_declaration(now.settings) && declared_as(now.settings, wanted.name) == Declared::no) {
+    if (is_nameless(wanted)) return declared_only();
+    return fail(Errc::invalid_argument, wanted.name + " is not a declared member; declare it first with `conclavectl cluster apply`");
+  }
   const bool standby = wanted.standby || wanted.replica || (inherits && known->standby);
   const raft::Member record =
       in_declared_role(now.settings, {id, Incarnation(), wanted.name, wanted.peer_address, "", "", standby, wanted.replica});
@@ -115,11 +181,8 @@ Result<void> MembershipKeeper::propose_with(const MemberAddRequest& wanted, Memb
     if (known->peer_address == wanted.peer_address && same_role && !votes(now, id)) return {};
     return fail(Errc::already_exists, wanted.name + " is already a member, with peer address " + known->peer_address);
   }
-  if (!is_name(wanted.name) && wanted.name != wanted.peer_address)
+  if (!is_name(wanted.name) && !is_nameless(wanted))
     return fail(Errc::invalid_argument, "invalid member name '" + wanted.name + "': use 1 to 64 letters, digits, '-', '_' or '.'");
-  const raft::Member* occupant = record_with(now, &raft::Member::peer_address, wanted.peer_address);
-  if (occupant != nullptr && (!is_nameless(*occupant) || votes(now, occupant->id)))
-    return fail(Errc::invalid_argument, "peer address " + wanted.peer_address + " is already used by member " + occupant->name);
   if (wanted.standby || wanted.replica) {
     if (auto possible = check_version(wanted.replica ? declaration_since : settings_since); !possible) return possible;
   }
@@ -131,20 +194,54 @@ Result<void> MembershipKeeper::propose_with(const MemberAddRequest& wanted, Memb
 }
 
 /// A member that runs keeps its links until it stops, so the command may come before it moves.
-Result<void> MembershipKeeper::propose_address(const MemberUpdateRequest& wanted) {
-  if (!context_.core.is_leader()) return fail(Errc::not_leader, "only the leader can change the membership");
-  if (!parse_address(wanted.peer_address)) {
-    return fail(Errc::invalid_argument, "invalid peer address '" + wanted.peer_address + "': expected HOST:PORT");
+Result<void> MembershipKeeper::propose_address(const Change& change, const raft::Member& member) {
+  const std::string& address = change.member.peer_address;
+  if (member.peer_address == address) return {};
+  if (auto is_free = check_address_is_free(change, member.id); !is_free && !mutants::share_address) return is_free;
+  raft::Membership next = context_.core.membership();
+  raft::Member& moved = *std::ranges::find(next.members, member.id, &raft::Member::id);
+  if (is_nameless(moved)) moved.name = address;
+  moved.peer_address = address;
+  return propose(roles_of(next));
+}
+
+/// A leader does not remove itself. If it hands over, the member that has the client repeats the request.
+Result<void> MembershipKeeper::propose_removal(const Api& api, MemberId id) {
+  const raft::Membership& now = context_.core.membership();
+  const bool is_self = id == context_.config.self;
+  if (now.voters == std::vector{id}) return fail(Errc::invalid_argument, "cannot remove the last voter");
+  if (is_self && !api.hands_over) return fail(Errc::invalid_argument, "cannot remove the leader; run `conclavectl move-leader` first");
+  if (votes(now, id) && !keeps_quorum(voters_seen_by(context_.core), id))
+    return fail(api.loses_quorum, "removing this member would lose quorum; start or remove the unreachable members first");
+  if (is_self) {
+    if (const auto successor = stewardship_.best_successor()) static_cast<void>(context_.core.transfer_leadership(*successor));
+    return fail(Errc::membership_busy, "the leader could not hand over to another member");
   }
-  raft::Membership now = context_.core.membership();
-  for (raft::Member& member : now.members) {
-    if (member.name == wanted.name) {
-      member.peer_address = wanted.peer_address;
-    } else if (member.peer_address == wanted.peer_address && !mutants::share_address) {
-      return fail(Errc::invalid_argument, "peer address " + wanted.peer_address + " is already used by member " + member.name);
-    }
+  Roles roles = roles_of(now);
+  std::erase_if(roles.voters, [&](const raft::Member& member) { return member.id == id; });
+  std::erase_if(roles.learners, [&](const raft::Member& member) { return member.id == id; });
+  return propose(std::move(roles));
+}
+
+Result<void> MembershipKeeper::propose_promotion(const raft::Member& member) {
+  const raft::Membership& now = context_.core.membership();
+  if (raft::is_voter(now, member.id)) return fail(Errc::invalid_argument, std::string(member_text::not_a_learner));
+  if (member.replica) return fail(Errc::invalid_argument, member.name + " is a read replica, which never votes");
+  if (has_declaration(now.settings)) return declared_only();
+  if (now.settings.voters != 0 && now.voters.size() >= now.settings.voters) {
+    return fail(Errc::invalid_argument, "the cluster settings allow " + std::to_string(now.settings.voters) +
+                                            " voters; raise `voters` with `conclavectl cluster apply`");
   }
-  return now == context_.core.membership() ? Result<void>() : propose(roles_of(now));
+  const raft::Status status = context_.core.status();
+  const auto peer = std::ranges::find(status.peers, member.id, &raft::PeerStatus::id);
+  const bool in_sync = peer != status.peers.end() && peer->active && !peer->match.is_zero() &&
+                       peer->match.value() + promotion_lag_max >= status.committed.value();
+  if (!in_sync || member.incarnation.is_zero()) return fail(Errc::invalid_argument, std::string(member_text::not_in_sync));
+  Roles roles = roles_of(now);
+  std::erase(roles.learners, member);
+  roles.voters.push_back(member);
+  roles.voters.back().standby = false;
+  return propose(std::move(roles));
 }
 
 Result<void> MembershipKeeper::propose_settings(const raft::ClusterSettings& wanted) {
@@ -177,30 +274,6 @@ Result<void> MembershipKeeper::check_version(MachineVersion needed) const {
                                      ", but the cluster is at version " + to_string(in_force) + "; upgrade all members first");
 }
 
-bool MembershipKeeper::keeps_quorum_without(MemberId id) const {
-  const raft::Membership& now = context_.core.membership();
-  std::size_t alive = id == context_.config.self ? 0 : 1;
-  for (const raft::PeerStatus& peer : context_.core.status().peers) {
-    if (peer.active && peer.id != id && votes(now, peer.id)) ++alive;
-  }
-  return !votes(now, id) || alive > (now.voters.size() - 1) / 2;
-}
-
-Result<void> MembershipKeeper::propose_without(MemberId id) {
-  if (!context_.core.is_leader()) return fail(Errc::not_leader, "only the leader can change the membership");
-  const raft::Membership& now = context_.core.membership();
-  if (id == context_.config.self) {
-    return fail(Errc::invalid_argument, "cannot remove the leader or the last voter; run `conclavectl move-leader` first");
-  }
-  Roles roles = roles_of(now);
-  std::erase_if(roles.voters, [&](const raft::Member& member) { return member.id == id; });
-  std::erase_if(roles.learners, [&](const raft::Member& member) { return member.id == id; });
-  if (!keeps_quorum_without(id)) {
-    return fail(Errc::invalid_argument, "removing this member would lose quorum; start or remove the unreachable members first");
-  }
-  return propose(std::move(roles));
-}
-
 Result<void> MembershipKeeper::propose(Roles roles) {
   // How many vote is the reconciler's matter where the settings say it.
   std::vector<MemberId> promote;
@@ -222,16 +295,15 @@ void MembershipKeeper::record_declared_roles() {
   if (outdated && settled()) (void)propose(roles_of(now));  // what is in the way is over by the next tick
 }
 
+/// Another leader may have put a different entry at the same index, so a later commit would prove nothing.
 void MembershipKeeper::on_leader_changed() {
-  if (context_.core.is_leader()) return;
-  for (const Waiting& waiting : std::exchange(waiting_, {})) {
-    context_.refuse(waiting.connection, waiting.request, Errc::unknown_outcome,
-                    "the leader changed during the request; check the result with `conclavectl member list`");
+  for (Waiting& waiting : std::exchange(waiting_, {})) {
+    if (context_.core.is_leader() && waiting.term == context_.core.term()) {
+      waiting_.push_back(std::move(waiting));
+    } else {
+      waiting.done(fail(Errc::unknown_outcome, "the leader changed during the request; check the result with `conclavectl member list`"));
+    }
   }
-}
-
-void MembershipKeeper::on_connection_closed(ConnectionId connection) {
-  std::erase_if(waiting_, [&](const Waiting& waiting) { return waiting.connection == connection; });
 }
 
 void MembershipKeeper::tick() {
@@ -243,18 +315,17 @@ void MembershipKeeper::tick() {
 bool MembershipKeeper::settled() const { return context_.core.membership_committed() && !context_.core.membership().is_joint(); }
 
 void MembershipKeeper::answer() {
-  const bool done = settled();
-  std::erase_if(waiting_, [&](const Waiting& waiting) {
-    const bool present = record_with(context_.core.membership(), &raft::Member::id, waiting.member) != nullptr;
-    if (done && present == waiting.present) {
-      context_.reply(waiting.connection, waiting.request, Acknowledged{});
-      return true;
+  if (waiting_.empty()) return;
+  const Index committed = context_.core.status().committed;
+  for (Waiting& waiting : std::exchange(waiting_, {})) {
+    if (waiting.term == context_.core.term() && waiting.index <= committed) {
+      waiting.done({});
+    } else if (context_.now >= waiting.deadline) {
+      waiting.done(fail(Errc::timeout, "the change is not committed yet and may still take effect; check with `conclavectl member list`"));
+    } else {
+      waiting_.push_back(std::move(waiting));
     }
-    if (context_.now - waiting.since < 2 * context_.config.election_timeout) return false;
-    context_.refuse(waiting.connection, waiting.request, Errc::timeout,
-                    "the change is not committed yet and may still take effect; check with `conclavectl member list`");
-    return true;
-  });
+  }
 }
 
 /// The core forgets with its term whom it was to promote.

@@ -1,9 +1,12 @@
 #pragma once
 
+#include <functional>
+#include <string>
 #include <vector>
 
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
+#include "stewardship.hpp"
 
 namespace conclave::engine {
 
@@ -14,48 +17,75 @@ struct Roles {
 };
 [[nodiscard]] Roles roles_of(const raft::Membership& membership);
 
-/// Changes of the membership that operators ask for. A member that is added learns first and votes when it has caught up; whoever
-/// leads meanwhile sees to it. One that is removed forgets nothing by it: what comes back under its name must be added as new.
+/// Changes of the membership that operators ask for, through either API. A member that is added learns first and votes when it has
+/// caught up; whoever leads meanwhile sees to it. One that is removed forgets nothing by it: what comes back under its name must be
+/// added as new.
 class MembershipKeeper {
  public:
-  explicit MembershipKeeper(Context& context) : context_(context) {}
+  /// Called once: with the refusal, when the change is committed, or when its outcome cannot be known.
+  using Done = std::function<void(const Result<void>&)>;
 
-  /// All are answered when the change is committed.
+  MembershipKeeper(Context& context, const Stewardship& stewardship) : context_(context), stewardship_(stewardship) {}
+
+  /// The native API, which names members. The reply comes when the change is committed.
   void add(ConnectionId connection, RequestId request, const MemberAddRequest& wanted);
   void remove(ConnectionId connection, RequestId request, const MemberRemoveRequest& wanted);
   void update(ConnectionId connection, RequestId request, const MemberUpdateRequest& wanted);
   void apply(ConnectionId connection, RequestId request, const ClusterApplyRequest& wanted);
+  /// etcd's API, which has ids and addresses.
+  void change(const MemberChange& wanted, Done done);
   /// Starts the change to these members; declared learners get their declared roles. Errors: not_leader, membership_busy, invalid_argument.
   [[nodiscard]] Result<void> propose(Roles roles);
   /// On the leader: brings the records of learners in line with the declaration.
   void record_declared_roles();
-  [[nodiscard]] Result<void> propose_without(MemberId id);
-  /// Whether a majority of the remaining voters responds to this leader.
-  [[nodiscard]] bool keeps_quorum_without(MemberId id) const;
   void on_leader_changed();
-  void on_connection_closed(ConnectionId connection);
   void tick();
 
  private:
+  /// All that differs between the APIs, because released clients rely on it.
+  struct Api {
+    bool by_name;
+    bool hands_over;  ///< a leader that is to be removed does; otherwise it refuses
+    Errc unknown_member;
+    Errc address_in_use;
+    Errc loses_quorum;
+    int commit_timeouts;  ///< in election timeouts
+  };
+  static constexpr Api native_api{true, false, Errc::invalid_argument, Errc::invalid_argument, Errc::invalid_argument, 2};
+  /// A new leader has not heard from all of its peers yet, so a refusal for the quorum is one that MemberChanges repeats.
+  static constexpr Api etcd_api{false, true, Errc::key_not_found, Errc::already_exists, Errc::membership_busy, 7};
+
+  enum class Verb : std::uint8_t { add, remove, update, promote };
+  struct Change {
+    Api api;
+    Verb verb;
+    raft::Member member;  ///< the fields that the request has
+  };
   struct Waiting {
-    ConnectionId connection;
-    RequestId request;
-    MemberId member;
-    bool present = false;  ///< what is waited for
-    Instant since;
+    Term term;
+    Index index;  ///< of a membership that has the change
+    Instant deadline;
+    Done done;
   };
 
-  [[nodiscard]] MemberId id_for(const MemberAddRequest& wanted) const;
-  [[nodiscard]] Result<void> propose_with(const MemberAddRequest& wanted, MemberId id);
-  [[nodiscard]] Result<void> propose_address(const MemberUpdateRequest& wanted);
+  [[nodiscard]] Done reply_to(ConnectionId connection, RequestId request) const;
+  void submit(const Change& change, Done done);
+  void await_commit(const Result<void>& proposed, const Api& api, Done done);
+  [[nodiscard]] Result<void> propose_change(const Change& change);
+  [[nodiscard]] Result<void> propose_addition(const Change& change);
+  [[nodiscard]] Result<void> propose_removal(const Api& api, MemberId id);
+  [[nodiscard]] Result<void> propose_address(const Change& change, const raft::Member& member);
+  [[nodiscard]] Result<void> propose_promotion(const raft::Member& member);
   [[nodiscard]] Result<void> propose_settings(const raft::ClusterSettings& wanted);
+  [[nodiscard]] MemberId id_for(const raft::Member& wanted) const;
+  [[nodiscard]] Result<void> check_address_is_free(const Change& change, MemberId owner) const;
   [[nodiscard]] Result<void> check_version(MachineVersion needed) const;
   [[nodiscard]] bool settled() const;
-  void begin(Waiting waiting, const Result<void>& proposed);
   void answer();
   void promote_learners();
 
   Context& context_;
+  const Stewardship& stewardship_;
   std::vector<Waiting> waiting_;
   Term promoting_in_;  ///< the term in which this member, leading, last named every learner for promotion
 };

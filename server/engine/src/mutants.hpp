@@ -38,4 +38,16 @@ CONCLAVE_PLANTED_BUG(remove_before_quorum);
 /// A new leader changes the voters before it knows which of them respond.
 CONCLAVE_PLANTED_BUG(presume_alive);
 
+/// Members leave their cluster for any that was restored from it.
+CONCLAVE_PLANTED_BUG(yield_to_any_restore);
+
+/// A recovery looks at the backup only if no member has data.
+CONCLAVE_PLANTED_BUG(ignore_backup);
+
+/// A recovery trusts a backup that another cluster has written to.
+CONCLAVE_PLANTED_BUG(trust_spoilt_backup);
+
+/// The longer log counts as the newer one.
+CONCLAVE_PLANTED_BUG(compare_index_alone);
+
 }  // namespace conclave::engine::mutants

@@ -8,6 +8,7 @@
 #include "conclave/engine/declaration.hpp"
 #include "mutants.hpp"
 #include "placement.hpp"
+#include "quorum_rule.hpp"
 
 namespace conclave::engine {
 namespace {
@@ -31,20 +32,6 @@ Duration millis_of(std::uint64_t count) { return milliseconds(static_cast<std::i
 /// Voters that became unreachable, or came back, within this time of each other probably did so for the same reason.
 Duration correlation_window(const raft::ClusterSettings& wanted) {
   return std::max(window_min, millis_of(wanted.replace_after_millis) / 2);
-}
-
-struct Voters {
-  std::size_t all = 0;
-  std::size_t answering = 0;
-};
-
-Voters voters_of(const ClusterSeen& seen) {
-  Voters voters;
-  for (const MemberSeen& member : seen.members) {
-    voters.all += member.votes ? 1U : 0U;
-    voters.answering += member.votes && member.answers ? 1U : 0U;
-  }
-  return voters;
 }
 
 /// Whether the state of `other` suggests a network partition rather than a failed machine or zone.
@@ -94,8 +81,7 @@ NextStep about_silent(const ClusterSeen& seen, const MemberSeen& silent) {
   }
   const MemberSeen* spare = best_learner(seen, voters_wanted(seen.wanted) == 0 ? Candidates::spares : Candidates::all, &silent);
   if (spare == nullptr) return {{}, since + ", and no spare is ready: start one with --join and --standby, or run " + by_hand};
-  const Voters voters = voters_of(seen);
-  if (voters.answering <= voters.all / 2) return {{}, since + ", and cannot be replaced without a quorum"};
+  if (!keeps_quorum(seen, MemberId())) return {{}, since + ", and cannot be replaced without a quorum"};
   return {Replace{silent.id, spare->id}, since + "; " + spare->name + " replaces it"};
 }
 
@@ -141,20 +127,19 @@ NextStep promotion(const ClusterSeen& seen, std::size_t voters) {
 }
 
 /// Demotes one voter: an unreachable one first, then one of the fullest zone, never the leader.
-NextStep demotion(const ClusterSeen& seen, const Voters& voters) {
-  const std::string wanted = counted(voters.all, "voter") + " instead of " + std::to_string(seen.wanted.voters);
+NextStep demotion(const ClusterSeen& seen, std::size_t voters) {
+  const std::string wanted = counted(voters, "voter") + " instead of " + std::to_string(seen.wanted.voters);
   const auto order = [&](const MemberSeen& member) { return std::tuple(!member.answers, zone_mates(seen, member), member.name); };
   const MemberSeen* last = nullptr;
   for (const MemberSeen& member : seen.members)
     if (member.votes && member.id != seen.leader && (last == nullptr || order(member) > order(*last))) last = &member;
   if (last == nullptr) return {};
-  const std::size_t left = voters.answering - (last->answers ? 1U : 0U);
-  if (left <= (voters.all - 1) / 2) return {{}, wanted + ": demoting one would lose quorum"};
+  if (!keeps_quorum(seen, last->id)) return {{}, wanted + ": demoting one would lose quorum"};
   return {Demote{last->id}, wanted + ": " + last->name + " becomes a spare"};
 }
 
 /// With more voters than are declared, takes the vote of one that is not declared as a voter.
-NextStep reduction(const ClusterSeen& seen, const Voters& voters) {
+NextStep reduction(const ClusterSeen& seen) {
   const auto order = [&](const MemberSeen& member) {
     return std::tuple(declared_as(seen.wanted, member.name) != Declared::voter, must_not_vote(seen.wanted, member.name),
                       !is_caught_up(member), member.id != seen.leader, zone_mates(seen, member), member.name);
@@ -166,20 +151,18 @@ NextStep reduction(const ClusterSeen& seen, const Voters& voters) {
   const bool stays = declared_as(seen.wanted, last->name) != Declared::no;
   const std::string why = last->name + (stays ? " is not declared as a voter" : " is not declared");
   // A voter that is far behind could not acknowledge the next write.
-  const auto left = std::ranges::count_if(
-      seen.members, [&](const MemberSeen& member) { return member.votes && member.id != last->id && is_caught_up(member); });
-  if (static_cast<std::size_t>(left) <= (voters.all - 1) / 2 && !mutants::remove_before_quorum)
+  if (!keeps_quorum(seen, last->id, is_caught_up) && !mutants::remove_before_quorum)
     return {{}, why + ", but without its vote the cluster would lose quorum; start the voters that are down"};
   if (stays) return unless_leading(seen, *last, {Demote{last->id}, why + " and gives up its vote"});
   return unless_leading(seen, *last, {Remove{last->id}, why + " and is removed"});
 }
 
 NextStep voter_count(const ClusterSeen& seen) {
-  const Voters voters = voters_of(seen);
+  const auto voters = static_cast<std::size_t>(std::ranges::count(seen.members, true, &MemberSeen::votes));
   const std::size_t wanted = voters_wanted(seen.wanted);
-  if (wanted == 0 || voters.all == wanted) return {};
-  if (voters.all < wanted) return promotion(seen, voters.all);
-  return has_declaration(seen.wanted) ? reduction(seen, voters) : demotion(seen, voters);
+  if (wanted == 0 || voters == wanted) return {};
+  if (voters < wanted) return promotion(seen, voters);
+  return has_declaration(seen.wanted) ? reduction(seen) : demotion(seen, voters);
 }
 
 NextStep undeclared_learner(const ClusterSeen& seen) {

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "accounts.hpp"
+#include "admission.hpp"
 #include "client_snapshots.hpp"
 #include "conclave/base/arena.hpp"
 #include "conclave/engine/engine.hpp"
@@ -29,6 +30,9 @@ struct Engine::Parts {
   // inputs.cpp
   void handle(Event& event);
   void handle_request(ClientAsked& asked);
+  /// Why this member answers nothing but the status; empty: it serves.
+  [[nodiscard]] std::string why_not_serving() const;
+  void turn_clients_away();
   [[nodiscard]] Result<void> may_ask(ConnectionId connection, const ClientBody& body);
   void handle_write(ConnectionId connection, RequestId request, WriteRequest& write);
   void handle_member_change(ConnectionId connection, RequestId request, MemberChange change);
@@ -49,6 +53,7 @@ struct Engine::Parts {
   void allow_on_disk();
   void leader_changed();
   void watch_for_silence();
+  void watch_for_log_loss();
   [[nodiscard]] StatusReply status() const;
 
   // apply.cpp
@@ -59,6 +64,7 @@ struct Engine::Parts {
   void apply(const raft::EntryPtr& entry);
   /// `long_done` is null unless the worker has applied it.
   void on_applied(const raft::Entry& entry, const mvcc::Batch& batch, mvcc::ApplyResult result, const LongApply* long_done);
+  void on_membership_applied(const raft::Membership& membership);
   void on_access_changed();
   void tell(const mvcc::Batch& batch, mvcc::ApplyResult& result, bool was_long);
 
@@ -83,6 +89,9 @@ struct Engine::Parts {
   ClientSnapshots client_snapshots;
   Accounts accounts;
   RootSetup root_setup{context, proposals};
+
+  Admission admission = Admission::joining;
+  bool log_lost = false;  ///< and this member has said so
 
   std::vector<Event> inbox;
   std::shared_ptr<LongApply> long_apply;  ///< null: none is under way

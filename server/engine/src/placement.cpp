@@ -7,6 +7,7 @@
 
 #include "conclave/engine/declaration.hpp"
 #include "mutants.hpp"
+#include "quorum_rule.hpp"
 
 namespace conclave::engine {
 namespace {
@@ -150,17 +151,14 @@ NextStep better_leader(const ClusterSeen& seen) {
 }
 
 std::string zone_at_risk(const ClusterSeen& seen) {
+  const auto is_up = [](const MemberSeen& member) { return member.silent < down_after; };
   std::map<std::string, std::size_t> up_by_zone;
-  std::size_t voters = 0;
-  std::size_t up = 0;
-  for (const MemberSeen& member : seen.members) {
-    voters += member.votes ? 1U : 0U;
-    if (!member.votes || member.silent >= down_after) continue;
-    ++up;
-    if (!member.zone.empty()) ++up_by_zone[member.zone];
-  }
+  for (const MemberSeen& member : seen.members)
+    if (member.votes && is_up(member) && !member.zone.empty()) ++up_by_zone[member.zone];
   const auto fullest = std::ranges::max_element(up_by_zone, {}, [](const auto& zone) { return zone.second; });
-  return fullest != up_by_zone.end() && up - fullest->second <= voters / 2 ? fullest->first : std::string();
+  if (fullest == up_by_zone.end()) return {};
+  const auto survives = [&](const MemberSeen& member) { return is_up(member) && member.zone != fullest->first; };
+  return keeps_quorum(seen, MemberId(), survives) ? std::string() : fullest->first;
 }
 
 }  // namespace conclave::engine

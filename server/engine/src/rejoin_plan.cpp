@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "conclave/engine/newest_copy.hpp"
 #include "conclave/raft/membership_change.hpp"
+#include "mutants.hpp"
 
 namespace conclave::engine {
 namespace {
@@ -45,11 +47,47 @@ rejoin::Step judge_by_leader(const OwnDirectory& own, const PeerAnswer& leader) 
   return rejoin::Discard{std::move(reason)};
 }
 
+/// Whether the member and the peers that run on its history are a majority of the voters as any of them knows them.
+bool may_have_quorum(const OwnDirectory& own, std::span<const PeerAnswer> answers) {
+  const auto is_present = [&](const PeerReport::Voter& voter) {
+    return voter.name == own.name || std::ranges::any_of(answers, [&](const PeerAnswer& peer) {
+             return peer.name == voter.name && shares_history(own, peer);
+           });
+  };
+  return own.has_leader || std::ranges::any_of(answers, [&](const PeerAnswer& peer) {
+           if (!shares_history(own, peer)) return false;
+           const auto& voters = peer.report->voters;
+           return peer.report->leads || static_cast<std::size_t>(std::ranges::count_if(voters, is_present)) > voters.size() / 2;
+         });
+}
+
+/// Whether so many of its voters respond without its data that the member's cluster can never have a quorum again.
+bool has_lost_quorum(const OwnDirectory& own, std::span<const PeerAnswer> answers) {
+  const auto may_have_data = [&](const std::string& name) {
+    return std::ranges::none_of(answers, [&](const PeerAnswer& peer) {
+      return peer.name == name && peer.report && peer.cluster != own.cluster &&
+             (!peer.report->empty || peer.report->obstacle.empty());
+    });
+  };
+  return !own.voters.empty() && static_cast<std::size_t>(std::ranges::count_if(own.voters, may_have_data)) <= own.voters.size() / 2;
+}
+
 }  // namespace
 
 std::optional<rejoin::Step> judge_succession(const OwnDirectory& own, std::span<const PeerAnswer> answers) {
   for (const PeerAnswer& answer : answers) {
     if (!succeeds(answer, own.cluster, own.timeline) || !answer.report->leads) continue;
+    const auto copies = copies_in(std::span(&answer, 1));
+    if (copies.empty()) continue;
+    const StateCopy& successor = copies.front();
+    const StateCopy kept{.holder = own.name, .cluster = own.cluster, .timeline = answer.parent_timeline, .revision = own.revision};
+    // A recovery has told its operator what the silent members would lose. A restore has looked at none of them.
+    const bool is_meant = successor.recovered || (has_lost_quorum(own, answers) && !lacks_writes_of(successor, kept));
+    if ((may_have_quorum(own, answers) || !is_meant) && !mutants::yield_to_any_restore) {
+      return rejoin::Contest{describe(successor) + " leads a cluster that was restored from revision " +
+                             to_string(successor.restored_from) + " of this one, and " + describe(kept) +
+                             " does not give up its data for it; run `conclavectl doctor`"};
+    }
     const std::string replaced = "this member's cluster " + to_string(own.cluster) + " was replaced by cluster " +
                                  to_string(answer.cluster) + ", which " + answer.name + " leads";
     const std::string excluded = exclusion_of(own.name, *answer.report);
@@ -60,9 +98,11 @@ std::optional<rejoin::Step> judge_succession(const OwnDirectory& own, std::span<
 }
 
 rejoin::Step judge_directory(const OwnDirectory& own, std::span<const PeerAnswer> answers) {
-  // Members that return together may elect a leader, but an operator has given their cluster up.
-  if (auto replaced = judge_succession(own, answers)) return std::move(*replaced);
+  auto replaced = judge_succession(own, answers);
+  const auto* contest = replaced ? std::get_if<rejoin::Contest>(&*replaced) : nullptr;
+  if (replaced && contest == nullptr) return std::move(*replaced);
   if (const PeerAnswer* leader = current_leader(own, answers)) return judge_by_leader(own, *leader);
+  if (contest != nullptr) return rejoin::Wait{contest->reason};
   const bool has_declaration = own.has_declaration || std::ranges::any_of(answers, [&](const PeerAnswer& answer) {
                                  return shares_history(own, answer) && !answer.report->declared.empty();
                                });

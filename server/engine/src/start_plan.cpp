@@ -4,9 +4,11 @@
 #include <iterator>
 #include <utility>
 
+#include "conclave/base/assert.hpp"
 #include "conclave/base/name_hash.hpp"
 #include "conclave/engine/declaration.hpp"
 #include "conclave/engine/member_id.hpp"
+#include "conclave/engine/newest_copy.hpp"
 #include "conclave/raft/membership_change.hpp"
 #include "mutants.hpp"
 
@@ -34,6 +36,16 @@ std::vector<InitialMember> voters_without(const PeerReport& report, std::string_
   for (const PeerReport::Voter& voter : report.voters)
     if (voter.name != left_out) voters.push_back({voter.name, voter.peer_address, voter.id});
   return voters;
+}
+
+/// The voters that `report` names, without `self`, which therefore never campaigns before it has received a membership through the
+/// log.
+Result<raft::Membership> joining_membership(std::string_view token, const PeerReport& report, std::string_view self) {
+  const std::vector<InitialMember> voters = voters_without(report, self);
+  if (voters.empty()) return fail(Errc::wrong_member, "the cluster has no other voter");
+  auto membership = founding_membership(token, voters);
+  if (membership) membership->timeline = {};
+  return membership;
 }
 
 }  // namespace
@@ -70,14 +82,6 @@ PeerReport report_to(MemberId asker, const raft::Membership& membership, bool le
   return report;
 }
 
-Result<raft::Membership> joining_membership(std::string_view token, const PeerReport& report, std::string_view self) {
-  const std::vector<InitialMember> voters = voters_without(report, self);
-  if (voters.empty()) return fail(Errc::wrong_member, "the cluster has no other voter");
-  auto membership = founding_membership(token, voters);
-  if (membership) membership->timeline = {};
-  return membership;
-}
-
 StartPlan::StartPlan(Options options) : options_(std::move(options)) {
   NameHash plan;
   plan.add(options_.restores ? "restore" : "empty");
@@ -106,10 +110,16 @@ void StartPlan::learn_peers(std::span<const PeerAnswer* const> running) {
 }
 
 start::Step StartPlan::next(std::span<const PeerAnswer> answers, const std::string& obstacle) {
+  CONCLAVE_ASSERT(options_.mode == StartMode::members);
   std::vector<const PeerAnswer*> running;
   for (const PeerAnswer& answer : answers) {
     // A member of a cluster that was replaced is about to join its successor, too.
-    const auto replaces_it = [&](const PeerAnswer& other) { return succeeds(other, answer.cluster, answer.timeline); };
+    const auto replaces_it = [&](const PeerAnswer& other) {
+      if (!succeeds(other, answer.cluster, answer.timeline)) return false;
+      const auto copies = copies_in(answers);
+      const StateCopy* newest = newest_copy(copies);
+      return newest != nullptr && newest->cluster == other.cluster;
+    };
     if (has_data(answer) && std::ranges::none_of(answers, replaces_it)) running.push_back(&answer);
   }
   const std::size_t asked = peers_.size();
@@ -137,7 +147,7 @@ start::Step StartPlan::among_running(std::span<const PeerAnswer* const> running)
   }
   // Only an initial member is known by an incarnation whose directory does not exist yet.
   for (const PeerAnswer* answer : running)
-    if (answer->report && answer->known_incarnation == options_.incarnation) return join(*answer);
+    if (answer->report && answer->known_incarnation == options_.incarnation) return join_or_wait(*answer);
   // A member does not ask its own name, so only the followers can report that its namesake leads.
   const auto is_connected = [](const PeerAnswer* answer) { return answer->report && answer->report->asker_connected; };
   if (leader != nullptr ? is_connected(leader) : std::ranges::any_of(running, is_connected))
@@ -149,13 +159,11 @@ start::Step StartPlan::among_running(std::span<const PeerAnswer* const> running)
     return start::Wait{
         history_of(*running.front()) +
         ", which has no leader to admit this member; start the other members that have data, or, if a majority is lost, "
-        "restore from a survivor (--recover-from) or from the backup"};
+        "run `conclavectl doctor`"};
   }
   const PeerReport& report = *leader->report;
-  // A voter may have voted and acknowledged before its incarnation was recorded, so only a learner's entry may be reused.
-  const bool votes = std::ranges::count(report.voters, options_.name, &PeerReport::Voter::name) != 0;
   if (std::string excluded = exclusion_of(options_.name, report); !excluded.empty()) return start::Wait{std::move(excluded)};
-  if (report.asker_listed && !votes && leader->known_incarnation.is_zero()) return join(*leader);
+  if (has_vacant_entry(*leader)) return join_or_wait(*leader);
   start::RequestAdmission request{leader->cluster, {}, report.asker_listed, report.asker_standby, report.asker_replica};
   for (const PeerReport::Voter& voter : report.voters)
     if (voter.name != options_.name && !voter.client_address.empty()) request.endpoints.push_back(voter.client_address);
@@ -163,15 +171,78 @@ start::Step StartPlan::among_running(std::span<const PeerAnswer* const> running)
   return request;
 }
 
-start::Step StartPlan::join(const PeerAnswer& answer) const {
+bool StartPlan::is_voter_in(const PeerReport& report) const {
+  return std::ranges::count(report.voters, options_.name, &PeerReport::Voter::name) != 0;
+}
+
+/// A voter may have voted and acknowledged before its incarnation was recorded, so only a learner's entry may be reused.
+bool StartPlan::has_vacant_entry(const PeerAnswer& answer) const {
+  return answer.report->asker_listed && !is_voter_in(*answer.report) && answer.known_incarnation.is_zero();
+}
+
+start::Step StartPlan::join_or_wait(const PeerAnswer& answer) const {
+  auto step = join(answer);
+  return step ? start::Step(std::move(*step)) : start::Wait{step.error().context};
+}
+
+Result<start::Join> StartPlan::join(const PeerAnswer& answer) const {
   const PeerReport& report = *answer.report;
   // Initial members of a restored cluster must not campaign: two empty ones would elect each other and discard the restored state.
   auto bootstrap = report.founding ? founding_membership(options_.token, voters_without(report, {}))
                                    : joining_membership(options_.token, report, options_.name);
-  if (!bootstrap) return start::Wait{bootstrap.error().context};
+  if (!bootstrap) return fail(bootstrap.error());
   if (report.founding)
     for (const PeerReport::Voter& voter : report.voters) set_incarnation(*bootstrap, voter.name, voter.incarnation);
   return start::Join{answer.cluster, std::move(*bootstrap), answer.membership_index, report.asker_id};
+}
+
+/// The id of a cluster that was restored or founded with --members does not follow from a list. A member that has been added to it,
+/// or replaced, learns the id from the others.
+Result<start::DirectStep> StartPlan::decide(std::span<const PeerAnswer> answers) const {
+  CONCLAVE_ASSERT(options_.mode != StartMode::members);
+  if (options_.mode == StartMode::join_endpoint) {
+    CONCLAVE_ASSERT(answers.size() == 1 && answers.front().report.has_value());
+    return decide_at_endpoint(answers.front());
+  }
+  const std::string& name = options_.name;
+  const PeerAnswer* vacant = nullptr;
+  const PeerAnswer* lost = nullptr;
+  std::string reasons;
+  for (const PeerAnswer& answer : answers) {
+    reasons += (reasons.empty() ? "" : "; ") + answer.name + ": " +
+               (answer.failure.empty() ? "expects no such new member" : answer.failure);
+    if (!answer.report || answer.report->empty) continue;
+    // Beside a member that has imported etcd's data, this one would bootstrap a second, empty cluster.
+    if (!options_.only_cluster.is_zero() && answer.cluster != options_.only_cluster && is_voter_in(*answer.report))
+      return fail(Errc::wrong_cluster, options_.data_dir + " is empty, but " + answer.name +
+                                           " has the data of a cluster that lists " + name +
+                                           "; import the same file here with conclave-restore, or, if this member has lost " +
+                                           "its data, run `etcdctl member remove` and `member add`");
+    if (vacant == nullptr && has_vacant_entry(answer)) vacant = &answer;
+    if (lost == nullptr && !answer.known_incarnation.is_zero()) lost = &answer;
+  }
+  // A member that lags may still have the entry that an operator has replaced.
+  if (vacant != nullptr) return join(*vacant).map([](start::Join step) { return start::DirectStep(std::move(step)); });
+  if (lost != nullptr)
+    return fail(Errc::wrong_member,
+                "member " + lost->name + " knows this member with another data directory (" + to_string(lost->known_incarnation) +
+                    "), and the data directory " + options_.data_dir +
+                    " is empty: its votes and acknowledgements are lost. Restore the original data directory. " +
+                    "If it is lost, run `conclavectl member replace " + name + "` against the other members and start " + name +
+                    " with an empty directory");
+  // etcd's list for a running cluster has today's members, so no cluster id follows from it.
+  if (options_.mode == StartMode::etcd_existing) return start::Wait{std::move(reasons)};
+  return start::AssumeList{};
+}
+
+/// A member list has no incarnations. If the entry belongs to another data directory, the peers refuse this member's connections.
+Result<start::DirectStep> StartPlan::decide_at_endpoint(const PeerAnswer& answer) const {
+  if (voters_without(*answer.report, options_.name).empty())
+    return fail(Errc::wrong_member, "the cluster's only voter is also named " + options_.name + "; choose another --name");
+  const bool has_moved = has_vacant_entry(answer) && answer.known_address != options_.peer_address;
+  if (!answer.report->asker_listed || has_moved)
+    return start::RequestAdmission{.cluster = answer.cluster, .endpoints = {}, .move = has_moved};
+  return join(answer).map([](start::Join step) { return start::DirectStep(std::move(step)); });
 }
 
 /// A spare or replica that has closed its data directory reports an obstacle.

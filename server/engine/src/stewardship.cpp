@@ -198,6 +198,7 @@ void Stewardship::tick() {
   note_stalls();
   hand_over();
   depart();
+  backup_record_.tick();
   record_members();
   std::erase_if(movers_, [&](const Mover& mover) {
     if (context_.now - mover.since < 2 * context_.config.election_timeout) return false;
@@ -249,6 +250,8 @@ void Stewardship::record_members() {
 /// cannot wait for that: a founder that has not been heard from may be the survivor of an earlier life.
 raft::Timeline Stewardship::next_timeline() const {
   raft::Timeline timeline = context_.core.membership().timeline;
+  if (context_.loss_acknowledged) timeline.loss.clear();
+  if (!timeline.id.is_zero()) timeline.backup_place = backup_record_.next_place();
   if (!timeline.id.is_zero()) return timeline;
   const auto is_older = [](const auto& peer) {
     const MachineVersion known = peer.second.news.machine_version_max;

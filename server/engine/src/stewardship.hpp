@@ -4,6 +4,7 @@
 #include <optional>
 #include <vector>
 
+#include "backup_record.hpp"
 #include "checkpoint_turns.hpp"
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
@@ -50,6 +51,7 @@ class Stewardship {
   void tick();
   [[nodiscard]] bool shutting_down() const { return shutdown_since_.has_value(); }
   [[nodiscard]] bool done() const;
+  [[nodiscard]] const BackupRecord& backup_record() const { return backup_record_; }
   [[nodiscard]] bool is_disk_low(MemberId peer) const;
   /// Of the responsive voters that have disk space, the one that is fittest to lead, and of those the one with the longest log.
   [[nodiscard]] std::optional<MemberId> best_successor() const;
@@ -83,6 +85,7 @@ class Stewardship {
   const TimelineId drawn_timeline_;  // proposed if this member leads a cluster that has none
   Context& context_;
   Proposals& proposals_;
+  BackupRecord backup_record_{context_};
   CheckpointTurns turns_;
   std::map<MemberId, Peer> peers_;
   std::vector<Mover> movers_;

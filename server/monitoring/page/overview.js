@@ -20,7 +20,13 @@ const ALARMS = new Map([
   ["quota", ["The data has reached `--quota-bytes`. Writes that would exceed it are rejected.", "Delete keys, or raise the quota."]],
   ["backup-behind", ["The backup lacks writes that are older than 30 s, or cannot be written or restored.",
     "Run `conclavectl backup status` as root for the reason."]],
+  ["backup-missing", ["The cluster had a continuous backup, and its leader keeps none.",
+    "Run `conclavectl backup status` as root for the location and the remedy."]],
   ["member-down", ["The leader has not heard from a member for 10 s.", "Start that member, or check its machine and network."]],
+  ["split-cluster", ["A listed member belongs to a cluster that was restored from this one.", "Run conclavectl doctor."]],
+  ["data-lost", ["The cluster has recovered without an operator, and may have lost writes.", "Run conclavectl doctor."]],
+  ["log-lost", ["The member lacks log entries that it had acknowledged, as after a rollback of its disk. It neither votes nor serves.",
+    "With `--members` it rejoins by itself. Otherwise empty its data directory and run `conclavectl member replace NAME`."]],
   ["spare-missing", ["Fewer spares respond than the cluster should have.", "Start another spare."]],
   ["zone-at-risk", ["The cluster would not survive the loss of a zone.", "Start the voters that are down, or run voters or spares in three zones."]],
 ]);

@@ -64,6 +64,12 @@ void on_log_read(Parts& p, MemberId peer, Index from, std::vector<EntryPtr> entr
 void handle(Parts& p, MemberId from, const AppendRequest& m);
 void handle(Parts& p, MemberId from, const Heartbeat& m);
 
+// log_loss.cpp
+/// The log lacks what `leader` has had acknowledged: this member takes no further part.
+void withdraw(Parts& p, MemberId leader);
+void receive_withdrawn(Parts& p, MemberId from, const Message& message);
+[[nodiscard]] bool reports_log_loss(const AppendReply& m);
+
 // read_index.cpp
 [[nodiscard]] Result<ReadRoundId> begin_read(Parts& p);
 /// Sends the heartbeats that are due, and with them the open read round.

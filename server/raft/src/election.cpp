@@ -30,7 +30,7 @@ constexpr std::uint32_t last_campaign_timeouts = 3;
 }
 
 [[nodiscard]] bool may_campaign(const Parts& p) {
-  return p.role != Role::leader && !p.install && p.hard.term.value() + 1 < number_max && may_stand(p);
+  return p.role != Role::leader && !p.install && !p.loss && p.hard.term.value() + 1 < number_max && may_stand(p);
 }
 
 void ask_for_votes(Parts& p, const VoteRequest& request) {
@@ -136,6 +136,7 @@ void become_follower(Parts& p, Term term, std::optional<MemberId> leader) {
   if (p.role != Role::follower || leader) reset_election_timer(p);
   if (term > p.hard.term) {
     p.hard = {term, std::nullopt};
+    p.following = {};
     p.hard_changed = true;
     end_fast_failover(p);
   }
@@ -160,6 +161,7 @@ void start_vote(Parts& p, bool transfer) {
   p.role = Role::candidate;
   p.leader.reset();
   p.hard = {p.hard.term.next(), p.self()};
+  p.following = {};
   p.hard_changed = true;
   p.election.votes.clear();  // our own counts when it is durable
   reset_election_timer(p);

@@ -74,10 +74,12 @@ void handle(Parts& p, MemberId from, const AppendRequest& m) {
     if (entries.size() <= here) return wants_answer ? acknowledge(p, from, committed) : void();
     entries = entries.subspan(here);
   } else if (!p.log.matches(m.previous)) {
-    return refuse(p, from, m.previous);
+    const bool is_lost = m.previous.index <= p.following.acknowledged && !mutants::ignore_log_loss;
+    return is_lost ? withdraw(p, from) : refuse(p, from, m.previous);
   }
   if (!store(p, entries)) return;
   const Index last = m.previous.index.plus(m.entries.size());
+  p.following.agreed = std::max(p.following.agreed, last);
   if (last == p.log.last()) follow_stamp(p, m.term, m.stamp);
   if (wants_answer) acknowledge(p, from, last);
   commit_as_follower(p, std::min(m.commit, last));
@@ -86,7 +88,14 @@ void handle(Parts& p, MemberId from, const AppendRequest& m) {
 void handle(Parts& p, MemberId from, const Heartbeat& m) {
   if (!accept_leader(p, from)) return;
   hear_stamp(p, m.term, m.stamp);
-  if (!p.install) commit_as_follower(p, m.commit);
+  if (!p.install) {
+    // A heartbeat's commit is never beyond what this member has acknowledged in this term, and within a term that stays in the log.
+    // So a late or repeated heartbeat cannot name an index that an intact log lacks.
+    p.following.acknowledged = std::max(p.following.acknowledged, m.commit);
+    if (m.commit > p.log.last() && !mutants::ignore_log_loss) return withdraw(p, from);
+    // A disk that was rolled back may hold a deposed leader's entries in the place of the acknowledged ones.
+    commit_as_follower(p, p.log.matches({m.term, m.commit}) ? m.commit : std::min(m.commit, p.following.agreed));
+  }
   send_when_durable(p, from, HeartbeatReply{.term = p.hard.term, .round = m.round});
 }
 

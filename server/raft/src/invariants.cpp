@@ -25,6 +25,7 @@ void check_role(const Parts& p) {
   CONCLAVE_ASSERT(p.hard.term >= p.log.last_id().term);
   CONCLAVE_ASSERT((p.role == Role::leader) == p.lead.has_value());
   CONCLAVE_ASSERT(p.role != Role::learner);
+  if (p.loss) CONCLAVE_ASSERT(p.role == Role::follower && !p.leader);
   CONCLAVE_ASSERT((p.leader == p.self()) == (p.role == Role::leader));
   switch (p.role) {
     case Role::leader:

@@ -128,6 +128,7 @@ void sync_peers(Parts& p) {
       continue;
     }
     if (peer->second.transfer) p.out.snapshot_released.push_back(peer->first);
+    p.lead->lost_logs.erase(peer->first);
     peer = peers.erase(peer);
   }
   for (const MemberId id : ids_of(p.membership())) {
@@ -141,7 +142,7 @@ void advance_commit(Parts& p) {
   const Index index(quorum_value(p.membership(), [&](MemberId id) -> std::uint64_t {
     if (id == p.self()) return p.log.durable().value();
     const auto peer = p.lead->peers.find(id);
-    return peer == p.lead->peers.end() ? 0 : peer->second.match().value();
+    return peer == p.lead->peers.end() || p.lead->lost_logs.contains(id) ? 0 : peer->second.match().value();
   }));
   // Only entries of our own term are committed by counting (3.6.2); they commit those before them.
   if (index <= p.log.committed() || p.log.term_at(index) != p.hard.term) return;

@@ -19,4 +19,7 @@ CONCLAVE_PLANTED_BUG(durable_at_commit);
 /// Who was added votes before it has the log.
 CONCLAVE_PLANTED_BUG(vote_unready);
 
+/// A member whose disk was rolled back goes on as a follower.
+CONCLAVE_PLANTED_BUG(ignore_log_loss);
+
 }  // namespace conclave::raft::mutants

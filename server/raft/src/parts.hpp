@@ -8,6 +8,7 @@
 #include "conclave/raft/core.hpp"
 #include "conclave/raft/gate.hpp"
 #include "conclave/raft/log.hpp"
+#include "conclave/raft/log_loss.hpp"
 #include "conclave/raft/membership_change.hpp"
 #include "conclave/raft/progress.hpp"
 #include "proposals.hpp"
@@ -26,6 +27,12 @@ struct Election {
   bool leader_link_closed = false;                ///< fast failover: the leader counts as unheard
   std::optional<std::uint32_t> fast_campaign_in;  ///< ticks
   std::uint32_t fast_campaigns = 0;               ///< since the link closed
+};
+
+/// What this process has learned from the leader of the current term about its own log.
+struct Following {
+  Index agreed;        ///< an append has shown the logs to be equal up to here
+  Index acknowledged;  ///< the leader has this member's acknowledgement at least up to here, perhaps from an earlier process
 };
 
 struct HeartbeatRound {
@@ -64,6 +71,7 @@ struct Leadership {
 
   std::optional<Transfer> transfer;
   std::set<MemberId> promote;  ///< learners that become voters when they have caught up
+  std::set<MemberId> lost_logs;  ///< peers that have reported a LogLoss: their `match` counts for nothing
 };
 
 /// A snapshot that arrives in chunks.
@@ -109,6 +117,9 @@ struct Parts {
   Gate gate;
   Proposals proposals;
   Election election;
+  Following following;
+  std::optional<LogLoss> loss;
+  std::uint64_t loss_tick = 0;  ///< when `loss` was found
   std::optional<Leadership> lead;  ///< exactly while role is leader
   std::set<MemberId> patient;
   std::optional<Receipt> receipt;

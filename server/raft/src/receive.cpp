@@ -93,6 +93,7 @@ void answer_old_term(Parts& p, MemberId from, const Message& message) {
 
 void receive(Parts& p, MemberId from, const Message& message) {
   if (from.is_zero() || from == p.self() || !is_sane(message)) return;
+  if (p.loss) return receive_withdrawn(p, from, message);
   // Requests of members we do not know are answered: our membership may be the old one (dissertation 4.1).
   if (is_reply(message) && !is_member(p.membership(), from)) return;
   if (!settle_term(p, from, message)) return;

@@ -114,7 +114,13 @@ void send_to_peers(Parts& p) {
 void handle(Parts& p, MemberId from, const AppendReply& m) {
   Progress* peer = find_peer(p, from);
   if (peer == nullptr) return;
+  if (reports_log_loss(m)) {
+    // `match` stays, so that heartbeats expose the loss again after a restart of the peer.
+    p.lead->lost_logs.insert(from);
+    return;
+  }
   peer->heard_tick = p.ticks;
+  if (m.accepted && m.last > peer->match()) p.lead->lost_logs.erase(from);
   if (m.accepted) return on_accepted(p, from, *peer, m.last);
   // The follower's guess is about its own log; ours has at that place at most what the guess's term allows.
   const Index at_most = std::min(m.hint.index, p.log.last());

@@ -136,6 +136,7 @@ Result<void> check_destination(const Flags& flags, const Source& source, const s
 }
 
 std::string start_command(const Flags& flags, const NewCluster& cluster, const Destination& destination) {
+  if (flags.starts_with_config) return "conclaved --config " + command_line::shell_word(flags.config);
   return "conclaved --name " + destination.name + " --data-dir " + command_line::shell_word(destination.directory.string()) +
          " --cluster-token " + cluster.token +
          (flags.members.empty() ? "" : " --members " + command_line::shell_word(flags.members));

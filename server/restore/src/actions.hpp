@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 
+#include "conclave/backup/key.hpp"
 #include "conclave/base/log_sink.hpp"
 #include "conclave/restore/state_rows.hpp"
 #include "flags.hpp"
@@ -27,6 +28,10 @@ struct Source {
   RestoredState state;
   std::optional<Member> survivor{};  ///< set if it is a member's data directory
 };
+
+/// Reads the data directory --from, and prints the other copies that can be seen. permission_denied, with what to do instead, if
+/// its cluster has or may have a quorum, or if another copy is newer. `key` may be null.
+[[nodiscard]] Result<Source> read_survivor(const Flags& flags, const backup::Key* key, LogSink& log);
 
 /// --to and --data-dir.
 [[nodiscard]] int write_directories(const Flags& flags, const Source& source, LogSink& log);

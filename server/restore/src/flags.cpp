@@ -16,8 +16,11 @@ void add_source_flags(CLI::App& app, Flags& flags) {
                  "Backup to read: a file from 'conclavectl snapshot save', a continuous backup (DIR or s3://BUCKET/PREFIX), the "
                  "data directory of a stopped member after the cluster has lost quorum permanently, or a snapshot file or data "
                  "directory of etcd")
-      ->type_name("SOURCE")
-      ->required();
+      ->type_name("SOURCE");
+  app.add_option("--config", flags.config,
+                 "Restore the member that this TOML file of conclaved describes: its backup-to, backup-endpoint, backup-key-file, "
+                 "name, data-dir, members and cluster-token apply unless an option is given")
+      ->type_name("FILE");
   auto* revision = app.add_option("--to-revision", flags.to_revision, "Restore a continuous backup up to this revision");
   app.add_option("--to-time", flags.to_time,
                  "Restore a continuous backup as of this time, such as 2026-03-01T12:30:05Z, or 10m for ten minutes ago")
@@ -98,16 +101,17 @@ Result<void> check_members(const Flags& flags) {
 std::optional<TlsOptions> Flags::tls() const { return program::client_options(connection, program_name)->tls; }
 
 CommandLine::CommandLine()
-    : app("Verify a backup and show its contents. With --to or --data-dir, write the data directories of a new cluster. With "
-          "--prefix, restore keys in a running cluster. The source is never modified.",
+    : app("Verify a backup and show its contents. With --config, --to or --data-dir, write the data directories of a new cluster. "
+          "With --prefix, restore keys in a running cluster. The source is never modified.",
           program_name) {
   app.set_version_flag("--version", "conclave-restore " CONCLAVE_VERSION);
   app.footer(
       "Examples:\n"
       "  conclave-restore --from backup.snapshot\n"
-      "  conclave-restore --from s3://backups/production --to-time 10m --data-dir /var/lib/conclave\n"
-      "  conclave-restore --from etcd.db --data-dir /var/lib/conclave\n"
-      "  conclave-restore --from /mnt/backup --prefix config/ --apply\n"
+      "  conclave-restore --config /etc/conclave/conclaved.toml --to-revision 90417\n"
+      "  conclave-restore --from s3://backups/production --to-time 10m --data-dir /var/lib/conclave/data\n"
+      "  conclave-restore --from etcd.db --data-dir /var/lib/conclave/data\n"
+      "  conclave-restore --from /mnt/backup/conclave/1 --prefix config/ --apply\n"
       "\n"
       "Exit codes: 0 success, 1 failed or incomplete, 2 invalid usage.");
   add_source_flags(app, flags);
@@ -117,10 +121,11 @@ CommandLine::CommandLine()
   // An empty --prefix means all keys, as it does for conclavectl.
   command_line::refuse_empty(app, {"--from", "--to-time", "--backup-endpoint", "--key-file", "--skip", "--to", "--data-dir",
                                    "--members", "--name", "--only", "--cluster-token", "--quota-bytes", "--endpoints", "--user",
-                                   "--password-file", "--cacert", "--cert", "--key"});
+                                   "--password-file", "--cacert", "--cert", "--key", "--config"});
 }
 
 Result<void> check_flags(const Flags& flags) {
+  if (flags.from.empty()) return fail(Errc::invalid_argument, "--from is required, or --config");
   if (flags.to_revision == std::uint64_t{0})
     return fail(Errc::invalid_argument, "--to-revision: there is no revision 0; leave the option out to restore the newest state");
   if (const auto options = program::client_options(flags.connection, program_name); !options) return fail(options.error());

@@ -15,6 +15,9 @@ inline constexpr const char* program_name = "conclave-restore";
 
 /// The options of conclave-restore. An empty string means that the option was not given, because empty values are rejected.
 struct Flags {
+  std::string config;
+  bool starts_with_config = false;  ///< all that describes the new member came from `config`
+
   std::string from, endpoint, key_file, to_time;
   std::optional<std::uint64_t> to_revision;
   std::vector<std::string> skip;

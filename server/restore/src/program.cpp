@@ -18,13 +18,11 @@
 #include "conclave/restore/archive_source.hpp"
 #include "conclave/restore/etcd_source.hpp"
 #include "conclave/restore/sources.hpp"
-#include "conclave/restore/survivor.hpp"
 #include "flags.hpp"
+#include "member_config.hpp"
 
 namespace conclave::restore {
 namespace {
-
-constexpr std::chrono::milliseconds member_timeout = std::chrono::seconds(2);
 
 /// Prints storage's warnings and errors.
 class WarningPrinter final : public LogSink {
@@ -39,28 +37,6 @@ class WarningPrinter final : public LogSink {
     std::fprintf(stderr, "%s\n", line.c_str());
   }
 };
-
-void show_member(const std::string& name, const std::string& index, const std::string& what) {
-  std::printf("%-20s %-12s %s\n", name.c_str(), index.c_str(), what.c_str());
-}
-
-/// Prints each member's last log index. Fails if the old cluster may still have a quorum, or another member has a longer log.
-Result<Source> read_survivor(const Flags& flags, LogSink& log) {
-  auto survivor = open_survivor(flags.from, log);
-  if (!survivor) return fail(survivor.error());
-  const auto others = ask_members(*survivor, flags.tls(), member_timeout);
-  if (!others) return fail(others.error());
-  show_member("MEMBER", "LAST ENTRY", "");
-  show_member(survivor->name, to_string(survivor->last.index),
-              "this directory, at revision " + to_string(survivor->state.meta.revision));
-  for (const OtherMember& other : *others) show_member(other.name, other.index ? to_string(*other.index) : "unknown", other.detail);
-  std::printf("Writes acknowledged after log index %s will be lost.\n", to_string(survivor->last.index).c_str());
-  if (auto alone = check_last_resort(*survivor, *others); !alone) return fail(alone.error());
-  for (const OtherMember& other : *others)
-    if (other.presence == Presence::unknown)
-      survivor->state.warnings.push_back(other.name + " could not be queried and may have a longer log");
-  return Source{std::move(survivor->state), Source::Member{survivor->name, survivor->token}};
-}
 
 Result<RestoredState> read_archive(const Flags& flags, const backup::Key* key) {
   Until until;
@@ -111,7 +87,7 @@ Result<Source> read_source(const Flags& flags, const backup::Key* key, LogSink& 
   if (is_etcd) return read_etcd(flags, key);
   if (!flags.quota.empty())
     return fail(Errc::invalid_argument, "--quota-bytes is for etcd's data; other backups bring their cluster settings along");
-  if (is_member) return read_survivor(flags, log);
+  if (is_member) return read_survivor(flags, key, log);
   auto state = is_archive ? read_archive(flags, key) : state_of_snapshot(flags.from, key, flags.allow_unencrypted);
   if (!state) return fail(state.error());
   return Source{std::move(*state)};
@@ -142,6 +118,7 @@ int run_words(const std::vector<std::string>& words) {
   } catch (const CLI::ParseError& error) {
     return command_line::answer(line.app, error);
   }
+  if (const auto applied = apply_member_config(line.flags); !applied) return report_error(applied.error());
   return run_restore(line.flags);
 }
 

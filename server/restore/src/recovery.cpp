@@ -3,107 +3,36 @@
 #include <algorithm>
 #include <utility>
 
+#include "conclave/base/assert.hpp"
+#include "conclave/engine/declaration.hpp"
 #include "conclave/raft/membership_change.hpp"
 
 namespace conclave::restore {
-namespace {
 
-/// Members that restart together must have time to find each other.
-constexpr int silence_short = 5;
-/// If the silent members could go on without the survivor, a mistake leaves two clusters. Names can be stale for 30 s.
-constexpr int silence_long = 45;
-
-/// The other voters of the survivor's cluster by what is known of them. Those that answer without its data are in none.
-struct VoterCount {
-  std::size_t running = 0;
-  std::size_t unknown = 0;
-  std::size_t silent = 0;
-  std::string unknown_details;
-};
-
-VoterCount count_voters(ClusterId cluster, std::span<const engine::PeerAnswer> answers, std::span<const OtherMember> others) {
-  VoterCount count;
-  for (const OtherMember& other : others) {
-    if (!other.votes) continue;
-    const auto answer =
-        std::ranges::find_if(answers, [&](const auto& one) { return one.name == other.name && one.failure.empty(); });
-    const bool has_answered = answer != answers.end();
-    if (other.presence == Presence::running || (has_answered && answer->cluster == cluster)) {
-      ++count.running;
-    } else if (!has_answered && other.presence == Presence::unknown) {
-      ++count.unknown;
-      count.unknown_details += "; " + other.name + " " + other.detail;
-    } else if (!has_answered) {
-      ++count.silent;
-    }
-  }
-  return count;
-}
-
-/// Logs compare as in an election: the long tail of a deposed leader lacks what later leaders have acknowledged. A member that
-/// has not reported a term counts by its index alone. Empty: none is newer than the survivor's.
-std::string member_with_newer_log(const Survivor& survivor, std::span<const engine::PeerAnswer> answers,
-                                  std::span<const OtherMember> others) {
-  std::string name;
-  std::pair newest(survivor.last.term, survivor.last.index);
-  const auto compare = [&](const std::string& member, Term term, Index index) {
-    if (std::pair(term, index) <= newest) return;
-    newest = {term, index};
-    name = member;
-  };
-  const auto has_term = [&](const engine::PeerAnswer& answer) {
-    return answer.cluster == survivor.state.cluster && !answer.last.term.is_zero();
-  };
-  for (const engine::PeerAnswer& answer : answers)
-    if (has_term(answer)) compare(answer.name, answer.last.term, answer.last.index);
-  for (const OtherMember& other : others) {
-    if (std::ranges::none_of(answers, [&](const auto& answer) { return answer.name == other.name && has_term(answer); }))
-      compare(other.name, survivor.last.term, other.index.value_or(Index()));
-  }
-  return name;
-}
-
-}  // namespace
-
-RecoveryVerdict judge_recovery(const Survivor& survivor, std::span<const engine::PeerAnswer> answers,
-                               std::span<const OtherMember> others) {
-  using Kind = RecoveryVerdict::Kind;
-  const ClusterId cluster = survivor.state.cluster;
-  for (const engine::PeerAnswer& answer : answers) {
-    if (engine::succeeds(answer, cluster, survivor.state.timeline))
-      return {Kind::refuse,
-              "the cluster has been recovered or restored already, and " + answer.name + " is a member of the new one"};
-    if (answer.report && answer.report->leads)
-      return {Kind::refuse, answer.name + " leads " + (answer.cluster == cluster ? "the cluster" : "another cluster")};
-  }
-  const auto& members = survivor.membership.members;
-  const auto self = std::ranges::find(members, survivor.name, &raft::Member::name);
-  const std::size_t own_vote = self != members.end() && raft::is_voter(survivor.membership, self->id) ? 1 : 0;
-  const std::size_t half = (own_vote + static_cast<std::size_t>(std::ranges::count(others, true, &OtherMember::votes))) / 2;
-  const VoterCount count = count_voters(cluster, answers, others);
-  if (own_vote + count.running > half) return {Kind::refuse, "the running members form a quorum"};
-  if (own_vote + count.running + count.unknown > half)
-    return {Kind::wait, "the cluster may still have a quorum" + count.unknown_details};
-  if (const std::string newer = member_with_newer_log(survivor, answers, others); !newer.empty())
-    return {Kind::refuse, newer + " has a newer log; recover from " + newer + " instead"};
-  const bool could_split = count.running + count.unknown + count.silent > half;
-  return {Kind::proceed, "the cluster has no quorum", could_split ? silence_long : silence_short};
-}
-
-Result<NewCluster> plan_recovery(Survivor survivor, const engine::InitialMember& self,
-                                 const std::vector<engine::InitialMember>& listed, ClusterId id) {
-  const ClusterId parent_cluster = survivor.state.cluster;
-  const TimelineId parent = survivor.state.timeline;
-  auto cluster = plan_cluster(survivor.token, {self}, std::move(survivor.state), default_revision_margin);
+Result<NewCluster> plan_recovery(RestoredState state, const Succession& succession) {
+  const ClusterId parent_cluster = state.cluster;
+  const TimelineId parent = state.timeline;
+  const raft::ClusterSettings old = state.settings.value_or(raft::ClusterSettings{});
+  auto cluster = plan_cluster(succession.token, {succession.self}, std::move(state), default_revision_margin);
   if (!cluster) return cluster;
-  cluster->id = id;
+  cluster->id = succession.id;
   raft::Membership& membership = cluster->membership;
   membership.timeline.parent_cluster = parent_cluster;
   membership.timeline.parent = parent;
-  const raft::ClusterSettings& old = survivor.membership.settings;
-  membership.settings = settings_for(listed, old);
-  membership.settings.backup_to = old.backup_to;
-  membership.settings.backup_endpoint = old.backup_endpoint;
+  membership.timeline.recovered = true;
+  membership.timeline.backup_place = succession.backup_place;
+  membership.timeline.loss = succession.loss;
+  membership.settings = settings_for(succession.listed, old);
+  membership.settings.backup_to = succession.backup_settings.backup_to;
+  membership.settings.backup_endpoint = succession.backup_settings.backup_endpoint;
+  for (const raft::Member& learner : succession.learners) {
+    const bool is_undeclared = engine::has_declaration(membership.settings) &&
+                               engine::declared_as(membership.settings, learner.name) == engine::Declared::no;
+    if (is_undeclared || raft::is_member(membership, learner.id)) continue;
+    membership.learners.insert(std::ranges::upper_bound(membership.learners, learner.id), learner.id);
+    membership.members.insert(std::ranges::upper_bound(membership.members, learner.id, {}, &raft::Member::id), learner);
+  }
+  CONCLAVE_ASSERT(raft::is_well_formed(membership));
   return cluster;
 }
 

@@ -6,7 +6,9 @@
 
 #include "conclave/client.hpp"
 #include "conclave/codec/batch_codec.hpp"
+#include "conclave/operator_call.hpp"
 #include "conclave/restore/sources.hpp"
+#include "conclave/restore/stored_copies.hpp"
 #include "conclave/storage/check.hpp"
 
 namespace conclave::restore {
@@ -54,30 +56,33 @@ Result<Response<Status>> state_at(Client& link, std::chrono::milliseconds timeou
   }
 }
 
-void judge_answer(const Status& state, ClusterId cluster, const std::string& address, OtherMember& other) {
-  other.presence = state.cluster == cluster && !state.index.is_zero() ? Presence::running : Presence::gone;
-  if (other.presence == Presence::running) other.index = state.index;
-  other.detail = state.cluster != cluster ? "is gone: another cluster responds at " + address
-                 : state.index.is_zero()  ? "has no data; it responds at " + address
-                                          : "is running at " + address;
+/// A member of an older version reports no term for its last entry.
+PeerReport report_from_status(const Status& status) {
+  StateCopy copy{.cluster = status.cluster, .timeline = status.timeline, .index = status.index, .revision = status.revision};
+  copy.open = true;
+  copy.serves = !status.leader.is_zero();
+  return {.leads = status.leader == status.member, .copies = {copy}};
 }
 
-Result<void> ask_member(const raft::Member& member, ClusterId cluster, const std::optional<TlsOptions>& tls,
-                        std::chrono::milliseconds timeout, OtherMember& other) {
+Result<engine::PeerAnswer> ask_member(const raft::Member& member, const std::optional<TlsOptions>& tls,
+                                      std::chrono::milliseconds timeout) {
+  engine::PeerAnswer answer{member.name};
   // A member that let the system choose its port has recorded port 0.
   if (!member.client_address.empty() && !member.client_address.ends_with(":0")) {
     auto link = open_probe(member.client_address, tls, timeout);
     if (!link) return fail(link.error());
     const auto state = state_at(*link, timeout);
-    if (state) return judge_answer(*state, cluster, member.client_address, other), Result<void>();
-    // Only a member that waits with an empty directory refuses a client that expects no timeline in this way.
-    if (state.error().code == Errc::no_leader) {
-      other.presence = Presence::gone;
-      other.detail = "has no data; it is waiting to start at " + member.client_address;
-      return {};
+    // Only a member that waits to start refuses a client that expects no timeline with no_leader.
+    if (state || state.error().code == Errc::no_leader) {
+      const auto described = call_member(member.client_address, tls, {}, timeout);
+      answer.report = described && described->report ? *described->report
+                      : state                        ? report_from_status(*state)
+                                                     : PeerReport{.empty = true};
+      return answer;
     }
-    other.detail = "could not be queried at " + member.client_address + ": " + state.error().context;
-    if (!shows_absence(state.error())) return {};
+    answer.failure = "could not be queried at " + member.client_address + ": " + state.error().context;
+    answer.may_run = true;
+    if (!shows_absence(state.error())) return answer;
   }
   // The client address may be unknown, outdated or filtered. The peer port answers no client, but a running member turns one away,
   // with or without TLS.
@@ -85,16 +90,16 @@ Result<void> ask_member(const raft::Member& member, ClusterId cluster, const std
   if (!link) return fail(link.error());
   const auto state = state_at(*link, timeout);
   const std::string client = member.client_address.empty() ? "" : member.client_address + " or ";
-  if (!state && shows_absence(state.error())) {
-    other.presence = Presence::gone;
-    other.detail = "does not respond at " + client + member.peer_address;
+  answer.may_run = state || !shows_absence(state.error());
+  if (!answer.may_run) {
+    answer.failure = "does not respond at " + client + member.peer_address;
   } else if (!state && state.error().code == Errc::not_sent) {
-    other.detail = "could not be queried: " + state.error().context;
+    answer.failure = "could not be queried: " + state.error().context;
   } else {
-    other.detail = "could not be queried: a process responds at its peer address " + member.peer_address + ", but " +
-                   (client.empty() ? "its client address is not known" : "not at " + member.client_address);
+    answer.failure = "could not be queried: a process responds at its peer address " + member.peer_address + ", but " +
+                     (client.empty() ? "its client address is not known" : "not at " + member.client_address);
   }
-  return {};
+  return answer;
 }
 
 }  // namespace
@@ -116,7 +121,6 @@ Result<Survivor> open_survivor(const std::filesystem::path& directory, LogSink& 
   Survivor survivor;
   survivor.name = member->owner.name;
   survivor.token = member->owner.cluster_token;
-  survivor.last = {member->machine->meta().applied_term, member->machine->applied()};
   survivor.membership = std::move(member->membership);
   survivor.state = state_of_machine(std::move(member->machine), member->owner.cluster);
   survivor.state.timeline = survivor.membership.timeline.id;
@@ -125,47 +129,28 @@ Result<Survivor> open_survivor(const std::filesystem::path& directory, LogSink& 
   return survivor;
 }
 
-Result<std::vector<OtherMember>> ask_members(const Survivor& survivor, const std::optional<TlsOptions>& tls,
-                                             std::chrono::milliseconds timeout) {
-  std::vector<OtherMember> others;
-  for (const raft::Member& member : survivor.membership.members) {
-    if (member.name == survivor.name) continue;
-    OtherMember other{member.name, std::ranges::count(survivor.membership.learners, member.id) == 0};
-    if (auto asked = ask_member(member, survivor.state.cluster, tls, timeout, other); !asked) return fail(asked.error());
-    others.push_back(std::move(other));
-  }
-  return others;
+StateCopy copy_of(const Survivor& survivor) {
+  const raft::Timeline& timeline = survivor.membership.timeline;
+  return with_position_of(survivor.state, {.holder = survivor.name,
+                                           .parent = timeline.parent,
+                                           .restored_from = timeline.restored_from,
+                                           .recovered = timeline.recovered});
 }
 
-Result<void> check_last_resort(const Survivor& survivor, const std::vector<OtherMember>& others) {
-  const int own_vote =
-      std::ranges::any_of(survivor.membership.members,
-                          [&](const raft::Member& member) {
-                            return member.name == survivor.name && std::ranges::count(survivor.membership.learners, member.id) == 0;
-                          })
-          ? 1
-          : 0;
-  const auto voters_that_are = [&](Presence presence) {
-    return std::ranges::count_if(others, [&](const OtherMember& other) { return other.votes && other.presence == presence; });
-  };
-  const auto voters = own_vote + std::ranges::count(others, true, &OtherMember::votes);
-  const auto running = own_vote + voters_that_are(Presence::running);
-  if (running > voters / 2)
-    return fail(Errc::permission_denied, "no restore is needed: " + survivor.name +
-                                             " and the running members form a quorum; start it again, and replace the lost members "
-                                             "with 'conclavectl member replace'");
-  if (running + voters_that_are(Presence::unknown) > voters / 2) {
-    std::string names;
-    for (const OtherMember& other : others)
-      if (other.votes && other.presence == Presence::unknown) names += (names.empty() ? "" : ", ") + other.name;
-    return fail(Errc::permission_denied, "the cluster may still have a quorum, because " + names + " could not be queried: start " +
-                                             survivor.name + " again; or pass --cacert, --cert and --key if clients need TLS; or " +
-                                             "stop the process at that address if it has lost its data");
+PeerReport report_of(const Survivor& survivor) {
+  return {.empty = true, .voters = engine::report_to({}, survivor.membership, false, false).voters, .copies = {copy_of(survivor)}};
+}
+
+Result<std::vector<engine::PeerAnswer>> ask_members(const Survivor& survivor, const std::optional<TlsOptions>& tls,
+                                                    std::chrono::milliseconds timeout) {
+  std::vector<engine::PeerAnswer> answers;
+  for (const raft::Member& member : survivor.membership.members) {
+    if (member.name == survivor.name) continue;
+    auto answer = ask_member(member, tls, timeout);
+    if (!answer) return fail(answer.error());
+    answers.push_back(std::move(*answer));
   }
-  for (const OtherMember& other : others)
-    if (other.index && *other.index > survivor.last.index)
-      return fail(Errc::permission_denied, other.name + " has a longer log: stop it and restore from its data directory");
-  return {};
+  return answers;
 }
 
 }  // namespace conclave::restore

@@ -109,13 +109,6 @@ Result<Owner> owner_in(const std::filesystem::path& directory) {
   return std::move(identity->owner);
 }
 
-std::optional<std::int64_t> time_of_newest_note(const std::filesystem::path& root) {
-  const auto times = RevisionTimes::open(root);
-  if (!times.has_value()) return std::nullopt;
-  const auto& [token, notes, more] = times->read(0, Revision(std::numeric_limits<std::uint64_t>::max()));
-  return notes.empty() ? std::nullopt : std::optional(notes.back().millis);
-}
-
 }  // namespace
 
 Result<void> check_directory(const std::filesystem::path& directory, const engine::BatchCodec& batches, LogSink& log,
@@ -145,7 +138,7 @@ Result<StoppedMember> read_stopped_member(const std::filesystem::path& directory
   auto member = read_log_and_state(copy->path(), ReplayTo::end, batches, log, {});
   if (!member.has_value()) return fail(copy->in_terms_of_original(member.error()));
   member->owner = std::move(*owner);
-  member->last_write_millis = time_of_newest_note(copy->path());
+  member->last_write_millis = last_write_millis(directory);
   return member;
 }
 

@@ -44,7 +44,13 @@ Result<void> move_out_rest(const std::filesystem::path& root, const char* target
   if (auto synced = sync_directory(root / target); !synced) return synced;
   if (auto synced = sync_directory(root); !synced) return synced;
   if (std::string_view(target) == discarding_name) return remove_tree(root / target);
-  if (auto removed = remove_tree(root / set_aside_name); !removed) return removed;
+  // What was set aside before may be the only copy of acknowledged writes.
+  const auto has_earlier = is_there(root / set_aside_name);
+  if (!has_earlier) return fail(has_earlier.error());
+  if (*has_earlier) {
+    if (auto kept = rename_file(root / set_aside_name, root / target / set_aside_name); !kept) return kept;
+    if (auto synced = sync_directory(root / target); !synced) return synced;
+  }
   if (auto moved = rename_file(root / target, root / set_aside_name); !moved) return moved;
   return sync_directory(root);
 }
@@ -113,7 +119,7 @@ Result<void> replace_data(const std::filesystem::path& directory, const std::str
   if (!lock) return fail(lock.error());
   const auto replacement = directory / replacement_name;
   auto filled = fill(replacement);
-  if (filled) filled = write_recoveries(directory, recovery_id, replacement);
+  if (filled && !recovery_id.empty()) filled = write_recoveries(directory, recovery_id, replacement);
   if (!filled) {
     static_cast<void>(remove_tree(replacement));
     return filled;

@@ -5,6 +5,7 @@
 
 #include "conclave/base/crc32c.hpp"
 #include "conclave/base/little_endian.hpp"
+#include "conclave/storage/check.hpp"
 
 namespace conclave::storage {
 namespace {
@@ -27,6 +28,20 @@ bool is_later(const engine::RevisionTime& note, const std::deque<engine::Revisio
 }
 
 }  // namespace
+
+std::optional<std::int64_t> last_write_millis(const std::filesystem::path& directory) {
+  constexpr std::uint64_t notes_read = 16;  // the last ones may be torn
+  const auto file = File::open(directory / "TIMES", File::Mode::read);
+  const std::uint64_t count = file.has_value() ? file->size().value_or(0) / note_bytes : 0;
+  if (count == 0) return std::nullopt;
+  const std::string tail = file->read_at((count - std::min(count, notes_read)) * note_bytes, notes_read * note_bytes).value_or("");
+  std::optional<std::int64_t> millis;
+  for (ByteView rest = tail; rest.size() >= note_bytes; rest.remove_prefix(note_bytes)) {
+    if (crc32c(rest.substr(0, 16)) == get_little_endian<std::uint32_t>(rest, 16))
+      millis = static_cast<std::int64_t>(get_little_endian<std::uint64_t>(rest, 0));
+  }
+  return millis;
+}
 
 Result<RevisionTimes> RevisionTimes::open(const std::filesystem::path& root) {
   RevisionTimes times;

@@ -1,6 +1,7 @@
 #include "client_link.hpp"
 
 #include <asio/post.hpp>
+#include <asio/steady_timer.hpp>
 
 #include "client_table.hpp"
 #include "conclave/base/limit.hpp"
@@ -41,8 +42,10 @@ ClientLink::ClientLink(Hub& hub, ClientTable& table, engine::ConnectionId id, St
 void ClientLink::on_frame(protocol::Frame frame) {
   if (!is_established()) {
     if (frame.kind == FrameKind::client_hello) return greet(frame);
+    if (frame.kind == FrameKind::operator_request && hub_.examiner) return serve_operator(frame);
     return refuse(Refusal::malformed, "the first frame is not a client handshake");
   }
+  if (is_operators_) return close(std::nullopt);
   switch (frame.kind) {
     case FrameKind::write:
     case FrameKind::read:
@@ -69,6 +72,36 @@ void ClientLink::greet(const protocol::Frame& frame) {
   hub_.emit(engine::ClientConnected{id_, ssl() == nullptr ? std::string() : verified_common_name(ssl()), remote()});
 }
 
+void ClientLink::serve_operator(const protocol::Frame& frame) {
+  auto request = protocol::decode_operator_request(frame.payload);
+  if (!request.has_value()) return refuse(refusal_of(request.error().code), request.error().context, request.error());
+  is_operators_ = true;
+  established(protocol::hello_bytes_max);
+  OperatorCall call{std::move(*request)};
+  if (const X509* presented = ssl() == nullptr ? nullptr : SSL_get0_peer_certificate(ssl())) {
+    call.certificate_name = verified_common_name(ssl());
+    call.has_own_certificate = X509_cmp(presented, SSL_get_certificate(ssl())) == 0;
+  }
+  operator_reply_ = call.reply.get_future();
+  hub_.examiner->take(std::move(call));
+  await_operator_reply();
+}
+
+/// Polls, because the thread that replies may outlive this loop.
+void ClientLink::await_operator_reply() {
+  if (!is_open()) return;
+  if (operator_reply_.wait_for(Duration(0)) == std::future_status::ready) {
+    const auto reply = operator_reply_.get();
+    if (!reply.has_value()) return close(reply.error());
+    send(protocol::encode(*reply));
+    return;
+  }
+  const auto timer = std::make_shared<asio::steady_timer>(hub_.io, milliseconds(10));
+  timer->async_wait([this, timer, self = weak_from_this()](std::error_code) {
+    if (const auto alive = self.lock()) await_operator_reply();
+  });
+}
+
 void ClientLink::send_hello() {
   const Config& config = hub_.config;
   protocol::ServerHello answer;
@@ -92,7 +125,7 @@ void ClientLink::allow_frames() {
 }
 
 void ClientLink::repeat_hello() {
-  if (!is_established()) return;
+  if (!is_established() || is_operators_) return;
   allow_frames();
   if ((features_ & protocol::feature_late_timeline) != 0) send_hello();
 }
@@ -184,7 +217,7 @@ void ClientLink::on_credit(std::size_t bytes) { hub_.emit(engine::ClientWritten{
 
 void ClientLink::on_closed(bool, const std::string& why) {
   hub_.log.debug("client gone", {{"remote", remote()}, {"why", why}});
-  if (is_established()) hub_.emit(engine::ClientClosed{id_});
+  if (is_established() && !is_operators_) hub_.emit(engine::ClientClosed{id_});
   large_replies_.clear();
   table_.forget(id_);
 }

@@ -33,6 +33,8 @@ class ClientLink final : public Link {
   [[nodiscard]] bool wants_input() const override { return queued_bytes() < hub_.config.limits.queued_bytes_pause; }
 
   void greet(const protocol::Frame& frame);
+  void serve_operator(const protocol::Frame& frame);
+  void await_operator_reply();
   void send_hello();
   void allow_frames();
   [[nodiscard]] engine::RequestLimits request_limits() const { return hub_.config.requests.overridden_by(hub_.member.requests); }
@@ -48,6 +50,8 @@ class ClientLink final : public Link {
   absl::flat_hash_map<engine::RequestId, protocol::FrameKind> in_flight_;  // reads and writes that wait for their reply
   std::list<codec::LargeReply> large_replies_;        // the first is being sent
   bool will_continue_ = false;                        // a call of continue_large_replies() is posted
+  std::future<Result<protocol::OperatorReply>> operator_reply_;
+  bool is_operators_ = false;  // the engine does not know this connection
 };
 
 }  // namespace conclave::transport

@@ -70,6 +70,7 @@ class Hub {
   codec::PeerEncoder peer_encoder;
   MemberNow member;  ///< as of the last pass
   std::optional<Waiting> waiting;
+  std::optional<Examiner> examiner;
 
   [[nodiscard]] protocol::OwnIdentity identity() const {
     return {config.cluster, config.token_hash, config.self, config.incarnation, member.timeline, member.restored_from};

@@ -76,7 +76,7 @@ void PeerInLink::answer_inquiry(const protocol::PeerHello& hello) {
 void PeerInLink::turn_away(const protocol::PeerHello& hello) {
   const Config& config = hub_.config;
   if (!hello.probe && hello.token_hash == config.token_hash && hello.expected_member == config.self)
-    hub_.waiting->on_called(hello.name.empty() ? remote() : hello.name, hello.cluster);
+    hub_.waiting->on_called(hello.name.empty() ? remote() : hello.name, hello.address, hello.cluster);
   close(Error{Errc::no_leader, config.name + " has no data and is waiting to start"});
 }
 
@@ -120,6 +120,7 @@ void PeerInLink::welcome(const protocol::PeerHello& hello) {
   welcome.membership_index = hub_.member.membership;
   if (hello.inquiry) {
     welcome.report = hub_.waiting ? hub_.waiting->report : table_.report_to(hello.member);
+    if (hub_.examiner) hub_.examiner->complete(*welcome.report);
     welcome.term = hub_.member.term;
     welcome.parent_cluster = table_.timeline().parent_cluster;
     welcome.parent_timeline = table_.timeline().parent;

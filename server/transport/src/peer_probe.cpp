@@ -78,8 +78,10 @@ void PeerProbe::failed(const std::string& why) {
 void PeerProbe::start() {
   const auto address = parse_address(target_.peer_address);
   if (!address.has_value()) return;
+  answer_.may_run = true;  // until the name servers respond
   lookup_ = hub_.lookups.find(address->host, address->port,
                               [self = shared_from_this(), host = address->host](const Result<net::Lookups::Endpoints>& found) {
+                                if (!self->ended_) self->answer_.may_run = false;
                                 if (!found) return self->failed(found.error().context);
                                 self->connect(host, *found);
                               });
@@ -88,6 +90,7 @@ void PeerProbe::start() {
 void PeerProbe::connect(const std::string& host, const net::Lookups::Endpoints& found) {
   asio::async_connect(socket_, found, [self = shared_from_this(), host](std::error_code failed, const auto&) {
     if (failed) return self->failed(failed.message());
+    if (!self->ended_) self->answer_.may_run = true;
     SslPtr ssl = self->tls_ == nullptr ? nullptr : self->tls_->connecting(host);
     self->link_ = std::make_shared<ProbeLink>(self->hub_, Stream(std::move(self->socket_), std::move(ssl)), self);
     self->link_->start();

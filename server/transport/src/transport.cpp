@@ -180,6 +180,8 @@ void Transport::on_disowned(std::function<void(Disowned, const Error&)> handler)
 
 void Transport::set_waiting(Waiting waiting) { parts_->hub.waiting = std::move(waiting); }
 
+void Transport::set_examiner(Examiner examiner) { parts_->hub.examiner = std::move(examiner); }
+
 Result<bool> Transport::reload_certificates() {
   const auto reload = [this](net::TlsContext* tls, const TlsFiles& files) {
     if (tls == nullptr) return Result<bool>(false);

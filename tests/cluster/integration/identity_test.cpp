@@ -47,7 +47,7 @@ TEST_CASE("a data directory of another member or another cluster, or in use, is 
 }
 
 TEST_CASE("a member whose directory was lost is refused while its cluster knows it, and comes back with the old one") {
-  Cluster cluster(3);
+  Cluster cluster(3, {}, "--initial-cluster");
   cluster.await_leader();
   REQUIRE(await_known_directories(cluster));
   cluster.kill(2);
@@ -64,7 +64,7 @@ TEST_CASE("a member whose directory was lost is refused while its cluster knows 
 }
 
 TEST_CASE("a member whose directory is lost for good is replaced by a command and votes again") {
-  Cluster cluster(3);
+  Cluster cluster(3, {}, "--initial-cluster");
   cluster.await_leader();
   REQUIRE(await_known_directories(cluster));
   const std::size_t lost = (cluster.await_leader() + 1) % 3;
@@ -90,7 +90,7 @@ TEST_CASE("a member whose directory is lost for good is replaced by a command an
 }
 
 TEST_CASE("a member is added to a running cluster and removed again") {
-  Cluster cluster(3);
+  Cluster cluster(3, {}, "--initial-cluster");
   const ScratchDir scratch;
   const auto client_port = free_port();
   const auto peer_port = free_port();

@@ -74,7 +74,7 @@ def replace(cluster: Cluster, member: int, build: str) -> None:
 
 
 def upgrade(old: str, new: str, leader_first: bool) -> None:
-    with Cluster(old, flags=["--snapshot-entries", "500"]) as cluster:
+    with Cluster(old, flags=["--snapshot-entries", "500"], list_option="--initial-cluster") as cluster:  # 0.1.0 has no --members
         writers = [Writer(cluster, member) for member in range(3)]
         try:
             leader = cluster.await_leader()

@@ -160,7 +160,7 @@ class RecoveryTest(TestCase):
         self.group.start(n1, n3)
         self.assertLess(self.put("newest"), after + MARGIN)
 
-    def test_old_members_that_return_as_a_quorum_join_the_recovered_cluster(self):
+    def test_old_members_that_return_as_a_quorum_keep_their_data_until_an_operator_decides(self):
         n1, n2, n3 = self.deploy()
         self.group.start(n1, n2, n3)
         self.put("old")
@@ -177,6 +177,9 @@ class RecoveryTest(TestCase):
         self.group.start(n2, n3)
         self.await_serving("old", n2, n3)
         n1.start()
+        wait_for("the alarm", lambda: "split-cluster" in self.group.ctl("status", endpoints=n2.endpoint, code=None).stdout)
+        self.await_serving("old", n2, n3)
+        self.assertIn("Done: n1 leads", self.group.ctl("recover", "--yes").stdout)
         for member in (n2, n3):
             member.await_output("setting the data aside")
         self.await_serving("new", n1, n2, n3)

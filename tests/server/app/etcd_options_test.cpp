@@ -189,15 +189,14 @@ TEST_CASE("etcd's initial cluster bootstraps, joins or restores") {
   const std::string list = "--name b --initial-cluster a=http://a:2,b=http://b:2,a=http://a:1";
   const std::vector<InitialMember> both = {{"a", "a:1"}, {"b", "b:2"}};
   CHECK(as_etcd(list).initial_cluster == both);
-  CHECK(as_etcd(list).cluster_given);
-  CHECK(as_etcd(list + " --restore-from f").members_given);
+  CHECK(as_etcd(list).mode == StartMode::initial_cluster);
+  CHECK(as_etcd(list + " --restore-from f").mode == StartMode::members);
   CHECK(as_etcd("--restore-from f").initial_cluster == std::vector<InitialMember>{{"default", "localhost:2380"}});
   CHECK(as_etcd(list + " --join h:1").join_endpoints == Texts{"h:1"});
   CHECK(as_etcd("--initial-cluster-token a/b").cluster_token != as_etcd("--initial-cluster-token a/c").cluster_token);
 
   const Options joiner = as_etcd(list + ",=http://unstarted:2 --initial-cluster-state existing");
-  CHECK(joiner.join);
-  CHECK(joiner.cluster_exists);
+  CHECK(joiner.mode == StartMode::etcd_existing);
   CHECK(joiner.advertise_peer == "b:2");
   CHECK(joiner.initial_cluster == std::vector<InitialMember>{{"a", "a:1"}});
 }
@@ -207,7 +206,7 @@ TEST_CASE("a member of an existing cluster without data and without peers does n
   const std::string line = "--initial-cluster-state existing --data-dir " + dir.path().string();
   check_refused("--as-etcd " + line, "'existing' requires the other members");
   std::ofstream(dir.path() / "IDENTITY") << "of a member";
-  CHECK_FALSE(as_etcd(line).join);
+  CHECK(as_etcd(line).mode == StartMode::alone);
 }
 
 TEST_CASE("conclaved's own options stay usable beside etcd's") {

@@ -1,6 +1,7 @@
 #include "conclave/app/options.hpp"
 
 #include <fstream>
+#include <sstream>
 
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
@@ -40,7 +41,8 @@ TEST_CASE("a wrong value names the flag, the value and what is allowed, and exit
       {{"--election-timeout", "1h"}, "--election-timeout", "'1h'", "50ms to 1m"},
       {{"--election-timeout", "200ms"}, "--election-timeout", "'200ms'", "300ms"},
       {{"--max-request-bytes", "4MB"}, "--max-request-bytes", "'4MB'", "4KiB to 10MiB"},
-      {{"--max-txn-ops", "10001"}, "--max-txn-ops", "'10001'", "1 to 10000"},
+      {{"--max-txn-ops", "10001"}, "--max-txn-ops", "'10001'", "128 to 10000"},
+      {{"--max-txn-ops", "0"}, "--max-txn-ops", "'0'", "128 to 10000"},
       {{"--listen-peer", "h:1,,h:2"}, "--listen-peer", "'h:1,,h:2'", "HOST:PORT"},
       {{"--tls-min-version", "TLS1.1"}, "--tls-min-version", "'TLS1.1'", "TLS1.2 or TLS1.3"},
       {{"--cipher-suites", "TLS_RSA_WITH_NULL_SHA"}, "--cipher-suites", "'TLS_RSA_WITH_NULL_SHA'", "IANA names"},
@@ -168,6 +170,17 @@ TEST_CASE("help and version exit 0, and help names every flag with its default")
   CHECK(parse({"--version"}).output == "conclaved 9.9\n");
 }
 
+TEST_CASE("the help begins with what a first cluster needs and ends with the older ways to start") {
+  std::vector<std::string> flags;
+  std::istringstream help(parse({"--help"}).output);
+  for (std::string line; std::getline(help, line);)
+    if (line.starts_with("  -")) flags.push_back(line.substr(2, line.find(' ', 2) - 2));
+  REQUIRE(flags.size() > 6);
+  CHECK(std::vector(flags.begin(), flags.begin() + 3) == std::vector<std::string>{"--name", "--data-dir", "--members"});
+  CHECK(std::vector(flags.end() - 3, flags.end()) ==
+        std::vector<std::string>{"--initial-cluster", "--discovery", "--discovery-srv"});
+}
+
 TEST_CASE("switches and --join can be set and cleared in the TOML file") {
   const test::ScratchDir dir;
   const Parsed on = parse({"--config", file_with(dir, "realtime = true\nstandby = true\njoin = \"h:1,h:2\"\n")});
@@ -180,11 +193,49 @@ TEST_CASE("switches and --join can be set and cleared in the TOML file") {
   INFO(off.output);
   REQUIRE(off.options.has_value());
   CHECK_FALSE(off.options->realtime);
-  CHECK_FALSE(off.options->join);
-  for (const char* wrong : {"realtime = \"maybe\"\n", "realtime = \"\"\n", "join = \"\"\n", "data-dir = \"\"\n", "members = []\n"}) {
+  CHECK(off.options->mode == StartMode::alone);
+  for (const char* wrong :
+       {"realtime = \"maybe\"\n", "realtime = \"\"\n", "join = \"\"\n", "data-dir = \"\"\n", "members = []\n"}) {
     INFO(wrong);
     CHECK(parse({"--config", file_with(dir, wrong)}).exit_code == 2);
   }
+}
+
+TEST_CASE("the flags name one start mode") {
+  const auto mode_of = [](std::vector<std::string> arguments) { return parse(std::move(arguments)).options.value().mode; };
+  CHECK(mode_of({}) == StartMode::alone);
+  CHECK(mode_of({"--members", "default=h:1", "--join=false"}) == StartMode::members);
+  CHECK(mode_of({"--initial-cluster", "default=h:1"}) == StartMode::initial_cluster);
+  CHECK(mode_of({"--join", "h:1"}) == StartMode::join_endpoint);
+  CHECK(mode_of({"--join", "--initial-cluster", "n1=h:1"}) == StartMode::join_added);
+  CHECK(mode_of({"--discovery", "conclave://h:1/t"}) == StartMode::discovery_url);
+  CHECK(mode_of({"--discovery-srv", "example.org"}) == StartMode::discovery_srv);
+
+  const std::vector<std::string> ways = {"--members=default=h:1", "--initial-cluster=default=h:1", "--join=h:1",
+                                         "--discovery=conclave://h:1/t", "--discovery-srv=example.org"};
+  for (const std::string& one : ways) {
+    for (const std::string& other : ways) {
+      CAPTURE(one, other);
+      if (one != other) CHECK(parse({one, other}).exit_code == 2);
+    }
+  }
+  CHECK_THAT(parse({"--join"}).output, Catch::Contains("--join requires a client endpoint"));
+  CHECK_THAT(parse({"--join", "--initial-cluster", "default=h:1"}).output, Catch::Contains("--join is for new members"));
+}
+
+TEST_CASE("a --max-txn-ops below the minimum of the cluster setting is raised with a warning") {
+  for (const Parsed& parsed : {parse({"--max-txn-ops", "127"}), parse({"--as-etcd", "--max-txn-ops", "1"})}) {
+    CHECK(parsed.options.value().max_txn_ops == 128);
+    REQUIRE(parsed.warnings.size() == 1);
+    CHECK_THAT(parsed.warnings.front(), Catch::StartsWith("--max-txn-ops: ") && Catch::EndsWith("using 128"));
+  }
+  CHECK(parse({"--max-txn-ops", "128"}).warnings.empty());
+}
+
+TEST_CASE("--recover-after is off by default and requires --members") {
+  CHECK(parse({"--recover-after", "0"}).options.value().recover_after == Options().recover_after);
+  CHECK(parse({"--recover-after", "5m", "--members", "default=h:1"}).options.value().recover_after == seconds(300));
+  CHECK(parse({"--recover-after", "5m"}).output == "conclaved: --recover-after requires --members\n");
 }
 
 TEST_CASE("a switch may have a value on the command line, and a wrong one exits 2") {

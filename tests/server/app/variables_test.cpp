@@ -37,7 +37,7 @@ TEST_CASE("every option of the table has a variable that acts as its flag") {
   int options = 0;
   for (std::string group, name, rest;
        std::getline(table, group, '\t') && std::getline(table, name, '\t') && std::getline(table, rest);) {
-    if (name == "check" || name == "formats") continue;
+    if (name == "check" || name == "doctor" || name == "formats") continue;
     CAPTURE(name);
     ++options;
     const std::string variable = command_line::variable_name("CONCLAVED_", name);
@@ -86,7 +86,7 @@ TEST_CASE("a variable that sets no option causes a warning without its value") {
     const Parsed parsed = parse_in({entry, "CONCLAVED=/usr/bin/conclaved", "CONCLAVE_NAME=other", "CONCLAVED_EMPTY="});
     REQUIRE(parsed.options.has_value());
     CHECK(parsed.options->name == "default");
-    CHECK_FALSE((parsed.options->check || parsed.options->formats));
+    CHECK_FALSE((parsed.options->check || parsed.options->doctor || parsed.options->formats));
     REQUIRE(parsed.warnings.size() == 1);
     return parsed.warnings.front();
   };
@@ -97,7 +97,7 @@ TEST_CASE("a variable that sets no option causes a warning without its value") {
         "CONCLAVED_ROOT_PASSWORD" + unknown + "the nearest name is CONCLAVED_ROOT_PASSWORD_FILE");
   for (const std::string name : {"PORT", "SERVICE_HOST", "SERVICE_PORT_CLIENT", "PORT_7400_TCP_ADDR", "PEERS_PORT"})
     CHECK(warning("CONCLAVED_" + name + "=tcp://127.0.0.1:7400").find("enableServiceLinks") != std::string::npos);
-  for (const std::string name : {"CHECK", "FORMATS", "VERSION", "HELP"})
+  for (const std::string name : {"CHECK", "DOCTOR", "FORMATS", "VERSION", "HELP"})
     CHECK(warning("CONCLAVED_" + name + "=true").find("only taken as a flag") != std::string::npos);
 }
 

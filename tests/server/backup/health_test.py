@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """health_test.py BIN_DIR [NAMES OF TESTS]: the leader says truthfully whether its continuous backup can be restored."""
 import json
+import os
 import re
 import shutil
 import socket
@@ -99,6 +100,56 @@ class HealthTest(BackupTest):
         cluster[status["leader"]].await_output("backup needs attention")
         late = self.look(self.folder / f"backup-{first}", "--to-time", "2099-01-01T00:00:00Z")
         self.assertIn("after the end of the backup", late.stderr)
+
+    def test_a_drill_with_copied_options_raises_the_alarm_until_its_files_are_removed(self):
+        place = self.folder / "backup"
+        cluster = self.members("cluster", names=["n1"], flags=["--backup-to", place]).serve()
+        cluster.ctl("put", "a", 1)
+        await_healthy(cluster)
+        drill = self.members("drill", names=["d1"])
+        drill.member_flags = lambda: ["--members", drill.member_list(), "--backup-to", place, "--restore-from", place]
+        await_healthy(drill.serve())
+        drill.kill()
+        cluster.ctl("put", "a", 2)
+        problem = await_status(cluster, lambda status: "successor-" in status["problem"], "the successor")["problem"]
+        self.assertEqual(cluster.json("status")[0]["alarms"], ["backup-behind"])
+        cluster["n1"].await_output("a restore would not give this backup")
+        for path in re.findall(r"/[^ ]*/(?:successor|restored-as-cluster)-[0-9-]+", problem):
+            os.remove(path)
+        await_healthy(cluster)
+        self.assertEqual(self.restored_revision(place), cluster.revision())
+
+    def test_only_off_stops_a_backup_without_an_alarm(self):
+        place, key, settings = self.folder / "backup", self.folder / "key", self.folder / "cluster.toml"
+        key.write_text("1" * 64)
+        cluster = self.members("cluster", names=["n1"]).serve()
+
+        def apply(text, *flags, code=0):
+            settings.write_text(text)
+            return cluster.ctl("cluster", "apply", settings, *flags, code=code)
+
+        apply(f'backup-to = "{place}"\nbackup-key-file = "{key}"\nbackup-keep = "30d"')
+        await_healthy(cluster)
+        before = cluster.ctl("cluster", "show").stdout
+        for text in ("", "# a comment\n"):
+            for flags in ([], ["--dry-run"], ["--wait"]):
+                self.assertIn("has no settings", apply(text, *flags, code=2).stderr)
+        self.assertIn("goes on", apply('quota-bytes = "64MiB"').stderr)
+        self.assertIn("applied", apply("voters = 0", "--wait").stdout)
+        self.assertEqual(cluster.ctl("cluster", "show").stdout, before)
+
+        apply('backup-to = "default"')
+        wait_for("the alarm", lambda: cluster.json("status")[0]["alarms"] == ["backup-missing"])
+        self.assertIn(f"had a backup in {place}", backup_status(cluster)["problem"])
+        cluster["n1"].await_output("the cluster has lost its backup")
+        cluster.ctl("user", "add", "root", "--password-file", key)
+        cluster.ctl("user", "grant", "root", "root")
+        cluster.ctl("auth", "enable")
+        shown = cluster.ctl("status").stdout + cluster.ctl("-w", "json", "status").stdout
+        self.assertIn("backup-missing: ", shown)
+        self.assertNotIn(str(place), shown)
+        apply('backup-to = "off"', "--user", "root", "--password-file", key)
+        self.assertEqual(cluster.json("status")[0]["alarms"], [])
 
     def test_an_unwritable_place_shows_with_its_reason(self):
         cluster = self.members("cluster", names=["n1"]).serve()

@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
-"""night_test.py BIN_DIR: the commands that docs/operations.md has for lost members, as they stand there, on three machines that are
-folders. Run as root, the commands are root's and the members have a user id of their own, as under the packaged unit."""
+"""night_test.py BIN_DIR: recoveries on three machines that are folders, by the doctor and by the commands that 0.2.0 taught.
+Run as root, the commands are root's and the members have a user id of their own, as under the packaged unit."""
 import os
 import pathlib
-import re
 import shutil
 import subprocess
 
@@ -11,7 +10,6 @@ from harness import main, wait_for
 from real import BackupTest, Members
 
 TREE = pathlib.Path(__file__).resolve().parents[3]
-PAGE = TREE / "docs/operations.md"
 UNIT = (TREE / "deploy/systemd/conclaved.service").read_text(encoding="utf-8")
 SERVICE_ID = 64740  # stands for the unit's user, which this machine need not have
 # `ssh HOST COMMAND` runs it with that host's files; `systemctl` starts and stops its member.
@@ -31,14 +29,22 @@ cd "$HOST_FOLDER/var" || exit 1
 $AS_SERVICE conclaved --config "$HOST_FOLDER/etc/conclaved.toml" >>"$HOST_FOLDER/log" 2>&1 </dev/null &
 echo $! >"$pid"
 """
-
-
-def commands_under(heading):
-    """The blocks of a section, in order."""
-    section = re.search(f"^### {heading}$(.*?)^##", PAGE.read_text(encoding="utf-8"), re.M | re.S)[1]
-    found = re.findall("^```sh$(.*?)^```$", section, re.M | re.S)
-    assert found, f"no commands under {heading}"
-    return found
+FROM_A_SURVIVOR = """
+ssh n1 'mv /var/lib/conclave/data /var/lib/conclave/survivor'
+ssh n1 'conclave-restore --from /var/lib/conclave/survivor --data-dir /var/lib/conclave/data --name n1 --members n1=10.0.0.1:7401'
+for n in n1 n2 n3; do
+  ssh $n "sed -i 's|^backup-to.*|backup-to = \\"/mnt/backup/conclave/2\\"|' /etc/conclave/conclaved.toml"
+  ssh $n 'systemctl restart conclaved'
+done
+"""
+FROM_THE_BACKUP = r"""
+ssh n1 'conclave-restore --from /mnt/backup/conclave/1'
+for n in n1 n2 n3; do
+  ssh $n "sed -i -e '/^restore-from/d' \
+    -e 's|^backup-to.*|backup-to = \"/mnt/backup/conclave/2\"\nrestore-from = \"/mnt/backup/conclave/1\"|' /etc/conclave/conclaved.toml"
+  ssh $n 'systemctl restart conclaved'
+done
+"""
 
 
 class NightTest(BackupTest):
@@ -108,23 +114,30 @@ class NightTest(BackupTest):
         self.await_shipped(self.folder / "backup" / location, self.cluster.json(*self.root, "put", "later", "x")["header"]["revision"])
 
     def test_one_member(self):
-        self.run_shell("\n".join(commands_under("One member is lost")))
+        self.lose("n3")
         self.await_log("n3", "to replace the lost data directory")
         self.await_whole("v", "1")
 
     def test_the_majority(self):
-        looks, makes = commands_under("A majority is lost")
         self.lose("n2", "n3")
         self.await_log("n2", "no leader to admit")
-        self.assertIn("n3", self.run_shell(looks))
-        self.run_shell(makes)
+        self.assertIn("n3", self.run_shell("ssh n1 'systemctl stop conclaved; conclave-restore --from /var/lib/conclave/data'"))
+        self.run_shell(FROM_A_SURVIVOR)
         self.await_whole("v", "2")
 
     def test_everything(self):
         self.lose("n1", "n2", "n3")
         self.await_log("n1", "holds the backup of a cluster")
-        self.run_shell("\n".join(commands_under("All members are lost")))
+        self.run_shell(FROM_THE_BACKUP)
         self.await_whole("v", "2")
+
+    def test_everything_by_the_doctor(self):
+        self.lose("n1", "n2", "n3")
+        for name in self.cluster.names:
+            self.await_log(name, "holds the backup of a cluster" if name == "n1" else "waiting to start")
+        wait_for("the advice", lambda: "recover" in self.cluster.ctl(*self.root, "doctor", code=None).stdout.partition("Next: ")[2])
+        self.cluster.ctl(*self.root, "recover", "--yes")
+        self.await_whole("v", "1")
 
 
 if __name__ == "__main__":

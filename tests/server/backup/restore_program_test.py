@@ -48,6 +48,29 @@ class RestoreProgramTest(BackupTest):
         old.kill()
         return self.folder / "copy"
 
+    def test_a_members_config_file_says_what_to_restore_and_where(self):
+        place, key, config = self.folder / "backup", self.folder / "key", self.folder / "n1.toml"
+        key.write_text("1" * 64)
+        old = self.members("old", names=["n1"], flags=["--backup-to", place, "--backup-key-file", key]).serve()
+        old.ctl("put", "k", "kept")
+        self.await_shipped(place, old.revision(), "--key-file", key)
+        old.kill()
+        new = self.members("new", names=["one"], token="after")
+        member = f'name = "one"\nDATA_DIR = "{new.folder}/one"\ncluster-token = "after"\nnever-lead = false\n'
+        backup = f'backup-to = "{place}"\nbackup-key-file = "{key}"\n'
+        for text, flags, why in ((member, [], "has no backup-to"), (backup, [], "has no data-dir"), ("name = one", [], "n1.toml:1"),
+                                 (member + backup + 'join = "127.0.0.1:1"', [], "add --members"),
+                                 (member + backup, ["--data-dir", new.folder], "would start empty")):
+            config.write_text(text)
+            self.assertIn(why, self.run_restore("--config", config, *flags, code=2).stderr)
+        self.assertIn("--from is required", self.run_restore(code=2).stderr)
+        self.assertEqual(list(new.folder.iterdir()), [])
+
+        config.write_text(f'{member}{backup}members = "{new.member_list()}"')
+        self.run_restore("--config", config, "--data-dir", new.folder / "one-more")
+        self.assertIn(f"conclaved --config {config}\n", self.run_restore("--config", config).stdout)
+        self.assertEqual(new.serve().ctl("get", "k", "--print-value-only").stdout, "kept\n")
+
     def test_reading_a_data_directory_changes_nothing_in_it(self):
         old, source = self.survivor()
         (source / "LOCK").unlink()
@@ -113,7 +136,7 @@ class RestoreProgramTest(BackupTest):
 
         def assert_refused():
             refused = self.run_restore("--from", source, "--to", self.folder / "new", code=1)
-            self.assertIn("n2 could not be queried", refused.stderr)
+            self.assertIn("n2 (could not be queried", refused.stderr)
             self.assertNotIn("does not respond", refused.stdout)
             self.assertFalse((self.folder / "new").exists())
 

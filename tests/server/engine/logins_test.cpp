@@ -263,3 +263,44 @@ TEST_CASE("a password check names its user and the client's address") {
   CHECK(node.passwords.last_check.address == "10.0.0.7:41234");
   CHECK(node.passwords.last_check.verifier.empty());
 }
+
+TEST_CASE("without a leader a member's own state decides a login, which then allows serializable reads") {
+  Secured cluster;
+  const std::size_t alone = cluster.follower;
+  const std::string token = cluster.log_in(cluster.leader);
+  cluster.bench[alone].cut_off = true;
+  cluster.bench.run(seconds(4));
+  const auto read = [&] { return cluster.bench.get(alone, "a", Consistency::serializable); };
+  for (const LoginRequest& wrong : {LoginRequest{"root", "wrong", {}}, LoginRequest{"nobody", "pw", {}}}) {
+    const RequestId request = cluster.bench.ask(alone, wrong);
+    cluster.finish();
+    CHECK(cluster.bench.refusal(alone, request) == Errc::no_leader);  // the others may know better
+  }
+  CHECK(cluster.bench.refusal(alone, read()) == Errc::unauthenticated);
+  CHECK(cluster.accepts(cluster.leader, cluster.log_in(alone)));
+  CHECK(cluster.bench.response(alone, read()) != nullptr);
+  CHECK(cluster.accepts(alone, token));
+}
+
+TEST_CASE("an old password that a member without a leader accepts gives nothing once it has caught up") {
+  Secured cluster;
+  const std::size_t alone = cluster.follower;
+  cluster.log_in(cluster.leader);
+  cluster.bench[alone].cut_off = true;
+  AccessRequest change;
+  change.verb = mvcc::AccessVerb::user_password;
+  change.user = "root";
+  change.password = "new";
+  cluster.bench.ask(cluster.leader, change);
+  cluster.finish();
+  cluster.bench.run(seconds(4));
+  const std::string token = cluster.log_in(alone);
+  CHECK_FALSE(cluster.accepts(cluster.leader, token));
+  const RequestId put = cluster.bench.write(alone, "put a 1");
+  const RequestId read = cluster.bench.get(alone, "a");
+  cluster.bench[alone].cut_off = false;
+  cluster.bench.run(seconds(1));
+  CHECK(cluster.bench.refusal(alone, read) == Errc::unauthenticated);
+  CHECK(cluster.bench.refusal(alone, put).has_value());
+  CHECK(cluster.bench[cluster.leader].engine->machine().key_count() == 0);
+}

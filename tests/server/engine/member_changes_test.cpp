@@ -55,6 +55,24 @@ TEST_CASE_METHOD(ChangeBench, "a member that was added by its address keeps its 
   CHECK(bench->refusal(follower, change(follower, {ChangeVerb::promote, id})) == Errc::invalid_argument);  // it never ran
 }
 
+TEST_CASE_METHOD(ChangeBench, "both APIs refuse the same changes, each with its own error") {
+  const auto native = [&](ClientBody body) {
+    const RequestId request = bench->ask(leader, std::move(body));
+    bench->run(milliseconds(100));
+    return bench->refusal(leader, request);
+  };
+  const MemberId id = result(leader, change(leader, {ChangeVerb::add_learner, {}, "10.0.0.4:7401"})).learners.at(0);
+  CHECK(native(MemberUpdateRequest{"n1", "10.0.0.4:7401"}) == Errc::invalid_argument);
+  CHECK(bench->refusal(leader, change(leader, {ChangeVerb::update, id_of(0), "10.0.0.4:7401"})) == Errc::already_exists);
+  CHECK(native(MemberUpdateRequest{"n1", "nowhere"}) == Errc::invalid_argument);
+  CHECK(bench->refusal(leader, change(leader, {ChangeVerb::update, id_of(0), "nowhere"})) == Errc::invalid_argument);
+
+  // A member that has only an address still gets its name when it starts, whichever API has moved it.
+  CHECK(native(MemberUpdateRequest{"10.0.0.4:7401", "10.0.0.5:7401"}) == std::nullopt);
+  CHECK(native(MemberAddRequest{"n4", "10.0.0.5:7401"}) == std::nullopt);
+  CHECK((*bench)[leader].engine->core().membership().learners == std::vector{id});
+}
+
 TEST_CASE_METHOD(ChangeBench, "the leader hands over before it is removed") {
   const raft::Membership& rest = result(follower, change(follower, {ChangeVerb::remove, id_of(leader)}, seconds(1)));
   CHECK(rest.voters.size() == 2);

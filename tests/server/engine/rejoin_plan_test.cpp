@@ -22,6 +22,12 @@ PeerAnswer successors_leader() {
   PeerAnswer answer = declaring_leader();
   answer.parent_cluster = std::exchange(answer.cluster, ClusterId(501));
   answer.parent_timeline = std::exchange(answer.timeline, TimelineId(601));
+  answer.report->copies = {{.cluster = answer.cluster,
+                            .timeline = answer.timeline,
+                            .parent = answer.parent_timeline,
+                            .restored_from = Revision(50),
+                            .recovered = true,
+                            .index = Index(100)}};
   return answer;
 }
 
@@ -106,11 +112,32 @@ TEST_CASE("data that the running cluster may lack is set aside, not discarded") 
   CHECK(is_judged<rejoin::SetAside>(own, {declaring_leader()}));
 }
 
-TEST_CASE("a member leaves a cluster that was replaced even if that has a leader") {
-  PeerAnswer leader = declaring_leader();
-  leader.report->asker_listed = true;
-  leader.known_incarnation = removed_member().incarnation;
-  CHECK(is_judged<rejoin::SetAside>(removed_member(), {leader, successors_leader()}));
+TEST_CASE("a quorum that serves does not give up its data, even to a recovery") {
+  OwnDirectory own = removed_member();
+  std::vector answers{successors_leader()};
+  PeerAnswer peer = declaring_leader();
+  peer.name = "n2";
+  SECTION("the member has a leader") { own.has_leader = true; }
+  SECTION("a peer leads") { answers.push_back(peer); }
+  SECTION("it is about to elect one") {
+    peer.report->leads = false;
+    peer.report->voters = {{{}, "n1", {}, {}}, {{}, "n2", {}, {}}, {{}, "n4", {}, {}}};
+    answers.push_back(peer);
+  }
+  CHECK(std::holds_alternative<rejoin::Contest>(judge_succession(own, answers).value()));
+}
+
+TEST_CASE("a member joins a restored cluster only if its own has lost the quorum for good, and it has nothing newer") {
+  OwnDirectory own = removed_member();
+  own.voters = {"n1", "n2", "n4"};
+  own.revision = Revision(50);
+  std::vector answers{successors_leader(), PeerAnswer{.name = "n2", .report = PeerReport{.empty = true}}};
+  answers[0].report->copies[0].recovered = false;
+  CHECK(is_judged<rejoin::SetAside>(own, answers));
+  SECTION("a newer revision") { own.revision = Revision(51); }
+  SECTION("a silent voter") { answers[1] = {"n2", "timed out"}; }
+  SECTION("a directory that has not been read") { own.voters.clear(); }
+  CHECK(is_judged<rejoin::Wait>(own, answers));
 }
 
 TEST_CASE("a removed member asks the listed members, those that it knew, and the voters that they name") {

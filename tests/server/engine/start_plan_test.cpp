@@ -270,4 +270,74 @@ TEST_CASE("an empty member finds a leader that is not listed") {
       plan, {silent_peer(1), peer_with_data(2, membership, false), peer_with_data(4, membership, true)});
 }
 
+namespace {
+
+Result<start::DirectStep> decided_by_n3(StartMode mode, const std::vector<PeerAnswer>& answers, ClusterId only_cluster = {}) {
+  return StartPlan({"t", "n3", {}, listed(), false, {}, {}, mode, "n3:7401", "data", only_cluster}).decide(answers);
+}
+
+/// The running cluster after `conclavectl member replace n3`.
+raft::Membership membership_expecting_n3() {
+  raft::Membership membership = running_membership();
+  std::erase(membership.voters, listed_id(3));
+  record_of(membership, 3).incarnation = {};
+  return membership;
+}
+
+}  // namespace
+
+TEST_CASE("the older start modes join a cluster that expects the member, and refuse a lost data directory") {
+  const StartMode mode = GENERATE(StartMode::initial_cluster, StartMode::join_added, StartMode::etcd_existing);
+  const PeerAnswer lagging = peer_with_data(1, running_membership(), false);
+  const auto join =
+      std::get<start::Join>(decided_by_n3(mode, {lagging, peer_with_data(2, membership_expecting_n3(), false)}).value());
+  CHECK(join.cluster == running_cluster);
+  CHECK(join.self == listed_id(3));
+  CHECK(join.let_in_at == Index(40));
+  CHECK(join.bootstrap.voters.size() == 2);
+  CHECK_FALSE(raft::is_voter(join.bootstrap, listed_id(3)));
+
+  const auto refused = decided_by_n3(mode, {lagging, silent_peer(2)});
+  REQUIRE_FALSE(refused.has_value());
+  CHECK(refused.error().code == Errc::wrong_member);
+  CHECK(mentions(refused.error().context, "conclavectl member replace n3"));
+}
+
+TEST_CASE("without a cluster that expects it a member assumes its list, unless the list is etcd's for an existing cluster") {
+  PeerAnswer older = peer_with_data(2, running_membership(), true);
+  older.report.reset();
+  const std::vector<PeerAnswer> answers = {silent_peer(1), older};
+  for (const StartMode mode : {StartMode::initial_cluster, StartMode::join_added})
+    CHECK(std::holds_alternative<start::AssumeList>(decided_by_n3(mode, answers).value()));
+  CHECK(std::get<start::Wait>(decided_by_n3(StartMode::etcd_existing, answers).value()).reason ==
+        "n1: timed out; n2: expects no such new member");
+}
+
+TEST_CASE("with etcd's flags a member bootstraps no cluster beside an import that lists it") {
+  raft::Membership imported = running_membership();
+  record_of(imported, 3).incarnation = {};
+  const std::vector<PeerAnswer> answers = {peer_with_data(1, imported, false), silent_peer(2)};
+  CHECK(std::holds_alternative<start::AssumeList>(decided_by_n3(StartMode::initial_cluster, answers, running_cluster).value()));
+  const auto refused = decided_by_n3(StartMode::initial_cluster, answers, ClusterId(501));
+  REQUIRE_FALSE(refused.has_value());
+  CHECK(refused.error().code == Errc::wrong_cluster);
+}
+
+TEST_CASE("with --join ENDPOINT a member requests its entry, corrects its address, and then joins") {
+  const auto step_for = [](const PeerAnswer& list) { return decided_by_n3(StartMode::join_endpoint, {list}); };
+  CHECK_FALSE(std::get<start::RequestAdmission>(step_for(peer_with_data(1, running_membership(2), false)).value()).move);
+  PeerAnswer list = peer_with_data(1, membership_expecting_n3(), false);
+  list.known_address = "elsewhere:7401";
+  CHECK(std::get<start::RequestAdmission>(step_for(list).value()).move);
+  list.known_address = "n3:7401";
+  CHECK(std::get<start::Join>(step_for(list).value()).self == listed_id(3));
+
+  // A running voter of the same name keeps its address.
+  list.known_address = "elsewhere:7401";
+  list.report->voters.push_back({{}, "n3", list.known_address, {}});
+  CHECK(std::get<start::Join>(step_for(list).value()).bootstrap.voters.size() == 2);
+  list.report->voters = {list.report->voters.back()};
+  CHECK_FALSE(step_for(list).has_value());
+}
+
 }  // namespace conclave::engine

@@ -44,9 +44,17 @@ class LimitsTest(TestCase):
             self.assertEqual(len(eventually("the new limit", lambda member=member: self.call(member, "txn", puts(10_000)))["responses"]), 10_000)
         self.assertIn("too many operations", self.refusal(1, "txn", puts(10_001)))
         self.ctl_txn(5000, 0)
-        self.apply("")
+        self.apply("voters = 0")
         for member in range(3):
             eventually("the old limit", lambda member=member: self.refusal(member, "txn", puts(129)))
+
+    def test_an_item_of_a_queue_may_be_as_large_as_a_value(self):
+        body = "i" * 5_000_000  # more than a page of a range
+        self.assertIn("the limit is", self.cluster.ctl("queue", "push", "q", input=body, code=1).stderr)
+        self.apply('max-request-bytes = "10MiB"')
+        eventually("the new limit", lambda: self.cluster.ctl("queue", "push", "q", "--id", "large", input=body))
+        self.assertIn("large", self.cluster.ctl("queue", "list", "q").stdout)
+        self.assertEqual(self.cluster.ctl("queue", "pop", "q", "--", "wc", "-c").stdout, f"{len(body)}\n")
 
     def test_values_are_written_read_watched_and_kept(self):
         self.assertIn("request is too large", self.refusal(0, "put", {"key": encode("big"), "value": encode("x" * 1_900_000)}))
@@ -62,7 +70,7 @@ class LimitsTest(TestCase):
         stream.send(json.dumps({"create_request": {"key": encode("big"), "start_revision": revision, "prev_kv": True}}).encode())
         event, = json.loads(stream.read(2).splitlines()[-1])["result"]["events"]
         self.assertEqual((len(decode(event["kv"]["value"])), len(decode(event["prev_kv"]["value"]))), (LARGE, LARGE))
-        self.apply("")
+        self.apply("voters = 0")
         self.cluster.kill()
         self.cluster.start()
         self.cluster.await_ready()

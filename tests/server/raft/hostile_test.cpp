@@ -24,7 +24,7 @@ class Liar {
       case 1: return VoteReply{term(), flip(), flip(), Stamp(number())};
       case 2: return AppendRequest{term(), id(), entries(), index(), Stamp(number())};
       case 3: return AppendReply{term(), flip(), index(), id()};
-      case 4: return Heartbeat{term(), index(), number(), Stamp(number())};
+      case 4: return Heartbeat{term(), heartbeat_commit(), number(), Stamp(number())};
       case 5: return HeartbeatReply{term(), number()};
       case 6: return chunk();
       case 7: return SnapshotReply{term(), id(), number(), flip(), flip()};
@@ -51,6 +51,8 @@ class Liar {
     if (prng_.chance(1, 6)) return Index(number());
     return Index(prng_.below(core_.status().last.value() + 3));
   }
+  /// Seldom beyond what is committed: a member that believes its log to be lost drops all further lies.
+  [[nodiscard]] Index heartbeat_commit() { return prng_.chance(1, 50) ? index() : std::min(index(), core_.status().committed); }
   [[nodiscard]] EntryId id() {
     const Index at = index();
     if (prng_.chance(1, 5)) return {Term(number()), at};

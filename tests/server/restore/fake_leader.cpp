@@ -60,6 +60,16 @@ void FakeLeader::allow_copies() {
   change([this] { holds_copies = false; });
 }
 
+void FakeLeader::flush_up_to(std::optional<Index> index) {
+  change([&] { flushed = index; });
+}
+
+void FakeLeader::await_polls() {
+  std::uint64_t before = 0;
+  change([&] { before = polls_; });
+  await_locked([&] { return polls_ > before + 3; });
+}
+
 void FakeLeader::write_and_step_down(std::uint64_t entries) {
   change([&] {
     log_.write(entries);
@@ -114,7 +124,10 @@ Result<uploader::Member::Now> FakeLeader::now() {
   const std::scoped_lock lock(mutex_);
   if (over_) return fail(Errc::shutting_down);
   look.applied = log_.entries().back()->id;
+  look.durable = flushed.value_or(look.applied.index);
   look.revision = log_.at.rbegin()->first;
+  ++polls_;
+  changed_.notify_all();
   return look;
 }
 
@@ -122,7 +135,8 @@ Result<std::vector<raft::EntryPtr>> FakeLeader::log(Index from, std::size_t) {
   const std::scoped_lock lock(mutex_);
   std::vector<raft::EntryPtr> found;
   for (const raft::EntryPtr& entry : log_.entries())
-    if (from >= first_kept && entry->id.index >= from) found.push_back(entry);
+    if (from >= first_kept && entry->id.index >= from && entry->id.index <= flushed.value_or(entry->id.index))
+      found.push_back(entry);
   return found;
 }
 

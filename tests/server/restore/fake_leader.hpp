@@ -24,8 +24,9 @@ class FakeLeader final : public uploader::Member, private LogSink {
   /// To be set before start(). The tuning is many times faster than the real one.
   Now look;
   uploader::Tuning tuning;
-  Index first_kept;           ///< earlier entries are cut
-  bool holds_copies = false;  ///< until allow_copies()
+  Index first_kept;              ///< earlier entries are cut
+  bool holds_copies = false;     ///< until allow_copies()
+  std::optional<Index> flushed;  ///< later entries are applied but cannot be read yet; nothing: all can
 
   FakeLeader& start();
   void stop();
@@ -33,6 +34,9 @@ class FakeLeader final : public uploader::Member, private LogSink {
   /// Each entry gets a segment of its own.
   void write_segments(std::uint64_t count);
   void allow_copies();
+  void flush_up_to(std::optional<Index> index);
+  /// Waits until the uploader has asked for the member's state a few more times.
+  void await_polls();
   /// Writes the entries, loses the leadership, and waits until the uploader has noticed.
   void write_and_step_down(std::uint64_t entries);
   /// Writes the entries, asks the uploader to drain, and waits until it has.
@@ -67,6 +71,7 @@ class FakeLeader final : public uploader::Member, private LogSink {
   WrittenLog& log_;
   std::mutex mutex_;
   std::condition_variable changed_;
+  std::uint64_t polls_ = 0;
   bool over_ = false;
   bool drained_ = false;
   std::optional<Report> report_;

@@ -2,6 +2,8 @@
 #include <filesystem>
 #include <fstream>
 
+#include "conclave/archive/succession.hpp"
+#include "conclave/restore/archive_source.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
 #include "fake_leader.hpp"
@@ -110,4 +112,121 @@ TEST_CASE("a leader warns if the place is empty or stale although earlier leader
   leader.look.time = cluster_time_from_millis(60'000);
   leader.look.first_use = false;
   check_mentions(leader.start().await_healthy().status.warning, {expected});
+}
+
+TEST_CASE("a leader waits for entries that it has applied but not flushed, and leaves no hole") {
+  const test::ScratchDir place;
+  WrittenLog log(7, 3);
+  FakeLeader leader(log, place.path());
+  const Revision first = leader.start().await_healthy().status.first_revision;
+  leader.flush_up_to(Index(3));
+  leader.write(4);
+  leader.await_polls();
+  // Under steady writes the disk never catches up, but the backup still advances.
+  const Revision earlier = log.at.rbegin()->first;
+  leader.write(4);
+  leader.flush_up_to(Index(7));
+  leader.await([&](const auto& report) { return report.status.last_revision == earlier; });
+  leader.flush_up_to(std::nullopt);
+  CHECK(leader.await_healthy().status.first_revision == first);
+  CHECK(leader.warnings().empty());
+  CHECK(files_in(place.path()).snapshots().size() == 1);
+  const auto archive = archive::in_directory(place.path().string());
+  for (auto at = log.at.find(first); at != log.at.end(); ++at)
+    CHECK(keys_of(restore::state_of_archive(*archive, {at->first, {}}).value()) == at->second);
+}
+
+TEST_CASE("a new leader that has not flushed its first entry does not call the backup stale") {
+  const test::ScratchDir place;
+  WrittenLog log(8, 3);
+  FakeLeader(log, place.path()).start().await_healthy();
+  log.begin_term();
+  FakeLeader leader(log, place.path());
+  leader.look.term = Term(2);
+  leader.look.first_use = false;
+  leader.flushed = Index(3);
+  leader.start().await_checks();
+  leader.flush_up_to(std::nullopt);
+  leader.await_healthy();
+  CHECK(leader.warnings().empty());
+}
+
+TEST_CASE("a hole fails the backup until a snapshot follows it, and the next leader still warns") {
+  const test::ScratchDir place;
+  WrittenLog log(9, 3);
+  FakeLeader(log, place.path()).start().await_healthy();
+  log.write(20);
+  FakeLeader second(log, place.path());
+  second.holds_copies = true;
+  second.first_kept = Index(15);
+  check_mentions(second.start().await_failing(), {"hole", "after entry 3"});
+  second.allow_copies();
+  check_mentions(second.await_healthy().status.warning, {"hole"});
+  second.stop();
+  FakeLeader third(log, place.path());
+  const auto warned = third.start().await([](const auto& report) { return !report.status.warning.empty(); });
+  CHECK_FALSE(warned.status.failing);
+  check_mentions(warned.status.warning, {"hole", "before " + to_string(log.at.rbegin()->first)});
+}
+
+TEST_CASE("a marker that misleads a restore fails the backup until it is removed, and uploads go on") {
+  const test::ScratchDir root;
+  WrittenLog log(10, 3);
+  FakeLeader leader(log, root.path());
+  leader.tuning.full_listing_files_max = GENERATE(std::size_t{1000}, std::size_t{0});
+  auto place = root.path();
+  if (GENERATE(false, true)) {
+    std::ofstream(root.path() / backup::claim_name({ClusterId(1), TimelineId(1)})) << "claim";
+    leader.look.parent_cluster = ClusterId(1);
+    leader.look.parent = TimelineId(1);
+    place /= "timeline-" + to_string(timeline);
+  }
+  leader.start().await_healthy();
+  std::filesystem::path marker;
+  SECTION("a successor") { marker = root.path() / "successor-2-99-3"; }
+  SECTION("a second first successor") { marker = root.path() / "successor-1-99-0"; }
+  SECTION("restored") { marker = place / "restored-as-cluster-99"; }
+  SECTION("discontinued") { marker = place / "discontinued"; }
+  std::ofstream(marker) << "marker";
+  check_mentions(leader.await_failing(), {"delete " + marker.string()});
+  check_mentions(leader.warnings(), {marker.string()});
+  leader.write_segments(2);
+  CHECK(leader.await([](const auto& report) { return report.status.failing; }).status.first_millis == 0);
+  std::filesystem::remove(marker);
+  leader.await_healthy();
+  CHECK(archive::newest_location(root.path().string(), {}) == place.string());
+  check_newest(log, place);
+}
+
+TEST_CASE("a successor notices when a restore would not arrive at its backup") {
+  const test::ScratchDir folder;
+  const auto root = folder.path() / "backup";
+  const auto place = root / ("timeline-" + to_string(timeline));
+  std::filesystem::create_directory(root);
+  std::ofstream(root / backup::claim_name({ClusterId(1), TimelineId(1)})) << "claim";
+  WrittenLog log(11, 3);
+  FakeLeader leader(log, root);
+  leader.look.parent_cluster = ClusterId(1);
+  leader.look.parent = TimelineId(1);
+  leader.start().await_healthy();
+
+  SECTION("its successor file is deleted") {
+    const auto file = root / ("successor-1-" + to_string(timeline) + "-0");
+    REQUIRE(std::filesystem::remove(file));
+    check_mentions(leader.await_failing(), {"create the file " + file.string()});
+    std::ofstream(file).flush();
+  }
+  SECTION("the earlier cluster goes on writing") {
+    const auto segment = root / text_of(backup::SegmentName{Index(5), {}, false, Index(5)});
+    std::ofstream(segment) << "log";
+    check_mentions(leader.await_failing(), {"side by side", "stop the earlier cluster"});
+    std::filesystem::remove(segment);
+  }
+  SECTION("the whole location vanishes") {
+    std::filesystem::rename(root, folder.path() / "gone");
+    leader.await([](const auto& report) { return !report.status.warning.empty(); });
+  }
+  leader.await_healthy();
+  CHECK(archive::newest_location(root.string(), {}) == place.string());
+  check_newest(log, place);
 }

@@ -1,4 +1,4 @@
-/// When a survivor recovers its cluster, which settings come back, and where the backup goes on.
+/// What a recovered cluster begins with, which settings come back, and where the backup goes on.
 #include "conclave/restore/recovery.hpp"
 
 #include "conclave/archive/succession.hpp"
@@ -7,70 +7,17 @@
 #include "conclave/test/scratch_dir.hpp"
 
 namespace conclave::restore {
-namespace {
 
-using VerdictKind = RecoveryVerdict::Kind;
-
-/// n1 is the survivor of three voters. At first the others are silent.
-struct Outage {
-  Outage() {
-    survivor.name = "n1";
-    survivor.last = {Term(5), Index(50)};
-    survivor.state.cluster = ClusterId(5);
-    survivor.membership = *engine::founding_membership("t", listed);
-  }
-  void answers_empty(std::size_t other) { answers[other] = {others[other].name}; }
-  [[nodiscard]] RecoveryVerdict verdict() const { return judge_recovery(survivor, answers, others); }
-
-  std::vector<engine::InitialMember> listed{{"n1", "n1:1"}, {"n2", "n2:1"}, {"n3", "n3:1"}};
-  Survivor survivor;
-  std::vector<engine::PeerAnswer> answers{{"n2", "timed out"}, {"n3", "timed out"}};
-  std::vector<OtherMember> others{{"n2", true, Presence::gone}, {"n3", true, Presence::gone}};
-};
-
-}  // namespace
-
-TEST_CASE("a survivor waits much longer if the silent members could form a quorum without it") {
-  Outage outage;
-  const RecoveryVerdict all_silent = outage.verdict();
-  outage.answers_empty(0);
-  const RecoveryVerdict one_silent = outage.verdict();
-  CHECK(all_silent.kind == VerdictKind::proceed);
-  CHECK(one_silent.kind == VerdictKind::proceed);
-  CHECK(all_silent.election_timeouts == 45);
-  CHECK(one_silent.election_timeouts == 5);
-}
-
-TEST_CASE("a survivor refuses beside a leader, a quorum, a longer log or an earlier recovery") {
-  Outage outage;
-  engine::PeerAnswer spare{"s1", {}, ClusterId(5)};
-  spare.report.emplace();
-  SECTION("a leader that it does not know") { spare.report->leads = true; }
-  SECTION("a quorum") { outage.others[0].presence = Presence::running; }
-  SECTION("a quorum with a member that answers only at its peer address") { outage.answers[0] = {"n2", {}, ClusterId(5)}; }
-  SECTION("a longer log") { outage.others.push_back({"s1", false, Presence::running, Index(51)}); }
-  SECTION("an earlier recovery") { spare.parent_cluster = std::exchange(spare.cluster, ClusterId(6)); }
-  outage.answers.push_back(spare);
-  CHECK(outage.verdict().kind == VerdictKind::refuse);
-}
-
-TEST_CASE("a survivor compares logs by their last term first") {
-  Outage outage;
-  outage.others.push_back({"s1", false, Presence::running, Index(60)});
-  outage.answers.push_back({"s1", {}, ClusterId(5)});
-  outage.answers.back().last = {Term(4), Index(60)};
-  CHECK(outage.verdict().kind == VerdictKind::proceed);
-  outage.others.back().index = Index(40);
-  outage.answers.back().last = {Term(6), Index(40)};
-  CHECK(outage.verdict().kind == VerdictKind::refuse);
-}
-
-TEST_CASE("a survivor waits while a process that it cannot query may complete a quorum") {
-  Outage outage;
-  outage.others[0].presence = Presence::unknown;
-  CHECK(outage.verdict().kind == VerdictKind::wait);
-  outage.answers_empty(0);
-  CHECK(outage.verdict().kind == VerdictKind::proceed);
+TEST_CASE("a recovered cluster has the members that wait as learners, unless they are not declared") {
+  RestoredState state{{}, ClusterId(5), [](const auto&) { return Result<void>(); }, TimelineId(6), raft::ClusterSettings{}};
+  state.settings->members = {"n1", "n2"};
+  Succession succession{"t", ClusterId(7), {"n1", "n1:1"}, {{"n1", "n1:1"}, {"n2", "n2:1"}}};
+  succession.learners = {{MemberId(2), {}, "n2", "n2:1", {}}, {MemberId(3), {}, "n3", "n3:1", {}}};
+  const raft::Membership membership = plan_recovery(state, succession).value().membership;
+  CHECK(membership.learners == std::vector{MemberId(2)});
+  CHECK(membership.voters.size() == 1);
+  CHECK(membership.timeline.recovered);
+  CHECK(membership.timeline.parent == TimelineId(6));
 }
 
 TEST_CASE("a restore keeps the declared members only for exactly the same voters") {
@@ -79,7 +26,7 @@ TEST_CASE("a restore keeps the declared members only for exactly the same voters
   old.spare_members = {"s1"};
   old.replica_members = {"r1"};
   old.leader_zone = "a";
-  std::vector<engine::InitialMember> members = Outage().listed;
+  std::vector<engine::InitialMember> members{{"n1", "n1:1"}, {"n2", "n2:1"}, {"n3", "n3:1"}};
   CHECK(settings_for(members, old) == old);
   SECTION("fewer") { members.pop_back(); }
   SECTION("more") { members.push_back({"n4", "n4:1"}); }

@@ -51,7 +51,7 @@ TEST_CASE("a directory whose data was discarded or set aside serves a new member
   SECTION("set aside") {
     create_files(root, {"set-aside/older"});
     REQUIRE(set_data_aside(root).has_value());
-    CHECK_FALSE(std::filesystem::exists(root / "set-aside/older"));
+    CHECK(std::filesystem::exists(root / "set-aside/set-aside/older"));
     CHECK(open_storage(small_options(root / set_aside_name)).value().opened.incarnation == old);
   }
   SECTION("somebody's file is not deleted") {
@@ -87,11 +87,15 @@ TEST_CASE("a replacement that fails changes nothing, and one that succeeds uses 
 TEST_CASE("after a crash a directory has all of its old data or none") {
   const EntryNames old{"IDENTITY", "log/old"};
   const EntryNames replaced{"IDENTITY", "log/new", "set-aside/IDENTITY", "set-aside/log/old"};
+  const EntryNames with_earlier{"IDENTITY", "log/new", "set-aside/IDENTITY", "set-aside/log/old", "set-aside/set-aside/older"};
   const std::vector<std::pair<EntryNames, EntryNames>> crashes{
       {{"IDENTITY", "log/old", "scratch.part/copy"}, old},
       {{"IDENTITY", "log/old", "replacement.part/IDENTITY", "replacement.part/log/new"}, old},
       {{"setting-aside.part/IDENTITY", "log/old", "set-aside/older", "replacement.part/IDENTITY", "replacement.part/log/new"},
-       replaced},
+       with_earlier},
+      {{"setting-aside.part/IDENTITY", "setting-aside.part/log/old", "setting-aside.part/set-aside/older",
+        "replacement.part/IDENTITY", "replacement.part/log/new"},
+       with_earlier},
       {{"set-aside/IDENTITY", "set-aside/log/old", "replacement.part/IDENTITY", "log/new"}, replaced},
       {{"discarding.part/IDENTITY", "log/old"}, {}},
       {{"discarding.part/log/old"}, {}},

@@ -34,8 +34,9 @@ class RaftCluster final : public Target {
   void close_link(Endpoint one, Endpoint other) override;
   void fill_disk(Endpoint, Duration, bool) override {}  // the engine's business
 
- private:
   [[nodiscard]] RaftNode& at(Endpoint node) const { return *shared_.nodes.at(MemberId(node)); }
+
+ private:
   void work();
 
   RaftWorld shared_;

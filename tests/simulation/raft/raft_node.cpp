@@ -57,6 +57,15 @@ void RaftNode::crash() {
   }
 }
 
+void RaftNode::roll_back(Image image) {
+  crash();
+  disk_.mutable_image() = std::move(image.log);
+  checkpoint_ = std::move(image.checkpoint);
+  stamp_ = image.stamp;
+  shared_.oracle.rolled_back(id());
+  boot();
+}
+
 void RaftNode::pause(Duration span, bool clock_stops) {
   if (!is_up() || paused_) return;
   paused_ = true;

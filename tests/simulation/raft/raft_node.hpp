@@ -46,6 +46,16 @@ class RaftNode {
   [[nodiscard]] const Applied& applied() const { return applied_; }
   [[nodiscard]] LogDisk& disk() { return disk_; }
 
+  /// All that survives a crash.
+  struct Image {
+    LogImage log;
+    Applied checkpoint;
+    raft::Stamp stamp;
+  };
+  [[nodiscard]] Image image() const { return {disk_.image(), checkpoint_, stamp_}; }
+  /// Restarts the node with its disk as it was.
+  void roll_back(Image image);
+
   void boot();
   void crash();
   void pause(Duration span, bool clock_stops);

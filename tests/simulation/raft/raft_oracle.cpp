@@ -4,6 +4,7 @@
 
 #include "conclave/raft/describe.hpp"
 #include "conclave/raft/invariants.hpp"
+#include "conclave/raft/log_loss.hpp"
 
 namespace conclave::sim {
 
@@ -13,6 +14,8 @@ void RaftOracle::booted(MemberId member) { memory_[member] = Memory(); }
 
 void RaftOracle::saw_core(MemberId member, const raft::Core& core) {
   check_all(core);
+  require(!raft::log_loss(core) || rolled_back_.contains(member),
+          [&] { return "member " + to_string(member) + " reports a lost log, but its disk is intact"; });
   Memory& memory = memory_[member];
   const raft::Status now = core.status();
   if (memory.has_status) check_step(memory.status, now);

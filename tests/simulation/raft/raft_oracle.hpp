@@ -23,6 +23,8 @@ class RaftOracle {
 
   /// The member starts: what its memory held before does not bind it any more.
   void booted(MemberId member);
+  /// The member's disk has gone back in time, so it may report a lost log.
+  void rolled_back(MemberId member) { rolled_back_.insert(member); }
   /// After every step of a member: its invariants, its progress, its leadership, its commits.
   void saw_core(MemberId member, const raft::Core& core);
   /// A message leaves `from`, whose disk holds `disk` at this moment.
@@ -64,6 +66,7 @@ class RaftOracle {
   std::map<raft::EntryId, Known> entries_;
   std::map<std::pair<MemberId, Term>, MemberId> votes_;
   std::set<raft::EntryId> lost_;
+  std::set<MemberId> rolled_back_;
 };
 
 }  // namespace conclave::sim

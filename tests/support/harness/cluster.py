@@ -126,15 +126,20 @@ class MemberGroup(Group[Member]):
 
 
 class Cluster(MemberGroup):
-    """A fixed list of members, n1, n2, ... unless `members` has names. Lists and results go by a member's position."""
+    """A fixed list of members, n1, n2, ... unless `members` has names. Lists and results go by a member's position.
 
-    def __init__(self, programs: Folder, members: int | Iterable[str] = 3, flags: Iterable[object] = (), **group: Any) -> None:
+    With --members, the cluster exists only once all of them have started. `list_option` may name --initial-cluster instead.
+    """
+
+    def __init__(self, programs: Folder, members: int | Iterable[str] = 3, flags: Iterable[object] = (), list_option: str = "--members",
+                 **group: Any) -> None:
         super().__init__(programs, flags, **group)
+        self.list_option = list_option
         self.names = [f"n{i + 1}" for i in range(members)] if isinstance(members, int) else list(members)
         self.members = [self.add(name) for name in self.names]
 
     def member_flags(self) -> list[object]:
-        return ["--initial-cluster", self.member_list(), *self.flags]
+        return [self.list_option, self.member_list(), *self.flags]
 
     @property
     def http_ports(self) -> list[int]:

@@ -27,7 +27,8 @@ bool await(std::chrono::milliseconds patience, const std::function<bool()>& cond
   return true;
 }
 
-Cluster::Cluster(std::size_t members, std::vector<std::string> flags) : flags_(std::move(flags)) {
+Cluster::Cluster(std::size_t members, std::vector<std::string> flags, std::string list_option)
+    : flags_(std::move(flags)), list_option_(std::move(list_option)) {
   for (std::size_t i = 0; i < members; ++i) {
     client_ports_.push_back(free_port());
     peer_ports_.push_back(free_port());
@@ -52,7 +53,7 @@ std::vector<std::string> Cluster::command_of(std::size_t member) const {
                                       address(client_ports_[member]),
                                       "--listen-peer",
                                       address(peer_ports_[member]),
-                                      "--initial-cluster",
+                                      list_option_,
                                       initial};
   command.insert(command.end(), flags_.begin(), flags_.end());
   return command;

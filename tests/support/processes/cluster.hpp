@@ -13,8 +13,9 @@ namespace conclave::test {
 /// Real conclaved processes on the loopback, with data in a scratch directory.
 class Cluster {
  public:
-  /// `flags` are added to every member's command line.
-  explicit Cluster(std::size_t members, std::vector<std::string> flags = {});
+  /// `flags` are added to every member's command line. `list_option` gets the list of members; --initial-cluster is the other
+  /// choice.
+  explicit Cluster(std::size_t members, std::vector<std::string> flags = {}, std::string list_option = "--members");
 
   void start(std::size_t member);
   void kill(std::size_t member) { processes_[member].reset(); }
@@ -39,6 +40,7 @@ class Cluster {
  private:
   ScratchDir scratch_;
   std::vector<std::string> flags_;
+  std::string list_option_;
   std::vector<std::uint16_t> client_ports_;
   std::vector<std::uint16_t> peer_ports_;
   std::vector<std::optional<Process>> processes_;

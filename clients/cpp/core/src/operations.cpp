@@ -206,7 +206,11 @@ Operations::After Operations::on_reply(LinkId link, std::uint64_t wire_id, WireR
 
 Operations::After Operations::on_refused(OperationId id, Operation& operation, const WireRefused& refused) {
   const Errc code = refused.error.code;
-  const bool about_one_member = is_about_one_member(operation.request);
+  // A member that is joining refuses its list of members, and any other member's will do.
+  const auto* ask = std::get_if<Ask>(&operation.request);
+  const bool others_can_answer = code == Errc::no_leader && shared_.options.endpoints.size() > 1 && ask != nullptr &&
+                                 std::holds_alternative<Ask::MemberList>(ask->body);
+  const bool about_one_member = is_about_one_member(operation.request) && !others_can_answer;
   operation.refusal = refused.error.message();
   if (code == Errc::unauthenticated && !shared_.options.user.empty()) {  // no session remembers that: the sequence stays
     retry_later(id, operation);

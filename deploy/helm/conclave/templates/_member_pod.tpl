@@ -68,6 +68,10 @@ spec:
         {{- end }}
       env:
         {{- include "conclave.serverEnv" . | nindent 8 }}
+        {{- /* Not in the ConfigMap: a change must reach the running members, which are the survivors of a later loss. */}}
+        {{- with .Values.recoverAfter }}
+        - {name: CONCLAVED_RECOVER_AFTER, value: {{ quote . }}}
+        {{- end }}
         # `kubectl exec POD -- conclavectl` asks this pod's own member, on loopback.
         {{- if .Values.tls.enabled }}
         - {name: CONCLAVECTL_SERVER_NAME, value: {{ include "conclave.peersHost" . }}}

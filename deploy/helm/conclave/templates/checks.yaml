@@ -53,14 +53,16 @@
   {{- end -}}
 {{- end -}}
 
-{{- $ownOptions := `^(name|data-dir|members|standby-members|initial-cluster|cluster-token|join|standby|replica|discovery.*|listen-.*|advertise-.*|zone|kubernetes-node|(peer-)?(cert|key|trusted-ca)-file|client-cert-auth|root-password-file|backup-.*|restore-from|recover-from|recovery-id|as-etcd)$` -}}
+{{- $ownOptions := `^(name|data-dir|members|standby-members|initial-cluster|cluster-token|join|standby|replica|discovery.*|listen-.*|advertise-.*|zone|kubernetes-node|(peer-)?(cert|key|trusted-ca)-file|client-cert-auth|root-password-file|backup-.*|restore-from|recover-from|recover-after|recovery-id|as-etcd)$` -}}
 {{- range $option, $_ := .Values.options -}}
   {{- if regexMatch $ownOptions $option -}}
     {{- fail (printf "options.%s cannot be set, because the chart derives how members are named, found, secured and backed up from its other values" $option) -}}
   {{- end -}}
 {{- end -}}
-{{- range $key, $_ := .Values.settings -}}
-  {{- if regexMatch `^(members|spare-members|replica-members|voters|spares|replace-after|leader-zone|backup-.*)$` $key -}}
+{{- range $key, $value := .Values.settings -}}
+  {{- /* Only this setting clears the alarm backup-missing of a cluster that is to have no backup any more. */ -}}
+  {{- $endsBackup := and (eq $key "backup-to") (eq (toString $value) "off") (not $.Values.backup.to) -}}
+  {{- if and (not $endsBackup) (regexMatch `^(members|spare-members|replica-members|voters|spares|replace-after|leader-zone|backup-.*)$` $key) -}}
     {{- fail (printf "settings.%s cannot be set; use the values members, spares, replicas, replaceAfter, leaderZone and backup" $key) -}}
   {{- end -}}
 {{- end -}}

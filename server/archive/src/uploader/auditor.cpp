@@ -18,7 +18,8 @@ constexpr Duration whole_listing_every = std::chrono::minutes(10);
 Auditor::Auditor(Order order)
     : order_(std::move(order)),
       read_back_(order_.self, order_.adopted, target_, inventory_),
-      housekeeping_(target_, inventory_, order_.tuning) {
+      housekeeping_(target_, inventory_, order_.tuning),
+      marker_check_({order_.location, order_.plan.to, order_.plan.endpoint, order_.self.timeline}, over_) {
   current_.listed_at = SteadyClock::now();
   published_ = current_;
 }
@@ -77,7 +78,9 @@ Result<void> Auditor::list(bool whole) {
     ranges = {{backup::snapshot_prefix, backup::prefix_of_snapshot(chain_.snapshot->index)},
               {backup::segment_prefix, backup::prefix_of_segments(first)},
               {backup::claim_prefix, ""}};
+    for (const std::string_view prefix : marker_check_.prefixes()) ranges.emplace_back(prefix, "");
   }
+  listed_.clear();
   Result<void> listed;
   for (const auto& [prefix, after] : ranges) {
     const auto files = target_.archive->list_files(prefix, after);
@@ -86,6 +89,7 @@ Result<void> Auditor::list(bool whole) {
       break;
     }
     if (std::string vanished = inventory_.update(*files, prefix, after); !vanished.empty()) lost_file_ = vanished + " was removed";
+    listed_.insert(listed_.end(), files->begin(), files->end());
   }
   if (!listed) {
     listed_whole_at_ = {};
@@ -112,9 +116,13 @@ void Auditor::assess() {
   current_.bytes = inventory_.bytes();
   current_.files = inventory_.size();
   const auto before = std::exchange(current_.span_start, std::nullopt);
+  current_.has_hole = false;
   const std::string lost = std::exchange(lost_file_, {});
   if (!chain_.fault.empty()) return housekeeping_.cancel();
   current_.span_start = inventory_.span_start(*chain_.snapshot);
+  // A snapshot can be complete before the log that leads to it is uploaded.
+  current_.has_hole =
+      listed_uploaded_ >= chain_.snapshot->index && inventory_.names().snapshots().front().index < current_.span_start->index;
   if (before && !lost.empty() && current_.span_start->index > before->index) current_.loss = lost;
   if (chain_.segments.size() > order_.tuning.chain_files_max && chain_.log_bytes > inventory_.bytes_of_snapshot(*chain_.snapshot))
     current_.overlong_after = chain_.snapshot->index;
@@ -135,6 +143,9 @@ Result<void> Auditor::check() {
   if (!whole && !inventory_.chain(uploaded).fault.empty()) {
     if (auto listed = list(true); !listed) return listed;
   }
+  auto markers = marker_check_.run(std::exchange(listed_, {}));
+  if (!markers) return fail(markers.error());
+  current_.markers = std::move(*markers);
   listed_uploaded_ = uploaded;
   current_.round = round;
   current_.listed_at = SteadyClock::now();

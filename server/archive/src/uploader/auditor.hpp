@@ -7,8 +7,10 @@
 #include <optional>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "housekeeping.hpp"
+#include "marker_check.hpp"
 #include "read_back.hpp"
 
 namespace conclave::uploader {
@@ -20,7 +22,8 @@ class Auditor {
   struct Order {
     backup::History self;
     bool adopted = false;  ///< the cluster is older than its timeline
-    Plan plan;
+    Plan plan;             ///< with the place of this timeline
+    std::string location;  ///< as configured
     std::shared_ptr<const backup::Key> key;
     Tuning tuning;
   };
@@ -37,9 +40,11 @@ class Auditor {
     std::optional<Error> error{};               ///< the location cannot be listed or read
     std::optional<Error> housekeeping_error{};  ///< files pile up, but the backup is not harmed
     std::string fault{};                        ///< why the newest state cannot be restored
+    std::string markers{};                      ///< why a restore would not take this backup, and the remedy
     bool verified = false;                      ///< all files of the newest state were read back
     std::string loss{};                         ///< the last older file whose loss shortened the span
     std::optional<backup::SnapshotPartName> span_start{};
+    bool has_hole = false;   ///< a snapshot is older than `span_start`
     Index overlong_after{};  ///< the newest snapshot, if too many segments follow it
     std::uint64_t bytes = 0;
     std::uint64_t files = 0;
@@ -69,6 +74,8 @@ class Auditor {
   Inventory inventory_;
   ReadBack read_back_;
   Housekeeping housekeeping_;
+  MarkerCheck marker_check_;
+  std::vector<archive::FileInfo> listed_;  // by the current check
   Inventory::Chain chain_;
   Findings current_;
   Index listed_uploaded_;  // what was expected when the last listing began

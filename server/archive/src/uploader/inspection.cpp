@@ -261,7 +261,7 @@ Result<bool> is_stale(Member& member, const Member::Now& now, const backup::LogE
   if (end.last.index >= now.applied.index) return false;
   const auto missing = member.log(end.last.index.next(), stale_probe_bytes);
   if (!missing) return fail(missing.error());
-  if (missing->empty()) return true;
+  if (missing->empty()) return end.last.index < now.durable;
   for (const raft::EntryPtr& entry : *missing) {
     const auto* payload = std::get_if<Bytes>(&entry->body);
     if (payload == nullptr || entry->id.term >= now.term) continue;

@@ -1,6 +1,7 @@
 #include "leader_task.hpp"
 
 #include <algorithm>
+#include <thread>
 #include <utility>
 
 #include "conclave/archive/succession.hpp"
@@ -13,6 +14,9 @@ namespace {
 
 constexpr Duration idle_poll = milliseconds(200);
 constexpr Duration start_poll = milliseconds(20);
+constexpr Duration flush_poll = milliseconds(10);
+/// A former leader waits about a second for its disk. The next leader has the same entries.
+constexpr int hand_over_polls_max = 100;
 constexpr Duration after_failure = seconds(1);
 /// A hanging check raises the alarm within the 30 s of backup-behind.
 constexpr Duration unchecked_max = seconds(15);
@@ -76,6 +80,7 @@ Unexpected LeaderTask::refuse(const Conflict& conflict) {
   auditor_.reset();
   log_upload_.reset();
   findings_ = {};
+  goal_.reset();
   return fail(conflict_->error(status_.place, self_));
 }
 
@@ -108,7 +113,7 @@ Result<void> LeaderTask::begin(const Member::Now& now) {
   if (inspection->conflict) return refuse(*inspection->conflict);
   if (auto warned = warn_if_unexpected(*inspection); !warned) return warned;
   if (auto removed = remove_discontinued_mark(); !removed) return removed;
-  auto auditor = Auditor::start({self_, now.adopted, plan_, target_.key, context_.tuning});
+  auto auditor = Auditor::start({self_, now.adopted, plan_, first_.plan.to, target_.key, context_.tuning});
   if (!auditor) return fail(auditor.error());
   auditor_ = std::move(*auditor);
   valid_round_ = 1;
@@ -129,6 +134,7 @@ void LeaderTask::review(const Member::Now& now) {
   }
   if (awaits_snapshot_ || findings_.round < valid_round_) return;
   if (findings_.loss != loss_) warn("older revisions can no longer be restored: " + (loss_ = findings_.loss));
+  warn_of_earlier_hole();
   if (findings_.overlong_after > hurried_after_) context_.snapshots.hurry();
   hurried_after_ = findings_.overlong_after;
   if (findings_.fault.empty()) {
@@ -146,6 +152,22 @@ void LeaderTask::review(const Member::Now& now) {
   order_snapshot();
 }
 
+/// A change of leader must not hide a hole.
+void LeaderTask::warn_of_earlier_hole() {
+  if (!findings_.has_hole || !status_.warning.empty()) return;
+  const backup::SnapshotPartName::End& resumes = *findings_.span_start->end;
+  if (milliseconds(wall_clock() - resumes.made) >= warning_lasts) return;
+  warn("the backup has a hole: some revisions before " + to_string(resumes.revision) + " cannot be restored");
+}
+
+void LeaderTask::repair_hole(Index after) {
+  context_.log.warning("backup begins anew: log entries that it needs were cut", {{"to", status_.place}});
+  fault_ = "it has a hole, because the log after entry " + to_string(after) + " was compacted before it was uploaded";
+  warn("the backup has a hole after log entry " + to_string(after) +
+       ": the revisions from there to the next snapshot cannot be restored; check why the location was unreachable or slow");
+  order_snapshot();
+}
+
 Result<Duration> LeaderTask::step(const Member::Now& now) {
   const SteadyTime asked = SteadyClock::now();  // what came later is not in `now`
   if (!log_upload_) {
@@ -156,23 +178,39 @@ Result<Duration> LeaderTask::step(const Member::Now& now) {
   findings_ = auditor_->findings();
   if (findings_.conflict) return refuse(*findings_.conflict);
   review(now);
-  const auto uploaded = log_upload_->upload(now);
+  // The goal stays fixed meanwhile: under steady writes a slow disk is always behind what is applied.
+  if (!goal_) goal_ = Goal{now.applied, now.revision, asked};
+  if (now.durable < goal_->applied.index) return flush_poll;
+  return upload(*std::exchange(goal_, std::nullopt), now);
+}
+
+Result<Duration> LeaderTask::upload(const Goal& goal, const Member::Now& now) {
+  Member::Now flushed = now;
+  flushed.applied = goal.applied;
+  const Index before = log_upload_->uploaded();
+  const auto uploaded = log_upload_->upload(flushed);
   if (!uploaded) return fail(uploaded.error());
   if (*uploaded == LogUpload::Progress::gap) {
-    context_.log.warning("backup begins anew: log entries that it needs were cut", {{"to", status_.place}});
-    order_snapshot();
+    repair_hole(before);
     return Duration{};
   }
   auditor_->expect(log_upload_->uploaded());
   if (*uploaded == LogUpload::Progress::some) return Duration{};
   if (is_restorable()) {
-    had_all_ = asked;
-    status_.last_revision = now.revision;
-    status_.last_millis = wall_clock() - std::chrono::duration_cast<milliseconds>(SteadyClock::now() - asked).count();
-    drained_ = true;
+    had_all_ = goal.at;
+    status_.last_revision = goal.revision;
+    status_.last_millis = wall_clock() - std::chrono::duration_cast<milliseconds>(SteadyClock::now() - goal.at).count();
+    drained_ = goal.applied.index == now.applied.index;
   }
   const Duration interval = *uploaded == LogUpload::Progress::all ? context_.tuning.upload_every : idle_poll;
-  return std::max(Duration{}, asked + std::min(interval, context_.tuning.upload_every) - SteadyClock::now());
+  return std::max(Duration{}, goal.at + std::min(interval, context_.tuning.upload_every) - SteadyClock::now());
+}
+
+void LeaderTask::log_markers() {
+  if (findings_.round == 0 || findings_.markers == logged_markers_) return;
+  logged_markers_ = findings_.markers;
+  if (logged_markers_.empty()) return context_.log.info("a restore would give this backup again", {{"to", status_.place}});
+  context_.log.warning("a restore would not give this backup", {{"to", status_.place}, {"why", logged_markers_}});
 }
 
 void LeaderTask::note_problems(const std::optional<Error>& failure) {
@@ -188,6 +226,9 @@ void LeaderTask::note_problems(const std::optional<Error>& failure) {
   // These two have log lines of their own.
   if (!problem) problem = context_.snapshots.error();
   if (!problem && !fault_.empty()) problem = Error{Errc::corruption, status_.place + " cannot be restored: " + fault_};
+  uploads_fail_ = problem.has_value();
+  log_markers();
+  if (!problem && !findings_.markers.empty()) problem = Error{Errc::wrong_cluster, findings_.markers};
   status_.failing = problem.has_value();
   if (findings_.housekeeping_error) {
     housekeeping_failures_.note(status_.place, *findings_.housekeeping_error);
@@ -206,7 +247,7 @@ void LeaderTask::report() {
   status.bytes = findings_.bytes;
   status.files = findings_.files;
   status.checked_millis = findings_.checked_millis;
-  if (is_restorable() && findings_.round >= valid_round_ && findings_.span_start) {
+  if (is_restorable() && findings_.round >= valid_round_ && findings_.span_start && findings_.markers.empty()) {
     const backup::SnapshotPartName::End& start = *findings_.span_start->end;
     status.first_millis = start.made;
     status.first_revision = start.revision;
@@ -236,9 +277,17 @@ Duration LeaderTask::pass(const Member::Now& now) {
 void LeaderTask::hand_over(const Member::Now& now) {
   // A cluster without a timeline may have older members, whose segments must not overlap with ours.
   if (!log_upload_ || self_.timeline.is_zero() || now.plan != first_.plan || (now.leads && now.term == first_.term)) return;
-  if (status_.failing || auditor_->findings().conflict) return;
+  if (uploads_fail_ || auditor_->findings().conflict) return;
   auditor_.reset();
-  while (log_upload_->upload(now).value_or(LogUpload::Progress::nothing) == LogUpload::Progress::some) {
+  Member::Now flushed = now;
+  for (int polls = 0; flushed.durable < now.applied.index && polls < hand_over_polls_max; ++polls) {
+    std::this_thread::sleep_for(flush_poll);
+    const auto later = context_.member.now();
+    if (!later) break;
+    flushed.durable = later->durable;
+  }
+  flushed.applied.index = std::min(now.applied.index, flushed.durable);
+  while (log_upload_->upload(flushed).value_or(LogUpload::Progress::nothing) == LogUpload::Progress::some) {
   }
 }
 

@@ -42,16 +42,26 @@ class LeaderTask {
   void mark_if_discontinued(const Member::Now& now);
 
  private:
+  /// What the member had applied at one moment, and so what the next upload must reach.
+  struct Goal {
+    raft::EntryId applied;
+    Revision revision;
+    SteadyTime at;
+  };
   [[nodiscard]] Result<Duration> step(const Member::Now& now);
+  [[nodiscard]] Result<Duration> upload(const Goal& goal, const Member::Now& now);
   [[nodiscard]] Result<void> begin(const Member::Now& now);
   [[nodiscard]] Result<void> warn_if_unexpected(const Inspection& inspection);
   [[nodiscard]] Unexpected refuse(const Conflict& conflict);
   [[nodiscard]] Result<void> remove_discontinued_mark();
   void review(const Member::Now& now);
+  void repair_hole(Index after);
+  void warn_of_earlier_hole();
   void order_snapshot();
   void warn(const std::string& text);
   [[nodiscard]] bool is_restorable() const { return !awaits_snapshot_ && fault_.empty(); }
   void note_problems(const std::optional<Error>& failure);
+  void log_markers();
   void report();
 
   const Context context_;
@@ -63,6 +73,7 @@ class LeaderTask {
   std::optional<LogUpload> log_upload_;  // none until the location was inspected, and during a conflict
   std::unique_ptr<Auditor> auditor_;     // likewise
   Auditor::Findings findings_;
+  std::optional<Goal> goal_;  // kept until this member has flushed it
 
   bool awaits_snapshot_ = false;
   std::uint64_t valid_round_ = 1;  // earlier findings do not know the newest snapshot that was needed
@@ -71,10 +82,12 @@ class LeaderTask {
   SteadyTime next_repair_;
   Index hurried_after_;
   std::string loss_;
+  std::string logged_markers_;
 
   SteadyTime had_all_;
   SteadyTime warned_at_;
   bool drained_ = false;
+  bool uploads_fail_ = false;
   FailureLog housekeeping_failures_;
   BackupStatus status_;
 };

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "conclave/base/assert.hpp"
+
 namespace conclave::uploader {
 namespace {
 
@@ -21,6 +23,7 @@ LogUpload::LogUpload(const backup::History& history, Member& member, const Targe
 void LogUpload::restart_chain(const Member::Now& now) { end_ = {{Term(), std::min(uploaded(), now.applied.index.prev())}}; }
 
 Result<LogUpload::Progress> LogUpload::upload(const Member::Now& now) {
+  CONCLAVE_ASSERT(now.applied.index <= now.durable);
   const std::int64_t made = wall_clock();
   const bool leads = now.leads && now.term == term_;
   if (leads) clock_offset_ = made - to_millis(now.time);

@@ -22,6 +22,7 @@ class LogUpload {
     gap,   ///< entries were missing: a new chain has begun and a snapshot is needed
   };
   /// Uploads at most one segment. If the member no longer leads, it stops before the entries of the next leader.
+  /// The member must have flushed `now.applied`, because an entry that cannot be read counts as compacted.
   [[nodiscard]] Result<Progress> upload(const Member::Now& now);
   /// The next segment depends on no earlier one, so that a new snapshot and it are enough for a restore. It is written even if
   /// there is no new entry.

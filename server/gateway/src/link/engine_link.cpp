@@ -105,7 +105,7 @@ void EngineLink::on_login(ConnectionId connection, const engine::ReplyBody& body
   // Who came with a token is that user or nobody: what was asked must not run as somebody else, or outside of the home. Others may
   // do what nobody may: all, where access control is off.
   if (in == nullptr) forget(line);
-  if (const auto* why = refused_in(body); why != nullptr && !line.identity.token.empty()) {
+  if (const auto* why = refused_in(body); why != nullptr && (!line.identity.token.empty() || why->code == Errc::no_leader)) {
     line.refused = *why;
     if (is_unauthenticated(body)) line.refused->context = mvcc::access_text::invalid_token;
   }
@@ -153,7 +153,9 @@ void EngineLink::end_if_unused(const EngineLine& line) {
 
 void EngineLink::send(EngineLine& line, RequestId request, engine::ClientBody body) {
   if (line.held) return static_cast<void>(line.held->emplace_back(request, std::move(body)));
-  if (line.refused) return refuse_later(line, request, *line.refused);
+  // A member that serves nobody yet does not know the home of a certificate's user either, but it reports its status.
+  const bool needs_login = !line.identity.token.empty() || !std::holds_alternative<engine::StatusRequest>(body);
+  if (line.refused && needs_login) return refuse_later(line, request, *line.refused);
   if (line.key_namespace) {
     auto prefixed = request_with_prefix(*line.key_namespace, std::move(body), limits_);
     if (!prefixed.has_value()) return refuse_later(line, request, {prefixed.error().code, prefixed.error().context, {}});

@@ -7,6 +7,7 @@
 
 #include "conclave/base/ids.hpp"
 #include "conclave/base/name_hash.hpp"
+#include "conclave/base/state_copy.hpp"
 
 namespace conclave {
 
@@ -38,6 +39,12 @@ struct PeerReport {
   bool asker_replica = false;
   /// hash_of() the names of all declared members, which themselves might not fit into a hello; empty: none are declared.
   std::vector<std::uint64_t> declared{};
+
+  // Of any member, from version 0.3 on.
+  std::string client_address{};
+  std::vector<StateCopy> copies{};  ///< in its data directory; without `holder` and `place`
+  std::string waits_for{};          ///< why it does not run; empty: it does
+  bool recovering = false;          ///< it is about to found the successor of its cluster
 
   [[nodiscard]] static std::uint64_t hash_of(const std::string& name) { return NameHash().add(name).value(); }
   [[nodiscard]] bool declares(const std::string& name) const { return std::ranges::count(declared, hash_of(name)) != 0; }

@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 
+#include "conclave/base/limits.hpp"
 #include "conclave/base/member_list.hpp"
 #include "conclave/base/result.hpp"
 
@@ -66,10 +67,13 @@ template <class Settings>
 template <class Settings>
 [[nodiscard]] Result<void> check_settings(const Settings& wanted) {
   constexpr std::uint32_t members_wanted_max = 9;
-  constexpr std::uint64_t bytes_min = 1ULL << 20;
-  constexpr std::uint64_t bytes_max = 1ULL << 40;
-  const auto is_size = [](std::uint64_t bytes) { return bytes == 0 || (bytes >= bytes_min && bytes <= bytes_max); };
-  const auto is_span = [](std::uint64_t millis) { return millis == 0 || (millis >= 1000 && millis <= year_millis); };
+  const auto fits = [](std::uint64_t value, std::uint64_t low, std::uint64_t high) {
+    return value == 0 || (value >= low && value <= high);
+  };
+  const auto is_size = [&](std::uint64_t bytes) { return fits(bytes, limits::data_bytes_min, limits::data_bytes_max); };
+  const auto is_span = [&](std::uint64_t millis) {
+    return fits(millis, limits::retention_min.count(), limits::retention_max.count());
+  };
   if (wanted.voters > members_wanted_max || wanted.spares > members_wanted_max)
     return fail(Errc::invalid_argument, "a cluster can have at most 9 voters and 9 spares");
   if (!is_size(wanted.quota_bytes) || !is_size(wanted.history_bytes))
@@ -77,10 +81,9 @@ template <class Settings>
   if (!is_span(wanted.replace_after_millis) || !is_span(wanted.replace_after_start_millis) ||
       !is_span(wanted.history_retention_millis))
     return fail(Errc::invalid_argument, "replace-after, replace-after-start and history-retention must be between 1s and 365d");
-  if (wanted.max_request_bytes != 0 && (wanted.max_request_bytes < 4096 || wanted.max_request_bytes > 10ULL << 20))
+  if (!fits(wanted.max_request_bytes, limits::request_bytes_min, limits::request_bytes_max))
     return fail(Errc::invalid_argument, "max-request-bytes must be between 4 KiB and 10 MiB");
-  // The recipes and `conclavectl undo` write transactions of that many operations.
-  if (wanted.max_txn_ops != 0 && (wanted.max_txn_ops < 128 || wanted.max_txn_ops > 10'000))
+  if (!fits(wanted.max_txn_ops, limits::txn_ops_min, limits::txn_ops_max))
     return fail(Errc::invalid_argument, "max-txn-ops must be between 128 and 10000");
   if (auto declared = check_declaration(wanted); !declared) return declared;
   return check_backup(wanted);

@@ -39,6 +39,8 @@ enum class FrameKind : std::uint8_t {
   farewell = 5,  ///< why the sender closes; then it closes
   ping = 6,      ///< no payload; answered by a pong with the same id
   pong = 7,
+  operator_request = 8,   ///< OperatorRequest, in the place of a client_hello
+  operator_reply = 9,     ///< OperatorReply
   write = 16,             ///< WriteRequest
   read = 17,              ///< ReadRequest
   ask = 18,               ///< Ask

@@ -3,12 +3,13 @@
 #include <string>
 #include <vector>
 
+#include "conclave/base/limits.hpp"
 #include "conclave/recipes_core/queue.hpp"
 
 namespace conclave::recipes::core {
 
-/// Each lock takes two of a transaction's 128 operations.
-inline constexpr std::size_t locks_at_once_max = 64;
+/// Each lock takes two of a transaction's operations.
+inline constexpr std::size_t locks_at_once_max = limits::txn_ops_min / 2;
 
 /// Takes the mutexes with these directories, which must differ; the places are in the same order.
 /// conclave/recipes/multi_lock.hpp has the promises.

@@ -12,8 +12,12 @@
 #include "conclave/base/result.hpp"
 #include "conclave/base/time.hpp"
 #include "conclave/base/tls_rules.hpp"
+#include "conclave/engine/start_mode.hpp"
+#include "conclave/mvcc/limits.hpp"
 
 namespace conclave::app {
+
+using engine::StartMode;
 
 enum class LogFormat : std::uint8_t { text, json };
 
@@ -45,18 +49,16 @@ struct Options {
   std::vector<std::string> plain_http;         ///< further addresses that serve HTTP without `client_tls`
   std::vector<std::string> more_metrics;       ///< further addresses like `listen_metrics`
   std::vector<std::string> cors;               ///< origins whose pages may ask; "*": all
-  std::vector<InitialMember> initial_cluster;  ///< after parsing: sorted by name, contains `name` unless this member joins
-  bool cluster_given = false;                  ///< --initial-cluster was given; without a list this member is alone
-  bool members_given = false;                  ///< `initial_cluster` is the list of --members
+  StartMode mode = StartMode::alone;
+  std::vector<InitialMember> initial_cluster;  ///< the list of `mode`, sorted by name; contains `name` unless this member joins
   std::string restore_from;                    ///< with --members: the backup that a new cluster begins with; empty: none
   std::vector<InitialMember> standby_members;  ///< spares and replicas, whose data prevents a new cluster
   InitialMember recover_from;                  ///< the survivor of a lost majority, with its peer address; no name: none
   std::string recovery_id;                     ///< a recovery happens once for each id
+  Duration recover_after{};                    ///< how long most voters are empty before a recovery without an operator; zero: never
   bool realtime = false;                       ///< the threads that replicate have a real-time priority
-  bool join = false;                           ///< it is added to a cluster that runs and was not one of its first members
-  std::vector<std::string> join_endpoints;     ///< where that cluster's clients connect; empty: `initial_cluster` tells who it is
+  std::vector<std::string> join_endpoints;     ///< of --join: where the clients of the running cluster connect
   bool as_etcd = false;                        ///< the options came as etcd's
-  bool cluster_exists = false;                 ///< with `join`: `initial_cluster` has the present members, and the token is a guess
   bool standby = false;                        ///< it joins as a spare
   bool replica = false;                        ///< it joins as a read replica
   bool never_lead = false;
@@ -74,6 +76,7 @@ struct Options {
   std::string discovery_srv;  ///< domain whose SRV records name the members; empty: none
   bool formats = false;       ///< only print which formats and versions this program knows
   bool check = false;         ///< only verify the data directory
+  bool doctor = false;        ///< only describe the copies of the state
   Index let_in_at;            ///< not zero: the cluster has let this member in by that index of its log, and it has heard no more yet
   ClusterId cluster;          ///< zero: what follows from the token and `initial_cluster`
   MemberId member;            ///< zero: what follows from the token and the name
@@ -83,8 +86,8 @@ struct Options {
   Duration heartbeat_interval = milliseconds(100);
   Duration election_timeout = seconds(1);
   std::uint64_t snapshot_entries = 100'000;
-  std::uint64_t max_request_bytes = 1536 * 1024;
-  std::uint64_t max_txn_ops = 128;
+  std::uint64_t max_request_bytes = mvcc::default_value_bytes;
+  std::uint64_t max_txn_ops = mvcc::default_txn_operations;
   Duration watch_progress_interval = seconds(10);
   std::uint64_t max_concurrent_streams = 2'000;  ///< of one HTTP/2 connection
   std::uint64_t http_threads = 0;                ///< zero: by the number of processors

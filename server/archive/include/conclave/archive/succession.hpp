@@ -1,8 +1,10 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "conclave/archive/archive.hpp"
 #include "conclave/backup/history.hpp"
@@ -21,9 +23,26 @@ inline constexpr std::string_view restored_prefix = "restored-as-cluster-";
 /// The highest log index in the names of a backup's files; nothing: it has no files.
 [[nodiscard]] Result<std::optional<Index>> newest_index_in(Archive& archive);
 
+/// The places of all timelines' backups at `location`, oldest first. The first is `location` itself.
+[[nodiscard]] Result<std::vector<std::string>> places_of_timelines(const std::string& location, const std::string& endpoint);
+
 /// The place of the newest timeline's backup: `location` itself, or a place below it. Errors beside the archive's: wrong_cluster if
 /// an earlier timeline went on writing beside its successor, so that only an operator can tell which one counts.
 [[nodiscard]] Result<std::string> newest_location(const std::string& location, const std::string& endpoint);
+/// The same; `over` as in open_archive().
+[[nodiscard]] Result<std::string> newest_location(const std::string& location, const std::string& endpoint,
+                                                  const std::atomic<bool>* over);
+
+/// The successor files of a location, as one timeline sees them.
+struct SuccessorFiles {
+  std::string own{};                  ///< empty: none names the timeline
+  std::vector<std::string> rivals{};  ///< of other timelines that do not precede it, oldest first
+};
+[[nodiscard]] SuccessorFiles successor_files_of(TimelineId timeline, std::span<const FileInfo> files);
+
+/// Undoes continue_at() for a cluster that is given up for its parent, so that a restore gives the parent's state again. The
+/// cluster's own backup stays, and a succession that another one follows does too.
+[[nodiscard]] Result<void> revoke_succession(const std::string& location, const std::string& endpoint, const backup::History& self);
 
 /// Where the cluster `self`, which replaces `parent`, keeps its backup. It becomes the successor if the newest
 /// backup at `location` is the parent's. Otherwise the result is `location`, and another's backup there is marked as restored: it

@@ -58,11 +58,13 @@ class Member {
     bool stopping = false;                    ///< the member takes no more writes and waits for drained()
     ClusterId parent_cluster{};               ///< as in raft::Timeline
     TimelineId parent{};
+    Index durable{};  ///< a member applies what a quorum has flushed, so its own log may end before `applied`
   };
   [[nodiscard]] virtual Result<Now> now() = 0;
   /// Blocks until a backup location may be configured.
   virtual void await_plan() = 0;
   /// Returns about `bytes` of entries starting at `from`, at least one if any exists; none if they were compacted.
+  /// An entry after `Now::durable` may be missing although it was not compacted.
   [[nodiscard]] virtual Result<std::vector<raft::EntryPtr>> log(Index from, std::size_t bytes) = 0;
 
   struct Report {

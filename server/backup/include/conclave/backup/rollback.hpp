@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "conclave/base/limits.hpp"
 #include "conclave/client.hpp"
 
 /// Puts any number of keys of a running cluster back to earlier values, for `conclavectl undo` and the partial restore.
@@ -18,8 +19,8 @@
 /// finds only the keys that still differ.
 namespace conclave::rollback {
 
-/// The servers' limit on the operations of one transaction.
-inline constexpr std::size_t transaction_keys_max = 128;
+/// Each key takes one operation and one compare.
+inline constexpr std::size_t transaction_keys_max = limits::txn_ops_min;
 
 /// The target state of one key.
 struct Change {

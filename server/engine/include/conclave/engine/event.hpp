@@ -132,11 +132,17 @@ struct StorageFailed {
 struct ShutdownAsked {};
 /// A peer has reported that the removal of this member is committed.
 struct MemberRemoved {};
+/// Whether a listed member belongs to a cluster that claims to replace this one, to which this member does not yield.
+struct RivalCluster {
+  bool seen = false;
+};
+/// An operator has seen what an unattended recovery lost. Only a leader acts on it.
+struct LossAcknowledged {};
 
 using Event =
     std::variant<ClientConnected, ClientClosed, ClientAsked, ClientWritten, PeerConnected, PeerClosed, PeerUnreachable, PeerSaid,
                  LogDurable, LogEntries, CheckpointDone, HistoryRead, OverlayRead, TimesRead, SnapshotChunkRead, SnapshotStored,
                  MachineLoaded, DiskSpace, MemorySpace, BackupNews, PasswordDone, WorkDone, StorageFailed, ShutdownAsked,
-                 MemberRemoved>;
+                 MemberRemoved, RivalCluster, LossAcknowledged>;
 
 }  // namespace conclave::engine

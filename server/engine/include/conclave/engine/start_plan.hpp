@@ -9,9 +9,10 @@
 
 #include "conclave/base/peer_report.hpp"
 #include "conclave/engine/initial_members.hpp"
+#include "conclave/engine/start_mode.hpp"
 
-/// How a member with an empty data directory decides to bootstrap a cluster, to join one, or to wait (conclaved --members). Pure:
-/// the caller probes the peers and executes the steps. docs/decisions/0120-timelines-and-one-way-to-start.md gives the reasons.
+/// How a member with an empty data directory decides to bootstrap a cluster, to join one, or to wait. Pure: the caller probes
+/// the peers and executes the steps. docs/decisions/0120-timelines-and-one-way-to-start.md gives the reasons.
 namespace conclave::engine {
 
 /// The result of probing one peer.
@@ -27,7 +28,9 @@ struct PeerAnswer {
   Term term{};
   ClusterId parent_cluster{};  ///< the cluster that the peer's was restored from and replaces; zero: none
   TimelineId parent_timeline{};
-  raft::EntryId last{};  ///< of the peer's log; zero while it has a leader
+  raft::EntryId last{};         ///< of the peer's log; zero while it has a leader
+  bool may_run = false;         ///< with `failure`: a process took the connection, or the name servers did not respond
+  std::string known_address{};  ///< the prober's peer address in a member list; a probe does not return it
 };
 
 /// Whether the peer belongs to a cluster that was restored from this cluster and timeline, to replace it. A zero `timeline` is that
@@ -66,8 +69,13 @@ struct RequestAdmission {
   bool replace = false;  ///< its name is taken by a directory that is lost: remove that member first
   bool standby = false;  ///< that member was a spare or a replica
   bool replica = false;  ///< that member was a replica
+  bool move = false;     ///< the cluster expects it at another peer address: update that instead
 };
 using Step = std::variant<Wait, Found, Join, RequestAdmission>;
+
+/// Take the list for the first members of the cluster, whose id and first membership follow from it.
+struct AssumeList {};
+using DirectStep = std::variant<Wait, Join, RequestAdmission, AssumeList>;
 
 }  // namespace start
 
@@ -85,6 +93,11 @@ class StartPlan {
     std::vector<InitialMember> contacts{};
     /// Spares and replicas. Their silence is no obstacle to founding a cluster, but their data is.
     std::vector<InitialMember> standbys{};
+    StartMode mode = StartMode::members;
+    std::string peer_address{};  ///< only for decide(), like the rest
+    std::string data_dir{};
+    /// Not zero: the id that follows from etcd's flags. No other cluster may list this member as a voter.
+    ClusterId only_cluster{};
   };
   explicit StartPlan(Options options);
 
@@ -94,13 +107,21 @@ class StartPlan {
   [[nodiscard]] const std::vector<InitialMember>& peers() const { return peers_; }
   /// `answers` has one for each of peers(), all probed after the previous call. `obstacle` as in report().
   [[nodiscard]] start::Step next(std::span<const PeerAnswer> answers, const std::string& obstacle);
+  /// next() for the modes other than StartMode::members, which decide on one round and never replace a lost member. With
+  /// StartMode::join_endpoint the one answer is the member list that a client gets. Errors: wrong_member or wrong_cluster if this
+  /// member must not start.
+  [[nodiscard]] Result<start::DirectStep> decide(std::span<const PeerAnswer> answers) const;
 
  private:
   [[nodiscard]] start::Step among_running(std::span<const PeerAnswer* const> running) const;
   [[nodiscard]] start::Step among_empty(std::span<const PeerAnswer> answers, const std::string& obstacle);
   [[nodiscard]] bool has_say(const PeerAnswer& answer) const;
   [[nodiscard]] start::Step found(std::span<const PeerAnswer> answers) const;
-  [[nodiscard]] start::Step join(const PeerAnswer& answer) const;
+  [[nodiscard]] Result<start::Join> join(const PeerAnswer& answer) const;
+  [[nodiscard]] start::Step join_or_wait(const PeerAnswer& answer) const;
+  [[nodiscard]] bool is_voter_in(const PeerReport& report) const;
+  [[nodiscard]] bool has_vacant_entry(const PeerAnswer& answer) const;
+  [[nodiscard]] Result<start::DirectStep> decide_at_endpoint(const PeerAnswer& answer) const;
   void learn_peers(std::span<const PeerAnswer* const> running);
 
   Options options_;
@@ -108,9 +129,5 @@ class StartPlan {
   std::vector<InitialMember> peers_;
   std::vector<Incarnation> empty_before_;  // of all peers, if all were empty in the previous round
 };
-
-/// The membership that a joining member starts with: the voters that `report` names, without `self`. It therefore never campaigns
-/// before it has received a membership through the log.
-[[nodiscard]] Result<raft::Membership> joining_membership(std::string_view token, const PeerReport& report, std::string_view self);
 
 }  // namespace conclave::engine

@@ -220,8 +220,9 @@ struct StatusReply {
   std::uint64_t quota_bytes = 0;         ///< not on the wire
 };
 /// Every alarm there is. Each is raised and cleared by the member that has it; those of the cluster are its leader's.
-inline constexpr std::array<std::string_view, 9> alarms_known = {
-    "disk-low", "disk-full", "disk-stalled", "memory-low", "quota", "member-down", "spare-missing", "backup-behind", "zone-at-risk"};
+inline constexpr std::array<std::string_view, 13> alarms_known = {
+    "disk-low", "disk-full", "disk-stalled", "memory-low", "quota", "member-down", "spare-missing", "backup-behind", "zone-at-risk",
+    "backup-missing", "log-lost", "split-cluster", "data-lost"};
 struct MemberListReply {
   raft::Membership membership;
   std::string cluster_token{};

@@ -73,6 +73,10 @@ struct Timeline {
   std::string login_secret{};  ///< signs login tokens; must reach neither a backup nor a client
   ClusterId parent_cluster{};  ///< the cluster that conclaved restored this one from and that it replaces; zero: none
   TimelineId parent{};         ///< the timeline of that cluster
+  // Programs before version 0.3 drop these three. That loses an alarm, or leaves a decision to the operator.
+  bool recovered = false;      ///< a recovery found the parent without a quorum, and gave its silent members up
+  std::string backup_place{};  ///< where the cluster has had a continuous backup; empty: nowhere, or it was turned off
+  std::string loss{};          ///< what an unattended recovery lost, until an operator clears it
   bool operator==(const Timeline&) const = default;
 };
 

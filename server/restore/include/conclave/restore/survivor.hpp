@@ -9,7 +9,7 @@
 
 #include "conclave/base/log_sink.hpp"
 #include "conclave/client.hpp"
-#include "conclave/raft/types.hpp"
+#include "conclave/engine/start_plan.hpp"
 #include "conclave/restore/state_rows.hpp"
 
 /// Restoring from the data directory of a stopped member after the cluster has lost quorum.
@@ -17,33 +17,23 @@ namespace conclave::restore {
 
 struct Survivor {
   std::string name;
-  std::string token;   ///< of its cluster
-  raft::EntryId last;  ///< of its log; the state includes every entry, even uncommitted ones
+  std::string token;  ///< of its cluster
   raft::Membership membership;
-  RestoredState state;
+  RestoredState state;  ///< with every entry of its log, even uncommitted ones
 };
 /// Reads the directory and changes nothing in it. `log` is thread-safe. Errors: those of storage::read_stopped_member(), and
 /// invalid_argument (the member never held anything). `scratch`, unless empty, is used in the place of $TMPDIR.
 [[nodiscard]] Result<Survivor> open_survivor(const std::filesystem::path& directory, LogSink& log,
                                              const std::filesystem::path& scratch = {});
 
-enum class Presence : std::uint8_t {
-  gone,     ///< nothing answers at its addresses, or only a member without this cluster's data
-  running,  ///< it has reported its last log index
-  unknown,  ///< it may be running, but could not be asked
-};
-/// The status of another member of the survivor's cluster.
-struct OtherMember {
-  std::string name;
-  bool votes = false;
-  Presence presence = Presence::unknown;
-  std::optional<Index> index{};  ///< of its last log entry, if it is running
-  std::string detail{};          ///< for messages: the address that was queried, and the result
-};
-/// Asks each other member at its client address, and tries its peer address if that gives nothing. Errors: those of the TLS files.
-[[nodiscard]] Result<std::vector<OtherMember>> ask_members(const Survivor& survivor, const std::optional<TlsOptions>& tls,
-                                                           std::chrono::milliseconds timeout);
-/// permission_denied, with what to do instead, if the old cluster has or may have a majority, or another member has a longer log.
-[[nodiscard]] Result<void> check_last_resort(const Survivor& survivor, const std::vector<OtherMember>& others);
+/// Its directory as a copy of the state.
+[[nodiscard]] StateCopy copy_of(const Survivor& survivor);
+/// What its member reports to the others while it has the directory closed.
+[[nodiscard]] PeerReport report_of(const Survivor& survivor);
+
+/// Asks each other member at its client address, and tries its peer address if that gives nothing. For a tool that lacks the
+/// members' own certificates. Errors: those of the TLS files.
+[[nodiscard]] Result<std::vector<engine::PeerAnswer>> ask_members(const Survivor& survivor, const std::optional<TlsOptions>& tls,
+                                                                  std::chrono::milliseconds timeout);
 
 }  // namespace conclave::restore

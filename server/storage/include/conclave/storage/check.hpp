@@ -24,13 +24,16 @@ namespace conclave::storage {
 [[nodiscard]] Result<void> check_directory(const std::filesystem::path& directory, const engine::BatchCodec& batches, LogSink& log,
                                            const std::function<void(const std::string&)>& say);
 
+/// When the member last noted a new revision, in milliseconds since 1970. It does so about once a second. Cheap, and the member may
+/// be running.
+[[nodiscard]] std::optional<std::int64_t> last_write_millis(const std::filesystem::path& directory);
+
 /// Everything that a stopped member knows.
 struct StoppedMember {
   Owner owner;
   bool fresh = false;                      ///< nothing was ever written to its log
   raft::Membership membership;             ///< as of the end of its log
   std::unique_ptr<mvcc::Machine> machine;  ///< with the whole log applied, including entries that may not be committed
-  /// When the member last noted a new revision, in milliseconds since 1970. It does so about once a second.
   std::optional<std::int64_t> last_write_millis;
 };
 /// `scratch`, unless empty, is used in the place of $TMPDIR.

@@ -19,11 +19,11 @@ inline constexpr const char* set_aside_name = "set-aside";
 
 /// Deletes the data. If the directory has files that no member creates, everything is set aside instead.
 [[nodiscard]] Result<void> discard_data(const std::filesystem::path& directory);
-/// Moves the data to `set_aside_name`, in the place of what was there.
+/// Moves the data to `set_aside_name`, and what was there into that, under the same name.
 [[nodiscard]] Result<void> set_data_aside(const std::filesystem::path& directory);
 
-/// Calls `fill` to create a data directory at the given path, sets the old data aside and puts the new in its place. `recovery_id`
-/// becomes used together with the change. Also returns the errors of `fill`, and then changes nothing.
+/// Calls `fill` to create a data directory at the given path, sets the old data aside and puts the new in its place. `recovery_id`,
+/// unless empty, becomes used together with the change. Also returns the errors of `fill`, and then changes nothing.
 [[nodiscard]] Result<void> replace_data(const std::filesystem::path& directory, const std::string& recovery_id,
                                         const std::function<Result<void>(const std::filesystem::path&)>& fill);
 

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <initializer_list>
 #include <memory>
 #include <optional>
@@ -13,6 +14,7 @@
 #include "conclave/base/result.hpp"
 #include "conclave/engine/event.hpp"
 #include "conclave/engine/ports.hpp"
+#include "conclave/protocol/operator.hpp"
 #include "conclave/transport/certificate_expiry.hpp"
 #include "conclave/transport/config.hpp"
 #include "conclave/transport/counters.hpp"
@@ -43,7 +45,20 @@ struct Waiting {
   PeerReport report;   ///< for other members without data
   std::string reason;  ///< for clients
   /// Called on the loop thread when a member with data connects, which shows that a cluster exists.
-  std::function<void(const std::string& name, ClusterId cluster)> on_called;
+  std::function<void(const std::string& name, const std::string& peer_address, ClusterId cluster)> on_called;
+};
+
+/// A request at the client port that needs neither a quorum nor data.
+struct OperatorCall {
+  protocol::OperatorRequest request;
+  std::string certificate_name{};    ///< the user in the caller's verified certificate; empty: none
+  bool has_own_certificate = false;  ///< the caller presents this member's own certificate
+  std::promise<Result<protocol::OperatorReply>> reply{};  ///< any thread sets it, exactly once
+};
+/// Both are called on the loop thread.
+struct Examiner {
+  std::function<void(PeerReport&)> complete;  ///< adds what only the program knows to a report for a peer
+  std::function<void(OperatorCall)> take;
 };
 
 /// Why a member may not go on.
@@ -97,6 +112,8 @@ class Transport {
   void on_disowned(std::function<void(Disowned, const Error&)> handler);
   /// From now on nobody is let in, and everybody is told this. Before run(), or on the loop thread.
   void set_waiting(Waiting waiting);
+  /// Without one, operators' requests are refused. Before run().
+  void set_examiner(Examiner examiner);
   /// Reads the certificate files again now, not only when they changed. Returns whether any had new contents. Errors name a file
   /// that cannot be used; the old files of its port stay in force.
   Result<bool> reload_certificates();

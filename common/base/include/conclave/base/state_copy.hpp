@@ -1,0 +1,35 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "conclave/base/ids.hpp"
+
+namespace conclave {
+
+/// One copy of a cluster's state, as far as it must be known to tell which copy is newest (engine/newest_copy.hpp).
+struct StateCopy {
+  /// In the order of preference among equal copies. Numbers are never reused.
+  enum class Kind : std::uint8_t { member = 0, set_aside = 1, backup = 2, snapshot = 3 };
+
+  Kind kind = Kind::member;
+  std::string holder{};  ///< the member that has it, or that can read it
+  std::string place{};   ///< the path or location, unless `kind` is member
+
+  ClusterId cluster{};
+  TimelineId timeline{};  ///< zero: not known, or none yet
+  TimelineId parent{};    ///< this and the next two as in raft::Timeline
+  Revision restored_from{};
+  bool recovered = false;
+
+  Term term{};  ///< of the last log entry; zero: not known, so only the index counts
+  Index index{};
+  Revision revision{};      ///< as applied; the log may hold later ones. Zero: not known
+  std::int64_t millis = 0;  ///< of the last write, since 1970; zero: not known
+
+  bool open = false;    ///< a member runs on it, and can vote
+  bool serves = false;  ///< that member has a leader
+  bool operator==(const StateCopy&) const = default;
+};
+
+}  // namespace conclave

@@ -1,0 +1,106 @@
+#include <absl/strings/str_join.h>
+
+#include <cstdio>
+#include <memory>
+
+#include "commands.hpp"
+#include "conclave/program/process.hpp"
+#include "diagnosis.hpp"
+
+namespace conclave::ctl {
+namespace {
+
+/// What conclaved prints about the member of that file.
+Result<Json> examine_on_disk(const std::string& config) {
+  const auto ran =
+      program::run({.command = {path_of_conclaved(), "--config", config, "--doctor"}, .group = program::ProcessGroup::same},
+                   {.capture_bytes_max = std::size_t{1} << 20U});
+  if (!ran) return fail(ran.error());
+  if (ran->status != 0) return fail(Errc::io_error, ran->errors.substr(0, ran->errors.find_last_not_of('\n') + 1));
+  const Json running = Json::parse(ran->output, nullptr, false);
+  if (running.contains("running_at")) return running;
+  auto diagnosis = parse_diagnosis(ran->output);
+  if (!diagnosis || (*diagnosis)["step"] == "start") return diagnosis;
+  // Every other step needs this member's process.
+  const std::string name = (*diagnosis)["seen_by"];
+  const bool recovers = (*diagnosis)["step"] == "recover";
+  if (recovers && (*diagnosis)["targets"][0] != name) return diagnosis;
+  if (recovers)
+    (*diagnosis)["problem"] = (*diagnosis)["problem"].get<std::string>() + "; start " + name + ", then run `conclavectl recover`";
+  (*diagnosis)["step"] = "start";
+  (*diagnosis)["targets"] = {name};
+  return diagnosis;
+}
+
+std::vector<std::string> rehearse_at_members(const Session& session, const Json& diagnosis) {
+  std::vector<std::string> problems;
+  for (const Json& member : diagnosis["members"]) {
+    if (member["state"] != "running") continue;
+    const auto reply = call_diagnosed(session, member, protocol::OperatorRequest::Action::rehearse);
+    const Json found = reply ? Json::parse(reply->json, nullptr, false) : Json();
+    if (found.contains("problems")) {
+      problems.insert(problems.end(), found["problems"].begin(), found["problems"].end());
+    } else {
+      problems.push_back(member["name"].get<std::string>() +
+                         " could not be checked: " + (reply ? "invalid response" : reply.error().context));
+    }
+  }
+  return problems;
+}
+
+int report_diagnosis(const Session& session, const Json& diagnosis) {
+  const bool serves = diagnosis["step"] == "none";
+  std::vector<std::string> problems =
+      serves ? rehearse_at_members(session, diagnosis) : std::vector<std::string>{diagnosis["problem"]};
+  std::string next = next_command(session, diagnosis);
+  if (diagnosis["lost"] != "") {
+    problems.push_back("alarm data-lost: " + diagnosis["lost"].get<std::string>());
+    if (serves) next = command_like(session, "recover --clear-alarm");
+  }
+  const auto machines =
+      diagnosis["step"] == "start" ? diagnosis["targets"].get<std::vector<std::string>>() : std::vector<std::string>();
+  const std::string loses = diagnosis["loses"];
+  if (session.json()) {
+    print_json({{"healthy", problems.empty()},
+                {"leader", diagnosis["leader"]},
+                {"copies", diagnosis["copies"]},
+                {"members", diagnosis["members"]},
+                {"problems", problems},
+                {"next", next.empty() ? Json() : Json(next)},
+                {"next_on", machines},
+                {"loses", loses}});
+  } else {
+    print_copies(diagnosis);
+    for (const std::string& problem : problems) std::printf("Problem: %s\n", problem.c_str());
+    if (!next.empty())
+      std::printf("Next%s: %s\n", machines.empty() ? "" : (", on " + absl::StrJoin(machines, ", ")).c_str(), next.c_str());
+    if (!next.empty()) std::printf("That loses %s.\n", loses.empty() || !machines.empty() ? "nothing" : loses.c_str());
+    if (problems.empty())
+      std::puts("Healthy. Each member could rejoin and read the backup, and a restore would give the current revision.");
+  }
+  return problems.empty() ? exit_ok : exit_error;
+}
+
+int run_doctor(const Session& session, const std::string& config) {
+  const auto diagnosis = config.empty() ? get_settled_diagnosis(session, session.timeout()) : examine_on_disk(config);
+  if (!diagnosis) return report(diagnosis.error());
+  if (!diagnosis->contains("running_at")) return report_diagnosis(session, *diagnosis);
+  GlobalFlags flags = session.flags();
+  flags.endpoints = (*diagnosis)["running_at"];
+  const auto options = program::client_options(flags, "conclavectl");
+  return options ? run_doctor(Session(flags, *options), {}) : report(options.error());
+}
+
+}  // namespace
+
+void add_doctor(CLI::App& app, Run& run) {
+  auto config = std::make_shared<std::string>();
+  CLI::App* doctor = app.add_subcommand("doctor", "Find the newest copy of the state, and say what to do next; needs no quorum");
+  doctor->add_option("--config", *config, "Examine the member with this settings file on this machine, even if it is stopped")
+      ->type_name("FILE");
+  doctor->footer(
+      "It exits with code 0 only if each member serves, could rejoin, and could restore the current revision from the backup.");
+  doctor->callback([config, &run] { run = [config](Session& session) { return run_doctor(session, *config); }; });
+}
+
+}  // namespace conclave::ctl

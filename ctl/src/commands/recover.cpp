@@ -1,0 +1,162 @@
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <iostream>
+#include <memory>
+
+#include "commands.hpp"
+#include "deadline.hpp"
+#include "diagnosis.hpp"
+
+namespace conclave::ctl {
+namespace {
+
+using RecoverAction = protocol::OperatorRequest::Action;
+
+/// A member that recovers must load the whole state twice, and does not respond during the second time.
+constexpr milliseconds recovery_wait_max = std::chrono::hours(1);
+constexpr milliseconds restart_wait_max = std::chrono::minutes(10);
+constexpr milliseconds joins_wait_max = std::chrono::minutes(1);
+
+struct RecoverFlags {
+  bool yes = false;
+  bool clear_alarm = false;
+};
+
+void print_progress(const Session& session, const std::string& line) {
+  std::FILE* const out = session.json() ? stderr : stdout;
+  std::fprintf(out, "%s\n", line.c_str());
+  std::fflush(out);
+}
+
+bool is_confirmed_at_terminal() {
+  if (::isatty(STDIN_FILENO) == 0)
+    return program::print_error("conclavectl", "nothing was changed; pass --yes to accept that loss"), false;
+  std::fputs("Type yes to go on: ", stderr);
+  std::string answer;
+  if (std::getline(std::cin, answer) && answer == "yes") return true;
+  program::print_error("conclavectl", "nothing was changed");
+  return false;
+}
+
+/// Until the member neither recovers nor restarts. With `leaves`, also until it no longer runs on that cluster.
+Result<void> follow_member(const Session& session, const Json& member, const std::string& leaves = {}) {
+  const Deadline whole(leaves.empty() ? recovery_wait_max : restart_wait_max);
+  std::string shown;
+  for (Deadline silence(restart_wait_max); whole.pause_for_next_round();) {
+    const auto reply = call_diagnosed(session, member, RecoverAction::describe);
+    if (!reply && !silence.pause_for_next_round()) return fail(reply.error());
+    if (!reply || !reply->report) continue;
+    silence = Deadline(restart_wait_max);
+    const PeerReport& report = *reply->report;
+    const auto is_left = [&](const StateCopy& copy) {
+      return copy.kind == StateCopy::Kind::member && to_string(copy.cluster) == leaves;
+    };
+    if (!report.recovering && std::ranges::none_of(report.copies, is_left)) return {};
+    if (!report.waits_for.empty() && std::exchange(shown, report.waits_for) != report.waits_for)
+      print_progress(session, member["name"].get<std::string>() + ": " + shown);
+  }
+  return fail(Errc::timeout, member["name"].get<std::string>() + " has not finished; run the command again to follow it");
+}
+
+Result<void> carry_out_plan(const Session& session, const Json& diagnosis) {
+  for (const Json& target : diagnosis["targets"]) {
+    // The member may close its ports before its reply is sent. What became of the order shows afterwards.
+    const auto sent = call_diagnosed(session, member_in(diagnosis, target), RecoverAction::recover, diagnosis["plan"]);
+    if (!sent && sent.error().code != Errc::shutting_down) return fail(sent.error());
+  }
+  for (const Json& target : diagnosis["targets"]) {
+    std::string leaves;
+    for (const Json& copy : diagnosis["copies"])
+      if (diagnosis["step"] == "evict" && copy["kind"] == "member" && copy["member"] == target) leaves = copy["cluster"];
+    if (auto done = follow_member(session, member_in(diagnosis, target), leaves); !done) return done;
+  }
+  return {};
+}
+
+/// While the members restart and join the new leader, a diagnosis can fail or advise what is about to happen by itself.
+Result<Json> await_joins(const Session& session) {
+  const Deadline deadline(joins_wait_max);
+  for (int unsettled = 0;;) {
+    auto diagnosis = get_diagnosis(session);
+    const std::string step = diagnosis ? (*diagnosis)["step"] : "wait";
+    unsettled = step == "wait" ? 0 : unsettled + 1;
+    const bool has_failed = diagnosis && (*diagnosis)["refusal"] != "" && (*diagnosis)["leader"] == "" && step != "wait";
+    if (step == "none" || has_failed || unsettled == 15 || !deadline.pause_for_next_round()) return diagnosis;
+  }
+}
+
+int report_recovery(const Session& session, const Json& diagnosis, const char* outcome) {
+  const std::string leader = diagnosis["leader"];
+  const std::string problem = diagnosis["problem"];
+  const std::string next = next_command(session, diagnosis);
+  const bool is_done = !leader.empty() && diagnosis["step"] != "evict";
+  if (session.json()) print_json({{"leader", leader}, {"problem", problem}, {"next", next.empty() ? Json() : Json(next)}});
+  if (!is_done) {
+    const std::string refusal = diagnosis["refusal"];
+    program::print_error("conclavectl", "the cluster was not recovered: " + (refusal.empty() ? problem : refusal));
+    return exit_error;
+  }
+  print_progress(session, outcome + leader + " leads the cluster.");
+  if (!problem.empty()) print_progress(session, "Problem: " + problem);
+  if (!next.empty()) print_progress(session, "Next: " + next);
+  return exit_ok;
+}
+
+int clear_loss_alarm(const Session& session, Result<Json> diagnosis) {
+  const std::string lost = (*diagnosis)["lost"];
+  for (const Deadline deadline(session.timeout()); diagnosis; diagnosis = get_diagnosis(session)) {
+    if ((*diagnosis)["leader"] == "") return report({Errc::no_leader, "the alarm can be cleared only while a quorum serves"});
+    if ((*diagnosis)["lost"] == "") {
+      print_progress(session, lost.empty() ? "The alarm data-lost is not raised." : "Cleared the alarm data-lost: " + lost);
+      return exit_ok;
+    }
+    const auto sent = call_diagnosed(session, member_in(*diagnosis, (*diagnosis)["leader"]), RecoverAction::clear_alarm);
+    if (!sent) return report(sent.error());
+    if (!deadline.pause_for_next_round()) return report({Errc::timeout, "the alarm is still raised"});
+  }
+  return report(diagnosis.error());
+}
+
+int run_recover(const Session& session, const RecoverFlags& flags) {
+  auto diagnosis = get_settled_diagnosis(session, session.timeout());
+  if (!diagnosis) return report(diagnosis.error());
+  if (flags.clear_alarm) return clear_loss_alarm(session, std::move(diagnosis));
+  const Json& members = (*diagnosis)["members"];
+  const Json& targets = (*diagnosis)["targets"];
+  const bool has_plan = (*diagnosis)["step"] == "recover" || (*diagnosis)["step"] == "evict";
+  const auto busy = std::ranges::find_if(members, [](const Json& member) { return member["state"] == "recovering"; });
+  Result<void> done;
+  if (busy != members.end() && !(has_plan && targets[0] == (*busy)["name"])) {
+    print_progress(session, (*busy)["name"].get<std::string>() + " is recovering the cluster already.");
+    done = follow_member(session, *busy);
+  } else if (has_plan) {
+    if (!session.json()) print_copies(*diagnosis);
+    const std::string loses = (*diagnosis)["loses"];
+    print_progress(session, "Problem: " + (*diagnosis)["problem"].get<std::string>());
+    print_progress(
+        session, std::string((*diagnosis)["step"] == "recover" ? "A recovery from the newest copy" : "Setting that history aside") +
+                     " loses " + (loses.empty() ? "nothing" : loses) + ".");
+    if (!flags.yes && !is_confirmed_at_terminal()) return exit_condition;
+    done = carry_out_plan(session, *diagnosis);
+  } else {
+    return report_recovery(session, *diagnosis, "No recovery is needed: ");
+  }
+  const auto after = done ? await_joins(session) : fail(done.error());
+  return after ? report_recovery(session, *after, "Done: ") : report(after.error());
+}
+
+}  // namespace
+
+void add_recover(CLI::App& app, Run& run) {
+  auto flags = std::make_shared<RecoverFlags>();
+  CLI::App* recover = app.add_subcommand("recover", "Go on from the newest copy after a lost majority or a total loss");
+  CLI::Option* yes = recover->add_flag("--yes", flags->yes, "Accept the loss that it names, without asking");
+  recover->add_flag("--clear-alarm", flags->clear_alarm, "Only clear the alarm data-lost, which --recover-after leaves")
+      ->excludes(yes);
+  recover->footer("The members must be running with --members, with or without data. If it is interrupted, run it again.");
+  recover->callback([flags, &run] { run = [flags](Session& session) { return run_recover(session, *flags); }; });
+}
+
+}  // namespace conclave::ctl

@@ -1,0 +1,166 @@
+#include "diagnosis.hpp"
+
+#include <absl/strings/str_join.h>
+
+#include <algorithm>
+#include <cstdio>
+
+#include "conclave/base/assert.hpp"
+#include "conclave/command_line/output.hpp"
+#include "conclave/credentials.hpp"
+#include "conclave/operator_call.hpp"
+#include "deadline.hpp"
+
+namespace conclave::ctl {
+namespace {
+
+using MemberAction = protocol::OperatorRequest::Action;
+
+/// A member may have to read a whole backup. A dead one is noticed much sooner, by its silence.
+constexpr milliseconds member_work_max = std::chrono::hours(1);
+
+Result<protocol::OperatorReply> call_endpoint(const Session& session, const std::string& endpoint, MemberAction action,
+                                              const std::string& plan = {}) {
+  const ClientOptions options = session.options();
+  if (action == MemberAction::describe) return call_member(endpoint, options.tls, {}, session.timeout());
+  const auto password = options.password_file.empty() ? options.password : read_password(options.password_file);
+  if (!password) return fail(password.error());
+  return call_member(endpoint, options.tls, {action, options.user, *password, plan}, member_work_max);
+}
+
+Result<Json> diagnosis_in(const Result<protocol::OperatorReply>& reply) {
+  return reply ? parse_diagnosis(reply->json) : fail(reply.error());
+}
+
+Result<Json> first_diagnosis(const Session& session) {
+  std::vector<std::string> failures;
+  Errc code = Errc::not_sent;
+  for (const std::string& endpoint : session.endpoints()) {
+    auto diagnosis = diagnosis_in(call_endpoint(session, endpoint, MemberAction::diagnose));
+    if (diagnosis) return diagnosis;
+    if (diagnosis.error().code != Errc::not_sent) code = diagnosis.error().code;
+    failures.push_back(diagnosis.error().context);
+  }
+  const char* const advice =
+      code == Errc::not_sent ? "; start a member, or run `conclavectl doctor --config FILE` on its machine" : "";
+  return fail(code, absl::StrJoin(failures, "; ") + advice);
+}
+
+std::string cell_of(const Json& value) {
+  return value.is_null() ? "-" : value.is_string() ? value.get<std::string>() : value.dump();
+}
+
+}  // namespace
+
+Result<protocol::OperatorReply> call_diagnosed(const Session& session, const Json& member, MemberAction action,
+                                               const std::string& plan) {
+  const std::string address = member["client_address"];
+  if (address.empty())
+    return fail(Errc::unsupported, member["name"].get<std::string>() + " does not respond, or runs a version before 0.3");
+  // An advertised address may lead to another member from here, as 127.0.0.1 does.
+  const auto is_member = [&](const std::string& endpoint) {
+    return call_endpoint(session, endpoint, MemberAction::describe).and_then([&](const protocol::OperatorReply& reply) {
+      const bool fits = reply.report && reply.report->client_address == address;
+      return fits ? Result<void>() : fail(Errc::wrong_member, "another member responds at " + endpoint);
+    });
+  };
+  const auto advertised = is_member(address);
+  if (advertised) return call_endpoint(session, address, action, plan);
+  for (const std::string& endpoint : session.endpoints())
+    if (endpoint != address && is_member(endpoint)) return call_endpoint(session, endpoint, action, plan);
+  return fail(advertised.error());
+}
+
+const Json& member_in(const Json& diagnosis, const std::string& name) {
+  const Json& members = diagnosis["members"];
+  const auto found = std::ranges::find_if(members, [&](const Json& member) { return member["name"] == name; });
+  CONCLAVE_ASSERT(found != members.end());
+  return *found;
+}
+
+Result<Json> parse_diagnosis(const std::string& text) {
+  Json diagnosis = Json::parse(text, nullptr, false);
+  for (const char* field :
+       {"seen_by", "leader", "copies", "members", "step", "targets", "problem", "loses", "lost", "plan", "refusal"})
+    if (!diagnosis.contains(field)) return fail(Errc::malformed, std::string("the member's diagnosis lacks the field ") + field);
+  return diagnosis;
+}
+
+Result<Json> get_diagnosis(const Session& session) {
+  auto diagnosis = first_diagnosis(session);
+  for (int hops = 0; diagnosis && hops < 3; ++hops) {
+    const std::string best = (*diagnosis)["step"] == "recover" ? (*diagnosis)["targets"][0] : (*diagnosis)["leader"];
+    if (best.empty() || (*diagnosis)["seen_by"] == best) break;
+    auto better = diagnosis_in(call_diagnosed(session, member_in(*diagnosis, best), MemberAction::diagnose));
+    if (!better && better.error().code == Errc::permission_denied) return better;
+    if (!better) break;
+    diagnosis = std::move(better);
+  }
+  return diagnosis;
+}
+
+Result<Json> get_settled_diagnosis(const Session& session, milliseconds timeout) {
+  const Deadline deadline(timeout);
+  auto diagnosis = get_diagnosis(session);
+  while (diagnosis && (*diagnosis)["step"] == "wait" && deadline.pause_for_next_round()) diagnosis = get_diagnosis(session);
+  return diagnosis;
+}
+
+std::string command_like(const Session& session, const std::string& words) {
+  const GlobalFlags& flags = session.flags();
+  std::string command = "conclavectl";
+  const auto add = [&](const char* flag, const std::string& value) {
+    if (!value.empty()) command.append(" ").append(flag).append(" ").append(command_line::shell_word(value));
+  };
+  if (flags.endpoints != GlobalFlags().endpoints) add("--endpoints", flags.endpoints);
+  add("--cacert", flags.ca_file);
+  add("--cert", flags.cert_file);
+  add("--key", flags.key_file);
+  add("--server-name", flags.server_name);
+  add("--user", flags.user);
+  add("--password-file", flags.password_file);
+  return command + " " + words;
+}
+
+std::string next_command(const Session& session, const Json& diagnosis) {
+  const std::string step = diagnosis["step"];
+  // Nobody is there to confirm what a script has read.
+  if (step == "recover" || step == "evict") return command_like(session, session.json() ? "recover --yes" : "recover");
+  if (step == "start") return "systemctl start conclaved";
+  std::vector<std::string> commands;
+  for (const Json& target : step == "admit" ? diagnosis["targets"] : Json::array()) {
+    const std::string name = target;
+    const Json& member = member_in(diagnosis, name);
+    commands.push_back(command_like(
+        session, member["is_member"]
+                     ? "member replace " + command_line::shell_word(name)
+                     : "member add " + command_line::shell_word(name + "=" + member["peer_address"].get<std::string>())));
+  }
+  return absl::StrJoin(commands, " && ");
+}
+
+void print_copies(const Json& diagnosis) {
+  std::vector<std::vector<std::string>> rows{{"COPY", "TERM", "INDEX", "REVISION", "LAST WRITE", ""}};
+  for (const Json& copy : diagnosis["copies"]) {
+    const std::string kind = copy["kind"];
+    const std::string member = copy["member"];
+    const std::string lacks = copy["lacks"];
+    rows.push_back({kind == "member"      ? member
+                    : kind == "set-aside" ? member + "/set-aside"
+                                          : kind + " " + cell_of(copy["place"]),
+                    cell_of(copy["term"]), cell_of(copy["index"]), cell_of(copy["revision"]), cell_of(copy["time"]),
+                    copy["newest"]  ? "newest"
+                    : lacks.empty() ? ""
+                                    : "lacks " + lacks});
+  }
+  for (const Json& member : diagnosis["members"]) {
+    const auto is_its_data = [&](const Json& copy) { return copy["kind"] == "member" && copy["member"] == member["name"]; };
+    if (std::ranges::any_of(diagnosis["copies"], is_its_data)) continue;
+    rows.push_back(
+        {member["name"], "-", "-", "-", "-", member["state"] == "unreachable" ? cell_of(member["detail"]) : "has no data"});
+  }
+  print_table(rows);
+  std::puts("");
+}
+
+}  // namespace conclave::ctl

@@ -1,0 +1,33 @@
+#pragma once
+
+#include <string>
+
+#include "conclave/protocol/operator.hpp"
+#include "print.hpp"
+#include "session.hpp"
+
+/// What `doctor` and `recover` share. A diagnosis is the JSON that a member makes (docs/protocol.md).
+namespace conclave::ctl {
+
+/// Sends `action` to `member`, an element of a diagnosis's "members": at its advertised address, or else at the one of the
+/// session's endpoints that leads to it.
+[[nodiscard]] Result<protocol::OperatorReply> call_diagnosed(const Session& session, const Json& member,
+                                                             protocol::OperatorRequest::Action action,
+                                                             const std::string& plan = {});
+/// The element of "members" with that name, which the diagnosis has named itself.
+[[nodiscard]] const Json& member_in(const Json& diagnosis, const std::string& name);
+
+/// malformed unless `text` has the fields of a diagnosis.
+[[nodiscard]] Result<Json> parse_diagnosis(const std::string& text);
+/// The diagnosis of the member that knows most: the leader, or the one that would recover the cluster.
+[[nodiscard]] Result<Json> get_diagnosis(const Session& session);
+/// The same, repeated for up to `timeout` while the members are still finding each other.
+[[nodiscard]] Result<Json> get_settled_diagnosis(const Session& session, milliseconds timeout);
+
+/// "conclavectl" with the session's connection flags, and then `words`.
+[[nodiscard]] std::string command_like(const Session& session, const std::string& words);
+/// The command for the diagnosis's step; empty: there is none.
+[[nodiscard]] std::string next_command(const Session& session, const Json& diagnosis);
+void print_copies(const Json& diagnosis);
+
+}  // namespace conclave::ctl

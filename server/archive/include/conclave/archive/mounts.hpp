@@ -1,0 +1,17 @@
+#pragma once
+
+#include <string>
+
+namespace conclave::archive {
+
+/// Two files in the format of fstab(5).
+struct MountTables {
+  std::string declared = "/etc/fstab";
+  std::string mounted = "/proc/self/mounts";
+};
+
+/// The declared mount point that should hold the backup directory `location` and is not mounted. Empty if there is none, if a table
+/// cannot be read, and for a bucket. An automount counts as mounted, because an access mounts it or fails.
+[[nodiscard]] std::string unmounted_share_of(const std::string& location, const MountTables& tables = {});
+
+}  // namespace conclave::archive

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "conclave/archive/archive.hpp"
+#include "conclave/base/ids.hpp"
+
+namespace conclave::uploader {
+
+/// Checks that a restore from the configured location would arrive at this cluster's backup and accept it. Small files decide that
+/// (archive/succession.hpp), and other clusters write them: a restore drill with copied options does.
+class MarkerCheck {
+ public:
+  struct Backup {
+    std::string location;  ///< as configured
+    std::string place;     ///< of this timeline's files: `location`, or a place below it
+    std::string endpoint;
+    TimelineId timeline;
+  };
+  /// `over` as in archive::open_archive().
+  MarkerCheck(Backup backup, const std::atomic<bool>& over) : backup_(std::move(backup)), over_(over) {}
+
+  /// The prefixes that a listing of the place must cover for run().
+  [[nodiscard]] std::vector<std::string_view> prefixes() const;
+  /// Returns what is wrong and the remedy; empty: nothing is. `listed` are files of the place.
+  [[nodiscard]] Result<std::string> run(std::span<const archive::FileInfo> listed);
+
+ private:
+  [[nodiscard]] bool is_first_timeline() const { return backup_.place == backup_.location; }
+  [[nodiscard]] Result<std::string> check_as_successor();
+  [[nodiscard]] Result<std::string> check_unannounced(archive::Archive& root, bool has_successors);
+  [[nodiscard]] Result<std::string> check_earlier_timelines();
+
+  const Backup backup_;
+  const std::atomic<bool>& over_;
+  std::unique_ptr<archive::Archive> root_;  // opened at the first use
+  std::string own_file_;                    // the successor file of this timeline, as last seen
+  std::uint64_t checks_until_earlier_ = 0;
+};
+
+}  // namespace conclave::uploader

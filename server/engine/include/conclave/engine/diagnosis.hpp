@@ -1,0 +1,76 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "conclave/engine/newest_copy.hpp"
+
+/// What is wrong with a cluster, and the one step that comes next. Pure: the caller probes the members and reads the backup.
+namespace conclave::engine {
+
+/// Everything that one member or tool can see.
+struct Survey {
+  std::vector<PeerAnswer> answers;     ///< one for each member that is known, the caller included
+  std::vector<std::string> listed{};   ///< the names in --members: the voters, if no member with data says otherwise
+  std::vector<std::string> members{};  ///< the names in the caller's membership
+  std::vector<StateCopy> stored{};     ///< snapshot files and backups; the newest timeline of --backup-to comes last
+  std::string backup_problem{};        ///< why a backup may hold writes that `stored` does not show; empty: none can
+};
+
+/// Begins PeerReport::waits_for of a member that only an operator can add.
+inline constexpr std::string_view not_admitted = "the cluster did not admit this member: ";
+/// Stands among the names of members in Diagnosis::unseen.
+inline constexpr std::string_view the_backup = "the backup";
+
+struct Diagnosis {
+  enum class Step : std::uint8_t {
+    none,     ///< all members serve one history
+    wait,     ///< no command helps; `problem` says what to wait for or to check
+    query,    ///< likewise, because a process that cannot be queried may complete a quorum
+    start,    ///< start `targets`
+    admit,    ///< add or replace `targets`, which wait empty
+    recover,  ///< the first of `targets` founds a successor from the newest copy
+    evict,    ///< `targets` set their data of another history aside, and join
+  };
+  Step step = Step::none;
+  std::vector<StateCopy> copies{};
+  std::optional<StateCopy> newest{};
+  std::string leader{};  ///< of the newest copy's history; empty: it has none
+  std::string problem{};
+  std::vector<std::string> targets{};
+  std::string loses{};  ///< what the step gives up; empty: nothing
+
+  // Only for `recover`.
+  std::vector<std::string> unseen{};  ///< what may hold a newer copy: silent members, and `the_backup`
+  int election_timeouts = 0;          ///< how long this diagnosis must last before anybody acts on it
+  bool is_certain = false;            ///< no old quorum can exist, and no copy is unseen or given up
+};
+[[nodiscard]] Diagnosis diagnose(const Survey& survey);
+
+/// Who wants a recovery, which decides what it may give up.
+struct RecoveryOrder {
+  enum class Origin : std::uint8_t {
+    flag,      ///< --recover-from and conclave-restore: silent members
+    command,   ///< conclavectl recover: what the operator has seen named in `accepted`
+    deadline,  ///< --recover-after: nothing
+  };
+  Origin origin = Origin::flag;
+  std::vector<std::string> accepted{};  ///< of Diagnosis::unseen
+};
+struct RecoveryVerdict {
+  enum class Kind : std::uint8_t {
+    refuse,   ///< a recovery at this member is needless, or would lose more than another
+    wait,     ///< it is not known yet
+    proceed,  ///< from `source`, once this verdict has lasted for Diagnosis::election_timeouts
+  };
+  Kind kind = Kind::wait;
+  std::string reason;
+  StateCopy source{};
+};
+/// Whether the member `self` may found the successor. `survey` is its own, and `diagnosis` that of `survey`.
+[[nodiscard]] RecoveryVerdict judge_recovery(const Survey& survey, const Diagnosis& diagnosis, const std::string& self,
+                                             const RecoveryOrder& order);
+
+}  // namespace conclave::engine

@@ -1,0 +1,32 @@
+#pragma once
+
+#include <span>
+#include <string>
+#include <vector>
+
+#include "conclave/base/state_copy.hpp"
+#include "conclave/engine/start_plan.hpp"
+
+/// The only comparison of two copies of the state. Every recovery, restore and rejoin uses it. Pure.
+/// docs/decisions/0230-one-judge-of-copies.md gives the reasons.
+namespace conclave::engine {
+
+/// Whether the two have one log, up to the end of the older one.
+[[nodiscard]] bool is_same_history(const StateCopy& one, const StateCopy& other);
+
+/// The copy to go on with; null: there is none. Within a history that is the newest log. Among histories it is the one that serves,
+/// else the successor that was meant to replace its parent, else the one written to last. The order of `copies` does not matter.
+[[nodiscard]] const StateCopy* newest_copy(std::span<const StateCopy> copies);
+
+/// Whether `other` may hold an acknowledged write that `chosen` lacks.
+[[nodiscard]] bool lacks_writes_of(const StateCopy& chosen, const StateCopy& other);
+
+/// Such as "n2 (revision 57, 2026-03-01T12:30:05Z)".
+[[nodiscard]] std::string describe(const StateCopy& copy);
+/// Its first part: "n2", or "the backup /mnt/b".
+[[nodiscard]] std::string name_of(const StateCopy& copy);
+
+/// The copies that the members report. That of an older program is pieced together from its answer.
+[[nodiscard]] std::vector<StateCopy> copies_in(std::span<const PeerAnswer> answers);
+
+}  // namespace conclave::engine

@@ -1,0 +1,54 @@
+#include "backup_record.hpp"
+
+namespace conclave::engine {
+namespace {
+
+/// The uploader notices a new leadership or new settings within half a second.
+constexpr Duration first_backup_report_within = seconds(3);
+
+bool is_backup_off(const raft::Membership& membership) { return membership.settings.backup_to == "off"; }
+
+}  // namespace
+
+std::string BackupRecord::next_place() const {
+  const raft::Membership& membership = context_.core.membership();
+  if (is_backup_off(membership)) return {};
+  const auto& status = context_.backup_status;
+  if (!status || status->failing || status->first_millis == 0) return membership.timeline.backup_place;
+  // A successor writes to LOCATION/timeline-ID, and a restore starts from LOCATION.
+  const std::string own = "/timeline-" + to_string(membership.timeline.id);
+  return status->place.ends_with(own) ? status->place.substr(0, status->place.size() - own.size()) : status->place;
+}
+
+bool BackupRecord::lacks_backup() const {
+  const raft::Membership& membership = context_.core.membership();
+  return context_.core.is_leader() && !context_.backup_status && !membership.timeline.backup_place.empty() &&
+         !is_backup_off(membership);
+}
+
+std::string BackupRecord::problem() const {
+  return "the cluster had a backup in " + context_.core.membership().timeline.backup_place + ", but the leader " +
+         context_.config.name +
+         " keeps none; start every member with --backup-to, or set backup-to in the cluster settings; to do without a backup, "
+         "set backup-to = \"off\" there";
+}
+
+void BackupRecord::tick() {
+  if (!lacks_backup()) {
+    lacking_since_.reset();
+    missing_ = false;
+    return;
+  }
+  if (!lacking_since_) lacking_since_ = context_.now;
+  if (missing_ || context_.now - *lacking_since_ < first_backup_report_within) return;
+  missing_ = true;
+  context_.log.warning("the cluster has lost its backup", {{"why", problem()}});
+}
+
+void BackupRecord::add_alarm(StatusReply& status) const {
+  if (!missing_ || !lacks_backup()) return;
+  status.alarms.emplace_back("backup-missing");
+  status.backup = BackupStatus{.place = context_.core.membership().timeline.backup_place, .failing = true, .error = problem()};
+}
+
+}  // namespace conclave::engine

@@ -1,0 +1,139 @@
+#include "conclave/engine/newest_copy.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <tuple>
+
+#include "mutants.hpp"
+
+namespace conclave::engine {
+namespace {
+
+/// Logs compare as in an election: the long tail of a deposed leader lacks what later leaders have acknowledged.
+bool has_later_log(const StateCopy& one, const StateCopy& other) {
+  if (one.term.is_zero() || other.term.is_zero() || mutants::compare_index_alone) return one.index > other.index;
+  return std::tie(one.term, one.index) > std::tie(other.term, other.index);
+}
+
+/// All copies of one history.
+struct History {
+  const StateCopy* newest = nullptr;
+  const StateCopy* origin = nullptr;  // one that knows the parent, if any does
+  std::size_t serving = 0;
+  bool is_given_up = true;  // it exists only in set-aside directories
+};
+
+std::vector<History> histories_of(std::span<const StateCopy> copies) {
+  std::vector<const StateCopy*> sorted;
+  for (const StateCopy& copy : copies) sorted.push_back(&copy);
+  // Copies without a timeline come last, so that they do not merge two timelines of one cluster id.
+  std::ranges::sort(sorted, {}, [](const StateCopy* copy) {
+    return std::tuple(copy->timeline.is_zero(), copy->kind, copy->holder, copy->place);
+  });
+  std::vector<History> histories;
+  for (const StateCopy* copy : sorted) {
+    auto history = std::ranges::find_if(histories, [&](const History& one) { return is_same_history(*one.origin, *copy); });
+    if (history == histories.end()) history = histories.insert(history, {copy, copy});
+    if (has_later_log(*copy, *history->newest)) history->newest = copy;
+    if (!copy->parent.is_zero()) history->origin = copy;
+    history->serving += copy->serves ? 1U : 0U;
+    history->is_given_up = history->is_given_up && copy->kind == StateCopy::Kind::set_aside;
+  }
+  return histories;
+}
+
+bool is_child_of(const StateCopy& child, const StateCopy& parent) {
+  return !child.parent.is_zero() && child.parent == parent.timeline;
+}
+
+/// Whether the origin of the two settles the choice. Only a recovery has made sure that the parent had no quorum; a restore may be
+/// a drill or a mistake.
+bool outranks_by_origin(const History& one, const History& other) {
+  if (one.is_given_up) return false;
+  if (is_child_of(*other.origin, *one.origin))
+    return one.serving != 0 && !other.origin->recovered && !mutants::yield_to_any_restore;
+  if (!is_child_of(*one.origin, *other.origin)) return false;
+  if (mutants::yield_to_any_restore) return true;
+  if (other.serving != 0) return one.serving != 0 && one.origin->recovered;
+  return one.origin->recovered || !lacks_writes_of(*one.origin, *other.newest);
+}
+
+bool is_preferred(const History& one, const History& other) {
+  if (one.serving != other.serving) return one.serving > other.serving;
+  if (one.is_given_up != other.is_given_up) return other.is_given_up;
+  if (one.newest->millis != 0 && other.newest->millis != 0) return one.newest->millis > other.newest->millis;
+  return one.newest->revision > other.newest->revision;  // each restore raises the revision by a margin
+}
+
+std::string utc_text(std::int64_t millis) {
+  const std::chrono::sys_seconds time{std::chrono::seconds(millis / 1000)};
+  const auto day = std::chrono::floor<std::chrono::days>(time);
+  const std::chrono::year_month_day date(day);
+  const std::chrono::hh_mm_ss of_day(time - day);
+  const auto two = [](auto number) { return (number < 10 ? "0" : "") + std::to_string(number); };
+  return std::to_string(static_cast<int>(date.year())) + "-" + two(static_cast<unsigned>(date.month())) + "-" +
+         two(static_cast<unsigned>(date.day())) + "T" + two(of_day.hours().count()) + ":" + two(of_day.minutes().count()) + ":" +
+         two(of_day.seconds().count()) + "Z";
+}
+
+StateCopy copy_of_older_program(const PeerAnswer& answer) {
+  StateCopy copy{.cluster = answer.cluster, .timeline = answer.timeline, .parent = answer.parent_timeline};
+  copy.term = answer.last.term;
+  copy.index = std::max(answer.last.index, Index(1));
+  copy.open = true;
+  copy.serves = answer.report && !answer.term.is_zero() && answer.last.index.is_zero();
+  return copy;
+}
+
+}  // namespace
+
+bool is_same_history(const StateCopy& one, const StateCopy& other) {
+  return one.cluster == other.cluster && (one.timeline.is_zero() || other.timeline.is_zero() || one.timeline == other.timeline);
+}
+
+const StateCopy* newest_copy(std::span<const StateCopy> copies) {
+  const std::vector<History> histories = histories_of(copies);
+  const History* best = nullptr;
+  for (const History& history : histories) {
+    if (std::ranges::any_of(histories, [&](const History& other) { return outranks_by_origin(other, history); })) continue;
+    if (best == nullptr || is_preferred(history, *best)) best = &history;
+  }
+  return best == nullptr ? nullptr : best->newest;
+}
+
+bool lacks_writes_of(const StateCopy& chosen, const StateCopy& other) {
+  if (is_same_history(chosen, other)) return has_later_log(other, chosen);
+  return !is_child_of(chosen, other) || other.revision.is_zero() || other.revision > chosen.restored_from;
+}
+
+std::string name_of(const StateCopy& copy) {
+  switch (copy.kind) {
+    case StateCopy::Kind::member: return copy.holder;
+    case StateCopy::Kind::set_aside: return "the data that " + copy.holder + " has set aside";
+    case StateCopy::Kind::backup: return "the backup " + copy.place;
+    case StateCopy::Kind::snapshot: return "the snapshot " + copy.place;
+  }
+  return copy.holder;
+}
+
+std::string describe(const StateCopy& copy) {
+  return name_of(copy) + " (" +
+         (copy.revision.is_zero() ? "log entry " + to_string(copy.index) : "revision " + to_string(copy.revision)) +
+         (copy.millis == 0 ? "" : ", " + utc_text(copy.millis)) + ")";
+}
+
+std::vector<StateCopy> copies_in(std::span<const PeerAnswer> answers) {
+  std::vector<StateCopy> copies;
+  for (const PeerAnswer& answer : answers) {
+    if (!answer.failure.empty()) continue;
+    std::vector<StateCopy> held = answer.report ? answer.report->copies : std::vector<StateCopy>();
+    if (held.empty() && !answer.cluster.is_zero()) held.push_back(copy_of_older_program(answer));
+    for (StateCopy& copy : held) {
+      copy.holder = answer.name;
+      if (!copy.index.is_zero()) copies.push_back(std::move(copy));  // else it has joined, but received nothing yet
+    }
+  }
+  return copies;
+}
+
+}  // namespace conclave::engine

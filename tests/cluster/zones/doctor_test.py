@@ -1,0 +1,275 @@
+#!/usr/bin/env python3
+"""doctor_test.py BIN_DIR [TEST...]: disasters of a cluster with TLS, users and an encrypted backup. After each, a script runs only
+what `conclavectl doctor` says."""
+import json
+import os
+import shutil
+import subprocess
+
+from harness import TIMEOUT, Certificates, MemberGroup, TestCase, main, wait_for
+
+COMMANDS_MAX = 2
+
+
+class Disasters(TestCase):
+    def setUp(self):
+        super().setUp()
+        self.group = group = self.own(MemberGroup(self.programs, http_host=None))
+        self.certificates = Certificates(self.folder, "member")
+        self.password, self.key, self.backup = self.folder / "password", self.folder / "key", self.folder / "share/backup"
+        self.password.write_text("secret\n")
+        self.key.write_text("ab" * 32 + "\n")
+        self.backup.parent.mkdir()
+        self.members = self.n1, self.n2, self.n3 = [group.add(name) for name in ("n1", "n2", "n3")]
+        self.trust = ["--cacert", self.certificates.ca]
+        self.login = [*self.trust, "--user", "root", "--password-file", self.password]
+        self.joining = ["--join-user", "root", "--join-password-file", self.password]
+        self.common = ["--preallocate-bytes", "1MiB", "--heartbeat-interval", "30ms", "--election-timeout", "200ms",
+                       *self.certificates.member_flags("member"), "--backup-key-file", self.key]
+        group.flags = ["--members", group.member_list(), "--backup-to", self.backup, *self.common, *self.joining]
+        self.keys = set()
+
+    def found(self, *flags):
+        """The users are not in the members' options, so that only the state knows them."""
+        self.group.flags += flags
+        self.group.start(*self.members)
+        for words in (["user", "add", "root", "--password-file", self.password], ["user", "grant", "root", "root"], ["auth", "enable"]):
+            self.ctl(*words)
+        self.write("early")
+        self.await_healthy()
+
+    def ctl(self, *words, **how):
+        """Repeats the command, which an election may interrupt."""
+        return wait_for(f"conclavectl {words}", lambda: [self.group.ctl(*self.login, *words, **how).stdout], ignore=AssertionError)[0]
+
+    def write(self, key, **how):
+        self.revision = int(json.loads(self.ctl("-w", "json", "put", f"k/{key}", "x", **how))["header"]["revision"])
+        self.keys.add(f"k/{key}")
+
+    def await_backup(self):
+        command = [self.programs / "conclave-restore", "--from", self.backup, "--key-file", self.key]
+        wait_for("the backup has the last write", lambda: f"of revision {self.revision}." in subprocess.run(
+            command, capture_output=True, text=True, timeout=TIMEOUT).stdout)
+
+    def doctor(self, *words):
+        ran = self.group.ctl(*self.login, "--timeout", "1s", "-w", "json", "doctor", *words, code=None)
+        report = json.loads(ran.stdout) if ran.stdout else {"healthy": False, "next": None, "problems": [ran.stderr], "members": []}
+        self.assertEqual(ran.returncode == 0, report["healthy"])
+        return report
+
+    def await_healthy(self):
+        wait_for("the doctor is content", lambda: self.doctor()["healthy"], details=self.doctor)
+
+    def await_problem(self, text):
+        return wait_for(f"the doctor says '{text}'", lambda: text in str((report := self.doctor())["problems"]) and report, details=self.doctor)
+
+    def wipe(self, *members):
+        self.group.kill(*members)
+        for member in members:
+            shutil.rmtree(member.directory)
+
+    def follow_the_doctor(self):
+        """Returns the reports whose commands it has run."""
+        def decided():
+            report = self.doctor()
+            # A process that has just been started is neither dead nor able to respond.
+            starting = any(member["state"] == "unreachable" and self.group[member["name"]].runs() for member in report["members"])
+            return (report["healthy"] or (report["next"] and not starting)) and report
+
+        obeyed = []
+        while not (report := wait_for("the doctor's advice", decided, details=self.doctor))["healthy"]:
+            obeyed.append(report)
+            self.assertLessEqual(len(obeyed), COMMANDS_MAX, obeyed)
+            if report["next_on"]:
+                self.assertEqual(report["next"], "systemctl start conclaved")
+                self.group.start(*(self.group[name] for name in report["next_on"]))
+            else:
+                environment = {**os.environ, "PATH": f"{self.programs}:{os.environ['PATH']}"}
+                ran = subprocess.run(report["next"], shell=True, env=environment, capture_output=True, text=True, timeout=2 * TIMEOUT)
+                self.assertEqual(ran.returncode, 0, ran)
+        for member in self.members:
+            self.assertEqual(set(self.ctl("get", "k/", "--prefix", "--keys-only", endpoints=member.endpoint).split()), self.keys)
+        self.assertNotEqual(self.group.ctl(*self.trust, "get", "k/early", code=None).returncode, 0)
+        return obeyed
+
+    def assert_newest(self, report, kind, member=None):
+        newest, = [copy for copy in report["copies"] if copy["newest"]]
+        self.assertEqual((newest["kind"], newest["member"]), (kind, member or newest["member"]), report)
+
+    def leave_behind(self, member):
+        """Writes a key that only the others and the backup get."""
+        self.group.kill(member)
+        self.write("late")
+        self.await_backup()
+
+
+class LostQuorum(Disasters):
+    def test_a_majority_of_disks_twice_and_then_all(self):
+        self.found()
+        for lost in ((self.n1, self.n2), (self.n1, self.n3), self.members):
+            self.write(f"before {len(self.keys)}".replace(" ", "-"))
+            self.await_healthy()
+            self.wipe(*lost)
+            self.group.start(*lost)
+            report, = self.follow_the_doctor()
+        self.assert_newest(report, "backup")
+
+    def test_the_backup_is_newer_than_the_survivor(self):
+        self.found()
+        self.leave_behind(self.n1)
+        self.wipe(self.n2, self.n3)
+        self.group.start(*self.members)
+        report, = self.follow_the_doctor()
+        self.assert_newest(report, "backup")
+        self.assertRegex(next(copy["lacks"] for copy in report["copies"] if copy["kind"] == "member"), f"revisions .* to {self.revision}")
+
+    def test_recover_from_uses_a_newer_backup(self):
+        self.found()
+        self.leave_behind(self.n1)
+        self.wipe(self.n2, self.n3)
+        self.n1.flags += ["--recover-from", "n1", "--recovery-id", "1"]
+        self.group.start(*self.members)
+        self.n1.await_output("recovered the cluster from this member")
+        self.assertEqual(self.follow_the_doctor(), [])
+
+    def test_two_machines_stay_silent_and_return_with_their_data(self):
+        self.found()
+        self.group.kill(self.n2, self.n3)
+        recovery, start = self.follow_the_doctor()
+        self.assertIn("any later write on n2, n3", recovery["loses"])
+        self.assertEqual(start["next_on"], ["n2", "n3"])
+        self.assertTrue((self.n3.directory / "set-aside/IDENTITY").exists())
+
+    def test_a_spare_has_the_newest_copy(self):
+        self.found()
+        spare = self.group.add("s1", "--standby")
+        spare.start()
+        self.members = [*self.members, spare]
+        wait_for("the spare has joined", lambda: len(self.doctor()["members"]) == 4 and self.doctor()["healthy"])
+        self.wipe(self.n1, self.n2, self.n3)
+        self.group.start(self.n1, self.n2, self.n3)
+        wait_for("the doctor sees the spare", lambda: any(copy["member"] == "s1" for copy in self.doctor().get("copies", [])))
+        self.assert_newest(self.follow_the_doctor()[0], "member", "s1")
+
+    def test_the_backup_is_not_mounted(self):
+        self.found()
+        self.wipe(self.n1, self.n2)
+        self.backup.rename(self.folder / "away")
+        self.group.start(self.n1, self.n2)
+        self.assertIn("holds no backup", self.follow_the_doctor()[0]["loses"])
+
+    def test_only_root_recovers_and_an_interrupted_recovery_is_repeated(self):
+        self.found()
+        self.wipe(*self.members)
+        self.group.start(*self.members)
+        wait_for("all wait", lambda: [member["state"] for member in self.doctor()["members"]] == ["waiting"] * 3)
+        wrong = self.folder / "wrong"
+        wrong.write_text("guess\n")
+        for login in (self.trust, [*self.trust, "--user", "root", "--password-file", wrong]):
+            self.assertIn("only from a user with the role root", self.group.ctl(*login, "recover", "--yes", code=1).stderr)
+        self.assertIn("pass --yes", self.group.ctl(*self.login, "recover", code=3, stdin=subprocess.DEVNULL).stderr)
+        others = self.own(MemberGroup(self.programs))
+        others.spawn("recover", [self.programs / "conclavectl", "--endpoints", self.group.endpoints(), *self.login, "recover", "--yes"])
+        self.n1.await_output("unless one forms within")
+        others.kill("recover")
+        self.group.kill(self.n1)
+        self.n1.start()
+        self.follow_the_doctor()
+        self.assertIn("No recovery is needed", self.ctl("recover", "--yes"))
+
+    def test_recover_after_waits_for_silent_members_and_leaves_an_alarm(self):
+        self.found("--recover-after", "1s")
+        self.wipe(self.n1, self.n2)
+        self.n1.start()
+        self.assertIn("n2", self.await_problem("if you can start n2")["loses"])
+        self.assertNotIn("no quorum can return", self.n3.log_file.read_text())
+        self.n2.start()
+        self.await_problem("alarm data-lost: the recovery at")
+        wait_for("status shows the alarm", lambda: "data-lost" in self.group.ctl(*self.login, "status", code=None).stdout)
+        report, = self.follow_the_doctor()
+        self.assertTrue(report["next"].endswith("recover --clear-alarm"))
+
+    def test_the_doctor_reads_a_stopped_member(self):
+        self.found()
+        config = self.folder / "n1.toml"
+        words = [part for word in map(str, self.n1.command()[1:]) for part in (word.split("=", 1) if word.startswith("--") else [word])]
+        config.write_text("".join(f"{flag[2:]} = {json.dumps(value)}\n" for flag, value in zip(words[::2], words[1::2])))
+        self.assertTrue(self.doctor("--config", config)["healthy"])
+        self.group.kill(self.n1)
+        self.wipe(self.n2, self.n3)
+        report = self.doctor("--config", config)
+        self.assert_newest(report, "member", "n1")
+        self.assertEqual(report["next_on"], ["n1"])
+        self.group.start(*self.members)
+        self.follow_the_doctor()
+
+
+class QuorumServes(Disasters):
+    def test_one_member_is_restored_from_an_old_snapshot(self):
+        self.found()
+        self.ctl("snapshot", "save", self.folder / "night", "--key-file", self.key)
+        self.write("day")
+        self.wipe(self.n3)
+        usual = self.group.flags
+        self.group.flags = [*self.common, "--members", self.group.member_list([self.n3]), "--restore-from", self.folder / "night"]
+        self.n3.start()
+        self.n3.await_output("is running and connects to n3")
+        # Now it cannot see the others.
+        self.group.kill(self.n1, self.n2)
+        self.n3.await_output("founding the cluster from a backup")
+        self.write("mistake", endpoints=self.n3.endpoint)
+        self.keys.remove("k/mistake")
+        self.assertEqual(self.n3.stop(), 0)
+        self.group.flags = usual
+        self.group.start(*self.members)
+        wait_for("the alarm", lambda: "split-cluster" in self.group.ctl(*self.login, "status", endpoints=self.n1.endpoint, code=None).stdout)
+        self.assertIn("k/day", self.ctl("get", "k/day", endpoints=self.n1.endpoint))
+        self.assertIn("the writes of n3", self.follow_the_doctor()[0]["loses"])
+
+    def test_a_member_cannot_log_in_to_rejoin(self):
+        self.found()
+        self.group.kill(self.n3)
+        self.group.flags = self.group.flags[:-len(self.joining)]
+        self.n3.start()
+        self.await_problem("n3 could not rejoin by itself")
+        self.wipe(self.n3)
+        self.n3.start()
+        report = wait_for("the advice", lambda: "member replace n3" in str((seen := self.doctor())["next"]) and seen, details=self.doctor)
+        subprocess.run(f"{self.programs}/{report['next']}", shell=True, check=True, capture_output=True, timeout=TIMEOUT)
+        self.assertIn("k/early", self.ctl("get", "k/early", endpoints=self.n3.endpoint))
+
+    def test_a_member_is_stopped_or_loses_its_disk(self):
+        self.found()
+        self.group.kill(self.n2)
+        self.assertEqual([report["next_on"] for report in self.follow_the_doctor()], [["n2"]])
+        self.wipe(self.n2)
+        self.assertEqual([report["next_on"] for report in self.follow_the_doctor()], [["n2"]])
+
+    def test_a_disk_is_rolled_back(self):
+        self.found()
+        follower = next(member for member in self.members if member.name != self.doctor()["leader"])
+        self.assertEqual(follower.stop(), 0)
+        shutil.copytree(follower.directory, self.folder / "image")
+        follower.start()
+        self.write("later")
+        self.await_healthy()
+        self.wipe(follower)
+        shutil.copytree(self.folder / "image", follower.directory)
+        follower.start()
+        self.assertEqual(self.follow_the_doctor(), [])
+
+    def test_the_rehearsal_finds_a_wrong_key_and_a_damaged_file(self):
+        self.found()
+        self.assertIn("only from a user with the role root", self.group.ctl(*self.trust, "doctor", code=1).stderr)
+        snapshot = max(self.backup.glob("copy-*"))
+        intact = snapshot.read_bytes()
+        snapshot.write_bytes(intact[:-20] + bytes(20))
+        self.assertFalse(self.doctor()["healthy"])
+        snapshot.write_bytes(intact)
+        self.await_healthy()
+        self.key.write_text("cd" * 32 + "\n")
+        self.await_problem("n2 could not restore the current revision")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,50 @@
+#include "conclave/protocol/operator.hpp"
+
+#include "conclave/protocol/frame.hpp"
+#include "conclave/protocol/handshake.hpp"
+#include "conclave/test/catch.hpp"
+
+namespace conclave::protocol {
+namespace {
+
+Bytes payload_of_frame(const Bytes& frame) { return Bytes::copy_of(frame.view().substr(frame_header_bytes)); }
+
+PeerReport report_with_copies() {
+  const StateCopy own{.cluster = ClusterId(1),
+                      .timeline = TimelineId(2),
+                      .parent = TimelineId(3),
+                      .restored_from = Revision(4),
+                      .recovered = true,
+                      .term = Term(5),
+                      .index = Index(6),
+                      .revision = Revision(7),
+                      .millis = 8,
+                      .open = true,
+                      .serves = true};
+  return {.client_address = "h:1", .copies = {own, {.kind = StateCopy::Kind::set_aside}}, .waits_for = "n2", .recovering = true};
+}
+
+}  // namespace
+
+TEST_CASE("an operator's request and its reply survive their encoding") {
+  const OperatorRequest request{OperatorRequest::Action::recover, "root", "secret", "recover 1 2 3"};
+  CHECK(decode_operator_request(payload_of_frame(encode(request))) == request);
+  for (const OperatorReply& reply : {OperatorReply{"{}"}, OperatorReply{{}, report_with_copies()}})
+    CHECK(decode_operator_reply(payload_of_frame(encode(reply))) == reply);
+}
+
+TEST_CASE("an action of a newer version is refused as unsupported") {
+  const OperatorRequest newer{static_cast<OperatorRequest::Action>(200)};
+  CHECK(decode_operator_request(payload_of_frame(encode(newer))).error().code == Errc::unsupported);
+}
+
+TEST_CASE("a member's copies fit into its hello beside too many voters") {
+  PeerWelcome welcome;
+  welcome.report = report_with_copies();
+  CHECK(decode_peer_welcome(payload_of_frame(encode(welcome))) == welcome);
+  const std::string address(address_bytes_max, 'a');
+  welcome.report->voters.assign(9, {Incarnation(1), "n", address, address});
+  CHECK(decode_peer_welcome(payload_of_frame(encode(welcome))).value().report.value().copies == welcome.report->copies);
+}
+
+}  // namespace conclave::protocol

@@ -1,0 +1,159 @@
+/// Which copy is newest, what the doctor advises, and who may recover.
+#include "conclave/engine/diagnosis.hpp"
+
+#include <algorithm>
+
+#include "conclave/test/catch.hpp"
+
+namespace conclave::engine {
+namespace {
+
+using DoctorStep = Diagnosis::Step;
+using VerdictKind = RecoveryVerdict::Kind;
+using OrderOrigin = RecoveryOrder::Origin;
+
+StateCopy log_ending_at(std::uint64_t term, std::uint64_t index, StateCopy::Kind kind = StateCopy::Kind::member) {
+  return {.kind = kind,
+          .holder = "n1",
+          .cluster = ClusterId(5),
+          .timeline = TimelineId(6),
+          .term = Term(term),
+          .index = Index(index),
+          .revision = Revision(index),
+          .millis = 1'772'368'205'000};
+}
+
+StateCopy restored_from(const StateCopy& parent, std::uint64_t revision) {
+  StateCopy child = log_ending_at(1, revision);
+  child.cluster = ClusterId(7);
+  child.timeline = TimelineId(8);
+  child.parent = parent.timeline;
+  child.restored_from = Revision(revision);
+  child.millis = parent.millis + 1000;
+  return child;
+}
+
+/// n1 is the survivor of three voters, and has closed its data. At first the others are silent.
+struct Outage {
+  Outage() {
+    survey.answers = {{"n1"}, {"n2", "timed out"}, {"n3", "timed out"}};
+    survey.listed = {"n1", "n2", "n3"};
+    has("n1", log_ending_at(5, 50), false);
+  }
+  PeerAnswer& is_empty(const std::string& name) {
+    std::erase_if(survey.answers, [&](const PeerAnswer& answer) { return answer.name == name; });
+    return survey.answers.emplace_back(PeerAnswer{.name = name, .report = PeerReport{.empty = true, .client_address = name}});
+  }
+  PeerReport& has(const std::string& name, StateCopy copy, bool runs = true) {
+    PeerReport& report = *is_empty(name).report;
+    copy.open = runs;
+    report.empty = !runs;
+    report.copies = {copy};
+    return report;
+  }
+  [[nodiscard]] RecoveryVerdict verdict(const RecoveryOrder& order = {}) const {
+    return judge_recovery(survey, diagnose(survey), "n1", order);
+  }
+
+  Survey survey;
+};
+
+bool is_newer(const StateCopy& one, const StateCopy& other) {
+  const std::vector forward{one, other}, backward{other, one};
+  REQUIRE(*newest_copy(forward) == *newest_copy(backward));
+  return *newest_copy(forward) == one;
+}
+
+}  // namespace
+
+TEST_CASE("logs compare by their last term first, and by the index alone if a term is not known") {
+  CHECK(is_newer(log_ending_at(6, 13), log_ending_at(5, 37)));
+  CHECK(is_newer(log_ending_at(0, 37), log_ending_at(6, 13)));
+  CHECK(is_newer(log_ending_at(5, 37), log_ending_at(5, 37, StateCopy::Kind::backup)));
+  CHECK(describe(log_ending_at(5, 37)) == "n1 (revision 37, 2026-03-01T12:30:05Z)");
+}
+
+TEST_CASE("a cluster that serves outranks one that was restored from it, and yields only to a recovery that serves") {
+  StateCopy parent = log_ending_at(5, 50), child = restored_from(parent, 50);
+  CHECK(is_newer(child, parent));
+  CHECK_FALSE(lacks_writes_of(child, parent));
+  CHECK(lacks_writes_of(restored_from(parent, 49), parent));
+  parent.serves = child.serves = true;
+  CHECK(is_newer(parent, child));
+  child.recovered = true;
+  CHECK(is_newer(child, parent));
+  child.serves = false;
+  CHECK(is_newer(parent, child));
+}
+
+TEST_CASE("a survivor waits much longer if the silent members could form a quorum without it") {
+  Outage outage;
+  CHECK(outage.verdict().kind == VerdictKind::proceed);
+  CHECK(diagnose(outage.survey).election_timeouts == 45);
+  outage.is_empty("n2");
+  CHECK(outage.verdict().kind == VerdictKind::proceed);
+  CHECK(diagnose(outage.survey).election_timeouts == 5);
+}
+
+TEST_CASE("a survivor refuses beside a leader, a quorum, a newer log or another recovery") {
+  Outage outage;
+  SECTION("a leader that it does not know") { outage.has("s1", log_ending_at(5, 50)).leads = true; }
+  SECTION("a quorum") { outage.has("n2", log_ending_at(5, 40)); }
+  SECTION("a longer log") { outage.has("s1", log_ending_at(5, 51)); }
+  SECTION("a later term") { outage.has("s1", log_ending_at(6, 40)); }
+  SECTION("an earlier recovery") { outage.has("s1", restored_from(log_ending_at(5, 50), 50)); }
+  SECTION("a recovery under way") { outage.is_empty("n2").report->recovering = true; }
+  CHECK(outage.verdict().kind == VerdictKind::refuse);
+}
+
+TEST_CASE("a survivor waits while a process that it cannot query may complete a quorum") {
+  Outage outage;
+  outage.survey.answers.front().may_run = true;
+  CHECK(outage.verdict().kind == VerdictKind::wait);
+  outage.is_empty("n2");
+  CHECK(outage.verdict().kind == VerdictKind::proceed);
+}
+
+TEST_CASE("a survivor uses the backup if that is newer, and waits if it cannot tell") {
+  Outage outage;
+  outage.survey.stored = {log_ending_at(5, 49, StateCopy::Kind::backup)};
+  CHECK(outage.verdict().source.kind == StateCopy::Kind::member);
+  outage.survey.stored = {log_ending_at(5, 51, StateCopy::Kind::backup)};
+  CHECK(outage.verdict().source.kind == StateCopy::Kind::backup);
+  outage.survey.stored.clear();
+  outage.survey.backup_problem = "not mounted";
+  CHECK(outage.verdict().kind == VerdictKind::wait);
+  CHECK(outage.verdict({OrderOrigin::command, {"n2", "n3"}}).kind == VerdictKind::refuse);
+  CHECK(outage.verdict({OrderOrigin::command, diagnose(outage.survey).unseen}).kind == VerdictKind::proceed);
+}
+
+TEST_CASE("nobody recovers unattended while a member is silent or the backup cannot be read") {
+  Outage outage;
+  outage.is_empty("n2");
+  CHECK(outage.verdict({OrderOrigin::deadline}).kind == VerdictKind::refuse);
+  outage.is_empty("n3");
+  CHECK(outage.verdict({OrderOrigin::deadline}).kind == VerdictKind::proceed);
+  SECTION("a silent spare") { outage.survey.answers.push_back({"s1", "timed out"}); }
+  SECTION("the backup") { outage.survey.backup_problem = "not mounted"; }
+  CHECK(outage.verdict({OrderOrigin::deadline}).kind == VerdictKind::refuse);
+}
+
+TEST_CASE("beside a leader the doctor evicts other histories, admits refused members and starts silent ones") {
+  Outage outage;
+  StateCopy serving = log_ending_at(5, 50);
+  serving.serves = true;
+  outage.has("n1", serving).leads = true;
+  outage.has("n2", serving);
+  CHECK(diagnose(outage.survey).step == DoctorStep::start);
+  outage.is_empty("n3");
+  CHECK(diagnose(outage.survey).step == DoctorStep::wait);
+  outage.is_empty("n3").report->waits_for = std::string(not_admitted) + "no login";
+  CHECK(diagnose(outage.survey).step == DoctorStep::admit);
+  outage.has("n3", restored_from(serving, 20));
+  CHECK(diagnose(outage.survey).step == DoctorStep::evict);
+  CHECK(diagnose(outage.survey).loses.starts_with("the writes of n3 (revision 20"));
+  outage.has("n3", serving);
+  CHECK(diagnose(outage.survey).step == DoctorStep::none);
+}
+
+}  // namespace conclave::engine

@@ -1,0 +1,91 @@
+/// A member whose disk was rolled back, and its leader.
+#include "conclave/raft/log_loss.hpp"
+
+#include "conclave/test/catch.hpp"
+#include "interaction_bench.hpp"
+
+namespace conclave::raft::test {
+namespace {
+
+Heartbeat heartbeat_with_commit(std::uint64_t term, std::uint64_t commit) { return {Term(term), Index(commit), 1, {}}; }
+
+/// What a member with an empty log sends when it hears that it has acknowledged entry 1.
+AppendReply loss_report_in(Term term) {
+  Bench lost;
+  lost.step(2, heartbeat_with_commit(term.value(), 1));
+  lost.settle();
+  return lost.sent<AppendReply>().at(0).second;
+}
+
+}  // namespace
+
+TEST_CASE("a member that lacks what it acknowledged neither votes, campaigns, appends nor confirms a leader") {
+  Bench bench({.log_terms = {1, 2}, .term = 2});
+  bench.step(2, heartbeat_with_commit(2, 5));
+  bench.settle();
+  CHECK(log_loss(bench.core()) == LogLoss{Index(5), Index(2), false});
+  CHECK(bench.sent<HeartbeatReply>().empty());
+  bench.forget_sent();
+  bench.tick(100);
+  bench.core().campaign();
+  bench.step(3, VoteRequest{Term(3), at(2, 9), true, false});
+  bench.step(3, VoteRequest{Term(3), at(2, 9), false, true});
+  bench.step(2, TimeoutNow{Term(2)});
+  bench.step(2, AppendRequest{Term(2), at(2, 2), {bench_entry(2, 3)}, Index(3), {}});
+  bench.step(2, heartbeat_with_commit(2, 5));
+  bench.settle();
+  CHECK(bench.outbox().empty());
+  CHECK(bench.status().last == Index(2));
+  CHECK(bench.applied.empty());
+}
+
+TEST_CASE("a member with a lost log is replaceable only if a leader outlasts its silence") {
+  Bench bench({.log_terms = {1}, .term = 1});
+  bench.step(2, heartbeat_with_commit(1, 5));
+  bench.tick(15);
+  bench.step(2, heartbeat_with_commit(1, 5));
+  bench.tick(100);
+  CHECK_FALSE(log_loss(bench.core()).value().replaceable);
+  bench.step(3, heartbeat_with_commit(2, 0));
+  CHECK(log_loss(bench.core()).value().replaceable);
+}
+
+TEST_CASE("a rolled-back log with a deposed leader's entries does not commit them") {
+  Bench bench({.log_terms = {1, 1, 1, 1}, .term = 1});
+  bench.step(2, heartbeat_with_commit(2, 3));
+  bench.settle();
+  CHECK(bench.applied.empty());
+  bench.step(2, AppendRequest{Term(2), at(2, 3), {bench_entry(2, 4)}, Index(3), {}});
+  bench.settle();
+  CHECK(log_loss(bench.core()).has_value());
+  CHECK(bench.applied.empty());
+}
+
+TEST_CASE("late messages and a new leader are no sign of a lost log") {
+  Bench bench({.log_terms = {2, 2, 2}, .term = 2});
+  bench.step(2, heartbeat_with_commit(2, 3));
+  bench.step(2, heartbeat_with_commit(2, 1));
+  bench.step(2, AppendRequest{Term(2), at(2, 7), {}, Index(7), {}});  // overtook the entries before it
+  bench.step(3, heartbeat_with_commit(1, 9));
+  bench.step(3, heartbeat_with_commit(3, 0));
+  bench.step(3, AppendRequest{Term(3), at(3, 9), {}, Index(9), {}});
+  bench.settle();
+  CHECK_FALSE(log_loss(bench.core()).has_value());
+  CHECK(bench.status().committed == Index(3));
+}
+
+TEST_CASE("a leader does not count acknowledgements that their sender has lost") {
+  Bench bench({.voters = {1, 2, 3, 4, 5}});
+  bench.become_established_leader();
+  const Index index = bench.core().propose(Bytes("x")).value().index;
+  bench.settle();
+  bench.acknowledge(2, index.value());
+  bench.step(2, loss_report_in(bench.core().term()));
+  bench.acknowledge(3, index.value());
+  CHECK(bench.status().committed < index);
+  bench.step(3, AppendReply{bench.core().term(), false, Index(), {}});  // the answer to a message of an old term
+  bench.acknowledge(4, index.value());
+  CHECK(bench.status().committed == index);
+}
+
+}  // namespace conclave::raft::test
