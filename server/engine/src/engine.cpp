@@ -116,6 +116,7 @@ void Engine::Parts::tick() {
 /// Everything that follows from the events and the ticks. A member that has much to apply does not do it all at once: its leader
 /// and its peers wait to hear of it.
 void Engine::Parts::work() {
+  if (!long_apply) release_held_requests();
   if (!long_apply) leases.flush_renewals();
   applied_bytes = 0;
   for (int round = 0; round < readies_max && applied_bytes < context.config.raft.apply_bytes_max; ++round) {

@@ -26,7 +26,7 @@ void Engine::Parts::handle(Event& event) {
                    member_changes.on_connection_closed(closed.connection);
                    client_snapshots.on_connection_closed(closed.connection);
                  },
-                 [&](ClientAsked& asked) { handle_request(asked); },
+                 [&](ClientAsked& asked) { handle_or_hold(asked); },
                  [&](ClientWritten& written) { watches.on_written(written.connection, written.bytes); },
                  [&](PeerConnected& connected) {
                    stewardship.on_peer_connected(connected.peer, connected.incarnation);
@@ -82,6 +82,22 @@ void Engine::Parts::handle(Event& event) {
                  },
              },
              event);
+}
+
+void Engine::Parts::handle_or_hold(ClientAsked& asked) {
+  release_held_requests();
+  if (admission != Admission::joining || std::holds_alternative<StatusRequest>(asked.body)) return handle_request(asked);
+  held_requests.push_back({context.now + context.config.forward_patience, std::move(asked)});
+}
+
+/// may_ask() refuses those that are released before the admission.
+void Engine::Parts::release_held_requests() {
+  const bool may_wait = admission == Admission::joining && !log_lost && !stewardship.shutting_down();
+  while (!held_requests.empty()) {
+    if (may_wait && context.now < held_requests.front().deadline && held_requests.size() < held_requests_max) return;
+    handle_request(held_requests.front().request);
+    held_requests.pop_front();
+  }
 }
 
 void Engine::Parts::handle_request(ClientAsked& asked) {

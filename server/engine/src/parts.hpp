@@ -29,6 +29,8 @@ struct Engine::Parts {
 
   // inputs.cpp
   void handle(Event& event);
+  void handle_or_hold(ClientAsked& asked);
+  void release_held_requests();
   void handle_request(ClientAsked& asked);
   /// Why this member answers nothing but the status; empty: it serves.
   [[nodiscard]] std::string why_not_serving() const;
@@ -91,6 +93,7 @@ struct Engine::Parts {
   RootSetup root_setup{context, proposals};
 
   Admission admission = Admission::joining;
+  std::deque<HeldRequest> held_requests;  ///< in the order of their arrival
   bool log_lost = false;  ///< and this member has said so
 
   std::vector<Event> inbox;

@@ -1,6 +1,8 @@
 /// Members that answer nothing but their status: while they join, and after they have lost acknowledged entries.
 #include "admission.hpp"
 
+#include <array>
+
 #include "bench.hpp"
 #include "conclave/raft/log_loss.hpp"
 #include "conclave/test/catch.hpp"
@@ -63,12 +65,11 @@ struct AdmissionBench {
   }
   bool serves(std::size_t node) { return bench.response(node, bench.get(node, "a", Consistency::serializable)) != nullptr; }
   void check_only_status(std::size_t node, const std::string& reason) {
-    CHECK(bench.refusal(node, bench.get(node, "a", Consistency::serializable)) == Errc::no_leader);
-    CHECK(bench.refusal(node, bench.write(node, "put b 1")) == Errc::no_leader);
-    CHECK(bench.refusal(node, bench.ask(node, watch_of_key())) == Errc::no_leader);
-    CHECK(bench.refusal(node, bench.ask(node, LoginRequest{"root", "pw", {}})) == Errc::no_leader);
-    CHECK(bench.refusal(node, bench.ask(node, MemberListRequest{})) == Errc::no_leader);
-    CHECK(bench.refusal(node, bench.ask(node, CopyRequest{})) == Errc::no_leader);
+    const std::array requests{
+        bench.get(node, "a", Consistency::serializable), bench.write(node, "put b 1"),         bench.ask(node, watch_of_key()),
+        bench.ask(node, LoginRequest{"root", "pw", {}}), bench.ask(node, MemberListRequest{}), bench.ask(node, CopyRequest{})};
+    bench.run(bench[node].config.forward_patience + bench[node].config.tick);
+    for (const RequestId request : requests) CHECK(bench.refusal(node, request) == Errc::no_leader);
     const ReplyBody* status = bench.reply(node, bench.ask(node, StatusRequest{}));
     REQUIRE(status != nullptr);
     CHECK(std::get<StatusReply>(*status).step.find(reason) != std::string::npos);
@@ -103,6 +104,21 @@ TEST_CASE_METHOD(AdmissionBench, "a joining member answers only its status until
   bench[2].cut_off = true;
   bench.run(seconds(5));
   CHECK(serves(2));
+}
+
+TEST_CASE_METHOD(AdmissionBench, "requests that come just before the admission are served after it") {
+  found_without_third();
+  start(2, recorded_as({0, 0}));
+  const RequestId get = bench.get(2, "a", Consistency::serializable);
+  const RequestId put = bench.write(2, "put b 1");
+  bench.ask(2, watch_of_key());
+  bench[2].cut_off = false;
+  bench.run(milliseconds(500));
+  CHECK(bench.reply(2, get) == nullptr);
+  record_third();
+  CHECK(bench.response(2, get) != nullptr);
+  CHECK(bench.response(2, put) != nullptr);
+  CHECK(bench[2].clients.pushed.empty());
 }
 
 TEST_CASE_METHOD(AdmissionBench, "a member that restarts before it has applied its admission is still joining") {
