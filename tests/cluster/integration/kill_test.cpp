@@ -15,15 +15,17 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 /// Adds one to a counter through a compare-and-swap; the count of successes must be the counter's value.
-bool increment(Client& client, const std::string& key) {
+Result<void> increment(Client& client, const std::string& key) {
   const auto got = client.get(key);
-  if (!got) return false;
+  if (!got) return fail(got.error());
   const std::uint64_t value = got->kv ? std::stoull(got->kv->value) : 0;
   const Revision seen = got->kv ? got->kv->mod_revision : Revision{};
   Txn txn;
   txn.when(Compare::mod_revision_is(key, seen)).then(PutOp{key, std::to_string(value + 1)});
   const auto done = client.txn(std::move(txn));
-  return done && done->succeeded;
+  if (!done) return fail(done.error());
+  if (!done->succeeded) return fail(Errc::invalid_argument, "the counter has changed since its only writer read it");
+  return {};
 }
 
 /// Writers through all members, each with its own session, until stopped; what was acknowledged is remembered.
@@ -42,19 +44,24 @@ class Writers {
   [[nodiscard]] std::uint64_t acknowledged() const { return acknowledged_; }
   std::map<std::string, std::string> last;          ///< key -> last acknowledged value
   std::map<std::string, std::uint64_t> increments;  ///< counter -> acknowledged increments
-  std::atomic<std::uint64_t> unknown{0};
+  std::vector<std::string> failures;
 
  private:
   void write(Cluster& cluster, int number) {
-    Client client = cluster.client();
+    // A restart of all members on a busy machine can outlast the default session, which leaves outcomes unknown.
+    ClientOptions options;
+    options.endpoints = cluster.endpoint_list();
+    options.request_timeout = options.session_ttl = std::chrono::seconds(60);
+    Client client = Client::open(std::move(options)).value();
     const std::string key = "w/" + std::to_string(number);
     const std::string counter = "c/" + std::to_string(number);
     for (std::uint64_t i = 1; !stopped_; ++i) {
       const std::string value = std::to_string(i);
-      const bool put = client.put(key, value).has_value();
-      const bool added = increment(client, counter);
-      if (!put || !added) ++unknown;
+      const auto put = client.put(key, value);
+      const auto added = increment(client, counter);
       const std::lock_guard lock(mutex_);
+      if (!put) failures.push_back(key + ": " + put.error().message());
+      if (!added) failures.push_back(counter + ": " + added.error().message());
       if (put) last[key] = value;
       if (added) ++increments[counter];
       acknowledged_ += put ? 1 : 0;
@@ -68,6 +75,7 @@ class Writers {
 };
 
 void check_everything_is_there(Cluster& cluster, const Writers& writers) {
+  REQUIRE(writers.failures == std::vector<std::string>());  // the counts below are exact only if every outcome is known
   for (std::size_t member = 0; member < cluster.size(); ++member) {
     Client client = cluster.client_of(member);
     for (const auto& [key, value] : writers.last) {
@@ -108,7 +116,6 @@ TEST_CASE("20 rounds of kill -9 lose no acknowledged write and repeat none, and 
     cluster.start(victim);
   }
   writers.stop();
-  CHECK(writers.unknown == 0);
   (void)cluster.await_leader();
   check_everything_is_there(cluster, writers);
 }
