@@ -16,7 +16,7 @@ PAGE = pages.TREE / "docs/operations.md"
 OF_OTHERS = r"^## Lost members$.*?^(?=## )"
 # In the text, with a letter or a word in capitals where the reader puts something in.
 PLACES = {"REVISION": "2", "KEY": "greeting"}
-NAMED_ONLY = {"conclavectl", "conclaved", "conclavectl discovery new", "conclavectl member add"}  # verbs that a longer command has, or the program says
+NAMED_ONLY = {"conclavectl", "conclaved", "conclavectl discovery new", "conclavectl member add", "conclavectl doctor --config"}  # verbs that a longer command has, or the program says
 
 
 class Site(Group):
@@ -99,6 +99,7 @@ def run_page(site):
     site.run("conclavectl status")
     assert "://" in site.run("conclavectl discovery new --size 3")
     site.run("conclavectl compact")
+    assert "newest" in site.run("conclavectl doctor")
 
     site.shut_down("n3")
     site.shell(f"rm -r {site.data('n3')}")
