@@ -51,7 +51,8 @@ class Programs(MachineTest):
             self.assertIn(name, self.recorder.texts("cleaned"))
             self.await_writable()
             slow_wait("the job is dead", lambda: self.job(name)["phase"] == "dead", details=lambda: self.job(name))
-            self.assertNotIn("lost", [run["phase"] for run in self.job(name)["runs"].values()], self.job(name))
+            # Only the agent's own report has the exit code; the end of its lease would give none.
+            self.assertEqual([(run["reason"], run.get("exit_code")) for run in self.job(name)["runs"].values()], [("the agent is shutting down", 1)])
         self.assertEqual(self.recorder.texts("started"), ["stop", "reboot"])
 
     def test_only_a_purge_forgets_that_a_unit_was_enabled(self):

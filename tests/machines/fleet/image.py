@@ -18,6 +18,7 @@ BUILD_SECONDS = 3600
 # Runs commands for the tests. A request is the line "ID SECONDS SIZE COMMAND" and SIZE bytes of input; the response is the line
 # "ID CODE OUTPUT". COMMAND and OUTPUT are in base64.
 AGENT = """#!/bin/bash
+until [ -c /dev/vport*p1 ]; do sleep 1; done  # before its driver is loaded, the next line would create a file
 exec <>/dev/vport*p1 >&0 || exit
 while :; do
   read -r id seconds size command || { sleep 0.5; continue; }
