@@ -13,6 +13,7 @@
 
 #include "certificates.hpp"
 #include "conclave/http_core/response.hpp"
+#include "conclave/net/hang_up.hpp"
 #include "connection.hpp"
 
 namespace conclave::http {
@@ -124,6 +125,7 @@ void Server::Parts::stop_accepting() {
 
 void Server::Parts::admit(tcp::socket socket, bool tls) {
   ++shared->counters.accepted;
+  if (tls && net::has_hung_up(socket.native_handle())) return;
   std::error_code ignored;
   socket.set_option(tcp::no_delay(true), ignored);
   std::shared_ptr<Parts> least = shared_from_this();

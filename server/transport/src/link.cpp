@@ -5,6 +5,7 @@
 #include <array>
 #include <asio/post.hpp>
 
+#include "conclave/net/hang_up.hpp"
 #include "conclave/protocol/handshake.hpp"
 
 namespace conclave::transport {
@@ -38,6 +39,10 @@ void Link::secure() {
     std::array<char, 2> peeked{};
     const ssize_t count = ::recv(stream_.socket().native_handle(), peeked.data(), peeked.size(), MSG_PEEK);
     if (count > 0 && speaks_other_language(ByteView(peeked.data(), static_cast<std::size_t>(count)))) return;
+    if (net::has_hung_up(stream_.socket().native_handle())) {
+      hub_.count(Refusal::tls_failed);  // a line in the log for each would add to the overload
+      return finish(true, "closed before the TLS handshake");
+    }
   }
   const IoResult result = stream_.handshake();
   if (result.state == IoState::wait_read || result.state == IoState::wait_write) return wait_for(result.state);
