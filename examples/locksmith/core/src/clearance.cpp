@@ -93,9 +93,9 @@ std::optional<Obstacle> may_go_down(const Conditions& conditions, const OwnSlot&
   if (!conditions.checked) return Obstacle{Cause::none, "checking whether this machine may go down"};
   if (!conditions.machine.inhibitor.empty()) return Obstacle{Cause::inhibitor, conditions.machine.inhibitor};
   if (!conditions.machine.gate.empty()) return Obstacle{Cause::gate, conditions.machine.gate, conditions.machine.gate_is_broken};
-  if (!slot.required) return std::nullopt;
-  if (!conditions.cluster.error.empty()) return Obstacle{Cause::connection, conditions.cluster.error};
-  if (std::string objection = cluster_objection(conditions, slot); !objection.empty())
+  if (conditions.cluster.has_unknown_member) return Obstacle{Cause::cluster, conditions.cluster.error, true};
+  if (slot.required && !conditions.cluster.error.empty()) return Obstacle{Cause::connection, conditions.cluster.error};
+  if (std::string objection = cluster_objection(conditions, slot); slot.required && !objection.empty())
     return Obstacle{Cause::cluster, std::move(objection)};
   if (conditions.group == GroupState::paused) return Obstacle{Cause::paused, conditions.group_detail};
   if (conditions.group == GroupState::frozen) return Obstacle{Cause::frozen, "the group is frozen: " + conditions.group_detail};

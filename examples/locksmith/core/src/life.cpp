@@ -466,8 +466,9 @@ bool Life::is_window_right(const Now& now) {
 }
 
 std::optional<Obstacle> Life::why_not_queue(const Now& now) const {
-  const auto obstacle = may_go_down(now, {.required = needs_slot(options_.strategy, now.cluster)});
-  return obstacle && is_enforced_by_queue(obstacle->cause) ? std::nullopt : obstacle;
+  const bool queues = needs_slot(options_.strategy, now.cluster);
+  const auto obstacle = may_go_down(now, {.required = queues});
+  return obstacle && queues && is_enforced_by_queue(obstacle->cause) ? std::nullopt : obstacle;
 }
 
 void Life::consider(const Now& now, Effects& out) {

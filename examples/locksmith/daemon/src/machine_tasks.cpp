@@ -89,7 +89,7 @@ MachineChecks MachineTasks::check_machine(const Variables& variables, const std:
     if (!gate.empty()) break;
     const Ran ran = run_explained({"/bin/sh", "-c", command}, variables, options_.health_timeout, stop, true);
     if (!ran.ok()) gate = "the gate command '" + command + "' " + ran.detail;
-    is_broken = ran.is_missing();
+    is_broken = ran.is_missing() || !ran.ended;
   }
   MachineChecks checks = check_logind(options_.reboot_command.empty(), options_.reboot_timeout, stop);
   checks.gate = std::move(gate);
@@ -111,8 +111,11 @@ MemberChecks MachineTasks::members(std::vector<std::string> claimed, const std::
   MemberChecks checks = check_members(client_, options_.client, query);
   const std::scoped_lock lock(mutex_);
   if (checks.members.empty()) return {last_members_.members, last_members_.local, checks.error};
-  for (const std::string& name : named.value_or(std::vector<std::string>()))
-    if (!contains(checks.local, name)) checks.error = "--member: the cluster has no member '" + name + "'";
+  for (const std::string& name : named.value_or(std::vector<std::string>())) {
+    if (contains(checks.local, name)) continue;
+    checks.error = "--member: the cluster has no member '" + name + "'";
+    checks.has_unknown_member = true;
+  }
   return last_members_ = checks;
 }
 

@@ -91,7 +91,12 @@ Detached Agent::look(Self self, bool goes_down, MachineChecks machine, MemberChe
     asked = co_await std::move(storing);
   }
   if (!asked) co_return self->handle(happened::LookFailed{asked.error().message()});
-  // Without a slot the machine does not depend on the cluster: what it knows of the group is enough.
+  // Without a slot the machine does not depend on the cluster, but it obeys a pause that it can read.
+  if (!with_slot && cluster.error.empty()) {
+    auto reading = self->group_.look(call);
+    Result<GroupView> group = co_await std::move(reading);
+    if (group) self->use_policy(*group);
+  }
   if (!with_slot) co_return self->handle(happened::Looked{self->whole_need(), self->life_.slot(), goes_down});
   // A check that began while the machine waited may end during the read, and its results are older than the slot.
   const Conditions fresh = self->conditions_;

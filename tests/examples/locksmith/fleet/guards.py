@@ -98,7 +98,8 @@ class GuardsTest(FleetTest):
     def test_machines_that_can_never_reboot_need_an_operator(self):
         self.locksmithctl("group", "set", "windows=mon-thu 02:00 3h", group="window")
         cases = {"need": ["--need-command", "needrestartt -b"], "drain": ["--pre-hook", "false"],
-                 "window": ["--window-start", "Sat 02:00", "--window-length", "2h"], "reboot": ["--reboot-command", ""], "gate": []}
+                 "window": ["--window-start", "Sat 02:00", "--window-length", "2h"], "reboot": ["--reboot-command", ""], "gate": [],
+                 "cluster": ["--member", "mistyped"]}
         machines = {cause: Machine(self, cause, *flags, group=cause) for cause, flags in cases.items()}
         (machines["gate"].steps / "50-forgotten").write_text("#!/bin/sh\n")
         for cause, machine in machines.items():
@@ -109,6 +110,22 @@ class GuardsTest(FleetTest):
             machine.await_state(blocked_by=cause, needs_person=True)
             self.await_event(machine, "failure")
             wait_for("the check fails", lambda: self.locksmithctl("status", "--check", group=cause, code=None).returncode == 3)
+        self.assertIn("there is no group", self.locksmithctl("status", "--check", group="mistyped", code=2).stderr)
+
+    def test_a_gate_that_times_out_needs_an_operator(self):
+        machine = Machine(self, "slow", "--gate-command", "sleep 60", "--health-timeout", "1s")
+        machine.touch("need")
+        machine.start_daemon().await_state(blocked_by="gate", needs_person=True)
+
+    def test_the_strategy_reboot_obeys_a_pause(self):
+        self.locksmithctl("set-max", "1")
+        self.locksmithctl("pause")
+        machine = Machine(self, "free", "--strategy", "reboot")
+        machine.touch("need")
+        machine.start_daemon().await_state(stage="waiting", blocked_by="paused")
+        self.assertFalse(machine.has("reboot"))
+        self.locksmithctl("resume")
+        wait_for("the reboot", lambda: machine.has("reboot"))
 
     def test_the_spacing_counts_from_the_release_unless_an_old_release_has_set_it(self):
         def is_resting():
