@@ -46,6 +46,35 @@ Result<Json> first_diagnosis(const Session& session) {
   return fail(code, absl::StrJoin(failures, "; ") + advice);
 }
 
+bool lists_member(const Json& diagnosis, const char* field, const std::string& value) {
+  return std::ranges::any_of(diagnosis["members"], [&](const Json& member) { return member[field] == value; });
+}
+
+/// A member that was restored alone knows nobody else, and finds all well. Its former peers know it.
+Json widest_diagnosis(const Session& session, Json diagnosis) {
+  for (const std::string& endpoint : session.endpoints()) {
+    if (diagnosis["step"] != "none" || lists_member(diagnosis, "client_address", endpoint)) continue;
+    const auto reply = call_endpoint(session, endpoint, MemberAction::describe);
+    if (!reply || !reply->report || lists_member(diagnosis, "client_address", reply->report->client_address)) continue;
+    auto other = diagnosis_in(call_endpoint(session, endpoint, MemberAction::diagnose));
+    if (other && lists_member(*other, "name", diagnosis["seen_by"])) diagnosis = std::move(*other);
+  }
+  return diagnosis;
+}
+
+/// A member gives up its data only for a leader that it sees itself.
+Json with_feasible_step(const Session& session, Json diagnosis) {
+  for (const Json& target : diagnosis["step"] == "evict" ? diagnosis["targets"] : Json::array()) {
+    const auto own = diagnosis_in(call_diagnosed(session, member_in(diagnosis, target), MemberAction::diagnose));
+    if (!own || lists_member(*own, "name", diagnosis["leader"])) continue;
+    diagnosis["problem"] =
+        diagnosis["problem"].get<std::string>() + "; the --members of " + target.get<std::string>() +
+        " lack the others: restart it with their --members and without --restore-from, then run the doctor again";
+    diagnosis["step"] = "configure";
+  }
+  return diagnosis;
+}
+
 std::string cell_of(const Json& value) {
   return value.is_null() ? "-" : value.is_string() ? value.get<std::string>() : value.dump();
 }
@@ -87,16 +116,16 @@ Result<Json> parse_diagnosis(const std::string& text) {
 }
 
 Result<Json> get_diagnosis(const Session& session) {
-  auto diagnosis = first_diagnosis(session);
+  auto diagnosis = first_diagnosis(session).map([&](Json first) { return widest_diagnosis(session, std::move(first)); });
   for (int hops = 0; diagnosis && hops < 3; ++hops) {
     const std::string best = (*diagnosis)["step"] == "recover" ? (*diagnosis)["targets"][0] : (*diagnosis)["leader"];
     if (best.empty() || (*diagnosis)["seen_by"] == best) break;
     auto better = diagnosis_in(call_diagnosed(session, member_in(*diagnosis, best), MemberAction::diagnose));
     if (!better && better.error().code == Errc::permission_denied) return better;
-    if (!better) break;
+    if (!better || ((*diagnosis)["step"] != "recover" && !lists_member(*better, "name", (*diagnosis)["seen_by"]))) break;
     diagnosis = std::move(better);
   }
-  return diagnosis;
+  return diagnosis ? with_feasible_step(session, std::move(*diagnosis)) : diagnosis;
 }
 
 Result<Json> get_settled_diagnosis(const Session& session, milliseconds timeout) {
@@ -157,7 +186,8 @@ void print_copies(const Json& diagnosis) {
     const auto is_its_data = [&](const Json& copy) { return copy["kind"] == "member" && copy["member"] == member["name"]; };
     if (std::ranges::any_of(diagnosis["copies"], is_its_data)) continue;
     rows.push_back(
-        {member["name"], "-", "-", "-", "-", member["state"] == "unreachable" ? cell_of(member["detail"]) : "has no data"});
+        {member["name"], "-", "-", "-", "-",
+         member["state"] == "unreachable" || member["state"] == "recovering" ? cell_of(member["detail"]) : "has no data"});
   }
   print_table(rows);
   std::puts("");

@@ -391,6 +391,37 @@ class LostCluster(ChartTest):
         return subprocess.run(["kubectl", "logs", pod], capture_output=True, text=True, timeout=60, check=False).stdout
 
 
+class Doctor(ChartTest):
+    values = {**LostCluster.values, "backup.to": f"s3://{bucket.BUCKET}/doctor"}
+
+    @classmethod
+    def prepare(cls):
+        bucket.start_bucket(cls.cluster)
+
+    def await_doctor(self, pod, text):
+        def says():
+            ran = self.release.execute(pod, "doctor")
+            return ran.stdout + ran.stderr
+
+        self.cluster.wait(f"the doctor says {text!r}", lambda: text in (said := says()) and "did not respond" not in said, 120, details=says)
+
+    def test_8_the_doctor_and_recover_work_in_a_pod(self):
+        pods = sorted(voters(3))
+        for lost in (pods[:2], pods):
+            self.release.ctl("put", "last", str(len(lost)))
+            self.await_doctor(pods[0], "Healthy")
+            self.release.destroy(*lost)
+            self.await_doctor(pods[0], "recover\nThat loses")
+            uids = self.uids()
+            recovered = self.release.execute(pods[0], "recover", "--yes")
+            self.assertEqual(recovered.returncode, 0, recovered)
+            self.await_whole(timeout=120)
+            self.assertEqual(self.release.ctl("get", "last", "--print-value-only").strip(), str(len(lost)))
+            self.assertEqual(self.uids(), uids)
+        self.await_doctor(pods[0], "Healthy")
+        self.assert_access_is_controlled()
+
+
 class LateNames(ChartTest):
     """With the chart's own pauses, which are there for this."""
 
@@ -437,7 +468,7 @@ def main():
     if not isolation.is_inside():
         isolation.require_namespaces()
         programs.provide_kubernetes()
-        if any(isinstance(test, LostCluster) for test in tests):
+        if any(isinstance(test, (LostCluster, Doctor)) for test in tests):
             programs.provide_minio()
         return isolation.rerun_inside()
     began, ChartTest.programs = time.monotonic(), pathlib.Path(sys.argv[1]).resolve()

@@ -137,7 +137,7 @@ std::string no_leader_note(const StatusReport& all) {
   const std::string quorum = voters.empty() ? "a majority of the voters"
                                             : std::to_string(voters.size() / 2 + 1) + " of the voters " + absl::StrJoin(voters, ", ");
   return "no leader: writes and linearizable reads need a quorum, which is " + quorum +
-         "; start the voters that are down, or if they are lost for good, restart a survivor with --recover-from";
+         "; start the voters that are down, or if they are lost for good, run `conclavectl doctor`";
 }
 
 /// The lines below the table.

@@ -91,7 +91,7 @@ int report_recovery(const Session& session, const Json& diagnosis, const char* o
   const std::string leader = diagnosis["leader"];
   const std::string problem = diagnosis["problem"];
   const std::string next = next_command(session, diagnosis);
-  const bool is_done = !leader.empty() && diagnosis["step"] != "evict";
+  const bool is_done = !leader.empty() && diagnosis["step"] != "evict" && diagnosis["step"] != "configure";
   if (session.json()) print_json({{"leader", leader}, {"problem", problem}, {"next", next.empty() ? Json() : Json(next)}});
   if (!is_done) {
     const std::string refusal = diagnosis["refusal"];
@@ -141,7 +141,7 @@ int run_recover(const Session& session, const RecoverFlags& flags) {
     if (!flags.yes && !is_confirmed_at_terminal()) return exit_condition;
     done = carry_out_plan(session, *diagnosis);
   } else {
-    return report_recovery(session, *diagnosis, "No recovery is needed: ");
+    return report_recovery(session, *diagnosis, "Nothing was changed, because a quorum serves: ");
   }
   const auto after = done ? await_joins(session) : fail(done.error());
   return after ? report_recovery(session, *after, "Done: ") : report(after.error());

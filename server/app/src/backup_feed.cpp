@@ -151,6 +151,7 @@ uploader::Member::Now BackupFeed::current_state() const {
   now.founding = engine_.timeline().founding;
   now.adopted = engine_.timeline().adopted;
   now.parent_cluster = engine_.timeline().parent_cluster;
+  now.recovered = engine_.timeline().recovered;
   now.parent = engine_.timeline().parent;
   for (const raft::Member& member : engine_.core().membership().members) now.incarnations.push_back(member.incarnation);
   now.first_use = status.term == first_use_term_;

@@ -109,34 +109,22 @@ Result<void> mark_as_restored(const Options& options, ClusterId cluster) {
   return (*archive)->put(std::string(archive::restored_prefix) + to_string(cluster), "A cluster was founded from this backup.\n");
 }
 
-/// A directory that is missing together with its parent is more likely mistyped or not mounted than new.
-bool has_no_parent(const std::string& location) {
-  if (location.find("://") != std::string::npos) return false;
-  std::error_code ignored;
-  const auto directory = std::filesystem::absolute(location.substr(0, location.find_last_not_of('/') + 1), ignored);
-  return !std::filesystem::exists(directory.parent_path(), ignored);
-}
-
 }  // namespace
 
 BackupCheck check_backups(const Options& options) {
   BackupCheck check{{}, restorable_index(options)};
   if (options.backup_to.empty()) return check;
-  if (const std::string share = archive::unmounted_share_of(options.backup_to); !share.empty())
-    return {"cannot check whether " + options.backup_to + " holds the backup of a cluster: " + share +
-            " is in /etc/fstab but not mounted; mount it, or correct --backup-to"};
+  if (const std::string why = archive::why_unmounted(options.backup_to); !why.empty())
+    return {"cannot check whether " + options.backup_to + " holds the backup of a cluster: " + why};
   if (is_same_location(options.backup_to, options.restore_from)) return {obstacle_to_restoring_again(options), check.restorable};
   const auto newest = newest_index_in(options.backup_to, options);
   if (!newest) {
     check.obstacle = "cannot check whether " + options.backup_to + " holds the backup of a cluster: " + newest.error().context;
-  } else if (!*newest && has_no_parent(options.backup_to)) {
-    check.obstacle = "cannot check whether " + options.backup_to +
-                     " holds the backup of a cluster: its parent directory is missing; mount or create it, or correct --backup-to";
   } else if (*newest) {
     check.obstacle =
         options.backup_to +
         " holds the backup of a cluster; to restore it, run `conclavectl recover` or start every member with --restore-from " +
-        options.backup_to + "; to start an empty cluster, set --backup-to to an empty location";
+        options.backup_to + "; for a drill, or to start an empty cluster, set --backup-to to an empty location";
     if (!options.restore_from.empty()) check.obstacle = "--restore-from names " + options.restore_from + ", but " + check.obstacle;
   }
   return check;

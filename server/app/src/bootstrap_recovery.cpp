@@ -1,8 +1,10 @@
+#include <algorithm>
 #include <random>
 #include <thread>
 #include <utility>
 
 #include "bootstrap.hpp"
+#include "conclave/archive/succession.hpp"
 #include "conclave/backup/times.hpp"
 #include "conclave/base/duration_text.hpp"
 #include "conclave/engine/member_id.hpp"
@@ -37,6 +39,7 @@ class Recovery {
   [[nodiscard]] Result<std::string> found_successor(const StateCopy& source);
   [[nodiscard]] std::vector<raft::Member> waiting_members() const;
   [[nodiscard]] Result<void> write(restore::NewCluster cluster);
+  void revoke_successors_of(const StateCopy& source) const;
 
   const std::optional<storage::Owner> owner_;
   Doctor::Order order_;
@@ -150,6 +153,7 @@ Result<std::string> Recovery::found_successor(const StateCopy& source) {
     succession.loss = "the recovery at " + backup::text_of_time(std::chrono::floor<seconds>(backup::time_now())) + " lost " + loses;
   auto cluster = restore::plan_recovery(std::move(*state), succession);
   if (!cluster) return fail(cluster.error());
+  revoke_successors_of(source);
   if (auto written = write(std::move(*cluster)); !written) return fail(written.error());
   log_.warning("recovered the cluster from this member; writes after its last revision are lost",
                {{"revision", source.revision.value()},
@@ -160,6 +164,21 @@ Result<std::string> Recovery::found_successor(const StateCopy& source) {
                 {"cluster", to_string(succession.id)},
                 {"old_data", owner_ ? options.data_dir + "/" + storage::set_aside_name : "none"}});
   return std::string();
+}
+
+/// The new cluster can continue only the last timeline of the backup. Those after the source's are of drills, which the source has
+/// outlived and whose loss the diagnosis has named. Their files stay.
+void Recovery::revoke_successors_of(const StateCopy& source) const {
+  const auto& stored = findings_.survey.stored;
+  const auto own = std::find_if(stored.rbegin(), stored.rend(), [&](const StateCopy& copy) {
+    return copy.kind == StateCopy::Kind::backup && engine::is_same_history(copy, source);
+  });
+  const uploader::Plan plan = backup_of(view_);
+  if (own == stored.rend() || plan.to.empty()) return;
+  for (auto later = stored.rbegin(); later != own; ++later) {
+    if (const auto revoked = archive::revoke_succession(plan.to, plan.endpoint, {later->cluster, later->timeline}); !revoked)
+      log_.warning("backup", {{"warning", "it still names " + later->place + " as the successor: " + revoked.error().context}});
+  }
 }
 
 Result<void> Recovery::write(restore::NewCluster cluster) {

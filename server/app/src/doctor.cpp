@@ -41,7 +41,8 @@ Result<void> authorize(const transport::OperatorCall& call, const Options& optio
     if (!request.user.empty() && is_password_of(user == verifiers.end() ? "" : user->second, request.password)) return {};
   }
   return fail(Errc::permission_denied, options.name + " takes this request only from a user with the role root (--user and " +
-                                           "--password-file, or --cert), or with its own certificate or password files");
+                                           "--password-file, or --cert), or with its own certificate or password files" +
+                                           (request.user.empty() ? "" : "; check the password too"));
 }
 
 /// Who is root in set-aside data is known only after reading it.
@@ -53,14 +54,17 @@ std::optional<Administrators> administrators_of_source(const OwnView& view, cons
   return survivor ? view_of(view.options, view.incarnation, *survivor).administrators : std::nullopt;
 }
 
-/// A member that was restored by mistake has told the backup that its cluster replaces `kept`. If it cannot take that back, the
-/// leader's alarm backup-behind names the files.
-void revoke_succession_of(const OwnView& view, const StateCopy& kept, LogSink& log) {
+/// Before a member gives up its history for `kept`: one of the two has told the backup that it replaces the other, and both may
+/// have written there since. If that cannot be settled, the leader's alarm backup-behind names the files.
+void settle_succession(const OwnView& view, const StateCopy& kept, LogSink& log) {
   const uploader::Plan plan = backup_of(view);
   for (const StateCopy& own : view.report.copies) {
-    if (plan.to.empty() || own.kind != StateCopy::Kind::member || own.parent.is_zero() || own.parent != kept.timeline) continue;
-    if (const auto revoked = archive::revoke_succession(plan.to, plan.endpoint, {own.cluster, own.timeline}); !revoked)
-      log.warning("backup", {{"warning", "it still names this member's cluster as the successor: " + revoked.error().context}});
+    if (plan.to.empty() || own.kind != StateCopy::Kind::member || own.timeline.is_zero() || kept.timeline.is_zero()) continue;
+    Result<void> settled;
+    if (own.parent == kept.timeline) settled = archive::revoke_succession(plan.to, plan.endpoint, {own.cluster, own.timeline});
+    if (kept.parent == own.timeline) settled = archive::confirm_succession(plan.to, plan.endpoint, kept.timeline);
+    if (!settled)
+      log.warning("backup", {{"warning", "it may still lead a restore to this member's history: " + settled.error().context}});
   }
 }
 
@@ -200,7 +204,7 @@ Result<std::string> Doctor::accept_plan(const Task& task) {
   const std::string user = task.call.request.user.empty() ? task.call.certificate_name : task.call.request.user;
   const std::string reason = "conclavectl recover" + (user.empty() ? "" : " by " + user) + " accepts the loss of " +
                              (diagnosis.loses.empty() ? "nothing" : diagnosis.loses);
-  if (diagnosis.step == DiagnosedStep::evict) revoke_succession_of(view, *diagnosis.newest, log_);
+  if (diagnosis.step == DiagnosedStep::evict) settle_succession(view, *diagnosis.newest, log_);
   begin({diagnosis.step == DiagnosedStep::recover ? Order::Kind::recover : Order::Kind::set_aside,
          {engine::RecoveryOrder::Origin::command, diagnosis.unseen},
          reason});

@@ -370,12 +370,6 @@ std::vector<OptionSpec> backup_options() {
            "Bootstrap the cluster from this snapshot file, backup directory or s3://BUCKET/PREFIX, or from etcd's snapshot file or "
            "data directory; requires --members, and is ignored once the cluster exists",
            &Options::restore_from),
-      {"recover-from", "NAME[=HOST:PORT]",
-       "After the loss of a majority, restart the cluster from the data of this member, once for each --recovery-id; requires "
-       "--members, and the peer address of a member that is not listed there",
-       "", "the name of a member, or NAME=HOST:PORT", set_recover_from},
-      checked_text(text("recovery-id", "NAME", "Names one recovery, so that --recover-from may stay set", &Options::recovery_id), is_name,
-                   "1 to 64 letters, digits, '-', '_' or '.'"),
       with_default(duration("recover-after",
                             "With --members: recover the cluster from its newest copy without an operator, once most voters have been "
                             "back empty for this long",
@@ -457,6 +451,12 @@ std::vector<OptionSpec> older_start_options() {
       text("discovery-srv", "DOMAIN",
            "Bootstrap a new cluster from the DNS SRV records of `_conclave-peer._tcp.DOMAIN`; members are named after their hosts",
            &Options::discovery_srv),
+      {"recover-from", "NAME[=HOST:PORT]",
+       "After the loss of a majority, restart the cluster from the data of this member, once for each --recovery-id; requires "
+       "--members, and the peer address of a member that is not listed there; prefer `conclavectl recover`",
+       "", "the name of a member, or NAME=HOST:PORT", set_recover_from},
+      checked_text(text("recovery-id", "NAME", "Names one recovery, so that --recover-from may stay set", &Options::recovery_id), is_name,
+                   "1 to 64 letters, digits, '-', '_' or '.'"),
   };
 }
 

@@ -13,7 +13,8 @@ namespace {
 
 /// The backup promises each write within a second.
 constexpr Duration backup_lag_allowed = seconds(5);
-constexpr std::chrono::milliseconds rehearsal_request_timeout = seconds(5);
+/// A login takes seconds on a busy machine.
+constexpr std::chrono::milliseconds rehearsal_request_timeout = seconds(15);
 
 /// Does what the member would do with an empty directory, up to the request that changes something.
 Result<void> rehearse_rejoin(const OwnView& view) {
@@ -80,8 +81,12 @@ std::vector<std::string> rehearse(const OwnView& view) {
     problems.push_back(name + " could not rejoin by itself after the loss of its disk: " + rejoins.error().context);
   if (const auto restores = rehearse_restore(view); !restores)
     problems.push_back(name + " could not restore the current revision after the loss of all disks: " + restores.error().context);
-  for (const std::string& alarm : view.status->alarms)
-    if (alarm != "data-lost") problems.push_back(std::string(name).append(" has the alarm ").append(alarm));
+  for (const std::string& alarm : view.status->alarms) {
+    if (alarm == "data-lost") continue;
+    std::string& problem = problems.emplace_back(name).append(" has the alarm ").append(alarm);
+    const auto& backup = view.status->backup;
+    if (alarm.starts_with("backup-") && backup && backup->failing) problem.append(": ").append(backup->error);
+  }
   return problems;
 }
 

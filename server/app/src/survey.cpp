@@ -262,8 +262,15 @@ Result<Surveyor::Findings> Surveyor::run(const OwnView& view) {
   survey.answers.push_back({.name = view.options.name, .incarnation = view.incarnation, .report = view.report});
   for (const InitialMember& member : view.options.initial_cluster)
     if (view.options.mode == StartMode::members) survey.listed.push_back(member.name);
-  for (const raft::Member& member : view.membership.members) survey.members.push_back(member.name);
+  for (const raft::Member& member : view.membership.members) {
+    survey.members.push_back(member.name);
+    if (member.incarnation.is_zero()) survey.vacant.push_back(member.name);
+  }
   read_if_chosen(view, findings);
+  // Only the leader's uploader compares the log with the backup's, which shows a quorum whose disks were rolled back.
+  if (view.status && view.status->backup && view.status->backup->failing &&
+      findings.diagnosis.step != engine::Diagnosis::Step::none && findings.diagnosis.step != engine::Diagnosis::Step::evict)
+    findings.diagnosis.problem += "; also, the backup fails: " + view.status->backup->error;
   return findings;
 }
 

@@ -56,4 +56,14 @@ std::string unmounted_share_of(const std::string& location, const MountTables& t
   return {};
 }
 
+std::string why_unmounted(const std::string& location) {
+  if (location.find("://") != std::string::npos) return {};
+  if (const std::string share = unmounted_share_of(location); !share.empty())
+    return share + " is in /etc/fstab but not mounted; mount it, or correct --backup-to";
+  std::error_code failed;
+  const auto directory = std::filesystem::absolute(location.substr(0, location.find_last_not_of('/') + 1), failed);
+  if (std::filesystem::exists(directory.parent_path(), failed) || failed) return {};
+  return "its parent directory is missing; mount or create it, or correct --backup-to";
+}
+
 }  // namespace conclave::archive

@@ -144,6 +144,20 @@ Result<void> revoke_succession(const std::string& location, const std::string& e
   return std::ranges::count(*marks, mark, &FileInfo::name) == 0 ? Result<void>() : (*newest)->remove(mark);
 }
 
+Result<void> confirm_succession(const std::string& location, const std::string& endpoint, TimelineId successor) {
+  const auto root = open_archive(location, endpoint);
+  const auto successors = root ? successors_in(**root) : fail(root.error());
+  if (!successors) return fail(successors.error());
+  for (const Successor& old : *successors) {
+    // The parent's leader may still be uploading, so its end is not known.
+    const Successor confirmed{old.number, successor, Index(UINT64_MAX)};
+    if (old.timeline != successor || old.predecessor_end == confirmed.predecessor_end) continue;
+    if (auto put = (*root)->put(confirmed.file(), "The backup continues in " + old.place_in(location) + "\n"); !put) return put;
+    if (auto removed = (*root)->remove(old.file()); !removed) return removed;
+  }
+  return {};
+}
+
 Result<std::string> continue_at(const std::string& location, const std::string& endpoint, const backup::History& self,
                                 const backup::History& parent, const std::atomic<bool>* over) {
   const auto root = open_archive(location, endpoint, over);

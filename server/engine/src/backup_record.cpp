@@ -1,10 +1,13 @@
 #include "backup_record.hpp"
 
+#include "conclave/base/backup_rival.hpp"
+
 namespace conclave::engine {
 namespace {
 
 /// The uploader notices a new leadership or new settings within half a second.
 constexpr Duration first_backup_report_within = seconds(3);
+constexpr Duration backup_heartbeat_interval = seconds(5);
 
 bool is_backup_off(const raft::Membership& membership) { return membership.settings.backup_to == "off"; }
 
@@ -43,6 +46,14 @@ void BackupRecord::tick() {
   if (missing_ || context_.now - *lacking_since_ < first_backup_report_within) return;
   missing_ = true;
   context_.log.warning("the cluster has lost its backup", {{"why", problem()}});
+}
+
+bool BackupRecord::take_heartbeat() {
+  const auto& status = context_.backup_status;
+  if (!status || !status->failing || !status->error.starts_with(backup_has_rival)) return false;
+  if (!context_.core.is_leader() || context_.now < next_heartbeat_) return false;
+  next_heartbeat_ = context_.now + backup_heartbeat_interval;
+  return true;
 }
 
 void BackupRecord::add_alarm(StatusReply& status) const {

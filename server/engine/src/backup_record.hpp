@@ -16,6 +16,9 @@ class BackupRecord {
   /// options change the record at most once for each change of leader.
   [[nodiscard]] std::string next_place() const;
   void tick();
+  /// True every few seconds while the backup names a successor of this cluster, as after a drill. The leader then logs an entry, so
+  /// that even an idle cluster's backup shows that it has lived on, and no restore takes the other for its replacement.
+  [[nodiscard]] bool take_heartbeat();
   /// Adds the alarm, if this member leads a cluster that had a backup and keeps none. The location is only in `status.backup`,
   /// which clients without the role root do not get.
   void add_alarm(StatusReply& status) const;
@@ -27,6 +30,7 @@ class BackupRecord {
   const Context& context_;
   std::optional<Instant> lacking_since_;
   bool missing_ = false;
+  Instant next_heartbeat_{};
 };
 
 }  // namespace conclave::engine

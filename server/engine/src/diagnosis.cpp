@@ -151,8 +151,11 @@ void Examination::without_copy() {
   const std::string backup = survey_.backup_problem.empty() ? "" : "; " + survey_.backup_problem;
   if (!silent.empty())
     return conclude(Step::start, "no copy of the state was found, but no response from " + listing(silent) + backup, silent);
-  conclude(Step::wait,
-           "no member has data" + backup + "; if you have a backup or a snapshot, start the members with --restore-from");
+  conclude(
+      Step::wait,
+      "no member has data" + backup +
+          (backup.empty() ? "" : "; mend that, or stop the members and restore what is left with conclave-restore --config FILE") +
+          "; if you have a backup or a snapshot elsewhere, start the members with --restore-from");
 }
 
 void Examination::with_leader() {
@@ -169,12 +172,26 @@ void Examination::with_leader() {
       rivals.push_back(answer.name);
     } else if (answer.report && answer.report->empty) {
       const std::string& reason = answer.report->waits_for;
-      if (reason.starts_with(not_admitted)) refused.push_back(answer.name);
-      waiting.push_back(answer.name + " is waiting to start: " + reason);
+      const bool is_outdated = reason.starts_with(not_admitted) && has_name(survey_.vacant, answer.name);
+      if (reason.starts_with(not_admitted) && !is_outdated) refused.push_back(answer.name);
+      waiting.push_back(answer.name +
+                        (is_outdated ? " was admitted, and joins within a minute" : " is waiting to start: " + reason));
     } else if (data == nullptr || !data->serves) {
       waiting.push_back(answer.name + " runs, but does not hear from the leader " + result_.leader);
     }
   }
+  // A restore has looked at no member. With the silent ones, the cluster that it came from may have a quorum and prevail.
+  const auto has_later_writes = [&, &newest = *result_.newest](const std::string& name) {
+    const StateCopy& data = *data_of(name);
+    return !newest.recovered && !newest.parent.is_zero() && newest.parent == data.timeline && lacks_writes_of(newest, data);
+  };
+  if (const auto later = std::ranges::find_if(rivals, has_later_writes); later != rivals.end() && !silent.empty())
+    return conclude(Step::start,
+                    result_.leader + " leads a cluster that was restored from revision " +
+                        to_string(result_.newest->restored_from) + ", but " + describe(*data_of(*later)) +
+                        " has later writes; start " + listing(silent) +
+                        " first, or if they are lost, stop the members whose state you do not want",
+                    silent);
   if (!rivals.empty()) {
     result_.loses = listing(writes_given_up(), "; ");
     return conclude(Step::evict, result_.leader + " leads the cluster, but another history is on " + listing(rivals), rivals);
@@ -222,6 +239,7 @@ void Examination::advise_recovery(const VoterCensus& voters) {
   if (!survey_.backup_problem.empty() && !mutants::trust_spoilt_backup) {
     losses.push_back("any later write in the backup: " + survey_.backup_problem);
     result_.unseen.emplace_back(the_backup);
+    problem += "; the backup may be newer, so look at it first";
   }
   const bool could_split = voters.running.size() + voters.unknown.size() + voters.silent.size() > voters.half;
   result_.election_timeouts = could_split ? silence_long : silence_short;

@@ -20,6 +20,7 @@ struct History {
   const StateCopy* newest = nullptr;
   const StateCopy* origin = nullptr;  // one that knows the parent, if any does
   std::size_t serving = 0;
+  std::int64_t millis = 0;  // the latest of any copy
   bool is_given_up = true;  // it exists only in set-aside directories
 };
 
@@ -36,6 +37,7 @@ std::vector<History> histories_of(std::span<const StateCopy> copies) {
     if (history == histories.end()) history = histories.insert(history, {copy, copy});
     if (has_later_log(*copy, *history->newest)) history->newest = copy;
     if (!copy->parent.is_zero()) history->origin = copy;
+    history->millis = std::max(history->millis, copy->millis);
     history->serving += copy->serves ? 1U : 0U;
     history->is_given_up = history->is_given_up && copy->kind == StateCopy::Kind::set_aside;
   }
@@ -61,7 +63,7 @@ bool outranks_by_origin(const History& one, const History& other) {
 bool is_preferred(const History& one, const History& other) {
   if (one.serving != other.serving) return one.serving > other.serving;
   if (one.is_given_up != other.is_given_up) return other.is_given_up;
-  if (one.newest->millis != 0 && other.newest->millis != 0) return one.newest->millis > other.newest->millis;
+  if (one.millis != 0 && other.millis != 0) return one.millis > other.millis;
   return one.newest->revision > other.newest->revision;  // each restore raises the revision by a margin
 }
 

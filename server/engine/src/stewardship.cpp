@@ -199,6 +199,8 @@ void Stewardship::tick() {
   hand_over();
   depart();
   backup_record_.tick();
+  if (backup_record_.take_heartbeat())  // a command that changes nothing, in any version
+    proposals_.submit({Identity::of_member(), context_.ports.batches.expire_leases({}), false, false, std::nullopt}, [](const Outcome&) {});
   record_members();
   std::erase_if(movers_, [&](const Mover& mover) {
     if (context_.now - mover.since < 2 * context_.config.election_timeout) return false;

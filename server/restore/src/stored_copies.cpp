@@ -1,5 +1,7 @@
 #include "conclave/restore/stored_copies.hpp"
 
+#include <algorithm>
+
 #include "archive_reader.hpp"
 #include "conclave/archive/succession.hpp"
 #include "conclave/backup/chain.hpp"
@@ -95,7 +97,7 @@ StateCopy with_position_of(const RestoredState& state, StateCopy copy) {
   copy.term = state.meta.applied_term;
   copy.index = state.meta.applied;
   copy.revision = state.meta.revision;
-  copy.millis = state.millis.value_or(0);
+  copy.millis = std::max(copy.millis, state.millis.value_or(0));
   return copy;
 }
 

@@ -140,6 +140,20 @@ class LostQuorum(Disasters):
         self.assertEqual(start["next_on"], ["n2", "n3"])
         self.assertTrue((self.n3.directory / "set-aside/IDENTITY").exists())
 
+    def test_two_silent_machines_return_as_a_quorum_and_write_to_the_backup(self):
+        self.found()
+        self.group.kill(self.n2, self.n3)
+        self.await_problem("the cluster has no quorum")
+        self.ctl("recover", "--yes")
+        self.write("after")
+        self.await_backup()
+        self.assertEqual(self.n1.stop(), 0)
+        self.group.start(self.n2, self.n3)
+        self.await_problem("as its successor")
+        self.n1.start()
+        self.await_problem("n1 leads the cluster, but another history is on")
+        self.follow_the_doctor()
+
     def test_a_spare_has_the_newest_copy(self):
         self.found()
         spare = self.group.add("s1", "--standby")
@@ -151,12 +165,43 @@ class LostQuorum(Disasters):
         wait_for("the doctor sees the spare", lambda: any(copy["member"] == "s1" for copy in self.doctor().get("copies", [])))
         self.assert_newest(self.follow_the_doctor()[0], "member", "s1")
 
+    def test_an_idle_cluster_is_lost_after_a_drill_with_copied_options(self):
+        self.found()
+        drill = self.own(MemberGroup(self.programs, http_host=None))
+        member = drill.add("d1")
+        drill.flags = ["--members", drill.member_list(), "--backup-to", self.backup, "--restore-from", self.backup, *self.common]
+        member.start()
+        self.ctl("del", "k/early", endpoints=member.endpoint)
+        self.ctl("backup", "status", endpoints=member.endpoint)
+        self.assertEqual(member.stop(), 0)
+        last = max(self.backup.glob("log-*"))
+        self.await_problem("if it is a test, stop it and delete")
+        wait_for("the backup shows that the cluster lives on", lambda: max(self.backup.glob("log-*")) > last)
+        self.wipe(*self.members)
+        self.group.flags += ["--restore-from", self.backup]
+        self.group.start(*self.members)
+        self.n1.await_output("side by side")
+        report, = self.follow_the_doctor()
+        self.assertIn("/timeline-", report["loses"])
+
     def test_the_backup_is_not_mounted(self):
         self.found()
         self.wipe(self.n1, self.n2)
         self.backup.rename(self.folder / "away")
         self.group.start(self.n1, self.n2)
         self.assertIn("holds no backup", self.follow_the_doctor()[0]["loses"])
+
+    def test_a_recovery_writes_no_backup_beneath_the_mount_point(self):
+        self.found()
+        self.wipe(self.n1, self.n2)
+        self.assertEqual(self.n3.stop(), 0)
+        self.backup.parent.rename(self.folder / "away")
+        self.group.start(*self.members)
+        wait_for("all respond", lambda: "if you can start" not in str(self.await_problem("look at it first")["problems"]))
+        self.ctl("recover", "--yes")
+        self.await_problem(f"backup-behind: {self.backup}: its parent directory is missing")
+        (self.folder / "away").rename(self.backup.parent)
+        self.assertEqual(self.follow_the_doctor(), [])
 
     def test_only_root_recovers_and_an_interrupted_recovery_is_repeated(self):
         self.found()
@@ -175,7 +220,7 @@ class LostQuorum(Disasters):
         self.group.kill(self.n1)
         self.n1.start()
         self.follow_the_doctor()
-        self.assertIn("No recovery is needed", self.ctl("recover", "--yes"))
+        self.assertIn("Nothing was changed", self.ctl("recover", "--yes"))
 
     def test_recover_after_waits_for_silent_members_and_leaves_an_alarm(self):
         self.found("--recover-after", "1s")
@@ -219,9 +264,15 @@ class QuorumServes(Disasters):
         self.n3.await_output("founding the cluster from a backup")
         self.write("mistake", endpoints=self.n3.endpoint)
         self.keys.remove("k/mistake")
-        self.assertEqual(self.n3.stop(), 0)
         self.group.flags = usual
-        self.group.start(*self.members)
+        self.n1.start()
+        self.assertEqual(self.await_problem("has later writes")["next_on"], ["n2"])
+        self.n2.start()
+        self.assertIsNone(self.await_problem("restart it with their --members")["next"])
+        self.assertIn("restart it with", self.ctl("recover", "--yes", code=1, endpoints=f"{self.n3.endpoint},{self.n1.endpoint}",
+                                                  capture_output=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
+        self.assertEqual(self.n3.stop(), 0)
+        self.n3.start()
         wait_for("the alarm", lambda: "split-cluster" in self.group.ctl(*self.login, "status", endpoints=self.n1.endpoint, code=None).stdout)
         self.assertIn("k/day", self.ctl("get", "k/day", endpoints=self.n1.endpoint))
         self.assertIn("the writes of n3", self.follow_the_doctor()[0]["loses"])
@@ -236,6 +287,7 @@ class QuorumServes(Disasters):
         self.n3.start()
         report = wait_for("the advice", lambda: "member replace n3" in str((seen := self.doctor())["next"]) and seen, details=self.doctor)
         subprocess.run(f"{self.programs}/{report['next']}", shell=True, check=True, capture_output=True, timeout=TIMEOUT)
+        self.assertNotIn("member replace", str(self.doctor()["next"]))
         self.assertIn("k/early", self.ctl("get", "k/early", endpoints=self.n3.endpoint))
 
     def test_a_member_is_stopped_or_loses_its_disk(self):

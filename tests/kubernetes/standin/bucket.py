@@ -12,7 +12,10 @@ CREDENTIALS = {"AWS_ACCESS_KEY_ID": "conclave", "AWS_SECRET_ACCESS_KEY": "only-f
 
 
 def start_bucket(cluster: StandIn) -> None:
+    """Does nothing if an earlier test has started it."""
     data = STATE / "minio"
+    if data.exists():
+        return
     (data / BUCKET).mkdir(parents=True)  # MinIO takes a directory for an empty bucket
     cluster.spawn("minio", ["env", f"HOME={STATE}", "MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CI_CD=on",
                             f"MINIO_ROOT_USER={CREDENTIALS['AWS_ACCESS_KEY_ID']}", f"MINIO_ROOT_PASSWORD={CREDENTIALS['AWS_SECRET_ACCESS_KEY']}",

@@ -32,11 +32,12 @@ void write_old_backup(WrittenLog& log, const std::filesystem::path& place, bool 
 }
 
 /// Returns the reason.
-std::string check_refused(FakeLeader& leader, const std::filesystem::path& place) {
+std::string check_refused(FakeLeader& leader, const std::filesystem::path& place,
+                          const std::string& reason = "has the backup of another cluster") {
   const auto before = content_of(place);
   leader.look.plan.keep = milliseconds(1);
   const std::string why = leader.start().await_failing();
-  check_mentions(why, {"has the backup of another cluster"});
+  check_mentions(why, {reason});
   check_mentions(leader.warnings(), {why});
   leader.write_and_drain(3);
   leader.stop();
@@ -74,7 +75,7 @@ TEST_CASE("a cluster whose disks were rolled back does not continue its later ba
   after.write(GENERATE(std::uint64_t{1}, std::uint64_t{30}));
   FakeLeader leader(after, place.path());
   leader.look.term = Term(2);
-  check_refused(leader, place.path());
+  check_refused(leader, place.path(), "has writes that this cluster lacks, as after a rollback");
 }
 
 TEST_CASE("a refused leader begins once the other backup is moved away") {

@@ -4,6 +4,7 @@
 #include <thread>
 #include <utility>
 
+#include "conclave/archive/mounts.hpp"
 #include "conclave/archive/succession.hpp"
 #include "conclave/backup/archive_names.hpp"
 #include "conclave/backup/times.hpp"
@@ -91,6 +92,10 @@ void LeaderTask::order_snapshot() {
 
 Result<void> LeaderTask::begin(const Member::Now& now) {
   plan_ = first_.plan;
+  // The recovery may have gone on without the backup. A new one beneath the mount point would look healthy, and vanish at the
+  // mount.
+  if (const std::string why = first_.recovered ? archive::why_unmounted(plan_.to) : ""; !why.empty())
+    return fail(Errc::io_error, plan_.to + ": " + why);
   if (!first_.parent.is_zero()) {
     auto place = archive::continue_at(plan_.to, plan_.endpoint, self_, {first_.parent_cluster, first_.parent}, &context_.over);
     if (!place) return fail(place.error());

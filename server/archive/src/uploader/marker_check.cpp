@@ -2,6 +2,7 @@
 
 #include "conclave/archive/succession.hpp"
 #include "conclave/backup/archive_names.hpp"
+#include "conclave/base/backup_rival.hpp"
 
 namespace conclave::uploader {
 namespace {
@@ -25,7 +26,7 @@ std::vector<std::string> outdated_marks(std::span<const archive::FileInfo> liste
 }
 
 std::string rival_problem(const std::string& location, const std::vector<std::string>& rivals) {
-  return "another cluster was restored from this backup and writes to " + location +
+  return std::string(backup_has_rival) + " and writes to " + location +
          " as its successor, so a restore would give that cluster's state or refuse; if it has replaced this cluster, stop this " +
          "one; if it is a test, stop it and delete " + paths_in(location, rivals);
 }

@@ -51,6 +51,14 @@ struct Conflict {
 
   /// Names both histories and says what to do.
   [[nodiscard]] Error error(const std::string& location, const backup::History& ours) const {
+    if (theirs == ours && !ours.timeline.is_zero() && !evidence.empty()) {
+      return {Errc::wrong_cluster,
+              location + " has writes that this cluster lacks, as after a rollback of its disks: " + file + " does not fit " +
+                  describe(ours) + " (" + evidence +
+                  "); nothing is written there. To go back to the "
+                  "backup's state and lose the writes since the rollback, stop all members, move their data directories away, "
+                  "start them and run `conclavectl recover`; to keep the present state, set backup-to to an empty location"};
+    }
     const std::string whose = theirs.cluster.is_zero() ? "cannot be read" : "belongs to " + describe(theirs);
     return {Errc::wrong_cluster, location + " has the backup of another cluster: " + file + " " + whose + ", and this is " +
                                      describe(ours) + (evidence.empty() ? "" : " (" + evidence + ")") +

@@ -14,4 +14,7 @@ struct MountTables {
 /// cannot be read, and for a bucket. An automount counts as mounted, because an access mounts it or fails.
 [[nodiscard]] std::string unmounted_share_of(const std::string& location, const MountTables& tables = {});
 
+/// Why the location is more likely not mounted or mistyped than new, with the remedy; empty: nothing says so.
+[[nodiscard]] std::string why_unmounted(const std::string& location);
+
 }  // namespace conclave::archive

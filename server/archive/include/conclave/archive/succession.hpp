@@ -44,6 +44,10 @@ struct SuccessorFiles {
 /// cluster's own backup stays, and a succession that another one follows does too.
 [[nodiscard]] Result<void> revoke_succession(const std::string& location, const std::string& endpoint, const backup::History& self);
 
+/// The opposite, for a parent that is given up for `successor`: whatever the parent has written beside it no longer makes a restore
+/// refuse. It can be repeated.
+[[nodiscard]] Result<void> confirm_succession(const std::string& location, const std::string& endpoint, TimelineId successor);
+
 /// Where the cluster `self`, which replaces `parent`, keeps its backup. It becomes the successor if the newest
 /// backup at `location` is the parent's. Otherwise the result is `location`, and another's backup there is marked as restored: it
 /// may be that of an earlier ancestor. `over` as in open_archive().

@@ -58,7 +58,8 @@ class Member {
     bool stopping = false;                    ///< the member takes no more writes and waits for drained()
     ClusterId parent_cluster{};               ///< as in raft::Timeline
     TimelineId parent{};
-    Index durable{};  ///< a member applies what a quorum has flushed, so its own log may end before `applied`
+    Index durable{};         ///< a member applies what a quorum has flushed, so its own log may end before `applied`
+    bool recovered = false;  ///< as in raft::Timeline
   };
   [[nodiscard]] virtual Result<Now> now() = 0;
   /// Blocks until a backup location may be configured.

@@ -17,6 +17,7 @@ struct Survey {
   std::vector<std::string> members{};  ///< the names in the caller's membership
   std::vector<StateCopy> stored{};     ///< snapshot files and backups; the newest timeline of --backup-to comes last
   std::string backup_problem{};        ///< why a backup may hold writes that `stored` does not show; empty: none can
+  std::vector<std::string> vacant{};   ///< those of `members` that were added or replaced, and have not joined yet
 };
 
 /// Begins PeerReport::waits_for of a member that only an operator can add.
