@@ -92,6 +92,8 @@ class ConnectionStatus {
  public:
   void on_event(const ConnectionEvent& event) {
     const std::string text = program::connection_event_text(event);
+    if (is_replaced_) return;
+    if (event.kind == ConnectionEvent::Kind::replaced) return on_replaced(text);
     if (event.kind != ConnectionEvent::Kind::unreachable) program::print_error("locksmithd", text);
     if (event.kind != ConnectionEvent::Kind::unreachable && event.kind != ConnectionEvent::Kind::reachable) return;
     trouble_ = event.kind == ConnectionEvent::Kind::unreachable ? text : "";
@@ -103,6 +105,16 @@ class ConnectionStatus {
   }
 
  private:
+  /// The new cluster may lack a pause or a slot, so no machine reboots until an operator has looked.
+  void on_replaced(const std::string& text) {
+    is_replaced_ = true;
+    trouble_ = text + "; check the pauses and slots with `locksmithctl groups`, then restart locksmithd";
+    program::print_error("locksmithd", trouble_);
+    show_on(host_);
+    if (host_ != nullptr) host_->notify({"failure", trouble_});
+  }
+
+  bool is_replaced_ = false;
   SystemHost* host_ = nullptr;
   std::string trouble_;
 };
