@@ -64,6 +64,14 @@ void Scheduler::stop() {
 
 void Scheduler::take(const MirrorChange& change) {
   for (const KeyChange& key : change.keys) {
+    const AnyKey parsed = keys_.parse(key.key);
+    if (const auto* const agent = std::get_if<AgentKey>(&parsed); agent != nullptr && place_) {
+      const auto known = picture_.agents.find(agent->agent);
+      if (!key.after && known != picture_.agents.end() && known->second.record.leaving)
+        clean_exits_.insert(agent->agent);
+      else
+        clean_exits_.erase(agent->agent);
+    }
     std::optional<Row> row;
     if (key.after) row = Row{key.after->value, key.after->create_revision, key.after->mod_revision, key.after->lease};
     picture_.apply(keys_, key.key, row);
@@ -84,6 +92,7 @@ Detached Scheduler::run(Self self) {
       auto leading = lead(self, *place);
       (void)co_await std::move(leading);
       self->place_.reset();
+      self->clean_exits_.clear();
       auto leaving = Place::leave(*place, Call{self->store().now() + leader_write_patience, std::make_shared<Signal>()});
       (void)co_await std::move(leaving);
       place = PlacePtr();
@@ -103,6 +112,7 @@ Task<Result<bool>> Scheduler::lead(Self self, PlacePtr place) {
   Planner planner(self->options_.settings, self->store().now(), self->store().random(), self->options_.zones);
   while (place->is_kept() && !self->stop_->raised() && !self->store().is_closed()) {
     const Instant since = std::exchange(self->dirty_, false) ? self->noticed_ : self->store().now();
+    for (const std::string& agent : std::exchange(self->clean_exits_, {})) planner.note_clean_exit(agent);
     std::vector<Decision> decisions = planner.plan(self->picture_, self->store().now(), self->store().wall_millis());
     ++self->counts_.rounds;
     if (decisions.empty()) {

@@ -153,6 +153,18 @@ TEST_CASE("an agent that takes its leave is not waited for") {
   CHECK(marked[0].given_up);
 }
 
+TEST_CASE("agents that announce their shutdown and end between two rounds have not vanished") {
+  Made made;
+  for (const char* id : {"a0", "a1", "a2", "a3"}) made.agent(id, {0, 0, 9});
+  Planner planner(settings(), start, 1);
+  CHECK(planner.plan(made.picture, start + seconds(30)).empty());
+  for (const char* id : {"a0", "a1", "a2"}) {
+    made.erase(made.keys.agent(id));
+    planner.note_clean_exit(id);
+  }
+  CHECK(planner.plan(made.picture, start + seconds(40)).empty());
+}
+
 TEST_CASE("when more than a quarter of the agents vanish together nothing is taken from them") {
   Made made;
   for (int i = 0; i < 10; ++i) made.agent("a" + std::to_string(i), {0, 0, 9});

@@ -93,6 +93,8 @@ class Planner {
 
   /// `wall_ms`: since 1970.
   [[nodiscard]] std::vector<Decision> plan(const Picture& picture, Instant now, std::int64_t wall_ms = 0);
+  /// The agent announced its shutdown and then ended. If both happen between two rounds, no picture shows the announcement.
+  void note_clean_exit(const std::string& agent) { alive_[agent] = true; }
   /// When to plan again if nothing changes; after the last plan().
   [[nodiscard]] Instant wake_at() const { return wake_at_; }
 
