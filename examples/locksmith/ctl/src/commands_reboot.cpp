@@ -89,6 +89,15 @@ std::optional<int> confirm(Session& session, Group& group, const Claim& claim, c
   return code;
 }
 
+/// The group in which this machine's daemon is active. A user may lack access to other groups, so those are passed over.
+std::optional<std::string> group_of_daemon(Session& session, const Claim& claim) {
+  for (const std::string& name : list_groups(session.client(), session.wait()).value_or(std::vector<std::string>())) {
+    const auto view = Group(session.client(), name).status(session.wait());
+    if (view && has_active_daemon(*view, claim)) return name;
+  }
+  return std::nullopt;
+}
+
 int run_reboot(Session& session, const RebootFlags& flags, bool is_superuser) {
   if (!is_superuser) {
     complain("only the superuser may reboot the machine; use sudo");
@@ -107,6 +116,8 @@ int run_reboot(Session& session, const RebootFlags& flags, bool is_superuser) {
     if (!flags.command.empty()) complain("warning: locksmithd runs on this machine and uses its own reboot command");
     return hand_over_reboot(session, *view, *claim, *wait);
   }
+  if (const auto actual = group_of_daemon(session, *claim))
+    return refuse("this machine's locksmithd is active in group " + *actual + "; use --group " + *actual);
   const auto clearance = await_clearance(session, *claim, *wait);
   if (!clearance) return report_error(clearance.error());
   if (clearance->obstacle) return report_obstacle(*claim, *clearance->obstacle);

@@ -25,8 +25,8 @@ class GuardsTest(FleetTest):
         machine.touch("need")
         return machine
 
-    def reboot_by_hand(self, *words):
-        command = [self.cluster.program("locksmithctl_as"), "root", "--endpoints", self.endpoints, "--group", "web", "--machine", "id-a", "--boot", "1"]
+    def reboot_by_hand(self, *words, group="web"):
+        command = [self.cluster.program("locksmithctl_as"), "root", "--endpoints", self.endpoints, "--group", group, "--machine", "id-a", "--boot", "1"]
         return subprocess.run([*command, "reboot", "--reboot-command", "echo REBOOT", *words], capture_output=True, text=True, timeout=120, check=False)
 
     def close_window(self):
@@ -180,6 +180,9 @@ class GuardsTest(FleetTest):
         refused = self.reboot_by_hand()
         self.assertEqual((refused.returncode, refused.stdout), (3, ""), refused)
         self.assertIn("the reboot window is closed", refused.stderr)
+        mistyped = self.reboot_by_hand(group="wbe")
+        self.assertEqual((mistyped.returncode, mistyped.stdout), (3, ""), mistyped)
+        self.assertIn("use --group web", mistyped.stderr)
         machine.await_state(stage="idle", needs_reboot=False)
         self.locksmithctl("group", "set", "windows=none")
         accepted = self.reboot_by_hand("--wait", "1m")
