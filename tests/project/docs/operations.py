@@ -16,7 +16,8 @@ PAGE = pages.TREE / "docs/operations.md"
 OF_OTHERS = r"^## Lost members$.*?^(?=## )"
 # In the text, with a letter or a word in capitals where the reader puts something in.
 PLACES = {"REVISION": "2", "KEY": "greeting"}
-NAMED_ONLY = {"conclavectl", "conclaved", "conclavectl discovery new", "conclavectl member add", "conclavectl doctor --config"}  # verbs that a longer command has, or the program says
+# Verbs that a longer command has, that the program says, or that belong to the page on disasters.
+NAMED_ONLY = {"conclavectl", "conclaved", "conclavectl discovery new", "conclavectl member add", "conclavectl doctor --config", "conclavectl recover"}
 
 
 class Site(Group):
@@ -99,7 +100,7 @@ def run_page(site):
     site.run("conclavectl status")
     assert "://" in site.run("conclavectl discovery new --size 3")
     site.run("conclavectl compact")
-    assert "newest" in site.run("conclavectl doctor")
+    assert "it has no backup; set --backup-to" in site.run("conclavectl doctor", code=1)
 
     site.shut_down("n3")
     site.shell(f"rm -r {site.data('n3')}")
