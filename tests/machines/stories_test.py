@@ -31,6 +31,7 @@ class Fleet(MachineTest):
     """Each guest runs a member, locksmithd, both agents and a web server. The scheduler, the balancer and the load run outside."""
 
     guest_count = 3
+    maxDiff = None  # a run is too slow to repeat for the rest of the failures
 
     def setUp(self):
         super().setUp()
