@@ -70,6 +70,10 @@ class Programs(MachineTest):
         self.guest.run("systemctl kill --signal=KILL locksmithd")
         self.guest.await_success("systemctl is-failed locksmithd-crashed && systemctl is-active locksmithd")
 
+    def test_a_crash_of_a_sandboxed_unit_shows_as_trouble(self):
+        self.guest.run("systemctl start conclave-discovery-agent; systemctl kill --signal=KILL conclave-discovery-agent")
+        self.guest.await_success("systemctl is-failed conclave-discovery-agent-crashed && systemctl is-active conclave-discovery-agent")
+
     def test_an_inhibited_machine_is_not_drained(self):
         self.guest.run("systemd-run --unit=updater systemd-inhibit --what=shutdown --who=updater sleep 3000")
         self.addCleanup(self.guest.run, "systemctl stop locksmithd updater")

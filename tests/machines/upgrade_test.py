@@ -11,6 +11,8 @@ from member_test import served_certificate
 RESTARTED = ["locksmithd", "conclave-scheduler", "conclave-scheduler-agent", "conclave-discovery-agent"]
 SHARED_KEYS = "/etc/conclave/tls"
 TLS_FLAGS = "GLOBAL_FLAGS=--cacert tls_ca.pem --cert tls_own.pem --key tls_own.key\n"
+# The released agent keeps its jobs over a restart only if --restart-within, a minute by default, exceeds its TTL.
+AGENT_FLAGS = f"--ttl {TTL_SECONDS} --restart-within {2 * TTL_SECONDS}s"
 JOB = f"{REPORT} started; until [ -e /run/go-on ]; do sleep 3; done"
 
 
@@ -28,7 +30,7 @@ class Upgrade(MachineTest):
         guest.write({path: data for unit in RESTARTED for path, data in identity(certificates, "ann", f"{SHARED_KEYS}/{unit}").items()}, 0o600)
         own = f"{SHARED_KEYS}/locksmithd"
         guest.write({"/etc/default/locksmithd": locksmith_settings(NOTIFY_COMMAND=None, CA_FILE=f"{own}/ca.pem", CERT_FILE=f"{own}/own.pem", KEY_FILE=f"{own}/own.key"),
-                     "/etc/default/conclave-scheduler": f"{TLS_FLAGS}AGENT_FLAGS=--ttl {TTL_SECONDS}\nSCHEDULER_FLAGS=--agent-ttl {TTL_SECONDS}\n",
+                     "/etc/default/conclave-scheduler": f"{TLS_FLAGS}AGENT_FLAGS={AGENT_FLAGS}\nSCHEDULER_FLAGS=--agent-ttl {TTL_SECONDS}\n",
                      "/etc/default/conclave-discovery": f"{TLS_FLAGS}AGENT_FLAGS=--address {guest.address} --ttl {TTL_SECONDS}\n",
                      "/etc/conclave/services.d/web.toml": toml({"name": "web", "port": 80})})
         guest.run(f"systemctl enable --now conclaved {' '.join(RESTARTED)}")
@@ -61,7 +63,8 @@ class Upgrade(MachineTest):
         self.assertEqual([unit for unit, pid in self.pids().items() if pid not in (before[unit], "0")], RESTARTED)
         self.assertEqual(guest.system_state(), "running")
         guest.run("touch /run/go-on")
-        slow_wait("the job succeeds", lambda: self.job("long")["phase"] == "succeeded", details=lambda: self.job("long"))
+        slow_wait("the job ends", lambda: self.job("long")["phase"] in ("succeeded", "dead"), details=lambda: self.job("long"))
+        self.assertEqual(self.job("long")["phase"], "succeeded", self.job("long"))
         self.assertEqual(len(self.recorder.reports("started")), 1)
 
         # The old member runs under the new unit.

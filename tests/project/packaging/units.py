@@ -43,7 +43,7 @@ def check_keys(unit, settings):
     # systemd loads a directory recursively, so no unit's directory may contain another's.
     assert settings["LoadCredential"] == [f"tls:{DIRECTORY}/{unit.stem}"], f"{unit.name} does not get exactly its own keys"
     assert settings["SetCredential"] == ["tls:none"], f"{unit.name} does not start without TLS"
-    there = "tls_" if settings.get("WorkingDirectory") == ["%d"] else f"/run/credentials/{unit.name}/tls_"
+    there = "tls_" if settings.get("WorkingDirectory") == ["-%d"] else f"/run/credentials/{unit.name}/tls_"
     examples = [example for pattern in EXAMPLES for example in unit.parent.glob(pattern)]
     named = [path for example in examples for path in TLS_FILE.findall(example.read_text())]
     assert len(named) >= 3, f"no example of {unit.name} names files of TLS"
