@@ -177,8 +177,8 @@ TEST_CASE("the help begins with what a first cluster needs and ends with the old
     if (line.starts_with("  -")) flags.push_back(line.substr(2, line.find(' ', 2) - 2));
   REQUIRE(flags.size() > 6);
   CHECK(std::vector(flags.begin(), flags.begin() + 3) == std::vector<std::string>{"--name", "--data-dir", "--members"});
-  CHECK(std::vector(flags.end() - 3, flags.end()) ==
-        std::vector<std::string>{"--initial-cluster", "--discovery", "--discovery-srv"});
+  CHECK(std::vector(flags.end() - 5, flags.end()) ==
+        std::vector<std::string>{"--initial-cluster", "--discovery", "--discovery-srv", "--recover-from", "--recovery-id"});
 }
 
 TEST_CASE("switches and --join can be set and cleared in the TOML file") {
