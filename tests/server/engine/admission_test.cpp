@@ -124,6 +124,7 @@ TEST_CASE_METHOD(AdmissionBench, "requests that come just before the admission a
 TEST_CASE_METHOD(AdmissionBench, "a member that restarts before it has applied its admission is still joining") {
   const raft::Entry admitted{{Term(1), Index(1)}, recorded_as({100, 101, 102})};
   start(2, recorded_as({0, 0}), {std::make_shared<const raft::Entry>(admitted)});
+  bench[2].cut_off = true;
   check_only_status(2, "is joining");
 }
 

@@ -46,8 +46,9 @@ TEST_CASE("each condition alone keeps a machine up, and is named") {
   CHECK(verdict_on({.cluster = {.error = "timeout"}}) == "connection");
 }
 
-TEST_CASE("a machine without a slot ignores its group, but not its own gate") {
-  CHECK(verdict_on({.connection = "none", .group = GroupState::paused, .cluster = {.error = "timeout"}}, {false}) == "yes");
+TEST_CASE("a machine without a slot needs no cluster, but obeys a known pause and its own gate") {
+  CHECK(verdict_on({.connection = "none", .cluster = {.error = "timeout"}}, {false}) == "yes");
+  CHECK(verdict_on({.connection = "none", .group = GroupState::paused, .cluster = {.error = "timeout"}}, {false}) == "paused");
   CHECK(verdict_on({.machine = {.gate = "alerts"}}, {false}) == "gate");
 }
 

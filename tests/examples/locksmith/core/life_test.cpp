@@ -168,11 +168,18 @@ TEST_CASE("strategy off gives back a slot of the same boot, after undoing what w
   CHECK(bench.happens(happened::HooksDone{}) == "save returning, returned");
 }
 
-TEST_CASE("strategy reboot asks nobody") {
+TEST_CASE("strategy reboot obeys a pause") {
   Bench bench(Strategy::reboot);
   bench.happens(happened::Began{"boot-1", {}});
   CHECK(bench.happens(happened::NeedKnown{bench.need}) == "look");
   bench.now.group = GroupState::paused;
+  CHECK(bench.happens(happened::Looked{bench.need, {}}).empty());
+}
+
+TEST_CASE("strategy reboot takes no slot") {
+  Bench bench(Strategy::reboot);
+  bench.happens(happened::Began{"boot-1", {}});
+  CHECK(bench.happens(happened::NeedKnown{bench.need}) == "look");
   CHECK(bench.happens(happened::Looked{bench.need, {}}) == "save draining, drain");
   bench.happens(happened::HooksDone{});
   bench.happens(happened::UsersWarned{});
