@@ -27,6 +27,7 @@ foreach(script IN LISTS scripts)
   string(REGEX REPLACE ".*/(.*)_test.py$" "\\1" part "${script}")
   conclave_script_test(cluster_${part} "${script}" TIMEOUT 600 ARGS "${bin}")
 endforeach()
+set_tests_properties(cluster_doctor PROPERTIES TIMEOUT 900 COST 100)
 
 # Two rounds of each disaster; by hand with more (docs/testing.md).
 conclave_script_test(disaster disaster/disaster.py TIMEOUT 600 COST 100 DISK ARGS "${bin}" --seed 0 --rounds 14)

@@ -135,6 +135,7 @@ class LostQuorum(Disasters):
     def test_two_machines_stay_silent_and_return_with_their_data(self):
         self.found()
         self.group.kill(self.n2, self.n3)
+        self.await_problem("the cluster has no quorum")
         recovery, start = self.follow_the_doctor()
         self.assertIn("any later write on n2, n3", recovery["loses"])
         self.assertEqual(start["next_on"], ["n2", "n3"])
@@ -258,9 +259,10 @@ class QuorumServes(Disasters):
         usual = self.group.flags
         self.group.flags = [*self.common, "--members", self.group.member_list([self.n3]), "--restore-from", self.folder / "night"]
         self.n3.start()
-        self.n3.await_output("is running and connects to n3")
+        self.n3.await_output("to replace the lost data directory of n3")
         # Now it cannot see the others.
-        self.group.kill(self.n1, self.n2)
+        self.group.kill(*self.members)
+        self.n3.start()
         self.n3.await_output("founding the cluster from a backup")
         self.write("mistake", endpoints=self.n3.endpoint)
         self.keys.remove("k/mistake")
