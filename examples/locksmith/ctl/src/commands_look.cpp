@@ -21,10 +21,9 @@ int run_status(Session& session, bool checks) {
     print(report::status_text(*view, viewer, session.look()));
   if (!checks) return exit_ok;
   const auto groups = list_groups(session.client(), session.wait());
-  if (!groups) return report_error(groups.error());
-  // A check of a mistyped name would pass for ever.
-  if (!groups->empty() && std::ranges::count(*groups, view->name) == 0)
-    return usage_error("there is no group '" + view->name + "'; use --group with one of: " + CLI::detail::join(*groups, ", "));
+  // The name may be mistyped. It is no error, because a check may be set up before the group's first machine.
+  if (groups && !groups->empty() && std::ranges::count(*groups, view->name) == 0)
+    complain("warning: there is no group '" + view->name + "'; the groups are: " + CLI::detail::join(*groups, ", "));
   const std::vector<std::string> problems = report::problems_of(*view, viewer.now);
   for (const std::string& problem : problems) complain("group " + view->name + ": " + problem);
   return problems.empty() ? exit_ok : exit_refused;

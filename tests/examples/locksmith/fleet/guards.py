@@ -111,7 +111,7 @@ class GuardsTest(FleetTest):
             machine.await_state(blocked_by=cause, needs_person=True)
             self.await_event(machine, "failure")
             wait_for("the check fails", lambda: self.locksmithctl("status", "--check", group=cause, code=None).returncode == 3)
-        self.assertIn("there is no group", self.locksmithctl("status", "--check", group="mistyped", code=2).stderr)
+        self.assertIn("there is no group", self.locksmithctl("status", "--check", group="mistyped").stderr)
 
     def test_a_replaced_cluster_is_reported(self):
         machine = Machine(self, "a").start_daemon()
