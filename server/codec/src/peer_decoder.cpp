@@ -161,8 +161,7 @@ Result<PeerMessage> message(const wire::MemberNews& wire, const Bytes&) {
                                         wire.checkpoint_due(), MemberId(wire.checkpoint_turn()), std::string(http_address),
                                         !wire.serves_nobody(), wire.memory_low(),
                                         std::string(view_of(wire.name()).substr(0, protocol::name_bytes_max)),
-                                        std::string(view_of(wire.zone()).substr(0, protocol::name_bytes_max)), wire.never_leads(),
-                                        wire.reads_references()});
+                                        std::string(view_of(wire.zone()).substr(0, protocol::name_bytes_max)), wire.never_leads()});
 }
 Result<PeerMessage> message(const wire::MemberChangeForward& wire, const Bytes&) {
   if (wire.verb() > wire::MemberVerb::MAX) return fail(Errc::unsupported, "this version does not support the membership change");

@@ -95,7 +95,7 @@ class MessageWriter {
     const auto zone = text_of(builder_, message.zone);
     return wire::CreateMemberNews(builder_, message.machine_version_max.value(), message.disk_low, message.checkpoint_due, address,
                                   message.checkpoint_turn.value(), http_address, !message.serves_clients, message.memory_low, name,
-                                  zone, message.never_leads, message.reads_references);
+                                  zone, message.never_leads);
   }
   Offset<wire::MemberChangeForward> table(const engine::MemberChangeForward& message) {
     const engine::MemberChange& change = message.change;

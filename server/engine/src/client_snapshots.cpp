@@ -6,7 +6,7 @@
 namespace conclave::engine {
 namespace {
 
-/// Each download keeps the files of its state from being deleted.
+/// Each download takes as much disk space as the state.
 constexpr std::size_t downloads_max = 4;
 /// Copying a chunk blocks the loop.
 constexpr std::size_t chunk_bytes = std::size_t{256} << 10;
@@ -59,7 +59,7 @@ void ClientSnapshots::begin(MemberId name, Download& download) {
 
 void ClientSnapshots::read(MemberId name, Download& download) {
   download.reading = true;
-  context_.ports.snapshots.read({name, download.meta, download.at_least, download.offset, chunk_bytes}, SnapshotContent::current);
+  context_.ports.snapshots.read({name, download.meta, download.at_least, download.offset, chunk_bytes});
 }
 
 bool ClientSnapshots::on_chunk_read(SnapshotChunkRead& read) {

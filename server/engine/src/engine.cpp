@@ -108,7 +108,6 @@ void Engine::Parts::tick() {
   accounts.tick(watches);
   root_setup.tick();
   history.propose_if_due();
-  if (stewardship.is_any_disk_low()) history.pass_compacted_revision();
   hashes.announce_if_due();
   watches.send_bookmarks();
   watch_for_silence();
@@ -162,7 +161,7 @@ void Engine::Parts::carry_out(raft::Ready& ready) {
   for (const raft::ReadGrant& grant : ready.reads) reads.on_granted(grant);
   for (const raft::ReadRoundId& round : ready.reads_lost) reads.on_round_lost(round);
   for (const raft::LogRead& read : ready.log_reads) context.ports.log.read(read.peer, read.from, read.bytes_max);
-  for (const raft::SnapshotRead& read : ready.snapshot_reads) context.ports.snapshots.read(read, stewardship.snapshot_content_for(read.peer));
+  for (const raft::SnapshotRead& read : ready.snapshot_reads) context.ports.snapshots.read(read);
   for (const MemberId peer : ready.snapshot_released) {
     checkpoints.on_transfer_released(peer);
     context.ports.snapshots.release(peer);

@@ -49,7 +49,6 @@ void Engine::Parts::handle(Event& event) {
                  [&](CheckpointDone& done) { checkpoints.on_done(done); },
                  [&](HistoryRead& read) { watches.on_history(std::move(read)); },
                  [&](OverlayRead& read) { reads.on_overlay(std::move(read)); },
-                 [&](HistoryMeasured& measured) { history.on_measured(measured); },
                  [&](TimesRead& read) { client_snapshots.on_times(read); },
                  [&](SnapshotChunkRead& read) {
                    if (client_snapshots.on_chunk_read(read)) return;
@@ -301,7 +300,6 @@ void Engine::Parts::handle_machine(MachineLoaded& loaded) {
   proposals.on_entry_applied(context.machine->applied());
   context.core.on_applied(context.machine->applied());
   on_access_changed();
-  history.measure();
   watches.on_machine_replaced(before);
   apply_queued();
 }

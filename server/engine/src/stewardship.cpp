@@ -64,7 +64,7 @@ void Stewardship::send_news(MemberId to) const {
   context_.ports.peers.send(
       to, MemberNews{context_.config.machine_version_max, context_.disk_low || stalled_, context_.config.client_address,
                      turns_.asking(), turns_.turn(), context_.config.http_address, serves_clients_, context_.memory_low,
-                     context_.config.name, context_.config.zone, context_.config.never_lead, true});
+                     context_.config.name, context_.config.zone, context_.config.never_lead});
 }
 
 void Stewardship::tell_all() const {
@@ -124,17 +124,6 @@ void Stewardship::on_connection_closed(ConnectionId connection) {
 bool Stewardship::is_disk_low(MemberId peer) const {
   const auto known = peers_.find(peer);
   return known != peers_.end() && known->second.news.disk_low;
-}
-
-bool Stewardship::is_any_disk_low() const {
-  return context_.disk_low || std::ranges::any_of(peers_, [](const auto& peer) { return peer.second.connected && peer.second.news.disk_low; });
-}
-
-/// References would keep the peer from being rolled back, which is allowed until that machine version.
-SnapshotContent Stewardship::snapshot_content_for(MemberId peer) const {
-  const auto known = peers_.find(peer);
-  const bool may_refer = known != peers_.end() && known->second.news.reads_references && context_.machine->meta().machine_version >= mvcc::large_changes;
-  return may_refer ? SnapshotContent::history_with_references : SnapshotContent::history;
 }
 
 std::optional<MemberId> Stewardship::best_successor() const {

@@ -35,11 +35,10 @@ Result<void> replay(const LogIndex& log, Index settled, const engine::BatchCodec
 }
 
 Result<void> catch_up(const LogIndex& log, Index settled, const engine::BatchCodec& batches, mvcc::Machine& machine,
-                      StateWriter& writer, DiskWatch& disk, std::size_t dirty_bytes_max) {
+                      StateWriter& writer, std::size_t dirty_bytes_max) {
   writer.set_durable(settled);
   const auto write_early = [&]() -> Result<void> {
-    if (auto looked = disk.look(writer.owed_bytes()); !looked.has_value()) return looked;
-    writer.merge(disk.room());
+    writer.merge();
     for (Result<bool> more = writer.is_due(dirty_bytes_max); more.has_value() && *more;) {
       more = writer.write_early(dirty_bytes_max);
       if (!more.has_value()) return fail(more.error());

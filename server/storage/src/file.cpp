@@ -109,6 +109,13 @@ Result<void> File::sync_data() const {
   return {};
 }
 
+void File::begin_writing() const { static_cast<void>(::sync_file_range(fd_, 0, 0, SYNC_FILE_RANGE_WRITE)); }
+
+void File::uncache_behind(std::uint64_t offset) const {
+  constexpr std::uint64_t lag = 8 << 20;  // pages on their way to the disk cannot go
+  if (offset > lag) static_cast<void>(::posix_fadvise(fd_, 0, static_cast<::off_t>(offset - lag), POSIX_FADV_DONTNEED));
+}
+
 Result<bool> File::try_lock() const {
   if (::flock(fd_, LOCK_EX | LOCK_NB) == 0) return true;
   if (errno == EWOULDBLOCK) return false;
@@ -189,11 +196,8 @@ Result<bool> is_there(const std::filesystem::path& path) {
 
 Result<void> make_directory(const std::filesystem::path& path) {
   std::error_code code;
-  const bool is_new = std::filesystem::create_directories(path, code);
+  std::filesystem::create_directories(path, code);
   if (code) return failed("cannot create directory", path, code.value());
-  using std::filesystem::perms;
-  // Some file systems have no modes.
-  if (is_new) std::filesystem::permissions(path, perms::group_all | perms::others_all, std::filesystem::perm_options::remove, code);
   return {};
 }
 

@@ -35,6 +35,10 @@ class File {
   void will_read(std::uint64_t offset, std::size_t count) const;
   [[nodiscard]] Result<std::uint64_t> size() const;
   [[nodiscard]] Result<void> sync_data() const;
+  /// The disk begins to write what is only in memory. A hint, so that it does not gather and keep others' flushes waiting.
+  void begin_writing() const;
+  /// Takes what lies well before `offset` out of the page cache. A hint, for a large file that is passed through once.
+  void uncache_behind(std::uint64_t offset) const;
   /// Takes the whole file for this open description until it is closed. False: another one has it.
   [[nodiscard]] Result<bool> try_lock() const;
   /// The same for a reader: it excludes try_lock() but not other readers, and needs no write access.
@@ -62,7 +66,6 @@ class File {
 [[nodiscard]] Result<void> sync_directory(const std::filesystem::path& path);
 /// False: there is nothing of that name. A disk or permissions that keep it from being seen are an error.
 [[nodiscard]] Result<bool> is_there(const std::filesystem::path& path);
-/// A new directory is for its owner alone; its parents follow the umask.
 [[nodiscard]] Result<void> make_directory(const std::filesystem::path& path);
 /// Makes it anew if it is there.
 [[nodiscard]] Result<void> empty_directory(const std::filesystem::path& path);

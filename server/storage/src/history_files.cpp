@@ -110,13 +110,6 @@ Result<void> HistoryFiles::flush() {
   return {};
 }
 
-Result<void> HistoryFiles::end_file() {
-  CONCLAVE_ASSERT(added_.size() == 0);
-  auto flushed = flush();
-  out_ = File();
-  return flushed;
-}
-
 Result<std::string> HistoryFiles::read(const HistoryPlace& place) {
   std::string row;
   if (auto done = read_all({&place, 1}, Reading::cached, [&](std::size_t, ByteView bytes) { row = bytes; }); !done.has_value())
@@ -163,13 +156,9 @@ void HistoryFiles::erase_below(std::uint64_t key) {
 
 /// Crash argument: the checkpoint that a crash returns to has no row in them. Files that come back, or were only shortened, go with
 /// the next ones. Rows are read one at a time, so nobody reads them.
-std::vector<std::filesystem::path> HistoryFiles::take_erased(std::uint64_t pinned) {
+std::vector<std::filesystem::path> HistoryFiles::take_erased() {
   std::vector<std::filesystem::path> paths;
   for (const auto number : std::exchange(erased_, {})) {
-    if (number >= pinned) {
-      erased_.push_back(number);
-      continue;
-    }
     in_.erase(number);
     paths.push_back(path_of(number));
   }

@@ -45,8 +45,6 @@ class HistoryFiles {
   [[nodiscard]] Result<void> write();
   /// Makes everything durable that was written. Before a checkpoint of the table that refers to it.
   [[nodiscard]] Result<void> flush();
-  /// Flushes, and lets the next row begin a new file. All that was added must be written.
-  [[nodiscard]] Result<void> end_file();
 
   [[nodiscard]] Result<std::string> read(const HistoryPlace& place);
   enum class Reading : std::uint8_t {
@@ -64,8 +62,7 @@ class HistoryFiles {
   /// Rows with smaller keys are gone from the table.
   void erase_below(std::uint64_t key);
   /// The files of which no row is left, each once: they may go. After a checkpoint of the table, when no older one counts any more.
-  /// Those from the number `pinned` on are left for a later call.
-  [[nodiscard]] std::vector<std::filesystem::path> take_erased(std::uint64_t pinned = UINT64_MAX);
+  [[nodiscard]] std::vector<std::filesystem::path> take_erased();
 
  private:
   [[nodiscard]] std::filesystem::path path_of(std::uint64_t number) const;

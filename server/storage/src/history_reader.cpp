@@ -1,6 +1,7 @@
 #include "history_reader.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 namespace conclave::storage {
@@ -23,7 +24,7 @@ class EventGatherer {
     to_ = to;
     bool more = true;
     const auto scanned = writer_.table().scan_stored(
-        state_key(codec::Table::history, codec::history_key(from)),
+        state_key(codec::Table::history, codec::history_key(from)), std::numeric_limits<std::uint64_t>::max(),
         [&](codec::Table table, ByteView key, ByteView value) -> Result<bool> {
           if (table != codec::Table::history) return false;
           const auto row = codec::decode_stored_row(table, key, value);

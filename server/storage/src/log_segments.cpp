@@ -159,12 +159,6 @@ Result<void> SegmentDirectory::prepare_spare() {
   return *place ? rename_file(beside, spare(**place)) : remove_file(beside);
 }
 
-void SegmentDirectory::drop_extra_spares() {
-  const std::scoped_lock lock(*mutex_);
-  const std::size_t kept = find_spare(true).value_or(std::nullopt).value_or(0);
-  for (std::size_t place = kept + 1; place < spares_max; ++place) static_cast<void>(remove_file(spare(place)));
-}
-
 Result<ByteView> RecordScanner::bytes_at(std::uint64_t offset, std::size_t count) {
   if (offset < buffer_at_ || offset + count > buffer_at_ + buffer_.size()) {
     const auto wanted = std::max(count, read_bytes);

@@ -14,12 +14,12 @@ class MachineLoader {
   explicit MachineLoader(const mvcc::MachineConfig& config);
   [[nodiscard]] Result<void> add(codec::Table table, ByteView key, ByteView value);
   [[nodiscard]] Result<void> add(mvcc::Row row);
-  /// After the last row but those of history, which it reads from `table`. corruption: the rows do not make a state.
-  [[nodiscard]] Result<std::unique_ptr<mvcc::Machine>> finish(StateTable& table);
+  /// After the last row. corruption: the rows do not make a state.
+  [[nodiscard]] Result<std::unique_ptr<mvcc::Machine>> finish();
 
  private:
   std::unique_ptr<mvcc::Machine> machine_;
-  std::size_t window_bytes_;
+  HistoryTail tail_;
 };
 
 /// The machine a state table holds; a new one if the table is empty. Reads history from its end and no more than fits the window.

@@ -10,6 +10,7 @@
 
 #include "completions.hpp"
 #include "conclave/base/result.hpp"
+#include "removal.hpp"
 
 namespace conclave::storage {
 
@@ -19,6 +20,8 @@ class Job {
   virtual ~Job() = default;
   /// Does some milliseconds' worth. False: it is done.
   [[nodiscard]] virtual Result<bool> step() = 0;
+  /// False: no flush of the log waits for the disk meanwhile, so its steps need no pauses.
+  [[nodiscard]] virtual bool needs_pauses() const { return true; }
 };
 
 /// The thread that writes the state and does the background work. Tasks run in the order they were posted; one job at a time goes
@@ -47,6 +50,8 @@ class StateThread {
   /// From the thread itself.
   void add(std::unique_ptr<Job> job) { jobs_.push_back(std::move(job)); }
   [[nodiscard]] bool has_jobs() const { return !jobs_.empty(); }
+  /// Removes a large file in pieces, beside the jobs. What cannot be removed is left to the next start.
+  void remove_slowly(const std::filesystem::path& file);
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -58,6 +63,7 @@ class StateThread {
   [[nodiscard]] Turn wait();
   void execute(const Task& task);
   void step_job();
+  void remove_piece();
 
   Completions& completions_;
   Task tick_;
@@ -75,6 +81,8 @@ class StateThread {
   Clock::time_point next_look_;  // at tasks that have time
   bool failed_ = false;
 
+  Removal removal_;
+  Clock::time_point next_piece_ = Clock::time_point::max();
   std::thread thread_;
 };
 

@@ -41,7 +41,6 @@ struct Ground {
   DurableMark mark;
   std::unique_ptr<SegmentDirectory> segments;
   std::unique_ptr<WtConnection> connection;
-  DiskWatch disk;
 };
 
 /// Crash argument: a database that WiredTiger was making when the process died may not open again. So it is made beside its place,
@@ -87,16 +86,13 @@ Result<Ground> open_ground(const Options& options, LogSink& log) {
   if (!directory.has_value()) return fail(directory.error());
   auto mark = DurableMark::open(directory->root);
   if (!mark.has_value()) return fail(mark.error());
-  // Older programs stage snapshots there.
+  // Images and receipts live as long as a process: nothing of an earlier one is trusted.
   if (auto done = empty_directory(directory->root / "snapshots"); !done.has_value()) return fail(done.error());
   if (auto done = make_missing(directory->root, *mark, options, log); !done.has_value()) return fail(done.error());
-  // WiredTiger's files follow the umask, and hold the password hashes. Only the owner of a directory may change its mode.
-  std::error_code ignored;
-  std::filesystem::permissions(directory->root / "db", std::filesystem::perms::others_all, std::filesystem::perm_options::remove, ignored);
   auto connection = open_database(directory->root / "db", options, log);
   if (!connection.has_value()) return fail(connection.error());
   auto segments = std::make_unique<SegmentDirectory>(directory->root / "log", options.log_file_bytes);
-  return Ground{std::move(*directory), std::move(*mark), std::move(segments), std::move(*connection), {options.directory, options.disk}};
+  return Ground{std::move(*directory), std::move(*mark), std::move(segments), std::move(*connection)};
 }
 
 /// What is read from log and database, and the handles to go on with.
@@ -217,8 +213,11 @@ class RowsInto {
   Result<void> write() {
     if (auto done = writing_.valid() ? writing_.get() : Result<void>(); !done.has_value()) return done;
     bytes_ = 0;
-    writing_ = std::async(std::launch::async, [&table = table_, rows = std::exchange(rows_, {})]() mutable {
-      return table.import(std::move(rows), true);
+    writing_ = std::async(std::launch::async, [&table = table_, rows = std::exchange(rows_, {})] {
+      std::vector<StateTable::Put> puts;
+      puts.reserve(rows.size());
+      for (const auto& [key, value] : rows) puts.push_back({key, &value});
+      return table.write(std::move(puts));
     });
     return {};
   }
@@ -243,9 +242,6 @@ Result<void> begin_with(const Options& options, Ground& ground, const raft::Snap
   if (!given.has_value()) return given;
   if (auto done = into.finish(); !done.has_value()) return done;
   if (auto done = table->end_rows(); !done.has_value()) return done;
-  if (!table->values().empty()) {
-    if (auto done = raise_format(ground.directory, mvcc::large_changes); !done.has_value()) return done;
-  }
   if (auto done = table->flush(); !done.has_value()) return done;
   if (auto done = table->session().checkpoint(); !done.has_value()) return done;
 
@@ -293,6 +289,7 @@ struct Storage::Parts {
   StateThread thread;
   std::optional<WtStateStore> state;
   std::optional<WtSnapshotStore> snapshots;
+  std::optional<DiskWatch> disk;
   std::unique_ptr<FileLogStore> log;
 
   Result<void> build(const Options& options, Found& found, LogSink& log_sink);
@@ -316,10 +313,11 @@ Result<void> Storage::Parts::build(const Options& options, Found& found, LogSink
   state.emplace(WtStateStore::Parts{std::move(*found.state), ground.directory.root, options.dirty_bytes_max, options.chunk_bytes,
                                     std::move(*times),
                                     [this](MachineVersion version) { return raise_format(ground.directory, version); }},
-                progress, ground.disk, thread, completions);
-  snapshots.emplace(WtSnapshotStore::Parts{ground.directory.root, options.machine, options.chunk_bytes,
+                progress, thread, completions);
+  snapshots.emplace(WtSnapshotStore::Parts{ground.directory.root / "snapshots", options.machine, options.chunk_bytes,
                                            found.next_generation, std::move(memberships)},
                     connection, *state, slot, thread, completions, log_sink);
+  disk.emplace(ground.directory.root, options.disk);
   index = std::move(found.index);
   auto writer = LogWriter::open({*ground.segments, *index, ground.mark, slot, progress}, found.log);
   if (!writer.has_value()) return fail(writer.error());
@@ -330,8 +328,9 @@ Result<void> Storage::Parts::build(const Options& options, Found& found, LogSink
 }
 
 Result<void> Storage::Parts::tick() {
-  if (state->room().low) ground.segments->drop_extra_spares();
-  if (auto done = snapshots->tick(); !done.has_value()) return done;
+  const auto space = disk->look();
+  if (!space.has_value()) return fail(space.error());
+  if (*space) completions.report(**space);
   state->note_time();
   state->write_if_due();  // an engine that waits for the backlog to shrink hands over nothing that would start it
   return ground.mark.sync();
@@ -347,7 +346,7 @@ Result<Opened> Storage::open(Options options, LogSink& log, Sink sink) {
   }
   if (options.batches != nullptr) {
     // Where this fails the table may be half written: the connection is abandoned.
-    auto done = catch_up(*found->index, found->settled, *options.batches, *found->machine, *found->state, ground->disk, options.dirty_bytes_max);
+    auto done = catch_up(*found->index, found->settled, *options.batches, *found->machine, *found->state, options.dirty_bytes_max);
     if (!done.has_value()) return fail(done.error());
   }
   const auto incarnation = ground->directory.identity.incarnation;

@@ -5,13 +5,11 @@
 #include <utility>
 
 #include "conclave/base/assert.hpp"
-#include "history_sizes.hpp"
+#include "disk_watch.hpp"
 #include "overlay_reader.hpp"
 
 namespace conclave::storage {
 namespace {
-
-std::int64_t millis_since_epoch() { return std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count(); }
 
 /// As StateWriter::backlog_bytes() counts it, about. The history row is the last change of a delta.
 std::size_t history_bytes_of(const mvcc::StateDelta& delta) {
@@ -38,7 +36,7 @@ class WtStateStore::CheckpointJob final : public Job {
   CheckpointJob(WtStateStore& store, std::uint64_t data_bytes) : store_(store), data_bytes_(data_bytes) {}
 
   Result<bool> step() override {
-    if (stage_ == Stage::begins) store_.merge();
+    if (stage_ == Stage::begins) store_.writer().merge();
     if (stage_ == Stage::merges || stage_ == Stage::removes) return clean_up();
     stage_ = Stage::writes;
     const auto more = store_.step_to_clean();
@@ -59,7 +57,7 @@ class WtStateStore::CheckpointJob final : public Job {
   /// Every other step at most is for what came meanwhile: there may be more all the time.
   Result<bool> clean_up() {
     auto& writer = store_.writer();
-    store_.merge();
+    writer.merge();
     const auto bytes_max = store_.parts_.dirty_bytes_max;
     wrote_ = !wrote_ && (early_ || writer.is_due(bytes_max));
     if (wrote_) {
@@ -73,7 +71,9 @@ class WtStateStore::CheckpointJob final : public Job {
   /// What was merged is durable, and what it was merged from goes, with the next checkpoint: with one of its own if nothing was
   /// written meanwhile.
   Result<bool> merge(StateWriter& writer) {
-    const auto more = writer.table().reclaim(store_.parts_.chunk_bytes, data_bytes_, compacted_, store_.room());
+    StateTable& table = writer.table();
+    auto more = table.merge(store_.parts_.chunk_bytes, data_bytes_);
+    if (more.has_value() && !*more) more = table.values().collect(table.session(), compacted_, store_.parts_.chunk_bytes);
     merged_ = merged_ || !more.has_value() || *more;
     if (!more.has_value() || *more) return more;
     if (merged_ && writer.clean()) {
@@ -119,7 +119,7 @@ class WtStateStore::IndexJob final : public Job {
   Result<bool> step() override {
     const auto more = store_.writer().table().index_some(store_.parts_.chunk_bytes);
     if (!more.has_value()) return more;
-    store_.merge();
+    store_.writer().merge();
     if (store_.writer().is_due(store_.parts_.dirty_bytes_max)) store_.thread_.add(std::make_unique<EarlyJob>(store_));
     if (*more) store_.thread_.add(std::make_unique<IndexJob>(store_));
     return false;
@@ -129,8 +129,8 @@ class WtStateStore::IndexJob final : public Job {
   WtStateStore& store_;
 };
 
-WtStateStore::WtStateStore(Parts parts, Progress& progress, DiskWatch& disk, StateThread& thread, Completions& completions)
-    : parts_(std::move(parts)), progress_(progress), disk_(disk), thread_(thread), completions_(completions) {
+WtStateStore::WtStateStore(Parts parts, Progress& progress, StateThread& thread, Completions& completions)
+    : parts_(std::move(parts)), progress_(progress), thread_(thread), completions_(completions) {
   thread_.post([this]() -> Result<void> {
     thread_.add(std::make_unique<IndexJob>(*this));
     return {};
@@ -156,41 +156,16 @@ void WtStateStore::set_durable(Index durable) {
   });
 }
 
-/// Slowing down makes no room, and would keep the engine from the compaction that does.
-std::size_t WtStateStore::backlog_bytes() const { return posted_bytes_ + (lacks_room_ ? 0 : parts_.writer.backlog_bytes()); }
-
-const DiskRoom& WtStateStore::room() {
-  if (auto looked = disk_.look(writer().owed_bytes()); !looked.has_value()) thread_.post([looked] { return looked; });
-  if (const auto change = disk_.take_change()) completions_.report(*change);
-  log_room_bytes_ = disk_.room().for_log;
-  return disk_.room();
-}
-
-void WtStateStore::merge() {
-  writer().merge(room());
-  lacks_room_ = writer().lacks_room();
-}
-
-void WtStateStore::measure_history() {
-  thread_.post([this]() -> Result<void> {
-    auto measured = storage::measure_history(writer(), parts_.times, millis_since_epoch());
-    if (!measured.has_value()) return fail(measured.error());
-    completions_.report(std::move(*measured));
-    return {};
-  });
-}
-
 void WtStateStore::write_if_due() {
-  room();
   // A job works on what was merged when it began: a checkpoint would never end, and an image shows one applied index.
   if (thread_.has_jobs()) return;
-  merge();
+  writer().merge();
   if (writer().is_due(parts_.dirty_bytes_max)) thread_.add(std::make_unique<EarlyJob>(*this));
 }
 
 Result<void> WtStateStore::write_history_early() {
   constexpr int chunks_max = 4;  // history holds the previous values too, so it counts for more than it writes
-  merge();
+  writer().merge();
   Result<void> done;
   for (int chunk = 0; chunk < chunks_max && done.has_value(); ++chunk) done = writer().write_history_early(parts_.dirty_bytes_max);
   return done;
@@ -231,8 +206,9 @@ void WtStateStore::read_times(std::uint64_t token, Revision from) {
 }
 
 void WtStateStore::note_time() {
+  const auto now = std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch());
   const mvcc::MetaRow& state = writer().handed();
-  static_cast<void>(parts_.times.note(millis_since_epoch(), state.revision, state.compacted));
+  static_cast<void>(parts_.times.note(now.count(), state.revision, state.compacted));
 }
 
 Result<bool> WtStateStore::step_to_clean() {
@@ -252,7 +228,7 @@ Result<void> WtStateStore::write_checkpoint(MachineVersion received) {
 }
 
 Result<void> WtStateStore::finish() {
-  merge();
+  writer().merge();
   while (!writer().clean()) {
     if (auto done = writer().write_chunk(); !done.has_value()) return done;
   }

@@ -79,7 +79,7 @@ class SimStateStore final : public engine::StateStore {
 class SimSnapshotStore final : public engine::SnapshotStore {
  public:
   SimSnapshotStore(StorageShared& shared, SimStateStore& state) : shared_(shared), state_(state) {}
-  void read(const raft::SnapshotRead& request, engine::SnapshotContent content) override;
+  void read(const raft::SnapshotRead& request) override;
   void release(MemberId peer) override { pins_.erase(peer); }
   void store(raft::SnapshotReceived chunk) override;
   void load_installed(const raft::SnapshotMeta& meta) override;

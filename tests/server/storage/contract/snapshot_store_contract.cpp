@@ -18,7 +18,7 @@ raft::SnapshotRead first_read(std::uint64_t at_least = 1, std::uint64_t peer = 2
 }
 
 std::optional<raft::SnapshotChunk> read(Member& from, const raft::SnapshotRead& request) {
-  from.snapshots().read(request, engine::SnapshotContent::history);
+  from.snapshots().read(request);
   auto answer = from.wait<engine::SnapshotChunkRead>();
   CHECK(answer.peer == request.peer);
   return answer.chunk;

@@ -80,15 +80,6 @@ struct OverlayRead {
   mvcc::HistoryOverlay overlay;
   bool compacted = false;
 };
-struct HistoryMeasured {
-  struct Span {
-    Revision last;
-    std::uint64_t bytes = 0;
-    Duration age{};  ///< of `last`, at least
-  };
-  Index applied;            ///< of the state that was measured
-  std::vector<Span> spans;  ///< ascending
-};
 struct TimesRead {
   std::uint64_t token = 0;
   std::vector<RevisionTime> rows;
@@ -152,6 +143,6 @@ using Event =
     std::variant<ClientConnected, ClientClosed, ClientAsked, ClientWritten, PeerConnected, PeerClosed, PeerUnreachable, PeerSaid,
                  LogDurable, LogEntries, CheckpointDone, HistoryRead, OverlayRead, TimesRead, SnapshotChunkRead, SnapshotStored,
                  MachineLoaded, DiskSpace, MemorySpace, BackupNews, PasswordDone, WorkDone, StorageFailed, ShutdownAsked,
-                 MemberRemoved, RivalCluster, LossAcknowledged, HistoryMeasured>;
+                 MemberRemoved, RivalCluster, LossAcknowledged>;
 
 }  // namespace conclave::engine

@@ -53,19 +53,9 @@ class StateStore {
   virtual void read_overlay(std::uint64_t token, mvcc::OverlayQuery query) = 0;
   /// The memory of history that was handed over and is not written yet, about. It does not wait.
   [[nodiscard]] virtual std::size_t backlog_bytes() const { return 0; }
-  /// The disk space that the log may take before the last checkpoint, and again after it. It does not wait.
-  [[nodiscard]] virtual std::uint64_t log_room_bytes() const { return UINT64_MAX; }
-  /// Answered by HistoryMeasured, if the store knows sizes and times.
-  virtual void measure_history() {}
   /// When revisions came, about one note a second while they do, from the last one at or before `from` on. They are notes of this
   /// machine's clock, not part of the state, and may be lost in a crash. Answered by TimesRead.
   virtual void read_times(std::uint64_t token, Revision from) = 0;
-};
-
-enum class SnapshotContent : std::uint8_t {
-  current,                  ///< no history, which a restore drops anyway
-  history,                  ///< for a member of any version
-  history_with_references,  ///< the same, with each large value once
 };
 
 /// Snapshots: images of the state at an applied index, read in chunks. Sending reads from a pinned checkpoint; receiving writes a
@@ -75,7 +65,7 @@ class SnapshotStore {
   virtual ~SnapshotStore() = default;
   /// Answers with SnapshotChunkRead. The first read of a transfer (no meta) pins the newest checkpoint at or past at_least for this
   /// peer, or makes one. `membership` is the committed membership that goes with applied indexes from `membership_index` on.
-  virtual void read(const raft::SnapshotRead& request, SnapshotContent content) = 0;
+  virtual void read(const raft::SnapshotRead& request) = 0;
   virtual void release(MemberId peer) = 0;
   /// Stores a received chunk. Answered by SnapshotStored. The last chunk verifies the whole and makes it durable.
   virtual void store(raft::SnapshotReceived chunk) = 0;
@@ -144,7 +134,6 @@ class BatchCodec {
   [[nodiscard]] virtual Bytes expire_leases(std::span<const LeaseId> ids) const = 0;
   [[nodiscard]] virtual Bytes renew_leases(std::span<const LeaseId> ids) const = 0;
   [[nodiscard]] virtual Bytes compact(Revision revision) const = 0;
-  [[nodiscard]] virtual Bytes write(const mvcc::Op& op) const = 0;
   [[nodiscard]] virtual Bytes set_machine_version(MachineVersion version) const = 0;
   [[nodiscard]] virtual Bytes access_change(const mvcc::AccessChange& change) const = 0;
 };

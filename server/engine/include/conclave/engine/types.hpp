@@ -318,7 +318,6 @@ struct MemberNews {
   std::string name{};           ///< for a record that has none yet
   std::string zone{};
   bool never_leads = false;
-  bool reads_references = false;  ///< it can install SnapshotContent::history_with_references
 };
 /// A MemberChange on its way to the leader, which answers with MemberChangeDone.
 struct MemberChangeForward {
