@@ -1,6 +1,7 @@
 #include "conclave/engine/rejoin_plan.hpp"
 
 #include <algorithm>
+#include <functional>
 
 #include "conclave/engine/newest_copy.hpp"
 #include "conclave/raft/membership_change.hpp"
@@ -47,17 +48,20 @@ rejoin::Step judge_by_leader(const OwnDirectory& own, const PeerAnswer& leader) 
   return rejoin::Discard{std::move(reason)};
 }
 
-/// Whether the member and the peers that run on its history are a majority of the voters as any of them knows them.
+/// Whether the member and the peers that may run on its history are a majority of the voters as any of them knows them. A peer that
+/// was not asked may run: a member that has just lost its leader has probed only those that it did not hear from.
 bool may_have_quorum(const OwnDirectory& own, std::span<const PeerAnswer> answers) {
-  const auto is_present = [&](const PeerReport::Voter& voter) {
-    return voter.name == own.name || std::ranges::any_of(answers, [&](const PeerAnswer& peer) {
-             return peer.name == voter.name && shares_history(own, peer);
+  const auto may_run = [&](const std::string& name) {
+    return name == own.name || std::ranges::count(answers, name, &PeerAnswer::name) == 0 ||
+           std::ranges::any_of(answers, [&](const PeerAnswer& peer) {
+             return peer.name == name && (peer.failure.empty() ? shares_history(own, peer) : peer.may_run);
            });
   };
-  return own.has_leader || std::ranges::any_of(answers, [&](const PeerAnswer& peer) {
-           if (!shares_history(own, peer)) return false;
-           const auto& voters = peer.report->voters;
-           return peer.report->leads || static_cast<std::size_t>(std::ranges::count_if(voters, is_present)) > voters.size() / 2;
+  const auto is_majority = [&](const auto& voters, auto name_of) {
+    return static_cast<std::size_t>(std::ranges::count_if(voters, may_run, name_of)) > voters.size() / 2;
+  };
+  return own.has_leader || is_majority(own.voters, std::identity()) || std::ranges::any_of(answers, [&](const PeerAnswer& peer) {
+           return shares_history(own, peer) && (peer.report->leads || is_majority(peer.report->voters, &PeerReport::Voter::name));
          });
 }
 

@@ -119,6 +119,11 @@ TEST_CASE("a quorum that serves does not give up its data, even to a recovery") 
   peer.name = "n2";
   SECTION("the member has a leader") { own.has_leader = true; }
   SECTION("a peer leads") { answers.push_back(peer); }
+  SECTION("it has lost its leader since it chose whom to probe") { own.voters = {"n1", "n2", "n4"}; }
+  SECTION("a peer is too slow to respond") {
+    own.voters = {"n1", "n2", "n4"};
+    answers.push_back({.name = "n2", .failure = "timed out", .may_run = true});
+  }
   SECTION("it is about to elect one") {
     peer.report->leads = false;
     peer.report->voters = {{{}, "n1", {}, {}}, {{}, "n2", {}, {}}, {{}, "n4", {}, {}}};
