@@ -151,10 +151,14 @@ std::string command_like(const Session& session, const std::string& words) {
   return command + " " + words;
 }
 
+bool is_for_recover(const Json& diagnosis) {
+  return diagnosis["step"] == "recover" || diagnosis["step"] == "evict" || diagnosis["step"] == "reclaim";
+}
+
 std::string next_command(const Session& session, const Json& diagnosis) {
   const std::string step = diagnosis["step"];
   // Nobody is there to confirm what a script has read.
-  if (step == "recover" || step == "evict") return command_like(session, session.json() ? "recover --yes" : "recover");
+  if (is_for_recover(diagnosis)) return command_like(session, session.json() ? "recover --yes" : "recover");
   if (step == "start") return "systemctl start conclaved";
   std::vector<std::string> commands;
   for (const Json& target : step == "admit" ? diagnosis["targets"] : Json::array()) {

@@ -29,5 +29,7 @@ namespace conclave::ctl {
 /// The command for the diagnosis's step; empty: there is none.
 [[nodiscard]] std::string next_command(const Session& session, const Json& diagnosis);
 void print_copies(const Json& diagnosis);
+/// Whether `conclavectl recover` carries out the next step.
+[[nodiscard]] bool is_for_recover(const Json& diagnosis);
 
 }  // namespace conclave::ctl

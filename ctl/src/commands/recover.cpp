@@ -91,7 +91,7 @@ int report_recovery(const Session& session, const Json& diagnosis, const char* o
   const std::string leader = diagnosis["leader"];
   const std::string problem = diagnosis["problem"];
   const std::string next = next_command(session, diagnosis);
-  const bool is_done = !leader.empty() && diagnosis["step"] != "evict" && diagnosis["step"] != "configure";
+  const bool is_done = !leader.empty() && !is_for_recover(diagnosis) && diagnosis["step"] != "configure";
   if (session.json()) print_json({{"leader", leader}, {"problem", problem}, {"next", next.empty() ? Json() : Json(next)}});
   if (!is_done) {
     const std::string refusal = diagnosis["refusal"];
@@ -125,7 +125,7 @@ int run_recover(const Session& session, const RecoverFlags& flags) {
   if (flags.clear_alarm) return clear_loss_alarm(session, std::move(diagnosis));
   const Json& members = (*diagnosis)["members"];
   const Json& targets = (*diagnosis)["targets"];
-  const bool has_plan = (*diagnosis)["step"] == "recover" || (*diagnosis)["step"] == "evict";
+  const bool has_plan = is_for_recover(*diagnosis);
   const auto busy = std::ranges::find_if(members, [](const Json& member) { return member["state"] == "recovering"; });
   Result<void> done;
   if (busy != members.end() && !(has_plan && targets[0] == (*busy)["name"])) {

@@ -193,17 +193,25 @@ Result<std::string> Doctor::accept_plan(const Task& task) {
   if (!findings) return fail(findings.error());
   const engine::Diagnosis& diagnosis = findings->diagnosis;
   const bool is_target = std::ranges::count(diagnosis.targets, options.name) != 0;
-  const bool is_asked = diagnosis.step == DiagnosedStep::recover || diagnosis.step == DiagnosedStep::evict;
+  const bool is_asked = diagnosis.step == DiagnosedStep::recover || diagnosis.step == DiagnosedStep::evict ||
+                        diagnosis.step == DiagnosedStep::reclaim;
   if (!is_asked || !is_target || plan_of(diagnosis) != task.call.request.plan)
     return fail(Errc::invalid_argument,
                 "the copies that " + options.name + " sees are not those that you accepted; run the command again");
   if (auto may = authorize(task.call, options, administrators_of_source(view, *findings, log_)); !may) return fail(may.error());
-  if (options.mode != StartMode::members)
+  if (options.mode != StartMode::members && diagnosis.step != DiagnosedStep::reclaim)
     return fail(Errc::unsupported, options.name + " was started without --members, so it cannot join another cluster; start all " +
                                        "members with --members, or use conclave-restore");
   const std::string user = task.call.request.user.empty() ? task.call.certificate_name : task.call.request.user;
   const std::string reason = "conclavectl recover" + (user.empty() ? "" : " by " + user) + " accepts the loss of " +
                              (diagnosis.loses.empty() ? "nothing" : diagnosis.loses);
+  if (diagnosis.step == DiagnosedStep::reclaim) {
+    const uploader::Plan plan = backup_of(view);
+    log_.warning("backup", {{"warning", "it is made to lead a restore to this cluster again: " + reason}});
+    return archive::reclaim(plan.to, plan.endpoint, {diagnosis.newest->cluster, diagnosis.newest->timeline}).map([] {
+      return std::string("{}");
+    });
+  }
   if (diagnosis.step == DiagnosedStep::evict) settle_succession(view, *diagnosis.newest, log_);
   begin({diagnosis.step == DiagnosedStep::recover ? Order::Kind::recover : Order::Kind::set_aside,
          {engine::RecoveryOrder::Origin::command, diagnosis.unseen},

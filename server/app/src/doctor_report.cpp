@@ -63,12 +63,13 @@ std::string plan_of(const engine::Diagnosis& diagnosis) {
   if (!diagnosis.newest) return {};
   const StateCopy& newest = *diagnosis.newest;
   const std::string history = to_string(newest.cluster) + " " + to_string(newest.timeline);
+  if (diagnosis.step == engine::Diagnosis::Step::reclaim) return "reclaim for " + history;
   if (diagnosis.step != engine::Diagnosis::Step::recover) return "keep " + history;
   return "recover " + history + " " + to_string(newest.index) + " without " + absl::StrJoin(diagnosis.unseen, ",");
 }
 
 std::string diagnosis_json(const OwnView& view, const Surveyor::Findings& findings, const std::string& refusal) {
-  constexpr std::array steps = {"none", "wait", "wait", "start", "admit", "recover", "evict"};
+  constexpr std::array steps = {"none", "wait", "wait", "start", "admit", "recover", "evict", "reclaim"};
   const engine::Diagnosis& diagnosis = findings.diagnosis;
   ReportJson copies = ReportJson::array();
   for (const StateCopy& copy : diagnosis.copies) copies.push_back(copy_json(copy, *diagnosis.newest));

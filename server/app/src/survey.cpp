@@ -109,8 +109,10 @@ void list_stored_copies(const OwnView& view, engine::Survey& survey) {
   const uploader::Plan plan = backup_of(view);
   const std::string& restore_from = view.options.restore_from;
   const auto key = key_of(plan);
+  std::string damage;
   const auto list = [&](const std::string& location) {
-    return key ? restore::copies_in_backup(location, plan.endpoint, key->get()) : fail(key.error());
+    return key ? restore::copies_in_backup(location, plan.endpoint, key->get(), location == plan.to ? &damage : nullptr)
+               : fail(key.error());
   };
   if (!plan.to.empty()) {
     auto copies = list(plan.to);
@@ -119,6 +121,8 @@ void list_stored_copies(const OwnView& view, engine::Survey& survey) {
                          : survey.stored.empty() ? Result<std::string>(plan.to + " holds no backup; check that it is mounted")
                                                  : later_writes_beside(survey.stored.back(), plan);
     survey.backup_problem = problem ? *problem : problem.error().context;
+    if (survey.backup_problem.empty()) survey.backup_problem = damage;
+    survey.backup_is_forked = copies && !problem && problem.error().code == Errc::wrong_cluster;
   }
   // --restore-from may stay set long after its source is gone.
   std::error_code ignored;
@@ -225,32 +229,42 @@ Result<restore::RestoredState> read_copy(const OwnView& view, const StateCopy& c
     return survivor ? Result<restore::RestoredState>(std::move(survivor->state)) : fail(survivor.error());
   }
   const auto archive = archive::open_archive(copy.place, backup_of(view).endpoint);
-  return archive ? restore::state_of_archive(**archive, {}, {key}) : fail(archive.error());
+  return archive ? restore::state_of_archive(**archive, {}, {.key = key, .salvage = true}) : fail(archive.error());
 }
 
 /// A listing cannot show that the files are intact, nor the revision at the end of the log.
 void Surveyor::read_if_chosen(const OwnView& view, Findings& findings) {
   engine::Survey& survey = findings.survey;
-  for (;;) {
+  for (std::vector<Content> read;;) {
     findings.diagnosis = engine::diagnose(survey);
-    if (findings.diagnosis.step != engine::Diagnosis::Step::recover || findings.administrators) return;
+    if (findings.diagnosis.step != engine::Diagnosis::Step::recover) return;
     const auto stored = std::ranges::find(survey.stored, *findings.diagnosis.newest);
     if (stored == survey.stored.end()) return;
-    const std::scoped_lock lock(mutex_);
-    if (!last_read_ || last_read_->listed != *stored || !last_read_->content) {
-      const auto key = key_of(backup_of(view));
-      const auto state = key ? read_copy(view, *stored, key->get(), log_) : fail(key.error());
-      last_read_ = ReadCopy{*stored, state.and_then(administrators_in).map([&](const Administrators& administrators) {
-                              return std::pair(restore::with_position_of(*state, *stored), administrators);
-                            })};
+    if (const auto known = std::ranges::find(read, *stored, &Content::copy); known != read.end()) {
+      findings.administrators = known->administrators;
+      return;
     }
-    if (last_read_->content) {
-      std::tie(*stored, findings.administrators) = *last_read_->content;
+    const auto content = content_of(view, *stored);
+    if (content) {
+      *stored = read.emplace_back(*content).copy;
+      if (!content->damage.empty()) survey.backup_problem = content->damage;
     } else {
-      survey.backup_problem = last_read_->content.error().context;
+      survey.backup_problem = content.error().context;
       survey.stored.erase(stored);
     }
   }
+}
+
+Result<Surveyor::Content> Surveyor::content_of(const OwnView& view, const StateCopy& listed) {
+  const std::scoped_lock lock(mutex_);
+  if (last_read_ && last_read_->first == listed) return last_read_->second;
+  const auto key = key_of(backup_of(view));
+  const auto state = key ? read_copy(view, listed, key->get(), log_) : fail(key.error());
+  const auto administrators = state.and_then(administrators_in);
+  if (!administrators) return fail(administrators.error());
+  const Content content{restore::with_position_of(*state, listed), *administrators, state->damage};
+  if (content.damage.empty()) last_read_ = {listed, content};  // else somebody may still mend it
+  return content;
 }
 
 Result<Surveyor::Findings> Surveyor::run(const OwnView& view) {
@@ -269,7 +283,7 @@ Result<Surveyor::Findings> Surveyor::run(const OwnView& view) {
   read_if_chosen(view, findings);
   // Only the leader's uploader compares the log with the backup's, which shows a quorum whose disks were rolled back.
   if (view.status && view.status->backup && view.status->backup->failing &&
-      findings.diagnosis.step != engine::Diagnosis::Step::none && findings.diagnosis.step != engine::Diagnosis::Step::evict)
+      findings.diagnosis.step != engine::Diagnosis::Step::none && findings.diagnosis.step < engine::Diagnosis::Step::evict)
     findings.diagnosis.problem += "; also, the backup fails: " + view.status->backup->error;
   return findings;
 }

@@ -51,7 +51,8 @@ struct OwnView {
 [[nodiscard]] uploader::Plan backup_of(const OwnView& view);
 /// Null without a key file.
 [[nodiscard]] Result<std::unique_ptr<backup::Key>> key_of(const uploader::Plan& plan);
-/// Reads the whole state of a backup, a snapshot or set-aside data. `key` may be null, and outlives the result.
+/// Reads the state of a snapshot, of set-aside data, or of a backup as far as that is intact. `key` may be null, and outlives the
+/// result.
 [[nodiscard]] Result<restore::RestoredState> read_copy(const OwnView& view, const StateCopy& copy, const backup::Key* key,
                                                        LogSink& log);
 
@@ -72,15 +73,17 @@ class Surveyor {
   [[nodiscard]] Result<Findings> run(const OwnView& view);
 
  private:
-  struct ReadCopy {
-    StateCopy listed;
-    Result<std::pair<StateCopy, Administrators>> content;
+  struct Content {
+    StateCopy copy;
+    Administrators administrators;
+    std::string damage;
   };
+  [[nodiscard]] Result<Content> content_of(const OwnView& view, const StateCopy& listed);
   void read_if_chosen(const OwnView& view, Findings& findings);
 
   LogSink& log_;
-  std::mutex mutex_;  // for `last_read_`, and so that only one state is in memory
-  std::optional<ReadCopy> last_read_;
+  std::mutex mutex_;                                        // for `last_read_`, and so that only one state is in memory
+  std::optional<std::pair<StateCopy, Content>> last_read_;  // as listed, and as read
 };
 
 }  // namespace conclave::app

@@ -158,6 +158,26 @@ Result<void> confirm_succession(const std::string& location, const std::string& 
   return {};
 }
 
+Result<void> reclaim(const std::string& location, const std::string& endpoint, const backup::History& self) {
+  const auto root = open_archive(location, endpoint);
+  const auto listed = root ? (*root)->list_files(successor_prefix) : fail(root.error());
+  if (!listed) return fail(listed.error());
+  const SuccessorFiles files = successor_files_of(self.timeline, *listed);
+  if (files.rivals.empty()) return confirm_succession(location, endpoint, self.timeline);
+  const auto own = open_archive(files.own.empty() ? location : Successor{0, self.timeline, {}}.place_in(location), endpoint);
+  const auto claims = own ? (*own)->list_files(backup::claim_name(self)) : fail(own.error());
+  if (!claims) return fail(claims.error());
+  if (claims->empty()) return fail(Errc::wrong_cluster, location + " holds no backup of this cluster");
+  const auto marks = (*own)->list_files(restored_prefix);
+  if (!marks) return fail(marks.error());
+  // The successor files go last, so that the doctor advises this again after an interruption.
+  for (const FileInfo& mark : *marks)
+    if (auto removed = (*own)->remove(mark.name); !removed) return removed;
+  for (auto rival = files.rivals.rbegin(); rival != files.rivals.rend(); ++rival)
+    if (auto removed = (*root)->remove(*rival); !removed) return removed;
+  return {};
+}
+
 Result<std::string> continue_at(const std::string& location, const std::string& endpoint, const backup::History& self,
                                 const backup::History& parent, const std::atomic<bool>* over) {
   const auto root = open_archive(location, endpoint, over);

@@ -51,6 +51,7 @@ class Examination {
   void conclude(Step step, std::string problem, Names targets = {});
   void without_copy();
   void with_leader();
+  void advise_reclaim();
   void without_leader();
   void advise_recovery(const VoterCensus& voters);
 
@@ -199,6 +200,29 @@ void Examination::with_leader() {
   if (!refused.empty()) return conclude(Step::admit, listing(waiting, "; "), refused);
   if (!waiting.empty()) return conclude(Step::wait, listing(waiting, "; "));
   if (!silent.empty()) return conclude(Step::start, "a quorum serves, but no response from " + listing(silent), silent);
+  if (survey_.backup_is_forked) advise_reclaim();
+}
+
+/// Every member serves the newest history, so a later timeline is that of a restore elsewhere. Over an earlier one only a recovered
+/// cluster prevails: a restored one may itself be the drill.
+void Examination::advise_reclaim() {
+  const StateCopy& newest = *result_.newest;
+  const auto& stored = survey_.stored;
+  const auto own = std::ranges::find_if(
+      stored, [&](const StateCopy& copy) { return copy.kind == StateCopy::Kind::backup && is_same_history(copy, newest); });
+  if (own == stored.end()) return;
+  Names losses;
+  for (auto later = own + 1; later != stored.end(); ++later) losses.push_back("the writes of " + describe(*later));
+  std::string problem =
+      "another cluster has written to the backup as this one's successor, so a restore would refuse; if that one " +
+      std::string("has replaced this one, stop this one instead of going on");
+  if (losses.empty()) {
+    if (!newest.recovered || own == stored.begin() || own[-1].timeline != newest.parent) return;
+    losses.push_back("the writes after revision " + to_string(newest.restored_from) + " of " + describe(own[-1]));
+    problem = "the cluster that this one has replaced went on writing to the backup, so a restore would refuse";
+  }
+  result_.loses = listing(losses, "; ");
+  conclude(Step::reclaim, std::move(problem), {result_.leader});
 }
 
 void Examination::without_leader() {

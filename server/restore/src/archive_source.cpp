@@ -31,10 +31,14 @@ Result<backup::SnapshotPartName> choose_snapshot(const ArchiveReader& reader, co
 }
 
 /// Tries the restore without a damaged snapshot, and adds the result to the error.
-Unexpected without_snapshot(const ArchiveReader& reader, const Until& until, Index index, const Error& why) {
+Result<RestoredState> without_snapshot(const ArchiveReader& reader, const Until& until, Index index, const Error& why) {
   Reading reading = reader.reading();
   reading.skip.push_back(backup::prefix_of_snapshot(index));
-  const auto rest = state_of_archive(reader.archive(), until, reading);
+  auto rest = state_of_archive(reader.archive(), until, reading);
+  if (rest && reading.salvage) {
+    rest->damage = why.context;
+    return rest;
+  }
   const std::string flag = "; with --skip " + reading.skip.back() + " ";
   if (rest) return fail(why.code, why.context + flag + "revision " + to_string(rest->meta.revision) + " can be restored");
   return fail(why.code, why.context + flag + "the restore also fails: " + rest.error().context);
@@ -94,12 +98,14 @@ Result<RestoredState> state_of_archive(archive::Archive& archive, const Until& u
       return loaded.error().code == Errc::corruption ? without_snapshot(reader, until, snapshot->index, loaded.error())
                                                      : fail(loaded.error());
     }
-    if (auto applied = replay->apply_log(); !applied) return fail(applied.error());
+    const auto applied = replay->apply_log();
+    if (!applied && !(reading.salvage && applied.error().code == Errc::corruption)) return fail(applied.error());
     if (replay->overshot()) {
       stop = replay->overshot();
       continue;
     }
     RestoredState state = replay->take_state();
+    if (!applied) state.damage = applied.error().context;
     state.span = *span;
     state.span->last_millis = std::max(span->last_millis, *state.millis);
     if (replay->reached_moment()) return state;

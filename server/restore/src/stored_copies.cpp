@@ -32,19 +32,28 @@ Result<void> check_parts(const ArchiveReader& reader, const backup::SnapshotPart
 }
 
 /// Requires a snapshot.
-Result<StateCopy> copy_in_timeline(const ArchiveReader& reader) {
+Result<StateCopy> copy_in_timeline(const ArchiveReader& reader, std::string* damage) {
   const backup::SnapshotPartName snapshot = reader.files().snapshots().back();
   StateCopy copy{.kind = StateCopy::Kind::backup, .place = reader.archive().location(), .index = snapshot.index};
   copy.revision = snapshot.end->revision;
   copy.millis = snapshot.end->made;
   backup::History history;
-  if (reader.files().segments.empty()) {
+  std::optional<backup::Segment> segment;
+  for (auto name = reader.files().segments.rbegin(); name != reader.files().segments.rend() && !segment; ++name) {
+    auto fetched = fetch_segment(reader, *name);
+    if (fetched) {
+      segment = std::move(*fetched);
+    } else if (damage != nullptr && fetched.error().code == Errc::corruption) {
+      *damage = fetched.error().context;
+    } else {
+      return fail(fetched.error());
+    }
+  }
+  if (!segment) {
     backup::ChecksummedReader checksummed(reader.reading().key);
     if (auto read = check_parts(reader, snapshot, 0, checksummed); !read) return fail(read.error());
     history = backup::history_in(checksummed.head().value_or(backup::Labels()));
   } else {
-    const auto segment = fetch_segment(reader, reader.files().segments.back());
-    if (!segment) return fail(segment.error());
     history = segment->history;
     const raft::EntryId last = segment->entries.back()->id;
     if (last.index > copy.index) copy.revision = {};
@@ -58,7 +67,8 @@ Result<StateCopy> copy_in_timeline(const ArchiveReader& reader) {
 
 }  // namespace
 
-Result<std::vector<StateCopy>> copies_in_backup(const std::string& location, const std::string& endpoint, const backup::Key* key) {
+Result<std::vector<StateCopy>> copies_in_backup(const std::string& location, const std::string& endpoint, const backup::Key* key,
+                                                std::string* damage) {
   const auto places = archive::places_of_timelines(location, endpoint);
   if (!places) return fail(places.error());
   std::vector<StateCopy> copies;
@@ -69,7 +79,7 @@ Result<std::vector<StateCopy>> copies_in_backup(const std::string& location, con
     ArchiveReader reader(**archive, reading);
     if (auto listed = reader.list(); !listed) return fail(listed.error());
     if (reader.files().snapshots().empty()) continue;
-    auto copy = copy_in_timeline(reader);
+    auto copy = copy_in_timeline(reader, &place == &places->back() ? damage : nullptr);
     if (copy) copies.push_back(std::move(*copy));
     // An earlier timeline may have an earlier key.
     if (!copy && &place == &places->back()) return fail(copy.error());
@@ -97,7 +107,7 @@ StateCopy with_position_of(const RestoredState& state, StateCopy copy) {
   copy.term = state.meta.applied_term;
   copy.index = state.meta.applied;
   copy.revision = state.meta.revision;
-  copy.millis = std::max(copy.millis, state.millis.value_or(0));
+  copy.millis = std::max(state.damage.empty() ? copy.millis : 0, state.millis.value_or(0));
   return copy;
 }
 

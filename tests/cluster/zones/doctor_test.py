@@ -141,7 +141,7 @@ class LostQuorum(Disasters):
         self.assertEqual(start["next_on"], ["n2", "n3"])
         self.assertTrue((self.n3.directory / "set-aside/IDENTITY").exists())
 
-    def test_two_silent_machines_return_as_a_quorum_and_write_to_the_backup(self):
+    def serve_beside_a_recovery(self):
         self.found()
         self.group.kill(self.n2, self.n3)
         self.await_problem("the cluster has no quorum")
@@ -153,7 +153,47 @@ class LostQuorum(Disasters):
         self.await_problem("as its successor")
         self.n1.start()
         self.await_problem("n1 leads the cluster, but another history is on")
+
+    def test_two_silent_machines_return_as_a_quorum_and_write_to_the_backup(self):
+        self.serve_beside_a_recovery()
         self.follow_the_doctor()
+
+    def test_a_replaced_quorum_writes_to_the_backup_and_falls_apart(self):
+        self.serve_beside_a_recovery()
+        self.group.kill(self.n3)
+        self.n2.await_output("setting the data aside")
+        self.n3.start()
+        self.n3.await_output("setting the data aside")
+        report, = self.follow_the_doctor()
+        self.assertRegex(report["loses"], "the writes after revision .* of the backup")
+
+    def test_all_disks_and_a_file_of_the_backup(self):
+        self.found()
+        self.await_backup()
+        intact, keys = set(self.backup.glob("log-*")), set(self.keys)
+        for key in ("lost", "beyond"):
+            self.write(key)
+            self.await_backup()
+        self.wipe(*self.members)
+        min(set(self.backup.glob("log-*")) - intact).unlink()
+        self.keys = keys
+        self.group.start(*self.members)
+        report, = self.follow_the_doctor()
+        self.assertIn("are missing before this file", report["loses"])
+
+    def test_all_disks_and_the_end_of_the_backup(self):
+        self.found()
+        self.await_backup()
+        intact, keys = set(self.backup.glob("log-*")), set(self.keys)
+        self.write("lost")
+        self.await_backup()
+        self.wipe(*self.members)
+        for file in set(self.backup.glob("log-*")) - intact:
+            file.write_bytes(file.read_bytes()[:-20])
+        self.keys = keys
+        self.group.start(*self.members)
+        report, = self.follow_the_doctor()
+        self.assertIn("any later write in the backup", report["loses"])
 
     def test_a_spare_has_the_newest_copy(self):
         self.found()
@@ -166,7 +206,7 @@ class LostQuorum(Disasters):
         wait_for("the doctor sees the spare", lambda: any(copy["member"] == "s1" for copy in self.doctor().get("copies", [])))
         self.assert_newest(self.follow_the_doctor()[0], "member", "s1")
 
-    def test_an_idle_cluster_is_lost_after_a_drill_with_copied_options(self):
+    def drill_with_copied_options(self):
         self.found()
         drill = self.own(MemberGroup(self.programs, http_host=None))
         member = drill.add("d1")
@@ -174,9 +214,24 @@ class LostQuorum(Disasters):
         member.start()
         self.ctl("del", "k/early", endpoints=member.endpoint)
         self.ctl("backup", "status", endpoints=member.endpoint)
-        self.assertEqual(member.stop(), 0)
+        return member
+
+    def test_the_backup_is_taken_back_from_a_drill_that_still_runs(self):
+        self.drill_with_copied_options()
+        self.await_problem("as this one's successor")
+        report, = self.follow_the_doctor()
+        self.assertIn("/timeline-", report["loses"])
+        self.wipe(*self.members)
+        self.group.flags += ["--restore-from", self.backup]
+        self.group.start(*self.members)
+        self.n1.await_output("founding the cluster from a backup")
+        self.await_healthy()
+        self.assertEqual(self.follow_the_doctor(), [])
+
+    def test_an_idle_cluster_is_lost_after_a_drill_with_copied_options(self):
+        self.assertEqual(self.drill_with_copied_options().stop(), 0)
         last = max(self.backup.glob("log-*"))
-        self.await_problem("if it is a test, stop it and delete")
+        self.await_problem("as this one's successor")
         wait_for("the backup shows that the cluster lives on", lambda: max(self.backup.glob("log-*")) > last)
         self.wipe(*self.members)
         self.group.flags += ["--restore-from", self.backup]

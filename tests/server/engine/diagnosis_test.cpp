@@ -156,4 +156,25 @@ TEST_CASE("beside a leader the doctor evicts other histories, admits refused mem
   CHECK(diagnose(outage.survey).step == DoctorStep::none);
 }
 
+TEST_CASE("a forked backup is reclaimed from a drill and from a replaced cluster, but not by a drill") {
+  const StateCopy first = log_ending_at(5, 50, StateCopy::Kind::backup);
+  StateCopy second = restored_from(first, 20);
+  second.kind = StateCopy::Kind::backup;
+  const auto seen_in = [&](StateCopy serving) {
+    Outage outage;
+    serving.kind = StateCopy::Kind::member;
+    serving.serves = true;
+    for (const std::string name : {"n1", "n2", "n3"}) outage.has(name, serving).leads = name == "n2";
+    outage.survey.stored = {first, second};
+    outage.survey.backup_is_forked = true;
+    return diagnose(outage.survey);
+  };
+  CHECK(seen_in(first).step == DoctorStep::reclaim);
+  CHECK(seen_in(first).targets == std::vector<std::string>{"n2"});
+  CHECK(seen_in(first).loses == "the writes of " + describe(second));
+  CHECK(seen_in(second).step == DoctorStep::none);
+  second.recovered = true;
+  CHECK(seen_in(second).loses == "the writes after revision 20 of " + describe(first));
+}
+
 }  // namespace conclave::engine

@@ -48,6 +48,10 @@ struct SuccessorFiles {
 /// refuse. It can be repeated.
 [[nodiscard]] Result<void> confirm_succession(const std::string& location, const std::string& endpoint, TimelineId successor);
 
+/// Makes a restore give the state of `self`, which has its backup there: revokes all later successions, or if there are none,
+/// confirms its own. The other timelines' backups stay.
+[[nodiscard]] Result<void> reclaim(const std::string& location, const std::string& endpoint, const backup::History& self);
+
 /// Where the cluster `self`, which replaces `parent`, keeps its backup. It becomes the successor if the newest
 /// backup at `location` is the parent's. Otherwise the result is `location`, and another's backup there is marked as restored: it
 /// may be that of an earlier ancestor. `over` as in open_archive().

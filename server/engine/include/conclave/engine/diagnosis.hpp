@@ -18,6 +18,7 @@ struct Survey {
   std::vector<StateCopy> stored{};     ///< snapshot files and backups; the newest timeline of --backup-to comes last
   std::string backup_problem{};        ///< why a backup may hold writes that `stored` does not show; empty: none can
   std::vector<std::string> vacant{};   ///< those of `members` that were added or replaced, and have not joined yet
+  bool backup_is_forked = false;       ///< two of its timelines were written side by side, so that a restore refuses
 };
 
 /// Begins PeerReport::waits_for of a member that only an operator can add.
@@ -34,6 +35,7 @@ struct Diagnosis {
     admit,    ///< add or replace `targets`, which wait empty
     recover,  ///< the first of `targets` founds a successor from the newest copy
     evict,    ///< `targets` set their data of another history aside, and join
+    reclaim,  ///< the leader, in `targets`, makes the backup lead a restore to its own history again
   };
   Step step = Step::none;
   std::vector<StateCopy> copies{};

@@ -23,6 +23,7 @@ struct Reading {
   const backup::Key* key = nullptr;  ///< must outlive the reader; if null, an encrypted file is an error
   std::vector<std::string> skip{};   ///< files with these name prefixes are ignored
   bool allow_unencrypted = false;    ///< with a key: also read files that are not encrypted
+  bool salvage = false;              ///< give the newest state that damage allows, with RestoredState::damage, instead of an error
 };
 
 /// Rebuilds the state from a snapshot and the log after it. All files that it needs are verified first. If one is missing or

@@ -44,6 +44,7 @@ struct RestoredState {
   std::vector<std::string> warnings{};              ///< for the operator: why this may not be the state that was asked for
   std::optional<std::uint64_t> digest{};            ///< StateDigest of `rows`, where the source has computed it on the way
   std::optional<std::uint64_t> imported_bytes{};    ///< only if it comes from etcd's format: what it counts for in the quota
+  std::string damage{};  ///< with Reading::salvage: the damaged file, beyond which the backup may have later writes
 
   [[nodiscard]] bool is_imported() const { return imported_bytes.has_value(); }
 };

@@ -14,8 +14,9 @@ namespace conclave::restore {
 
 /// One copy for each timeline at `location` that has a snapshot, oldest first. It reads the newest file of each, and so proves the
 /// key. The revision is known only where no log follows the snapshot. Errors name the location or the file.
+/// With `damage`, the newest timeline ends before damaged last files, and that gets the reason instead of an error.
 [[nodiscard]] Result<std::vector<StateCopy>> copies_in_backup(const std::string& location, const std::string& endpoint,
-                                                              const backup::Key* key);
+                                                              const backup::Key* key, std::string* damage = nullptr);
 [[nodiscard]] Result<StateCopy> copy_in_snapshot(const std::filesystem::path& file);
 /// `copy` with the position and the time of `state`, which was read from it.
 [[nodiscard]] StateCopy with_position_of(const RestoredState& state, StateCopy copy);
