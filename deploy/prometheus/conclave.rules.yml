@@ -51,6 +51,14 @@ groups:
           summary: "The cluster lacks {{ $value }} of its declared members"
           description: "Run conclavectl health to see which. Start them, or take them out of the cluster settings."
 
+      - alert: ConclaveDiskDamaged
+        expr: conclave_alarm{alarm=~"disk-damaged|disk-failing"} == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Member {{ $labels.instance }} has the alarm {{ $labels.alarm }}"
+          description: "Damage in its files could not be mended, or keeps coming back. Run conclavectl scrub, and check the disk."
+
       - alert: ConclaveLogLost
         expr: conclave_alarm{alarm="log-lost"} == 1
         for: 1m

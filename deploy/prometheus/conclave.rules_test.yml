@@ -384,6 +384,20 @@ tests:
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a", "port": "peer", "subject": "CN=n1", "serial": "01"}
             exp_annotations: {"summary": "The certificate CN=n1 on the peer port of a has expired or expires within 14 days", "description": "New connections fail once it has expired. Replace the file, or remove an authority that is no longer used; the member reloads it without a restart."}
+  - name: ConclaveDiskDamaged, unless it is mended soon
+    interval: 1m
+    input_series:
+      - {series: "conclave_alarm{instance=\"a\",alarm=\"disk-failing\"}", values: "1x6"}
+      - {series: "conclave_alarm{instance=\"b\",alarm=\"disk-damaged\"}", values: "1 1 0x4"}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ConclaveDiskDamaged
+        exp_alerts: []
+      - eval_time: 5m
+        alertname: ConclaveDiskDamaged
+        exp_alerts:
+          - exp_labels: {"severity": "critical", "instance": "a", "alarm": "disk-failing"}
+            exp_annotations: {"summary": "Member a has the alarm disk-failing", "description": "Damage in its files could not be mended, or keeps coming back. Run conclavectl scrub, and check the disk."}
   - name: ConclaveLogLost, unless the member rejoins at once
     interval: 1m
     input_series:

@@ -37,6 +37,10 @@ foreach(part quota memory)
   conclave_script_test(room_${part} quota/room.py ALONE MEMORY ARGS "${bin}" ${part})
 endforeach()
 
+conclave_script_test(room_disk quota/small_volume_test.py TIMEOUT 600 ALONE ARGS "${bin}")
+conclave_script_test(room_readers quota/slow_readers_test.py MEMORY ARGS "${bin}")
+conclave_script_test(cluster_damage quota/damage_test.py TIMEOUT 900 DISK ARGS "${bin}")
+
 # Directories that a release has written open whole.
 file(GLOB released CONFIGURE_DEPENDS upgrade/testdata/*.tar.xz)
 conclave_script_test(upgrade_directory upgrade/directory.py DISK ARGS check "${conclaved}" ${released})

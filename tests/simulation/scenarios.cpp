@@ -1,5 +1,6 @@
 #include "scenarios.hpp"
 
+#include "disasters/damage_world.hpp"
 #include "disasters/disasters_world.hpp"
 #include "disasters/rollbacks_world.hpp"
 #include "engine/engine_cluster.hpp"
@@ -29,7 +30,8 @@ const std::vector<NamedScenario>& scenarios() {
                                               {"replacements", run_replacements_world}, {"founding", run_founding_world},
                                               {"groups", run_group_world},        {"cancels", run_cancel_world},
                                               {"zones", run_zones_world},         {"reboots", run_reboots_world},
-                                              {"disasters", run_disasters_world}, {"rollbacks", run_rollbacks_world}};
+                                              {"disasters", run_disasters_world}, {"rollbacks", run_rollbacks_world},
+                                              {"damage", run_damage_world}};
   return all;
 }
 

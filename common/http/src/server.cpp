@@ -128,6 +128,8 @@ void Server::Parts::admit(tcp::socket socket, bool tls) {
   if (tls && net::has_hung_up(socket.native_handle())) return;
   std::error_code ignored;
   socket.set_option(tcp::no_delay(true), ignored);
+  // Else the kernel holds megabytes for each slow reader, which count against the memory limit of a container.
+  socket.set_option(asio::detail::socket_option::integer<IPPROTO_TCP, TCP_NOTSENT_LOWAT>(128 * 1024), ignored);
   std::shared_ptr<Parts> least = shared_from_this();
   std::size_t all = shared->assigned;
   for (const auto& other : others) {

@@ -32,12 +32,13 @@ Result<Json> examine_on_disk(const std::string& config) {
   return diagnosis;
 }
 
-std::vector<std::string> rehearse_at_members(const Session& session, const Json& diagnosis) {
+std::vector<std::string> rehearse_at_members(const Session& session, const Json& diagnosis, Json& scrubs) {
   std::vector<std::string> problems;
   for (const Json& member : diagnosis["members"]) {
     if (member["state"] != "running") continue;
     const auto reply = call_diagnosed(session, member, protocol::OperatorRequest::Action::rehearse);
     const Json found = reply ? Json::parse(reply->json, nullptr, false) : Json();
+    if (found.contains("scrub")) scrubs[member["name"].get<std::string>()] = found["scrub"];
     if (found.contains("problems")) {
       problems.insert(problems.end(), found["problems"].begin(), found["problems"].end());
     } else {
@@ -48,10 +49,18 @@ std::vector<std::string> rehearse_at_members(const Session& session, const Json&
   return problems;
 }
 
+std::string last_scrub_text(const Json& scrub) {
+  if (!scrub["ended"].is_string()) return "none yet";
+  const std::string problem = scrub["problem"];
+  return scrub["ended"].get<std::string>() +
+         (problem.empty() ? "" : (scrub["damaged"] == 0 ? ", mended: " : ", damaged: ") + problem);
+}
+
 int report_diagnosis(const Session& session, const Json& diagnosis) {
   const bool serves = diagnosis["step"] == "none";
+  Json scrubs = Json::object();
   std::vector<std::string> problems =
-      serves ? rehearse_at_members(session, diagnosis) : std::vector<std::string>{diagnosis["problem"]};
+      serves ? rehearse_at_members(session, diagnosis, scrubs) : std::vector<std::string>{diagnosis["problem"]};
   std::string next = next_command(session, diagnosis);
   if (diagnosis["lost"] != "") {
     problems.push_back("alarm data-lost: " + diagnosis["lost"].get<std::string>());
@@ -65,12 +74,15 @@ int report_diagnosis(const Session& session, const Json& diagnosis) {
                 {"leader", diagnosis["leader"]},
                 {"copies", diagnosis["copies"]},
                 {"members", diagnosis["members"]},
+                {"scrubs", scrubs},
                 {"problems", problems},
                 {"next", next.empty() ? Json() : Json(next)},
                 {"next_on", machines},
                 {"loses", loses}});
   } else {
     print_copies(diagnosis);
+    for (const auto& [name, scrub] : scrubs.items())
+      std::printf("Last scrub of %s: %s\n", name.c_str(), last_scrub_text(scrub).c_str());
     for (const std::string& problem : problems) std::printf("Problem: %s\n", problem.c_str());
     if (!next.empty())
       std::printf("Next%s: %s\n", machines.empty() ? "" : (", on " + absl::StrJoin(machines, ", ")).c_str(), next.c_str());

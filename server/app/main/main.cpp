@@ -33,7 +33,12 @@ int main(int argc, char** argv) {
   app::StreamLog warnings(stderr, LogLevel::warning, parsed.options->log_format, parsed.options->name);
   for (const std::string& warning : parsed.warnings) warnings.warning("configuration", {{"what", warning}});
   try {
-    return app::run(*parsed.options, version, parse, log);
+    if (const int code = app::run(*parsed.options, version, parse, log); code != app::exit_to_restart) return code;
+    std::error_code ignored;
+    ::execv(std::filesystem::read_symlink("/proc/self/exe", ignored).c_str(), argv);  // keeps the name of the process
+    ::execv("/proc/self/exe", argv);                                                  // the file has been replaced
+    log.error("stopped, cannot go on", {{"why", "the program cannot be executed again; start it again"}});
+    return app::exit_failed;
   } catch (const std::exception& error) {  // out of memory, or a bug
     log.error("stopped by an exception", {{"what", error.what()}});
     return app::exit_failed;

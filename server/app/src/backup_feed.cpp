@@ -190,7 +190,8 @@ Result<std::vector<raft::EntryPtr>> BackupFeed::log(Index from, std::size_t byte
 Result<void> BackupFeed::read_piece(std::uint64_t offset) {
   chunk_.reset();
   const auto request = [this, offset] {
-    snapshots_.read({backup_reader, copying_, copying_ ? Index() : engine_.machine().applied(), offset, copied_piece_bytes});
+    snapshots_.read({backup_reader, copying_, copying_ ? Index() : engine_.machine().applied(), offset, copied_piece_bytes},
+                    engine::SnapshotContent::current);
   };
   return run_on_loop(request, [this] { return chunk_.has_value(); });
 }

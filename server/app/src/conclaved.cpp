@@ -22,6 +22,7 @@
 #include "conclave/storage/storage.hpp"
 #include "conclave/monitoring/pages.hpp"
 #include "conclave/monitoring/read_probe.hpp"
+#include "damage.hpp"
 #include "engine_driver.hpp"
 #include "event_relay.hpp"
 #include "metrics_port.hpp"
@@ -182,6 +183,7 @@ class Member {
   Error run();
   /// After run(): set if the member has --members and its cluster has gone on without it, unless it was told to stop.
   [[nodiscard]] std::optional<Exclusion> exclusion() const { return signalled_ ? std::nullopt : exclusion_; }
+  [[nodiscard]] bool was_signalled() const { return signalled_; }
 
  private:
   void on_signal(int signal);
@@ -241,6 +243,7 @@ Result<void> Member::open(const FirstStart& first) {
   if (options_.keeps_recorded_zone) config.zone = recorded_zone(opened->recovered.raft, config.self);
   auto password = root_password(options_);
   if (!password.has_value()) return fail(password.error());
+  config.memory_max = options_.memory_max == 0 ? memory_limit() : options_.memory_max;
   config.root_password = std::move(*password);
   if (auto valid = config.validate(); !valid.has_value()) return valid;
   transport::Config links = transport_settings(options_, incarnation_, random_seed());
@@ -266,12 +269,12 @@ Result<void> Member::open(const FirstStart& first) {
                             batches_,
                             events_,
                             *passwords_,
-                            &worker_};
+                            &worker_,
+                            &storage_->scrub()};
   engine_ = std::make_unique<engine::Engine>(config, std::move(opened->recovered), ports, log_, Prng(random_seed()),
                                              transport::Transport::clock());
-  const std::uint64_t memory_max = options_.memory_max == 0 ? memory_limit() : options_.memory_max;
-  log_.info("memory limit", {{"bytes", memory_max}});
-  driver_ = std::make_unique<EngineDriver>(*engine_, *storage_, threads_, meter_, MemoryGuard(memory_max), [this] {
+  log_.info("memory limit", {{"bytes", config.memory_max}});
+  driver_ = std::make_unique<EngineDriver>(*engine_, *storage_, threads_, meter_, MemoryGuard(config.memory_max), [this] {
     if (metrics_port_ != nullptr) take_over_metrics_port();
     tell_ready();
   });
@@ -374,11 +377,12 @@ Error Member::run() {
   });
   const auto complete = [this](PeerReport& report) {
     report.copies = {copy_of(options_, *engine_)};
+    if (engine_->scrub().damaged != 0) report.obstacle = "its data is damaged";
     doctor_.complete(report);
   };
   transport_->set_examiner({complete, [this](transport::OperatorCall call) {
                               doctor_.take(std::move(call), view_of(options_, incarnation_, *engine_),
-                                           [this] { transport_->post(engine::LossAcknowledged{}); });
+                                           [this](engine::Event event) { transport_->post(std::move(event)); });
                             }});
   const auto watch = watch_for_exclusion();
   threads_.run([this] { return transport_->run(*driver_); }, [this] { static_cast<void>(come_first(options_)); });
@@ -394,6 +398,7 @@ std::unique_ptr<ExclusionWatch> Member::watch_for_exclusion() {
   if (options_.mode != StartMode::members) return nullptr;
   const auto excluded = [this](Exclusion exclusion) {
     if (shutting_down_ || driver_->finished()) return;
+    if (!exclusion.damage.empty()) return leave({Errc::corruption, exclusion.damage});
     exclusion_ = std::move(exclusion);
     leave({Errc::wrong_member, "the cluster has gone on without this member"});
   };
@@ -440,13 +445,21 @@ void Member::tell_ready() const {
 /// One life of the member, from finding its cluster to its end. Returns the exit code; nothing: it is to start again.
 std::optional<int> run_member(Options options, const std::string& version, MetricsPort* metrics_port, Reloader& reloader, Doctor& doctor,
                               LogSink& log) {
+  std::unique_ptr<Member> member;
+  const auto rejoins = [&](const Error& why) {
+    if (why.code != Errc::corruption || (member != nullptr && member->was_signalled())) return false;
+    member.reset();
+    exit_on_signals_during_start();
+    return give_up_if_damaged(options, why, metrics_port, doctor, log);
+  };
   const auto first = find_cluster(options, metrics_port, doctor, log);
   if (!first.has_value() && first.error().code == Errc::cancelled && doctor.order()) return std::nullopt;
-  if (!first.has_value()) return refuse_to_start(log, first.error());
+  if (!first.has_value()) return rejoins(first.error()) ? exit_to_restart : refuse_to_start(log, first.error());
   log.info("starting",
            {{"version", version}, {"name", options.name}, {"data", options.data_dir}, {"cluster", to_string(cluster_id(options))}});
-  auto member = std::make_unique<Member>(options, version, metrics_port, reloader, doctor, log);
-  if (auto opened = member->open(*first); !opened.has_value()) return refuse_to_start(log, opened.error());
+  member = std::make_unique<Member>(options, version, metrics_port, reloader, doctor, log);
+  if (auto opened = member->open(*first); !opened.has_value())
+    return rejoins(opened.error()) ? exit_to_restart : refuse_to_start(log, opened.error());
   const Error outcome = member->run();
   if (outcome.code == Errc::shutting_down) {
     log.info("stopped", {{"why", outcome.context}});
@@ -460,6 +473,7 @@ std::optional<int> run_member(Options options, const std::string& version, Metri
     if (!again.has_value()) return refuse_to_start(log, again.error());
     if (*again) return std::nullopt;
   }
+  if (rejoins(outcome)) return exit_to_restart;
   log.error("stopped, cannot go on", {{"why", outcome.message()}});
   return exit_failed;
 }

@@ -4,13 +4,16 @@
 #include <pthread.h>
 
 #include <algorithm>
+#include <charconv>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "conclave/app/password_worker.hpp"
 #include "conclave/archive/succession.hpp"
+#include "conclave/backup/times.hpp"
 #include "conclave/base/duration_text.hpp"
 #include "conclave/credentials.hpp"
+#include "conclave/raft/membership_change.hpp"
 
 namespace conclave::app {
 namespace {
@@ -43,6 +46,16 @@ Result<void> authorize(const transport::OperatorCall& call, const Options& optio
   return fail(Errc::permission_denied, options.name + " takes this request only from a user with the role root (--user and " +
                                            "--password-file, or --cert), or with its own certificate or password files" +
                                            (request.user.empty() ? "" : "; check the password too"));
+}
+
+nlohmann::json scrub_json(const engine::ScrubStatus& scrub) {
+  const auto ended = std::chrono::floor<seconds>(backup::TimeOfDay(milliseconds(scrub.ended_millis)));
+  return {{"ended", scrub.ended_millis == 0 ? nlohmann::json() : nlohmann::json(backup::text_of_time(ended))},
+          {"read_bytes", scrub.read_bytes},
+          {"mended", scrub.mended},
+          {"damaged", scrub.damaged},
+          {"problem", scrub.problem},
+          {"needs_rejoin", scrub.needs_rejoin}};
 }
 
 /// Who is root in set-aside data is known only after reading it.
@@ -95,21 +108,21 @@ void Doctor::prepare(const Options& options, std::optional<StateCopy> set_aside)
   set_aside_ = std::move(set_aside);
 }
 
-void Doctor::take(transport::OperatorCall call, OwnView view, std::function<void()> clear_alarm) {
+void Doctor::take(transport::OperatorCall call, OwnView view, std::function<void(engine::Event)> post) {
   complete(view.report);
   if (call.request.action == OperatorAction::describe)
     return call.reply.set_value(protocol::OperatorReply{{}, std::move(view.report)});
   const std::scoped_lock lock(mutex_);
   if (tasks_.size() >= operator_calls_max)
     return call.reply.set_value(fail(Errc::overloaded, "too many requests of operators are waiting; retry later"));
-  clear_alarm_ = std::move(clear_alarm);
+  post_ = std::move(post);
   tasks_.push_back({std::move(call), std::move(view)});
   changed_.notify_one();
 }
 
 void Doctor::withdraw() {
   const std::scoped_lock lock(mutex_);
-  clear_alarm_ = nullptr;
+  post_ = nullptr;
   observed_.reset();
   certain_since_.reset();
 }
@@ -178,12 +191,36 @@ Result<std::string> Doctor::answer(const Task& task) {
     return diagnosis_json(view, *findings, refusal_);
   }
   if (!view.status) return fail(Errc::no_leader, view.options.name + " is waiting to start: " + view.report.waits_for);
+  if (action == OperatorAction::scrub) return follow_scrub(task);
   if (action == OperatorAction::rehearse)
-    return nlohmann::json{{"problems", rehearse(view)}}.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    return nlohmann::json{{"problems", rehearse(view)}, {"scrub", scrub_json(view.scrub)}}.dump(
+        -1, ' ', false, nlohmann::json::error_handler_t::replace);
   const std::scoped_lock lock(mutex_);
-  if (!view.report.leads || !clear_alarm_) return fail(Errc::not_leader, view.options.name + " no longer leads; retry");
-  clear_alarm_();
+  if (!view.report.leads || !post_) return fail(Errc::not_leader, view.options.name + " no longer leads; retry");
+  post_(engine::LossAcknowledged{});
   return "{}";
+}
+
+Result<std::string> Doctor::follow_scrub(const Task& task) {
+  const OwnView& view = task.view;
+  const std::string& plan = task.call.request.plan;
+  const std::int64_t now = backup::time_now().time_since_epoch().count();
+  std::int64_t since = now;
+  std::from_chars(plan.data(), plan.data() + plan.size(), since);
+  // A member that has rejoined is whole only when it has its data and its vote back.
+  const bool rejoined = view.scrub.rejoined_millis >= since;
+  const auto own = std::ranges::find(view.membership.members, view.incarnation, &raft::Member::incarnation);
+  const bool joins =
+      rejoined && (own == view.membership.members.end() || view.status->step.starts_with(view.options.name + " is joining") ||
+                   (!own->standby && !own->replica && !raft::is_voter(view.membership, own->id)));
+  nlohmann::json status = scrub_json(view.scrub);
+  status.update({{"since", since},
+                 {"done", !joins && view.scrub.began_millis >= since},
+                 {"rejoined", rejoined},
+                 {"waits_for", joins ? "it is rejoining" : ""}});
+  const std::scoped_lock lock(mutex_);
+  if (post_ && !joins) post_(engine::ScrubAsked{std::min(since, now)});
+  return status.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
 Result<std::string> Doctor::accept_plan(const Task& task) {

@@ -37,8 +37,8 @@ class Doctor {
   void complete(PeerReport& report) const;
   /// Called before each start of the member.
   void prepare(const Options& options, std::optional<StateCopy> set_aside);
-  /// Replies to `call` now or later. `clear_alarm` is called on any thread, unless withdraw() has been called before.
-  void take(transport::OperatorCall call, OwnView view, std::function<void()> clear_alarm = {});
+  /// Replies to `call` now or later. `post` gives the engine an event, on any thread, unless withdraw() has been called before.
+  void take(transport::OperatorCall call, OwnView view, std::function<void(engine::Event)> post = {});
   /// The member is about to close what the calls to take() refer to.
   void withdraw();
   /// For --recover-after, at least once an election timeout while the member has no leader. Nothing: it has one.
@@ -58,6 +58,7 @@ class Doctor {
   void run();
   [[nodiscard]] Result<std::string> answer(const Task& task);
   [[nodiscard]] Result<std::string> accept_plan(const Task& task);
+  [[nodiscard]] Result<std::string> follow_scrub(const Task& task);
   void check_deadline(const OwnView& view);
 
   LogSink& log_;
@@ -68,7 +69,7 @@ class Doctor {
   std::deque<Task> tasks_;
   std::optional<OwnView> observed_;
   std::optional<Instant> certain_since_;  // that --recover-after may act
-  std::function<void()> clear_alarm_;
+  std::function<void(engine::Event)> post_;
   std::optional<Order> order_;
   std::string refusal_;
   std::string client_address_;

@@ -397,6 +397,8 @@ std::vector<OptionSpec> tuning_options() {
                    "half the processors, at most 8"),
       duration("history-retention", "Age at which old revisions are compacted", &Options::history_retention, limits::retention_min,
                limits::retention_max),
+      duration("scrub-interval", "Time between the passes in which this member rereads its files (0s: none)", &Options::scrub_interval, Duration(0),
+               std::chrono::days(365)),
       bytes("preallocate-bytes",
             "Size of each file of the Raft log, four times which is reserved on disk; lower it only for tests",
             &Options::preallocate_bytes, 1ULL << 20, 64ULL << 20),

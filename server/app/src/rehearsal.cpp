@@ -84,6 +84,7 @@ std::vector<std::string> rehearse(const OwnView& view) {
   for (const std::string& alarm : view.status->alarms) {
     if (alarm == "data-lost") continue;
     std::string& problem = problems.emplace_back(name).append(" has the alarm ").append(alarm);
+    if (alarm == "disk-damaged") problem.append(": ").append(view.scrub.problem);
     const auto& backup = view.status->backup;
     if (alarm.starts_with("backup-") && backup && backup->failing) problem.append(": ").append(backup->error);
   }

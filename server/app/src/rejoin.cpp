@@ -8,9 +8,11 @@
 
 #include "bootstrap.hpp"
 #include "conclave/app/identity.hpp"
+#include "conclave/engine/damage_plan.hpp"
 #include "conclave/engine/declaration.hpp"
 #include "conclave/raft/log_loss.hpp"
 #include "conclave/raft/membership_change.hpp"
+#include "conclave/storage/damage.hpp"
 #include "conclave/storage/replacement.hpp"
 #include "settings.hpp"
 #include "waiting_ports.hpp"
@@ -164,6 +166,16 @@ void ExclusionWatch::judge(const std::vector<engine::PeerAnswer>& answers) {
     if (std::holds_alternative<rejoin::Discard>(step) || std::holds_alternative<rejoin::SetAside>(step))
       return excluded_({own, std::move(step)});
     targets = engine::peers_to_ask(own, known_members(member_.options), answers);
+  }
+  if (const engine::ScrubStatus& scrub = member_.engine.scrub(); scrub.needs_rejoin) {
+    const engine::DamagedDirectory damaged{own.name, own.cluster,
+                                           storage::ScrubRecord::read(member_.options.data_dir).rejoins.size()};
+    // Only by answers to probes that were sent while its own reports showed the damage.
+    if (std::exchange(shows_damage_, true) && std::holds_alternative<rejoin::SetAside>(engine::judge_damage(damaged, answers)))
+      return excluded_({.own = own, .damage = scrub.problem.substr(0, scrub.problem.rfind(';'))});
+    targets = engine::peers_to_ask(own, known_members(member_.options), answers);
+  } else {
+    shows_damage_ = false;
   }
   const std::scoped_lock lock(mutex_);
   targets_ = std::move(targets);

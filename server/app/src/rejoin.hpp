@@ -25,6 +25,7 @@ struct Exclusion {
   engine::OwnDirectory own;
   std::optional<engine::rejoin::Step> verdict{};  ///< nothing: a peer has rejected it, and the leader has not been asked yet
   OwnView view{};                                 ///< as it stopped
+  std::string damage{};                           ///< not empty: it leaves because it cannot mend that
 };
 
 /// On the loop thread, or after the loop has ended.
@@ -72,6 +73,7 @@ class ExclusionWatch {
   const Watched member_;
   const std::function<void(Exclusion)> excluded_;
   bool has_rival_ = false;                  // loop thread only
+  bool shows_damage_ = false;               // likewise
   std::map<std::string, Traffic> traffic_;  // by name; loop thread only
   /// Shared with the handlers that are still queued in the loop.
   const std::shared_ptr<std::atomic<bool>> closed_ = std::make_shared<std::atomic<bool>>(false);

@@ -84,6 +84,7 @@ storage::Options storage_settings(const Options& options, raft::Membership boots
   settings.owner = {own_id(options), options.name, cluster_id(options),
                     options.cluster_token};
   settings.bootstrap = std::move(bootstrap);
+  settings.scrub_interval = options.scrub_interval;
   settings.cache_bytes = cache_bytes;
   settings.log_file_bytes = options.preallocate_bytes;
   settings.disk.hard_bytes = 2 * options.preallocate_bytes;
@@ -127,7 +128,6 @@ gateway::Config http_settings(const Options& options, const std::string& version
   config.cors = options.cors;
   // The other processors are for the loop, the disk's threads and the kernel's network work.
   config.threads = options.http_threads != 0 ? options.http_threads : std::clamp<std::size_t>(usable_processors() / 2, 1, 8);
-  config.scratch_directory = full_path(options.data_dir);
   config.requests = {options.max_request_bytes, options.max_txn_ops};
   config.http.limits.http2.streams_max = static_cast<std::uint32_t>(options.max_concurrent_streams);
   config.http.limits.turned_away_max = std::min(config.http.limits.turned_away_max, descriptors.http / 4);

@@ -14,6 +14,7 @@
 #include "conclave/restore/sources.hpp"
 #include "conclave/restore/stored_copies.hpp"
 #include "conclave/storage/check.hpp"
+#include "conclave/storage/damage.hpp"
 #include "conclave/storage/replacement.hpp"
 #include "settings.hpp"
 
@@ -167,6 +168,7 @@ OwnView view_of(const Options& options, Incarnation incarnation, const engine::E
                engine::report_to({}, core.membership(), core.is_leader() && core.membership_committed(), false), core.membership()};
   view.report.copies = {copy_of(options, engine)};
   view.status = engine.status();
+  view.scrub = engine.scrub();
   // Nobody is known as root during a long apply, or before the member has the cluster's users.
   view.administrators.emplace().access_control = engine.is_applying_long() || engine.timeline().id.is_zero();
   if (!engine.is_applying_long())
@@ -187,7 +189,9 @@ std::optional<StateCopy> set_aside_copy(const Options& options, LogSink& log, co
   const auto directory = set_aside_path(options);
   const auto file = directory / "SUMMARY";
   std::error_code ignored;
-  if (!std::filesystem::exists(directory / "IDENTITY", ignored)) return std::nullopt;
+  if (!std::filesystem::exists(directory / "IDENTITY", ignored) ||
+      std::filesystem::exists(directory / storage::damaged_mark_name, ignored))
+    return std::nullopt;
   if (const auto summary = read_summary(file)) return summary;
   std::optional<StateCopy> copy = known;
   if (!copy) {

@@ -32,6 +32,7 @@ struct OwnView {
   std::vector<InitialMember> callers{};            ///< members with data that try to reach it while it waits
   std::optional<Administrators> administrators{};  ///< nothing: it has no state that says
   std::optional<engine::StatusReply> status{};     ///< nothing: it does not run
+  engine::ScrubStatus scrub{};
 };
 /// On the loop thread.
 [[nodiscard]] StateCopy copy_of(const Options& options, const engine::Engine& engine);

@@ -5,6 +5,7 @@
 #include "access_flat.hpp"
 #include "byte_io.hpp"
 #include "command_reader.hpp"
+#include "conclave/codec/command_codec.hpp"
 #include "conclave/protocol/frame.hpp"
 
 namespace conclave::codec {
@@ -172,6 +173,8 @@ Bytes BatchCodec::compact(Revision revision) const {
   Builder builder(64);
   return internal_command(builder, wire::CommandBody::Compact, wire::CreateCompact(builder, revision.value()));
 }
+
+Bytes BatchCodec::write(const mvcc::Op& op) const { return encode_command(op); }
 
 Bytes BatchCodec::set_machine_version(MachineVersion version) const {
   Builder builder(64);

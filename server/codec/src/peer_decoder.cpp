@@ -161,7 +161,8 @@ Result<PeerMessage> message(const wire::MemberNews& wire, const Bytes&) {
                                         wire.checkpoint_due(), MemberId(wire.checkpoint_turn()), std::string(http_address),
                                         !wire.serves_nobody(), wire.memory_low(),
                                         std::string(view_of(wire.name()).substr(0, protocol::name_bytes_max)),
-                                        std::string(view_of(wire.zone()).substr(0, protocol::name_bytes_max)), wire.never_leads()});
+                                        std::string(view_of(wire.zone()).substr(0, protocol::name_bytes_max)), wire.never_leads(),
+                                        wire.reads_references()});
 }
 Result<PeerMessage> message(const wire::MemberChangeForward& wire, const Bytes&) {
   if (wire.verb() > wire::MemberVerb::MAX) return fail(Errc::unsupported, "this version does not support the membership change");
@@ -180,9 +181,14 @@ Result<PeerMessage> message(const wire::MemberChangeDone& wire, const Bytes&) {
   return PeerMessage(engine::MemberChangeDone{wire.request(), std::nullopt, std::move(*membership)});
 }
 
+Result<PeerMessage> message(const wire::RepairMessage& wire, const Bytes& tail) {
+  return PeerMessage(engine::RepairMessage{wire.token(), wire.is_answer(), tail});
+}
+
 /// Whether messages of this kind have a tail; one where none belongs is malformed.
 bool takes_tail(wire::PeerBody kind) {
-  return kind == wire::PeerBody::AppendRequest || kind == wire::PeerBody::SnapshotChunk || kind == wire::PeerBody::Forward;
+  return kind == wire::PeerBody::AppendRequest || kind == wire::PeerBody::SnapshotChunk || kind == wire::PeerBody::Forward ||
+         kind == wire::PeerBody::RepairMessage;
 }
 
 Result<PeerMessage> dispatch(const wire::PeerMessage& wire, const Bytes& tail) {
@@ -204,6 +210,7 @@ Result<PeerMessage> dispatch(const wire::PeerMessage& wire, const Bytes& tail) {
     case wire::PeerBody::MemberNews: return message(*wire.body_as_MemberNews(), tail);
     case wire::PeerBody::MemberChangeForward: return message(*wire.body_as_MemberChangeForward(), tail);
     case wire::PeerBody::MemberChangeDone: return message(*wire.body_as_MemberChangeDone(), tail);
+    case wire::PeerBody::RepairMessage: return message(*wire.body_as_RepairMessage(), tail);
     case wire::PeerBody::NONE: break;
   }
   return fail(Errc::unsupported, "this version does not support the peer message type; upgrade this member");

@@ -76,6 +76,10 @@ class MessageWriter {
     return wire::CreateForward(builder_, message.request, message.incarnation.value(), identity, message.adds_data,
                                message.unhurried, message.credential);
   }
+  Offset<wire::RepairMessage> table(const engine::RepairMessage& message) {
+    if (!message.bytes.empty()) tail_.push_back(message.bytes);
+    return wire::CreateRepairMessage(builder_, message.token, message.is_answer);
+  }
   Offset<wire::ForwardRefused> table(const engine::ForwardRefused& message) {
     return wire::CreateForwardRefused(builder_, message.request, static_cast<std::uint16_t>(message.code));
   }
@@ -95,7 +99,7 @@ class MessageWriter {
     const auto zone = text_of(builder_, message.zone);
     return wire::CreateMemberNews(builder_, message.machine_version_max.value(), message.disk_low, message.checkpoint_due, address,
                                   message.checkpoint_turn.value(), http_address, !message.serves_clients, message.memory_low, name,
-                                  zone, message.never_leads);
+                                  zone, message.never_leads, message.reads_references);
   }
   Offset<wire::MemberChangeForward> table(const engine::MemberChangeForward& message) {
     const engine::MemberChange& change = message.change;

@@ -56,9 +56,7 @@ RowBytes bytes_of(const mvcc::HistoryRow& row) {
   std::string value;
   append_u64(value, row_format);
   append_batches(value, row.batches);
-  std::string key = history_key(row.last);
-  if (row.part != 0) key.append(sortable(row.part), 8 - part_bytes);
-  return {Table::history, std::move(key), std::move(value)};
+  return {Table::history, history_key(row.last, row.part), std::move(value)};
 }
 
 RowBytes bytes_of(const mvcc::MetaRow& row) {
@@ -179,6 +177,10 @@ Result<std::uint64_t> number_of(ByteView sortable_bytes) {
 }
 
 std::string history_key(Revision revision) { return sortable(revision.value()); }
+
+std::string history_key(Revision revision, std::uint32_t part) {
+  return part == 0 ? history_key(revision) : history_key(revision).append(sortable(part), 8 - part_bytes);
+}
 
 Result<Revision> last_revision_of(ByteView history_row_key) {
   if (history_row_key.size() == 8 + part_bytes) history_row_key.remove_suffix(part_bytes);

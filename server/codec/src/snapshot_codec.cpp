@@ -11,6 +11,9 @@ constexpr std::string_view magic = std::string_view("clvsnap\x01", 8);
 constexpr std::size_t row_header_bytes = 16;
 constexpr std::size_t checksum_bytes = 4;
 constexpr std::size_t trailer_bytes = 16;
+constexpr char format_with_references = 2;
+static_assert(SnapshotWriter::frame_bytes == magic.size() + trailer_bytes);
+static_assert(SnapshotWriter::row_overhead_bytes == row_header_bytes + checksum_bytes);
 
 Unexpected bad_snapshot(const char* what) { return fail(Errc::corruption, what); }
 
@@ -22,10 +25,11 @@ std::uint32_t chained(std::uint32_t so_far, std::uint32_t checksum) {
 
 }  // namespace
 
-void SnapshotWriter::start(std::string& out) {
+void SnapshotWriter::start(std::string& out, bool with_references) {
   rows_ = 0;
   checksum_ = 0;
   out.append(magic);
+  if (with_references) out.back() = format_with_references;
 }
 
 void SnapshotWriter::add(Table table, ByteView key, ByteView value, std::string& out) {
@@ -49,7 +53,8 @@ void SnapshotWriter::finish(std::string& out) {
 Result<std::size_t> SnapshotReader::take_magic(ByteView bytes) {
   if (bytes.size() < magic.size()) return std::size_t{0};
   if (bytes.substr(0, 7) != magic.substr(0, 7)) return bad_snapshot("invalid snapshot header");
-  if (bytes[7] != magic[7]) return fail(Errc::version_mismatch, "the snapshot has an unknown format");
+  has_references_ = accepts_references_ && bytes[7] == format_with_references;
+  if (bytes[7] != magic[7] && !has_references_) return fail(Errc::version_mismatch, "the snapshot has an unknown format");
   state_ = State::rows;
   return magic.size();
 }

@@ -6,7 +6,7 @@
 namespace conclave::engine {
 namespace {
 
-/// Each download takes as much disk space as the state.
+/// Each download keeps the files of its state from being deleted.
 constexpr std::size_t downloads_max = 4;
 /// Copying a chunk blocks the loop.
 constexpr std::size_t chunk_bytes = std::size_t{256} << 10;
@@ -31,6 +31,7 @@ void ClientSnapshots::ask(ConnectionId connection, RequestId request, const Copy
       return context_.refuse(connection, request, Errc::overloaded, "too many snapshot downloads are in progress; retry later");
     known = downloads_.emplace(name, Download{}).first;
     known->second.revision = wanted.revision;
+    if (!wanted.with_keys) known->second.content = SnapshotContent::without_keys;
     known->second.began = context_.now;
   }
   Download& download = known->second;
@@ -59,7 +60,7 @@ void ClientSnapshots::begin(MemberId name, Download& download) {
 
 void ClientSnapshots::read(MemberId name, Download& download) {
   download.reading = true;
-  context_.ports.snapshots.read({name, download.meta, download.at_least, download.offset, chunk_bytes});
+  context_.ports.snapshots.read({name, download.meta, download.at_least, download.offset, chunk_bytes}, download.content);
 }
 
 bool ClientSnapshots::on_chunk_read(SnapshotChunkRead& read) {
@@ -69,7 +70,9 @@ bool ClientSnapshots::on_chunk_read(SnapshotChunkRead& read) {
   download.reading = false;
   if (!read.chunk) {
     if (!download.meta) return true;  // tick() tries again
-    refuse(download, Errc::cancelled, "the snapshot download has expired; start it again");
+    refuse(download, Errc::cancelled,
+           read.damaged ? "this member has found damage in its files, and is mending it; start the download again"
+                        : "the snapshot download has expired; start it again");
     end(known);
     return true;
   }

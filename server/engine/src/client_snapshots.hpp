@@ -37,6 +37,7 @@ class ClientSnapshots {
     Revision revision;         ///< the snapshot must include this revision
     Index at_least;            ///< zero until the machine has reached it
     bool reading = false;
+    SnapshotContent content = SnapshotContent::current;
     Instant began;
     Instant used;
     Instant try_at;

@@ -9,9 +9,11 @@
 #include "conclave/base/prng.hpp"
 #include "conclave/engine/config.hpp"
 #include "conclave/engine/ports.hpp"
+#include "conclave/engine/scrub_status.hpp"
 #include "conclave/engine/status.hpp"
 #include "conclave/mvcc/machine.hpp"
 #include "conclave/raft/core.hpp"
+#include "memory_account.hpp"
 
 namespace conclave::engine {
 
@@ -58,6 +60,8 @@ struct Context {
   std::map<ConnectionId, Identity> clients{};
   std::map<std::string, WatchQuota> watch_quotas{};  ///< by prefix: those that limit watches
   Counters counters;
+  MemoryAccount memory;
+  ScrubStatus scrub;
   bool leaderless = false;  ///< clients were told that this member has had no leader for an election timeout
   bool disk_low = false;
   bool disk_full = false;

@@ -67,6 +67,8 @@ void Engine::run_once(Instant now) {
   Parts& parts = *parts_;
   CONCLAVE_ASSERT(now >= parts.context.now);
   parts.context.now = now;
+  if (!parts.long_apply)
+    parts.context.memory.set_capacity(memory_for_readers(parts.context.config.memory_max, parts.context.machine->data_bytes()));
   // What arrived is read before time passes: a process that was stopped hears of a new leader before it acts as the old one.
   std::vector<Event> events = std::exchange(parts.inbox, {});
   for (Event& event : events) parts.handle_or_defer(event);
@@ -108,8 +110,10 @@ void Engine::Parts::tick() {
   accounts.tick(watches);
   root_setup.tick();
   history.propose_if_due();
+  if (stewardship.is_any_disk_low()) history.pass_compacted_revision();
   hashes.announce_if_due();
   watches.send_bookmarks();
+  watches.retry_starved();
   watch_for_silence();
 }
 
@@ -161,7 +165,7 @@ void Engine::Parts::carry_out(raft::Ready& ready) {
   for (const raft::ReadGrant& grant : ready.reads) reads.on_granted(grant);
   for (const raft::ReadRoundId& round : ready.reads_lost) reads.on_round_lost(round);
   for (const raft::LogRead& read : ready.log_reads) context.ports.log.read(read.peer, read.from, read.bytes_max);
-  for (const raft::SnapshotRead& read : ready.snapshot_reads) context.ports.snapshots.read(read);
+  for (const raft::SnapshotRead& read : ready.snapshot_reads) context.ports.snapshots.read(read, stewardship.snapshot_content_for(read.peer));
   for (const MemberId peer : ready.snapshot_released) {
     checkpoints.on_transfer_released(peer);
     context.ports.snapshots.release(peer);
@@ -270,6 +274,8 @@ StatusReply Engine::Parts::status() const {
   if (context.disk_full) reply.alarms.emplace_back("disk-full");
   if (context.disk_low) reply.alarms.emplace_back("disk-low");
   if (proposals.disk_stalled()) reply.alarms.emplace_back("disk-stalled");
+  if (context.scrub.damaged != 0) reply.alarms.emplace_back("disk-damaged");
+  if (context.scrub.recent_cases >= damage_per_day_max) reply.alarms.emplace_back("disk-failing");
   if (log_lost) reply.alarms.emplace_back("log-lost");
   if (context.memory_low) reply.alarms.emplace_back("memory-low");
   const bool short_of_room = long_apply ? long_apply->before.short_of_room : context.machine->short_of_room();
@@ -293,6 +299,10 @@ StatusReply Engine::Parts::status() const {
 
 StatusReply Engine::status() const { return parts_->status(); }
 const Counters& Engine::counters() const { return parts_->context.counters; }
+const ScrubStatus& Engine::scrub() const { return parts_->context.scrub; }
+std::pair<std::uint64_t, std::uint64_t> Engine::reader_memory() const {
+  return {parts_->context.memory.used(), parts_->context.memory.capacity()};
+}
 const raft::Core& Engine::core() const { return parts_->context.core; }
 const mvcc::Machine& Engine::machine() const { return *parts_->context.machine; }
 bool Engine::is_applying_long() const { return parts_->long_apply != nullptr; }

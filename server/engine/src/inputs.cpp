@@ -2,6 +2,7 @@
 
 #include "conclave/base/overload.hpp"
 #include "parts.hpp"
+#include "repairs.hpp"
 
 namespace conclave::engine {
 void Engine::Parts::handle(Event& event) {
@@ -49,6 +50,7 @@ void Engine::Parts::handle(Event& event) {
                  [&](CheckpointDone& done) { checkpoints.on_done(done); },
                  [&](HistoryRead& read) { watches.on_history(std::move(read)); },
                  [&](OverlayRead& read) { reads.on_overlay(std::move(read)); },
+                 [&](HistoryMeasured& measured) { history.on_measured(measured); },
                  [&](TimesRead& read) { client_snapshots.on_times(read); },
                  [&](SnapshotChunkRead& read) {
                    if (client_snapshots.on_chunk_read(read)) return;
@@ -75,6 +77,13 @@ void Engine::Parts::handle(Event& event) {
                  [&](MemberRemoved&) { member_changes.on_removed(); },
                  [&](RivalCluster& rival) { context.has_rival = rival.seen; },
                  [&](LossAcknowledged&) { context.loss_acknowledged = context.core.is_leader(); },
+                 [&](ScrubAsked& asked) { context.ports.scrub->begin(asked.since_millis); },
+                 [&](ScrubNews& news) {
+                   if (std::exchange(context.scrub, *news.status).needs_rejoin != news.status->needs_rejoin) stewardship.on_room_changed();
+                 },
+                 [&](MemoryWanted&) { repairs::supply_memory(context); },
+                 [&](CopiesWanted& wanted) { repairs::ask_peer(context, stewardship, std::move(wanted)); },
+                 [&](CopiesRead& read) { context.ports.peers.send(read.peer, std::move(read.answer)); },
                  [&](ShutdownAsked&) {
                    stewardship.shut_down();
                    reads.refuse_all(Errc::shutting_down);
@@ -265,6 +274,7 @@ void Engine::Parts::handle_peer(PeerSaid& said) {
                  [&](MemberNews& news) { stewardship.on_news(said.from, news); },
                  [&](MemberChangeForward& forward) { member_changes.on_forward(said.from, forward); },
                  [&](MemberChangeDone& done) { member_changes.on_done(done); },
+                 [&](RepairMessage& message) { repairs::on_message(context, said.from, std::move(message)); },
              },
              said.message);
 }
@@ -300,6 +310,7 @@ void Engine::Parts::handle_machine(MachineLoaded& loaded) {
   proposals.on_entry_applied(context.machine->applied());
   context.core.on_applied(context.machine->applied());
   on_access_changed();
+  history.measure();
   watches.on_machine_replaced(before);
   apply_queued();
 }

@@ -9,8 +9,13 @@ namespace {
 
 constexpr std::size_t steps_per_pass = 4;
 constexpr unsigned restarts_max = 3;
-/// A read that has loaded less than this share of Config::loaded_bytes_max never waits for memory.
-constexpr std::size_t small_share = 32;
+/// What they bring is counted only when it has come.
+constexpr std::size_t overlays_asked_max = 4;
+constexpr Duration memory_patience = seconds(20);
+/// What the link and the socket hold of a response that is encoded as the client reads.
+constexpr std::size_t streamed_buffer_bytes = std::size_t{512} << 10U;
+
+std::string in_mebibytes(std::uint64_t bytes) { return std::to_string((bytes + (1U << 20U) - 1) >> 20U) + " MiB"; }
 
 }  // namespace
 
@@ -42,22 +47,63 @@ void LongReads::start(Read& read) {
   read.sliced.emplace(op, *context_.machine, limits, counts_);
 }
 
+bool LongReads::restart(Position position) {
+  if (!context_.machine->guards_hold(position->second.asked.guards)) {
+    refuse(position, {Errc::fenced, "a guard of the read failed: the lock or leadership was lost"});
+    return false;
+  }
+  start(position->second);
+  can_go_on_ = true;
+  return true;
+}
+
+void LongReads::refuse(Position position, const Error& why) {
+  const auto done = reads_.extract(position);
+  context_.refuse(done.mapped().connection, done.mapped().request, why.code, why.context);
+}
+
+void LongReads::starve(Read& read) const {
+  read.needed = read.memory->bytes();
+  read.sliced.reset();
+  read.memory = std::make_unique<MemoryAccount::Share>(context_.memory);
+  if (!read.starved_since) read.starved_since = context_.now;
+}
+
+bool LongReads::admit(Position position) {
+  Read& read = position->second;
+  const MemoryAccount& account = context_.memory;
+  const bool can_fit = read.needed <= account.share_max();
+  // Twice as much, so that the attempts together cost no more than twice the last.
+  read.reserved = std::min(2 * read.needed, account.share_max());
+  if (can_fit && read.memory->fits(read.reserved)) {
+    read.memory->set_buffers(read.reserved);
+    return restart(position);
+  }
+  if (can_fit && context_.now - *read.starved_since < memory_patience) return false;
+  ++context_.counters.refused_overload;
+  refuse(position, {can_fit ? Errc::overloaded : Errc::too_large,
+                    std::string(read_lacks_memory) + in_mebibytes(read.needed) + " of memory, and " +
+                        (can_fit ? "other readers hold " + in_mebibytes(account.used()) + " of " +
+                                       in_mebibytes(account.capacity()) + "; retry later"
+                                 : "this member can spare " + in_mebibytes(account.share_max()) + "; give it more") +
+                        ", or read in smaller pages"});
+  return false;
+}
+
 void LongReads::step() {
   can_go_on_ = false;
   if (reads_.empty() && sent_.empty()) return;
-  sent_.remove_if([](const Sent& sent) { return sent.response.expired(); });
-  std::size_t in_responses = 0;
-  for (const Sent& sent : sent_) in_responses += sent.loaded_bytes;
-  std::size_t loaded = in_responses;
-  for (const auto& [token, read] : reads_) loaded += read.sliced->loaded_bytes();
-
-  const std::size_t budget = context_.config.loaded_bytes_max;
-  bool oldest_may_load = in_responses < budget;  // so that a read which alone exceeds the budget still ends
+  // Thousands of slow readers must not slow down every pass.
+  const bool sweeps = context_.now >= next_sweep_;
+  if (sweeps) {
+    next_sweep_ = context_.now + milliseconds(2);
+    sent_.remove_if([](const Sent& sent) { return sent.response.expired(); });
+  }
   std::vector<std::uint64_t> ready;
-  for (const auto& [token, read] : reads_) {
-    const bool is_large = read.sliced->loaded_bytes() >= budget / small_share;
-    const bool may_load = !is_large || std::exchange(oldest_may_load, false) || loaded < budget;
-    if (may_load && !read.overlay_at) ready.push_back(token);
+  for (auto next = reads_.begin(); next != reads_.end();) {
+    const auto position = next++;
+    if (!position->second.sliced && !(sweeps && admit(position))) continue;
+    if (!position->second.overlay_at) ready.push_back(position->first);
   }
   std::ranges::rotate(ready, std::ranges::upper_bound(ready, served_last_));
   can_go_on_ = ready.size() > steps_per_pass;
@@ -72,18 +118,47 @@ void LongReads::step(Position position) {
   Read& read = position->second;
   if (std::optional<mvcc::OverlayQuery> query = read.sliced->step(*context_.machine)) {
     read.overlay_at = query->at;
-    return context_.ports.state.read_overlay(position->first, std::move(*query));
+    if (!read.memory) read.memory = std::make_unique<MemoryAccount::Share>(context_.memory);
+    read.memory->trim();
+    // A crowd of new reads must delay neither one that holds memory already nor a look at a single key.
+    const bool is_urgent = read.memory->bytes() != 0 || query->keys.end == query->keys.begin + '\0';
+    overlays_[is_urgent ? 0 : 1].emplace_back(position->first, std::move(*query));
+    return ask_for_overlays();
   }
   can_go_on_ = can_go_on_ || !read.sliced->result();
   finish_if_done(position);
 }
 
+void LongReads::ask_for_overlays() {
+  while (overlays_asked_ < overlays_asked_max && !(overlays_[0].empty() && overlays_[1].empty())) {
+    auto& queue = overlays_[overlays_served_++ % overlays_.size()];
+    if (queue.empty()) continue;
+    auto [token, query] = std::move(queue.front());
+    queue.pop_front();
+    if (!reads_.contains(token)) continue;
+    ++overlays_asked_;
+    context_.ports.state.read_overlay(token, std::move(query));
+  }
+}
+
 void LongReads::on_overlay(OverlayRead read) {
+  overlays_asked_ -= std::min<std::size_t>(overlays_asked_, 1);
+  ask_for_overlays();
   const auto position = reads_.find(read.token);
   if (position == reads_.end()) return;
   mvcc::SlicedRead& sliced = *position->second.sliced;
   const Revision at = *std::exchange(position->second.overlay_at, std::nullopt);
   if (read.compacted) return finish(position, fail(Errc::compacted, "revision " + to_string(at)), at == sliced.revision());
+  if (read.damaged)
+    return refuse(position,
+                  {Errc::corruption, "the history of revision " + to_string(at) + " is damaged on " + context_.config.name +
+                                         ", which tries to mend it; retry, or use another member"});
+  MemoryAccount::Share& memory = *position->second.memory;
+  for (auto& [key, kv] : read.overlay.rows)
+    if (kv) memory.add(kv);
+  const std::uint64_t reserved = position->second.reserved;
+  memory.set_buffers(reserved - std::min(reserved, memory.version_bytes()));
+  if (memory.bytes() > reserved && !memory.fits()) return starve(position->second);
   sliced.take(std::move(read.overlay));
   finish_if_done(position);
 }
@@ -100,20 +175,21 @@ void LongReads::finish(Position position, Result<mvcc::OpResult> result, bool ma
   Read& read = position->second;
   // A read of the present must not fail because the revision at which it began was compacted meanwhile.
   if (may_restart && read.restarts++ < restarts_max) {
-    if (context_.machine->guards_hold(read.asked.guards)) {
-      start(read);
-      can_go_on_ = true;
-      return;
-    }
-    result = fail(Errc::fenced, "a guard of the read failed: the lock or leadership was lost");
+    read.memory.reset();
+    return static_cast<void>(restart(position));
   }
-  const auto done = reads_.extract(position);
   if (auto may = may_read(context_, read.connection, read.asked); !may) result = fail(std::move(may.error()));
-  if (!result) return context_.refuse(read.connection, read.request, result.error().code, result.error().context);
+  if (!result) return refuse(position, result.error());
   mvcc::ResponseBody body =
       std::visit([](auto&& each) { return mvcc::ResponseBody(std::forward<decltype(each)>(each)); }, std::move(result->body));
   const auto response = std::make_shared<const mvcc::Response>(mvcc::Response{read.sliced->revision(), std::move(body)});
-  if (read.sliced->loaded_bytes() != 0) sent_.push_back({response, read.sliced->loaded_bytes()});
+  if (read.memory) {
+    read.memory->trim();
+    read.memory->set_buffers(std::min(mvcc::size_of(*response), read.asked.streamed ? streamed_buffer_bytes : SIZE_MAX));
+    if (read.memory->bytes() > read.reserved && !read.memory->fits()) return starve(read);
+    sent_.push_back({response, std::move(read.memory)});
+  }
+  const auto done = reads_.extract(position);
   context_.reply(read.connection, read.request, response);
 }
 

@@ -1,6 +1,8 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
+#include <deque>
 #include <list>
 #include <map>
 #include <memory>
@@ -17,7 +19,8 @@ namespace conclave::engine {
 
 /// Reads that are too large for one pass, or that need history from disk. Each is answered as of the revision at which it began.
 ///
-/// Versions from disk take memory until the response has been sent. Beyond Config::loaded_bytes_max, large reads take turns.
+/// Versions from disk take memory until the response has been sent. A read that does not fit into the MemoryAccount gives back
+/// what it has, and begins again when there is room.
 class LongReads {
  public:
   explicit LongReads(Context& context) : context_(context) {}
@@ -41,15 +44,26 @@ class LongReads {
     std::optional<mvcc::SlicedRead> sliced{};
     std::optional<Revision> overlay_at{};  ///< it waits for an overlay of this revision
     unsigned restarts = 0;
+    std::unique_ptr<MemoryAccount::Share> memory{};  ///< null: it has not used the disk
+    std::uint64_t needed = 0;                        ///< at least; without `sliced` it waits for that
+    std::uint64_t reserved = 0;
+    std::optional<Instant> starved_since{};
   };
   using Position = std::map<std::uint64_t, Read>::iterator;
   struct Sent {
     std::weak_ptr<const mvcc::Response> response;
-    std::size_t loaded_bytes = 0;
+    std::unique_ptr<MemoryAccount::Share> memory;
   };
 
   void start(Read& read);
+  /// False: it has been refused.
+  bool restart(Position position);
+  void refuse(Position position, const Error& why);
+  void starve(Read& read) const;
+  /// Of a read that waits for memory. True: it has begun again.
+  bool admit(Position position);
   void step(Position position);
+  void ask_for_overlays();
   void finish_if_done(Position position);
   void finish(Position position, Result<mvcc::OpResult> result, bool may_restart);
 
@@ -58,6 +72,10 @@ class LongReads {
   std::uint64_t next_token_ = 1;
   std::uint64_t served_last_ = 0;
   bool can_go_on_ = false;
+  std::array<std::deque<std::pair<std::uint64_t, mvcc::OverlayQuery>>, 2> overlays_;  ///< not asked yet; the two are served in turn
+  std::size_t overlays_served_ = 0;
+  std::size_t overlays_asked_ = 0;
+  Instant next_sweep_{};
   std::list<Sent> sent_;
   mvcc::RemainingCounts counts_;
 };

@@ -315,8 +315,8 @@ bool Proposals::cut_batch(ClusterTime stamp) {
   return true;
 }
 
-std::optional<raft::EntryId> Proposals::propose(ClusterTime stamp, std::span<const PendingCommand> commands) {
-  const std::uint64_t quota = no_room() ? 0 : context_.quota_bytes();
+std::optional<raft::EntryId> Proposals::propose(ClusterTime stamp, std::span<const PendingCommand> commands, bool needs_room) {
+  const std::uint64_t quota = needs_room && no_room() ? 0 : context_.quota_bytes();
   const auto id =
       context_.core.propose(context_.ports.batches.encode({context_.machine->meta().machine_version, stamp, quota}, commands));
   if (!id) return std::nullopt;
@@ -324,9 +324,10 @@ std::optional<raft::EntryId> Proposals::propose(ClusterTime stamp, std::span<con
   return *id;
 }
 
-bool Proposals::propose_ahead(Bytes command) {
-  const PendingCommand ahead{{}, {}, 0, {}, 0, std::move(command)};
-  return propose(context_.machine->stamp(), {&ahead, 1}).has_value();
+bool Proposals::propose_ahead(std::initializer_list<Bytes> commands) {
+  std::vector<PendingCommand> ahead;
+  for (const Bytes& command : commands) ahead.push_back({{}, {}, 0, {}, mvcc::credential_of_member, command});
+  return propose(context_.machine->stamp(), ahead, false).has_value();
 }
 
 void Proposals::finish(std::uint64_t number, const Outcome& outcome) {

@@ -70,8 +70,9 @@ class Proposals {
   bool cut_batch(ClusterTime stamp);
   /// Appends an entry without commands now: a time entry.
   bool propose_time(ClusterTime stamp) { return propose(stamp, {}).has_value(); }
-  /// Appends an entry with one command of the leader's own now, before all that waits. Nobody is told what came of it.
-  bool propose_ahead(Bytes command);
+  /// Appends an entry with commands of the leader's own now, before all that waits, and whatever room is left. Nobody is told what
+  /// came of them.
+  bool propose_ahead(std::initializer_list<Bytes> commands);
 
   [[nodiscard]] bool idle() const { return waiting_.empty() && pending_.empty(); }
   /// When a batch that waits for company is cut without.
@@ -98,7 +99,7 @@ class Proposals {
     std::vector<Origin> origins;
   };
 
-  [[nodiscard]] std::optional<raft::EntryId> propose(ClusterTime stamp, std::span<const PendingCommand> commands);
+  [[nodiscard]] std::optional<raft::EntryId> propose(ClusterTime stamp, std::span<const PendingCommand> commands, bool needs_room = true);
   [[nodiscard]] bool can_forward_to(MemberId leader) const;
   void forward_held();
   void route(std::uint64_t number, Waiting& waiting);

@@ -62,9 +62,9 @@ void Stewardship::on_news(MemberId from, const MemberNews& news) {
 
 void Stewardship::send_news(MemberId to) const {
   context_.ports.peers.send(
-      to, MemberNews{context_.config.machine_version_max, context_.disk_low || stalled_, context_.config.client_address,
+      to, MemberNews{context_.config.machine_version_max, context_.disk_low || stalled_ || context_.scrub.needs_rejoin, context_.config.client_address,
                      turns_.asking(), turns_.turn(), context_.config.http_address, serves_clients_, context_.memory_low,
-                     context_.config.name, context_.config.zone, context_.config.never_lead});
+                     context_.config.name, context_.config.zone, context_.config.never_lead, true});
 }
 
 void Stewardship::tell_all() const {
@@ -126,6 +126,24 @@ bool Stewardship::is_disk_low(MemberId peer) const {
   return known != peers_.end() && known->second.news.disk_low;
 }
 
+bool Stewardship::is_any_disk_low() const {
+  return context_.disk_low || std::ranges::any_of(peers_, [](const auto& peer) { return peer.second.connected && peer.second.news.disk_low; });
+}
+
+/// References would keep the peer from being rolled back, which is allowed until that machine version.
+SnapshotContent Stewardship::snapshot_content_for(MemberId peer) const {
+  const auto known = peers_.find(peer);
+  const bool may_refer = known != peers_.end() && known->second.news.reads_references && context_.machine->meta().machine_version >= mvcc::large_changes;
+  return may_refer ? SnapshotContent::history_with_references : SnapshotContent::history;
+}
+
+std::vector<MemberId> Stewardship::peers_that_repair() const {
+  std::vector<MemberId> peers;
+  for (const auto& [peer, known] : peers_)
+    if (known.connected && known.news.reads_references) peers.push_back(peer);
+  return peers;
+}
+
 std::optional<MemberId> Stewardship::best_successor() const {
   const raft::Status status = context_.core.status();
   const auto& voters = context_.core.membership().voters;
@@ -183,13 +201,15 @@ void Stewardship::depart() {
 
 /// A leader that goes, or whose disk is nearly full or stalls, hands over to the most caught-up voter with room.
 void Stewardship::hand_over() {
-  const bool wanted = shutdown_since_ || context_.disk_low || proposals_.disk_stalled();
+  const bool wanted = shutdown_since_ || context_.disk_low || proposals_.disk_stalled() || context_.scrub.needs_rejoin;
   if (!context_.core.is_leader() || !wanted || context_.now < next_hand_over_) return;
   next_hand_over_ = context_.now + context_.config.election_timeout;
   const auto to = best_successor();
   if (!to || !context_.core.transfer_leadership(*to) || shutdown_since_) return;
-  context_.log.warning("handing over leadership",
-                       {{"to", to->value()}, {"why", context_.disk_low ? "disk space is low" : "a write of the log is taking too long"}});
+  const char* const why = context_.disk_low             ? "disk space is low"
+                          : context_.scrub.needs_rejoin ? "the database is damaged"
+                                                        : "a write of the log is taking too long";
+  context_.log.warning("handing over leadership", {{"to", to->value()}, {"why", why}});
 }
 
 void Stewardship::tick() {
@@ -292,7 +312,7 @@ void Stewardship::raise_machine_version() {
   if (!context_.core.is_leader() || in_force >= context_.config.machine_version_max) return;
   const auto all = version_of_all();
   if (!all || *all <= in_force) return;
-  if (proposals_.propose_ahead(context_.ports.batches.set_machine_version(*all))) version_proposed_ = *all;
+  if (proposals_.propose_ahead({context_.ports.batches.set_machine_version(*all)})) version_proposed_ = *all;
 }
 
 bool Stewardship::first_write_waits() const {

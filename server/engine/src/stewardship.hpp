@@ -53,6 +53,10 @@ class Stewardship {
   [[nodiscard]] bool done() const;
   [[nodiscard]] const BackupRecord& backup_record() const { return backup_record_; }
   [[nodiscard]] bool is_disk_low(MemberId peer) const;
+  [[nodiscard]] bool is_any_disk_low() const;
+  [[nodiscard]] SnapshotContent snapshot_content_for(MemberId peer) const;
+  /// The connected peers that answer a RepairMessage.
+  [[nodiscard]] std::vector<MemberId> peers_that_repair() const;
   /// Of the responsive voters that have disk space, the one that is fittest to lead, and of those the one with the longest log.
   [[nodiscard]] std::optional<MemberId> best_successor() const;
 

@@ -8,6 +8,10 @@ namespace {
 constexpr std::size_t hashes_remembered_max = 8192;
 constexpr std::size_t samples_max = 4096;
 constexpr std::uint64_t row_bytes_max = 1024;
+/// Only a checkpoint frees disk space.
+constexpr Duration low_disk_checkpoint_pause = seconds(2);
+constexpr std::uint64_t checkpoint_log_bytes_min = 8 << 20;
+constexpr std::uint64_t large_revision_bytes = 1 << 20;
 }  // namespace
 
 // --- Checkpoints
@@ -16,6 +20,7 @@ constexpr std::uint64_t row_bytes_max = 1024;
 CheckpointKeeper::CheckpointKeeper(Context& context, const std::optional<raft::EntryId>& last)
     : context_(context),
       last_(last.value_or(raft::EntryId{context.machine->meta().applied_term, context.machine->applied()})),
+      started_at_(context.machine->applied()),
       new_since_(context.now),
       interval_(context.prng.between(context.config.checkpoint_interval / 2, context.config.checkpoint_interval)) {}
 
@@ -24,7 +29,10 @@ void CheckpointKeeper::tick() {
 }
 
 bool CheckpointKeeper::due() const {
-  if (running_ || context_.machine->applied() <= last_.index) return false;
+  if (running_) return false;
+  if (context_.disk_low && context_.now - done_at_ >= low_disk_checkpoint_pause) return true;
+  if (context_.machine->applied() <= last_.index) return false;
+  if (log_bytes_ >= std::max(context_.ports.state.log_room_bytes(), checkpoint_log_bytes_min)) return true;
   const std::uint64_t entries = context_.machine->applied().minus(last_.index);
   return context_.now - new_since_ >= interval_ || log_bytes_ >= log_bytes_max() || entries >= context_.config.snapshot_entries;
 }
@@ -50,6 +58,7 @@ void CheckpointKeeper::start() {
 
 void CheckpointKeeper::on_done(const CheckpointDone& done) {
   running_ = false;
+  done_at_ = context_.now;
   ++context_.counters.checkpoints;
   context_.db_size = done.db_size;
   if (done.applied.index > last_.index) last_ = done.applied;
@@ -78,13 +87,15 @@ void CheckpointKeeper::on_committed(Index index, std::size_t bytes) {
   if (committed_bytes_ - marked >= context_.config.log_keep_bytes / marks_per_keep) bytes_until_[index] = committed_bytes_;
 }
 
-/// The entries after the result are kept for members that are behind or down.
-Index CheckpointKeeper::kept_before(Index limit) const {
-  const std::uint64_t entries = context_.config.log_keep_entries;
+/// The log from the result to `limit` has at most so many entries and about so many bytes, and fits on the disk.
+Index CheckpointKeeper::kept_before(Index limit, std::uint64_t entries, std::uint64_t bytes) const {
+  bytes = std::min(bytes, std::max(context_.ports.state.log_room_bytes(), checkpoint_log_bytes_min));
   Index kept = limit.value() > entries ? Index(limit.value() - entries) : Index{};
   const auto end = bytes_until_.upper_bound(limit);
-  for (auto mark = bytes_until_.begin(); mark != end && std::prev(end)->second - mark->second >= context_.config.log_keep_bytes; ++mark)
+  for (auto mark = bytes_until_.begin(); mark != end && std::prev(end)->second - mark->second >= bytes; ++mark)
     kept = std::max(kept, mark->first);
+  // The sizes of the entries from before this start are not known.
+  if (context_.disk_low) kept = std::max(kept, std::min(limit, started_at_));
   return kept;
 }
 
@@ -94,16 +105,16 @@ Index CheckpointKeeper::cut_limit() {
   const std::uint64_t keep = context_.config.log_keep_entries;
   // Followers that are nearly up to date get the log, not a snapshot; one that is far behind or gone does not hold the log for
   // ever.
-  const Index kept = kept_before(limit);
+  const Index kept = kept_before(limit, keep, context_.config.log_keep_bytes);
   const std::map<MemberId, std::uint64_t> extras = std::exchange(extra_entries_, {});
   if (!context_.core.is_leader()) return kept;
   const auto is_within = [&](Index needed, std::uint64_t entries) { return needed.value() + entries >= limit.value(); };
-  const Index bound = limit.value() > 10 * keep ? Index(limit.value() - 10 * keep) : Index{};
+  const Index bound = kept_before(limit, 10 * keep, 4 * context_.config.log_keep_bytes);
   Index cut = std::min(kept, std::max(context_.backup_shipped.value_or(kept), bound));
   for (const auto& peer : context_.core.status().peers) {
     if (peer.snapshotting) continue;
     const auto extra = extras.find(peer.id);
-    if (extra != extras.end() && cut_ <= peer.match && peer.match < kept && is_within(peer.match, 10 * keep + extra->second)) {
+    if (extra != extras.end() && !context_.disk_low && cut_ <= peer.match && peer.match < kept && is_within(peer.match, 10 * keep + extra->second)) {
       extra_entries_.insert(*extra);
       cut = std::min(cut, peer.match);
     } else if (peer.active) {
@@ -129,14 +140,47 @@ void CheckpointKeeper::cut() {
 // ----------------------------------------------------------------------------------------------------------------------------
 
 HistoryKeeper::HistoryKeeper(Context& context, Proposals& proposals, const WatchFeed& watches)
-    : context_(context), proposals_(proposals), watches_(watches), next_(context.now + context.config.compaction_interval) {}
+    : context_(context), proposals_(proposals), watches_(watches), next_(context.now + context.config.compaction_interval) {
+  measure();
+}
+
+void HistoryKeeper::measure() {
+  samples_.clear();
+  bytes_ = 0;
+  newest_is_large_.reset();
+  measuring_ = context_.machine->applied();
+  context_.ports.state.measure_history();
+}
+
+void HistoryKeeper::on_measured(const HistoryMeasured& measured) {
+  if (measuring_ != measured.applied) return;  // of the state before a snapshot
+  measuring_.reset();
+  std::vector<Sample> older;
+  std::uint64_t bytes = 0;
+  for (const auto& span : measured.spans) older.push_back({context_.now - span.age, span.last, bytes += span.bytes});
+  for (Sample& sample : samples_) sample.bytes += bytes;
+  bytes_ += bytes;
+  samples_.insert(samples_.begin(), older.begin(), older.end());
+  if (!newest_is_large_) newest_is_large_ = !older.empty();  // the spans do not show what a delete has replaced
+}
+
+/// The oldest samples are needed first, so a list that grows too long is thinned and not cut.
+void HistoryKeeper::add_sample() {
+  while (!samples_.empty() && samples_.front().revision <= context_.machine->compacted()) samples_.pop_front();
+  if (samples_.size() >= samples_max) {
+    for (std::size_t i = 0; i < samples_max / 2; ++i) samples_[i] = samples_[2 * i];
+    samples_.resize(samples_max / 2);
+  }
+  samples_.push_back({context_.now, context_.machine->revision(), bytes_});
+}
 
 void HistoryKeeper::on_applied(std::uint64_t history_bytes) {
   bytes_ += history_bytes;
+  if (history_bytes != 0) newest_is_large_ = history_bytes >= large_revision_bytes;
   const std::uint64_t last = samples_.empty() ? 0 : samples_.back().bytes;
   // A burst between two looks at the time gets samples of its own, so that the bound by size can be kept closely.
   if (bytes_ - last >= context_.history_bytes_max() / 16) {
-    samples_.push_back({context_.now, context_.machine->revision(), bytes_});
+    add_sample();
     next_ = context_.now;
   }
 }
@@ -157,15 +201,24 @@ std::optional<Revision> HistoryKeeper::wanted() const {
 void HistoryKeeper::propose_if_due() {
   if (context_.now < next_) return;
   next_ = context_.now + context_.config.compaction_interval;
-  samples_.push_back({context_.now, context_.machine->revision(), bytes_});
-  while (samples_.size() > samples_max) samples_.pop_front();
+  const Duration spacing = context_.history_retention() / static_cast<std::int64_t>(samples_max / 2);
+  if (samples_.empty() || context_.now - samples_.back().at >= spacing) add_sample();
   if (!context_.core.is_leader() || proposed_) return;
   const auto to = wanted();
   if (!to) return;
   proposed_ = true;
   proposals_.submit({Identity::of_member(), context_.ports.batches.compact(*to), false, false, std::nullopt},
                     [this](const Outcome&) { proposed_ = false; });
-  while (!samples_.empty() && samples_.front().revision < *to) samples_.pop_front();
+}
+
+void HistoryKeeper::pass_compacted_revision() {
+  const Revision revision = context_.machine->revision();
+  if (!context_.core.is_leader() || newest_is_large_ != true || context_.machine->compacted() != revision || context_.now < next_pass_) return;
+  next_pass_ = context_.now + 5 * context_.config.election_timeout;  // the entry may be lost
+  const BatchCodec& codec = context_.ports.batches;
+  const std::string key = "/conclave/compaction/" + std::to_string(context_.prng.next());  // none that a client has
+  proposals_.propose_ahead({codec.write({mvcc::PutOp{key, {}, {}}}), codec.write({mvcc::DeleteOp{{mvcc::KeySelector::Kind::single, key, {}}}}),
+                            codec.compact(revision.next())});
 }
 
 // --- Hashes

@@ -33,7 +33,7 @@ class CheckpointKeeper {
 
  private:
   [[nodiscard]] std::uint64_t log_bytes_max() const;
-  [[nodiscard]] Index kept_before(Index limit) const;
+  [[nodiscard]] Index kept_before(Index limit, std::uint64_t entries, std::uint64_t bytes) const;
   [[nodiscard]] Index cut_limit();
   void cut();
 
@@ -41,9 +41,11 @@ class CheckpointKeeper {
   bool running_ = false;
   std::uint64_t log_bytes_ = 0;
   raft::EntryId last_;
+  Index started_at_;
   Index cut_;
   Instant new_since_;  ///< what the last checkpoint does not hold is as old as that, about
   Duration interval_;
+  Instant done_at_{};
   std::uint64_t committed_bytes_ = 0;
   std::map<Index, std::uint64_t> bytes_until_;  ///< committed_bytes_ at some of the entries after cut_
   std::map<MemberId, Index> transfers_;  ///< the snapshot each peer is being sent
@@ -58,6 +60,12 @@ class HistoryKeeper {
 
   void on_applied(std::uint64_t history_bytes);
   void propose_if_due();
+  /// Starts anew from the history that the store has.
+  void measure();
+  void on_measured(const HistoryMeasured& measured);
+  /// For a disk that is low. A compaction keeps the events of its own revision, so one right after a large delete frees nothing, and
+  /// no client's write can pass it. The leader then makes a newer revision, and compacts to that.
+  void pass_compacted_revision();
 
  private:
   struct Sample {
@@ -66,6 +74,7 @@ class HistoryKeeper {
     std::uint64_t bytes = 0;  ///< of all events up to then
   };
   [[nodiscard]] std::optional<Revision> wanted() const;
+  void add_sample();
 
   Context& context_;
   Proposals& proposals_;
@@ -73,7 +82,10 @@ class HistoryKeeper {
   std::deque<Sample> samples_;
   std::uint64_t bytes_ = 0;
   Instant next_;
+  Instant next_pass_{};
   bool proposed_ = false;
+  std::optional<Index> measuring_;
+  std::optional<bool> newest_is_large_;  ///< of the events of the newest revision
 };
 
 /// Members compare a hash of the state at a fixed applied index. One that differs from a majority stops serving.

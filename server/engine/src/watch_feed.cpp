@@ -48,6 +48,7 @@ void WatchFeed::create(ConnectionId id, RequestId request, const WatchCreate& cr
   watch.group = index_->acquire(create.spec);
   watch.next = next;
   watch.bookmarks = create.bookmarks;
+  watch.collects = create.collects;
   watch.bookmark_when_caught_up = create.bookmark_when_caught_up;
   ++watch_count_;
   count_for_quotas(create.spec.begin, true);
@@ -77,7 +78,9 @@ void WatchFeed::on_closed(ConnectionId id) {
   if (it == connections_.end()) return;
   for (auto& [watch_id, watch] : it->second.watches) forget({id, watch_id}, watch);
   forget_turns(id, it->second);
+  count_memory(it->second, 0);
   can_go_on_.erase(id);
+  starved_.erase(id);
   connections_.erase(it);
 }
 
@@ -93,7 +96,12 @@ void WatchFeed::forget(const Key& key, Watch& watch) {
   behind_.erase(key);
   Connection& connection = connections_.at(key.first);
   connection.to_serve.erase(key.second);
-  if (connection.mid_revision == key.second) connection.mid_revision.reset();
+  if (connection.mid_revision == key.second) {
+    connection.mid_revision.reset();
+    connection.memory->set_growing(false);
+    count_memory(connection, connection.past_bytes);
+    can_go_on_.insert(key.first);
+  }
   if (watch.ahead) ahead_.erase({watch.next, key});
   count_for_quotas(index_->spec(watch.group).begin, false);
   index_->release(watch.group);
@@ -222,9 +230,9 @@ void WatchFeed::on_written(ConnectionId id, std::size_t bytes) {
   const auto it = connections_.find(id);
   if (it == connections_.end()) return;
   Connection& connection = it->second;
-  const bool had_room = has_room(connection);
   connection.queued_bytes -= std::min(bytes, connection.queued_bytes);
-  if (!had_room && has_room(connection) && !connection.to_serve.empty()) can_go_on_.insert(id);
+  count_memory(connection, connection.past_bytes - std::min(bytes, connection.past_bytes));
+  if (has_room(connection) && !connection.to_serve.empty()) can_go_on_.insert(id);
 }
 
 // --- Catching up
@@ -252,15 +260,23 @@ void WatchFeed::catch_up() {
     served_last_ = next == can_go_on_.end() ? *can_go_on_.begin() : *next;
     if (!catch_up_one_of(served_last_, connections_.at(served_last_), budget)) can_go_on_.erase(served_last_);
   }
+  ask_for_history();
   answer_progress();
 }
 
 bool WatchFeed::catch_up_one_of(ConnectionId id, Connection& connection, std::size_t& budget) {
   --budget;
-  if (!has_room(connection) || connection.to_serve.empty()) return false;
+  if (connection.to_serve.empty()) return false;
+  if (connection.mid_revision && connection.collected_bytes + 4 * context_.config.event_frame_bytes > context_.memory.share_max() &&
+      connection.memory->is_growing()) {
+    end({id, *connection.mid_revision}, {Errc::too_large, {}});
+    return true;
+  }
+  if (!may_catch_up(id, connection)) return false;
   const auto next = connection.to_serve.upper_bound(connection.served_last);
   const WatchId watch = connection.mid_revision.value_or(next == connection.to_serve.end() ? *connection.to_serve.begin() : *next);
   connection.served_last = watch;
+  if (connection.watches.at(watch).reading) return false;
   if (!catch_up_one({id, watch}, connection, connection.watches.at(watch), budget)) connection.to_serve.erase(watch);
   return true;
 }
@@ -284,12 +300,9 @@ bool WatchFeed::catch_up_one(const Key& key, Connection& connection, Watch& watc
     end(key, {Errc::compacted, machine.compacted()});
     return false;
   }
-  if (watch.next < machine.window_start()) {
+  if (watch.next < machine.window_start() || watch.position != EventPosition{}) {
     watch.reading = true;
-    const std::uint64_t token = next_token_++;
-    const Revision to = machine.window_start().prev();
-    history_reads_[token] = {key, to, watch.group};
-    context_.ports.state.read_history(token, index_->spec(watch.group), watch.next, to, context_.config.history_read_bytes);
+    history_wanted_.push_back(key);
     return false;
   }
   const auto batches = machine.events_from(watch.next, std::min<std::size_t>(budget + 1, 64));
@@ -302,11 +315,12 @@ bool WatchFeed::catch_up_one(const Key& key, Connection& connection, Watch& watc
 }
 
 /// False if the connection has enough queued for now, or the revision is not complete yet.
-bool WatchFeed::deliver_past(const Key& key, Connection& connection, Watch& watch, const mvcc::EventBatchPtr& batch) {
+bool WatchFeed::deliver_past(const Key& key, Connection& connection, Watch& watch, const mvcc::EventBatchPtr& batch,
+                             std::optional<EventPosition> rest) {
   if (batch->revision < watch.next) return true;
   watch.next = batch->revision;
-  watch.partial = std::make_unique<Partial>(Partial{batch});
-  return deliver_partial(key, connection, watch) && has_room(connection);
+  watch.partial = std::make_unique<Partial>(Partial{.batch = batch, .rest = rest});
+  return deliver_partial(key, connection, watch) && may_catch_up(key.first, connection);
 }
 
 bool WatchFeed::deliver_partial(const Key& key, Connection& connection, Watch& watch) {
@@ -314,17 +328,27 @@ bool WatchFeed::deliver_partial(const Key& key, Connection& connection, Watch& w
   Partial& partial = *watch.partial;
   const mvcc::EventBatch& batch = *partial.batch;
   const mvcc::WatchSpec& spec = index_->spec(watch.group);
+  const std::size_t frame_bytes_max = watch.collects ? context_.config.event_frame_bytes : std::min(context_.config.event_frame_bytes, step_bytes());
   const auto send = [&](bool more) {
+    if (more && watch.collects && !connection.memory->is_growing()) {
+      connection.mid_revision = key.second;
+      connection.memory->set_growing(true);
+      if (!may_catch_up(key.first, connection)) return false;
+    }
     const Bytes frame = encode(partial.frame, batch.user, spec);
     push(key.first, connection, std::span(&key.second, 1), batch.revision, frame, partial.frame.size(), more);
     connection.mid_revision = more ? std::optional(key.second) : std::nullopt;
     partial.frame.clear();
     partial.frame_bytes = 0;
+    if (connection.memory->is_growing()) connection.collected_bytes += frame.size();
+    if (!more) connection.memory->set_growing(false);
+    count_memory(connection, connection.queued_bytes);
+    return true;
   };
   for (const std::size_t end = std::min(batch.events.size(), partial.next + events_per_step); partial.next < end; ++partial.next) {
     const mvcc::Event& event = batch.events[partial.next];
     if (!spec.wants(event)) continue;
-    if (!partial.frame.empty() && partial.frame_bytes + size_of(event, spec) > context_.config.event_frame_bytes) {
+    if (!partial.frame.empty() && partial.frame_bytes + size_of(event, spec) > frame_bytes_max) {
       send(true);
       return false;
     }
@@ -332,36 +356,16 @@ bool WatchFeed::deliver_partial(const Key& key, Connection& connection, Watch& w
     partial.frame.push_back(event);
   }
   if (partial.next < batch.events.size()) return false;
+  if (partial.rest) {
+    if (send(true)) watch.position = *partial.rest;
+    watch.partial.reset();
+    return false;
+  }
   if (!partial.frame.empty()) send(false);
   watch.next = batch.revision.next();
+  watch.position = {};
   watch.partial.reset();
   return true;
-}
-
-void WatchFeed::on_history(HistoryRead read) {
-  const auto it = history_reads_.find(read.token);
-  if (it == history_reads_.end()) return;
-  const auto [key, to, asked_group] = it->second;
-  history_reads_.erase(it);
-  const auto connection = connections_.find(key.first);
-  if (connection == connections_.end()) return;
-  const auto watch = connection->second.watches.find(key.second);
-  if (watch == connection->second.watches.end() || !watch->second.reading) return;
-  // The store has taken over a snapshot whose machine is still to come: until then the watch counts as reading.
-  if (read.compacted && watch->second.next >= context_.machine->compacted()) return;
-  watch->second.reading = false;
-  serve(key);
-  if (read.from != watch->second.next || asked_group != watch->second.group) return;  // asked by an earlier watch of the same id
-  if (read.compacted) return end(key, {Errc::compacted, context_.machine->compacted()});
-  for (const auto& batch : read.batches)
-    if (!deliver_past(key, connection->second, watch->second, batch)) return;
-  if (!read.covered.is_zero()) {
-    watch->second.next = std::max(watch->second.next, read.covered.next());
-    return;
-  }
-  if (!read.batches.empty()) return;
-  // Nothing changed up to there, as in the revision that a store begins with. The window may have moved on meanwhile.
-  watch->second.next = std::max(watch->second.next, to.next());
 }
 
 void WatchFeed::on_machine_replaced(Revision before) {
@@ -375,9 +379,13 @@ void WatchFeed::on_machine_replaced(Revision before) {
   }
   // What the store answers yet was asked for the window of the machine before.
   history_reads_.clear();
-  for (const Key& key : behind_) {
-    connections_.at(key.first).watches.at(key.second).reading = false;
+  history_wanted_.clear();
+  for (const Key& key : std::set(behind_)) {
+    Watch& watch = connections_.at(key.first).watches.at(key.second);
+    watch.reading = false;
     serve(key);
+    // A position means nothing in the new files. Clients resume at the revision's beginning.
+    if (watch.position != EventPosition{} || (watch.partial && watch.partial->rest)) end(key, {Errc::shutting_down, {}});
   }
   end_waiting_ahead();
   fire(turns_.reevaluate(*context_.machine));

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -61,6 +62,8 @@ class WatchFeed {
   void catch_up();
   [[nodiscard]] bool can_go_on() const { return !can_go_on_.empty(); }
   void send_bookmarks();
+  /// Connections that wait for memory look again.
+  void retry_starved() { can_go_on_.merge(std::exchange(starved_, {})); }
 
   [[nodiscard]] std::size_t watch_count() const { return watch_count_; }
   [[nodiscard]] bool has_watches(ConnectionId id) const {
@@ -78,6 +81,7 @@ class WatchFeed {
     std::size_t next = 0;              ///< of its events
     std::vector<mvcc::Event> frame{};  ///< held back until it is known whether more follow
     std::size_t frame_bytes = 0;
+    std::optional<EventPosition> rest{};  ///< of the revision, on disk
   };
   struct Watch {
     mvcc::WatchGroupId group;
@@ -86,6 +90,8 @@ class WatchFeed {
     bool ahead = false;  ///< waits for a revision that this member has not reached: it was given all there is
     bool bookmarks = true;
     bool bookmark_when_caught_up = false;
+    bool collects = false;
+    EventPosition position{};  ///< in revision `next`, where the next read from disk begins
     bool reading = false;  ///< waits for history from disk
     Instant catching_up_since{};
     std::unique_ptr<Partial> partial;  ///< of revision `next`
@@ -102,6 +108,9 @@ class WatchFeed {
     std::set<WatchId> to_serve;  ///< who lags and waits for nothing but room
     WatchId served_last;
     std::optional<WatchId> mid_revision;  ///< it has had some frames of a revision; other watches wait for the last
+    std::unique_ptr<MemoryAccount::Share> memory;  ///< null until a watch catches up
+    std::size_t past_bytes = 0;                    ///< of queued_bytes, up to the last frame of such a watch
+    std::size_t collected_bytes = 0;               ///< of the revision that the link collects
   };
   using Key = std::pair<ConnectionId, WatchId>;
   struct TurnOwner {
@@ -112,6 +121,7 @@ class WatchFeed {
     Key watch;
     Revision to;  ///< the last revision that was asked for
     mvcc::WatchGroupId group;
+    EventPosition position;
   };
 
   /// False: it was refused.
@@ -129,9 +139,20 @@ class WatchFeed {
   bool catch_up_one_of(ConnectionId id, Connection& connection, std::size_t& budget);
   /// One step of one watch; false if it waits for history or does not lag any more.
   bool catch_up_one(const Key& key, Connection& connection, Watch& watch, std::size_t& budget);
-  bool deliver_past(const Key& key, Connection& connection, Watch& watch, const mvcc::EventBatchPtr& batch);
+  bool deliver_past(const Key& key, Connection& connection, Watch& watch, const mvcc::EventBatchPtr& batch,
+                    std::optional<EventPosition> rest = {});
   /// At most a frame; true if the revision is complete.
   bool deliver_partial(const Key& key, Connection& connection, Watch& watch);
+  // watch_feed_history.cpp
+  void ask_for_history();
+  /// Null: it has ended, or no longer waits for history.
+  [[nodiscard]] Watch* reading_watch(const Key& key);
+  /// How much a connection that catches up gets at a time. It shrinks as more of them have something queued.
+  [[nodiscard]] std::size_t step_bytes() const;
+  /// False: it goes on when its client has read, or when there is memory.
+  [[nodiscard]] bool may_catch_up(ConnectionId id, Connection& connection);
+  void count_memory(Connection& connection, std::size_t past_bytes);
+
   void answer_progress();
   [[nodiscard]] bool is_behind(ConnectionId connection) const;
   [[nodiscard]] bool has_room(const Connection& connection) const {
@@ -161,6 +182,9 @@ class WatchFeed {
   std::set<ConnectionId> can_go_on_;          ///< those with room and somebody to serve; perhaps others
   std::vector<std::pair<ConnectionId, RequestId>> progress_asks_;
   std::map<std::uint64_t, HistoryAsked> history_reads_;  ///< by token
+  std::deque<Key> history_wanted_;                       ///< not asked yet
+  std::set<ConnectionId> starved_;
+  std::size_t sending_past_ = 0;  ///< connections with past_bytes
   std::uint64_t next_token_ = 1;
   ConnectionId served_last_;  ///< round robin
   std::size_t watch_count_ = 0;

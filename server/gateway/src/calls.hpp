@@ -9,7 +9,6 @@
 #include "conclave/gateway_core/kv_answer.hpp"
 #include "conclave/mvcc/limits.hpp"
 #include "link/engine_link.hpp"
-#include "v3/batch_budget.hpp"
 #include "v3/event_forms.hpp"
 
 namespace conclave::gateway {
@@ -35,7 +34,6 @@ struct CallSettings {
   mvcc::Limits limits;
   MemberUrls urls;
   JsonLimits json;
-  std::string scratch_directory;  ///< for files that are gone when they are closed
   std::size_t command_bytes_max = 0;
   std::size_t json_events_bytes_max = 0;  ///< of one message of a watch
 };
@@ -52,7 +50,6 @@ struct CallContext {
   EngineLink& link;
   const CallSettings& settings;
   EventForms& events;
-  BatchBudget& batches;
 
   [[nodiscard]] Head head(const engine::ReplyHeader& header, Revision revision) const {
     return {settings.cluster, header.member, header.term, revision};

@@ -21,9 +21,7 @@ http::Fields cors_fields(const std::string& origin) {
           {"Vary", "Origin"}};
 }
 
-CallSettings call_settings(const Config& config) {
-  return {config.cluster, {}, {config.peer_tls, config.http.tls.enabled()}, {}, config.scratch_directory};
-}
+CallSettings call_settings(const Config& config) { return {config.cluster, {}, {config.peer_tls, config.http.tls.enabled()}, {}}; }
 
 /// `/version`: for clients of etcd, and what this is.
 std::string version_answer(std::string_view conclave_version) {
@@ -44,8 +42,7 @@ HttpThread::HttpThread(Common& common, std::size_t number)
       io(*thread.io()),
       link(io, number, common.deliver, settings.limits, common.last_header),
       inbox(io, link),
-      batches(io, common.batch_pool),
-      context{link, settings, events, batches},
+      context{link, settings, events},
       logins(link),
       v2(io, context, common.v2_statistics),
       streams([this](std::function<void()> work) { asio::post(io, std::move(work)); }),

@@ -23,7 +23,6 @@ struct Common {
   Gateway::Deliver deliver;
   LogSink& log;
   LastHeader last_header{};
-  BatchBudget::Pool batch_pool{};
   V2Statistics v2_statistics{wall_clock_ms()};
 };
 
@@ -47,7 +46,6 @@ class HttpThread {
   EngineLink link;
   Inbox inbox;
   EventForms events;
-  BatchBudget batches;
   CallContext context;
   PasswordLogins logins;
   V2Api v2;

@@ -116,6 +116,12 @@ bool WireCall::write(std::string message) {
   return taken;
 }
 
+bool WireCall::write_in_pieces(std::size_t bytes, NextPiece next) {
+  if (over_ || final_status_) return false;
+  send_later({bytes, std::move(next)});
+  return !over_;
+}
+
 void WireCall::reply_in_pieces(std::size_t bytes, NextPiece next) {
   if (over_ || final_status_) return;
   final_status_.emplace();

@@ -38,6 +38,7 @@ class WireCall final : public Call, private Deadlines::Owner {
   bool write(std::string message) override;
   void finish(const Status& status) override;
   void reply(std::string_view message) override;
+  bool write_in_pieces(std::size_t bytes, NextPiece next) override;
   void reply_in_pieces(std::size_t bytes, NextPiece next) override;
   [[nodiscard]] std::size_t queued_bytes() const override;
   void when_queued_below(std::size_t bytes, std::function<void()> then) override;

@@ -25,6 +25,8 @@ const ALARMS = new Map([
   ["member-down", ["The leader has not heard from a member for 10 s.", "Start that member, or check its machine and network."]],
   ["split-cluster", ["A listed member belongs to a cluster that was restored from this one.", "Run conclavectl doctor."]],
   ["data-lost", ["The cluster has recovered without an operator, and may have lost writes.", "Run conclavectl doctor."]],
+  ["disk-damaged", ["The member has found damage in its files that it could not mend.", "Run conclavectl scrub."]],
+  ["disk-failing", ["The member has found damage in its files three times within a day.", "Replace its disk."]],
   ["log-lost", ["The member lacks log entries that it had acknowledged, as after a rollback of its disk. It neither votes nor serves.",
     "With `--members` it rejoins by itself. Otherwise empty its data directory and run `conclavectl member replace NAME`."]],
   ["spare-missing", ["Fewer spares respond than the cluster should have.", "Start another spare."]],

@@ -104,7 +104,6 @@ struct SlicedRead::Parts {
   std::optional<SlicedRange> range;
   std::optional<KeyScan> compared_keys;
   bool compare_saw_key = false;
-  std::size_t loaded_bytes = 0;
   std::optional<Result<OpResult>> result;
 };
 
@@ -138,7 +137,6 @@ std::optional<OverlayQuery> SlicedRead::step(const Machine& machine) {
 
 void SlicedRead::take(HistoryOverlay overlay) {
   Parts& parts = *parts_;
-  for (const auto& [key, kv] : overlay.rows) parts.loaded_bytes += kv ? kv->size() : 0;
   if (parts.range) {
     parts.range->take(std::move(overlay));
   } else {
@@ -149,6 +147,5 @@ void SlicedRead::take(HistoryOverlay overlay) {
 
 std::optional<Result<OpResult>>& SlicedRead::result() { return parts_->result; }
 Revision SlicedRead::revision() const { return parts_->revision; }
-std::size_t SlicedRead::loaded_bytes() const { return parts_->loaded_bytes; }
 
 }  // namespace conclave::mvcc

@@ -35,10 +35,11 @@ Result<void> replay(const LogIndex& log, Index settled, const engine::BatchCodec
 }
 
 Result<void> catch_up(const LogIndex& log, Index settled, const engine::BatchCodec& batches, mvcc::Machine& machine,
-                      StateWriter& writer, std::size_t dirty_bytes_max) {
+                      StateWriter& writer, DiskWatch& disk, std::size_t dirty_bytes_max) {
   writer.set_durable(settled);
   const auto write_early = [&]() -> Result<void> {
-    writer.merge();
+    if (auto looked = disk.look(writer.owed_bytes()); !looked.has_value()) return looked;
+    writer.merge(disk.room());
     for (Result<bool> more = writer.is_due(dirty_bytes_max); more.has_value() && *more;) {
       more = writer.write_early(dirty_bytes_max);
       if (!more.has_value()) return fail(more.error());

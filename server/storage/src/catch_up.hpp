@@ -5,6 +5,7 @@
 #include "conclave/base/result.hpp"
 #include "conclave/engine/ports.hpp"
 #include "conclave/mvcc/machine.hpp"
+#include "disk_watch.hpp"
 #include "log_index.hpp"
 #include "state_writer.hpp"
 
@@ -20,6 +21,6 @@ namespace conclave::storage {
 /// The same for a member that starts: `writer` is at the machine's index, gets the deltas, and writes them once they exceed
 /// `dirty_bytes_max`.
 [[nodiscard]] Result<void> catch_up(const LogIndex& log, Index settled, const engine::BatchCodec& batches, mvcc::Machine& machine,
-                                    StateWriter& writer, std::size_t dirty_bytes_max);
+                                    StateWriter& writer, DiskWatch& disk, std::size_t dirty_bytes_max);
 
 }  // namespace conclave::storage

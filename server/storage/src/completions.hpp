@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <mutex>
 #include <utility>
@@ -29,6 +30,15 @@ class Completions {
     log_.error("storage failed", {{"error", error.message()}});
     sink_(engine::StorageFailed{std::move(error)});
   }
+  /// For the error of a read that has changed nothing. Damage costs only that read, and starts a scrub; any other error is returned.
+  [[nodiscard]] Result<void> survive(const Error& error) {
+    if (error.code != Errc::corruption) return conclave::fail(error);
+    if (!seen_damage_.exchange(true)) log_.warning("damage found", {{"what", error.context}});
+    return {};
+  }
+  [[nodiscard]] bool has_seen_damage() const { return seen_damage_; }
+  void forget_damage() { seen_damage_ = false; }
+
   [[nodiscard]] bool failed() const {
     const std::scoped_lock lock(mutex_);
     return failed_;
@@ -39,6 +49,7 @@ class Completions {
   Sink sink_;
   LogSink& log_;
   bool failed_ = false;
+  std::atomic<bool> seen_damage_ = false;
 };
 
 }  // namespace conclave::storage

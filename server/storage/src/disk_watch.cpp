@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <system_error>
 #include <utility>
@@ -14,40 +15,39 @@ namespace conclave::storage {
 namespace {
 
 constexpr auto ballast_name = "BALLAST";
-
-/// A state ends only with some room to spare, or it would come and go with every write.
-bool below(std::uint64_t room, std::uint64_t mark, bool is_below) { return room < mark + (is_below ? mark / 8 : 0); }
+constexpr auto disk_look_interval = std::chrono::milliseconds(50);
 
 }  // namespace
 
-DiskWatch::DiskWatch(std::filesystem::path root, DiskMarks marks) : root_(std::move(root)), marks_(std::move(marks)) {
+DiskWatch::DiskWatch(std::filesystem::path root, DiskMarks marks) : root_(std::move(root)), marks_(std::move(marks)) {}
+
+Result<void> DiskWatch::look(std::uint64_t owed) {
+  const auto now = std::chrono::steady_clock::now();
+  if (now < next_look_) return {};
+  next_look_ = now + disk_look_interval;
+  const auto disk = measure();
+  if (!disk.has_value()) return fail(disk.error());
   std::error_code code;
-  const auto size = std::filesystem::file_size(root_ / ballast_name, code);
-  has_ballast_ = !code && size == marks_.hard_bytes;
+  has_ballast_ = std::filesystem::file_size(root_ / ballast_name, code) == marks_.hard_bytes;
+  const auto missing = has_ballast_ ? 0 : std::min(disk->free, marks_.hard_bytes);
+  room_ = divide_disk({disk->capacity, disk->free - missing, owed, disk_usage(root_ / "log"), marks_.soft_bytes, marks_.hard_bytes}, room_);
+  if (room_.full) drop_ballast();
+  if (!room_.full && !has_ballast_) take_ballast(disk->free);
+  return {};
 }
 
-Result<std::optional<engine::DiskSpace>> DiskWatch::look() {
-  const auto free = free_bytes();
-  if (!free.has_value()) return fail(free.error());
-  const auto missing = has_ballast_ ? 0 : marks_.hard_bytes;
-  const auto room = *free > missing ? *free - missing : 0;
-  const bool low = below(room, marks_.soft_bytes, low_);
-  const bool full = below(room, marks_.hard_bytes, full_);
-  if (full) drop_ballast();
-  if (!full && !has_ballast_) take_ballast(*free);
-  if (low == low_ && full == full_) return std::optional<engine::DiskSpace>();
-  low_ = low;
-  full_ = full;
-  return std::optional(engine::DiskSpace{low_, full_});
+std::optional<engine::DiskSpace> DiskWatch::take_change() {
+  if (room_.low == reported_.low && room_.full == reported_.full) return std::nullopt;
+  return reported_ = {room_.low, room_.full};
 }
 
-Result<std::uint64_t> DiskWatch::free_bytes() const {
-  if (marks_.free_bytes) return marks_.free_bytes();
+Result<DiskFacts> DiskWatch::measure() const {
+  if (marks_.free_bytes) return DiskFacts{DiskRoom::unlimited, marks_.free_bytes()};
   struct ::statvfs room {};
   if (::statvfs(root_.c_str(), &room) != 0) {
     return fail(Errc::io_error, "cannot get the free space of " + root_.string() + ": " + std::generic_category().message(errno));
   }
-  return static_cast<std::uint64_t>(room.f_bavail) * room.f_frsize;
+  return DiskFacts{static_cast<std::uint64_t>(room.f_blocks) * room.f_frsize, static_cast<std::uint64_t>(room.f_bavail) * room.f_frsize};
 }
 
 void DiskWatch::take_ballast(std::uint64_t free) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <filesystem>
 #include <optional>
@@ -7,6 +8,7 @@
 #include "conclave/base/result.hpp"
 #include "conclave/engine/event.hpp"
 #include "conclave/storage/options.hpp"
+#include "disk_room.hpp"
 
 namespace conclave::storage {
 
@@ -16,18 +18,23 @@ namespace conclave::storage {
 class DiskWatch {
  public:
   DiskWatch(std::filesystem::path root, DiskMarks marks);
-  /// Looks once. A value when low or full changed since the last look. An error means that the file system cannot be asked.
-  [[nodiscard]] Result<std::optional<engine::DiskSpace>> look();
+  /// Asks the file system, unless it has just done so. `owed` is as in DiskFacts. An error means that it cannot be asked.
+  [[nodiscard]] Result<void> look(std::uint64_t owed);
+  /// As of the last look.
+  [[nodiscard]] const DiskRoom& room() const { return room_; }
+  /// A value when low or full changed since the last call.
+  [[nodiscard]] std::optional<engine::DiskSpace> take_change();
 
  private:
-  [[nodiscard]] Result<std::uint64_t> free_bytes() const;
+  [[nodiscard]] Result<DiskFacts> measure() const;
   void take_ballast(std::uint64_t free);
   void drop_ballast();
 
   std::filesystem::path root_;
   DiskMarks marks_;
-  bool low_ = false;
-  bool full_ = false;
+  DiskRoom room_;
+  engine::DiskSpace reported_;
+  std::chrono::steady_clock::time_point next_look_;
   bool has_ballast_ = false;
 };
 

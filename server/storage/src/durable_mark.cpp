@@ -70,6 +70,7 @@ Result<DurableMark> DurableMark::open(const std::filesystem::path& root) {
 }
 
 Result<void> DurableMark::advance(std::uint64_t sequence, Index settled) {
+  const std::scoped_lock lock(*mutex_);
   if (auto done = file_.write_at(slot_ * slot_bytes, encode_slot({sequence, settled})); !done.has_value()) return done;
   slot_ = 1 - slot_;
   sequence_ = sequence;
@@ -81,6 +82,19 @@ Result<void> DurableMark::advance(std::uint64_t sequence, Index settled) {
 Result<void> DurableMark::sync() const {
   if (!dirty_->exchange(false)) return {};
   return file_.sync_data();
+}
+
+Result<bool> DurableMark::mend() {
+  const std::scoped_lock lock(*mutex_);
+  file_.drop_from_cache();
+  const std::string bytes = file_.read_at(0, 2 * slot_bytes).value_or("");
+  if (file_.is_linked() && bytes.size() > slot_bytes && decode_slot(bytes) && decode_slot(ByteView(bytes).substr(slot_bytes))) return false;
+  std::string slot = encode_slot({sequence_, settled_});
+  slot.resize(slot_bytes);
+  auto file = write_file_atomically(file_.path(), slot + slot).and_then([&] { return File::open(file_.path(), File::Mode::write); });
+  if (!file.has_value()) return fail(file.error());
+  file_ = std::move(*file);
+  return true;
 }
 
 Result<void> check_mark(const DurableMark& mark, const Head& head) {

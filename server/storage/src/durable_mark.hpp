@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <memory>
+#include <mutex>
 
 #include "conclave/base/ids.hpp"
 #include "conclave/base/result.hpp"
@@ -37,8 +38,11 @@ class DurableMark {
   [[nodiscard]] Result<void> advance(std::uint64_t sequence, Index settled);
   /// Flushes what was written since the last call. One other thread.
   [[nodiscard]] Result<void> sync() const;
+  /// Reads the file from the disk, and replaces it if it is damaged or missing; true then. On the thread of sync().
+  [[nodiscard]] Result<bool> mend();
 
  private:
+  std::unique_ptr<std::mutex> mutex_ = std::make_unique<std::mutex>();  // between advance() and mend()
   File file_;
   std::unique_ptr<std::atomic<bool>> dirty_ = std::make_unique<std::atomic<bool>>(false);
   std::uint64_t sequence_ = 0;

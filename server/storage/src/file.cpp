@@ -58,6 +58,20 @@ Result<File> File::open(const std::filesystem::path& path, Mode mode) {
   return file;
 }
 
+Result<File> File::open_expected(const std::filesystem::path& path, Mode mode) {
+  auto file = open(path, mode);
+  if (!file.has_value() && !is_there(path).value_or(true)) return fail(Errc::corruption, path.string() + " is missing");
+  return file;
+}
+
+void File::drop_from_cache() const { static_cast<void>(::posix_fadvise(fd_, 0, 0, POSIX_FADV_DONTNEED)); }
+
+bool File::is_linked() const {
+  struct ::stat opened {};
+  struct ::stat named {};
+  return ::fstat(fd_, &opened) == 0 && ::stat(path_.c_str(), &named) == 0 && opened.st_ino == named.st_ino && opened.st_dev == named.st_dev;
+}
+
 Result<void> File::write_at(std::uint64_t offset, ByteView bytes) const {
   while (!bytes.empty()) {
     const ::ssize_t count = ::pwrite(fd_, bytes.data(), bytes.size(), static_cast<::off_t>(offset));
@@ -82,9 +96,13 @@ Result<std::size_t> File::read_into(char* to, std::uint64_t offset, std::size_t 
   while (have < count) {
     const ::ssize_t got = ::pread(fd_, to + have, count - have, static_cast<::off_t>(offset + have));
     if (got < 0 && errno == EINTR) continue;
+    // A bad sector, or a checksum of the file system.
+    if (got < 0 && (errno == EIO || errno == EBADMSG)) return fail(Errc::corruption, failed("cannot read", path_, errno).value().context);
     if (got < 0) return failed("cannot read", path_, errno);
     if (got == 0) break;
     have += static_cast<std::size_t>(got);
+    // A direct read cannot go on within a block, which is where a file that was cut ends.
+    if (have < count && size().value_or(UINT64_MAX) <= offset + have) break;
   }
   return have;
 }
@@ -107,13 +125,6 @@ Result<std::uint64_t> File::size() const {
 Result<void> File::sync_data() const {
   if (::fdatasync(fd_) != 0) return failed("cannot flush", path_, errno);
   return {};
-}
-
-void File::begin_writing() const { static_cast<void>(::sync_file_range(fd_, 0, 0, SYNC_FILE_RANGE_WRITE)); }
-
-void File::uncache_behind(std::uint64_t offset) const {
-  constexpr std::uint64_t lag = 8 << 20;  // pages on their way to the disk cannot go
-  if (offset > lag) static_cast<void>(::posix_fadvise(fd_, 0, static_cast<::off_t>(offset - lag), POSIX_FADV_DONTNEED));
 }
 
 Result<bool> File::try_lock() const {
@@ -196,8 +207,11 @@ Result<bool> is_there(const std::filesystem::path& path) {
 
 Result<void> make_directory(const std::filesystem::path& path) {
   std::error_code code;
-  std::filesystem::create_directories(path, code);
+  const bool is_new = std::filesystem::create_directories(path, code);
   if (code) return failed("cannot create directory", path, code.value());
+  using std::filesystem::perms;
+  // Some file systems have no modes.
+  if (is_new) std::filesystem::permissions(path, perms::group_all | perms::others_all, std::filesystem::perm_options::remove, code);
   return {};
 }
 

@@ -23,6 +23,8 @@ class File {
   /// `write` opens for reading and writing and creates a missing file; `create_empty` also empties it. The direct ones
   /// pass the page cache by if the file system can: buffers, offsets and sizes are then multiples of 4,096.
   [[nodiscard]] static Result<File> open(const std::filesystem::path& path, Mode mode);
+  /// The same for a file that the directory must have: if it is missing, that is corruption.
+  [[nodiscard]] static Result<File> open_expected(const std::filesystem::path& path, Mode mode);
 
   [[nodiscard]] Result<void> write_at(std::uint64_t offset, ByteView bytes) const;
   /// Up to `count` bytes; fewer only at the end of the file.
@@ -33,12 +35,12 @@ class File {
   [[nodiscard]] bool read_if_cached(char* to, std::uint64_t offset, std::size_t count) const;
   /// The disk begins to read them into the page cache. A hint.
   void will_read(std::uint64_t offset, std::size_t count) const;
+  /// The next read of what has been flushed comes from the disk. A hint.
+  void drop_from_cache() const;
+  /// Whether its path still names it.
+  [[nodiscard]] bool is_linked() const;
   [[nodiscard]] Result<std::uint64_t> size() const;
   [[nodiscard]] Result<void> sync_data() const;
-  /// The disk begins to write what is only in memory. A hint, so that it does not gather and keep others' flushes waiting.
-  void begin_writing() const;
-  /// Takes what lies well before `offset` out of the page cache. A hint, for a large file that is passed through once.
-  void uncache_behind(std::uint64_t offset) const;
   /// Takes the whole file for this open description until it is closed. False: another one has it.
   [[nodiscard]] Result<bool> try_lock() const;
   /// The same for a reader: it excludes try_lock() but not other readers, and needs no write access.
@@ -66,6 +68,7 @@ class File {
 [[nodiscard]] Result<void> sync_directory(const std::filesystem::path& path);
 /// False: there is nothing of that name. A disk or permissions that keep it from being seen are an error.
 [[nodiscard]] Result<bool> is_there(const std::filesystem::path& path);
+/// A new directory is for its owner alone; its parents follow the umask.
 [[nodiscard]] Result<void> make_directory(const std::filesystem::path& path);
 /// Makes it anew if it is there.
 [[nodiscard]] Result<void> empty_directory(const std::filesystem::path& path);

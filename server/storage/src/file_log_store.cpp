@@ -86,6 +86,14 @@ void FileLogStore::cut(raft::EntryId to) {
   write_wake_.notify_one();
 }
 
+void FileLogStore::abandon(std::uint64_t segment) {
+  {
+    const std::scoped_lock lock(write_mutex_);
+    to_abandon_ = segment;
+  }
+  cut({});
+}
+
 bool FileLogStore::is_little() const {
   std::size_t bytes = 0;
   for (const auto& write : writes_) {
@@ -168,10 +176,13 @@ bool FileLogStore::write_group() {
 
 bool FileLogStore::go_on_cutting() {
   std::optional<raft::EntryId> to;
+  std::uint64_t abandoned = 0;
   {
     const std::scoped_lock lock(write_mutex_);
     to = std::exchange(cut_to_, std::nullopt);
+    abandoned = std::exchange(to_abandon_, 0);
   }
+  if (!check(writer_.abandon(abandoned))) return false;
   if (to) writer_.begin_cut(*to);
   if (!writer_.cutting()) return true;
   const bool good = check(writer_.cut_some());
@@ -222,8 +233,8 @@ void FileLogStore::run_reader() {
 bool FileLogStore::answer(const ReadRequest& request) {
   auto rows = read_entries(index_, request.from, request.bytes_max);
   if (!rows.has_value()) {
-    completions_.fail(rows.error());
-    return false;
+    if (!check(completions_.survive(rows.error()))) return false;
+    rows.emplace();  // as if they were cut, so that a snapshot takes their place
   }
   std::vector<raft::EntryPtr> entries;
   entries.reserve(rows->size());

@@ -34,6 +34,9 @@ class FileLogStore final : public engine::LogStore {
   void read(MemberId peer, Index from, std::size_t bytes_max) override;
   void cut(raft::EntryId to) override;
 
+  /// LogWriter::abandon(). Any thread.
+  void abandon(std::uint64_t segment);
+
   /// See Storage.
   [[nodiscard]] bool claim(bool has_time);
   void write_claimed();
@@ -70,6 +73,7 @@ class FileLogStore final : public engine::LogStore {
   std::condition_variable write_wake_;
   std::deque<raft::Write> writes_;
   std::optional<raft::EntryId> cut_to_;
+  std::uint64_t to_abandon_ = 0;  // comes with cut_to_
   bool writing_ = false;
   bool quick_ = false;   // the last flush was
   bool broken_ = false;  // nothing is written any more

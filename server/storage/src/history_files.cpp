@@ -101,6 +101,9 @@ Result<void> HistoryFiles::write() {
 
 /// Crash argument: a checkpoint of the table begins after this, and refers to nothing that was not written before.
 Result<void> HistoryFiles::flush() {
+  if (const File patched = std::exchange(patched_, {}); patched.is_open()) {
+    if (auto done = patched.sync_data(); !done.has_value()) return done;
+  }
   if (std::exchange(written_, false)) {
     if (auto done = out_.sync_data(); !done.has_value()) return done;
   }
@@ -108,6 +111,13 @@ Result<void> HistoryFiles::flush() {
     if (auto done = sync_directory(directory_); !done.has_value()) return done;
   }
   return {};
+}
+
+Result<void> HistoryFiles::end_file() {
+  CONCLAVE_ASSERT(added_.size() == 0);
+  auto flushed = flush();
+  out_ = File();
+  return flushed;
 }
 
 Result<std::string> HistoryFiles::read(const HistoryPlace& place) {
@@ -131,7 +141,7 @@ Result<void> HistoryFiles::read_all(std::span<const HistoryPlace> places, Readin
       if (files.contains(number)) continue;
       if (files.size() == open_files_max && !some.empty()) break;
       if (files.size() == open_files_max) files.clear();
-      auto in = File::open(path_of(number), reading == Reading::cached ? File::Mode::read : File::Mode::read_direct);
+      auto in = File::open_expected(path_of(number), reading == Reading::cached ? File::Mode::read : File::Mode::read_direct);
       if (!in.has_value()) return fail(in.error());
       files.emplace(number, std::move(*in));
     }
@@ -140,6 +150,43 @@ Result<void> HistoryFiles::read_all(std::span<const HistoryPlace> places, Readin
     first += some.size();
   }
   return {};
+}
+
+Result<void> HistoryFiles::verify(std::span<const HistoryPlace> places, const std::function<void(std::size_t, const Error&)>& damaged) {
+  // Else later rows would go to a file that has been deleted.
+  if (out_.is_open() && !out_.is_linked()) {
+    if (auto done = open_for_patches(files_.back()); !done.has_value()) return done;
+  }
+  const auto ignore = [](std::size_t, ByteView) {};
+  if (read_all(places, Reading::direct, ignore).has_value()) return {};
+  for (std::size_t index = 0; index < places.size(); ++index) {
+    const auto read = read_all(places.subspan(index, 1), Reading::direct, ignore);
+    if (!read.has_value() && read.error().code != Errc::corruption) return read;
+    if (!read.has_value()) damaged(index, read.error());
+  }
+  return {};
+}
+
+Result<void> HistoryFiles::open_for_patches(std::uint64_t number) {
+  if (patched_.is_open() && patched_.path() == path_of(number) && patched_.is_linked()) return {};
+  if (auto done = flush(); !done.has_value()) return done;
+  if (auto done = make_generation_directory(directory_); !done.has_value()) return done;
+  auto file = File::open(path_of(number), File::Mode::write);
+  if (!file.has_value()) return fail(file.error());
+  patched_ = std::move(*file);
+  begun_ = true;
+  in_.erase(number);
+  if (const auto at = std::ranges::lower_bound(files_, number); at == files_.end() || *at != number) files_.insert(at, number);
+  if (!is_appended_to(number)) return {};
+  return File::open(path_of(number), File::Mode::write_direct).map([&](File out) { out_ = std::move(out); });
+}
+
+/// Crash argument: a torn write leaves the neighbours in its blocks as they were, and this place as damaged as it was.
+Result<void> HistoryFiles::patch(const HistoryPlace& place, ByteView bytes) {
+  CONCLAVE_ASSERT(bytes.size() <= place.bytes);
+  if (auto done = open_for_patches(place.file); !done.has_value()) return done;
+  // A place that cannot be written again is damage that only a new directory ends.
+  return patched_.write_at(place.offset, bytes).map_error([](const Error& why) { return Error{Errc::corruption, why.context}; });
 }
 
 void HistoryFiles::erase(std::uint64_t number) {
@@ -156,9 +203,13 @@ void HistoryFiles::erase_below(std::uint64_t key) {
 
 /// Crash argument: the checkpoint that a crash returns to has no row in them. Files that come back, or were only shortened, go with
 /// the next ones. Rows are read one at a time, so nobody reads them.
-std::vector<std::filesystem::path> HistoryFiles::take_erased() {
+std::vector<std::filesystem::path> HistoryFiles::take_erased(std::uint64_t pinned) {
   std::vector<std::filesystem::path> paths;
   for (const auto number : std::exchange(erased_, {})) {
+    if (number >= pinned) {
+      erased_.push_back(number);
+      continue;
+    }
     in_.erase(number);
     paths.push_back(path_of(number));
   }

@@ -45,15 +45,22 @@ class HistoryFiles {
   [[nodiscard]] Result<void> write();
   /// Makes everything durable that was written. Before a checkpoint of the table that refers to it.
   [[nodiscard]] Result<void> flush();
+  /// Flushes, and lets the next row begin a new file. All that was added must be written.
+  [[nodiscard]] Result<void> end_file();
 
   [[nodiscard]] Result<std::string> read(const HistoryPlace& place);
   enum class Reading : std::uint8_t {
     cached,  ///< through the page cache
+    direct,  ///< past it
     bulk,    ///< past it, and on several threads, each of which calls `take`
   };
   using Take = std::function<void(std::size_t index, ByteView bytes)>;
   /// Gives `take` the verified bytes of each place, in any order.
   [[nodiscard]] Result<void> read_all(std::span<const HistoryPlace> places, Reading reading, const Take& take);
+  /// Reads the places from the disk, and tells `damaged` of each that is.
+  [[nodiscard]] Result<void> verify(std::span<const HistoryPlace> places, const std::function<void(std::size_t index, const Error& why)>& damaged);
+  /// Writes over a damaged place, and creates its file if that is missing. Durable with the next flush().
+  [[nodiscard]] Result<void> patch(const HistoryPlace& place, ByteView bytes);
 
   [[nodiscard]] const std::deque<std::uint64_t>& numbers() const { return files_; }
   [[nodiscard]] bool is_appended_to(std::uint64_t number) const { return out_.is_open() && files_.back() == number; }
@@ -62,11 +69,13 @@ class HistoryFiles {
   /// Rows with smaller keys are gone from the table.
   void erase_below(std::uint64_t key);
   /// The files of which no row is left, each once: they may go. After a checkpoint of the table, when no older one counts any more.
-  [[nodiscard]] std::vector<std::filesystem::path> take_erased();
+  /// Those from the number `pinned` on are left for a later call.
+  [[nodiscard]] std::vector<std::filesystem::path> take_erased(std::uint64_t pinned = UINT64_MAX);
 
  private:
   [[nodiscard]] std::filesystem::path path_of(std::uint64_t number) const;
   [[nodiscard]] Result<void> find(std::optional<std::uint64_t> newest);
+  [[nodiscard]] Result<void> open_for_patches(std::uint64_t number);
 
   std::filesystem::path directory_;
   std::uint64_t generation_ = 0;
@@ -79,6 +88,7 @@ class HistoryFiles {
   DirectBuffer added_;
   bool begun_ = false;    // since the last flush: its name may not be durable
   bool written_ = false;  // the same of bytes in it
+  File patched_;          // not flushed yet
   std::map<std::uint64_t, File> in_;  // by number
 };
 

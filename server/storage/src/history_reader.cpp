@@ -1,7 +1,6 @@
 #include "history_reader.hpp"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 namespace conclave::storage {
@@ -10,13 +9,12 @@ namespace {
 /// A read ends when it has looked at so many times the bytes that it may give, so that it does not hold up the thread.
 constexpr std::size_t looked_factor = 16;
 constexpr std::size_t key_revisions_max = 256;
-constexpr std::size_t large_batch_bytes = 8 << 20;
 
-/// Gathers the events that a watch wants, in whole revisions.
+/// Gathers the events that a watch wants.
 class EventGatherer {
  public:
-  EventGatherer(StateWriter& writer, const mvcc::WatchSpec& wanted, std::size_t bytes_max)
-      : writer_(writer), wanted_(wanted), bytes_max_(bytes_max) {}
+  EventGatherer(StateWriter& writer, const mvcc::WatchSpec& wanted, Revision from, const engine::HistoryLimits& limits)
+      : writer_(writer), wanted_(wanted), resumed_(from), limits_(limits) {}
 
   /// Adds the revisions in [from, to]. False: it was full before the last of them.
   Result<bool> gather(Revision from, Revision to) {
@@ -24,7 +22,7 @@ class EventGatherer {
     to_ = to;
     bool more = true;
     const auto scanned = writer_.table().scan_stored(
-        state_key(codec::Table::history, codec::history_key(from)), std::numeric_limits<std::uint64_t>::max(),
+        state_key(codec::Table::history, codec::history_key(from, from == resumed_ ? limits_.start.part : 0)),
         [&](codec::Table table, ByteView key, ByteView value) -> Result<bool> {
           if (table != codec::Table::history) return false;
           const auto row = codec::decode_stored_row(table, key, value);
@@ -40,13 +38,7 @@ class EventGatherer {
 
   void cover(Revision revision) { covered_ = revision; }
 
-  Result<engine::HistoryRead> finish(std::uint64_t token, Revision from, LargeBatches& large) {
-    std::erase_if(large, [](const auto& entry) { return entry.second.expired(); });
-    // Only the last revision can have made the answer so large.
-    const bool is_large = bytes_ > large_batch_bytes && !batches_.empty();
-    auto* const known = is_large ? &large[{batches_.back().revision, wanted_}] : nullptr;
-    const mvcc::EventBatchPtr shared = known != nullptr ? known->lock() : nullptr;
-    if (shared) batches_.pop_back();
+  Result<engine::HistoryRead> finish(std::uint64_t token, Revision from) {
     std::vector<mvcc::KeyValuePtr*> references;
     for (mvcc::EventBatch& batch : batches_) {
       for (mvcc::Event& event : batch.events) {
@@ -59,10 +51,8 @@ class EventGatherer {
     }
     if (auto done = writer_.table().values().resolve(std::move(references), HistoryFiles::Reading::cached); !done.has_value())
       return fail(done.error());
-    engine::HistoryRead answer{token, from, {}, false, covered_};
+    engine::HistoryRead answer{token, from, {}, false, covered_, rest_};
     for (mvcc::EventBatch& batch : batches_) answer.batches.push_back(std::make_shared<const mvcc::EventBatch>(std::move(batch)));
-    if (shared) answer.batches.push_back(shared);
-    if (known != nullptr) *known = answer.batches.back();
     return answer;
   }
 
@@ -72,25 +62,47 @@ class EventGatherer {
     for (const auto& batch : row.batches) {
       if (batch->revision < from_) continue;
       if (batch->revision > to_) return false;
-      std::vector<mvcc::Event> events = mvcc::filtered(*batch, wanted_);
-      for (const mvcc::Event& event : events) bytes_ += resolved_size(event.kv) + resolved_size(event.prev);
-      const bool has_enough = (!batches_.empty() && bytes_ > bytes_max_) || looked_ / looked_factor > bytes_max_;
-      is_full_ = has_enough && !covered_.is_zero() && row.part == 0;
+      if (batch->revision == resumed_ && row.part < limits_.start.part) continue;
+      if (row.part == 0) {
+        covered_before_ = covered_;
+        is_full_ = !covered_.is_zero() && looked_ / looked_factor > limits_.bytes_max;
+      }
+      is_full_ = is_full_ || !add(*batch, row.part);
       if (is_full_) return false;
       covered_ = batch->revision;
-      if (events.empty()) continue;
-      if (batches_.empty() || batches_.back().revision != batch->revision) batches_.push_back({batch->revision, {}, batch->user});
-      std::ranges::move(events, std::back_inserter(batches_.back().events));
+    }
+    return true;
+  }
+
+  /// False: it does not fit. Then the first revision with events is cut, and any other is left for the next read.
+  bool add(const mvcc::EventBatch& batch, std::uint32_t part) {
+    const bool resumes = batch.revision == resumed_ && part == limits_.start.part;
+    for (std::size_t next = resumes ? limits_.start.event : 0; next < batch.events.size(); ++next) {
+      const mvcc::Event& event = batch.events[next];
+      if (!wanted_.wants(event)) continue;
+      if (batches_.empty() || batches_.back().revision != batch.revision) batches_.push_back({batch.revision, {}, batch.user});
+      bytes_ += resolved_size(event.kv) + (wanted_.want_previous ? resolved_size(event.prev) : 0);
+      const bool is_first = batches_.size() == 1;
+      if (is_first ? bytes_ > limits_.revision_bytes_max && !batches_.back().events.empty() : bytes_ > limits_.bytes_max) {
+        if (is_first) rest_ = {part, next};
+        if (!is_first) batches_.pop_back();
+        covered_ = covered_before_;
+        return false;
+      }
+      batches_.back().events.push_back(event);
     }
     return true;
   }
 
   StateWriter& writer_;
   const mvcc::WatchSpec& wanted_;
-  std::size_t bytes_max_;
+  Revision resumed_;  // to which `limits_.start` belongs
+  engine::HistoryLimits limits_;
   Revision from_;
   Revision to_;
   Revision covered_;
+  Revision covered_before_;  // the revision that is being added
+  std::optional<engine::EventPosition> rest_;
   std::vector<mvcc::EventBatch> batches_;
   std::size_t bytes_ = 0;
   std::size_t looked_ = 0;
@@ -120,18 +132,18 @@ Result<void> gather_one_key(StateWriter& writer, ByteView key, Revision from, Re
 }  // namespace
 
 Result<engine::HistoryRead> read_history(StateWriter& writer, std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from,
-                                         Revision to, std::size_t bytes_max, LargeBatches& large) {
+                                         Revision to, const engine::HistoryLimits& limits) {
   if (from < writer.handed().compacted) return engine::HistoryRead{token, from, {}, true};
   const auto& unwritten = writer.recent_history();
   const Revision written = unwritten.empty() ? writer.handed().revision : unwritten.front().batches.front()->revision.prev();
-  EventGatherer gatherer(writer, wanted, bytes_max);
+  EventGatherer gatherer(writer, wanted, from, limits);
   if (wanted.kind == mvcc::KeySelector::Kind::single && !from.is_zero() && from <= std::min(to, written)) {
     if (auto done = gather_one_key(writer, wanted.begin, from, std::min(to, written), gatherer); !done.has_value())
       return fail(done.error());
   } else if (const auto done = gatherer.gather(from, to); !done.has_value()) {
     return fail(done.error());
   }
-  return gatherer.finish(token, from, large);
+  return gatherer.finish(token, from);
 }
 
 std::size_t size_of(const mvcc::HistoryRow& row) {

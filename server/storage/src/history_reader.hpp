@@ -11,18 +11,16 @@
 
 #include "conclave/base/result.hpp"
 #include "conclave/engine/event.hpp"
+#include "conclave/engine/ports.hpp"
 #include "conclave/mvcc/watch_index.hpp"
 #include "state_writer.hpp"
 
 namespace conclave::storage {
 
-/// Large revisions that watches are being sent. Others that want the same events share them.
-using LargeBatches = std::map<std::pair<Revision, mvcc::WatchSpec>, std::weak_ptr<const mvcc::EventBatch>>;
-
 /// Old revisions: from the rows in the table, then from what was handed over and is not there yet. Only the state thread uses
 /// this.
 [[nodiscard]] Result<engine::HistoryRead> read_history(StateWriter& writer, std::uint64_t token, const mvcc::WatchSpec& wanted,
-                                                       Revision from, Revision to, std::size_t bytes_max, LargeBatches& large);
+                                                       Revision from, Revision to, const engine::HistoryLimits& limits);
 
 /// The newest history rows up to a number of bytes, for the machine's window.
 class HistoryTail {

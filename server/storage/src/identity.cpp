@@ -1,5 +1,6 @@
 #include "identity.hpp"
 
+#include <bit>
 #include <charconv>
 #include <optional>
 #include <random>
@@ -7,6 +8,7 @@
 
 #include "conclave/base/crc32c.hpp"
 #include "conclave/base/hex.hpp"
+#include "conclave/storage/damage.hpp"
 #include "conclave/storage/replacement.hpp"
 #include "conclave/storage/storage.hpp"
 
@@ -98,7 +100,8 @@ Incarnation draw_incarnation() {
 }
 
 bool outlives_data(const std::filesystem::path& name) {
-  return name == "LOCK" || name == "lost+found" || name == set_aside_name || name.string().starts_with(recoveries_name);
+  return name == "LOCK" || name == "lost+found" || name == set_aside_name || name.string().starts_with(recoveries_name) ||
+         name.stem() == scrub_record_name;
 }
 
 Result<bool> counts_as_empty(const std::filesystem::path& root) {
@@ -131,6 +134,13 @@ Result<Identity> decode_identity(ByteView text, const std::filesystem::path& pat
   if (!format) return bad();
   // The format decides first: what follows may look different in a newer one.
   if (*format < directory_format_oldest || *format > directory_format) {
+    // With one flipped bit in the number, the rest still verifies as a known format.
+    const std::size_t digit = title.size() + std::string_view("format ").size();
+    for (std::uint32_t known = directory_format_oldest; known <= directory_format && *format < 10; ++known) {
+      std::string original(text);
+      original[digit] = static_cast<char>('0' + known);
+      if (std::has_single_bit(known ^ *format) && decode_identity(original, path).has_value()) return bad();
+    }
     const std::string age = *format > directory_format ? " was written by a newer version" : " is from before the first release";
     return fail(Errc::version_mismatch, path.string() + age + ": it has format " + std::to_string(*format) +
                                             ", this program reads formats " + std::to_string(directory_format_oldest) + " to " +
@@ -175,6 +185,19 @@ Result<DataDirectory> open_directory(const std::filesystem::path& root, const Ow
   // It must not outlive the data: a directory that has forgotten its votes would get the same incarnation again.
   if (auto done = remove_file(root / "INCARNATION"); !done.has_value()) return fail(done.error());
   return DataDirectory{root, std::move(*identity), std::move(*lock)};
+}
+
+Result<bool> mend_identity(DataDirectory& directory) {
+  if (!directory.lock.is_linked()) {
+    auto lock = lock_directory(directory.root);
+    if (!lock.has_value()) return fail(lock.error());
+    directory.lock = std::move(*lock);
+  }
+  const auto path = directory.root / "IDENTITY";
+  if (const auto file = File::open(path, File::Mode::read)) file->drop_from_cache();
+  const std::string text = encode(directory.identity);
+  if (read_file(path).value_or("") == text) return false;
+  return write_file_atomically(path, text).map([] { return true; });
 }
 
 Result<void> raise_format(DataDirectory& directory, MachineVersion version) {

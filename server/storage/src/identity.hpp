@@ -30,6 +30,9 @@ struct DataDirectory {
 [[nodiscard]] Result<DataDirectory> open_directory(const std::filesystem::path& root, const Owner& owner,
                                                    Incarnation incarnation = {});
 
+/// Writes IDENTITY again if it is damaged or missing; true then. A LOCK that was deleted is taken again.
+[[nodiscard]] Result<bool> mend_identity(DataDirectory& directory);
+
 /// Raises the format to the newest, durably, if a state of this machine version needs it.
 [[nodiscard]] Result<void> raise_format(DataDirectory& directory, MachineVersion version);
 

@@ -29,6 +29,16 @@ void LogIndex::truncate(Index from) {
   marks_.back().closed = true;  // also if it loses nothing: records of what was truncated may stand right behind its own
 }
 
+void LogIndex::set_extent(const Extent& extent) {
+  const std::scoped_lock lock(mutex_);
+  extent_ = extent;
+}
+
+LogIndex::Extent LogIndex::extent() const {
+  const std::scoped_lock lock(mutex_);
+  return extent_;
+}
+
 void LogIndex::clear() {
   const std::scoped_lock lock(mutex_);
   marks_.clear();

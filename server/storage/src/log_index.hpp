@@ -29,6 +29,15 @@ class LogIndex {
   void forget(const Segment& segment);
   [[nodiscard]] std::optional<Place> find(Index index) const;
 
+  /// The segments of the log, and the Head::sequence of its last durable record.
+  struct Extent {
+    std::uint64_t first = 0;
+    std::uint64_t last = 0;
+    std::uint64_t sequence = 0;
+  };
+  void set_extent(const Extent& extent);
+  [[nodiscard]] Extent extent() const;
+
  private:
   struct Mark {
     Index first;
@@ -38,6 +47,7 @@ class LogIndex {
     bool closed = false;  // something behind its last entry was truncated, so the record of another entry of that index may follow
   };
   mutable std::mutex mutex_;
+  Extent extent_;
   std::deque<Mark> marks_;  // ascending, without a gap
 };
 

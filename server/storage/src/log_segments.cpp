@@ -59,7 +59,7 @@ std::filesystem::path SegmentDirectory::path_of(std::uint64_t number) const {
 
 Result<SegmentPtr> SegmentDirectory::open(std::uint64_t number, raft::EntryId after, std::uint32_t after_checksum,
                                           File::Mode mode) const {
-  auto file = File::open(path_of(number), mode);
+  auto file = File::open_expected(path_of(number), mode);
   if (!file.has_value()) return fail(file.error());
   const auto bytes = file->size();
   if (!bytes.has_value()) return fail(bytes.error());
@@ -157,6 +157,12 @@ Result<void> SegmentDirectory::prepare_spare() {
   const auto place = find_spare(false);
   if (!place.has_value()) return fail(place.error());
   return *place ? rename_file(beside, spare(**place)) : remove_file(beside);
+}
+
+void SegmentDirectory::drop_extra_spares() {
+  const std::scoped_lock lock(*mutex_);
+  const std::size_t kept = find_spare(true).value_or(std::nullopt).value_or(0);
+  for (std::size_t place = kept + 1; place < spares_max; ++place) static_cast<void>(remove_file(spare(place)));
 }
 
 Result<ByteView> RecordScanner::bytes_at(std::uint64_t offset, std::size_t count) {

@@ -47,6 +47,8 @@ class SegmentDirectory {
   [[nodiscard]] Result<bool> remove_some();
   /// Reserves a spare file unless there is one, so that the log thread need not.
   [[nodiscard]] Result<void> prepare_spare();
+  /// Removes all spare files but one, as far as it can.
+  void drop_extra_spares();
 
  private:
   /// The segments that wait for remove_some(), the oldest first.

@@ -31,6 +31,7 @@ Result<LogWriter> LogWriter::open(const Surroundings& around, const RecoveredLog
 LogWriter::LogWriter(const Surroundings& around, const RecoveredLog& log, File out)
     : around_(around), out_(std::move(out)), tail_(log.tail), head_(log.head), memberships_(log.memberships) {
   if (log.base) base_ = log.base->last;
+  publish_extent();
 }
 
 /// Crash argument: everything the writes change, head included, is one record with a checksum, so a crash leaves all of it or
@@ -131,7 +132,7 @@ void LogWriter::append(Draft& draft, const raft::Entry& entry) {
 /// Crash argument: the name of a new segment and the record that begins it are durable before the first write in it is
 /// acknowledged. Without them the segment counts as never begun, and the log ends where the one before it ends.
 Result<void> LogWriter::write_record(const Draft& draft) {
-  const bool full = tail_.end + record_.size() > segments().back()->bytes;
+  const bool full = tail_.end + record_.size() > segments().back()->bytes || segments().back()->number == abandoned_;
   if (full) {
     if (auto done = begin_segment(draft); !done.has_value()) return done;
   }
@@ -186,6 +187,7 @@ Result<void> LogWriter::begin_segment(const Draft& draft) {
 
 void LogWriter::publish(const Draft& draft, std::uint64_t offset) {
   head_ = draft.head;
+  publish_extent();
   if (draft.installed) {
     around_.index.clear();
     base_ = *draft.installed;
@@ -193,6 +195,19 @@ void LogWriter::publish(const Draft& draft, std::uint64_t offset) {
   }
   if (draft.truncate_from) around_.index.truncate(*draft.truncate_from);
   if (draft.first) around_.index.append(*draft.first, draft.head.last.index, segments().back(), offset);
+}
+
+void LogWriter::publish_extent() { around_.index.set_extent({segments().front()->number, segments().back()->number, head_.sequence}); }
+
+Result<void> LogWriter::abandon(std::uint64_t segment) {
+  if (segment < segments().front()->number) return {};
+  abandoned_ = segment;
+  if (segment == segments().back()->number) {
+    const raft::Write nothing;
+    if (const auto written = execute({&nothing, 1}); !written.has_value()) return fail(written.error());
+  }
+  begin_cut(segments().at(segment + 1 - segments().front()->number)->after);
+  return {};
 }
 
 void LogWriter::begin_cut(raft::EntryId to) {
@@ -206,9 +221,10 @@ Result<void> LogWriter::cut_some() {
   if (!cutting()) return {};
   const auto gone = std::move(tail_.segments.front());
   tail_.segments.pop_front();
+  publish_extent();
   around_.index.forget(*gone);
   memberships_.forget_before(segments().front()->after.index);
-  return around_.directory.retire(gone->number, gone.use_count() == 1);
+  return around_.directory.retire(gone->number, gone.use_count() == 1 && gone->number > abandoned_);
 }
 
 }  // namespace conclave::storage

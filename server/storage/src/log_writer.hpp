@@ -39,6 +39,8 @@ class LogWriter {
 
   /// Entries up to and including `to` may go. Ignored unless it lies in the log and in a durable checkpoint.
   void begin_cut(raft::EntryId to);
+  /// Writes no more to this segment, and begins to cut it off if a checkpoint has all its entries.
+  [[nodiscard]] Result<void> abandon(std::uint64_t segment);
   [[nodiscard]] bool cutting() const { return segments().size() > 1 && segments()[1]->after.index <= cut_to_; }
   /// Takes the oldest segment away, if cutting().
   [[nodiscard]] Result<void> cut_some();
@@ -62,6 +64,7 @@ class LogWriter {
   [[nodiscard]] Result<void> begin_segment(const Draft& draft);
   [[nodiscard]] Result<void> write_record(const Draft& draft);
   [[nodiscard]] Result<void> write_ahead(std::uint64_t end);
+  void publish_extent();
   void publish(const Draft& draft, std::uint64_t offset);
 
   Surroundings around_;
@@ -75,6 +78,7 @@ class LogWriter {
   Memberships memberships_;
   raft::EntryId base_;  // where recovery or an installed snapshot says that the log starts
   Index cut_to_{0};
+  std::uint64_t abandoned_ = 0;  // a segment
   Duration last_flush_{};
   bool begun_ = false;
 };

@@ -12,7 +12,7 @@
 namespace conclave::storage {
 
 MachineLoader::MachineLoader(const mvcc::MachineConfig& config)
-    : machine_(std::make_unique<mvcc::Machine>(config)), tail_(config.history_window_bytes) {}
+    : machine_(std::make_unique<mvcc::Machine>(config)), window_bytes_(config.history_window_bytes) {}
 
 Result<void> MachineLoader::add(codec::Table table, ByteView key, ByteView value) {
   auto row = codec::decode_row(table, key, value);
@@ -20,16 +20,40 @@ Result<void> MachineLoader::add(codec::Table table, ByteView key, ByteView value
   return add(std::move(*row));
 }
 
-Result<void> MachineLoader::add(mvcc::Row row) {
-  if (auto* history = std::get_if<mvcc::HistoryRow>(&row)) {
-    tail_.add(std::move(*history));
-    return {};
-  }
-  return machine_->restore(std::move(row));
-}
+Result<void> MachineLoader::add(mvcc::Row row) { return machine_->restore(std::move(row)); }
 
-Result<std::unique_ptr<mvcc::Machine>> MachineLoader::finish() {
-  for (auto& row : tail_.take()) {
+Result<std::unique_ptr<mvcc::Machine>> MachineLoader::finish(StateTable& table, std::optional<Error>* damage) {
+  const auto may_skip = [&](const Error& why) {
+    if (damage == nullptr || why.code != Errc::corruption) return false;
+    *damage = why;
+    return true;
+  };
+  // Where the window starts is found from the end; the rows are then added in order.
+  std::string start = state_key(codec::Table::meta, {});
+  std::size_t bytes = 0;
+  const auto look_back = [&](codec::Table kind, ByteView key, ByteView value) -> Result<bool> {
+    if (kind != codec::Table::history) return false;
+    const auto row_bytes = resolved_size(kind, key, value);
+    if (!row_bytes.has_value()) return fail(row_bytes.error());
+    bytes += *row_bytes;  // less than what the events take in memory, so the tail bounds it, not this
+    start = state_key(kind, key);
+    return bytes < window_bytes_;
+  };
+  if (auto done = table.scan_back(state_key(codec::Table::meta, {}), look_back); !done.has_value() && !may_skip(done.error()))
+    return fail(done.error());
+  HistoryTail tail(window_bytes_);
+  const auto keep = [&](codec::Table kind, ByteView key, ByteView value) -> Result<bool> {
+    if (kind != codec::Table::history) return false;
+    auto row = codec::decode_row(kind, key, value);
+    if (!row.has_value()) return fail(row.error());
+    tail.add(std::move(std::get<mvcc::HistoryRow>(*row)));
+    return true;
+  };
+  if (auto done = table.scan(start, keep); !done.has_value()) {
+    if (!may_skip(done.error())) return fail(done.error());
+    tail = HistoryTail(0);
+  }
+  for (auto& row : tail.take()) {
     if (auto done = machine_->restore(std::move(row)); !done.has_value()) return fail(done.error());
   }
   if (auto done = machine_->finish_restore(); !done.has_value()) return fail(done.error());
@@ -78,7 +102,7 @@ Result<std::size_t> load_keys(StateTable& table, MachineLoader& loader) {
 
 }  // namespace
 
-Result<std::unique_ptr<mvcc::Machine>> load_machine(StateTable& table, const mvcc::MachineConfig& config) {
+Result<std::unique_ptr<mvcc::Machine>> load_machine(StateTable& table, const mvcc::MachineConfig& config, std::optional<Error>* damage) {
   const auto meta = table.meta();
   if (!meta.has_value()) return fail(meta.error());
   MachineLoader loader(config);
@@ -90,29 +114,15 @@ Result<std::unique_ptr<mvcc::Machine>> load_machine(StateTable& table, const mvc
     if (auto done = loader.add(kind, key, value); !done.has_value()) return fail(done.error());
     return true;
   };
-  const auto before_history = [&](codec::Table kind, ByteView key, ByteView value) -> Result<bool> {
-    if (kind == codec::Table::history || kind == codec::Table::meta) return false;
-    return add(kind, key, value);
-  };
-  if (auto done = table.scan(state_key(codec::Table::leases, {}), before_history); !done.has_value()) return fail(done.error());
-
-  // Where the window starts is found from the end; the rows are then added in order.
-  std::string start = state_key(codec::Table::meta, {});
-  std::size_t bytes = 0;
-  const auto look_back = [&](codec::Table kind, ByteView key, ByteView value) -> Result<bool> {
-    if (kind != codec::Table::history) return false;
-    const auto row_bytes = resolved_size(kind, key, value);
-    if (!row_bytes.has_value()) return fail(row_bytes.error());
-    bytes += *row_bytes;  // less than what the events take in memory, so the tail bounds it, not this
-    start = state_key(kind, key);
-    return bytes < config.history_window_bytes;
-  };
-  if (auto done = table.scan_back(state_key(codec::Table::meta, {}), look_back); !done.has_value()) return fail(done.error());
-  if (auto done = table.scan(start, add); !done.has_value()) return fail(done.error());
+  for (const codec::Table kind : {codec::Table::leases, codec::Table::outcomes}) {
+    if (auto done = table.scan_small(kind, add); !done.has_value()) return fail(done.error());
+  }
+  empty = empty && table.history_files().numbers().empty();
+  if (auto done = table.scan(state_key(codec::Table::meta, {}), add); !done.has_value()) return fail(done.error());
 
   if (empty) return std::make_unique<mvcc::Machine>(config);
   if (!*meta) return fail(Errc::corruption, "table state_" + std::to_string(table.generation()) + ": the meta row is missing");
-  return loader.finish();
+  return loader.finish(table, damage);
 }
 
 }  // namespace conclave::storage

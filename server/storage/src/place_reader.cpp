@@ -80,6 +80,14 @@ class PlaceReader {
     return {};
   }
 
+  Result<void> read_direct() const {
+    DirectBuffer buffer;
+    for (const Extent& extent : extents_) {
+      if (auto taken = read(extent, block_bytes, buffer); !taken) return taken;
+    }
+    return {};
+  }
+
   Result<void> read_in_bulk() const {
     return run_on_all_processors<DirectBuffer>(
         extents_.size(), [&](std::size_t number, DirectBuffer& buffer) { return read(extents_[number], block_bytes, buffer); });
@@ -127,6 +135,7 @@ Result<void> read_places(const std::map<std::uint64_t, File>& files, std::span<c
   const bool cached = reading == HistoryFiles::Reading::cached;
   PlaceReader reader(places, noun, take);
   if (auto planned = reader.plan(files, cached ? cached_gap_max : direct_gap_max); !planned) return planned;
+  if (reading == HistoryFiles::Reading::direct) return reader.read_direct();
   return cached ? reader.read_cached() : reader.read_in_bulk();
 }
 

@@ -21,8 +21,6 @@ class Removal {
   void add(std::vector<std::filesystem::path> paths) { paths_.insert(paths_.end(), paths.begin(), paths.end()); }
   /// Takes a piece of some MiB off the first one. False: nothing is left.
   [[nodiscard]] Result<bool> step();
-  /// How long to rest before the next step: not at all while files queue up, or they could come faster than they go.
-  [[nodiscard]] std::chrono::milliseconds pause() const { return paths_.size() > 1 ? std::chrono::milliseconds(0) : removal_pause; }
 
  private:
   std::deque<std::filesystem::path> paths_;

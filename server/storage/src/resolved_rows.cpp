@@ -36,7 +36,6 @@ Result<bool> ResolvedRows::add(codec::Table table, ByteView key, ByteView value)
     find_references(held.row.emplace(std::move(*row)), references_);
     for (const mvcc::KeyValuePtr* const kv : std::span(references_).subspan(known)) {
       held_bytes_ += resolved_size(*kv);
-      value_bytes_ += resolved_size(*kv);
     }
   }
   return held_bytes_ < held_bytes_max ? Result<bool>(true) : flush();

@@ -23,8 +23,6 @@ class ResolvedRows {
   /// Both give false once `visit` has.
   [[nodiscard]] Result<bool> add(codec::Table table, ByteView key, ByteView value);
   [[nodiscard]] Result<bool> flush();
-  /// Of the values that the rows so far refer to.
-  [[nodiscard]] std::uint64_t value_bytes() const { return value_bytes_; }
 
  private:
   struct Held {
@@ -37,7 +35,6 @@ class ResolvedRows {
   std::deque<Held> held_;
   std::vector<mvcc::KeyValuePtr*> references_;  // into held_
   std::uint64_t held_bytes_ = 0;
-  std::uint64_t value_bytes_ = 0;
   bool wanted_ = true;
 };
 

@@ -101,4 +101,9 @@ engine::TimesRead RevisionTimes::read(std::uint64_t token, Revision from) const 
   return {token, {first, first + static_cast<std::ptrdiff_t>(count)}, count < left};
 }
 
+std::optional<std::int64_t> RevisionTimes::reached_by(Revision revision) const {
+  const auto note = std::ranges::lower_bound(notes_, revision, {}, &engine::RevisionTime::revision);
+  return note == notes_.end() ? std::nullopt : std::optional(note->millis);
+}
+
 }  // namespace conclave::storage

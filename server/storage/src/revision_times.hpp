@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <filesystem>
+#include <optional>
 
 #include "conclave/engine/event.hpp"
 #include "file.hpp"
@@ -21,6 +22,8 @@ class RevisionTimes {
   [[nodiscard]] Result<void> note(std::int64_t millis, Revision revision, Revision oldest);
   /// Returns the notes from the last one at or before `from`, as many as fit into a response.
   [[nodiscard]] engine::TimesRead read(std::uint64_t token, Revision from) const;
+  /// A time at which the store had `revision`; nothing: no note says so.
+  [[nodiscard]] std::optional<std::int64_t> reached_by(Revision revision) const;
 
  private:
   void forget_before(Revision oldest);

@@ -98,7 +98,7 @@ Result<RunInfo> RunWriter::end() {
 // --- Run ---
 
 Result<std::shared_ptr<const Run>> Run::open(const std::filesystem::path& path, const RunInfo& info) {
-  auto file = File::open(path, File::Mode::read_direct);
+  auto file = File::open_expected(path, File::Mode::read_direct);
   if (!file.has_value()) return fail(file.error());
   auto run = std::make_shared<Run>();
   run->file_ = std::move(*file);

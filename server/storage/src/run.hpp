@@ -45,6 +45,7 @@ class RunWriter {
   [[nodiscard]] Result<void> add(ByteView key, std::optional<ByteView> value);
   /// Writes the rest; at least one row was added.
   [[nodiscard]] Result<RunInfo> end();
+  [[nodiscard]] std::uint64_t number() const { return info_.number; }
   [[nodiscard]] ByteView last_key() const { return last_key_; }
   /// What end() wrote is durable after a flush of the file, and when its directory is.
   [[nodiscard]] File take_file() && { return std::move(file_); }
@@ -68,6 +69,7 @@ class Run {
  public:
   /// Reads and verifies the index.
   [[nodiscard]] static Result<std::shared_ptr<const Run>> open(const std::filesystem::path& path, const RunInfo& info);
+  [[nodiscard]] const std::filesystem::path& path() const { return file_.path(); }
   [[nodiscard]] const RunInfo& info() const { return info_; }
   [[nodiscard]] const std::vector<RunBlock>& blocks() const { return blocks_; }
   /// Reads what lies from the first byte of a block to the last one of another, with zeros between the blocks.

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <span>
-#include <system_error>
 #include <utility>
 
 #include "conclave/base/little_endian.hpp"
@@ -21,9 +20,6 @@ constexpr std::uint64_t small_run_bytes = std::uint64_t{256} << 10;
 /// Runs may take so many times what counts of them: they take more when much was made smaller or removed.
 constexpr std::uint64_t bytes_factor = 4;
 constexpr std::uint64_t old_bytes_min = std::uint64_t{16} << 20;
-
-/// A merge is not worth a full disk: so much is left beside what it may write.
-constexpr std::uint64_t room_bytes = std::uint64_t{256} << 20;
 
 std::string encode(const std::vector<std::shared_ptr<const Run>>& runs) {
   std::string out;
@@ -92,7 +88,7 @@ Result<void> Runs::find_unknown() {
   for (const auto number : *numbers) {
     next_number_ = std::max(next_number_, number + 1);
     const bool known = std::any_of(runs_.begin(), runs_.end(), [&](const auto& run) { return run->info().number == number; });
-    if (!known) merged_.push_back(number);
+    if (!known) merged_.try_emplace(number);
   }
   return {};
 }
@@ -113,6 +109,19 @@ Result<void> Runs::add(ByteView key, std::optional<ByteView> value) {
     out_ = std::move(*begun);
   }
   return out_->add(key, value);
+}
+
+void Runs::clear() {
+  abandon_merge();
+  if (out_) merged_.try_emplace(out_->number());
+  out_.reset();
+  for (const auto& run : std::exchange(runs_, {})) merged_.emplace(run->info().number, run);
+  changed_ = true;
+}
+
+void Runs::abandon_merge() {
+  if (merge_ && merge_->out) merged_.try_emplace(merge_->out->number());
+  merge_.reset();
 }
 
 Result<void> Runs::end_run() {
@@ -146,10 +155,13 @@ Result<void> Runs::flush() {
 }
 
 /// Crash argument: the checkpoint that a crash returns to does not name them. Files that come back, or were only shortened, are
-/// found at the next start. Nobody reads them: scans end before others begin, and what a merge reads is let go of when it ends.
+/// found at the next start.
 std::vector<std::filesystem::path> Runs::take_merged() {
   std::vector<std::filesystem::path> paths;
-  for (const auto number : std::exchange(merged_, {})) paths.push_back(path_of(number));
+  std::erase_if(merged_, [&](const auto& run) {
+    if (run.second.expired()) paths.push_back(path_of(run.first));
+    return run.second.expired();
+  });
   return paths;
 }
 
@@ -170,18 +182,13 @@ std::size_t Runs::first_to_merge(std::uint64_t data_bytes) const {
   return all > old_bytes_min && all / bytes_factor > data_bytes ? 0 : first;
 }
 
-bool Runs::has_room(std::size_t first) const {
-  std::uint64_t bytes = room_bytes;
-  for (std::size_t i = first; i < runs_.size(); ++i) bytes += runs_[i]->info().bytes;
-  std::error_code code;
-  const auto space = std::filesystem::space(directory_, code);
-  return !code && space.available >= bytes;
-}
-
-Result<bool> Runs::begin_merge(std::uint64_t data_bytes) {
+Result<bool> Runs::begin_merge(std::uint64_t data_bytes, const DiskRoom& room) {
   const auto first = first_to_merge(data_bytes);
-  if (runs_.size() - first < 2 || !has_room(first)) return false;
   const auto inputs = std::span(runs_).subspan(first);
+  std::uint64_t output_bytes = 0;
+  for (const auto& run : inputs) output_bytes += run->info().index_offset;
+  if (first == 0 && data_bytes < output_bytes / 2) output_bytes = 2 * data_bytes;  // only current keys are left, with their headers
+  if (inputs.size() < 2 || output_bytes > (room.low ? room.for_reclaim : room.for_state)) return false;
   merge_.emplace(Merge{MergeCursor(inputs), false, first, inputs.size(), std::nullopt});
   const auto there = merge_->rows.seek({});
   if (!there.has_value()) return there;
@@ -189,9 +196,9 @@ Result<bool> Runs::begin_merge(std::uint64_t data_bytes) {
   return true;
 }
 
-Result<bool> Runs::merge(std::size_t bytes, std::uint64_t data_bytes) {
+Result<bool> Runs::merge(std::size_t bytes, std::uint64_t data_bytes, const DiskRoom& room) {
   if (!merge_) {
-    if (const auto begun = begin_merge(data_bytes); !begun.has_value() || !*begun) return begun;
+    if (const auto begun = begin_merge(data_bytes, room); !begun.has_value() || !*begun) return begun;
   }
   const auto until = merge_->rows.passed() + bytes;
   while (merge_->there && merge_->rows.passed() < until) {
@@ -222,15 +229,14 @@ Result<void> Runs::merge_row() {
 Result<void> Runs::end_merge() {
   auto merge = std::move(*merge_);
   merge_.reset();
+  auto output = merge.out ? finish(std::move(*merge.out)) : nullptr;
+  if (!output.has_value()) return fail(output.error());
   const auto first = runs_.begin() + static_cast<std::ptrdiff_t>(merge.first);
   const auto last = first + static_cast<std::ptrdiff_t>(merge.count);
-  for (auto run = first; run != last; ++run) merged_.push_back((*run)->info().number);
+  for (auto run = first; run != last; ++run) merged_.emplace((*run)->info().number, *run);
   const auto place = runs_.erase(first, last);
   changed_ = true;
-  if (!merge.out) return {};
-  auto run = finish(std::move(*merge.out));
-  if (!run.has_value()) return fail(run.error());
-  runs_.insert(place, std::move(*run));
+  if (*output) runs_.insert(place, std::move(*output));
   return {};
 }
 

@@ -3,11 +3,13 @@
 #include <cstdint>
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "disk_room.hpp"
 #include "merge_cursor.hpp"
 #include "run.hpp"
 
@@ -29,6 +31,10 @@ class Runs {
   [[nodiscard]] Result<void> add(ByteView key, std::optional<ByteView> value);
   /// Ends the run that is being written, if there is one. What was added before is seen only then.
   [[nodiscard]] Result<void> end_run();
+  /// Forgets all rows.
+  void clear();
+  /// After an error of merge(), which has then changed nothing.
+  void abandon_merge();
   /// Once after each change of the list: what the table is to hold.
   [[nodiscard]] std::optional<std::string> take_list();
   /// Makes everything durable that list() names. Before a checkpoint of the table that refers to it.
@@ -39,7 +45,7 @@ class Runs {
   /// Goes through about `bytes` more of the runs that are to be merged; the list changes with the last of them. False: there is
   /// nothing left to merge, or no room for it. `data_bytes` is what counts of all rows, about: when the runs take several times as
   /// much, all are merged.
-  [[nodiscard]] Result<bool> merge(std::size_t bytes, std::uint64_t data_bytes);
+  [[nodiscard]] Result<bool> merge(std::size_t bytes, std::uint64_t data_bytes, const DiskRoom& room = {});
 
   /// Visits rows from `from` on in the order of their keys, until `visit` says false. The views live for the call.
   using Visit = std::function<Result<bool>(ByteView key, ByteView value)>;
@@ -52,6 +58,8 @@ class Runs {
   /// Ascending keys that cut the rows into parts of some mebibytes; the first is empty. Several threads may scan at once.
   [[nodiscard]] std::vector<std::string> parts() const;
 
+  /// The oldest first. The file of a run stays as long as somebody holds it.
+  [[nodiscard]] const std::vector<std::shared_ptr<const Run>>& all() const { return runs_; }
   /// How many runs there are.
   [[nodiscard]] std::size_t count() const { return runs_.size(); }
 
@@ -71,8 +79,7 @@ class Runs {
   [[nodiscard]] Result<RunWriter> begin_run();
   [[nodiscard]] Result<std::shared_ptr<const Run>> finish(RunWriter writer);
   [[nodiscard]] std::size_t first_to_merge(std::uint64_t data_bytes) const;
-  [[nodiscard]] bool has_room(std::size_t first) const;
-  [[nodiscard]] Result<bool> begin_merge(std::uint64_t data_bytes);
+  [[nodiscard]] Result<bool> begin_merge(std::uint64_t data_bytes, const DiskRoom& room);
   [[nodiscard]] Result<void> merge_row();
   [[nodiscard]] Result<void> end_merge();
 
@@ -84,7 +91,7 @@ class Runs {
   std::optional<Merge> merge_;
   bool changed_ = false;               // the list
   std::vector<File> unflushed_;        // of runs that are whole
-  std::vector<std::uint64_t> merged_;  // their files go
+  std::map<std::uint64_t, std::weak_ptr<const Run>> merged_;  // by number; their files go
 };
 
 }  // namespace conclave::storage

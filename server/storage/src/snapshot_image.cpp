@@ -3,65 +3,101 @@
 #include <algorithm>
 #include <utility>
 
+#include "conclave/base/assert.hpp"
+
 namespace conclave::storage {
 
-SnapshotImage::~SnapshotImage() { static_cast<void>(remove_file(file_.path())); }
+SnapshotImage::SnapshotImage(StateTable& table, std::shared_ptr<const PinnedState> state, raft::SnapshotMeta meta,
+                             engine::SnapshotContent content, std::size_t piece_bytes)
+    : table_(table), state_(std::move(state)), meta_(std::move(meta)), content_(content), piece_bytes_(piece_bytes) {
+  meta_.total_bytes = codec::SnapshotWriter::frame_bytes;
+  if (content == engine::SnapshotContent::without_keys) measured_.key.reset();
+  starts_[0] = measured_;
+}
 
-Result<raft::SnapshotChunk> SnapshotImage::chunk(std::uint64_t offset, std::size_t bytes_max) const {
+Result<void> SnapshotImage::add_row(Piece& piece, codec::RowBytes stored) const {
+  piece.bytes += codec::SnapshotWriter::row_overhead_bytes + stored.key.size() + stored.value.size();
+  Piece::Row& row = piece.rows.emplace_back(Piece::Row{std::move(stored)});
+  if (!codec::has_references(row.stored.value)) return {};
+  auto decoded = codec::decode_stored_row(row.stored.table, row.stored.key, row.stored.value);
+  if (!decoded) return fail(decoded.error());
+  // The value of a put comes again: as the previous version of the next change, or as the current one.
+  row.keeps_references = content_ == engine::SnapshotContent::history_with_references && row.stored.table == codec::Table::history;
+  const std::size_t known = piece.references.size();
+  find_references(row.decoded.emplace(std::move(*decoded)), piece.references, !row.keeps_references);
+  for (const mvcc::KeyValuePtr* const kv : std::span(piece.references).subspan(known)) piece.bytes += resolved_size(*kv) - (*kv)->size();
+  return {};
+}
+
+Result<void> SnapshotImage::read_piece(Position& at, std::size_t bytes, Piece& piece) const {
+  if (at.key) {
+    MergeCursor keys(state_->runs);
+    auto there = keys.seek(*at.key);
+    for (; there && *there && piece.bytes < bytes && keys.passed() < piece_bytes_; there = keys.next()) {
+      if (!keys.value()) continue;
+      if (auto added = add_row(piece, {codec::Table::keys, std::string(keys.key()), std::string(*keys.value())}); !added) return added;
+    }
+    if (!there) return fail(there.error());
+    at.key = *there ? std::optional(std::string(keys.key())) : std::nullopt;
+    return {};
+  }
+  for (std::size_t stored_bytes = 0; !is_end(at) && piece.bytes < bytes && stored_bytes < piece_bytes_; ++at.row) {
+    codec::RowBytes row = state_->rows[at.row];
+    if (row.table == codec::Table::history) {
+      const HistoryPlace place = *place_in(row.value);
+      if (auto read = table_.read_history_bytes({&place, 1}, [&](std::size_t, ByteView value) { row.value = value; }); !read) return read;
+    }
+    stored_bytes += row.value.size();
+    if (auto added = add_row(piece, std::move(row)); !added) return added;
+  }
+  return {};
+}
+
+Result<bool> SnapshotImage::measure_some() {
+  Piece piece;
+  if (auto read = read_piece(measured_, SIZE_MAX, piece); !read) return fail(read.error());
+  meta_.total_bytes += piece.bytes;
+  return !is_end(measured_);
+}
+
+Result<void> SnapshotImage::encode_piece(std::uint64_t offset, Position at) {
+  Piece piece;
+  while (piece.rows.empty() && !is_end(at)) {  // a stretch of deleted keys gives none
+    if (auto read = read_piece(at, piece_bytes_, piece); !read) return read;
+  }
+  if (auto resolved = table_.values().resolve(std::move(piece.references), HistoryFiles::Reading::cached); !resolved) return resolved;
+  encoded_.clear();
+  encoded_offset_ = offset;
+  if (offset == 0) at.writer.start(encoded_, content_ == engine::SnapshotContent::history_with_references);
+  for (Piece::Row& row : piece.rows) {
+    if (row.decoded) row.stored = codec::encode_row(*row.decoded);
+    if (row.keeps_references) codec::mark_references(row.stored.value);
+    at.writer.add(row.stored.table, row.stored.key, row.stored.value, encoded_);
+  }
+  if (is_end(at)) at.writer.finish(encoded_);
+  const std::uint64_t end = offset + encoded_.size();
+  CONCLAVE_ASSERT(is_end(at) ? end == meta_.total_bytes : end < meta_.total_bytes);
+  starts_.emplace(end, std::move(at));
+  return {};
+}
+
+Result<raft::SnapshotChunk> SnapshotImage::chunk(std::uint64_t offset, std::size_t bytes_max) {
+  CONCLAVE_ASSERT(is_end(measured_));
+  std::string bytes;
+  for (std::uint64_t next = offset; next < meta_.total_bytes && bytes.size() < bytes_max; next = offset + bytes.size()) {
+    if (next >= encoded_offset_ && next - encoded_offset_ < encoded_.size()) {
+      bytes.append(encoded_, next - encoded_offset_, bytes_max - bytes.size());
+      continue;
+    }
+    const auto start = std::prev(starts_.upper_bound(next));
+    if (auto encoded = encode_piece(start->first, start->second); !encoded) return fail(encoded.error());
+  }
   raft::SnapshotChunk chunk;
   chunk.meta = meta_;
   chunk.offset = offset;
-  if (offset < meta_.total_bytes) {
-    const auto count = std::min<std::uint64_t>(bytes_max, meta_.total_bytes - offset);
-    auto bytes = file_.read_at(offset, static_cast<std::size_t>(count));
-    if (!bytes.has_value()) return fail(bytes.error());
-    if (bytes->size() != count) return fail(Errc::corruption, file_.path().string() + " is truncated");
-    chunk.bytes = Bytes(std::move(*bytes));
-    file_.uncache_behind(offset);
-  }
-  chunk.done = offset + chunk.bytes.size() == meta_.total_bytes;
+  chunk.done = offset + bytes.size() == meta_.total_bytes;
+  chunk.bytes = Bytes(std::move(bytes));
   return chunk;
 }
-
-Result<ImageBuilder> ImageBuilder::begin(const std::filesystem::path& path, raft::SnapshotMeta meta, Revision revision) {
-  auto file = File::open(path, File::Mode::create_empty);
-  if (!file.has_value()) return fail(file.error());
-  ImageBuilder builder;
-  builder.file_ = std::move(*file);
-  builder.meta_ = std::move(meta);
-  builder.meta_.total_bytes = 0;
-  builder.history_end_ = codec::history_key(revision.next());
-  return builder;
-}
-
-Result<bool> ImageBuilder::step(StateTable& table, std::size_t bytes) {
-  std::string out;
-  if (meta_.total_bytes == 0) writer_.start(out);
-  bool is_newer = false;
-  auto next = table.scan_some(next_key_, bytes, [&](codec::Table kind, ByteView key, ByteView value) -> Result<bool> {
-    is_newer = kind == codec::Table::history && key >= history_end_;
-    if (!is_newer) writer_.add(kind, key, value, out);
-    return !is_newer;
-  });
-  if (!next.has_value()) return fail(next.error());
-  if (is_newer) *next = state_key(codec::Table::meta, {});
-  const bool more = next->has_value();
-  if (more) next_key_ = std::move(**next);
-  if (!more) writer_.finish(out);
-  if (auto written = file_.write_at(meta_.total_bytes, out); !written.has_value()) {
-    file_error_ = written.error();
-    return false;
-  }
-  file_.begin_writing();
-  file_.uncache_behind(meta_.total_bytes);
-  meta_.total_bytes += out.size();
-  return more;
-}
-
-std::shared_ptr<const SnapshotImage> ImageBuilder::finish() && {
-  return std::make_shared<const SnapshotImage>(std::move(file_), std::move(meta_));
-}
-
-void ImageBuilder::abandon() && { static_cast<void>(remove_file(file_.path())); }
 
 }  // namespace conclave::storage

@@ -1,58 +1,67 @@
 #pragma once
 
 #include <cstdint>
-#include <filesystem>
+#include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "conclave/codec/snapshot_codec.hpp"
+#include "conclave/engine/ports.hpp"
 #include "conclave/raft/message.hpp"
-#include "file.hpp"
 #include "state_table.hpp"
 
 namespace conclave::storage {
 
-/// A snapshot that is being sent: a file, so that a peer may ask for any offset again and gets the same bytes. The file goes with
-/// the last one who holds the image; a crash leaves it to the next start, which empties the directory.
+/// A snapshot that is being sent. Its bytes are made from a pinned state as they are requested, so it takes no disk space, and any
+/// offset gives the same bytes again. State thread only.
 class SnapshotImage {
  public:
-  SnapshotImage(File file, raft::SnapshotMeta meta) : file_(std::move(file)), meta_(std::move(meta)) {}
-  ~SnapshotImage();
-  SnapshotImage(const SnapshotImage&) = delete;
-  SnapshotImage& operator=(const SnapshotImage&) = delete;
+  /// `meta` lacks total_bytes. `table` has pinned `state`, and must not have been replaced when a function is called.
+  SnapshotImage(StateTable& table, std::shared_ptr<const PinnedState> state, raft::SnapshotMeta meta, engine::SnapshotContent content,
+                std::size_t piece_bytes);
 
+  /// Adds a piece to total_bytes, without reading large values. False: the size is known, and chunk() may be called.
+  [[nodiscard]] Result<bool> measure_some();
   [[nodiscard]] const raft::SnapshotMeta& meta() const { return meta_; }
-  [[nodiscard]] const std::filesystem::path& path() const { return file_.path(); }
+  [[nodiscard]] engine::SnapshotContent content() const { return content_; }
   /// An offset past the end gives no bytes.
-  [[nodiscard]] Result<raft::SnapshotChunk> chunk(std::uint64_t offset, std::size_t bytes_max) const;
+  [[nodiscard]] Result<raft::SnapshotChunk> chunk(std::uint64_t offset, std::size_t bytes_max);
 
  private:
-  File file_;
-  raft::SnapshotMeta meta_;
-};
+  struct Position {
+    std::optional<std::string> key = std::string();  // nothing: past the keys
+    std::size_t row = 0;                             // of PinnedState::rows
+    codec::SnapshotWriter writer{};
+  };
+  struct Piece {
+    struct Row {
+      codec::RowBytes stored;
+      std::optional<mvcc::Row> decoded{};  // if it has values to resolve
+      bool keeps_references = false;
+    };
+    std::deque<Row> rows;
+    std::vector<mvcc::KeyValuePtr*> references;  // into `rows`
+    std::uint64_t bytes = 0;                     // in the stream
+  };
 
-/// Writes a table into an image, some rows at a time. The table must not change until it is done.
-class ImageBuilder {
- public:
-  /// `meta` without total_bytes.
-  [[nodiscard]] static Result<ImageBuilder> begin(const std::filesystem::path& path, raft::SnapshotMeta meta, Revision revision);
-  /// Writes about `bytes`. False: all rows are in, or file_error() says why not. An error is one of the table.
-  [[nodiscard]] Result<bool> step(StateTable& table, std::size_t bytes);
-  /// The image could not be written: no room, usually. Nothing that counts is lost.
-  [[nodiscard]] const std::optional<Error>& file_error() const { return file_error_; }
-  /// After all rows are in.
-  [[nodiscard]] std::shared_ptr<const SnapshotImage> finish() &&;
-  /// Removes what was written.
-  void abandon() &&;
+  [[nodiscard]] bool is_end(const Position& at) const { return !at.key && at.row == state_->rows.size(); }
+  [[nodiscard]] Result<void> add_row(Piece& piece, codec::RowBytes stored) const;
+  /// Moves `at` past about `bytes` of the stream.
+  [[nodiscard]] Result<void> read_piece(Position& at, std::size_t bytes, Piece& piece) const;
+  [[nodiscard]] Result<void> encode_piece(std::uint64_t offset, Position at);
 
- private:
-  File file_;
+  StateTable& table_;
+  std::shared_ptr<const PinnedState> state_;
   raft::SnapshotMeta meta_;
-  codec::SnapshotWriter writer_;
-  std::string history_end_;  // the key of the first history row that is newer than the image
-  std::string next_key_;
-  std::optional<Error> file_error_;
+  engine::SnapshotContent content_;
+  std::size_t piece_bytes_;
+  Position measured_;
+  std::map<std::uint64_t, Position> starts_;  // of the pieces encoded so far and the next, by offset
+  std::string encoded_;                       // the piece that was used last
+  std::uint64_t encoded_offset_ = 0;
 };
 
 }  // namespace conclave::storage

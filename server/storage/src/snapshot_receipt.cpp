@@ -12,67 +12,46 @@ constexpr std::uint64_t row_bytes_max = 64 << 20;  // of key and value; a histor
 
 }  // namespace
 
-Result<std::unique_ptr<SnapshotReceipt>> SnapshotReceipt::begin(const std::filesystem::path& path, raft::SnapshotMeta meta) {
-  auto file = File::open(path, File::Mode::create_empty);
-  if (!file.has_value()) return fail(file.error());
-  return std::unique_ptr<SnapshotReceipt>(new SnapshotReceipt(std::move(*file), std::move(meta)));
+SnapshotReceipt::SnapshotReceipt(raft::SnapshotMeta meta, StateTable table, const mvcc::MachineConfig& config)
+    : meta_(std::move(meta)), table_(std::move(table)), reader_(row_bytes_max), loader_(config) {
+  reader_.accept_references();
 }
-
-SnapshotReceipt::~SnapshotReceipt() { static_cast<void>(remove_file(file_.path())); }
 
 Result<void> SnapshotReceipt::append(ByteView bytes) {
-  CONCLAVE_ASSERT(bytes.size() <= meta_.total_bytes - size_);
-  if (auto done = file_.write_at(size_, bytes); !done.has_value()) return done;
+  CONCLAVE_ASSERT(!bad_ && bytes.size() <= meta_.total_bytes - size_);
   size_ += bytes.size();
-  return {};
-}
-
-ReceiptLoader::ReceiptLoader(const SnapshotReceipt& receipt, StateTable table, const mvcc::MachineConfig& config)
-    : receipt_(receipt), table_(std::move(table)), reader_(row_bytes_max), loader_(config) {
-  CONCLAVE_ASSERT(receipt.has_all());
-}
-
-Result<bool> ReceiptLoader::step(std::size_t bytes) {
-  const auto piece = receipt_.read_at(offset_, bytes);
-  if (!piece.has_value()) return fail(piece.error());
-  offset_ += piece->size();
   std::vector<std::pair<std::string, std::string>> rows;
-  const auto fed = reader_.feed(*piece, [&](codec::Table kind, ByteView key, ByteView value) -> Result<void> {
+  const auto fed = reader_.feed(bytes, [&](codec::Table kind, ByteView key, ByteView value) -> Result<void> {
     rows.emplace_back(state_key(kind, key), value);
     if (rows.back().first <= last_key_) return fail(Errc::corruption, "the snapshot's rows are out of order");
     last_key_ = rows.back().first;
-    return loader_.add(kind, key, value);
+    if (kind != codec::Table::history) return loader_.add(kind, key, value);
+    const auto row = reader_.has_references() ? codec::decode_stored_row(kind, key, value) : codec::decode_row(kind, key, value);
+    return row.has_value() ? Result<void>() : fail(row.error());
   });
   if (!fed.has_value()) {
     bad_ = fed.error();
-    return false;
+    return {};
   }
-  std::vector<StateTable::Put> puts;
-  puts.reserve(rows.size());
-  for (const auto& [key, value] : rows) puts.push_back({key, &value});
-  if (auto done = table_.write(std::move(puts)); !done.has_value()) return fail(done.error());
-  if (!piece->empty() && offset_ < receipt_.size()) return true;
-  finish();
-  return false;
+  // A snapshot without references may be of a cluster that can still be rolled back to a program that knows none.
+  if (auto done = table_.import(std::move(rows), reader_.has_references()); !done.has_value()) return done;
+  if (!has_all()) return {};
+  if (auto finished = finish(); !finished.has_value()) bad_ = finished.error();
+  return {};
 }
 
-void ReceiptLoader::finish() {
-  if (!reader_.complete()) {
-    bad_ = Error{Errc::corruption, "the snapshot is truncated"};
-    return;
-  }
-  auto machine = loader_.finish();
-  if (!machine.has_value()) {
-    bad_ = machine.error();
-    return;
-  }
+Result<void> SnapshotReceipt::finish() {
+  if (!reader_.complete()) return fail(Errc::corruption, "the snapshot is truncated");
+  if (table_.values().lacks_imported_values()) return fail(Errc::corruption, "the snapshot refers to a value that it does not contain");
+  auto machine = loader_.finish(table_);
+  if (!machine.has_value()) return fail(machine.error());
   const auto& meta = (*machine)->meta();
-  if (meta.applied != receipt_.meta().last.index || meta.applied_term != receipt_.meta().last.term) {
-    bad_ = Error{Errc::corruption, "the snapshot holds the state at index " + to_string(meta.applied) + ", but the sender announced index " +
-                                       to_string(receipt_.meta().last.index)};
-    return;
+  if (meta.applied != meta_.last.index || meta.applied_term != meta_.last.term) {
+    return fail(Errc::corruption, "the snapshot holds the state at index " + to_string(meta.applied) + ", but the sender announced index " +
+                                      to_string(meta_.last.index));
   }
   machine_ = std::move(*machine);
+  return {};
 }
 
 }  // namespace conclave::storage

@@ -1,10 +1,12 @@
 #include "state_table.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <filesystem>
 #include <limits>
 #include <utility>
 
+#include "conclave/base/crc32c.hpp"
 #include "generation_files.hpp"
 #include "own_rows.hpp"
 #include "resolved_rows.hpp"
@@ -95,7 +97,11 @@ Result<void> StateTable::flush() {
 }
 
 void StateTable::checkpointed() {
-  removal_.add(history_.take_erased());
+  std::uint64_t pinned_file = std::numeric_limits<std::uint64_t>::max();
+  for (const auto& pin : pins_) {
+    if (const auto state = pin.lock()) pinned_file = std::min(pinned_file, state->first_history_file);
+  }
+  removal_.add(history_.take_erased(pinned_file));
   removal_.add(values_.take_erased());
   removal_.add(runs_.take_merged());
 }
@@ -184,11 +190,55 @@ Result<void> StateTable::end_rows() {
   return write({});
 }
 
-Result<bool> StateTable::merge(std::size_t bytes, std::uint64_t data_bytes) {
-  const auto more = runs_.merge(bytes, data_bytes);
-  if (!more.has_value()) return more;
+Result<void> StateTable::import(std::vector<std::pair<std::string, std::string>> rows, bool store_values) {
+  std::vector<Put> puts;
+  puts.reserve(rows.size());
+  for (auto& [key, value] : rows) {
+    puts.push_back({key, &value});
+    if (!store_values || (value.size() < large_value_bytes && !codec::has_references(value))) continue;
+    auto row = codec::decode_stored_row(static_cast<codec::Table>(key.front()), ByteView(key).substr(1), value);
+    const auto refers = row.has_value() ? values_.import(*row) : fail(row.error());
+    if (!refers.has_value()) return fail(refers.error());
+    if (!*refers) continue;
+    value = codec::encode_row(*row).value;
+    codec::mark_references(value);
+  }
+  if (auto done = values_.write(session_); !done.has_value()) return done;
+  return write(std::move(puts));
+}
+
+Result<std::shared_ptr<const PinnedState>> StateTable::pin(Revision compacted, bool with_history) {
+  PinnedState state{runs_.all(), {}, compacted};
+  for (const codec::Table table : mvcc::tables) {
+    if (table == codec::Table::history && !with_history) continue;
+    auto done = own_rows::scan(cursor_, state_key(table, {}), {}, [&](ByteView key, ByteView value) -> Result<bool> {
+      state.rows.push_back({table, std::string(key), std::string(value)});
+      if (table != codec::Table::history) return true;
+      const auto place = place_in(value);
+      if (!place) return fail(Errc::corruption, uri_of(generation_) + ": a history row has no file location");
+      state.first_history_file = std::min(state.first_history_file, place->file);
+      return true;
+    });
+    if (!done.has_value()) return fail(done.error());
+  }
+  auto pinned = std::make_shared<const PinnedState>(std::move(state));
+  std::erase_if(pins_, [](const auto& old) { return old.expired(); });
+  pins_.push_back(pinned);
+  return pinned;
+}
+
+Result<bool> StateTable::reclaim(std::size_t bytes, std::uint64_t data_bytes, Revision compacted, const DiskRoom& room) {
+  const auto more = runs_.merge(bytes, data_bytes, room);
+  if (!more.has_value()) {
+    runs_.abandon_merge();
+    return more;
+  }
   if (auto done = write({}); !done.has_value()) return fail(done.error());
-  return more;
+  if (*more) return true;
+  for (const auto& pin : pins_) {
+    if (const auto state = pin.lock()) compacted = std::min(compacted, state->compacted);
+  }
+  return values_.collect(session_, compacted, bytes, room);
 }
 
 Result<void> StateTable::erase_history(ByteView below) {
@@ -203,6 +253,7 @@ Result<void> StateTable::erase_history(ByteView below) {
   if (!there.has_value()) return fail(there.error());
   const auto last = *there ? std::string(cursor_.text_key()) : std::string();
   cursor_.reset();
+  history_.erase_below(*key);
   if (last < first) return {};
   auto done = in_transaction(session_, "cannot remove old history", [&](WtTransaction& transaction) {
     transaction.run([&] {
@@ -214,7 +265,6 @@ Result<void> StateTable::erase_history(ByteView below) {
   cursor_.reset();
   range_end_.reset();
   if (!done.has_value()) return done;
-  history_.erase_below(*key);
   return index_.erase_below(session_, Revision(*key));
 }
 
@@ -246,46 +296,55 @@ Result<void> StateTable::scan_changes(const mvcc::KeyRange& keys, Revision at, c
 }
 
 Result<void> StateTable::scan(ByteView from, const Visit& visit) {
-  const auto all = scan_some(from, std::numeric_limits<std::uint64_t>::max(), visit);
-  return all.has_value() ? Result<void>() : fail(all.error());
-}
-
-Result<std::optional<std::string>> StateTable::scan_some(ByteView from, std::uint64_t bytes_max, const Visit& visit) {
   ResolvedRows rows(values_, visit);
-  std::optional<std::string> next;
-  auto stored = scan_stored(from, bytes_max, [&](codec::Table table, ByteView key, ByteView value) -> Result<bool> {
-    const auto more = rows.add(table, key, value);
-    if (!more.has_value() || !*more || rows.value_bytes() < bytes_max) return more;
-    next = state_key(table, key) + '\0';
-    return false;
-  });
-  if (!stored.has_value()) return stored;
-  const auto more = rows.flush();
-  if (!more.has_value()) return fail(more.error());
-  if (!*more) return std::optional<std::string>();
-  return next ? next : *stored;
+  auto stored = scan_stored(from, [&](codec::Table table, ByteView key, ByteView value) { return rows.add(table, key, value); });
+  return stored.has_value() ? rows.flush().map([](bool) {}) : stored;
 }
 
 /// The rows of keys are the first ones.
-Result<std::optional<std::string>> StateTable::scan_stored(ByteView from, std::uint64_t bytes_max, const Visit& visit) {
+Result<void> StateTable::scan_stored(ByteView from, const Visit& visit) {
   if (from.empty() || is_key(from)) {
-    const auto rows = runs_.scan(from.substr(from.empty() ? 0 : 1), bytes_max,
+    const auto rows = runs_.scan(from.substr(from.empty() ? 0 : 1), std::numeric_limits<std::uint64_t>::max(),
                                  [&](ByteView key, ByteView value) { return visit(codec::Table::keys, key, value); });
     if (!rows.has_value()) return fail(rows.error());
-    if (rows->next) return std::optional(state_key(codec::Table::keys, *rows->next));
-    if (rows->enough) return std::optional<std::string>();
+    if (rows->enough) return {};
   }
-  std::optional<std::string> next;
-  std::uint64_t bytes = 0;
-  const auto done = scan_table(from, [&](codec::Table table, ByteView key, ByteView value) -> Result<bool> {
-    const auto more = visit(table, key, value);
-    if (!more.has_value() || !*more) return more;
-    bytes += key.size() + value.size();
-    if (bytes >= bytes_max) next = state_key(table, key) + '\0';  // the smallest key after this one
-    return !next;
+  return scan_table(from, visit);
+}
+
+Result<void> StateTable::scan_small(codec::Table table, const Visit& visit) {
+  return own_rows::scan(cursor_, state_key(table, {}), {}, [&](ByteView key, ByteView value) { return visit(table, key, value); });
+}
+
+Result<void> StateTable::scan_places(const std::string& prefix, ByteView from, const VisitPlace& visit) {
+  return own_rows::scan(cursor_, prefix, from, [&](ByteView key, ByteView value) -> Result<bool> {
+    const auto revision = codec::number_of(key.substr(0, 8));
+    const auto place = place_in(value);
+    if (!revision.has_value() || !place) return fail(Errc::corruption, uri_of(generation_) + ": a row has no file location");
+    return visit(key, Revision(*revision), *place);
   });
-  if (!done.has_value()) return fail(done.error());
-  return next;
+}
+
+/// Crash argument: until the next checkpoint the old place counts, which is as damaged as before.
+Result<void> StateTable::shorten_history_row(ByteView key, HistoryPlace place, ByteView row) {
+  if (auto done = history_.patch(place, row); !done.has_value()) return done;
+  place.bytes = static_cast<std::uint32_t>(row.size());
+  place.checksum = crc32c(row);
+  const std::pair put(state_key(codec::Table::history, key), encode(place));
+  if (auto done = own_rows::write(session_, cursor_, {&put, 1}, {}); !done.has_value()) return done;
+  index_is_behind_ = true;
+  return index_.clear(session_);
+}
+
+Result<void> StateTable::scan_sizes(Revision from, const std::function<void(Revision, std::uint64_t)>& visit) {
+  for (const std::string& prefix : {state_key(codec::Table::history, {}), own_rows::value_place}) {
+    auto done = scan_places(prefix, codec::history_key(from), [&](ByteView, Revision revision, const HistoryPlace& place) {
+      visit(revision, place.bytes);
+      return true;
+    });
+    if (!done.has_value()) return done;
+  }
+  return {};
 }
 
 Result<void> StateTable::scan_table(ByteView from, const Visit& visit) {

@@ -11,6 +11,7 @@
 #include "conclave/codec/row_codec.hpp"
 #include "conclave/mvcc/state_row.hpp"
 #include "history_files.hpp"
+#include "pinned_state.hpp"
 #include "removal.hpp"
 #include "runs.hpp"
 #include "value_store.hpp"
@@ -38,8 +39,12 @@ class StateTable {
   };
   [[nodiscard]] Result<void> write(std::vector<Put> puts);
   [[nodiscard]] Result<void> end_rows();
-  /// Merges some of the runs; see there.
-  [[nodiscard]] Result<bool> merge(std::size_t bytes, std::uint64_t data_bytes);
+  /// Writes the next rows of a snapshot, with keys as state_key() makes them. `store_values` needs directory format 5.
+  [[nodiscard]] Result<void> import(std::vector<std::pair<std::string, std::string>> rows, bool store_values);
+  /// The table must hold exactly one state, which is compacted up to `compacted`.
+  [[nodiscard]] Result<std::shared_ptr<const PinnedState>> pin(Revision compacted, bool with_history);
+  /// One step of Runs::merge(), or else of ValueStore::collect(). False: there is nothing to do.
+  [[nodiscard]] Result<bool> reclaim(std::size_t bytes, std::uint64_t data_bytes, Revision compacted, const DiskRoom& room);
   /// Removes all rows of history whose key is smaller than `below`.
   [[nodiscard]] Result<void> erase_history(ByteView below);
   /// Indexes about `bytes` of the history that the index of versions lacked at the start. False: it lacks none.
@@ -56,12 +61,21 @@ class StateTable {
   /// Visits rows from `from` on in the order of their keys, until `visit` says false. The views live for the call.
   using Visit = std::function<Result<bool>(codec::Table table, ByteView key, ByteView value)>;
   [[nodiscard]] Result<void> scan(ByteView from, const Visit& visit);
-  /// The same as far as about `bytes_max` lead; gives where to go on, or nothing behind the last row.
-  [[nodiscard]] Result<std::optional<std::string>> scan_some(ByteView from, std::uint64_t bytes_max, const Visit& visit);
   /// The same with references to large values left as they are; codec::decode_stored_row() reads such rows.
-  [[nodiscard]] Result<std::optional<std::string>> scan_stored(ByteView from, std::uint64_t bytes_max, const Visit& visit);
+  [[nodiscard]] Result<void> scan_stored(ByteView from, const Visit& visit);
+  /// The rows of one table other than those of keys and history.
+  [[nodiscard]] Result<void> scan_small(codec::Table table, const Visit& visit);
   /// Stored rows backwards, from the last row before `before` on, and without the rows of keys.
   [[nodiscard]] Result<void> scan_back(ByteView before, const Visit& visit);
+  /// Visits the size of each row of history, and then of each large value, from revision `from` on.
+  [[nodiscard]] Result<void> scan_sizes(Revision from, const std::function<void(Revision, std::uint64_t bytes)>& visit);
+  /// Visits the places of history or of values, by the prefix of their keys, until `visit` says false. It gets a key without that.
+  using VisitPlace = std::function<bool(ByteView key, Revision revision, const HistoryPlace& place)>;
+  [[nodiscard]] Result<void> scan_places(const std::string& prefix, ByteView from, const VisitPlace& visit);
+  /// Writes a shorter row of history over a damaged one. The index of versions is then built again.
+  [[nodiscard]] Result<void> shorten_history_row(ByteView key, HistoryPlace place, ByteView row);
+  /// Removes all rows of keys without reading them.
+  void clear_keys() { runs_.clear(); }
   /// The meta row; nothing if there is none.
   [[nodiscard]] Result<std::optional<mvcc::MetaRow>> meta();
 
@@ -73,6 +87,7 @@ class StateTable {
   }
 
   [[nodiscard]] const Runs& runs() const { return runs_; }
+  [[nodiscard]] HistoryFiles& history_files() { return history_; }
   [[nodiscard]] ValueStore& values() { return values_; }
   [[nodiscard]] std::uint64_t generation() const { return generation_; }
   [[nodiscard]] WtSession& session() { return session_; }
@@ -95,6 +110,7 @@ class StateTable {
   ValueStore values_;
   Runs runs_;
   Removal removal_;
+  std::vector<std::weak_ptr<const PinnedState>> pins_;
 };
 
 /// Removes the table of a generation, which is closed, and its files.

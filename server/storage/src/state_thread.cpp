@@ -14,7 +14,8 @@ constexpr auto look_interval = std::chrono::milliseconds(20);
 
 }  // namespace
 
-void StateThread::start(std::function<void()> first, Task tick) {
+void StateThread::start(std::function<void()> first, Task tick, std::function<Result<Duration>()> background) {
+  background_ = std::move(background);
   tick_ = std::move(tick);
   thread_ = std::thread([this, first = std::move(first)] {
     ::pthread_setname_np(::pthread_self(), "state");
@@ -56,7 +57,7 @@ void StateThread::post_later(Task task) {
 
 StateThread::Turn StateThread::wait() {
   std::unique_lock lock(mutex_);
-  const auto until = std::min({next_tick_, next_piece_, jobs_.empty() ? next_tick_ : next_step_});
+  const auto until = std::min({next_tick_, next_background_, jobs_.empty() ? next_tick_ : next_step_});
   while (!stop_ && !urgent_) {
     const auto alarm = tasks_.empty() ? until : std::min(until, next_look_);
     if (Clock::now() >= alarm || wake_.wait_until(lock, alarm) == std::cv_status::timeout) break;
@@ -82,7 +83,10 @@ void StateThread::run() {
       next_tick_ = now + tick_interval;
     }
     if (!jobs_.empty() && now >= next_step_) step_job();
-    if (now >= next_piece_) remove_piece();
+    if (now < next_background_) continue;
+    next_background_ = next_tick_;
+    if (background_)
+      execute([&] { return background_().map([&](Duration pause) { next_background_ = std::min(next_tick_, Clock::now() + pause); }); });
   }
   if (last_) execute(last_);
 }
@@ -96,20 +100,6 @@ void StateThread::execute(const Task& task) {
   }
 }
 
-void StateThread::remove_slowly(const std::filesystem::path& file) {
-  removal_.add({file});
-  next_piece_ = Clock::now();
-}
-
-void StateThread::remove_piece() {
-  if (removal_.step().value_or(false)) {
-    next_piece_ = Clock::now() + removal_.pause();
-  } else {
-    removal_ = {};
-    next_piece_ = Clock::time_point::max();
-  }
-}
-
 void StateThread::step_job() {
   const auto before = Clock::now();
   bool more = false;
@@ -120,8 +110,7 @@ void StateThread::step_job() {
     return {};
   });
   const auto after = Clock::now();
-  const bool pauses = jobs_.empty() || jobs_.front()->needs_pauses();
-  next_step_ = pauses ? after + std::min(after - before, pause_max) : after;
+  next_step_ = after + std::min(after - before, pause_max);
   if (!more && !jobs_.empty()) jobs_.pop_front();
 }
 

@@ -10,7 +10,6 @@
 
 #include "completions.hpp"
 #include "conclave/base/result.hpp"
-#include "removal.hpp"
 
 namespace conclave::storage {
 
@@ -20,8 +19,6 @@ class Job {
   virtual ~Job() = default;
   /// Does some milliseconds' worth. False: it is done.
   [[nodiscard]] virtual Result<bool> step() = 0;
-  /// False: no flush of the log waits for the disk meanwhile, so its steps need no pauses.
-  [[nodiscard]] virtual bool needs_pauses() const { return true; }
 };
 
 /// The thread that writes the state and does the background work. Tasks run in the order they were posted; one job at a time goes
@@ -37,8 +34,9 @@ class StateThread {
   StateThread(const StateThread&) = delete;
   StateThread& operator=(const StateThread&) = delete;
 
-  /// `first` runs first and may be empty; `tick` runs once a second.
-  void start(std::function<void()> first, Task tick);
+  /// `first` runs first and may be empty; `tick` runs once a second, and `background`, if there is one, after the pause that it has
+  /// returned, whatever jobs there are.
+  void start(std::function<void()> first, Task tick, std::function<Result<Duration>()> background = {});
   /// Runs what was posted, drops jobs, runs `last` and ends the thread. A second call does nothing.
   void stop(Task last);
 
@@ -49,9 +47,8 @@ class StateThread {
   void post_later(Task task);
   /// From the thread itself.
   void add(std::unique_ptr<Job> job) { jobs_.push_back(std::move(job)); }
+  void wake_background() { next_background_ = {}; }
   [[nodiscard]] bool has_jobs() const { return !jobs_.empty(); }
-  /// Removes a large file in pieces, beside the jobs. What cannot be removed is left to the next start.
-  void remove_slowly(const std::filesystem::path& file);
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -63,10 +60,10 @@ class StateThread {
   [[nodiscard]] Turn wait();
   void execute(const Task& task);
   void step_job();
-  void remove_piece();
 
   Completions& completions_;
   Task tick_;
+  std::function<Result<Duration>()> background_;
   Task last_;
 
   std::mutex mutex_;
@@ -78,11 +75,10 @@ class StateThread {
   std::deque<std::unique_ptr<Job>> jobs_;  // this and below: of the thread
   Clock::time_point next_step_;
   Clock::time_point next_tick_;
+  Clock::time_point next_background_;
   Clock::time_point next_look_;  // at tasks that have time
   bool failed_ = false;
 
-  Removal removal_;
-  Clock::time_point next_piece_ = Clock::time_point::max();
   std::thread thread_;
 };
 

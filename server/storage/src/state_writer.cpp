@@ -43,10 +43,43 @@ StateWriter::StateWriter(StateTable table, const mvcc::MetaRow& on_disk, std::si
 void StateWriter::hand_over(mvcc::StateDelta delta) {
   if (delta.meta.applied <= handed_.applied) return;  // of the time before an installed snapshot
   handed_ = delta.meta;
-  for (auto& change : delta.changes) {
-    if (auto* history = std::get_if<mvcc::HistoryRow>(&change)) keep_history(std::move(*history));
+  Waiting& waiting = waiting_.emplace_back(Waiting{std::move(delta)});
+  for (auto& change : waiting.delta.changes) {
+    auto* history = std::get_if<mvcc::HistoryRow>(&change);
+    if (history == nullptr) continue;
+    for (const auto& batch : history->batches) {
+      for (const auto& event : batch->events) add_cost(event, waiting);
+    }
+    keep_history(std::move(*history));
   }
-  waiting_.push_back(std::move(delta));
+  waiting_bytes_ += waiting.bytes();
+}
+
+void StateWriter::replace_keys(std::vector<mvcc::KeyValuePtr> keys) {
+  Waiting& waiting = waiting_.emplace_back(Waiting{.delta = {handed_, {}}, .has_all_keys = true, .all_keys = std::move(keys)});
+  for (const mvcc::KeyValuePtr& kv : waiting.all_keys)
+    waiting.rows += kv->size() - (kv->value().size() >= large_value_bytes && stores_values(handed_) ? kv->value().size() : 0);
+  waiting_bytes_ += waiting.bytes();
+}
+
+/// Before that version the member may be rolled back to a program that knows no references, unless a restore has stored some.
+bool StateWriter::stores_values(const mvcc::MetaRow& state) {
+  return state.machine_version >= mvcc::large_changes || !table_.values().empty();
+}
+
+void StateWriter::add_cost(const mvcc::Event& event, Waiting& waiting) {
+  constexpr std::size_t row_overhead = 48, tombstone_overhead = 8, event_overhead = 160;  // the last one with the index of versions
+  const auto is_large = [&](const mvcc::KeyValue& kv) { return kv.value().size() >= large_value_bytes && stores_values(handed_); };
+  const bool is_put = event.kind == mvcc::EventKind::put;
+  const std::size_t copied = is_large(*event.kv) ? 0 : event.kv->value().size();
+  waiting.rows += (is_put ? row_overhead : tombstone_overhead) + event.kv->key().size() + copied;
+  waiting.values += event.kv->value().size() - copied;
+  waiting.history += event_overhead + 2 * event.kv->key().size() + copied;
+  if (!event.prev) return;
+  // An older program may have left large values in the runs. Only a delete can meet many of them at once.
+  const bool is_unwritten = !recent_.empty() && event.prev->mod_revision() >= recent_.front().batches.front()->revision;
+  if (!is_large(*event.prev) || (!is_put && !is_unwritten && table_.values().refer_to(event.prev).value_or(event.prev) == event.prev))
+    waiting.history += event.prev->value().size();
 }
 
 void StateWriter::keep_history(mvcc::HistoryRow row) {
@@ -84,15 +117,41 @@ void StateWriter::keep_parts(const mvcc::EventBatch& batch) {
 
 void StateWriter::set_durable(Index durable) { durable_ = durable; }
 
-void StateWriter::merge() {
-  while (!waiting_.empty() && waiting_.front().meta.applied <= durable_) {
-    const auto& changes = waiting_.front().changes;
+std::size_t StateWriter::count_mergeable(const DiskRoom& room) const {
+  const auto end = std::ranges::partition_point(waiting_, [&](const Waiting& one) { return one.delta.meta.applied <= durable_; });
+  // Without any progress there would be no checkpoint, and the log could not be cut.
+  const std::uint64_t least = std::uint64_t{1} << 20;
+  std::uint64_t bytes = owed_history_ + owed_rows_;
+  auto next = waiting_.begin();
+  for (; next != end && bytes + next->bytes() <= std::max(room.for_state, least); ++next) bytes += next->bytes();
+  if (next != end && next->delta.meta.revision < std::prev(end)->delta.meta.compacted) {
+    bytes = owed_history_ + owed_rows_;
+    for (auto one = waiting_.begin(); one != end; ++one) bytes += one->bytes(std::prev(end)->delta.meta.compacted);
+    if (bytes <= std::max(room.for_reclaim, least)) next = end;
+  }
+  return static_cast<std::size_t>(next - waiting_.begin());
+}
+
+void StateWriter::merge(const DiskRoom& room) {
+  std::size_t count = count_mergeable(room);
+  lacks_room_ = count < waiting_.size() && waiting_[count].delta.meta.applied <= durable_;
+  for (; count > 0; --count) {
+    const Waiting& next = waiting_.front();
+    waiting_bytes_ -= next.bytes();
+    owed_rows_ += next.rows;
+    owed_history_ += next.bytes(waiting_[count - 1].delta.meta.compacted) - next.rows;
+    const auto& changes = next.delta.changes;
     for (const auto& change : changes) {
-      if (const auto* erase = std::get_if<mvcc::HistoryErase>(&change)) 
+      if (const auto* erase = std::get_if<mvcc::HistoryErase>(&change))
         erase_below_ = std::max(erase_below_, codec::history_key(erase->below));
     }
     rows_.add(changes);
-    merged_ = waiting_.front().meta;
+    if (next.has_all_keys) table_.clear_keys();
+    for (const mvcc::KeyValuePtr& kv : next.all_keys) {
+      const mvcc::Change change = mvcc::KeyRow{kv};
+      rows_.add({&change, 1});
+    }
+    merged_ = next.delta.meta;
     waiting_.pop_front();
     merge_history();
   }
@@ -106,6 +165,8 @@ void StateWriter::merge_history() {
 
 void StateWriter::drop_oldest_history() {
   if (recent_.front().part < parts_in_backlog) *backlog_bytes_ -= recent_sizes_.front();
+  const double share = static_cast<double>(recent_sizes_.front()) / static_cast<double>(history_bytes_);
+  owed_history_ -= static_cast<std::uint64_t>(share * static_cast<double>(owed_history_));
   history_bytes_ -= recent_sizes_.front();
   --merged_history_;
   recent_sizes_.pop_front();
@@ -115,7 +176,6 @@ void StateWriter::drop_oldest_history() {
 /// Crash argument: the table is unlogged, so a crash returns it to the last checkpoint, whatever chunks came after. A checkpoint is
 /// only written when clean(), that is when the transaction that holds the meta row is committed and nothing follows it.
 Result<void> StateWriter::write_chunk() {
-  // History that is compacted already is written all the same: that is what releases the large values that it replaced.
   if (history_is_merged()) {
     if (auto done = write_history(); !done.has_value() || history_is_merged() || !rows_.empty()) return done;
   }
@@ -136,6 +196,8 @@ Result<void> StateWriter::write_chunk() {
   const auto meta_key = state_key(meta.table, meta.key);
   if (last) puts.push_back({meta_key, &meta.value});
   if (auto done = table_.write(std::move(puts)); !done.has_value()) return done;
+  for (const auto& row : rows) owed_rows_ -= std::min<std::uint64_t>(owed_rows_, row.key.size() + (row.value ? row.value->size() : 0));
+  if (last) owed_rows_ = 0;
   if (last) on_disk_ = merged_;
   return {};
 }
@@ -169,9 +231,9 @@ Result<void> StateWriter::write_history() {
     const std::size_t first = taken;
     mvcc::HistoryRow row = next_row_of_history(taken);
     for (std::size_t i = first; i < taken; ++i) bytes += recent_sizes_[i];
-    // Until then the member may be rolled back to a program that knows no references.
-    const auto refers = merged_.machine_version >= mvcc::large_changes ? table_.values().store(row) : Result<bool>(false);
+    const auto refers = stores_values(merged_) ? table_.values().store(row) : Result<bool>(false);
     if (!refers.has_value()) return fail(refers.error());
+    if (row.last < merged_.compacted) continue;  // it was needed only to store and release large values
     rows.push_back(codec::encode_history(row));
     if (*refers) codec::mark_references(rows.back().value);
     rows.back().key = state_key(rows.back().table, rows.back().key);
@@ -211,6 +273,8 @@ void StateWriter::switch_to(StateTable table, const mvcc::MetaRow& on_disk) {
   on_disk_ = merged_ = handed_ = on_disk;
   durable_ = std::max(durable_, on_disk.applied);
   waiting_.clear();
+  waiting_bytes_ = owed_history_ = owed_rows_ = 0;
+  lacks_room_ = false;
   rows_.clear();
   rows_due_ = false;
   erase_below_.clear();

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <deque>
@@ -23,9 +24,17 @@ class StateWriter {
   StateWriter(StateTable table, const mvcc::MetaRow& on_disk, std::size_t chunk_bytes);
 
   void hand_over(mvcc::StateDelta delta);
+  /// Writes all keys anew, in the place of runs that are damaged. They are those of handed().
+  void replace_keys(std::vector<mvcc::KeyValuePtr> keys);
+  [[nodiscard]] bool is_replacing_keys() const { return std::ranges::any_of(waiting_, &Waiting::has_all_keys); }
   void set_durable(Index durable);
-  /// Takes in all deltas that are allowed.
-  void merge();
+  /// Takes in the deltas that are allowed, as far as there is room to write them. The others are safe in the log, and wait in memory
+  /// for room, or for a compaction that makes their history needless.
+  void merge(const DiskRoom& room = {});
+  /// Whether the last merge() left some for want of room.
+  [[nodiscard]] bool lacks_room() const { return lacks_room_; }
+  /// The disk space that all deltas so far still need, about.
+  [[nodiscard]] std::uint64_t owed_bytes() const { return waiting_bytes_ + owed_history_ + owed_rows_; }
   /// Writes about a chunk of what is merged.
   [[nodiscard]] Result<void> write_chunk();
   /// So much is merged that writing must not wait for a checkpoint: history beyond a quarter of `bytes_max` or rows beyond twice
@@ -50,6 +59,20 @@ class StateWriter {
   [[nodiscard]] StateTable& table() { return table_; }
 
  private:
+  /// With the bytes that it will take on the disk.
+  struct Waiting {
+    mvcc::StateDelta delta;
+    std::uint64_t rows = 0;
+    std::uint64_t values = 0;
+    std::uint64_t history = 0;
+    bool has_all_keys = false;
+    std::vector<mvcc::KeyValuePtr> all_keys{};
+
+    [[nodiscard]] std::uint64_t bytes(Revision compacted = {}) const { return rows + values + (delta.meta.revision < compacted ? 0 : history); }
+  };
+  void add_cost(const mvcc::Event& event, Waiting& waiting);
+  [[nodiscard]] bool stores_values(const mvcc::MetaRow& state);
+  [[nodiscard]] std::size_t count_mergeable(const DiskRoom& room) const;
   void keep_history(mvcc::HistoryRow row);
   void keep_parts(const mvcc::EventBatch& batch);
   void merge_history();
@@ -65,7 +88,11 @@ class StateWriter {
   mvcc::MetaRow merged_;   // what it must say when everything merged is written
   mvcc::MetaRow handed_;
   Index durable_;
-  std::deque<mvcc::StateDelta> waiting_;  // handed over, not merged
+  std::deque<Waiting> waiting_;           // handed over, not merged
+  std::uint64_t waiting_bytes_ = 0;
+  std::uint64_t owed_history_ = 0;        // to what is merged, with its values
+  std::uint64_t owed_rows_ = 0;           // likewise, as if no key changed twice
+  bool lacks_room_ = false;
   PendingRows rows_;                      // merged, not written
   bool rows_due_ = false;                 // too many of them waited, and not half of those are written yet
   std::string erase_below_;               // history below this key goes once all that is merged is written; empty: none

@@ -18,6 +18,7 @@
 #include "log_writer.hpp"
 #include "machine_loader.hpp"
 #include "new_directory.hpp"
+#include "scrubber.hpp"
 #include "shared_index.hpp"
 #include "state_thread.hpp"
 #include "wt_snapshot_store.hpp"
@@ -41,6 +42,7 @@ struct Ground {
   DurableMark mark;
   std::unique_ptr<SegmentDirectory> segments;
   std::unique_ptr<WtConnection> connection;
+  DiskWatch disk;
 };
 
 /// Crash argument: a database that WiredTiger was making when the process died may not open again. So it is made beside its place,
@@ -68,6 +70,10 @@ Result<void> make_missing(const std::filesystem::path& root, const DurableMark& 
     auto done = name == "db" ? create_database(root, options, log) : create_log(root, options.log_file_bytes, options.bootstrap);
     if (!done.has_value()) return done;
   }
+  // Without them WiredTiger would create an empty database, and the files beside it would be removed as needless.
+  for (const char* name : {"WiredTiger", "WiredTiger.turtle", "WiredTiger.wt"}) {
+    if (const auto file = File::open_expected(root / "db" / name, File::Mode::read); !file.has_value()) return fail(file.error());
+  }
   return {};
 }
 
@@ -86,13 +92,16 @@ Result<Ground> open_ground(const Options& options, LogSink& log) {
   if (!directory.has_value()) return fail(directory.error());
   auto mark = DurableMark::open(directory->root);
   if (!mark.has_value()) return fail(mark.error());
-  // Images and receipts live as long as a process: nothing of an earlier one is trusted.
+  // Older programs stage snapshots there.
   if (auto done = empty_directory(directory->root / "snapshots"); !done.has_value()) return fail(done.error());
   if (auto done = make_missing(directory->root, *mark, options, log); !done.has_value()) return fail(done.error());
+  // WiredTiger's files follow the umask, and hold the password hashes. Only the owner of a directory may change its mode.
+  std::error_code ignored;
+  std::filesystem::permissions(directory->root / "db", std::filesystem::perms::others_all, std::filesystem::perm_options::remove, ignored);
   auto connection = open_database(directory->root / "db", options, log);
   if (!connection.has_value()) return fail(connection.error());
   auto segments = std::make_unique<SegmentDirectory>(directory->root / "log", options.log_file_bytes);
-  return Ground{std::move(*directory), std::move(*mark), std::move(segments), std::move(*connection)};
+  return Ground{std::move(*directory), std::move(*mark), std::move(segments), std::move(*connection), {options.directory, options.disk}};
 }
 
 /// What is read from log and database, and the handles to go on with.
@@ -104,6 +113,7 @@ struct Found {
   raft::EntryId checkpoint;  // what the table held
   Index settled;             // what the machine may go on to without the engine
   std::uint64_t next_generation = 0;
+  std::optional<Error> damage;  // in the history
 };
 
 /// Tables of other generations are of snapshots that were received and not installed, or of the state before an installed one.
@@ -140,7 +150,7 @@ Result<Found> read_all(const Options& options, Ground& ground) {
   found.next_generation = *next;
   auto table = StateTable::open(connection, head->generation);
   if (!table.has_value()) return fail(table.error());
-  auto machine = load_machine(*table, options.machine);
+  auto machine = load_machine(*table, options.machine, &found.damage);
   if (!machine.has_value()) return fail(machine.error());
   found.machine = std::move(*machine);
   const mvcc::MetaRow meta = found.machine->meta();
@@ -213,11 +223,8 @@ class RowsInto {
   Result<void> write() {
     if (auto done = writing_.valid() ? writing_.get() : Result<void>(); !done.has_value()) return done;
     bytes_ = 0;
-    writing_ = std::async(std::launch::async, [&table = table_, rows = std::exchange(rows_, {})] {
-      std::vector<StateTable::Put> puts;
-      puts.reserve(rows.size());
-      for (const auto& [key, value] : rows) puts.push_back({key, &value});
-      return table.write(std::move(puts));
+    writing_ = std::async(std::launch::async, [&table = table_, rows = std::exchange(rows_, {})]() mutable {
+      return table.import(std::move(rows), true);
     });
     return {};
   }
@@ -242,6 +249,9 @@ Result<void> begin_with(const Options& options, Ground& ground, const raft::Snap
   if (!given.has_value()) return given;
   if (auto done = into.finish(); !done.has_value()) return done;
   if (auto done = table->end_rows(); !done.has_value()) return done;
+  if (!table->values().empty()) {
+    if (auto done = raise_format(ground.directory, mvcc::large_changes); !done.has_value()) return done;
+  }
   if (auto done = table->flush(); !done.has_value()) return done;
   if (auto done = table->session().checkpoint(); !done.has_value()) return done;
 
@@ -289,7 +299,8 @@ struct Storage::Parts {
   StateThread thread;
   std::optional<WtStateStore> state;
   std::optional<WtSnapshotStore> snapshots;
-  std::optional<DiskWatch> disk;
+  std::optional<Scrubber> scrubber;
+  std::mutex log_mutex;  // the log ends before the state thread, whose scrubber may use it
   std::unique_ptr<FileLogStore> log;
 
   Result<void> build(const Options& options, Found& found, LogSink& log_sink);
@@ -313,24 +324,30 @@ Result<void> Storage::Parts::build(const Options& options, Found& found, LogSink
   state.emplace(WtStateStore::Parts{std::move(*found.state), ground.directory.root, options.dirty_bytes_max, options.chunk_bytes,
                                     std::move(*times),
                                     [this](MachineVersion version) { return raise_format(ground.directory, version); }},
-                progress, thread, completions);
-  snapshots.emplace(WtSnapshotStore::Parts{ground.directory.root / "snapshots", options.machine, options.chunk_bytes,
-                                           found.next_generation, std::move(memberships)},
+                progress, ground.disk, thread, completions);
+  snapshots.emplace(WtSnapshotStore::Parts{ground.directory.root, options.machine, options.chunk_bytes,
+                                           found.next_generation, std::move(memberships), [this] { return scrubber->lacks_history(); }},
                     connection, *state, slot, thread, completions, log_sink);
-  disk.emplace(ground.directory.root, options.disk);
   index = std::move(found.index);
   auto writer = LogWriter::open({*ground.segments, *index, ground.mark, slot, progress}, found.log);
   if (!writer.has_value()) return fail(writer.error());
-  thread.start(options.on_background_thread, [this] { return tick(); });
+  const auto abandon_log = [this](std::uint64_t segment) {
+    const std::scoped_lock lock(log_mutex);
+    if (log != nullptr) log->abandon(segment);
+  };
+  scrubber.emplace(Scrubber::Parts{ground.directory, ground.mark, *ground.segments, *index, abandon_log, *state, thread, completions, log_sink,
+                                   options.scrub_interval, options.chunk_bytes});
+  if (found.damage) static_cast<void>(completions.survive(*found.damage));
+  const std::scoped_lock lock(log_mutex);
+  thread.start(options.on_background_thread, [this] { return tick(); }, [this] { return scrubber->step(); });
   log = std::make_unique<FileLogStore>(std::move(*writer), *ground.segments, *index, completions, options);
   if (found.log.base) log->cut(found.log.base->last);
   return {};
 }
 
 Result<void> Storage::Parts::tick() {
-  const auto space = disk->look();
-  if (!space.has_value()) return fail(space.error());
-  if (*space) completions.report(**space);
+  if (state->room().low) ground.segments->drop_extra_spares();
+  if (auto done = snapshots->tick(); !done.has_value()) return done;
   state->note_time();
   state->write_if_due();  // an engine that waits for the backlog to shrink hands over nothing that would start it
   return ground.mark.sync();
@@ -346,7 +363,7 @@ Result<Opened> Storage::open(Options options, LogSink& log, Sink sink) {
   }
   if (options.batches != nullptr) {
     // Where this fails the table may be half written: the connection is abandoned.
-    auto done = catch_up(*found->index, found->settled, *options.batches, *found->machine, *found->state, options.dirty_bytes_max);
+    auto done = catch_up(*found->index, found->settled, *options.batches, *found->machine, *found->state, ground->disk, options.dirty_bytes_max);
     if (!done.has_value()) return fail(done.error());
   }
   const auto incarnation = ground->directory.identity.incarnation;
@@ -359,7 +376,10 @@ Result<Opened> Storage::open(Options options, LogSink& log, Sink sink) {
 Storage::Storage(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
 
 Storage::~Storage() {
-  parts_->log.reset();
+  {
+    const std::scoped_lock lock(parts_->log_mutex);
+    parts_->log.reset();
+  }
   auto& state = *parts_->state;
   parts_->thread.stop([&state] { return state.finish(); });
   parts_->snapshots.reset();
@@ -370,6 +390,7 @@ Storage::~Storage() {
 engine::LogStore& Storage::log() { return *parts_->log; }
 engine::StateStore& Storage::state() { return *parts_->state; }
 engine::SnapshotStore& Storage::snapshots() { return *parts_->snapshots; }
+engine::Scrub& Storage::scrub() { return *parts_->scrubber; }
 bool Storage::claim_log(bool has_time) { return parts_->log->claim(has_time); }
 void Storage::write_log() { parts_->log->write_claimed(); }
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <limits>
-#include <system_error>
 #include <utility>
 
 #include "conclave/base/little_endian.hpp"
@@ -21,10 +20,13 @@ constexpr std::size_t places_per_step = 16'384;
 constexpr std::uint64_t evacuate_at_one_in = 4;
 /// A pass reads all places, so it must free this much, and a sixteenth of all.
 constexpr std::uint64_t evacuate_dead_bytes_min = std::uint64_t{32} << 20;
-constexpr std::uint64_t evacuate_room_bytes = std::uint64_t{256} << 20;
 
 bool is_large(const mvcc::KeyValuePtr& kv) { return kv && kv->value().size() >= large_value_bytes; }
 std::string id_of(const mvcc::KeyValue& kv) { return codec::sortable(kv.mod_revision().value()).append(kv.key()); }
+
+std::string release_key(Revision replaced, const mvcc::KeyValue& kv) {
+  return own_rows::value_release + codec::sortable(replaced.value()) + id_of(kv);
+}
 
 mvcc::KeyValuePtr reference_to(const mvcc::KeyValue& kv) {
   mvcc::KeyValue::Versions versions = kv.versions();
@@ -55,7 +57,7 @@ void drop_reference(mvcc::KeyValuePtr& kv) {
   if (kv && is_reference(*kv)) kv = with_value(*kv, {});
 }
 
-void find_references(mvcc::Row& row, std::vector<mvcc::KeyValuePtr*>& references) {
+void find_references(mvcc::Row& row, std::vector<mvcc::KeyValuePtr*>& references, bool of_puts) {
   const auto note = [&](mvcc::KeyValuePtr& kv) {
     if (kv && is_reference(*kv)) references.push_back(&kv);
   };
@@ -66,7 +68,7 @@ void find_references(mvcc::Row& row, std::vector<mvcc::KeyValuePtr*>& references
     const auto batch = std::make_shared<mvcc::EventBatch>(*shared);
     shared = batch;
     for (mvcc::Event& event : batch->events) {
-      note(event.kv);
+      if (of_puts) note(event.kv);
       note(event.prev);
     }
   }
@@ -130,6 +132,16 @@ Result<mvcc::KeyValuePtr> ValueStore::refer_to(const mvcc::KeyValuePtr& kv) {
   return *place ? reference_to(*kv) : kv;
 }
 
+Result<bool> ValueStore::has(const mvcc::KeyValue& kv) {
+  return find(own_rows::value_place + id_of(kv)).map([](const std::optional<HistoryPlace>& place) { return place.has_value(); });
+}
+
+Result<std::string> ValueStore::read(Revision mod_revision, ByteView key) {
+  const auto place = find((own_rows::value_place + codec::sortable(mod_revision.value())).append(key));
+  if (!place) return fail(place.error());
+  return *place ? files_.read(**place) : std::string();
+}
+
 Result<bool> ValueStore::store(mvcc::HistoryRow& row) {
   bool refers = false;
   for (mvcc::EventBatchPtr& shared : row.batches) {
@@ -140,13 +152,47 @@ Result<bool> ValueStore::store(mvcc::HistoryRow& row) {
     for (mvcc::Event& event : batch->events) {
       auto previous = refer_to(event.prev);
       if (!previous) return fail(previous.error());
-      if (*previous != event.prev)
-        unwritten_[own_rows::value_release + codec::sortable(row.last.value()) + id_of(*event.prev)] = "";
+      if (*previous != event.prev) unwritten_[release_key(row.last, *event.prev)] = "";
       refers = refers || *previous != event.prev || is_large(event.kv);
       event.prev = std::move(*previous);
       if (!is_large(event.kv)) continue;
       append(own_rows::value_place + id_of(*event.kv), event.kv->value());
       event.kv = reference_to(*event.kv);
+    }
+  }
+  return refers;
+}
+
+Result<bool> ValueStore::import_version(mvcc::KeyValuePtr& kv) {
+  if (!is_large(kv) && !(kv && is_reference(*kv))) return false;
+  std::string place_key = own_rows::value_place + id_of(*kv);
+  const auto place = find(place_key);
+  if (!place) return fail(place.error());
+  if (is_reference(*kv)) {
+    if (!*place) awaited_.insert(std::move(place_key));
+    return true;
+  }
+  awaited_.erase(place_key);
+  if (!*place) append(std::move(place_key), kv->value());
+  kv = reference_to(*kv);
+  return true;
+}
+
+Result<bool> ValueStore::import(mvcc::Row& row) {
+  if (auto* key = std::get_if<mvcc::KeyRow>(&row)) return import_version(key->kv);
+  auto* history = std::get_if<mvcc::HistoryRow>(&row);
+  if (history == nullptr) return false;
+  bool refers = false;
+  for (mvcc::EventBatchPtr& shared : history->batches) {
+    const auto batch = std::make_shared<mvcc::EventBatch>(*shared);
+    shared = batch;
+    for (mvcc::Event& event : batch->events) {
+      auto previous = import_version(event.prev);
+      if (!previous) return previous;
+      if (*previous) unwritten_[release_key(history->last, *event.prev)] = "";
+      auto put = import_version(event.kv);
+      if (!put) return put;
+      refers = refers || *previous || *put;
     }
   }
   return refers;
@@ -197,20 +243,20 @@ Result<bool> ValueStore::release_some(WtSession& session, Revision compacted) {
   return count != 0;
 }
 
-std::set<std::uint64_t> ValueStore::files_to_evacuate() const {
+std::set<std::uint64_t> ValueStore::files_to_evacuate(const DiskRoom& room) const {
   std::set<std::uint64_t> files;
   Usage chosen;
   std::uint64_t all = 0;
   for (const auto& [number, usage] : usage_) {
     all += usage.total;
-    if (files_.is_appended_to(number) || usage.live == 0 || usage.live * evacuate_at_one_in > usage.total) continue;
+    if (files_.is_appended_to(number) || usage.live == 0 || chosen.live + usage.live > room.for_reclaim) continue;
+    // On a disk that is nearly full, space counts for more than the copying.
+    const std::uint64_t share = usage.total / evacuate_at_one_in;
+    if (usage.live > (room.low ? usage.total - share : share)) continue;
     files.insert(number);
     chosen = {chosen.live + usage.live, chosen.total + usage.total};
   }
-  if (chosen.total - chosen.live < std::max(evacuate_dead_bytes_min, all / 16)) return {};
-  std::error_code failed;
-  const auto space = std::filesystem::space(directory_, failed);
-  if (failed || space.available < chosen.live + evacuate_room_bytes) return {};
+  if (chosen.total - chosen.live < std::max(evacuate_dead_bytes_min, room.low ? 0 : all / 16)) return {};
   return files;
 }
 
@@ -241,7 +287,9 @@ Result<void> ValueStore::evacuate_some(WtSession& session, std::size_t bytes) {
     forget(places[index]);
     append(std::move(keys[index]), value);
   });
-  return moved ? write(session) : moved;
+  if (!moved) evacuation_.reset();
+  auto written = write(session);  // those before a damaged one have moved
+  return written ? moved : written;
 }
 
 Result<bool> ValueStore::erase_empty_files(WtSession& session) {
@@ -257,11 +305,14 @@ Result<bool> ValueStore::erase_empty_files(WtSession& session) {
   return !removals.empty();
 }
 
-Result<bool> ValueStore::collect(WtSession& session, Revision compacted, std::size_t bytes) {
+Result<bool> ValueStore::collect(WtSession& session, Revision compacted, std::size_t bytes, const DiskRoom& room) {
   if (!evacuation_) {
     if (auto released = release_some(session, compacted); !released || *released) return released;
+    if (room.low && !usage_.empty() && usage_.rbegin()->second.live < usage_.rbegin()->second.total / 2) {
+      if (auto ended = files_.end_file(); !ended) return fail(ended.error());
+    }
     if (auto erased = erase_empty_files(session); !erased || *erased) return erased;
-    std::set<std::uint64_t> files = files_to_evacuate();
+    std::set<std::uint64_t> files = files_to_evacuate(room);
     if (files.empty()) return false;
     evacuation_ = Evacuation{std::move(files)};
   }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "conclave/mvcc/state_row.hpp"
+#include "disk_room.hpp"
 #include "history_files.hpp"
 #include "wt_handle.hpp"
 
@@ -25,8 +26,8 @@ inline constexpr std::size_t large_value_bytes = 1024;
 [[nodiscard]] std::size_t resolved_size(const mvcc::KeyValuePtr& kv);
 /// For readers that have no use for the value: replaces a reference by its version with an empty value.
 void drop_reference(mvcc::KeyValuePtr& kv);
-/// Adds the places in `row` that hold references.
-void find_references(mvcc::Row& row, std::vector<mvcc::KeyValuePtr*>& references);
+/// Adds the places in `row` that hold references. Without `of_puts`, a row of history gives only its previous versions.
+void find_references(mvcc::Row& row, std::vector<mvcc::KeyValuePtr*>& references, bool of_puts = true);
 
 /// The large values of one generation, in files that are only appended to (docs/decisions/0151). Rows of keys and of history refer
 /// to them by key and mod revision, and the state table says where they lie. A value is released when the history row that replaced
@@ -39,16 +40,25 @@ class ValueStore {
 
   /// Stores the row's new large values, and replaces them and stored previous ones by references. False: it has none.
   [[nodiscard]] Result<bool> store(mvcc::HistoryRow& row);
-  /// Writes what store() was given.
+  /// The same for a row of a snapshot, in which a value may come several times, or after a reference to it.
+  [[nodiscard]] Result<bool> import(mvcc::Row& row);
+  /// Whether import() has seen a reference to a value that has not come.
+  [[nodiscard]] bool lacks_imported_values() const { return !awaited_.empty(); }
+  [[nodiscard]] bool empty() const { return usage_.empty(); }
+  /// Writes what store() and import() were given.
   [[nodiscard]] Result<void> write(WtSession& session);
   /// A reference if the value is stored, else the version itself.
   [[nodiscard]] Result<mvcc::KeyValuePtr> refer_to(const mvcc::KeyValuePtr& kv);
+  [[nodiscard]] Result<bool> has(const mvcc::KeyValue& kv);
+  /// Empty: it is not stored.
+  [[nodiscard]] Result<std::string> read(Revision mod_revision, ByteView key);
+  [[nodiscard]] HistoryFiles& files() { return files_; }
   /// Replaces the references by their versions.
   [[nodiscard]] Result<void> resolve(std::vector<mvcc::KeyValuePtr*> references, HistoryFiles::Reading reading);
 
   /// One step of about `bytes`: releases the values that history below `compacted` replaced, and moves the others out of files that
   /// are mostly dead. The table must hold no history below `compacted`, and all keys up to it. False: there is nothing to do.
-  [[nodiscard]] Result<bool> collect(WtSession& session, Revision compacted, std::size_t bytes);
+  [[nodiscard]] Result<bool> collect(WtSession& session, Revision compacted, std::size_t bytes, const DiskRoom& room);
   /// Before a checkpoint.
   [[nodiscard]] Result<void> flush(WtSession& session);
   /// After one: the files that may go.
@@ -66,10 +76,11 @@ class ValueStore {
   };
 
   void append(std::string place_key, ByteView value);
+  [[nodiscard]] Result<bool> import_version(mvcc::KeyValuePtr& kv);
   void forget(const HistoryPlace& place);
   [[nodiscard]] Result<std::optional<HistoryPlace>> find(const std::string& place_key);
   [[nodiscard]] Result<bool> release_some(WtSession& session, Revision compacted);
-  [[nodiscard]] std::set<std::uint64_t> files_to_evacuate() const;
+  [[nodiscard]] std::set<std::uint64_t> files_to_evacuate(const DiskRoom& room) const;
   [[nodiscard]] Result<void> evacuate_some(WtSession& session, std::size_t bytes);
   [[nodiscard]] Result<bool> erase_empty_files(WtSession& session);
 
@@ -80,6 +91,7 @@ class ValueStore {
   std::map<std::uint64_t, Usage> usage_;          // by file
   std::set<std::uint64_t> usage_changed_;         // since the last flush
   std::map<std::string, std::string> unwritten_;  // rows of the table
+  std::set<std::string> awaited_;                 // keys of places
   std::optional<Evacuation> evacuation_;
 };
 

@@ -160,6 +160,14 @@ Result<void> VersionIndex::seal(WtSession& session, std::uint64_t history_bytes_
   return {};
 }
 
+Result<void> VersionIndex::clear(WtSession& session) {
+  open_ = {open_.number, {}, {}, {}};
+  open_bytes_.clear();
+  open_offsets_.clear();
+  open_history_bytes_ = 0;
+  return erase_below(session, Revision(UINT64_MAX));
+}
+
 Result<void> VersionIndex::erase_below(WtSession& session, Revision revision) {
   for (; !sealed_.empty() && sealed_.front().last < revision; sealed_.pop_front()) {
     const std::uint64_t number = sealed_.front().number;

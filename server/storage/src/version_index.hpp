@@ -49,6 +49,8 @@ class VersionIndex {
   /// Writes the segment in memory to the table, if it covers at least so many bytes of history. What is not written is indexed
   /// again after the next start.
   [[nodiscard]] Result<void> seal(WtSession& session, std::uint64_t history_bytes_min = 0);
+  /// Forgets all rows.
+  [[nodiscard]] Result<void> clear(WtSession& session);
   /// Removes the segments that have only revisions below this.
   [[nodiscard]] Result<void> erase_below(WtSession& session, Revision revision);
 

@@ -56,7 +56,10 @@ struct WtConnection::Handler : WT_EVENT_HANDLER {
     const std::string_view why = system ? refused : unclear ? damaged : std::string_view();
     std::string text(what);
     text.append(": ").append(why.empty() ? wiredtiger_strerror(code) : why);
-    return Error{unclear && !system ? Errc::corruption : Errc::io_error, std::move(text)};
+    // A file is missing, or WiredTiger.turtle, which has no checksum, makes no sense.
+    const int cause = unclear ? refused_with : code;
+    const bool is_damage = cause == ENOENT || cause == EINVAL || cause == ENOTSUP || cause == WT_NOTFOUND;
+    return Error{is_damage || (unclear && !system) ? Errc::corruption : Errc::io_error, std::move(text)};
   }
 
   mutable std::mutex mutex;
@@ -179,6 +182,10 @@ Result<void> WtSession::create(const std::string& uri, const std::string& config
 
 Result<void> WtSession::alter(const std::string& uri, const std::string& config) {
   return wt_check(session_->alter(session_, uri.c_str(), config.c_str()), "cannot change the settings of " + uri, session_);
+}
+
+Result<void> WtSession::verify(const std::string& uri) {
+  return wt_check(session_->verify(session_, uri.c_str(), nullptr), "cannot verify " + uri, session_);
 }
 
 Result<void> WtSession::drop(const std::string& uri) {

@@ -80,6 +80,8 @@ class WtSession {
   [[nodiscard]] Result<void> create(const std::string& uri, const std::string& config);
   /// Changes settings of a table that is not in use.
   [[nodiscard]] Result<void> alter(const std::string& uri, const std::string& config);
+  /// Reads every block of a table that is not in use.
+  [[nodiscard]] Result<void> verify(const std::string& uri);
   /// Removes a table that may not be there.
   [[nodiscard]] Result<void> drop(const std::string& uri);
   [[nodiscard]] int begin();

@@ -18,13 +18,13 @@ WtSnapshotStore::WtSnapshotStore(Parts parts, WtConnection& connection, WtStateS
       completions_(completions),
       log_(log) {}
 
-void WtSnapshotStore::read(const raft::SnapshotRead& request) {
-  thread_.post([this, request] { return answer_read(request); });
+void WtSnapshotStore::read(const raft::SnapshotRead& request, engine::SnapshotContent content) {
+  thread_.post([this, request, content] { return answer_read({request, content}); });
 }
 
 void WtSnapshotStore::release(MemberId peer) {
   thread_.post([this, peer]() -> Result<void> {
-    unpin(peer);
+    images_.erase(peer);
     waiting_.erase(peer);
     return {};
   });
@@ -49,234 +49,187 @@ void WtSnapshotStore::set_membership(Index from, const raft::Membership& members
 // --- Sending
 // ------------------------------------------------------------------------------------------------------------------------
 
-/// Writes the state as a file. Only newer history is written meanwhile, which the image leaves out, so its rows are of one applied
-/// index.
+/// Pins the state for one peer that waits, and finds the size of its snapshot.
 class WtSnapshotStore::ImageJob final : public Job {
  public:
-  explicit ImageJob(WtSnapshotStore& store) : store_(store) {}
-  ~ImageJob() override {
-    if (builder_) std::move(*builder_).abandon();
-    store_.making_image_ = false;
-  }
+  ImageJob(WtSnapshotStore& store, MemberId peer) : store_(store), peer_(peer) {}
 
   Result<bool> step() override {
-    if (!merged_) store_.state_.writer().merge();
-    merged_ = true;
-    if (!builder_) {
-      const auto more = store_.state_.step_to_clean();
-      if (!more.has_value() || *more) return more;
-      return begin();
-    }
+    const auto waiting = store_.waiting_.find(peer_);
+    if (waiting == store_.waiting_.end()) return false;
+    if (!image_) return begin(waiting->second);
+    if (generation_ != store_.state_.writer().table().generation()) return finish(nullptr);
     if (auto done = store_.state_.write_history_early(); !done.has_value()) return fail(done.error());
-    const auto more = builder_->step(store_.state_.writer().table(), store_.parts_.chunk_bytes);
-    if (!more.has_value() || *more) return more;
-    return builder_->file_error() ? give_up(*builder_->file_error()) : finish();
+    const auto more = image_->measure_some();
+    if (!more.has_value()) return store_.completions_.survive(more.error()).and_then([&] { return finish(nullptr); });
+    if (*more) return true;
+    // A peer that has asked for another snapshot meanwhile asks again.
+    const bool fits = waiting->second.at_least <= image_->meta().last.index && waiting->second.content == image_->content();
+    return finish(fits ? image_ : nullptr);
   }
 
  private:
-  Result<bool> begin() {
+  Result<bool> begin(const Request& request) {
+    if (const auto known = store_.image_for(request)) return finish(known);
+    const bool with_history = request.content >= engine::SnapshotContent::history;
+    if (with_history && store_.parts_.lacks_history()) return finish(nullptr);
+    if (!std::exchange(merged_, true)) store_.state_.merge();
+    const auto more = store_.state_.step_to_clean();
+    if (!more.has_value() || *more) return more;
     const auto& meta = store_.state_.writer().meta();
-    std::erase_if(store_.waiting_, [&](const auto& waiter) {
-      if (waiter.second.at_least <= meta.applied && !meta.applied.is_zero()) return false;
-      store_.completions_.report(engine::SnapshotChunkRead{waiter.first, std::nullopt});
-      return true;
-    });
-    if (store_.waiting_.empty()) return false;
+    if (meta.applied.is_zero() || meta.applied < request.at_least) return finish(nullptr);
+    StateTable& table = store_.state_.writer().table();
+    auto pinned = table.pin(meta.compacted, with_history);
+    if (!pinned.has_value()) return fail(pinned.error());
     const raft::SnapshotMeta snapshot{{meta.applied_term, meta.applied}, store_.parts_.memberships.at(meta.applied), 0};
-    auto builder = ImageBuilder::begin(store_.parts_.directory / ("out-" + to_string(meta.applied)), snapshot, meta.revision);
-    if (!builder.has_value()) return give_up(builder.error());
-    builder_ = std::move(*builder);
+    image_ = std::make_shared<SnapshotImage>(table, std::move(*pinned), snapshot, request.content, store_.parts_.chunk_bytes);
+    generation_ = table.generation();
     return true;
   }
 
-  Result<bool> finish() {
-    const auto image = std::move(*builder_).finish();
-    builder_.reset();
-    for (const auto& [peer, request] : std::exchange(store_.waiting_, {})) {
-      // Whoever came while it was made, with a need for a newer one, asks again.
-      if (request.at_least > image->meta().last.index) {
-        store_.completions_.report(engine::SnapshotChunkRead{peer, std::nullopt});
-        continue;
-      }
-      store_.unpin(peer);
-      store_.images_[peer] = image;
-      if (auto done = store_.send_chunk(*image, request); !done.has_value()) return fail(done.error());
-    }
-    return false;
-  }
-
-  Result<bool> give_up(const Error& why) {
-    store_.log_.warning("a snapshot could not be made", {{"error", why.message()}});
-    for (const auto& [peer, request] : std::exchange(store_.waiting_, {})) {
-      store_.completions_.report(engine::SnapshotChunkRead{peer, std::nullopt});
-    }
-    return false;
+  Result<bool> finish(const std::shared_ptr<SnapshotImage>& image) {
+    return store_.send_chunk(image, store_.waiting_.extract(peer_).mapped()).map([] { return false; });
   }
 
   WtSnapshotStore& store_;
+  MemberId peer_;
   bool merged_ = false;
-  std::optional<ImageBuilder> builder_;
+  std::shared_ptr<SnapshotImage> image_;
+  std::uint64_t generation_ = 0;
 };
 
-/// An image is as large as the state, and removed at once it would hold up the log. It gets another name first, because the next
-/// image may have the same.
-void WtSnapshotStore::unpin(MemberId peer) {
-  const auto pinned = images_.extract(peer);
-  if (pinned.empty() || pinned.mapped().use_count() > 1) return;
-  const auto garbage = parts_.directory / ("gone-" + std::to_string(++images_gone_));
-  std::error_code failed;
-  std::filesystem::rename(pinned.mapped()->path(), garbage, failed);
-  if (!failed) thread_.remove_slowly(garbage);
-}
-
-std::shared_ptr<const SnapshotImage> WtSnapshotStore::image_for(const raft::SnapshotRead& request) const {
+std::shared_ptr<SnapshotImage> WtSnapshotStore::image_for(const Request& request) const {
   if (request.meta) {
     const auto pinned = images_.find(request.peer);
-    return pinned != images_.end() && pinned->second->meta() == *request.meta ? pinned->second : nullptr;
+    if (pinned == images_.end() || pinned->second->meta() != *request.meta) return nullptr;
+    // The peer may have been rolled back to a program that cannot read it.
+    return pinned->second->content() <= request.content ? pinned->second : nullptr;
   }
-  std::shared_ptr<const SnapshotImage> newest;
+  std::shared_ptr<SnapshotImage> newest;
   for (const auto& [peer, image] : images_) {
     const auto index = image->meta().last.index;
-    if (index >= request.at_least && (!newest || newest->meta().last.index < index)) newest = image;
+    if (image->content() == request.content && index >= request.at_least && (!newest || newest->meta().last.index < index)) newest = image;
   }
   return newest;
 }
 
-Result<void> WtSnapshotStore::answer_read(const raft::SnapshotRead& request) {
-  if (const auto image = image_for(request)) {
-    unpin(request.peer);
-    images_[request.peer] = image;
-    return send_chunk(*image, request);
-  }
-  if (request.meta) {  // the transfer is of an image we do not have any more
-    completions_.report(engine::SnapshotChunkRead{request.peer, std::nullopt});
-    return {};
-  }
-  waiting_[request.peer] = request;
-  if (!making_image_) thread_.add(std::make_unique<ImageJob>(*this));
-  making_image_ = true;
+Result<void> WtSnapshotStore::answer_read(const Request& request) {
+  if (const auto image = image_for(request); image || request.meta) return send_chunk(image, request);
+  if (waiting_.insert_or_assign(request.peer, request).second) thread_.add(std::make_unique<ImageJob>(*this, request.peer));
   return {};
 }
 
-Result<void> WtSnapshotStore::send_chunk(const SnapshotImage& image, const raft::SnapshotRead& request) {
-  auto chunk = image.chunk(request.offset, request.bytes_max);
-  if (!chunk.has_value()) return fail(chunk.error());
-  completions_.report(engine::SnapshotChunkRead{request.peer, std::move(*chunk)});
+/// Without an image it answers that there is no chunk.
+Result<void> WtSnapshotStore::send_chunk(const std::shared_ptr<SnapshotImage>& image, const Request& request) {
+  engine::SnapshotChunkRead answer{request.peer, std::nullopt};
+  if (image) {
+    images_[request.peer] = image;
+    auto chunk = image->chunk(request.offset, request.bytes_max);
+    answer.damaged = !chunk.has_value();
+    if (answer.damaged) {
+      if (auto survived = completions_.survive(chunk.error()); !survived.has_value()) return survived;
+      std::erase_if(images_, [&](const auto& pinned) { return pinned.second == image; });
+    } else {
+      answer.chunk = std::move(*chunk);
+    }
+  }
+  completions_.report(std::move(answer));
   return {};
 }
 
 // --- Receiving
 // ----------------------------------------------------------------------------------------------------------------------
 
-/// Turns a complete receipt into a table and makes that durable.
+/// Makes the table of a complete receipt durable.
 class WtSnapshotStore::LoadJob final : public Job {
  public:
-  LoadJob(WtSnapshotStore& store, StateTable table)
-      : store_(store),
-        generation_(table.generation()),
-        number_(store.receipt_number_),
-        loader_(std::in_place, *store.receipt_, std::move(table), store.parts_.machine) {}
-
-  [[nodiscard]] bool needs_pauses() const override { return false; }
+  explicit LoadJob(WtSnapshotStore& store) : store_(store) {}
 
   Result<bool> step() override {
-    if (number_ != store_.receipt_number_) return drop();  // a newer receipt began: this one's bytes are gone
-    if (!loaded_) {
-      const auto more = loader_->step(store_.parts_.chunk_bytes);
-      if (!more.has_value() || *more) return more;
-      if (loader_->bad()) {
-        store_.refuse(store_.receipt_->meta(), *loader_->bad());
-        return drop();
-      }
-      loaded_ = true;
-    }
+    if (!store_.receipt_ || !store_.receipt_->has_all()) return false;  // a newer receipt began
     // A checkpoint takes in all tables, so the current state must be whole as well.
     const auto more = store_.state_.step_to_clean();
     if (!more.has_value() || *more) return more;
-    return finish();
+    return finish(*std::exchange(store_.receipt_, nullptr));
   }
 
  private:
-  Result<bool> drop() {
-    loader_.reset();
-    if (auto done = store_.drop_table(generation_); !done.has_value()) return fail(done.error());
-    return false;
-  }
-
   /// Crash argument: the checkpoint makes the whole table durable before anybody is told that it is complete. Until a log write
   /// names its generation it is not the state, and the next start drops it.
-  Result<bool> finish() {
-    if (auto done = loader_->flush(); !done.has_value()) return fail(done.error());
-    auto machine = loader_->take_machine();
-    if (auto done = store_.state_.write_checkpoint(machine->meta().machine_version); !done.has_value()) return fail(done.error());
+  Result<bool> finish(SnapshotReceipt& receipt) {
+    if (auto done = receipt.table().flush(); !done.has_value()) return fail(done.error());
+    auto machine = receipt.take_machine();
+    const auto version = receipt.table().values().empty() ? machine->meta().machine_version : mvcc::large_changes;
+    if (auto done = store_.state_.write_checkpoint(version); !done.has_value()) return fail(done.error());
     if (store_.loaded_) store_.superseded_.push_back(store_.loaded_->table.generation());
-    auto meta = store_.receipt_->meta();
-    store_.loaded_ = std::make_unique<Loaded>(Loaded{meta, loader_->take_table(), std::move(machine)});
-    loader_.reset();
-    store_.drop_receipt();
-    store_.slot_.put({meta.last, generation_});
+    const auto& meta = receipt.meta();
+    store_.loaded_ = std::make_unique<Loaded>(Loaded{meta, std::move(receipt.table()), std::move(machine)});
+    store_.slot_.put({meta.last, store_.loaded_->table.generation()});
     store_.completions_.report(engine::SnapshotStored{meta.last, meta.total_bytes, true, true});
     return false;
   }
 
   WtSnapshotStore& store_;
-  std::uint64_t generation_;
-  std::uint64_t number_;
-  std::optional<ReceiptLoader> loader_;
-  bool loaded_ = false;
 };
 
-void WtSnapshotStore::drop_receipt() {
+Result<void> WtSnapshotStore::drop_receipt() {
+  if (!receipt_) return {};
+  const auto generation = receipt_->table().generation();
   receipt_.reset();
-  loading_ = false;
-  ++receipt_number_;
+  return drop_table(generation);
 }
 
-void WtSnapshotStore::refuse(const raft::SnapshotMeta& meta, const Error& why) {
-  const auto last = meta.last;  // the meta may be the receipt's own
+/// Nobody says that a transfer was abandoned, and its receipt holds a part of the state in memory.
+Result<void> WtSnapshotStore::tick() {
+  constexpr unsigned idle_seconds_max = 300;
+  return receipt_ && !receipt_->has_all() && ++idle_seconds_ > idle_seconds_max ? drop_receipt() : Result<void>();
+}
+
+Result<void> WtSnapshotStore::refuse(raft::EntryId last, const Error& why) {
   log_.warning("a received snapshot was refused", {{"index", last.index.value()}, {"error", why.message()}});
-  drop_receipt();
   completions_.report(engine::SnapshotStored{last, 0, false, false});
-}
-
-void WtSnapshotStore::start_receipt(const raft::SnapshotMeta& meta) {
-  drop_receipt();
-  auto receipt = SnapshotReceipt::begin(parts_.directory / ("in-" + std::to_string(receipt_number_)), meta);
-  if (!receipt.has_value()) return refuse(meta, receipt.error());
-  receipt_ = std::move(*receipt);
+  return drop_receipt();
 }
 
 Result<void> WtSnapshotStore::take_chunk(const raft::SnapshotReceived& chunk) {
   const auto size = chunk.bytes.size();
   if (chunk.meta.total_bytes == 0 || chunk.offset > chunk.meta.total_bytes || size > chunk.meta.total_bytes - chunk.offset ||
       chunk.done != (chunk.offset + size == chunk.meta.total_bytes)) {
-    refuse(chunk.meta, Error{Errc::malformed, "a snapshot chunk does not fit the announced size"});
-    return {};
+    return refuse(chunk.meta.last, Error{Errc::malformed, "a snapshot chunk does not fit the announced size"});
   }
   const bool same = receipt_ && receipt_->meta() == chunk.meta;
-  if (same && loading_) return {};  // a repeat; the answer comes when it is loaded
-  if (chunk.offset == 0 && size > 0 && !(same && receipt_->size() == 0)) {
-    start_receipt(chunk.meta);
-    if (!receipt_) return {};
-  }
-  if (!receipt_ || receipt_->meta() != chunk.meta || chunk.offset != receipt_->size()) {
-    const auto next = receipt_ && receipt_->meta() == chunk.meta ? receipt_->size() : 0;
-    completions_.report(engine::SnapshotStored{chunk.meta.last, next, false, true});
+  if (same && receipt_->has_all()) return {};  // a repeat; the answer comes when it is durable
+  if (chunk.offset == 0 && size > 0) {
+    if (auto done = drop_receipt(); !done.has_value()) return done;
+  } else if (!same || chunk.offset != receipt_->size()) {
+    completions_.report(engine::SnapshotStored{chunk.meta.last, same ? receipt_->size() : 0, false, true});
     return {};
   }
-  if (auto done = receipt_->append(chunk.bytes.view()); !done.has_value()) {
-    refuse(chunk.meta, done.error());  // no room, usually; what counts is elsewhere
-    return {};
+  const auto needed = chunk.meta.total_bytes - chunk.offset;
+  if (const auto room = state_.room().for_state; needed > room) {
+    return refuse(chunk.meta.last, Error{Errc::no_space, "the snapshot needs " + std::to_string(needed - room) +
+                                                             " bytes more disk space than this member can spare"});
   }
-  if (!receipt_->has_all()) {
+  return append(chunk);
+}
+
+Result<void> WtSnapshotStore::append(const raft::SnapshotReceived& chunk) {
+  if (!receipt_) {
+    auto table = StateTable::open(connection_, parts_.next_generation++);
+    if (!table.has_value()) return fail(table.error());
+    receipt_ = std::make_unique<SnapshotReceipt>(chunk.meta, std::move(*table), parts_.machine);
+  }
+  idle_seconds_ = 0;
+  // In pieces, because a transaction must fit into WiredTiger's cache.
+  for (std::size_t at = 0; at < chunk.bytes.size(); at += parts_.chunk_bytes) {
+    if (auto done = receipt_->append(chunk.bytes.view().substr(at, parts_.chunk_bytes)); !done.has_value()) return done;
+    if (receipt_->bad()) return refuse(chunk.meta.last, *receipt_->bad());
+  }
+  if (receipt_->has_all()) {
+    thread_.add(std::make_unique<LoadJob>(*this));
+  } else {
     completions_.report(engine::SnapshotStored{chunk.meta.last, receipt_->size(), false, true});
-    return {};
   }
-  auto table = StateTable::open(connection_, parts_.next_generation);
-  if (!table.has_value()) return fail(table.error());
-  ++parts_.next_generation;
-  loading_ = true;
-  thread_.add(std::make_unique<LoadJob>(*this, std::move(*table)));
   return {};
 }
 
@@ -289,13 +242,14 @@ Result<void> WtSnapshotStore::install(const raft::SnapshotMeta& meta) {
   const auto old = state_.writer().table().generation();
   auto loaded = std::exchange(loaded_, nullptr);
   slot_.clear();
+  images_.clear();  // their files go with the old table
   state_.writer().switch_to(std::move(loaded->table), loaded->machine->meta());
   parts_.memberships.reset(meta.last.index, meta.membership);
   superseded_.push_back(old);
   for (const auto generation : std::exchange(superseded_, {})) {
     if (auto done = drop_table(generation); !done.has_value()) return done;
   }
-  completions_.report(engine::MachineLoaded{meta, std::move(loaded->machine), disk_usage(parts_.directory.parent_path())});
+  completions_.report(engine::MachineLoaded{meta, std::move(loaded->machine), disk_usage(parts_.root)});
   return {};
 }
 

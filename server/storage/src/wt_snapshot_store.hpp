@@ -18,27 +18,34 @@
 
 namespace conclave::storage {
 
-/// Snapshots in files and a second set of state tables; all work is done by the state thread. The port's calls only post to it.
+/// Snapshots from pinned states and into a second set of state tables; all work is done by the state thread. The port's calls only post to it.
 class WtSnapshotStore final : public engine::SnapshotStore {
  public:
   struct Parts {
-    std::filesystem::path directory;  ///< of images and receipts; nobody else's
+    std::filesystem::path root;  ///< whose size an install reports
     mvcc::MachineConfig machine;
     std::size_t chunk_bytes = 0;
     std::uint64_t next_generation = 0;  ///< no state table of this or a higher number exists
     Memberships memberships;            ///< at and after the applied index of the state
+    std::function<bool()> lacks_history;
   };
   /// All references outlive it; the thread is stopped before it goes.
   WtSnapshotStore(Parts parts, WtConnection& connection, WtStateStore& state, InstallSlot& slot, StateThread& thread,
                   Completions& completions, LogSink& log);
 
-  void read(const raft::SnapshotRead& request) override;
+  void read(const raft::SnapshotRead& request, engine::SnapshotContent content) override;
   void release(MemberId peer) override;
   void store(raft::SnapshotReceived chunk) override;
   void load_installed(const raft::SnapshotMeta& meta) override;
   void set_membership(Index from, const raft::Membership& membership) override;
 
+  /// On the state thread, once a second.
+  [[nodiscard]] Result<void> tick();
+
  private:
+  struct Request : raft::SnapshotRead {
+    engine::SnapshotContent content;
+  };
   class ImageJob;
   class LoadJob;
   /// A received snapshot that is complete and durable in a table of its own.
@@ -49,14 +56,13 @@ class WtSnapshotStore final : public engine::SnapshotStore {
   };
 
   // On the state thread.
-  [[nodiscard]] Result<void> answer_read(const raft::SnapshotRead& request);
-  [[nodiscard]] std::shared_ptr<const SnapshotImage> image_for(const raft::SnapshotRead& request) const;
-  [[nodiscard]] Result<void> send_chunk(const SnapshotImage& image, const raft::SnapshotRead& request);
+  [[nodiscard]] Result<void> answer_read(const Request& request);
+  [[nodiscard]] std::shared_ptr<SnapshotImage> image_for(const Request& request) const;
+  [[nodiscard]] Result<void> send_chunk(const std::shared_ptr<SnapshotImage>& image, const Request& request);
   [[nodiscard]] Result<void> take_chunk(const raft::SnapshotReceived& chunk);
-  void unpin(MemberId peer);
-  void start_receipt(const raft::SnapshotMeta& meta);
-  void drop_receipt();
-  void refuse(const raft::SnapshotMeta& meta, const Error& why);
+  [[nodiscard]] Result<void> append(const raft::SnapshotReceived& chunk);
+  [[nodiscard]] Result<void> drop_receipt();
+  [[nodiscard]] Result<void> refuse(raft::EntryId last, const Error& why);
   [[nodiscard]] Result<void> install(const raft::SnapshotMeta& meta);
   [[nodiscard]] Result<void> drop_table(std::uint64_t generation);
 
@@ -68,13 +74,10 @@ class WtSnapshotStore final : public engine::SnapshotStore {
   Completions& completions_;
   LogSink& log_;
 
-  std::map<MemberId, std::shared_ptr<const SnapshotImage>> images_;  // pinned by peers
-  std::map<MemberId, raft::SnapshotRead> waiting_;                   // first reads, until the image is made
-  bool making_image_ = false;
-  std::uint64_t images_gone_ = 0;
+  std::map<MemberId, std::shared_ptr<SnapshotImage>> images_;  // pinned by peers
+  std::map<MemberId, Request> waiting_;                        // first reads, until the image is made
   std::unique_ptr<SnapshotReceipt> receipt_;
-  bool loading_ = false;              // the receipt is being turned into a table
-  std::uint64_t receipt_number_ = 0;  // tells a loading job that its receipt was dropped
+  unsigned idle_seconds_ = 0;  // of the receipt
   std::unique_ptr<Loaded> loaded_;
   std::vector<std::uint64_t> superseded_;  // tables of complete receipts that a later one replaced before they were installed
 };

@@ -5,11 +5,13 @@
 #include <utility>
 
 #include "conclave/base/assert.hpp"
-#include "disk_watch.hpp"
+#include "history_sizes.hpp"
 #include "overlay_reader.hpp"
 
 namespace conclave::storage {
 namespace {
+
+std::int64_t millis_since_epoch() { return std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count(); }
 
 /// As StateWriter::backlog_bytes() counts it, about. The history row is the last change of a delta.
 std::size_t history_bytes_of(const mvcc::StateDelta& delta) {
@@ -33,10 +35,11 @@ std::size_t history_bytes_of(const mvcc::StateDelta& delta) {
 /// than at other times.
 class WtStateStore::CheckpointJob final : public Job {
  public:
-  CheckpointJob(WtStateStore& store, std::uint64_t data_bytes) : store_(store), data_bytes_(data_bytes) {}
+  CheckpointJob(WtStateStore& store, std::uint64_t data_bytes, std::function<void()> done = {})
+      : store_(store), data_bytes_(data_bytes), done_(std::move(done)) {}
 
   Result<bool> step() override {
-    if (stage_ == Stage::begins) store_.writer().merge();
+    if (stage_ == Stage::begins) store_.merge();
     if (stage_ == Stage::merges || stage_ == Stage::removes) return clean_up();
     stage_ = Stage::writes;
     const auto more = store_.step_to_clean();
@@ -57,7 +60,7 @@ class WtStateStore::CheckpointJob final : public Job {
   /// Every other step at most is for what came meanwhile: there may be more all the time.
   Result<bool> clean_up() {
     auto& writer = store_.writer();
-    writer.merge();
+    store_.merge();
     const auto bytes_max = store_.parts_.dirty_bytes_max;
     wrote_ = !wrote_ && (early_ || writer.is_due(bytes_max));
     if (wrote_) {
@@ -71,11 +74,10 @@ class WtStateStore::CheckpointJob final : public Job {
   /// What was merged is durable, and what it was merged from goes, with the next checkpoint: with one of its own if nothing was
   /// written meanwhile.
   Result<bool> merge(StateWriter& writer) {
-    StateTable& table = writer.table();
-    auto more = table.merge(store_.parts_.chunk_bytes, data_bytes_);
-    if (more.has_value() && !*more) more = table.values().collect(table.session(), compacted_, store_.parts_.chunk_bytes);
-    merged_ = merged_ || !more.has_value() || *more;
-    if (!more.has_value() || *more) return more;
+    const auto more = writer.table().reclaim(store_.parts_.chunk_bytes, data_bytes_, compacted_, store_.room());
+    if (!more.has_value() && !store_.completions_.survive(more.error())) return more;
+    merged_ = merged_ || more.value_or(false);
+    if (more.value_or(false)) return true;
     if (merged_ && writer.clean()) {
       if (auto done = store_.write_checkpoint(); !done.has_value()) return fail(done.error());
     }
@@ -86,12 +88,14 @@ class WtStateStore::CheckpointJob final : public Job {
   Result<bool> remove(StateWriter& writer) {
     const auto more = writer.table().remove_some();
     if (!more.has_value() || *more) return more;
-    store_.completions_.report(engine::CheckpointDone{applied_, disk_usage(store_.parts_.root), flush_});
+    if (done_) done_();
+    if (!done_) store_.completions_.report(engine::CheckpointDone{applied_, disk_usage(store_.parts_.root), flush_});
     return false;
   }
 
   WtStateStore& store_;
   std::uint64_t data_bytes_;
+  std::function<void()> done_;
   Duration flush_{};
   Stage stage_ = Stage::begins;
   raft::EntryId applied_;
@@ -118,8 +122,8 @@ class WtStateStore::IndexJob final : public Job {
   explicit IndexJob(WtStateStore& store) : store_(store) {}
   Result<bool> step() override {
     const auto more = store_.writer().table().index_some(store_.parts_.chunk_bytes);
-    if (!more.has_value()) return more;
-    store_.writer().merge();
+    if (!more.has_value()) return store_.completions_.survive(more.error()).map([] { return false; });
+    store_.merge();
     if (store_.writer().is_due(store_.parts_.dirty_bytes_max)) store_.thread_.add(std::make_unique<EarlyJob>(store_));
     if (*more) store_.thread_.add(std::make_unique<IndexJob>(store_));
     return false;
@@ -129,8 +133,8 @@ class WtStateStore::IndexJob final : public Job {
   WtStateStore& store_;
 };
 
-WtStateStore::WtStateStore(Parts parts, Progress& progress, StateThread& thread, Completions& completions)
-    : parts_(std::move(parts)), progress_(progress), thread_(thread), completions_(completions) {
+WtStateStore::WtStateStore(Parts parts, Progress& progress, DiskWatch& disk, StateThread& thread, Completions& completions)
+    : parts_(std::move(parts)), progress_(progress), disk_(disk), thread_(thread), completions_(completions) {
   thread_.post([this]() -> Result<void> {
     thread_.add(std::make_unique<IndexJob>(*this));
     return {};
@@ -156,16 +160,41 @@ void WtStateStore::set_durable(Index durable) {
   });
 }
 
+/// Slowing down makes no room, and would keep the engine from the compaction that does.
+std::size_t WtStateStore::backlog_bytes() const { return posted_bytes_ + (lacks_room_ ? 0 : parts_.writer.backlog_bytes()); }
+
+const DiskRoom& WtStateStore::room() {
+  if (auto looked = disk_.look(writer().owed_bytes()); !looked.has_value()) thread_.post([looked] { return looked; });
+  if (const auto change = disk_.take_change()) completions_.report(*change);
+  log_room_bytes_ = disk_.room().for_log;
+  return disk_.room();
+}
+
+void WtStateStore::merge() {
+  writer().merge(room());
+  lacks_room_ = writer().lacks_room();
+}
+
+void WtStateStore::measure_history() {
+  thread_.post([this]() -> Result<void> {
+    auto measured = storage::measure_history(writer(), parts_.times, millis_since_epoch());
+    if (!measured.has_value()) return fail(measured.error());
+    completions_.report(std::move(*measured));
+    return {};
+  });
+}
+
 void WtStateStore::write_if_due() {
+  room();
   // A job works on what was merged when it began: a checkpoint would never end, and an image shows one applied index.
   if (thread_.has_jobs()) return;
-  writer().merge();
+  merge();
   if (writer().is_due(parts_.dirty_bytes_max)) thread_.add(std::make_unique<EarlyJob>(*this));
 }
 
 Result<void> WtStateStore::write_history_early() {
   constexpr int chunks_max = 4;  // history holds the previous values too, so it counts for more than it writes
-  writer().merge();
+  merge();
   Result<void> done;
   for (int chunk = 0; chunk < chunks_max && done.has_value(); ++chunk) done = writer().write_history_early(parts_.dirty_bytes_max);
   return done;
@@ -178,10 +207,18 @@ void WtStateStore::checkpoint(std::uint64_t data_bytes) {
   });
 }
 
-void WtStateStore::read_history(std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from, Revision to, std::size_t bytes_max) {
-  thread_.post([this, token, wanted, from, to, bytes_max]() -> Result<void> {
-    auto answer = storage::read_history(writer(), token, wanted, from, to, bytes_max, large_batches_);
-    if (!answer.has_value()) return fail(answer.error());
+void WtStateStore::checkpoint_then(std::function<void()> done) {
+  thread_.add(std::make_unique<CheckpointJob>(*this, UINT64_MAX, std::move(done)));
+  thread_.add(std::make_unique<IndexJob>(*this));  // damage stops it
+}
+
+void WtStateStore::read_history(std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from, Revision to, engine::HistoryLimits limits) {
+  thread_.post([this, token, wanted, from, to, limits]() -> Result<void> {
+    auto answer = storage::read_history(writer(), token, wanted, from, to, limits);
+    if (!answer.has_value()) {
+      if (auto survived = completions_.survive(answer.error()); !survived.has_value()) return survived;
+      answer = engine::HistoryRead{.token = token, .from = from, .batches = {}, .damaged = true};
+    }
     completions_.report(std::move(*answer));
     return {};
   });
@@ -190,10 +227,12 @@ void WtStateStore::read_history(std::uint64_t token, const mvcc::WatchSpec& want
 void WtStateStore::read_overlay(std::uint64_t token, mvcc::OverlayQuery query) {
   thread_.post([this, token, query = std::move(query)]() -> Result<void> {
     auto answer = storage::read_overlay(writer(), token, query, read_ahead_.versions_for(writer(), query));
-    if (!answer.has_value()) return fail(answer.error());
+    if (!answer.has_value())
+      return completions_.survive(answer.error()).map([&] { completions_.report(engine::OverlayRead{token, {}, false, true}); });
     const std::size_t rows = answer->overlay.cut_at ? 0 : answer->overlay.rows.size();
     completions_.report(std::move(*answer));
-    return read_ahead_.after(writer(), query, rows);
+    const auto ahead = read_ahead_.after(writer(), query, rows);
+    return ahead.has_value() ? ahead : completions_.survive(ahead.error());
   });
 }
 
@@ -206,9 +245,8 @@ void WtStateStore::read_times(std::uint64_t token, Revision from) {
 }
 
 void WtStateStore::note_time() {
-  const auto now = std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch());
   const mvcc::MetaRow& state = writer().handed();
-  static_cast<void>(parts_.times.note(now.count(), state.revision, state.compacted));
+  static_cast<void>(parts_.times.note(millis_since_epoch(), state.revision, state.compacted));
 }
 
 Result<bool> WtStateStore::step_to_clean() {
@@ -228,7 +266,7 @@ Result<void> WtStateStore::write_checkpoint(MachineVersion received) {
 }
 
 Result<void> WtStateStore::finish() {
-  writer().merge();
+  merge();
   while (!writer().clean()) {
     if (auto done = writer().write_chunk(); !done.has_value()) return done;
   }

@@ -7,6 +7,7 @@
 
 #include "completions.hpp"
 #include "conclave/engine/ports.hpp"
+#include "disk_watch.hpp"
 #include "history_reader.hpp"
 #include "list_read_ahead.hpp"
 #include "revision_times.hpp"
@@ -30,14 +31,16 @@ class WtStateStore final : public engine::StateStore {
     std::function<Result<void>(MachineVersion)> before_checkpoint;
   };
   /// All references outlive it; the thread is stopped before it goes.
-  WtStateStore(Parts parts, Progress& progress, StateThread& thread, Completions& completions);
+  WtStateStore(Parts parts, Progress& progress, DiskWatch& disk, StateThread& thread, Completions& completions);
 
   void apply(mvcc::StateDelta delta) override;
   void set_durable(Index durable) override;
   void checkpoint(std::uint64_t data_bytes) override;
-  void read_history(std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from, Revision to, std::size_t bytes_max) override;
+  void read_history(std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from, Revision to, engine::HistoryLimits limits) override;
   void read_overlay(std::uint64_t token, mvcc::OverlayQuery query) override;
-  [[nodiscard]] std::size_t backlog_bytes() const override { return posted_bytes_.load() + parts_.writer.backlog_bytes(); }
+  [[nodiscard]] std::size_t backlog_bytes() const override;
+  [[nodiscard]] std::uint64_t log_room_bytes() const override { return log_room_bytes_; }
+  void measure_history() override;
   void read_times(std::uint64_t token, Revision from) override;
 
   // --- On the state thread
@@ -45,14 +48,20 @@ class WtStateStore final : public engine::StateStore {
   [[nodiscard]] StateWriter& writer() { return parts_.writer; }
   /// Notes when the newest revision came; once a second is enough. For want of room there is no note.
   void note_time();
+  /// What may be written now. Reports when the disk has become low or full, or is no longer.
+  const DiskRoom& room();
+  /// StateWriter::merge() with that room.
+  void merge();
   /// One step towards a table that holds exactly one applied index. False: it does.
   [[nodiscard]] Result<bool> step_to_clean();
   /// Starts writing early if that is due and no job runs.
   void write_if_due();
-  /// For a long job that needs all rows but those of new history to stay as they are.
+  /// For a long job, so that history does not pile up meanwhile.
   [[nodiscard]] Result<void> write_history_early();
   /// Writes a database checkpoint; the table must be clean. `received` is the machine version of another table in it.
   [[nodiscard]] Result<void> write_checkpoint(MachineVersion received = {});
+  /// A checkpoint that the engine does not hear of.
+  void checkpoint_then(std::function<void()> done);
   /// Before an orderly end: writes everything that may be written.
   [[nodiscard]] Result<void> finish();
 
@@ -63,10 +72,12 @@ class WtStateStore final : public engine::StateStore {
 
   Parts parts_;
   Progress& progress_;
+  DiskWatch& disk_;
   StateThread& thread_;
   Completions& completions_;
-  LargeBatches large_batches_;
   ListReadAhead read_ahead_;
+  std::atomic<std::uint64_t> log_room_bytes_ = DiskRoom::unlimited;
+  std::atomic<bool> lacks_room_ = false;
   std::atomic<std::size_t> posted_bytes_ = 0;  // of history that the thread has not taken yet
 };
 

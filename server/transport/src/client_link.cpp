@@ -169,7 +169,10 @@ void ClientLink::reply(engine::RequestId request, const engine::ReplyHeader& hea
     return continue_large_replies();
   }
   in_flight_.erase(request);
-  push({hub_.client_encoder.reply(request, header, body), {}}, false);
+  Bytes frame = hub_.client_encoder.reply(request, header, body);
+  if (const auto* response = std::get_if<mvcc::ResponsePtr>(&body); response != nullptr && frame.size() > rows_frame_bytes)
+    unsent_bytes_ += unsent_.emplace_back(*response, frame.size()).second;
+  push({std::move(frame), {}}, false);
 }
 
 void ClientLink::continue_large_replies() {
@@ -186,6 +189,8 @@ void ClientLink::continue_large_replies() {
 
 /// Not at once: a client that reads as fast as this writes would keep the pass from ending.
 void ClientLink::on_written() {
+  for (; !unsent_.empty() && unsent_bytes_ - unsent_.front().second >= queued_bytes(); unsent_.pop_front())
+    unsent_bytes_ -= unsent_.front().second;
   if (large_replies_.empty() || std::exchange(will_continue_, true)) return;
   asio::post(hub_.io, [this, self = shared_from_this()] {
     will_continue_ = false;
@@ -219,6 +224,7 @@ void ClientLink::on_closed(bool, const std::string& why) {
   hub_.log.debug("client gone", {{"remote", remote()}, {"why", why}});
   if (is_established() && !is_operators_) hub_.emit(engine::ClientClosed{id_});
   large_replies_.clear();
+  unsent_.clear();
   table_.forget(id_);
 }
 

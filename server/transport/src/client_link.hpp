@@ -49,6 +49,9 @@ class ClientLink final : public Link {
   std::size_t frame_bytes_max_ = 0;
   absl::flat_hash_map<engine::RequestId, protocol::FrameKind> in_flight_;  // reads and writes that wait for their reply
   std::list<codec::LargeReply> large_replies_;        // the first is being sent
+  /// With their sizes. The engine counts the memory of a response for as long as it lives.
+  std::list<std::pair<mvcc::ResponsePtr, std::size_t>> unsent_;
+  std::size_t unsent_bytes_ = 0;
   bool will_continue_ = false;                        // a call of continue_large_replies() is posted
   std::future<Result<protocol::OperatorReply>> operator_reply_;
   bool is_operators_ = false;  // the engine does not know this connection

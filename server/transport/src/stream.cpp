@@ -39,6 +39,10 @@ Stream::Stream(asio::ip::tcp::socket socket, SslPtr ssl)
   std::error_code ignored;  // a socket that is gone already shows that at the first read
   socket_.native_non_blocking(true, ignored);
   socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
+  // Else the kernel holds megabytes for each slow reader, which count against the memory limit of a container.
+  asio::detail::socket_option::integer<IPPROTO_TCP, TCP_NOTSENT_LOWAT> unsent_max;
+  socket_.get_option(unsent_max, ignored);
+  if (unsent_max.value() == 0) socket_.set_option(unsent_max = 256 * 1024, ignored);
   if (ssl_ != nullptr) SSL_set_fd(ssl_.get(), socket_.native_handle());
 }
 

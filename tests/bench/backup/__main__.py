@@ -17,7 +17,6 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from harness import wait_for
 
 from ..compare import conclave
 
@@ -51,18 +50,12 @@ def fill(members: Any, options: argparse.Namespace) -> None:
     seconds_of(*asking(members, "conclavectl", "compact", header["revision"]))
 
 
-def await_copies_deleted(folder: pathlib.Path) -> None:
-    """Members delete theirs slowly, which must not count as time without a save."""
-    wait_for("the members delete their snapshots", lambda: not any(folder.glob("**/snapshots/*")), TIMEOUT_SECONDS)
-
-
 def compare_saves(members: Any, copy: pathlib.Path, options: argparse.Namespace) -> None:
     save = asking(members, "conclavectl", "snapshot", "save")
     seconds = seconds_of(*save, copy)
     ratios = []
     print(f"A copy has {copy.stat().st_size >> 20} MiB.\n\n| save | p99 of puts without | with | ratio |\n|---|---|---|---|")
     for number in range(options.rounds):
-        await_copies_deleted(copy.parent)
         os.sync()
         p99_of_puts(members, options.rate, SETTLE_SECONDS)
         without = p99_of_puts(members, options.rate, seconds)

@@ -70,7 +70,9 @@ Bytes WordCodec::words(const std::string& verb, std::span<const LeaseId> ids) {
 
 Bytes WordCodec::encode(const BatchHead& head, std::span<const PendingCommand> commands) const {
   kept_.push_back({head, {commands.begin(), commands.end()}});
-  return Bytes(std::to_string(kept_.size() - 1));
+  std::string entry = std::to_string(kept_.size() - 1);
+  for (const PendingCommand& command : commands) entry.append(command.command.size() >> 20U << 20U, ' ');  // large ones count
+  return Bytes(std::move(entry));
 }
 
 Result<mvcc::Batch> WordCodec::decode(const Bytes& payload, Arena& arena) const {

@@ -19,6 +19,10 @@ class WordCodec final : public BatchCodec {
   [[nodiscard]] Bytes expire_leases(std::span<const LeaseId> ids) const override { return words("expire", ids); }
   [[nodiscard]] Bytes renew_leases(std::span<const LeaseId> ids) const override { return words("renew", ids); }
   [[nodiscard]] Bytes compact(Revision revision) const override { return Bytes("compact " + to_string(revision)); }
+  [[nodiscard]] Bytes write(const mvcc::Op& op) const override {
+    const auto* put = std::get_if<mvcc::PutOp>(&op.body);
+    return Bytes(put != nullptr ? "put " + std::string(put->key) + " x" : "del " + std::string(std::get<mvcc::DeleteOp>(op.body).keys.begin));
+  }
   [[nodiscard]] Bytes set_machine_version(MachineVersion version) const override { return Bytes("version " + to_string(version)); }
   [[nodiscard]] Bytes access_change(const mvcc::AccessChange& change) const override {
     const auto word = [](ByteView text) { return " " + (text.empty() ? "-" : std::string(text)); };
@@ -70,11 +74,12 @@ class FakeState final : public StateStore {
   void apply(mvcc::StateDelta delta) override { applied = delta.meta.applied; }
   void set_durable(Index index) override { durable = index; }
   void checkpoint(std::uint64_t) override { ++checkpoints; }
-  void read_history(std::uint64_t token, const mvcc::WatchSpec&, Revision from, Revision to, std::size_t) override {
+  void read_history(std::uint64_t token, const mvcc::WatchSpec&, Revision from, Revision to, engine::HistoryLimits) override {
     history_reads.push_back({token, from, to});
   }
   void read_overlay(std::uint64_t, mvcc::OverlayQuery) override {}
   [[nodiscard]] std::size_t backlog_bytes() const override { return backlog; }
+  [[nodiscard]] std::uint64_t log_room_bytes() const override { return log_room; }
   void read_times(std::uint64_t token, Revision from) override { times_reads.emplace_back(token, from); }
   struct HistoryAsk {
     std::uint64_t token;
@@ -83,13 +88,14 @@ class FakeState final : public StateStore {
   Index applied, durable;
   int checkpoints = 0;
   std::size_t backlog = 0;
+  std::uint64_t log_room = UINT64_MAX;
   std::vector<HistoryAsk> history_reads;
   std::vector<std::pair<std::uint64_t, Revision>> times_reads;
 };
 
 class FakeSnapshots final : public SnapshotStore {
  public:
-  void read(const raft::SnapshotRead& request) override { reads.push_back(request); }
+  void read(const raft::SnapshotRead& request, SnapshotContent) override { reads.push_back(request); }
   void release(MemberId peer) override { released.push_back(peer); }
   void store(raft::SnapshotReceived) override {}
   void load_installed(const raft::SnapshotMeta&) override {}

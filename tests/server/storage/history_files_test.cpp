@@ -65,7 +65,7 @@ void make(const Options& options) {
 }
 
 void check_history(OpenStorage& storage, std::uint64_t last) {
-  storage.opened.storage->state().read_history(7, {mvcc::KeySelector::Kind::prefix, "", ""}, Revision(1), Revision(last), std::size_t{1} << 30);
+  storage.opened.storage->state().read_history(7, {mvcc::KeySelector::Kind::prefix, "", ""}, Revision(1), Revision(last), {std::size_t{1} << 30});
   const auto read = wait_for<engine::HistoryRead>(*storage.inbox);
   REQUIRE(read.batches.size() == last);
   for (std::uint64_t i = 1; i <= last; ++i) {
@@ -236,15 +236,15 @@ TEST_CASE("no checkpoint ends before the history and the runs that it refers to 
   check_history(*storage, 50);
 }
 
-TEST_CASE("history whose newest rows are damaged keeps a member from starting") {
+TEST_CASE("history whose newest rows are damaged costs only their reads") {
   const conclave::test::ScratchDir scratch;
   const auto options = small_options(scratch.path());
   make(options);
   const auto files = names_in(options.directory / "db" / "history");
   REQUIRE(files.size() == 1);
   flip_byte(options.directory / "db" / "history" / *files.begin(), 100);
-  const auto storage = open_storage(options);
-  REQUIRE_FALSE(storage.has_value());
-  CHECK(storage.error().code == Errc::corruption);
-  CHECK(storage.error().context.find("history/" + *files.begin()) != std::string::npos);
+  auto storage = open_storage(options);
+  REQUIRE(storage.has_value());
+  storage->opened.storage->state().read_history(7, {mvcc::KeySelector::Kind::prefix, "", ""}, Revision(1), Revision(1), {1});
+  CHECK(wait_for<engine::HistoryRead>(*storage->inbox).damaged);
 }

@@ -93,12 +93,3 @@ TEST_CASE("segments beyond the spares go in pieces, and only so many wait for it
   for (int piece = 1; piece <= 2 * 16; ++piece) CHECK(directory.remove_some().value() == (piece < 2 * 16));
   CHECK(names_in(scratch.path()).size() == 4);
 }
-
-TEST_CASE("a removal rests only when no other file waits") {
-  const conclave::test::ScratchDir scratch;
-  Removal removal;
-  removal.add({file_of(scratch.path() / "first", 1), file_of(scratch.path() / "second", 1)});
-  CHECK(removal.pause().count() == 0);
-  REQUIRE(removal.step().value());
-  CHECK(removal.pause() == removal_pause);
-}

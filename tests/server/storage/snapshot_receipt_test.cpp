@@ -30,17 +30,10 @@ Error refusal_of(const Rows& rows) {
   writer.start(bytes);
   for (const auto& [key, value] : rows) writer.add(codec::Table::leases, key, value, bytes);
   writer.finish(bytes);
-  auto receipt = SnapshotReceipt::begin(scratch.path() / "in-1", {{Term(1), Index(9)}, {}, bytes.size()});
-  REQUIRE(receipt.has_value());
-  REQUIRE((*receipt)->append(bytes).has_value());
-  ReceiptLoader loader(**receipt, std::move(*table), {});
-  for (int step = 0; step < 1'000; ++step) {
-    const auto more = loader.step(50);
-    REQUIRE(more.has_value());
-    if (!*more) break;
-  }
-  REQUIRE(loader.bad().has_value());
-  return *loader.bad();
+  SnapshotReceipt receipt({{Term(1), Index(9)}, {}, bytes.size()}, std::move(*table), {});
+  while (!receipt.has_all() && !receipt.bad()) REQUIRE(receipt.append(ByteView(bytes).substr(receipt.size(), 50)).has_value());
+  REQUIRE(receipt.bad().has_value());
+  return *receipt.bad();
 }
 
 std::pair<std::string, std::string> lease(std::uint64_t id) {

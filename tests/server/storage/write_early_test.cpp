@@ -51,8 +51,7 @@ class Writing {
 
   /// The revisions that history holds, as a reader meets them.
   std::vector<std::uint64_t> revisions() {
-    LargeBatches large;
-    const auto read = read_history(writer_, 1, {mvcc::KeySelector::Kind::prefix, "", ""}, Revision(1), Revision(applied_), std::size_t{64} << 20, large);
+    const auto read = read_history(writer_, 1, {mvcc::KeySelector::Kind::prefix, "", ""}, Revision(1), Revision(applied_), {std::size_t{64} << 20});
     REQUIRE(read.has_value());
     std::vector<std::uint64_t> revisions;
     for (const auto& batch : read->batches) revisions.push_back(batch->revision.value());

@@ -47,7 +47,7 @@ engine::Config draw_config(const Swarm& swarm, MemberId self, Prng& prng) {
   config.machine.history_window_bytes = prng.between(256, 4096);
   config.event_frame_bytes = prng.between(1, 1024);
   config.slice_keys = prng.between(1, 4);
-  config.loaded_bytes_max = prng.between(256, 8192);
+  config.memory_max = 256 * prng.between(256, 8192);  // readers get a sixteenth
   config.long_apply_keys = prng.between(0, 4);
   config.state_backlog_bytes = prng.between(400, 1200);
   config.throttled_bytes_per_second = 100'000;

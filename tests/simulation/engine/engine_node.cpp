@@ -17,8 +17,8 @@ class WatchedState final : public engine::StateStore {
   }
   void set_durable(Index durable) override { store_.set_durable(durable); }
   void checkpoint(std::uint64_t data_bytes) override { store_.checkpoint(data_bytes); }
-  void read_history(std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from, Revision to, std::size_t bytes_max) override {
-    store_.read_history(token, wanted, from, to, bytes_max);
+  void read_history(std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from, Revision to, engine::HistoryLimits limits) override {
+    store_.read_history(token, wanted, from, to, limits);
   }
   void read_overlay(std::uint64_t token, mvcc::OverlayQuery query) override {
     store_.read_overlay(token, std::move(query));
@@ -236,7 +236,13 @@ void EngineNode::hear(const engine::Event& event) {
   if (const auto* beat = std::get_if<raft::Heartbeat>(message)) heard_ = std::max(heard_, beat->stamp);
 }
 
+void EngineNode::damage_history(Duration span) { history_mended_at_ = shared_.world.now() + span; }
+
 void EngineNode::deliver(engine::Event event) {
+  if (shared_.world.now() < history_mended_at_) {
+    if (auto* read = std::get_if<engine::HistoryRead>(&event)) *read = {.token = read->token, .from = read->from, .batches = {}, .damaged = true};
+    if (auto* read = std::get_if<engine::OverlayRead>(&event)) *read = {read->token, {}, false, true};
+  }
   if (!is_up()) return;
   if (paused_) {
     inbox_.push_back(std::move(event));

@@ -61,6 +61,8 @@ class EngineNode final : public engine::PeerLinks, public engine::Worker, public
   void install(MachineVersion newest_rules) { config_.machine_version_max = newest_rules; }
   void pause(Duration span, bool clock_stops);
   void resume();
+  /// Reads of the past fail until it is mended, after `span`.
+  void damage_history(Duration span);
   /// Asks the engine to end in order; it starts again a little later.
   void shut_down() { deliver(engine::ShutdownAsked{}); }
   /// Now, or after the pause, or never if the process ends before.
@@ -96,6 +98,7 @@ class EngineNode final : public engine::PeerLinks, public engine::Worker, public
   std::unique_ptr<engine::StateStore> state_watch_;  // hands on to the storage and tells the oracle
   std::unique_ptr<engine::LogStore> log_watch_;
   std::unique_ptr<engine::Engine> engine_;
+  Instant history_mended_at_{};
   PlainPasswords passwords_{[this](engine::Event event) { deliver(std::move(event)); }};
   std::string address_;
   std::map<MemberId, raft::Member> known_;

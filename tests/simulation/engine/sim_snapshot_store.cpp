@@ -79,7 +79,7 @@ std::optional<raft::SnapshotChunk> SimSnapshotStore::chunk_for(const raft::Snaps
   return chunk;
 }
 
-void SimSnapshotStore::read(const raft::SnapshotRead& request) {
+void SimSnapshotStore::read(const raft::SnapshotRead& request, engine::SnapshotContent) {
   shared_.answer(microseconds(20), milliseconds(40), "snapshot read", [this, request] {
     shared_.owner.deliver(engine::SnapshotChunkRead{request.peer, chunk_for(request)});
   });

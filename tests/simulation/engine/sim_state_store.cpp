@@ -83,15 +83,22 @@ std::vector<mvcc::EventBatchPtr> SimStateStore::batches(Revision from, Revision 
   return found;
 }
 
-void SimStateStore::read_history(std::uint64_t token, const mvcc::WatchSpec&, Revision from, Revision to, std::size_t bytes_max) {
-  shared_.answer(microseconds(20), milliseconds(30), "history read", [this, token, from, to, bytes_max] {
+void SimStateStore::read_history(std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from, Revision to, engine::HistoryLimits limits) {
+  shared_.answer(microseconds(20), milliseconds(30), "history read", [this, token, wanted, from, to, limits] {
     engine::HistoryRead read{token, from, {}, from < floor_};
     std::size_t bytes = 0;
     if (!read.compacted) {
-      for (auto& batch : batches(from, to)) {
+      for (const auto& batch : batches(from, to)) {
         bytes += batch->size();
-        if (!read.batches.empty() && bytes > bytes_max) break;
-        read.batches.push_back(std::move(batch));
+        if (read.rest || (!read.batches.empty() && bytes > limits.bytes_max)) break;
+        std::vector<mvcc::Event> events = mvcc::filtered(*batch, wanted);
+        const std::size_t skipped = batch->revision == from ? limits.start.event : 0;
+        events.erase(events.begin(), events.begin() + static_cast<std::ptrdiff_t>(skipped));
+        if (read.batches.empty() && bytes > limits.revision_bytes_max && events.size() > 1) {
+          events.resize(1);
+          read.rest = {0, skipped + 1};
+        }
+        read.batches.push_back(std::make_shared<const mvcc::EventBatch>(mvcc::EventBatch{batch->revision, std::move(events), batch->user}));
       }
     }
     shared_.owner.deliver(std::move(read));

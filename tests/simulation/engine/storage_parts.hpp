@@ -48,7 +48,7 @@ class SimStateStore final : public engine::StateStore {
   void apply(mvcc::StateDelta delta) override;
   void set_durable(Index durable) override;
   void checkpoint(std::uint64_t data_bytes) override;
-  void read_history(std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from, Revision to, std::size_t bytes_max) override;
+  void read_history(std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from, Revision to, engine::HistoryLimits limits) override;
   void read_overlay(std::uint64_t token, mvcc::OverlayQuery query) override;
   /// The disk is slow now and then.
   [[nodiscard]] std::size_t backlog_bytes() const override;
@@ -79,7 +79,7 @@ class SimStateStore final : public engine::StateStore {
 class SimSnapshotStore final : public engine::SnapshotStore {
  public:
   SimSnapshotStore(StorageShared& shared, SimStateStore& state) : shared_(shared), state_(state) {}
-  void read(const raft::SnapshotRead& request) override;
+  void read(const raft::SnapshotRead& request, engine::SnapshotContent content) override;
   void release(MemberId peer) override { pins_.erase(peer); }
   void store(raft::SnapshotReceived chunk) override;
   void load_installed(const raft::SnapshotMeta& meta) override;

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "conclave/engine/types.hpp"
 #include "conclave/gateway_core/json_writer.hpp"
 #include "conclave/http_core/response.hpp"
 #include "conclave/mvcc/access.hpp"
@@ -74,7 +75,10 @@ ApiError api_error(Errc code, std::string_view context) {
     case Errc::lease_exists: return {Code::failed_precondition, "etcdserver: lease already exists"};
     case Errc::duplicate_key: return {Code::invalid_argument, "etcdserver: duplicate key given in txn request"};
     case Errc::no_space: return {Code::resource_exhausted, "etcdserver: mvcc: database space exceeded"};
-    case Errc::overloaded: return {Code::resource_exhausted, "etcdserver: too many requests"};
+    case Errc::corruption: return ours(Code::data_loss, "damaged data", context);
+    case Errc::overloaded:
+      if (context.starts_with(engine::read_lacks_memory)) return ours(Code::resource_exhausted, "overloaded", context);
+      return {Code::resource_exhausted, "etcdserver: too many requests"};
     case Errc::not_leader: return {Code::failed_precondition, "etcdserver: not leader"};
     case Errc::no_leader: return {Code::unavailable, "etcdserver: no leader"};
     case Errc::dropped: return {Code::unavailable, "etcdserver: leader changed"};

@@ -7,6 +7,7 @@
 #include <iterator>
 #include <utility>
 
+#include "conclave/base/base64.hpp"
 #include "conclave/gateway_core/message_json.hpp"
 
 namespace conclave::gateway {
@@ -48,14 +49,14 @@ std::size_t wire_size(const KeyValueFields& kv) {
   return size;
 }
 
-void append_wire(std::string& out, int field, const KeyValueFields& kv) {
+/// All that precedes the bytes of the value.
+void append_wire_head(std::string& out, int field, const KeyValueFields& kv) {
   append_length(out, field, wire_size(kv));
   append_bytes_field(out, KeyValue::kKeyFieldNumber, kv.key);
   append_number_field(out, KeyValue::kCreateRevisionFieldNumber, kv.versions.create.value());
   append_number_field(out, KeyValue::kModRevisionFieldNumber, kv.versions.mod.value());
   append_number_field(out, KeyValue::kVersionFieldNumber, kv.versions.version);
-  append_bytes_field(out, KeyValue::kValueFieldNumber, kv.value);
-  append_number_field(out, KeyValue::kLeaseFieldNumber, kv.versions.lease.value());
+  if (!kv.value.empty()) append_length(out, KeyValue::kValueFieldNumber, kv.value.size());
 }
 
 }  // namespace
@@ -120,12 +121,31 @@ StreamedResponse::Segments StreamedResponse::plan_txn(etcdserverpb::TxnResponse&
   return all;
 }
 
-void StreamedResponse::append_row(std::string& out, const Segment& segment) const {
+void StreamedResponse::append_row(std::string& out, const Segment& segment) {
+  constexpr std::size_t slice_bytes = std::size_t{3} * 8192;  // base64 pads all but multiples of three
   const KeyValueFields fields = fields_of(*segment.rows.kvs[next_row_], segment.rows.keys_only);
-  if (encoding_ == Encoding::protobuf) return append_wire(out, segment.field, fields);
+  const ByteView slice = fields.value.substr(value_sent_, slice_bytes);
+  const bool begins = value_sent_ == 0;
+  const bool ends = value_sent_ + slice.size() == fields.value.size();
+  value_sent_ = ends ? 0 : value_sent_ + slice.size();
+  if (encoding_ == Encoding::protobuf) {
+    if (begins) append_wire_head(out, segment.field, fields);
+    out.append(slice);
+    if (ends) append_number_field(out, KeyValue::kLeaseFieldNumber, fields.versions.lease.value());
+    return;
+  }
+  if (!begins) {
+    append_base64(out, slice);
+    if (ends) out.append(json_tail_);
+    return;
+  }
   KeyValue row;
-  write(fields, row);
-  out.append(next_row_ == 0 ? "" : ",").append(to_json(row));
+  write(KeyValueFields{fields.key, slice, fields.versions}, row);
+  const std::string text = to_json(row);
+  constexpr std::string_view value_name = R"("value":")";
+  const std::size_t cut = ends ? text.size() : text.find('"', text.find(value_name) + value_name.size());
+  out.append(next_row_ == 0 ? "" : ",").append(text, 0, cut);
+  json_tail_ = text.substr(cut);
 }
 
 std::string StreamedResponse::next(std::size_t bytes) {
@@ -133,8 +153,9 @@ std::string StreamedResponse::next(std::size_t bytes) {
   out.reserve(bytes + bytes / 2);
   while (!done() && out.size() < bytes) {
     Segment& segment = segments_[next_];
-    if (next_row_ == 0) out.append(segment.text);
+    if (next_row_ == 0 && value_sent_ == 0) out.append(segment.text);
     if (next_row_ < segment.rows.kvs.size()) append_row(out, segment);
+    if (value_sent_ != 0) continue;
     if (++next_row_ < segment.rows.kvs.size()) continue;
     ++next_;
     next_row_ = 0;

@@ -58,9 +58,14 @@ void GrpcStream::write(std::string message) {
 void GrpcStream::send(const google::protobuf::Message& message) { write(message.SerializeAsString()); }
 
 /// Concatenated protobuf messages parse as one merged message, so the encoded events can simply be appended.
-void GrpcStream::send_events(const etcdserverpb::WatchResponse& rest, std::string batch) {
-  rest.AppendToString(&batch);
-  write(std::move(batch));
+void GrpcStream::send_events(const etcdserverpb::WatchResponse& rest, std::vector<std::string> batch) {
+  rest.AppendToString(&batch.back());
+  if (batch.size() == 1) return write(std::move(batch.back()));
+  std::size_t bytes = 0;
+  for (const std::string& piece : batch) bytes += piece.size();
+  // Joining them would need the memory twice.
+  auto next = [batch = std::move(batch), at = std::size_t{0}](std::size_t) mutable { return std::move(batch[at++]); };
+  if (!closing() && !call_->write_in_pieces(bytes, std::move(next))) close();
 }
 
 void GrpcStream::finish() {

@@ -18,8 +18,8 @@ class GrpcStream final : public StreamSession {
   void start(const std::string& request);
 
   void send(const google::protobuf::Message& message) override;
-  void add_events(std::string& batch, EventForms& events) override { batch.append(events.wire()); }
-  void send_events(const etcdserverpb::WatchResponse& rest, std::string batch) override;
+  [[nodiscard]] std::string encode_events(EventForms& events) const override { return std::string(events.wire()); }
+  void send_events(const etcdserverpb::WatchResponse& rest, std::vector<std::string> batch) override;
   [[nodiscard]] std::size_t batch_bytes_max() const override { return context_.settings.limits.streamed_bytes_max - 1024; }
   void finish() override;
   void fail(const ApiError& why) override;

@@ -9,7 +9,7 @@ namespace conclave::gateway {
 namespace {
 
 /// A response up to this size is sent in one piece, with its length.
-constexpr std::size_t whole_bytes_max = 4 << 20;
+constexpr std::size_t whole_bytes_max = 256 << 10;
 constexpr std::size_t json_piece_bytes = 64 << 10;
 constexpr Duration json_stall_max = seconds(30);
 

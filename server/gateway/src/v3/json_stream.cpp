@@ -59,15 +59,12 @@ void JsonStream::take(const std::string& object) {
 
 void JsonStream::send(const google::protobuf::Message& message) { send_line(to_json(message)); }
 
-void JsonStream::add_events(std::string& batch, EventForms& events) {
-  if (!batch.empty()) batch.push_back(',');
-  batch.append(events.json());
-}
-
-void JsonStream::send_events(const etcdserverpb::WatchResponse& rest, std::string batch) {
+void JsonStream::send_events(const etcdserverpb::WatchResponse& rest, std::vector<std::string> batch) {
   std::string line = to_json(rest);
   line.pop_back();  // drop the closing brace; the header is always there, so a comma may follow
-  send_line(line.append(",\"events\":[").append(batch).append("]}"));
+  line.append(",\"events\":[");
+  for (const std::string& events : batch) line.append(&events == batch.data() ? "" : ",").append(events);
+  send_line(line.append("]}"));
 }
 
 void JsonStream::send_line(std::string_view message) {

@@ -29,8 +29,8 @@ class JsonStream final : public StreamSession {
   void release() override;
 
   void send(const google::protobuf::Message& message) override;
-  void add_events(std::string& batch, EventForms& events) override;
-  void send_events(const etcdserverpb::WatchResponse& rest, std::string batch) override;
+  [[nodiscard]] std::string encode_events(EventForms& events) const override { return std::string(events.json()); }
+  void send_events(const etcdserverpb::WatchResponse& rest, std::vector<std::string> batch) override;
   /// A line must fit into the connection's queue, beside those before it.
   [[nodiscard]] std::size_t batch_bytes_max() const override { return context_.settings.json_events_bytes_max; }
   void finish() override;

@@ -28,15 +28,20 @@ void put_revision(std::string& out, std::uint64_t revision, std::uint64_t sub_re
 }
 constexpr std::size_t revision_bytes = 17;
 
-std::string stored_key_value(const mvcc::KeyValue& kv) {
+mvccpb::KeyValue without_value(const mvcc::KeyValue& kv) {
   mvccpb::KeyValue out;
   out.set_key(kv.key().data(), kv.key().size());
-  out.set_value(kv.value().data(), kv.value().size());
   out.set_create_revision(static_cast<std::int64_t>(kv.create_revision().value()));
   out.set_mod_revision(static_cast<std::int64_t>(kv.mod_revision().value()));
   out.set_version(static_cast<std::int64_t>(kv.version()));
   out.set_lease(static_cast<std::int64_t>(kv.lease().value()));
-  return out.SerializeAsString();
+  return out;
+}
+
+std::size_t stored_bytes(const mvcc::KeyValue& kv) {
+  const std::size_t bytes = kv.value().size();
+  return without_value(kv).ByteSizeLong() +
+         (bytes == 0 ? 0 : 1 + google::protobuf::io::CodedOutputStream::VarintSize64(bytes) + bytes);
 }
 
 }  // namespace
@@ -53,10 +58,15 @@ void SnapshotTask::fail(const ApiError& why) {
 // --- Reading
 
 void SnapshotTask::take(const google::protobuf::Message&) {
-  if (rows_ != nullptr) return;
-  auto rows = RowFile::open(context_.settings.scratch_directory);
-  if (!rows.has_value()) return fail({Code::resource_exhausted, "conclave: " + rows.error().context});
-  rows_ = std::move(*rows);
+  if (attempts_ == 0) begin();
+}
+
+void SnapshotTask::begin() {
+  ++attempts_;
+  reader_ = codec::SnapshotReader();
+  keys_.clear();
+  leases_.clear();
+  access_.clear();
   if (RAND_bytes(reinterpret_cast<unsigned char*>(&download_id_), sizeof(download_id_)) != 1)
     return fail({Code::internal, "conclave: cannot draw a random number for the snapshot"});
   // After any linearizable read, this member has applied every write that was acknowledged before.
@@ -72,7 +82,7 @@ void SnapshotTask::take(const google::protobuf::Message&) {
 }
 
 void SnapshotTask::read_from(std::uint64_t offset) {
-  context_.link.ask(identity_, engine::CopyRequest{download_id_, offset, {}},
+  context_.link.ask(identity_, engine::CopyRequest{download_id_, offset, {}, false},
                     [self = shared_from_this()](const engine::ReplyHeader&, const engine::ReplyBody& body) {
                       if (const auto* refused = refused_in(body)) return self->fail(api_error(*refused));
                       self->on_piece(std::get<engine::CopyPiece>(body));
@@ -82,7 +92,8 @@ void SnapshotTask::read_from(std::uint64_t offset) {
 /// A request at the end lets the member delete its snapshot, so one is sent after a failure too.
 void SnapshotTask::on_piece(const engine::CopyPiece& piece) {
   if (piece.offset >= piece.total_bytes) {
-    if (out_ != nullptr) begin_file();
+    if (out_ != nullptr)
+      revision_.is_zero() ? begin_file() : read_keys(std::make_shared<StateReader>(context_, identity_, revision_));
     return;
   }
   index_ = piece.last.index;
@@ -92,20 +103,28 @@ void SnapshotTask::on_piece(const engine::CopyPiece& piece) {
     const bool is_last = next == piece.total_bytes;
     if (const auto read = reader_.feed(piece.bytes.view(), on_row); !read || piece.bytes.empty() || is_last != reader_.complete())
       fail({Code::internal, "conclave: cannot read the member's snapshot: " + (read ? "it is truncated" : read.error().context)});
-    else if (const auto kept = rows_->flush(is_last); !kept)
-      fail({Code::resource_exhausted, "conclave: " + kept.error().context});
   }
   read_from(out_ != nullptr ? next : piece.total_bytes);
+}
+
+void SnapshotTask::read_keys(const std::shared_ptr<StateReader>& reader) {
+  reader->next([self = shared_from_this(), reader](const tl::expected<StateReader::Page, ApiError>& page) {
+    constexpr int attempts_max = 5;
+    if (self->out_ == nullptr) return;
+    if (!page && page.error().text == api_error(Errc::compacted, {}).text && self->attempts_ < attempts_max) return self->begin();
+    if (!page) return self->fail(page.error());
+    for (const mvcc::KeyValuePtr& kv : page->rows.kvs) self->keys_.emplace_back(kv->mod_revision(), kv);
+    if (!page->last) return self->read_keys(reader);
+    if (!self->keys_.empty()) self->last_key_ = self->keys_.back().second->key();
+    std::ranges::stable_sort(self->keys_, {}, [](const auto& key) { return key.first; });
+    self->begin_file();
+  });
 }
 
 Result<void> SnapshotTask::keep(codec::Table table, ByteView key, ByteView value) {
   if (table == codec::Table::history || table == codec::Table::outcomes) return {};
   auto row = codec::decode_row(table, key, value);
   if (!row) return conclave::fail(row.error());
-  if (const auto* stored = std::get_if<mvcc::KeyRow>(&*row)) {
-    rows_->add(stored->kv->mod_revision(), stored_key_value(*stored->kv));
-    last_key_ = key;
-  }
   if (const auto* lease = std::get_if<mvcc::LeaseRow>(&*row)) leases_.emplace(lease->id, std::chrono::ceil<seconds>(lease->ttl));
   if (const auto* meta = std::get_if<mvcc::MetaRow>(&*row)) revision_ = meta->revision;
   if (auto* access = std::get_if<mvcc::AccessRow>(&*row)) access_.push_back(std::move(*access));
@@ -116,15 +135,15 @@ Result<void> SnapshotTask::keep(codec::Table table, ByteView key, ByteView value
 
 /// Keys that changed at the same revision get sub-revisions in key order.
 BoltBucket SnapshotTask::keys_bucket() {
-  const std::size_t rows = rows_->count();
+  const std::size_t rows = keys_.size();
   // If the last change was a delete, no key has the newest revision, which etcd's tools take from the last item. A tombstone for a
   // key that does not exist shows it to them.
-  const bool ended_later = rows == 0 ? revision_ > Revision(1) : rows_->revision(rows - 1) < revision_;
+  const bool ended_later = rows == 0 ? revision_ > Revision(1) : keys_.back().first < revision_;
   mvccpb::KeyValue end;
   end.set_key(last_key_ + '\0');
   BoltBucket bucket{"key", rows + (ended_later ? 1 : 0), {}, {}};
   bucket.bytes = [this, rows, end_bytes = end.ByteSizeLong()](std::size_t item) {
-    return item < rows ? revision_bytes + rows_->bytes(item) : revision_bytes + 1 + end_bytes;
+    return item < rows ? revision_bytes + stored_bytes(*keys_[item].second) : revision_bytes + 1 + end_bytes;
   };
   bucket.read = [this, rows, end, sub_revision = std::uint64_t{0}](std::size_t item, std::string& key, std::string& value) mutable {
     if (item == rows) {
@@ -133,9 +152,12 @@ BoltBucket SnapshotTask::keys_bucket() {
       value = end.SerializeAsString();
       return;
     }
-    sub_revision = item > 0 && rows_->revision(item - 1) == rows_->revision(item) ? sub_revision + 1 : 0;
-    put_revision(key, rows_->revision(item).value(), sub_revision);
-    rows_->read(item, value);
+    sub_revision = item > 0 && keys_[item - 1].first == keys_[item].first ? sub_revision + 1 : 0;
+    put_revision(key, keys_[item].first.value(), sub_revision);
+    const mvcc::KeyValuePtr kv = std::move(keys_[item].second);
+    mvccpb::KeyValue stored = without_value(*kv);
+    stored.set_value(kv->value().data(), kv->value().size());
+    stored.SerializeToString(&value);
   };
   return bucket;
 }
@@ -187,7 +209,6 @@ void SnapshotTask::written(std::size_t credit) {
 void SnapshotTask::send_next() {
   std::string piece;
   if (!file_->next(piece)) return send_sum();
-  if (rows_->failed()) return fail({Code::internal, "conclave: cannot read the temporary snapshot file; check the member's disk"});
   EVP_DigestUpdate(digest_.get(), piece.data(), piece.size());
   sent_bytes_ += piece.size();
   send(piece, file_->bytes() - sent_bytes_);

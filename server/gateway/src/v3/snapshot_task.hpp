@@ -10,7 +10,7 @@
 
 #include "conclave/codec/snapshot_codec.hpp"
 #include "conclave/gateway_core/bolt_file.hpp"
-#include "row_file.hpp"
+#include "state_reader.hpp"
 #include "stream_task.hpp"
 
 namespace conclave::gateway {
@@ -18,8 +18,8 @@ namespace conclave::gateway {
 /// Streams the store at one revision as an etcd snapshot file, followed by its SHA-256. etcd can restore the file and continue with
 /// the same revisions, leases and users (docs/decisions/0160).
 ///
-/// It reads the member's own snapshot, which has all of that as of one log entry. The file is ordered by revision, but the store by
-/// key. So all keys are first read into a temporary file, and then sent from there as fast as the client reads.
+/// Leases and users come from the member's own snapshot, and the keys from a read at its revision. They share their memory with the
+/// store while they are sorted by revision and sent, as fast as the client reads.
 class SnapshotTask final : public StreamTask, public std::enable_shared_from_this<SnapshotTask> {
  public:
   /// `context` outlives it.
@@ -34,6 +34,8 @@ class SnapshotTask final : public StreamTask, public std::enable_shared_from_thi
     void operator()(EVP_MD_CTX* digest) const { EVP_MD_CTX_free(digest); }
   };
 
+  void begin();
+  void read_keys(const std::shared_ptr<StateReader>& reader);
   void read_from(std::uint64_t offset);
   void on_piece(const engine::CopyPiece& piece);
   [[nodiscard]] Result<void> keep(codec::Table table, ByteView key, ByteView value);
@@ -51,7 +53,8 @@ class SnapshotTask final : public StreamTask, public std::enable_shared_from_thi
   // State of the reading phase.
   std::uint64_t download_id_ = 0;
   codec::SnapshotReader reader_;
-  std::unique_ptr<RowFile> rows_;
+  std::vector<std::pair<Revision, mvcc::KeyValuePtr>> keys_;
+  int attempts_ = 0;
   Revision revision_;
   Index index_;
   std::string last_key_;

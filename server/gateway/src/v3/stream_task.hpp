@@ -15,10 +15,10 @@ class MessageSink {
  public:
   virtual ~MessageSink() = default;
   virtual void send(const google::protobuf::Message& message) = 0;
-  /// Appends the events to `batch`, in this stream's encoding.
-  virtual void add_events(std::string& batch, EventForms& events) = 0;
-  /// Sends `rest` together with a batch from add_events(), of at most batch_bytes_max().
-  virtual void send_events(const etcdserverpb::WatchResponse& rest, std::string batch) = 0;
+  /// The events in this stream's encoding.
+  [[nodiscard]] virtual std::string encode_events(EventForms& events) const = 0;
+  /// Sends `rest` together with results of encode_events(), of at most batch_bytes_max() in all.
+  virtual void send_events(const etcdserverpb::WatchResponse& rest, std::vector<std::string> batch) = 0;
   [[nodiscard]] virtual std::size_t batch_bytes_max() const = 0;
   /// Records the flow-control credit of the messages sent so far. StreamTask::written() gets it back once they have been written.
   virtual void owe(std::size_t credit) = 0;

@@ -44,20 +44,11 @@ std::string access_reason(const ApiError& why) {
 WatchStream::WatchStream(const CallContext& context, const StreamOpening& opening, MessageSink& out)
     : context_(context), needs_leader_(opening.needs_leader), out_(out), connection_(context.link.open(opening.identity, *this)) {}
 
-WatchStream::~WatchStream() {
-  context_.batches.release(this);
-  context_.link.close(connection_);
-}
+WatchStream::~WatchStream() { context_.link.close(connection_); }
 
-void WatchStream::stop() {
-  ended_ = true;
-  context_.batches.release(this);
-}
+void WatchStream::stop() { ended_ = true; }
 
-void WatchStream::written(std::size_t credit) {
-  if (!partial_ && std::exchange(in_budget_, false)) context_.batches.release(this);
-  context_.link.written(connection_, credit);
-}
+void WatchStream::written(std::size_t credit) { context_.link.written(connection_, credit); }
 
 void WatchStream::take(const google::protobuf::Message& ask_in) {
   const auto& wanted = static_cast<const etcdserverpb::WatchRequest&>(ask_in);
@@ -96,6 +87,7 @@ void WatchStream::create(const etcdserverpb::WatchCreateRequest& ask_in) {
   wanted.spec = std::move(spec);
   wanted.from = Revision(static_cast<std::uint64_t>(ask_in.start_revision()));
   wanted.bookmarks = ask_in.progress_notify();
+  wanted.collects = !ask_in.fragment();
   watches_[id] = {ask_in.fragment(), ask_in.progress_notify(), wanted.from};
   ask(Created{id, ask_in.watch_id() == 0}, std::move(wanted));
 }
@@ -196,10 +188,12 @@ void WatchStream::on_created(const Created& created, const engine::ReplyBody& bo
 
 void WatchStream::push(const Watch& watch, std::int64_t id, const PushedEvents& pushed) {
   if (pushed.more && !partial_) partial_ = {id, watch.fragment};
-  std::string frame;
-  std::string& events = partial_ ? partial_->events : frame;
-  out_.add_events(events, context_.events);
-  if (events.size() > out_.batch_bytes_max()) return cancel_too_large(id);
+  std::vector<std::string> frame;
+  const bool collects = partial_ && !watch.fragment;
+  std::vector<std::string>& events = collects ? partial_->events : frame;
+  const std::size_t bytes = events.emplace_back(out_.encode_events(context_.events)).size();
+  if (collects) partial_->bytes += bytes;
+  if ((collects ? partial_->bytes : bytes) > out_.batch_bytes_max()) return cancel_too_large(id);
   if (pushed.more && !watch.fragment) return;
   auto rest = message_to(id, pushed.revision);
   rest.set_fragment(pushed.more);
@@ -207,19 +201,9 @@ void WatchStream::push(const Watch& watch, std::int64_t id, const PushedEvents& 
   if (partial_ && !pushed.more) end_partial();
 }
 
-/// The credit of a frame is about its size.
-void WatchStream::collect(std::size_t credit) {
-  partial_->credit += credit;
-  in_budget_ = true;
-  context_.batches.add(this, credit, [this] {
-    if (partial_) out_.owe(std::exchange(partial_->credit, 0));
-  });
-}
-
 void WatchStream::end_partial() {
   const Partial done = *std::exchange(partial_, std::nullopt);
   for (const etcdserverpb::WatchResponse& message : done.held) send(message);
-  out_.owe(done.credit);
 }
 
 void WatchStream::cancel_too_large(std::int64_t id) {
@@ -239,7 +223,6 @@ void WatchStream::on_events(const PushedEvents& pushed) {
     const auto found = watches_.find(id_of(watch_id));
     if (found != watches_.end() && !ended_) push(found->second, found->first, pushed);
   }
-  if (partial_ && !partial_->fragment && !ended_) return collect(pushed.credit);
   out_.owe(pushed.credit);
 }
 
@@ -262,6 +245,7 @@ void WatchStream::on_watch_ended(engine::WatchId watch, const engine::WatchEnded
     message.set_cancel_reason(access_reason(api_error(why.reason, {})));
     return send(message);
   }
+  if (why.reason == Errc::too_large) return cancel_too_large(id);
   if (why.reason != Errc::compacted) return fail(api_error(why.reason, {}));
   send_compacted(id, why.oldest);
 }

@@ -41,8 +41,8 @@ class WatchStream final : public StreamTask, public StreamSink {
   struct Partial {
     std::int64_t id = 0;
     bool fragment = false;
-    std::string events{};  ///< collected, without `fragment`
-    std::size_t credit = 0;  ///< withheld while the budget is spent
+    std::vector<std::string> events{};  ///< collected, without `fragment`
+    std::size_t bytes = 0;
     /// Until the last fragment: etcd's Go client drops or misreads what comes between fragments.
     std::vector<etcdserverpb::WatchResponse> held{};
   };
@@ -69,7 +69,6 @@ class WatchStream final : public StreamTask, public StreamSink {
   void send_progress();
   [[nodiscard]] std::int64_t take_id(std::int64_t wanted);
   void push(const Watch& watch, std::int64_t id, const PushedEvents& pushed);
-  void collect(std::size_t credit);
   void end_partial();
   void cancel_too_large(std::int64_t id);
   void send_compacted(std::int64_t id, Revision oldest);
@@ -87,7 +86,6 @@ class WatchStream final : public StreamTask, public StreamSink {
   std::map<engine::RequestId, Asked> asked_;
   std::map<std::int64_t, Watch> watches_;
   std::optional<Partial> partial_;
-  bool in_budget_ = false;  ///< a collected revision counts until it has been written
   std::int64_t next_id_ = 0;
   MemberId member_;
   Term term_;

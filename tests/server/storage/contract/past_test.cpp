@@ -106,15 +106,17 @@ class PastModel {
     wanted.want_previous = true;
     const Revision to(std::min<std::uint64_t>(past_.size() - 1, from + 60));
     KeysAt keys = past_[from - 1];
+    engine::EventPosition start;
     for (Revision next(from); next <= to;) {
-      member_.state().read_history(3, wanted, next, to, prng_.between(1, 5000));
+      member_.state().read_history(3, wanted, next, to, {prng_.between(1, 5000), prng_.between(1, 5000), start});
       const auto read = member_.wait<engine::HistoryRead>();
-      REQUIRE(read.covered >= next);
+      REQUIRE((read.rest ? read.batches.size() == 1 : read.covered >= next));
       for (const auto& batch : read.batches) {
         REQUIRE(batch->revision >= std::exchange(next, batch->revision.next()));
         for (const mvcc::Event& event : batch->events) replay(event, keys);
       }
-      next = read.covered.next();
+      next = read.rest ? read.batches.back()->revision : read.covered.next();
+      start = read.rest.value_or(engine::EventPosition{});
     }
     KeysAt expected = past_[to.value()];
     for (KeysAt* const state : {&keys, &expected})

@@ -18,7 +18,7 @@ raft::SnapshotRead first_read(std::uint64_t at_least = 1, std::uint64_t peer = 2
 }
 
 std::optional<raft::SnapshotChunk> read(Member& from, const raft::SnapshotRead& request) {
-  from.snapshots().read(request);
+  from.snapshots().read(request, engine::SnapshotContent::history);
   auto answer = from.wait<engine::SnapshotChunkRead>();
   CHECK(answer.peer == request.peer);
   return answer.chunk;
@@ -232,7 +232,7 @@ void receiving(const Factory& factory) {
     store_all(target, chunks);
     install(target, meta);
     CHECK(load(target, meta)->revision() == driver.machine().revision());
-    target.state().read_history(1, every_event, Revision(1), driver.machine().revision(), 1 << 20);
+    target.state().read_history(1, every_event, Revision(1), driver.machine().revision(), {1 << 20});
     CHECK(target.wait<engine::HistoryRead>().batches.size() == driver.machine().revision().value());
   }
   SECTION("an installed snapshot can be sent on") {

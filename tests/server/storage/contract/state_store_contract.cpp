@@ -85,7 +85,7 @@ void checkpoints(const Factory& factory) {
 }
 
 engine::HistoryRead read(Member& member, std::uint64_t from, std::uint64_t to, std::size_t bytes_max) {
-  member.state().read_history(77, every_event, Revision(from), Revision(to), bytes_max);
+  member.state().read_history(77, every_event, Revision(from), Revision(to), {bytes_max});
   auto answer = member.wait<engine::HistoryRead>();
   CHECK(answer.token == 77);
   CHECK(answer.from == Revision(from));

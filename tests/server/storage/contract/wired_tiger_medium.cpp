@@ -120,7 +120,7 @@ class WiredTigerMedium final : public Medium {
     }
     constexpr std::uint64_t token = 0xdead;
     for (int round = 0; round < 2; ++round) {
-      storage_->state().read_history(token, every_event, Revision(1), Revision(0), 0);
+      storage_->state().read_history(token, every_event, Revision(1), Revision(0), {0});
       for (;;) {
         const auto event = next();
         if (!event) FAIL("the state thread does not answer");

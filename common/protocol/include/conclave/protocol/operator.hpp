@@ -20,6 +20,7 @@ struct OperatorRequest {
     rehearse = 2,     ///< whether it could rejoin, and read the backup
     recover = 3,      ///< carry out its part of `plan`
     clear_alarm = 4,  ///< the operator has seen what an unattended recovery lost
+    scrub = 5,        ///< see to a scrub that begins at the time in `plan`, or now, and say how far it is
   };
   Action action = Action::describe;
   std::string user{};

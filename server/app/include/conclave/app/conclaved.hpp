@@ -10,6 +10,8 @@ namespace conclave::app {
 
 inline constexpr int exit_ok = 0;
 inline constexpr int exit_failed = 1;
+/// No exit code: the program is to be executed again, since a database that has failed cannot be closed.
+inline constexpr int exit_to_restart = -1;
 
 /// Parses the same arguments and variables again, with the present contents of the --config file.
 using ParseAgain = std::function<Parsed()>;

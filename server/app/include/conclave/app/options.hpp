@@ -92,6 +92,7 @@ struct Options {
   std::uint64_t max_concurrent_streams = 2'000;  ///< of one HTTP/2 connection
   std::uint64_t http_threads = 0;                ///< zero: by the number of processors
   Duration history_retention = std::chrono::hours(1);
+  Duration scrub_interval = std::chrono::days(1);  ///< zero: only on request, and after damage
   std::uint64_t history_bytes = 2ULL << 30;
   std::uint64_t preallocate_bytes = 64ULL << 20;
   std::uint64_t quota_bytes = 2ULL << 30;

@@ -30,6 +30,7 @@ class BatchCodec final : public engine::BatchCodec {
   [[nodiscard]] Bytes expire_leases(std::span<const LeaseId> ids) const override;
   [[nodiscard]] Bytes renew_leases(std::span<const LeaseId> ids) const override;
   [[nodiscard]] Bytes compact(Revision revision) const override;
+  [[nodiscard]] Bytes write(const mvcc::Op& op) const override;
   [[nodiscard]] Bytes set_machine_version(MachineVersion version) const override;
   [[nodiscard]] Bytes access_change(const mvcc::AccessChange& change) const override;
 

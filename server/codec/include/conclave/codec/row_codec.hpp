@@ -59,6 +59,8 @@ struct EventSpan {
 
 /// The key of the first history row that may contain `revision` (rows are keyed by their last revision).
 [[nodiscard]] std::string history_key(Revision revision);
+/// The key of that part of a revision.
+[[nodiscard]] std::string history_key(Revision revision, std::uint32_t part);
 /// The last revision of the history row with this key. A further part of a revision has its number behind that, in four bytes.
 [[nodiscard]] Result<Revision> last_revision_of(ByteView history_row_key);
 /// A number as 8 bytes that sort like it.

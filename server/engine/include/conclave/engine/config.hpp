@@ -47,7 +47,7 @@ struct Config {
   std::size_t event_frame_bytes = 1 << 20;  ///< a revision with more events for a watch spans frames
   std::size_t reads_waiting_max = 65'536;
   std::size_t slice_keys = 4096;             ///< that a long read looks at in one step
-  std::size_t loaded_bytes_max = 256 << 20;  ///< of versions from disk in long reads and their responses; beyond it they take turns
+  std::uint64_t memory_max = 0;              ///< of the process; zero: no limit
   std::uint64_t long_apply_keys = 50'000;    ///< an entry that may visit more keys is applied by Ports::worker
   /// While StateStore::backlog_bytes() exceeds this, entries are applied at `throttled_bytes_per_second`; beyond twice as much, not at all.
   std::size_t state_backlog_bytes = 128 << 20;

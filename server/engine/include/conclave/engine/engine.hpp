@@ -46,6 +46,9 @@ class Engine {
   // --------------------------------------------------------------------------
   [[nodiscard]] StatusReply status() const;
   [[nodiscard]] const Counters& counters() const;
+  [[nodiscard]] const ScrubStatus& scrub() const;
+  /// What reads of the past and watches that catch up take now, and what they may.
+  [[nodiscard]] std::pair<std::uint64_t, std::uint64_t> reader_memory() const;
   [[nodiscard]] const raft::Core& core() const;
   /// While is_applying_long(), it is a stand-in with nothing but the meta row.
   [[nodiscard]] const mvcc::Machine& machine() const;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "conclave/base/time.hpp"
+#include "conclave/engine/scrub_status.hpp"
 #include "conclave/engine/types.hpp"
 #include "conclave/mvcc/machine.hpp"
 #include "conclave/mvcc/overlay.hpp"
@@ -74,11 +75,23 @@ struct HistoryRead {
   std::vector<mvcc::EventBatchPtr> batches;
   bool compacted = false;  ///< `from` is gone
   Revision covered{};      ///< if not zero: the watch wants no other event up to here
+  std::optional<EventPosition> rest{};  ///< the only batch lacks further events, which begin there
+  bool damaged = false;
 };
 struct OverlayRead {
   std::uint64_t token = 0;
   mvcc::HistoryOverlay overlay;
   bool compacted = false;
+  bool damaged = false;
+};
+struct HistoryMeasured {
+  struct Span {
+    Revision last;
+    std::uint64_t bytes = 0;
+    Duration age{};  ///< of `last`, at least
+  };
+  Index applied;            ///< of the state that was measured
+  std::vector<Span> spans;  ///< ascending
 };
 struct TimesRead {
   std::uint64_t token = 0;
@@ -88,6 +101,7 @@ struct TimesRead {
 struct SnapshotChunkRead {
   MemberId peer;
   std::optional<raft::SnapshotChunk> chunk;
+  bool damaged = false;  ///< that is why there is none
 };
 struct SnapshotStored {
   raft::EntryId last;
@@ -138,11 +152,31 @@ struct RivalCluster {
 };
 /// An operator has seen what an unattended recovery lost. Only a leader acts on it.
 struct LossAcknowledged {};
+/// An operator wants a scrub that begins at this time or later, in milliseconds since 1970.
+struct ScrubAsked {
+  std::int64_t since_millis = 0;
+};
+struct ScrubNews {
+  std::shared_ptr<const ScrubStatus> status;
+};
+/// Answered by Scrub::take_memory().
+struct MemoryWanted {};
+/// Answered by Scrub::take_copies(), unless the peer is silent.
+struct CopiesWanted {
+  std::uint64_t token = 0;
+  std::size_t skipped_peers = 0;
+  Bytes request;
+};
+struct CopiesRead {
+  MemberId peer;
+  RepairMessage answer;
+};
 
 using Event =
     std::variant<ClientConnected, ClientClosed, ClientAsked, ClientWritten, PeerConnected, PeerClosed, PeerUnreachable, PeerSaid,
                  LogDurable, LogEntries, CheckpointDone, HistoryRead, OverlayRead, TimesRead, SnapshotChunkRead, SnapshotStored,
                  MachineLoaded, DiskSpace, MemorySpace, BackupNews, PasswordDone, WorkDone, StorageFailed, ShutdownAsked,
-                 MemberRemoved, RivalCluster, LossAcknowledged>;
+                 MemberRemoved, RivalCluster, LossAcknowledged, HistoryMeasured, ScrubAsked, ScrubNews, MemoryWanted, CopiesWanted,
+                 CopiesRead>;
 
 }  // namespace conclave::engine

@@ -32,6 +32,12 @@ class LogStore {
   virtual void cut(raft::EntryId to) = 0;
 };
 
+struct HistoryLimits {
+  std::size_t bytes_max = 0;
+  std::size_t revision_bytes_max = SIZE_MAX;  ///< a larger revision may come in pieces of about this size
+  EventPosition start{};                      ///< in the first revision: a HistoryRead::rest
+};
+
 /// The durable form of the state machine: rows, and the applied index they belong to, in one transaction. A crash returns to some
 /// earlier consistent point that is not before the last checkpoint reported. It never holds anything beyond the index given to
 /// set_durable.
@@ -48,14 +54,25 @@ class StateStore {
   virtual void checkpoint(std::uint64_t data_bytes) = 0;
   /// Event batches with revisions in [from, to], ascending, up to `bytes_max` but at least one. Answered by HistoryRead. What was
   /// handed over by apply() counts, on disk or not. Events and values that `wanted` has no use for may be left out.
-  virtual void read_history(std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from, Revision to, std::size_t bytes_max) = 0;
+  virtual void read_history(std::uint64_t token, const mvcc::WatchSpec& wanted, Revision from, Revision to, HistoryLimits limits) = 0;
   /// Answered by OverlayRead.
   virtual void read_overlay(std::uint64_t token, mvcc::OverlayQuery query) = 0;
   /// The memory of history that was handed over and is not written yet, about. It does not wait.
   [[nodiscard]] virtual std::size_t backlog_bytes() const { return 0; }
+  /// The disk space that the log may take before the last checkpoint, and again after it. It does not wait.
+  [[nodiscard]] virtual std::uint64_t log_room_bytes() const { return UINT64_MAX; }
+  /// Answered by HistoryMeasured, if the store knows sizes and times.
+  virtual void measure_history() {}
   /// When revisions came, about one note a second while they do, from the last one at or before `from` on. They are notes of this
   /// machine's clock, not part of the state, and may be lost in a crash. Answered by TimesRead.
   virtual void read_times(std::uint64_t token, Revision from) = 0;
+};
+
+enum class SnapshotContent : std::uint8_t {
+  without_keys,             ///< and without history
+  current,                  ///< no history, which a restore drops anyway
+  history,                  ///< for a member of any version
+  history_with_references,  ///< the same, with each large value once
 };
 
 /// Snapshots: images of the state at an applied index, read in chunks. Sending reads from a pinned checkpoint; receiving writes a
@@ -65,7 +82,7 @@ class SnapshotStore {
   virtual ~SnapshotStore() = default;
   /// Answers with SnapshotChunkRead. The first read of a transfer (no meta) pins the newest checkpoint at or past at_least for this
   /// peer, or makes one. `membership` is the committed membership that goes with applied indexes from `membership_index` on.
-  virtual void read(const raft::SnapshotRead& request) = 0;
+  virtual void read(const raft::SnapshotRead& request, SnapshotContent content) = 0;
   virtual void release(MemberId peer) = 0;
   /// Stores a received chunk. Answered by SnapshotStored. The last chunk verifies the whole and makes it durable.
   virtual void store(raft::SnapshotReceived chunk) = 0;
@@ -73,6 +90,25 @@ class SnapshotStore {
   virtual void load_installed(const raft::SnapshotMeta& meta) = 0;
   /// The membership in force at and after an applied index; checkpoints record it so that snapshots can name theirs.
   virtual void set_membership(Index from, const raft::Membership& membership) = 0;
+};
+
+struct StateInMemory {
+  Index applied;                             ///< of the last delta that the state store was given
+  std::vector<mvcc::KeyValuePtr> keys;       ///< all, in their order
+  std::vector<mvcc::EventBatchPtr> history;  ///< the newest revisions, ascending
+};
+
+/// Rereads the stored files and mends them. It reports ScrubNews.
+class Scrub {
+ public:
+  virtual ~Scrub() = default;
+  /// Begins a pass at full speed, unless one runs so, or one has begun since that time.
+  virtual void begin(std::int64_t since_millis) = 0;
+  virtual void take_memory(StateInMemory state) = 0;
+  /// Nothing: no peer is left to ask.
+  virtual void take_copies(std::uint64_t token, std::optional<Bytes> answer) = 0;
+  /// For a peer. Answered by CopiesRead.
+  virtual void read_copies(MemberId peer, std::uint64_t token, Bytes request) = 0;
 };
 
 /// Links to peers: lossy, unordered across reconnects. Frames to a peer without a link are dropped (PeerUnreachable). A message
@@ -134,6 +170,7 @@ class BatchCodec {
   [[nodiscard]] virtual Bytes expire_leases(std::span<const LeaseId> ids) const = 0;
   [[nodiscard]] virtual Bytes renew_leases(std::span<const LeaseId> ids) const = 0;
   [[nodiscard]] virtual Bytes compact(Revision revision) const = 0;
+  [[nodiscard]] virtual Bytes write(const mvcc::Op& op) const = 0;
   [[nodiscard]] virtual Bytes set_machine_version(MachineVersion version) const = 0;
   [[nodiscard]] virtual Bytes access_change(const mvcc::AccessChange& change) const = 0;
 };
@@ -185,6 +222,7 @@ struct Ports {
   const EventEncoder& events;
   Passwords& passwords;
   Worker* worker = nullptr;  ///< null: all entries are applied on the engine's thread
+  Scrub* scrub = nullptr;    ///< null: the stores have none
 };
 
 }  // namespace conclave::engine

@@ -85,6 +85,13 @@ struct WatchCreate {
   Revision from;  ///< first revision wanted; zero: what comes after now
   bool bookmarks = true;
   bool bookmark_when_caught_up = false;
+  bool collects = false;  ///< the link keeps all frames of a revision until the last one has been written
+};
+/// A place among the events of one revision. Only the state store knows what the numbers mean; zeros are the beginning.
+struct EventPosition {
+  std::uint32_t part = 0;
+  std::size_t event = 0;
+  bool operator==(const EventPosition&) const = default;
 };
 struct WatchCancel {
   WatchId id;
@@ -145,6 +152,7 @@ struct CopyRequest {
   std::uint64_t copy = 0;    ///< the client's own random number for the copy, on any connection
   std::uint64_t offset = 0;  ///< zero begins it; its size ends it
   Revision revision;         ///< when it begins: what the state must have reached
+  bool with_keys = true;     ///< not on the wire
 };
 /// When revisions came, from the last note at or before `from` on.
 struct TimesRequest {
@@ -219,10 +227,12 @@ struct StatusReply {
   std::optional<BackupStatus> backup{};  ///< likewise; clients get it only if they are root
   std::uint64_t quota_bytes = 0;         ///< not on the wire
 };
+/// Begins the text of a refusal for want of memory, whose figures every API passes on.
+inline constexpr std::string_view read_lacks_memory = "this read of the past needs at least ";
 /// Every alarm there is. Each is raised and cleared by the member that has it; those of the cluster are its leader's.
-inline constexpr std::array<std::string_view, 13> alarms_known = {
+inline constexpr std::array<std::string_view, 15> alarms_known = {
     "disk-low", "disk-full", "disk-stalled", "memory-low", "quota", "member-down", "spare-missing", "backup-behind", "zone-at-risk",
-    "backup-missing", "log-lost", "split-cluster", "data-lost"};
+    "backup-missing", "log-lost", "split-cluster", "data-lost", "disk-damaged", "disk-failing"};
 struct MemberListReply {
   raft::Membership membership;
   std::string cluster_token{};
@@ -269,7 +279,7 @@ using ReplyBody = std::variant<mvcc::Refused, mvcc::ResponsePtr, mvcc::LeaseInfo
 
 /// Why a watch ended.
 struct WatchEnded {
-  Errc reason = Errc::cancelled;  ///< compacted, cancelled, overloaded, shutting_down, unauthenticated, permission_denied
+  Errc reason = Errc::cancelled;  ///< compacted, cancelled, overloaded, shutting_down, unauthenticated, permission_denied, too_large, corruption
   Revision oldest;                ///< for compacted: the oldest revision there is
 };
 
@@ -318,6 +328,13 @@ struct MemberNews {
   std::string name{};           ///< for a record that has none yet
   std::string zone{};
   bool never_leads = false;
+  bool reads_references = false;  ///< it can install SnapshotContent::history_with_references, and answers RepairMessage
+};
+/// Between the storages of two members, which alone read the bytes: what one has found damaged, or the other's copies of that.
+struct RepairMessage {
+  std::uint64_t token = 0;
+  bool is_answer = false;
+  Bytes bytes;
 };
 /// A MemberChange on its way to the leader, which answers with MemberChangeDone.
 struct MemberChangeForward {
@@ -331,6 +348,6 @@ struct MemberChangeDone {
 };
 
 using PeerMessage = std::variant<raft::Message, Forward, ForwardRefused, ReadIndexAsk, ReadIndexAnswer, StateHash, MemberNews,
-                                 MemberChangeForward, MemberChangeDone>;
+                                 MemberChangeForward, MemberChangeDone, RepairMessage>;
 
 }  // namespace conclave::engine

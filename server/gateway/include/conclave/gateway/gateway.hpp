@@ -31,7 +31,6 @@ struct Config {
   bool peer_tls = false;          ///< members reach each other with TLS: how their URLs begin
   std::vector<std::string> cors;  ///< origins of pages that may ask; "*": all
   std::size_t threads = 1;              ///< that share the connections; at most 128
-  std::string scratch_directory = ".";  ///< for what snapshots are put together in
 };
 
 /// What a member serves over HTTP: the interface of etcd v3 as gRPC and as JSON, the v2 keys API and /version (docs/http.md). To

@@ -55,6 +55,8 @@ class Call : public std::enable_shared_from_this<Call> {
   virtual void reply(std::string_view message) = 0;
   /// Gives the next bytes of a message: at least one, and about as many as its argument says.
   using NextPiece = std::function<std::string(std::size_t bytes)>;
+  /// write() with a message of `bytes` that is made as the client reads.
+  virtual bool write_in_pieces(std::size_t bytes, NextPiece next) = 0;
   /// reply() with a message of `bytes` that is made as the client reads.
   virtual void reply_in_pieces(std::size_t bytes, NextPiece next) = 0;
 

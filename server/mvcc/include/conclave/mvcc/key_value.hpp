@@ -35,6 +35,8 @@ class KeyValuePtr {
   const KeyValue& operator*() const { return *kv_; }
   const KeyValue* operator->() const { return kv_; }
   explicit operator bool() const { return kv_ != nullptr; }
+  /// Whether nobody else has the version. Requires one.
+  [[nodiscard]] bool is_unique() const;
   bool operator==(const KeyValuePtr& other) const { return kv_ == other.kv_; }
   bool operator==(std::nullptr_t) const { return kv_ == nullptr; }
 
@@ -123,6 +125,7 @@ class KeyValue {
 inline KeyValuePtr::KeyValuePtr(const KeyValuePtr& other) noexcept : kv_(other.kv_) {
   if (kv_ != nullptr) kv_->keep();
 }
+inline bool KeyValuePtr::is_unique() const { return __atomic_load_n(&kv_->owners_, __ATOMIC_RELAXED) == 1; }
 inline KeyValuePtr::~KeyValuePtr() {
   if (kv_ != nullptr) kv_->drop();
 }

@@ -58,8 +58,6 @@ class SlicedRead {
 
   /// The machine's revision when this began.
   [[nodiscard]] Revision revision() const;
-  /// The bytes of versions that came from overlays. Other versions are shared with the machine.
-  [[nodiscard]] std::size_t loaded_bytes() const;
 
  private:
   struct Parts;

@@ -57,6 +57,7 @@ struct Options {
   /// take more than twice as much.
   std::size_t dirty_bytes_max = 16 << 20;
   DiskMarks disk;
+  Duration scrub_interval{};  ///< zero: only on request, and after damage
   /// Log writes wait until they are asked for: Storage::claim_log().
   bool log_on_request = false;
   /// Who asks may write himself if the last flush took no longer.

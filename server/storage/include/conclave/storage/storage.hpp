@@ -46,6 +46,7 @@ class Storage {
   [[nodiscard]] engine::LogStore& log();
   [[nodiscard]] engine::StateStore& state();
   [[nodiscard]] engine::SnapshotStore& snapshots();
+  [[nodiscard]] engine::Scrub& scrub();
 
   /// With Options::log_on_request, after calls of log().submit(), on the same thread. True: the caller `has_time`, little is
   /// queued, nobody writes and the disk was quick last time, so the caller is to write_log() itself, at once; that spares two

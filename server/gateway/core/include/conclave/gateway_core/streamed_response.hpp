@@ -21,7 +21,7 @@ class StreamedResponse {
   /// Of all pieces together; only for protobuf.
   [[nodiscard]] std::size_t size() const { return size_of(segments_); }
   [[nodiscard]] bool done() const { return next_ == segments_.size(); }
-  /// The next piece: `bytes` or a row more, unless it is the last.
+  /// The next piece: `bytes` or a little more, unless it is the last.
   [[nodiscard]] std::string next(std::size_t bytes);
 
  private:
@@ -39,13 +39,16 @@ class StreamedResponse {
   [[nodiscard]] Segments plan_txn(etcdserverpb::TxnResponse& txn, const DeferredRows& rows) const;
   [[nodiscard]] std::string open_list(const google::protobuf::Message& message, const std::string& name) const;
   [[nodiscard]] KeyValueFields fields_of(const mvcc::KeyValue& kv, bool keys_only) const;
-  void append_row(std::string& out, const Segment& segment) const;
+  /// The next row, or a slice of one with a large value.
+  void append_row(std::string& out, const Segment& segment);
 
   Encoding encoding_;
   mvcc::ResponsePtr response_;
   Segments segments_;
   std::size_t next_ = 0;
   std::size_t next_row_ = 0;
+  std::size_t value_sent_ = 0;  // of that row
+  std::string json_tail_;       // what follows its value
 };
 
 }  // namespace conclave::gateway

@@ -1,0 +1,100 @@
+#include <cstdio>
+
+#include "commands.hpp"
+#include "deadline.hpp"
+#include "diagnosis.hpp"
+
+namespace conclave::ctl {
+namespace {
+
+using ScrubAction = protocol::OperatorRequest::Action;
+
+constexpr milliseconds scrub_wait_max = std::chrono::hours(24);
+/// For a member that has to rejoin: until it leaves, and until it responds again.
+constexpr milliseconds scrub_leave_wait_max = std::chrono::seconds(15);
+constexpr milliseconds scrub_rejoin_wait_max = std::chrono::minutes(2);
+
+std::string scrubbed_size(const Json& status) {
+  return std::to_string((status["read_bytes"].get<std::uint64_t>() + (1U << 20U) - 1) >> 20U) + " MiB";
+}
+
+/// Also makes the member begin a pass, unless it has begun one at `since` or later. Without `since` that is now.
+Result<Json> scrub_status(const Session& session, const Json& member, const std::string& since) {
+  const auto reply = call_diagnosed(session, member, ScrubAction::scrub, since);
+  if (!reply) return fail(reply.error());
+  Json status = Json::parse(reply->json, nullptr, false);
+  for (const char* field : {"since", "done", "rejoined", "waits_for", "read_bytes", "mended", "damaged", "problem", "needs_rejoin"})
+    if (!status.contains(field)) return fail(Errc::malformed, std::string("the member's response lacks the field ") + field);
+  return status;
+}
+
+Result<Json> scrub_member(const Session& session, const Json& member) {
+  const auto first = scrub_status(session, member, {});
+  if (!first) return first;
+  Deadline leaving(scrub_leave_wait_max), silence(scrub_rejoin_wait_max);
+  std::string shown;
+  auto shown_at = std::chrono::steady_clock::now();
+  for (const Deadline whole(scrub_wait_max); whole.pause_for_next_round();) {
+    auto status = scrub_status(session, member, (*first)["since"].dump());
+    if (!status && !silence.pause_for_next_round()) return status;
+    if (status) silence = Deadline(scrub_rejoin_wait_max);
+    if (!status || (*status)["done"] == false) {
+      leaving = Deadline(scrub_leave_wait_max);
+    } else if ((*status)["needs_rejoin"] == false || !leaving.pause_for_next_round()) {
+      const std::uint64_t mended = (*status)["mended"];
+      (*status)["mended"] = mended - std::min<std::uint64_t>(mended, (*first)["mended"]);
+      return status;
+    }
+    const std::string progress = !status                        ? status.error().context
+                                 : (*status)["waits_for"] != "" ? (*status)["waits_for"].get<std::string>()
+                                                                : scrubbed_size(*status) + " read";
+    if (progress == shown || std::chrono::steady_clock::now() - shown_at < std::chrono::seconds(1)) continue;
+    std::fprintf(stderr, "%s: %s\n", member["name"].get<std::string>().c_str(), (shown = progress).c_str());
+    shown_at = std::chrono::steady_clock::now();
+  }
+  return fail(Errc::timeout, "the scrub has not ended");
+}
+
+Json scrub_outcome(const Json& member, const Result<Json>& status) {
+  if (!status) return {{"member", member["name"]}, {"result", "unchecked"}, {"problem", status.error().context}};
+  const bool rejoined = (*status)["rejoined"];
+  const char* const result = (*status)["damaged"] != 0 ? "damaged" : (*status)["mended"] != 0 || rejoined ? "mended" : "sound";
+  return {{"member", member["name"]},
+          {"result", result},
+          {"problem",
+           rejoined && (*status)["problem"] == "" ? Json("it has rejoined with a new data directory") : (*status)["problem"]},
+          {"read_bytes", (*status)["read_bytes"]},
+          {"mended", (*status)["mended"]},
+          {"damaged", (*status)["damaged"]}};
+}
+
+/// One member after the other, so that a quorum always has its disks to itself.
+int run_scrub(const Session& session) {
+  const auto diagnosis = get_settled_diagnosis(session, session.timeout());
+  if (!diagnosis) return report(diagnosis.error());
+  Json outcomes = Json::array();
+  bool is_sound = true;
+  for (const Json& member : (*diagnosis)["members"]) {
+    const Json outcome = scrub_outcome(member, scrub_member(session, member));
+    outcomes.push_back(outcome);
+    is_sound = is_sound && (outcome["result"] == "sound" || outcome["result"] == "mended");
+    if (session.json()) continue;
+    std::string line = outcome["member"].get<std::string>() + ": " + outcome["result"].get<std::string>();
+    if (outcome.contains("read_bytes")) line += ", " + scrubbed_size(outcome) + " read";
+    if (outcome["problem"] != "") line += ": " + outcome["problem"].get<std::string>();
+    std::puts(line.c_str());
+    std::fflush(stdout);
+  }
+  if (session.json()) print_json({{"sound", is_sound}, {"members", outcomes}});
+  return is_sound ? exit_ok : exit_error;
+}
+
+}  // namespace
+
+void add_scrub(CLI::App& app, Run& run) {
+  CLI::App* scrub = app.add_subcommand("scrub", "Make every member reread its files now, and mend what is damaged");
+  scrub->footer("It exits with code 0 only if the files of every member are sound or have been mended.");
+  scrub->callback([&run] { run = [](Session& session) { return run_scrub(session); }; });
+}
+
+}  // namespace conclave::ctl

@@ -1,0 +1,28 @@
+#include "disk_room.hpp"
+
+#include <algorithm>
+
+namespace conclave::storage {
+namespace {
+
+/// What fast writers add before the refusal reaches them does not shrink with the volume.
+constexpr std::uint64_t low_mark_min = std::uint64_t{256} << 20;
+
+std::uint64_t bytes_above(std::uint64_t bytes, std::uint64_t mark) { return bytes - std::min(bytes, mark); }
+
+}  // namespace
+
+DiskRoom divide_disk(const DiskFacts& facts, const DiskRoom& before) {
+  const std::uint64_t low_mark = std::min(facts.low_mark, std::max(facts.capacity / 4, low_mark_min));
+  const std::uint64_t unclaimed = bytes_above(facts.free, facts.owed);
+  DiskRoom room;
+  room.full = facts.free < facts.full_mark + (before.full ? facts.full_mark / 8 : 0);
+  room.low = room.full || unclaimed < low_mark + (before.low ? low_mark / 8 : 0);
+  // The log must still be able to take the compaction that frees space.
+  room.for_state = bytes_above(facts.free, facts.full_mark + bytes_above(low_mark, facts.full_mark) / 3);
+  room.for_reclaim = bytes_above(facts.free, facts.full_mark / 2);
+  room.for_log = bytes_above(unclaimed + facts.log, low_mark) / 4;
+  return room;
+}
+
+}  // namespace conclave::storage

@@ -1,0 +1,54 @@
+/// When a member gives up a damaged data directory.
+#include "conclave/engine/damage_plan.hpp"
+
+#include "conclave/test/catch.hpp"
+
+namespace conclave::engine {
+namespace {
+
+/// n1 is damaged, n2 leads, and n3 follows.
+struct DamagedCluster {
+  DamagedCluster() {
+    PeerReport report;
+    report.asker_listed = true;
+    report.voters = {{Incarnation(1), "n1", {}, {}}, {Incarnation(2), "n2", {}, {}}, {Incarnation(3), "n3", {}, {}}};
+    for (const std::uint64_t number : {2U, 3U})
+      answers.push_back(
+          {.name = "n" + std::to_string(number), .cluster = own.cluster, .incarnation = Incarnation(number), .report = report});
+    answers[0].report->leads = true;
+  }
+  template <class Step>
+  [[nodiscard]] bool ends_in() const {
+    return std::holds_alternative<Step>(judge_damage(own, answers));
+  }
+
+  DamagedDirectory own{"n1", ClusterId(5)};
+  std::vector<PeerAnswer> answers;
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(DamagedCluster, "damaged data is given up only beside a sound majority of its own cluster") {
+  CHECK(ends_in<rejoin::SetAside>());
+  SECTION("a silent voter") { answers[1] = {"n3", "timed out"}; }
+  SECTION("a damaged voter") { answers[1].report->obstacle = "its data is damaged"; }
+  SECTION("a voter with another directory") { answers[1].incarnation = Incarnation(9); }
+  SECTION("another cluster") { own.cluster = ClusterId(6); }
+  CHECK(ends_in<rejoin::Exit>());
+}
+
+TEST_CASE_METHOD(DamagedCluster, "a damaged member waits for a leader, and does not rejoin again and again") {
+  SECTION("an election") { answers[0].report->leads = false; }
+  SECTION("a deposed leader") { answers[1].term = Term(2); }
+  SECTION("a failing disk") { own.recent_rejoins = 3; }
+  CHECK(ends_in<rejoin::Wait>());
+}
+
+TEST_CASE_METHOD(DamagedCluster, "damaged data is deleted only for want of room, and only if its cluster is known") {
+  own.has_room = false;
+  CHECK(ends_in<rejoin::Discard>());
+  own.cluster = {};
+  CHECK(ends_in<rejoin::SetAside>());
+}
+
+}  // namespace conclave::engine

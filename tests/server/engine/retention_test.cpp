@@ -1,0 +1,67 @@
+/// How long the history is kept.
+#include "bench.hpp"
+#include "conclave/test/catch.hpp"
+
+namespace conclave::engine::test {
+
+TEST_CASE("a retention of ten thousand compaction intervals is kept") {
+  Bench bench(1, [](Config& config) {
+    config.compaction_interval = config.tick;
+    config.history_retention = 10'000 * config.tick;
+  });
+  bench.elect();
+  bench.write(0, "put a 1");
+  bench.run(9'900 * bench[0].config.tick);
+  const mvcc::Machine& machine = bench[0].engine->machine();
+  CHECK(machine.compacted() < machine.revision());
+  bench.run(200 * bench[0].config.tick);
+  CHECK(machine.compacted() == machine.revision());
+}
+
+TEST_CASE("the history from before a start counts, by its age and by its size") {
+  Bench bench(1);
+  bench.elect();
+  for (int i = 0; i < 5; ++i) bench.write(0, "put a 1");
+  const bool by_age = GENERATE(true, false);
+  const Config& config = bench[0].config;
+  bench[0].engine->deliver(HistoryMeasured{
+      Index(),
+      {{Revision(3), 1, by_age ? config.history_retention : Duration()}, {Revision(4), by_age ? 1 : config.history_bytes_max}}});
+  bench.run(config.compaction_interval + seconds(1));
+  CHECK(bench[0].engine->machine().compacted() == Revision(3));
+}
+
+TEST_CASE("on a low disk a compaction to a large last revision frees that too") {
+  Bench bench(1);
+  bench.elect();
+  bench.write(0, "put a " + std::string(1U << 20U, 'v'));
+  bench.write(0, "del a");
+  bench.settle();
+  const mvcc::Machine& machine = bench[0].engine->machine();
+  const Revision deleted = machine.revision();
+  bench[0].engine->deliver(DiskSpace{true, false});
+  bench.write(0, "compact " + to_string(deleted));
+  bench.run(seconds(20));
+  CHECK(machine.compacted() == deleted.next());
+  CHECK(machine.key_count() == 0);
+}
+
+TEST_CASE("the log that is kept for an unreachable backup fits into the room for it") {
+  Bench bench(1);
+  bench.elect();
+  const bool has_room = GENERATE(true, false);
+  bench[0].state.log_room = has_room ? UINT64_MAX : 10U << 20U;
+  bench[0].engine->deliver(BackupNews{seconds(100), Index(1)});
+  for (int i = 0; i < 30; ++i) {
+    bench.write(0, "put a " + std::string(1U << 20U, 'v'));
+    bench.run(milliseconds(20));
+  }
+  const mvcc::Machine& machine = bench[0].engine->machine();
+  bench[0].engine->deliver(CheckpointDone{{machine.meta().applied_term, machine.applied()}});
+  bench.settle();
+  const std::uint64_t kept = machine.applied().minus(bench[0].log.cut_to.index);
+  CHECK(kept >= (has_room ? 30 : 10));
+  CHECK((has_room || kept <= 12));
+}
+
+}  // namespace conclave::engine::test

@@ -1,0 +1,37 @@
+#include "disk_room.hpp"
+
+#include "conclave/test/catch.hpp"
+
+namespace conclave::storage {
+namespace {
+
+DiskRoom divide_mebibytes(std::uint64_t capacity, std::uint64_t free, std::uint64_t owed = 0, std::uint64_t log = 0) {
+  return divide_disk({capacity << 20U, free << 20U, owed << 20U, log << 20U, 512U << 20U, 128U << 20U}, {});
+}
+
+}  // namespace
+
+TEST_CASE("the low mark shrinks with the volume, but not below 256 MiB") {
+  CHECK(divide_mebibytes(100'000, 511).low);
+  CHECK_FALSE(divide_mebibytes(100'000, 512).low);
+  CHECK_FALSE(divide_mebibytes(1200, 300).low);
+  CHECK(divide_mebibytes(600, 255).low);
+}
+
+TEST_CASE("what is applied and not written yet makes the disk low, but not full") {
+  const DiskRoom room = divide_mebibytes(100'000, 1000, 2000);
+  CHECK(room.low);
+  CHECK_FALSE(room.full);
+}
+
+TEST_CASE("the state leaves room for the log, and work that frees space may use more") {
+  CHECK(divide_mebibytes(100'000, 256).for_state == 0);
+  CHECK(divide_mebibytes(100'000, 256).for_reclaim == 192U << 20U);
+}
+
+TEST_CASE("the room of the log does not shrink as the log fills it") {
+  CHECK(divide_mebibytes(100'000, 912).for_log == 100U << 20U);
+  CHECK(divide_mebibytes(100'000, 712, 0, 200).for_log == 100U << 20U);
+}
+
+}  // namespace conclave::storage
