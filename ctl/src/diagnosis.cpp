@@ -85,7 +85,7 @@ Result<protocol::OperatorReply> call_diagnosed(const Session& session, const Jso
                                                const std::string& plan) {
   const std::string address = member["client_address"];
   if (address.empty())
-    return fail(Errc::unsupported, member["name"].get<std::string>() + " does not respond, or runs a version before 0.3");
+    return fail(Errc::unsupported, member["name"].get<std::string>() + " does not respond, or runs an older version");
   // An advertised address may lead to another member from here, as 127.0.0.1 does.
   const auto is_member = [&](const std::string& endpoint) {
     return call_endpoint(session, endpoint, MemberAction::describe).and_then([&](const protocol::OperatorReply& reply) {

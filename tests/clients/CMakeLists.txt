@@ -25,9 +25,19 @@ conclave_script_test(client_c_abi_checker c/abi.py ARGS --cc "${CMAKE_C_COMPILER
 # The reference pages of C and C++ are complete and free of warnings.
 conclave_script_test(doxygen "${conclave_SOURCE_DIR}/docs/doxygen/check.sh" ARGS doxygen)
 
-# The Python package, as it is in the tree. Python cannot load a library that a sanitizer has instrumented: the sanitizer's runtime would
-# have to be preloaded into it and into every program that it starts. The C programs above cover the library in those builds.
-if(NOT CONCLAVE_SANITIZE)
+# The Python package, as it is in the tree. Python loads an instrumented library only if the sanitizer's runtime is preloaded, so under
+# the thread sanitizer only tests run that start no other Python.
+function(conclave_uses_python_package name)
+  set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT "CONCLAVE_LIBRARY=$<TARGET_FILE:conclave_shared>")
+  set_property(TEST ${name} PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_prepend:${conclave_SOURCE_DIR}/clients/python/src")
+endfunction()
+if(CONCLAVE_SANITIZE STREQUAL "thread")
+  foreach(name client locks)
+    conclave_command_test(python_${name} COMMAND /usr/bin/ld.so --preload libtsan.so.2 /usr/bin/python3
+                          "${CMAKE_CURRENT_SOURCE_DIR}/python/${name}_test.py" "${bin}")
+    conclave_uses_python_package(python_${name})
+  endforeach()
+elseif(NOT CONCLAVE_SANITIZE)
   # NAME_test.py is the test python_NAME, with the options in the variable python_NAME_options.
   set(python_cancellation_options TIMEOUT 600 COST 20)
   set(python_interpreter_lock_options ALONE)
@@ -35,8 +45,7 @@ if(NOT CONCLAVE_SANITIZE)
   foreach(script IN LISTS scripts)
     string(REGEX REPLACE ".*/(.*)_test\\.py$" "python_\\1" name "${script}")
     conclave_script_test(${name} "${script}" ${${name}_options} ARGS "${bin}")
-    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT "CONCLAVE_LIBRARY=$<TARGET_FILE:conclave_shared>")
-    set_property(TEST ${name} PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_prepend:${conclave_SOURCE_DIR}/clients/python/src")
+    conclave_uses_python_package(${name})
   endforeach()
 
   # pip makes a release build in batches, for which only such a build has filled the compiler cache.

@@ -10,7 +10,7 @@ namespace {
 using ScrubAction = protocol::OperatorRequest::Action;
 
 constexpr milliseconds scrub_wait_max = std::chrono::hours(24);
-/// For a member that has to rejoin: until it leaves, and until it responds again.
+/// For a member that has to rejoin: until it leaves or listens again, and until it is admitted.
 constexpr milliseconds scrub_leave_wait_max = std::chrono::seconds(15);
 constexpr milliseconds scrub_rejoin_wait_max = std::chrono::minutes(2);
 
@@ -31,18 +31,28 @@ Result<Json> scrub_status(const Session& session, const Json& member, const std:
 Result<Json> scrub_member(const Session& session, const Json& member) {
   const auto first = scrub_status(session, member, {});
   if (!first) return first;
-  Deadline leaving(scrub_leave_wait_max), silence(scrub_rejoin_wait_max);
+  Deadline leaving(scrub_leave_wait_max), silence(scrub_leave_wait_max), waiting(scrub_rejoin_wait_max);
+  // Other passes may end, or begin, between two looks.
+  Json problem = "", read_bytes = 0;
   std::string shown;
   auto shown_at = std::chrono::steady_clock::now();
   for (const Deadline whole(scrub_wait_max); whole.pause_for_next_round();) {
     auto status = scrub_status(session, member, (*first)["since"].dump());
-    if (!status && !silence.pause_for_next_round()) return status;
-    if (status) silence = Deadline(scrub_rejoin_wait_max);
+    const bool is_silent = !status && status.error().code != Errc::no_leader;
+    if (!status && !(is_silent ? silence : waiting).pause_for_next_round()) return status;
+    if (!is_silent) silence = Deadline(scrub_leave_wait_max);
+    if (status) {
+      waiting = Deadline(scrub_rejoin_wait_max);
+      read_bytes = std::max(read_bytes, (*status)["read_bytes"]);
+      if ((*status)["problem"] != "") problem = (*status)["problem"];
+    }
     if (!status || (*status)["done"] == false) {
       leaving = Deadline(scrub_leave_wait_max);
     } else if ((*status)["needs_rejoin"] == false || !leaving.pause_for_next_round()) {
       const std::uint64_t mended = (*status)["mended"];
       (*status)["mended"] = mended - std::min<std::uint64_t>(mended, (*first)["mended"]);
+      if ((*status)["mended"] != 0) (*status)["problem"] = problem;
+      (*status)["read_bytes"] = read_bytes;
       return status;
     }
     const std::string progress = !status                        ? status.error().context
@@ -82,6 +92,9 @@ int run_scrub(const Session& session) {
     std::string line = outcome["member"].get<std::string>() + ": " + outcome["result"].get<std::string>();
     if (outcome.contains("read_bytes")) line += ", " + scrubbed_size(outcome) + " read";
     if (outcome["problem"] != "") line += ": " + outcome["problem"].get<std::string>();
+    if (const std::uint64_t pieces = outcome.value("mended", std::uint64_t{0}) + outcome.value("damaged", std::uint64_t{0});
+        pieces > 1)
+      line += " (the first of " + std::to_string(pieces) + " pieces)";
     std::puts(line.c_str());
     std::fflush(stdout);
   }

@@ -85,6 +85,8 @@ std::vector<std::string> rehearse(const OwnView& view) {
     if (alarm == "data-lost") continue;
     std::string& problem = problems.emplace_back(name).append(" has the alarm ").append(alarm);
     if (alarm == "disk-damaged") problem.append(": ").append(view.scrub.problem);
+    if (alarm == "disk-failing") problem.append(": replace its disk");
+    if (alarm == "disk-low") problem.append(": add disk space, or delete keys and run `conclavectl compact`");
     const auto& backup = view.status->backup;
     if (alarm.starts_with("backup-") && backup && backup->failing) problem.append(": ").append(backup->error);
   }

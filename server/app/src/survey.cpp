@@ -169,6 +169,7 @@ OwnView view_of(const Options& options, Incarnation incarnation, const engine::E
   view.report.copies = {copy_of(options, engine)};
   view.status = engine.status();
   view.scrub = engine.scrub();
+  if (view.scrub.damaged != 0) view.report.obstacle = damage_obstacle;
   // Nobody is known as root during a long apply, or before the member has the cluster's users.
   view.administrators.emplace().access_control = engine.is_applying_long() || engine.timeline().id.is_zero();
   if (!engine.is_applying_long())
@@ -250,8 +251,11 @@ void Surveyor::read_if_chosen(const OwnView& view, Findings& findings) {
     }
     const auto content = content_of(view, *stored);
     if (content) {
-      *stored = read.emplace_back(*content).copy;
       if (!content->damage.empty()) survey.backup_problem = content->damage;
+      if (!content->damage.empty() && stored->index > content->copy.index)
+        survey.backup_problem = "the last " + std::to_string(stored->index.minus(content->copy.index)) + " log entries of " +
+                                engine::describe(*stored) + " cannot be used: " + content->damage;
+      *stored = read.emplace_back(*content).copy;
     } else {
       survey.backup_problem = content.error().context;
       survey.stored.erase(stored);

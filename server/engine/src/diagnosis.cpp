@@ -177,7 +177,9 @@ void Examination::with_leader() {
       if (reason.starts_with(not_admitted) && !is_outdated) refused.push_back(answer.name);
       waiting.push_back(answer.name +
                         (is_outdated ? " was admitted, and joins within a minute" : " is waiting to start: " + reason));
-    } else if (data == nullptr || !data->serves) {
+    } else if (data == nullptr) {
+      waiting.push_back(answer.name + " has joined, but has not received the state from the leader " + result_.leader + " yet");
+    } else if (!data->serves) {
       waiting.push_back(answer.name + " runs, but does not hear from the leader " + result_.leader);
     }
   }
@@ -263,7 +265,7 @@ void Examination::advise_recovery(const VoterCensus& voters) {
   if (!survey_.backup_problem.empty() && !mutants::trust_spoilt_backup) {
     losses.push_back("any later write in the backup: " + survey_.backup_problem);
     result_.unseen.emplace_back(the_backup);
-    problem += "; the backup may be newer, so look at it first";
+    problem += "; the backup may hold later writes, so look at it first, and mend it if you can";
   }
   const bool could_split = voters.running.size() + voters.unknown.size() + voters.silent.size() > voters.half;
   result_.election_timeouts = could_split ? silence_long : silence_short;
@@ -286,6 +288,10 @@ Diagnosis Examination::run() && {
   for (const PeerAnswer& answer : survey_.answers)
     if (answer.report && answer.report->leads && has_newest_history(answer.name)) result_.leader = answer.name;
   result_.leader.empty() ? without_leader() : with_leader();
+  for (const PeerAnswer& answer : survey_.answers) {
+    if (result_.step != Step::none && answer.report && !answer.report->empty && !answer.report->obstacle.empty())
+      result_.problem += "; also, " + answer.name + " says: " + answer.report->obstacle;
+  }
   return std::move(result_);
 }
 

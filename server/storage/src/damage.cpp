@@ -59,6 +59,11 @@ Result<void> give_up_damaged_data(const std::filesystem::path& directory, const 
   ScrubRecord record = ScrubRecord::read(directory);
   record.rejoins.push_back(ScrubRecord::now());
   record.write(directory);
+  // Only the last damaged copy is kept. What that had set aside for other reasons stays.
+  if (const auto earlier = directory / set_aside_name; is_there(earlier / damaged_mark_name).value_or(false)) {
+    std::error_code ignored;
+    for (const char* name : {"db", "log"}) std::filesystem::remove_all(earlier / name, ignored);
+  }
   if (!keep) return discard_data(directory);
   if (auto moved = set_data_aside(directory); !moved) return moved;
   return write_file_atomically(directory / set_aside_name / damaged_mark_name, damage + "\n");

@@ -203,6 +203,9 @@ Result<void> LogWriter::abandon(std::uint64_t segment) {
   if (segment < segments().front()->number) return {};
   abandoned_ = segment;
   if (segment == segments().back()->number) {
+    // The whole directory may be what is missing.
+    const auto directory = around_.directory.path_of(segment).parent_path();
+    if (auto made = make_directory(directory).and_then([&] { return sync_directory(directory.parent_path()); }); !made.has_value()) return made;
     const raft::Write nothing;
     if (const auto written = execute({&nothing, 1}); !written.has_value()) return fail(written.error());
   }

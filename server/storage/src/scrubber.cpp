@@ -82,8 +82,10 @@ void Scrubber::take_copies(std::uint64_t token, std::optional<Bytes> answer) {
     if (!resume(token)) return {};
     Round& round = pass_->round;
     if (!answer) {
-      round.lacks_history = true;
-      round.damage.clear();
+      for (const auto& [name, problem] : std::exchange(round.damage, {})) {
+        round.lost_until = std::max(round.lost_until, name.last);
+        if (!name.key.empty()) round.lost_values.emplace(name.last, name.key);
+      }
       return {};
     }
     const std::vector<ByteView> copies = copies_in_answer(answer->view());
@@ -131,6 +133,8 @@ void Scrubber::begin_pass(bool hurries, std::int64_t millis) {
 
 Result<Duration> Scrubber::step() {
   const Clock::time_point began = Clock::now();
+  if (!lost_until_.is_zero() && !lacks_history() && !std::exchange(hurried_for_compaction_, true)) retry_at_ = began;
+  if (lacks_history()) hurried_for_compaction_ = false;
   const bool must_hurry = began >= retry_at_ && (parts_.completions.has_seen_damage() || status_.damaged != 0);
   if (must_hurry ? !(pass_ && pass_->hurries) : !pass_ && is_due()) begin_pass(must_hurry, ScrubRecord::now());
   if (record_.forget_old() || (pass_ && began - published_at_ >= scrub_poll)) publish();
@@ -207,6 +211,9 @@ Result<void> Scrubber::scrub_state() {
     ask_peer();
   } else if (round.state->done()) {
     if (!round.state->run_problem().empty()) note_found(round.state->run_problem());
+    const auto last_use = writer.table().values().last_use_of(round.lost_values, writer.handed().revision);
+    if (!last_use) return fail(last_use.error());
+    round.lost_until = std::max(round.lost_until, *last_use);
     round.memory.reset();
     round.log.emplace(parts_.segments, parts_.index);
     round.stage = Stage::log;
@@ -277,14 +284,18 @@ void Scrubber::end_round() {
     status_.read_bytes = 0;
     return;
   }
-  lacks_history_ = round.lacks_history;
+  lost_until_ = round.lost_until;
   status_.began_millis = pass.began_millis;
   status_.mended += pass.mended;
   status_.damaged = round.found;
-  status_.problem = round.found != 0 ? round.problem : pass.problem;
+  status_.problem = round.found != 0 ? round.problem : pass.mended != 0 ? pass.problem : "";
   status_.needs_rejoin = round.needs_rejoin;
-  if (round.lacks_history)
-    status_.problem += "; neither memory nor a connected member has a good copy, and a compaction past it ends the damage";
+  if (!lost_until_.is_zero()) {
+    status_.problem +=
+        "; no connected member has a good copy, and this one sends no snapshot to another meanwhile; `conclavectl compact " +
+        to_string(lost_until_.next()) + "` ends that" +
+        (lost_until_ < parts_.state.writer().handed().revision ? "" : ", after the next write");
+  }
   if (round.needs_rejoin)
     status_.problem += "; only a rejoin mends that, for which it needs --members and a sound majority of others";
   record_ = ScrubRecord::read(parts_.directory.root);  // an operator deletes it to end the alarm

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -44,7 +45,9 @@ class Scrubber final : public engine::Scrub {
   /// Does a little, and returns the time until it is to be called again. Errors: a repair could not be written.
   [[nodiscard]] Result<Duration> step();
   /// A snapshot with the history would fail.
-  [[nodiscard]] bool lacks_history() const { return lacks_history_; }
+  [[nodiscard]] bool lacks_history() const {
+    return !lost_until_.is_zero() && parts_.state.writer().handed().compacted <= lost_until_;
+  }
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -59,7 +62,8 @@ class Scrubber final : public engine::Scrub {
     std::vector<StateScrub::Damage> damage{};  // not mended yet
     std::size_t skipped_peers = 0;
     bool rewrites_keys = false;
-    bool lacks_history = false;
+    std::set<std::pair<Revision, std::string>> lost_values{};
+    Revision lost_until{};  // the last revision whose history needs a piece without a good copy; zero: none
     bool needs_rejoin = false;
     std::uint64_t found = 0;
     std::uint64_t mended = 0;
@@ -95,7 +99,8 @@ class Scrubber final : public engine::Scrub {
   ScrubRecord record_;
   engine::ScrubStatus status_;
   std::optional<Pass> pass_;
-  bool lacks_history_ = false;
+  Revision lost_until_;  // as of the last pass
+  bool hurried_for_compaction_ = false;
   std::uint64_t token_;
   std::uint64_t memory_token_ = 0;
   Clock::time_point suspended_until_;

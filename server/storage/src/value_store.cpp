@@ -142,6 +142,18 @@ Result<std::string> ValueStore::read(Revision mod_revision, ByteView key) {
   return *place ? files_.read(**place) : std::string();
 }
 
+Result<Revision> ValueStore::last_use_of(const std::set<std::pair<Revision, std::string>>& values, Revision newest) {
+  Revision last;
+  std::size_t left = values.size();
+  const auto read = own_rows::scan(cursor_, own_rows::value_release, {}, [&](ByteView key, ByteView) -> Result<bool> {
+    if (key.size() < 16) return bad_value_row();
+    if (!values.contains({Revision(*codec::number_of(key.substr(8, 8))), std::string(key.substr(16))})) return left != 0;
+    last = Revision(*codec::number_of(key.substr(0, 8)));
+    return --left != 0;
+  });
+  return read.map([&] { return left == 0 ? last : newest; });
+}
+
 Result<bool> ValueStore::store(mvcc::HistoryRow& row) {
   bool refers = false;
   for (mvcc::EventBatchPtr& shared : row.batches) {

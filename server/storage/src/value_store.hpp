@@ -52,6 +52,8 @@ class ValueStore {
   [[nodiscard]] Result<bool> has(const mvcc::KeyValue& kv);
   /// Empty: it is not stored.
   [[nodiscard]] Result<std::string> read(Revision mod_revision, ByteView key);
+  /// The last revision whose history needs one of these values, given by mod revision and key; `newest` if that is not written yet.
+  [[nodiscard]] Result<Revision> last_use_of(const std::set<std::pair<Revision, std::string>>& values, Revision newest);
   [[nodiscard]] HistoryFiles& files() { return files_; }
   /// Replaces the references by their versions.
   [[nodiscard]] Result<void> resolve(std::vector<mvcc::KeyValuePtr*> references, HistoryFiles::Reading reading);

@@ -156,17 +156,20 @@ class Damage(TestCase):
         self.spoil(member, "<old-1>", "db/values/*")
         self.assertIn("is damaged on n1", self.cluster.ctl("get", "k/1", "--rev", self.past, code=1).stderr)
         wait_for("the alarm", lambda: "disk-damaged" in self.cluster.statuses()[0]["alarms"])
-        self.assertIn("a compaction", self.scrub(code=1)["n1"]["problem"])
+        advice = self.scrub(code=1)["n1"]["problem"].split("`")[1].split()
         self.assertIn("wrong checksum", self.cluster.ctl("doctor", code=1).stdout)
         self.assertIn("<old-3>", self.cluster.ctl("get", "k/3", "--rev", self.past).stdout)
-        self.cluster.ctl("compact", self.revision)
-        self.scrub()
+        self.cluster.ctl(*advice[1:])
+        self.assertEqual(self.scrub()["n1"]["problem"], "")
         self.assertEqual(self.cluster.statuses()[0]["alarms"], [])
 
     def test_the_background_scrub_needs_nobody(self):
         self.deploy(1, "--scrub-interval", "1s")
         self.spoil(self.cluster[0], "<new-1>")
         wait_for("the repair", lambda: self.cluster[0].metrics()["conclave_scrub_mended_total"])
+        self.check_files(self.cluster[0])
+        subprocess.run(["rm", "-r", self.cluster[0].directory / "log"], check=True)
+        self.scrub()
         self.check_files(self.cluster[0])
 
     def test_without_a_majority_the_files_stay_and_a_failing_disk_ends_the_rejoins(self):

@@ -179,7 +179,7 @@ class LostQuorum(Disasters):
         self.keys = keys
         self.group.start(*self.members)
         report, = self.follow_the_doctor()
-        self.assertIn("are missing before this file", report["loses"])
+        self.assertRegex(report["loses"], r"the last \d+ log entries of .* are missing before this file")
 
     def test_all_disks_and_the_end_of_the_backup(self):
         self.found()
