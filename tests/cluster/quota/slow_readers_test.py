@@ -60,14 +60,14 @@ class SlowReaders(TestCase):
         print(f"peak: {resident(self.member.pid, peak=True) // MIB} MiB", flush=True)
         self.assertLess(resident(self.member.pid, peak=True), 896 * MIB)
 
-    def read_pages_slowly(self, revision, keys, limit):
+    def read_pages_slowly(self, revision, keys, limit, others=0):
         # The port takes 2,000 connections.
         clients = [self.ask_and_never_read("/v3/kv/range", self.page(revision, number * limit % (keys - limit), limit))
-                   for number in range(200 * TIMES - (10 if TIMES > 1 else 0))]
+                   for number in range(min(200 * TIMES, 1990 - others))]
         self.check_serves(revision)
         heads = [client.recv(1000) for client in clients]
         print(f"{sum(b' 200 ' in head for head in heads)} of {len(heads)} are served", flush=True)
-        self.assertEqual([head for head in heads if b" 200 " not in head and b"needs at least" not in head and b" 503 " not in head], [])
+        self.assertEqual([head for head in heads if b" 200 " not in head and b"needs at least" not in head], [])
         self.check_serves(revision)
         for client in clients:
             client.close()
@@ -106,7 +106,7 @@ class SlowReaders(TestCase):
         watches = [watch(number, number % 2) for number in range(50 * TIMES)]
         self.assertEqual(deleted_values(watch(0, 1), 30_000), 30_000)
         self.assertEqual(deleted_values(watches[0], 30_000), 30_000)
-        self.read_pages_slowly(revision, 30_000, 500)
+        self.read_pages_slowly(revision, 30_000, 500, len(watches))
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"sort"
 	"strings"
@@ -27,7 +28,7 @@ const (
 
 var (
 	endpoints = flag.String("endpoints", "", "HOST:PORT of the members, comma-separated")
-	phase     = flag.String("phase", "list", "fill, list, update or past")
+	phase     = flag.String("phase", "list", "fill, list, update, past, or beside: updates without watches until the input ends")
 	objects   = flag.Int("objects", 100000, "number of objects")
 	valueSize = flag.Int("value-size", 10240, "bytes of each object")
 	pageSize  = flag.Int64("page", 500, "list: objects in a page")
@@ -97,7 +98,10 @@ func smallWrites(client *clientv3.Client, stop *atomic.Bool) float64 {
 func besideUpdates(client *clientv3.Client, model *Model, rate int, work func()) Report {
 	var report Report
 	var stop atomic.Bool
-	var watched [watchers]atomic.Int64
+	watched := make([]atomic.Int64, watchers)
+	if *phase == "beside" {
+		watched = nil
+	}
 	for number := range watched {
 		go model.watch(client, &watched[number])
 	}
@@ -149,6 +153,13 @@ func run(client *clientv3.Client) Report {
 	model := readModel(client)
 	if *phase == "update" {
 		return besideUpdates(client, model, 0, func() { time.Sleep(*duration) })
+	}
+	if *phase == "beside" {
+		return besideUpdates(client, model, *rate, func() {
+			fmt.Println("ready")
+			_, err := io.Copy(io.Discard, os.Stdin)
+			check(err, "input")
+		})
 	}
 	if *phase == "past" {
 		return pastAndPresent(client, model)
