@@ -10,6 +10,8 @@ namespace {
 constexpr std::size_t shared_version_bytes_min = 1024;
 /// The history window, the log's tail and WiredTiger's cache.
 constexpr std::uint64_t member_overhead_bytes = std::uint64_t{40} << 20U;
+/// Shares that grow side by side end no sooner than in turn, however much memory there is.
+constexpr std::uint64_t younger_bytes_max = std::uint64_t{64} << 20U;
 
 }  // namespace
 
@@ -89,7 +91,7 @@ bool MemoryAccount::Share::fits(std::uint64_t more) const {
   if (growing_) {
     const Share& oldest = *account_.growing_.front();
     const std::uint64_t of_younger = account_.growing_bytes_ - oldest.buffers_;
-    if (this != &oldest && of_younger + more > capacity / 16) return false;
+    if (this != &oldest && of_younger + more > std::min(capacity / 16, younger_bytes_max)) return false;
     // They wait for the oldest, so it must not wait for them, even if the capacity has shrunk.
     if (this == &oldest) used -= of_younger - std::min(of_younger, capacity / 16);
   }

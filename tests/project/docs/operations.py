@@ -100,6 +100,7 @@ def run_page(site):
     site.run("conclavectl status")
     assert "://" in site.run("conclavectl discovery new --size 3")
     site.run("conclavectl compact")
+    assert site.run("conclavectl scrub").count(": sound") == 3
     assert "it has no backup; set --backup-to" in site.run("conclavectl doctor", code=1)
 
     site.shut_down("n3")
