@@ -19,7 +19,7 @@ namespace {
 using std::chrono::steady_clock;
 
 constexpr auto unreachable_max = std::chrono::seconds(30);  // before the download moves on to the next member
-constexpr auto prepare_max = std::chrono::minutes(10);      // a member writes the snapshot to its disk before it sends it
+constexpr auto prepare_max = std::chrono::minutes(10);      // an older member writes the snapshot to its disk first
 constexpr auto retry_pause = std::chrono::milliseconds(200);
 constexpr int attempts_max = 3;  // per member; a restarted member has lost its snapshots
 
