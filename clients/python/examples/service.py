@@ -27,13 +27,10 @@ async def serve(name: str, host: str, port: int) -> None:
         address = f"{host}:{port}"
 
         async def lead(leadership: conclave.aio.Leadership) -> None:
-            """Is cancelled when the leadership is lost, and called again when it is won again."""
+            """Ends with an outage or the loss of the leadership, and is called again when that is won again."""
             print(f"{address} leads", flush=True)
             while True:
-                try:
-                    await client.put(f"{name}/last-tick", address, guard=leadership)
-                except (conclave.UnknownOutcomeError, conclave.NotSentError, conclave.FencedError) as error:
-                    print(f"tick failed: {error}", file=sys.stderr)
+                await client.put(f"{name}/last-tick", address, guard=leadership)
                 await asyncio.sleep(1)
 
         async with client.register(name, host, port):

@@ -24,7 +24,8 @@ class Cancellation(Scenario):
         self.enterContext(other.election("taken", ttl=600).campaign())
         other.barrier("taken").close()
         other.reboot_lock("taken", machine="other", boot="1").acquire()
-        other.queue("kept").push_batch([conclave.NewItem("job", max_attempts=1000)] * ITEMS)
+        for queue in "kept", "hung_a", "hung_b":
+            other.queue(queue).push_batch([conclave.NewItem("job", max_attempts=1000)] * ITEMS)
 
     def transient_keys(self):
         return {key for key in self.stored("/conclave/") if not PERMANENT.match(key)}
@@ -67,7 +68,7 @@ class Cancellation(Scenario):
             self.check_report(program)
         wait_for("the keys of cancelled calls are gone", lambda: self.transient_keys() == keys, details=lambda: self.transient_keys() ^ keys)
         self.assertEqual([record.get("attempts", 0) for record in self.item_records("kept", "ready")], [0] * ITEMS)
-        for queue in "worked_a", "worked_b":
+        for queue in "worked_b", "hung_b":  # Ctrl-C never counts, unlike the repeated cancellation of a block in asyncio
             self.assertEqual([record for record in self.item_records(queue, "ready") if record.get("attempts")], [])
         for program in programs:
             program.check_runs()

@@ -50,7 +50,7 @@ def refused(call):
     except conclave.ClosedError as error:
         assert "fork" in str(error), error
     else:
-        raise AssertionError("the child used its parent's client")
+        raise AssertionError("the child used its parent's object")
 
 def use_own_client(number=0):
     with conclave.Client() as own, own.lock("child", ttl=TTL):
@@ -127,7 +127,7 @@ class Process(Scenario):
     def test_children_of_a_busy_parent_open_their_own_clients(self):
         script = self.script(HOLD, DAEMONS, FORK, """
             def child():
-                for call in (lambda: client.get("k"), lambda: client.lock("other").acquire(), lambda: watch.next(60), held[2].acknowledge):
+                for call in (held[0].release, lease.revoke, lambda: watch.next(60), held[2].acknowledge):
                     refused(call)
                 assert not held[0].is_held
                 use_own_client()
@@ -140,6 +140,37 @@ class Process(Scenario):
                 assert sorted(pool.map(use_own_client, range(4))) == [11, 12, 13, 14]
             client.put("parent", "holds", guard=held)
             assert client.get("/conclave/leased") and client.count(conclave.prefix("/conclave/service/")) == 1
+            """)
+        self.assertEqual(self.await_exit(script), "")
+        self.assert_everything_was_given_back()
+
+    def test_a_client_and_its_recipes_connect_anew_in_a_child(self):
+        script = self.script(HOLD, FORK, """
+            slots, both = client.semaphore("slots", 3, ttl=TTL), client.multi_lock(["a", "b"], ttl=TTL)
+            parents = slots.acquire()
+
+            def child(generations=2):
+                assert not client.closed and not parents.is_held and client.cluster.members()
+                refused(slots.release)
+                own = slots.acquire()
+                assert slots.line().holders[-1].owner.endswith(f":{os.getpid()}")
+                if generations > 1:
+                    in_child(lambda: child(generations - 1))
+                with both:
+                    client.put("child", "holds", guard=own)
+                slots.release()
+
+            def closes_first():
+                client.close()
+                with contextlib.suppress(conclave.ClosedError):
+                    client.get("k")
+                assert client.closed
+
+            in_child(child)
+            in_child(closes_first)
+            client.put("parent", "holds", guard=parents)
+            slots.release()
+            slots.remove()
             """)
         self.assertEqual(self.await_exit(script), "")
         self.assert_everything_was_given_back()
@@ -164,7 +195,7 @@ class Process(Scenario):
                     await own.put("from-child", "hello")
 
             def child(client):
-                refused(lambda: asyncio.run(client.get("k")))
+                assert asyncio.run(client.lock("lock").try_acquire()) is None
                 asyncio.run(client.close())
                 asyncio.run(own_loop())
 

@@ -70,9 +70,14 @@ class Queues:
         queue = client.queue("q")
         await queue.push("x", id="1", max_attempts=2)
         with self.assertLogs("conclave", "WARNING") as logs:
-            self.assertEqual([item.text async for item in queue.items(idle_timeout=0)], ["x", "x"])
+            items = aiter(queue)
+            self.assertEqual([(await anext(items)).text for _ in range(2)], ["x", "x"])
         self.assertIn("item '1' of queue 'q' was not acknowledged", "".join(logs.output))
-        self.assertEqual((await queue.counts()).dead, 1)
+
+        async def is_dead():
+            return (await queue.counts()).dead == 1
+
+        await self.until("the item is dead", is_dead)
         await queue.discard("1")
         await self.assert_empty(queue)
 

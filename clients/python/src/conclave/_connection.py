@@ -9,8 +9,9 @@ import sys
 import threading
 import time
 import weakref
+from collections import OrderedDict
 from collections.abc import Callable, Iterator
-from typing import Generic, Self, TypeVar
+from typing import Any, Generic, Self, TypeVar, cast
 
 from . import _native as N
 from ._convert import from_text
@@ -22,8 +23,9 @@ Completion = N.conclave_completion
 Arguments = tuple[object, ...]
 
 BATCH = 256
+POLL_MS = 50
 CLOSED = "the client is closed"
-FORKED = "the client belongs to the parent of this forked process; open a new client"
+FORKED = "the object belongs to the parent of this forked process; create it after the fork"
 
 logger = logging.getLogger("conclave")
 _NEWS = {
@@ -50,7 +52,7 @@ def completion_error(completion: Completion) -> Error:
     return error_for(completion.code, completion.message)
 
 
-def _weakly(function: Callable[..., None]) -> Callable[..., None]:
+def weakly(function: Callable[..., None]) -> Callable[..., None]:
     """A bound method does not keep its object alive. weakref.WeakMethod would run bytecode in a finaliser."""
     if not inspect.ismethod(function):
         return function
@@ -85,9 +87,11 @@ class Connection:
         if not getattr(sys, "_is_gil_enabled", lambda: True)():
             raise RuntimeError("conclave needs the global interpreter lock; run Python with PYTHON_GIL=1")
         self.calls, self.notifications = calls, notifications
+        self.queues = [calls, notifications]
         self.closed: str | None = None
         self.readers: dict[object, int] = {}  # the thread of each; a blocking call is listed under its tag
         self.subscriptions: dict[int, weakref.ref[Subscription]] = {}
+        self.closing: dict[int, Handle] = {}  # by the tag of each one's last operation
         self._handles: set[weakref.ref[Handle]] = set()
         self.is_replaced = False  # the endpoints belong to another cluster, which this client does not follow
         self._follows_restore = bool(options.follow_restore)
@@ -142,6 +146,9 @@ class Connection:
         reference = self.subscriptions.get(tag)
         if reference and (subscription := reference()):
             subscription.deliver()
+        elif (handle := self.closing.pop(tag, None)) is not None:
+            N.conclave_tag_abandon(tag)
+            handle.close()
 
     def notify_of_close(self) -> None:
         self._news = None
@@ -167,8 +174,8 @@ class Connection:
                 return False
             time.sleep(0.001)
         self._is_close_postponed = False
-        N.conclave_completions_close(self.calls.handle)
-        N.conclave_completions_close(self.notifications.handle)
+        for queue in self.queues:
+            N.conclave_completions_close(queue.handle)
         return True
 
     def resume_close(self) -> None:
@@ -269,8 +276,8 @@ class Subscription(Reader[None]):
     """Calls a handler for each completion of its tag, until it is closed or dropped."""
 
     def __init__(self, connection: Connection, handler: Callable[[Completion], None], on_close: Callable[[], None] | None, owner: object) -> None:
-        super().__init__(connection, connection.notifications, functools.partial(self._run, _weakly(handler)), owner)
-        self._on_close = _weakly(on_close) if on_close else None
+        super().__init__(connection, connection.notifications, functools.partial(self._run, weakly(handler)), owner)
+        self._on_close = weakly(on_close) if on_close else None
         connection.subscriptions[self.tag] = weakref.ref(self, functools.partial(connection.subscriptions.pop, self.tag))
 
     @staticmethod
@@ -300,10 +307,35 @@ class Subscription(Reader[None]):
 class RuntimeBase:
     """The calls of a runtime that do not wait."""
 
-    def __init__(self, connection: Connection) -> None:
+    def __init__(self, connection: Connection, options: N.conclave_client_options) -> None:
         self._connection = connection
+        self._options = options
+        self._successor: Any = None  # the runtime that replaces this one in a forked child
+        self._reopening: dict[int, threading.RLock] = {}
+        self.may_reopen = True
+        self.cancelled_items: OrderedDict[object, None] = OrderedDict()
         self.client = connection.client
         connection.close_at_exit()
+
+    def newest(self) -> Self:
+        return self if self._successor is None else cast(Self, self._successor.newest())
+
+    def in_this_process(self) -> Self:
+        """This runtime, or its replacement in a forked child. That opens on first use, since most children never need it."""
+        if self._connection.closed != FORKED:
+            return self
+        if self._successor is None:
+            if not self.may_reopen:
+                raise closed_error(CLOSED)
+            # A lock from the parent could have been copied while held, or made before gevent patched the child.
+            with self._reopening.setdefault(os.getpid(), threading.RLock()):
+                if self._successor is None:
+                    self._successor = cast(Any, type(self))(self._options)
+        return cast(Self, self._successor.in_this_process())
+
+    @property
+    def is_closed_for_good(self) -> bool:
+        return self.closed and not (self.forked and self.may_reopen)
 
     @property
     def closed(self) -> bool:
@@ -329,6 +361,20 @@ class RuntimeBase:
         if code := function(*arguments, handle, error):
             raise self._connection.refusal(code, arguments, error)
         return handle
+
+    def create_recipe(self, new: CFunction, arguments: Arguments, free: CFunction) -> Handle:
+        """`create` with the client as the first argument. The handle keeps the others, so that a forked child can make its own."""
+        handle = self.create(new, (self.client, *arguments), free)
+        handle.made_by = new, arguments, free
+        return handle
+
+    def close_after(self, function: CFunction, handle: Handle, arguments: Arguments) -> None:
+        """For a finaliser, which cannot wait: starts an ..._async function, and closes the handle when that has ended."""
+        connection = self._connection
+        tag = next(connection.notifications.tags)
+        connection.closing[tag] = handle
+        if function(handle, *arguments, N.CALLBACK[function.__name__], tag):
+            connection.notify(tag)
 
     def adopt(self, completion: Completion, free: CFunction, index: int = 0) -> Handle:
         """Takes a handle out of a completion."""

@@ -26,6 +26,7 @@ class Handle(ctypes.c_void_p):
     __hash__ = object.__hash__
     _finalise: Callable[[], object] = int
     _is_closing = False
+    made_by: tuple[CFunction, tuple[object, ...], CFunction]  # of a recipe: the arguments of `create_recipe`
 
     def __init__(self, free: CFunction) -> None:
         self._borrows: set[weakref.ref[Borrow]] = set()

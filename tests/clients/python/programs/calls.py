@@ -129,7 +129,7 @@ async def take_batch(client, name):
 
 async def push_and_work(client, name):
     queue = client.queue(f"worked_{name[0]}", ttl=TTL)
-    await queue.push("job", id=name)
+    await queue.push("job", id=name, max_attempts=1000)
     async for item in queue:
         async with item:
             await client.get("data/guarded", guard=item)
@@ -196,7 +196,7 @@ async def endless_take(client, name):
 
 
 async def endless_item_block(client, name):
-    async with await client.queue("kept", ttl=TTL).take() as item:
+    async with await client.queue(f"hung_{name[0]}", ttl=TTL).take() as item:
         await item.lost.wait()
 
 

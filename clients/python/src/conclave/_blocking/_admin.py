@@ -8,14 +8,11 @@ from .. import _replies
 from .._checks import choice, positive_or_none, required_text, unsigned
 from .._convert import PERMISSIONS, Data, Duration, KeysLike, c_bytes, c_keys, new_options, request_timeout
 from .._types import AccessRules, Member, MemberStatus, Permission, StateHash
-from ._runtime import Runtime
+from ._base import ClientBase
 
 
-class Access:
+class Access(ClientBase):
     """`client.access`: users have roles, and roles grant keys. A change applies from the next request on."""
-
-    def __init__(self, runtime: Runtime) -> None:
-        self._runtime = runtime
 
     def _change(self, verb: int, timeout: Duration | None, **fields: Any) -> None:
         for name in fields.keys() & {"user", "role", "password"}:
@@ -83,11 +80,8 @@ class Access:
         self._change(N.CONCLAVE_ACCESS_QUOTA_REMOVE, timeout, prefix=c_bytes(prefix, "prefix"))
 
 
-class ClusterAdmin:
+class ClusterAdmin(ClientBase):
     """`client.cluster`: the state of the cluster, and an operator's requests."""
-
-    def __init__(self, runtime: Runtime) -> None:
-        self._runtime = runtime
 
     def status(self, *, timeout: Duration | None = None) -> MemberStatus:
         """The state of the member that this client is connected to."""

@@ -21,7 +21,8 @@ class Client(WatchCalls, LeaseCalls, Recipes):
     """A client of a conclave cluster. It finds the leader, and retries requests so that each write takes effect once.
 
     One client serves a whole program: the blocking one any number of threads, the asyncio one all tasks of one event loop. It
-    connects in the background, and reports outages to the logger "conclave". A forked child must open its own.
+    connects in the background, and reports outages to the logger "conclave". In a forked child it connects anew, and holds
+    nothing of what the parent holds.
 
     Arguments that are None come from the environment, as for conclavectl:
 
@@ -44,7 +45,7 @@ class Client(WatchCalls, LeaseCalls, Recipes):
                  key_file: Path | None = None, server_name: str | None = None, zone: str | None = None, name: str | None = None,
                  timeout: Duration | None = None, connect_timeout: Duration | None = None, session_ttl: Duration | None = None,
                  exactly_once: bool = True, follow_leader: bool = True, follow_restore: bool = False) -> None:
-        self._runtime = Runtime(client_options(
+        self._origin = Runtime(client_options(
             endpoints, user=user, password=password, password_file=password_file, tls=tls, ca_file=ca_file, cert_file=cert_file,
             key_file=key_file, server_name=server_name, zone=zone, name=name, timeout=timeout, connect_timeout=connect_timeout,
             session_ttl=session_ttl, exactly_once=exactly_once, follow_leader=follow_leader, follow_restore=follow_restore))
@@ -53,7 +54,7 @@ class Client(WatchCalls, LeaseCalls, Recipes):
 
     @property
     def closed(self) -> bool:
-        return self._runtime.closed
+        return self._origin.newest().is_closed_for_good
 
     @property
     def session(self) -> int:
@@ -74,7 +75,9 @@ class Client(WatchCalls, LeaseCalls, Recipes):
 
         Calls that are under way end with ClosedError, or with UnknownOutcomeError if they are writes that were already sent.
         """
-        self._runtime.close()
+        runtime = self._origin.newest()
+        runtime.may_reopen = False
+        runtime.close()
 
     def __enter__(self) -> Self:
         self._runtime.check()

@@ -7,20 +7,27 @@ from typing import TypeVar
 
 from .. import _native as N
 from .. import _recipe_convert as convert
-from .._checks import wrong_type
+from .._checks import flag, wrong_type
+from .._connection import logger
 from .._convert import Data, Duration, GuardLike, c_bytes, c_guard, request_timeout, to_bytes
 from .._handles import Handle
 from .._recipe_convert import Completion
 from .._recipe_types import Leader, LeadershipLostError
-from ..errors import Error, FencedError, LostError, check, error_for
+from ..errors import DeadlineExceededError, Error, FencedError, LeaseNotFoundError, LostError, NotSentError, SessionExpiredError, UnavailableError, UnknownOutcomeError, check, error_for
 from ._acquirable import Acquirable
+from ._base import RecipeBase
 from ._feed import Feed
 from ._held import SingleHeld, WarnedHeld
-from ._runtime import Runtime, Stream, resolve
+from ._runtime import Event, Runtime, Stream, resolve, sleep
 
 T = TypeVar("T")
 
 _Step = Handle | bool  # of the leader loop: the leadership of a new term, or whether the loop has ended
+
+_OUTAGE_ERRORS = (NotSentError, UnavailableError, UnknownOutcomeError, SessionExpiredError)
+# These are the work's own errors if the program still leads, and effects of the loss otherwise.
+_LOSS_ERRORS = (FencedError, LostError, LeaseNotFoundError, DeadlineExceededError)
+_CAMPAIGN_PAUSE_SECONDS = 0.1
 
 
 class Leadership(WarnedHeld, SingleHeld):
@@ -52,6 +59,30 @@ class _Term(Leadership):
     """A leadership of the library's leader loop, which confirms it and resigns after the block."""
 
     has_resigned = False
+    _watches_jeopardy = False
+
+    def __init__(self, runtime: Runtime, handle: Handle, what: str, stop_in_jeopardy: bool) -> None:
+        self._stop_in_jeopardy = stop_in_jeopardy
+        super().__init__(runtime, [handle], what)
+
+    @property
+    def jeopardy(self) -> Event:
+        self._watches_jeopardy = True
+        return self._jeopardy
+
+    @property
+    def is_held(self) -> bool:
+        return not self._lost.is_set() and super().is_held
+
+    @property
+    def has_stepped_down(self) -> bool:
+        """The event stays set after the cluster has recovered. Work that never asked for it has not returned because of it."""
+        return self._jeopardy.is_set() and (self._watches_jeopardy or self._stop_in_jeopardy)
+
+    def _on_notification(self, completion: Completion) -> None:
+        super()._on_notification(completion)
+        if self._stop_in_jeopardy:
+            self._on_lost()
 
     def release(self, *, timeout: Duration | None = None) -> None:
         try:
@@ -61,6 +92,13 @@ class _Term(Leadership):
 
     def _after_block(self, error: BaseException | None) -> None:
         self._end(confirm=False)
+
+
+def _consists_of(error: BaseException, kinds: tuple[type[Error], ...]) -> bool:
+    """Also looks into the group of exceptions that a TaskGroup raises."""
+    if isinstance(error, BaseExceptionGroup):
+        return all(_consists_of(member, kinds) for member in error.exceptions)
+    return isinstance(error, kinds)
 
 
 def _stop_loop(steps: Stream[_Step]) -> None:
@@ -108,46 +146,38 @@ class Observation(Feed[Leader | None]):
             self._push(convert.leader(completion))
 
 
-class Election:
+class Election(RecipeBase):
     """Programs of which one leads. Candidates lead in the order of their arrival."""
 
     def __init__(self, runtime: Runtime, handle: Handle, name: str) -> None:
-        self._runtime = runtime
-        self._handle = handle
+        super().__init__(runtime, handle)
         self._what = f"the leadership of {name!r}"
 
     def campaign(self, value: Data = "", *, timeout: Duration | None = None) -> Campaign:
         """`with election.campaign(value) as leadership:` waits until this program leads. Others then see `value`."""
         return Campaign(self._runtime, self._handle, self._what, timeout, value)
 
-    def run(self, work: Callable[[Leadership], T], value: Data = "") -> T:
+    def run(self, work: Callable[[Leadership], T], value: Data = "", *, stop_in_jeopardy: bool = False) -> T:
         """Campaigns and calls `work(leadership)`, again after each loss of the leadership. Outages do not end the loop.
 
-        In asyncio the loss cancels `work`; a blocking `work` must watch `leadership.lost` and return. When `work` returns while this
-        program leads or after it has resigned, the loop resigns and returns the result. An exception ends the loop likewise, except
-        for a FencedError or LostError after the loss.
+        In asyncio the loss cancels `work`; a blocking `work` must watch `leadership.lost` and return. With `stop_in_jeopardy` the
+        leadership counts as lost from `jeopardy` on, which leaves `work` half a TTL to end before another program can lead.
+
+        The loop also campaigns again if `work` returns on `leadership.jeopardy`, raises the error of an outage (NotSentError,
+        UnavailableError, UnknownOutcomeError, SessionExpiredError), or raises a FencedError or LostError after the loss. Otherwise
+        it resigns, and returns the result of `work` or raises its exception.
         """
         if not callable(work):
             raise wrong_type("work", "a function", work)
-        result: T
-        with self._runtime.stream(self._read_step) as steps:
-            steps.begin(N.conclave_election_run_begin, (self._handle, c_bytes(value, "value"), False))
-            term = self._next_term(steps)
-            while term is not None:
-                try:
-                    with term:
-                        result = resolve(work(term))
-                except (FencedError, LostError):
-                    if (term := self._after_term(steps, term)) is None:
-                        raise
-                except GeneratorExit:
-                    raise
-                except BaseException:
-                    _stop_loop(steps)
-                    raise
-                else:
-                    term = self._after_term(steps, term)
-            return result
+        runtime = self._runtime  # a child that the work forks must not campaign
+        arguments = (self._handle, c_bytes(value, "value"), flag(stop_in_jeopardy, "stop_in_jeopardy"))
+        while True:
+            with runtime.stream(self._read_step) as steps:
+                steps.begin(N.conclave_election_run_begin, arguments)
+                if (finished := self._serve_terms(steps, work, stop_in_jeopardy)) is not None:
+                    return finished[0]
+                _stop_loop(steps)
+            sleep(_CAMPAIGN_PAUSE_SECONDS)
 
     def leader(self, *, timeout: Duration | None = None) -> Leader | None:
         """Reads the leader. Returns None if nobody leads."""
@@ -169,13 +199,40 @@ class Election:
             return self._runtime.adopt(completion, N.conclave_leadership_free)
         return bool(completion.last)
 
-    def _next_term(self, steps: Stream[_Step]) -> _Term | None:
+    def _serve_terms(self, steps: Stream[_Step], work: Callable[[Leadership], T], stop_in_jeopardy: bool) -> tuple[T] | None:
+        """Returns None if the work ended unfinished, which the library's loop would take for success if the leadership survived."""
+        result: T
+        handle = self._next_term(steps)
+        while handle is not None:
+            term = _Term(self._runtime, handle, self._what, stop_in_jeopardy)
+            try:
+                with term:
+                    result = resolve(work(term))
+            except GeneratorExit:
+                raise
+            except BaseException as error:
+                if not _consists_of(error, _OUTAGE_ERRORS + _LOSS_ERRORS):
+                    _stop_loop(steps)
+                    raise
+                if term.has_stepped_down or not _consists_of(error, _LOSS_ERRORS):
+                    logger.warning("%s ended in an outage; campaigning again: %r", self._what, error)
+                    return None
+                if (handle := self._after_term(steps, term)) is None:
+                    raise
+            else:
+                if term.has_stepped_down:
+                    logger.warning("%s ended in jeopardy; campaigning again", self._what)
+                    return None
+                handle = self._after_term(steps, term)
+        return (result,)
+
+    def _next_term(self, steps: Stream[_Step]) -> Handle | None:
         """Returns None when the loop has ended."""
         while (step := steps.next()) is False:  # the work learns of a loss through its leadership
             pass
-        return _Term(self._runtime, [step], self._what) if isinstance(step, Handle) else None
+        return step if isinstance(step, Handle) else None
 
-    def _after_term(self, steps: Stream[_Step], term: _Term) -> _Term | None:
+    def _after_term(self, steps: Stream[_Step], term: _Term) -> Handle | None:
         """The library campaigns again if the leadership was lost, and otherwise resigns."""
         if term.has_resigned:
             _stop_loop(steps)

@@ -1,7 +1,6 @@
 # Generated from aio/_item.py by tools/generate.py. Do not edit.
 # flake8: noqa: E127, E128
 """An item that a work queue has handed out."""
-import contextlib
 import functools
 import traceback
 from typing import Any
@@ -16,11 +15,12 @@ from .._recipe_types import ItemLostError
 from .._transactions import Delete, Put, Txn, c_txn
 from .._types import Guard
 from ..errors import Error, FencedError, LostError, error_for
-from ._block_runtime import current_owner
 from ._held import RenewedHeld, SingleHeld
 from ._runtime import Runtime
 
 _REASON_MAX = 500
+_CANCELLED_ITEMS_MAX = 10_000
+_NOT_ACKNOWLEDGED = "%s was not acknowledged and returns to the queue; use `with item:` or item.acknowledge()"
 
 
 def _reason_of(error: BaseException) -> bytes:
@@ -28,18 +28,22 @@ def _reason_of(error: BaseException) -> bytes:
     return text[:_REASON_MAX].replace("\0", "\\0").encode(errors="backslashreplace")
 
 
-def _on_drop(runtime: Runtime, handle: Handle, what: str) -> None:
-    if not runtime.closed:
-        handle.free_with(N.conclave_item_free)
-        handle.close()
-        logger.warning("%s was dropped without an acknowledgement and returns to the queue; use `with item:`", what)
+def _on_drop(runtime: Runtime, handle: Handle, what: str, retry_delay: int) -> None:
+    if runtime.closed:
+        return
+    handle.free_with(N.conclave_item_free)
+    runtime.close_after(N.conclave_item_reject_async, handle, (b"the consumer did not acknowledge it", retry_delay, N.CONCLAVE_DEFAULT_TIMEOUT))
+    logger.warning(_NOT_ACKNOWLEDGED, what)
 
 
 class Item(RenewedHeld, SingleHeld):
     """An item that this program, and no other, works on. It stays in the queue until it is acknowledged.
 
-    `with item:` acknowledges it at the end of the block. An Exception rejects it, which counts as an attempt; a cancellation, Ctrl-C
-    or SystemExit releases it, which does not. Its loss raises ItemLostError from the block. `attempt` counts from 1.
+    `with item:` acknowledges it at the end of the block. An Exception rejects it, which counts as an attempt; Ctrl-C or SystemExit
+    releases it, which does not. A cancellation counts unless it is this client's first of the item. Its loss raises ItemLostError from
+    the block. `attempt` counts from 1.
+
+    Any thread or task may use it. Without a block it stays held as long as the program refers to it.
     """
 
     _lost_error = ItemLostError
@@ -48,10 +52,9 @@ class Item(RenewedHeld, SingleHeld):
     _get_certain_for = N.conclave_item_certain_for_ms
     _notifications = ((N.conclave_item_on_lost, N.conclave_complete_lost),)
 
-    _reader: object = None
     _had_block = False
     _is_in_doubt = False  # an acknowledgement had an unknown outcome
-    _was_skipped = False
+    _is_left_behind = False
     _operations: tuple[Put | Delete, ...] = ()
 
     def __init__(self, runtime: Runtime, handle: Handle, queue: str, retry_delay: int) -> None:
@@ -67,10 +70,12 @@ class Item(RenewedHeld, SingleHeld):
         self._retry_delay = retry_delay
         super().__init__(runtime, [handle], f"item {self.id!r} of queue {queue!r}")
 
+    def __reduce__(self) -> Any:
+        raise TypeError(f"cannot copy or pickle {self._what}; send item.body to the other process, and acknowledge the item in this one")
+
     @property
     def body(self) -> bytes:
         """What was pushed."""
-        self._reader = current_owner()
         self._count_drop_as_attempt()
         return self._body
 
@@ -150,8 +155,6 @@ class Item(RenewedHeld, SingleHeld):
                 self._drop()
 
     def _loss(self) -> LostError:
-        if self._was_skipped:
-            return ItemLostError(f"{self._what} was rejected because the loop read it and went on; use take() to hold several items")
         if self._ended and not self._lost.is_set():
             return ItemLostError(f"{self._what} has already been acknowledged or returned")
         if self._is_in_doubt:
@@ -159,6 +162,8 @@ class Item(RenewedHeld, SingleHeld):
         return ItemLostError(f"{self._what} was lost and will be handed out again")
 
     def _on_lost(self) -> None:
+        if self._is_left_behind and self._is_unattended and self._runtime.closed and not self._runtime.forked:
+            logger.warning(_NOT_ACKNOWLEDGED, self._what)
         self._count_loss_as_attempt()
         super()._on_lost()
 
@@ -174,7 +179,7 @@ class Item(RenewedHeld, SingleHeld):
     def _count_drop_as_attempt(self) -> None:
         """Otherwise an item that makes its worker fail every time would never be dead."""
         if self._handle and not self._had_block:
-            self._finalise = functools.partial(_on_drop, self._runtime, self._handle, self._what)
+            self._finalise = functools.partial(_on_drop, self._runtime, self._handle, self._what, self._retry_delay)
 
     def _begin_block(self) -> None:
         self._had_block, self._finalise = True, int
@@ -185,19 +190,30 @@ class Item(RenewedHeld, SingleHeld):
             self.acknowledge(*self._operations)
             return
         try:
-            if isinstance(error, Exception):
+            if self._counts_as_attempt(error):
                 self._settle(N.conclave_item_reject_async, _reason_of(error), self._retry_delay, N.CONCLAVE_DEFAULT_TIMEOUT)
             else:
                 self.release()
         except Error as failure:
             logger.info("%s returns to the queue in the background: %s", self._what, failure)
 
+    def _counts_as_attempt(self, error: BaseException) -> bool:
+        """A timeout around the block and a shutdown raise the same cancellation. But a client that shuts down does not take the item again."""
+        if isinstance(error, (Exception, KeyboardInterrupt, SystemExit)):
+            return isinstance(error, Exception)
+        cancelled, key = self._runtime.cancelled_items, (self._what, self.pushed_at)
+        if key in cancelled:
+            return True
+        cancelled[key] = None
+        if len(cancelled) > _CANCELLED_ITEMS_MAX:
+            cancelled.popitem(last=False)
+        return False
+
+    @property
+    def _is_unattended(self) -> bool:
+        return not (self._had_block or self._ended or self._lost.is_set())
+
     def _leave_behind(self) -> None:
-        """The loop that gave this item asks for the next one. An item that it has not read was passed on to another thread or task."""
+        """The loop that gave this item asks for the next one. The item stays held, since the loop may have passed it on."""
+        self._is_left_behind = True
         self._count_drop_as_attempt()
-        if self._had_block or self._reader is not current_owner() or not self.is_held:
-            return
-        logger.warning("%s was not acknowledged and returns to the queue; use `with item:` or item.acknowledge()", self._what)
-        with contextlib.suppress(Error):
-            self.reject("the consumer did not acknowledge it")
-        self._was_skipped = True

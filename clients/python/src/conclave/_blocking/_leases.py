@@ -13,10 +13,11 @@ from .._checks import flag, millis, positive_or_none
 from .._connection import logger
 from .._convert import Duration, LeaseLike, c_text, lease_id, new_options, request_timeout
 from .._handles import Handle, finaliser
+from .._statements import guarded_exit
 from .._types import LeaseInfo, LeaseState
 from ..errors import ClosedError, Error, LeaseNotFoundError, LostError, error_for
 from ._base import ClientBase
-from ._block_runtime import after_block, guarded_exit
+from ._block_runtime import after_block
 from ._held import warn_of_drop
 from ._runtime import BlockGuard, Event, Runtime, opening
 

@@ -10,21 +10,24 @@ from typing import Any
 
 from .. import _native as N
 from .. import _recipe_convert as convert
-from .._checks import choice, flag, integer, option_millis, required_text, several, wrong_type
+from .._checks import choice, flag, integer, option_millis, required_text, seconds_or_none, several, wrong_type
+from .._connection import logger
 from .._convert import Data, Duration, GuardLike, c_bytes, c_guard, c_text, request_timeout, wait_timeout
 from .._handles import Handle
 from .._recipe_convert import Completion
 from .._recipe_types import ItemLostError, ItemState, NewItem, Pushed, QueueCounts, QueuedItem
 from ..errors import DeadlineExceededError, Error, HeldError, error_for
+from ._base import RecipeBase
 from ._item import Item
 from ._runtime import Runtime
 
 _STATE_NUMBERS = {state.value: number for number, state in convert.ITEM_STATES.items()}
 _BATCH_MAX = 10_000
 _BATCH_SECONDS = 30
+_REMINDER_SECONDS = 10.0
 
 
-class Queue:
+class Queue(RecipeBase):
     """A work queue. An item is handed out until it is acknowledged or dead: by priority, then in the order of the pushes.
 
         for item in queue:
@@ -35,8 +38,7 @@ class Queue:
     """
 
     def __init__(self, runtime: Runtime, handle: Handle, name: str, retry_delay: int) -> None:
-        self._runtime = runtime
-        self._handle = handle
+        super().__init__(runtime, handle)
         self._name = name
         self._retry_delay = retry_delay
 
@@ -122,8 +124,8 @@ class Queue:
     def items(self, *, idle_timeout: Duration | None = None, hold_for: Duration | None = None) -> "Items":
         """Takes one item after the other, until none has come for `idle_timeout`; 0 drains the queue.
 
-        Iterating acknowledges nothing. An item that the loop has read but not acknowledged is rejected before the next one is taken.
-        One that it passes on unread belongs to the thread or task that gets it.
+        Iterating neither acknowledges nor rejects, so the loop may pass items to other threads or tasks. An item that is not
+        acknowledged is rejected when the program no longer refers to it; the loop's variable does until the next item comes.
         """
         wait_timeout(idle_timeout)
         option_millis(hold_for, "hold_for")
@@ -191,20 +193,34 @@ class Items:
         self._idle_timeout = idle_timeout
         self._hold_for = hold_for
         self._previous: weakref.ref[Item] | None = None
+        self._has_reminded = False
 
     def __iter__(self) -> "Items":
         return self
 
     def __next__(self) -> Item:
-        self._leave_previous()
         try:
-            item = self._queue.take(timeout=self._idle_timeout, hold_for=self._hold_for)
+            item = self._take()
         except DeadlineExceededError:
             raise StopIteration from None
         self._previous = weakref.ref(item)
         return item
 
-    def _leave_previous(self) -> None:
-        reference, self._previous = self._previous, None
-        if reference is not None and (item := reference()) is not None:
-            item._leave_behind()
+    def _take(self) -> Item:
+        """A loop that forgot to settle its last item would keep it in silence for as long as the queue is empty."""
+        seconds = seconds_or_none(self._idle_timeout)
+        if self._leave_previous() and not self._has_reminded and (seconds is None or seconds > _REMINDER_SECONDS):
+            with contextlib.suppress(DeadlineExceededError):
+                return self._queue.take(timeout=_REMINDER_SECONDS, hold_for=self._hold_for)
+            seconds = None if seconds is None else seconds - _REMINDER_SECONDS
+            if what := self._leave_previous():
+                self._has_reminded = True
+                logger.warning("%s is still held while its loop waits; unless it was passed on, acknowledge or reject it", what)
+        return self._queue.take(timeout=seconds, hold_for=self._hold_for)
+
+    def _leave_previous(self) -> str | None:
+        """Names the previous item if it is neither settled nor in a block. Returning the item would keep it held during the wait."""
+        if self._previous is None or (item := self._previous()) is None or not item._is_unattended:
+            return None
+        item._leave_behind()
+        return item._what

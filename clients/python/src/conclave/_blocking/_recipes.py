@@ -40,8 +40,7 @@ class Recipes(ClientBase):
                    note: str | None = None) -> MultiLock:
         """Up to 64 of the locks of `lock` at once."""
         encoded, runtime = texts(names, "names"), self._runtime
-        handle = runtime.create(N.conclave_multi_lock_new, (runtime.client, c_texts(encoded), len(encoded), lock_options(ttl, owner, note)),
-                                N.conclave_multi_lock_free)
+        handle = runtime.create_recipe(N.conclave_multi_lock_new, (c_texts(encoded), len(encoded), lock_options(ttl, owner, note)), N.conclave_multi_lock_free)
         return MultiLock(runtime, handle, f"the set of locks {[name.decode(errors='replace') for name in encoded]}", timeout)
 
     def rw_lock(self, name: str, *, timeout: Duration | None = None, ttl: Duration | None = None, owner: str | None = None,
@@ -131,4 +130,4 @@ class Recipes(ClientBase):
         return Partitions(self._runtime, handle, name)
 
     def _recipe(self, new: Any, free: Any, name: str, *arguments: object) -> Handle:
-        return self._runtime.create(new, (self._runtime.client, required_text(name, "name"), *arguments), free)
+        return self._runtime.create_recipe(new, (required_text(name, "name"), *arguments), free)

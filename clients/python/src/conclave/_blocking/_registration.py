@@ -12,8 +12,9 @@ from .._convert import Duration, flag, from_text, request_timeout, required_text
 from .._handles import finaliser
 from .._recipe_convert import REGISTRATION_STATES, Completion, instance_options, texts
 from .._recipe_types import RegistrationState
+from .._statements import guarded_exit
 from ..errors import Error, check
-from ._block_runtime import after_block, guarded_exit
+from ._block_runtime import after_block
 from ._feed import Feed, Feeds, Latest
 from ._held import warn_of_drop
 from ._runtime import Runtime

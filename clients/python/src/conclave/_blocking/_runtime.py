@@ -2,19 +2,22 @@
 
 A thread waits in the C library for its own tag, so no other thread stands between it and its result. One more thread for each
 client runs the handlers of notifications, and frees the client in the end.
+
+A greenlet must not wait in the library. It borrows a completion queue for itself, and waits for that queue's descriptor.
 """
 import contextlib
+import ctypes
 import inspect
 import threading
 import time
 import weakref
 from collections.abc import Callable
-from threading import get_ident
 from typing import Any, TypeVar, overload
 
 from .. import _native as N
 from .._checks import Duration, not_a_generator, seconds_or_none
-from .._connection import BATCH, Arguments, Completion, Connection, Queue, Reader, RuntimeBase, closed_error, interrupted_by_close
+from .._connection import BATCH, FORKED, POLL_MS, Arguments, Completion, Connection, Queue, Reader, RuntimeBase, closed_error, interrupted_by_close, weakly
+from .._green import WaitReadable, cooperative_wait
 from .._handles import CFunction
 from ..errors import error_for
 
@@ -24,20 +27,61 @@ T = TypeVar("T")
 _SLICE_MS = 200
 
 
+def _take_cooperatively(queue: Queue, into: Any, room: int, timeout_ms: int, wait: WaitReadable) -> int:
+    """conclave_completions_take for a greenlet."""
+    if (descriptor := N.conclave_completions_fd(queue.handle)) >= 0:
+        wait(descriptor, None if timeout_ms == N.CONCLAVE_FOREVER else timeout_ms / 1000)
+    return int(N.conclave_completions_take(queue.handle, into, room, 0))
+
+
+def _complete_cooperatively(queue: Queue, tag: int, completion: Completion, wait: WaitReadable) -> bool:
+    """Waits for the completion of a call. Returns False if the queue is closed first."""
+    other = Completion()  # an interrupted call may have left one in the queue
+    while _take_cooperatively(queue, other, 1, N.CONCLAVE_FOREVER, wait) >= 0:
+        if other.tag == tag:
+            ctypes.pointer(completion)[0] = other
+            return True
+    return False
+
+
 class _ThreadedConnection(Connection):
     def __init__(self, options: N.conclave_client_options) -> None:
         super().__init__(options, Queue(), Queue())
         self.thread = threading.Thread(target=self._run, name="conclave", daemon=True)
+        self.polls: list[Callable[[], None]] = []
+        self.idle_queues: list[Queue] = []
+
+    def borrow_queue(self) -> Queue:
+        """The borrower appends it to `idle_queues` afterwards."""
+        self.check()
+        try:
+            return self.idle_queues.pop()
+        except IndexError:
+            self.queues.append(queue := Queue())
+            return queue
+
+    def _take(self, batch: Any) -> int:
+        timeout_ms = POLL_MS if self.polls else N.CONCLAVE_FOREVER
+        if wait := cooperative_wait():
+            return _take_cooperatively(self.notifications, batch, BATCH, timeout_ms, wait)
+        return int(N.conclave_completions_take(self.notifications.handle, batch, BATCH, timeout_ms))
 
     def _run(self) -> None:
         batch = (Completion * BATCH)()
-        while (count := N.conclave_completions_take(self.notifications.handle, batch, BATCH, N.CONCLAVE_FOREVER)) >= 0:
+        while (count := self._take(batch)) >= 0:
+            polls, self.polls = self.polls, []
+            for poll in polls:
+                poll()
             for position in range(count):
                 self.notify(batch[position].tag)
+        if self.closed == FORKED:  # a greenlet, unlike a thread, survives a fork
+            return
         self.notify_of_close()
         self.free()
         self.calls.handle.close()
         self.notifications.handle.close()
+        # A borrowed queue is freed with its last reference, since a greenlet may still be waiting for its descriptor.
+        self.queues, self.idle_queues = [], []
 
     def close(self) -> None:
         if self.close_queues():
@@ -59,20 +103,40 @@ class Stream(Reader[T]):
 
     def next(self, timeout: float | None = None) -> T:
         deadline = None if timeout is None else time.monotonic() + timeout
-        unread = Completion()
         while (found := self._poll()) is None:
             left_ms = _SLICE_MS if deadline is None else (deadline - time.monotonic()) * 1000
             if left_ms <= 0:
                 raise error_for(N.CONCLAVE_DEADLINE_EXCEEDED, "nothing arrived before the timeout")
-            N.conclave_tag_wait(self.tag, self._seen, min(int(left_ms) + 1, _SLICE_MS), unread)
+            self._wait(min(int(left_ms) + 1, _SLICE_MS))
         return found[0]
+
+    def _wait(self, timeout_ms: int) -> None:
+        N.conclave_tag_wait(self.tag, self._seen, timeout_ms, Completion())
+
+
+class _CooperativeStream(Stream[T]):
+    def __init__(self, connection: _ThreadedConnection, decode: Callable[[Completion], T], owner: object, wait: WaitReadable) -> None:
+        self._queue, self._wait_readable = connection.borrow_queue(), wait
+        self._has_waiter = False
+        super().__init__(connection, self._queue, decode, owner)
+        weakref.finalize(self, connection.idle_queues.append, self._queue).atexit = False
+
+    def _wait(self, timeout_ms: int) -> None:
+        if self._has_waiter:  # eventlet allows one waiter for a descriptor
+            return time.sleep(min(timeout_ms, POLL_MS) / 1000)
+        try:
+            self._has_waiter = True
+            _take_cooperatively(self._queue, Completion(), 1, timeout_ms, self._wait_readable)
+        finally:
+            self._has_waiter = False
 
 
 class Runtime(RuntimeBase):
+    _connection: _ThreadedConnection
+
     def __init__(self, options: N.conclave_client_options) -> None:
         connection = _ThreadedConnection(options)
-        super().__init__(connection)
-        self._tags = connection.calls.tags
+        super().__init__(connection, options)
         self._finishing: set[int] = set()
         weakref.finalize(self, connection.abandon).atexit = False
         connection.thread.start()
@@ -87,17 +151,22 @@ class Runtime(RuntimeBase):
     def call(self, function: CFunction, arguments: Arguments, decode: Callable[[Completion], T] | None = None, *, callback: int = 0,
              finish: bool = False) -> T | None:
         """Runs an ..._async function and decodes its completion. An interruption cancels the operation, unless `finish` is set."""
-        connection, tag, completion = self._connection, next(self._tags), Completion()
+        connection, wait = self._connection, cooperative_wait()
+        queue = connection.borrow_queue() if wait else connection.calls
+        tag, completion = next(queue.tags), Completion()
         try:
-            connection.readers[tag] = get_ident()
+            connection.readers[tag] = threading.get_ident()
             if connection.closed:
                 raise closed_error(connection.closed)
             if finish:
                 self._keep_until_finished(tag)
             if code := function(*arguments, callback or N.CALLBACK[function.__name__], tag):
                 raise connection.refusal(code, arguments)
-            while (code := N.conclave_tag_wait(tag, 0, _SLICE_MS, completion)) == N.CONCLAVE_TIMEOUT:
-                pass
+            if wait:
+                code = N.CONCLAVE_OK if _complete_cooperatively(queue, tag, completion, wait) else N.CONCLAVE_SHUTTING_DOWN
+            else:
+                while (code := N.conclave_tag_wait(tag, 0, _SLICE_MS, completion)) == N.CONCLAVE_TIMEOUT:
+                    pass
             if code:
                 raise interrupted_by_close()
             if completion.code:
@@ -111,6 +180,8 @@ class Runtime(RuntimeBase):
                 connection.readers.pop(tag, None)
             if connection.closed:
                 connection.resume_close()
+            elif wait:
+                connection.idle_queues.append(queue)
 
     def _keep_until_finished(self, tag: int) -> None:
         """Also closes the tags of earlier calls that were interrupted and have finished since."""
@@ -126,7 +197,13 @@ class Runtime(RuntimeBase):
 
     def stream(self, decode: Callable[[Completion], T]) -> Stream[T]:
         self.check()
+        if wait := cooperative_wait():
+            return _CooperativeStream(self._connection, decode, self, wait)
         return Stream(self._connection, self._connection.calls, decode, self)
+
+    def poll_later(self, method: Callable[[], None]) -> None:
+        """For the handler of a notification: calls `method`, which is held weakly, once after a short time."""
+        self._connection.polls.append(weakly(method))
 
     def close(self) -> None:
         self._connection.close()

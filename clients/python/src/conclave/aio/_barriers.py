@@ -5,19 +5,14 @@ from .._checks import integer, signed
 from .._convert import Duration, request_timeout, wait_timeout
 from .._handles import Handle
 from ._acquirable import Acquirable
+from ._base import RecipeBase
 from ._locks import Hold, take_hold
 from ._runtime import Runtime
 
 COUNT_MAX = 2**32 - 1
 
 
-class _Recipe:
-    def __init__(self, runtime: Runtime, handle: Handle) -> None:
-        self._runtime = runtime
-        self._handle = handle
-
-
-class Barrier(_Recipe):
+class Barrier(RecipeBase):
     """A gate that is open until a program closes it. It stays closed when that program ends."""
 
     async def close(self, *, timeout: Duration | None = None) -> None:
@@ -33,7 +28,7 @@ class Barrier(_Recipe):
         await self._runtime.call(N.conclave_barrier_wait_async, (self._handle, wait_timeout(timeout), None), None)
 
 
-class Latch(_Recipe):
+class Latch(RecipeBase):
     """A gate that opens when it has been counted down to zero, and stays open until it is reset."""
 
     async def count_down(self, by: int = 1, *, timeout: Duration | None = None) -> int:
@@ -50,7 +45,7 @@ class Latch(_Recipe):
         await self._runtime.call(N.conclave_latch_reset_async, (self._handle, integer(count, "count", 0, COUNT_MAX), request_timeout(timeout)), None)
 
 
-class Counter(_Recipe):
+class Counter(RecipeBase):
     """A signed 64-bit number that programs add to."""
 
     async def get(self, *, timeout: Duration | None = None) -> int:

@@ -1,14 +1,17 @@
 """What `async with` blocks need from asyncio. The blocking form has a file of the same name."""
 import asyncio
 import functools
+import sys
 from collections.abc import Callable
 from typing import Any, TypeVar, cast
+
+from .._statements import entering
 
 Function = TypeVar("Function", bound=Callable[..., object])
 
 
 def current_owner() -> object:
-    """Tells the users of a shared object apart."""
+    """The caller of `acquire` or `release`."""
     try:
         return asyncio.current_task()
     except RuntimeError:  # a thread without an event loop
@@ -30,10 +33,12 @@ def must_be_awaited(method: Function) -> Function:
     return cast(Function, call)
 
 
-def guarded_exit(function: Function) -> Function:
-    """A cancellation arrives only at an await, so `__aexit__` always begins and needs no guard."""
-    return function
+def after_block(manager: object, cleanup: Callable[[], object], exit: Callable[..., object] | None = None) -> bool:
+    """For `__aenter__`: makes the entering statement call `exit` in place of `__aexit__`. Returns False if there is no statement.
 
-
-def after_block(manager: object, cleanup: Callable[[], object]) -> None:
-    """Does nothing, for the same reason."""
+    A cancellation arrives only at an await, so `__aexit__` always begins and `cleanup` is not needed.
+    """
+    if (statement := entering(manager, sys._getframe(1).f_back)) is None:
+        return False
+    statement.exit = exit
+    return True

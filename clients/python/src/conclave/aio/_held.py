@@ -9,9 +9,10 @@ from .._connection import logger
 from .._convert import Duration, c_bytes, guard_of, new_options, request_timeout, set_guards
 from .._handles import Handle, finaliser
 from .._recipe_convert import Completion
+from .._statements import guarded_exit
 from .._types import Guard
 from ..errors import Error, FencedError, LostError, check
-from ._block_runtime import after_block, guarded_exit
+from ._block_runtime import after_block
 from ._runtime import BlockGuard, Event, Runtime
 
 HeldType = TypeVar("HeldType", bound="Held")

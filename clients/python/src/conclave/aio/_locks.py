@@ -10,7 +10,7 @@ from .._recipe_convert import Completion
 from .._recipe_types import Line, LockLostError
 from ..errors import HeldError
 from ._acquirable import Acquirable, _Use
-from ._block_runtime import current_owner
+from ._base import RecipeBase
 from ._held import SingleHeld, WarnedHeld
 from ._runtime import Runtime
 
@@ -69,7 +69,7 @@ class Lock(Acquirable[Hold]):
 
     async def try_acquire(self, *, timeout: Duration | None = None) -> Hold | None:
         """Acquires it if that needs no waiting, and returns None otherwise. `timeout` limits the request."""
-        use: _Use[Hold] = _Use(current_owner(), False)
+        use: _Use[Hold] = _Use(in_block=False)
         try:
             use.held = await self._hold(self._calls.try_acquire, request_timeout(timeout))
             self._keep(use)
@@ -103,12 +103,11 @@ class Semaphore(Lock):
         await self._runtime.call(N.conclave_semaphore_remove_async, (self._handle, request_timeout(timeout)), None)
 
 
-class ReadWriteLock:
+class ReadWriteLock(RecipeBase):
     """A lock for many readers or one writer: `with lock.read():`, `with lock.write():`. A reader waits for an earlier writer."""
 
     def __init__(self, runtime: Runtime, handle: Handle, what: str, timeout: Duration | None) -> None:
-        self._runtime = runtime
-        self._handle = handle
+        super().__init__(runtime, handle)
         self._what = what
         self._reader = Lock(runtime, handle, what, timeout, _READ)
         self._writer = Lock(runtime, handle, what, timeout, _WRITE)

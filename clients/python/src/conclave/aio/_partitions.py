@@ -8,8 +8,9 @@ from .._convert import Duration, from_text, request_timeout, wait_timeout
 from .._handles import Handle
 from .._recipe_convert import Completion
 from .._recipe_types import PartLostError
+from .._statements import guarded_exit
 from ..errors import ClosedError, Error
-from ._block_runtime import after_block, guarded_exit
+from ._block_runtime import after_block
 from ._held import SingleHeld
 from ._runtime import Event, Runtime
 
@@ -44,7 +45,17 @@ class Part(SingleHeld):
         return self._stopping
 
     def _on_notification(self, completion: Completion) -> None:
+        self._watch_for_loss()
         self._on_lost()
+
+    def _watch_for_loss(self) -> None:
+        """The library reports only the stop of a part, and not a loss that follows it."""
+        if self.is_held:
+            self._runtime.poll_later(self._watch_for_loss)
+        elif not self._ended and not self._runtime.closed and any(self._handles):
+            hint = " before the program released it; release a part soon after `stopping` is set" if self._stopping.is_set() else ""
+            logger.warning("%s was lost%s", self._what, hint)
+            self._on_lost()
 
     def _on_lost(self) -> None:
         if not self.is_held and not self._ended:
@@ -132,6 +143,7 @@ class Partitions:
             for reference in self._parts.copy():
                 if (part := reference()) is not None and not part._is_watched:
                     part._drop()
+                    part._on_lost()
             if not isinstance(error, GeneratorExit) and not self._runtime.closed:
                 await self.leave()
         except Error as failure:

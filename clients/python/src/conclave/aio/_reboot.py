@@ -4,21 +4,16 @@ from datetime import datetime
 from .. import _native as N
 from .. import _recipe_convert as convert
 from .._convert import Duration, c_text, request_timeout, required_text, unsigned, wait_timeout
-from .._handles import Handle
 from .._recipe_types import RebootSlot, RebootStatus
-from ._runtime import Runtime
+from ._base import RecipeBase
 
 
-class RebootLock:
+class RebootLock(RecipeBase):
     """The slots of a group of machines, of which only so many may reboot at a time.
 
     A slot belongs to the machine and outlives this process and the reboot. So this is no context manager, and closing the client
     gives nothing back: the machine calls `release` after its reboot, or an operator calls `evict`.
     """
-
-    def __init__(self, runtime: Runtime, handle: Handle) -> None:
-        self._runtime = runtime
-        self._handle = handle
 
     async def acquire(self, reason: str = "", *, deadline: datetime | Duration | None = None, timeout: Duration | None = None) -> RebootSlot:
         """Waits for a slot. One that the machine already has is returned again, also after the reboot: see `has_rebooted`.

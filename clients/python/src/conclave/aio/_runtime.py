@@ -16,7 +16,7 @@ from typing import Any, ParamSpec, TypeVar, Union, cast, overload
 
 from .. import _native as N
 from .._checks import Duration, not_a_generator, seconds_or_none
-from .._connection import BATCH, CLOSED, Arguments, Completion, Connection, Queue, Reader, RuntimeBase, interrupted_by_close
+from .._connection import BATCH, CLOSED, POLL_MS, Arguments, Completion, Connection, Queue, Reader, RuntimeBase, interrupted_by_close, weakly
 from .._handles import CFunction
 from ..errors import error_for
 
@@ -140,7 +140,7 @@ class Runtime(RuntimeBase):
 
     def __init__(self, options: N.conclave_client_options) -> None:
         connection = _LoopConnection(options)
-        super().__init__(connection)
+        super().__init__(connection, options)
         self._tags = connection.calls.tags
         weakref.finalize(self, connection.abandon).atexit = False
 
@@ -212,6 +212,10 @@ class Runtime(RuntimeBase):
     def stream(self, decode: Callable[[Completion], T]) -> Stream[T]:
         self.check()
         return Stream(self._connection, self._connection.calls, decode, self)
+
+    def poll_later(self, method: Callable[[], None]) -> None:
+        """For the handler of a notification: calls `method`, which is held weakly, once after a short time."""
+        asyncio.get_running_loop().call_later(POLL_MS / 1000, weakly(method))
 
     async def close(self) -> None:
         connection = self._connection
