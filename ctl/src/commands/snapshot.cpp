@@ -39,22 +39,23 @@ class SnapshotDownload {
     while (!chunk_.total || offset_ < chunk_.total) {
       auto chunk = next_chunk();
       if (!chunk) return fail(chunk.error());
+      ahead_ = request_chunk(offset_ + chunk->bytes.size());
       if (auto stored = store(std::move(*chunk)); !stored) return fail(stored.error());
     }
-    static_cast<void>(request_chunk());  // a request at the end lets the member delete its snapshot
+    static_cast<void>(ahead_.get());  // a request at the end lets the member delete its snapshot
     return finish();
   }
 
  private:
-  Result<Response<SnapshotChunk>> request_chunk() {
-    return response_as<SnapshotChunk>(
-        member_.submit(AdminRequest{AdminRequest::Snapshot{number_, offset_, revision_}}, timeout_).get());
+  std::future<Result<Reply>> request_chunk(std::uint64_t offset) {
+    return member_.submit(AdminRequest{AdminRequest::Snapshot{number_, offset, revision_}}, timeout_);
   }
 
   Result<Response<SnapshotChunk>> next_chunk() {
     const auto began = steady_clock::now();
     for (;;) {
-      auto chunk = request_chunk();
+      if (!ahead_.valid()) ahead_ = request_chunk(offset_);
+      auto chunk = response_as<SnapshotChunk>(ahead_.get());
       if (chunk) return chunk;
       const Errc code = chunk.error().code;
       const bool preparing = code == Errc::timeout;
@@ -66,22 +67,22 @@ class SnapshotDownload {
   }
 
   Result<void> store(Response<SnapshotChunk> chunk) {
-    std::string out;
+    out_.clear();
     if (offset_ == 0) {
       labels_ = {{"kind", "copy"},
                  {"cluster", to_string(chunk.header.cluster)},
                  {"member", to_string(chunk.header.member)},
                  {"made", std::to_string(backup::time_now().time_since_epoch().count())}};
       labels_.merge(backup::origin_labels(chunk.timeline, chunk.settings));
-      writer_.begin(labels_, out, key_);
+      writer_.begin(labels_, out_, key_);
     }
     if (chunk.offset != offset_ || chunk.bytes.empty())
       return fail(Errc::malformed, "the member sent a snapshot chunk that is empty or has the wrong offset");
     if (auto good = check_.feed(chunk.bytes); !good) return fail(good.error());
-    writer_.add(chunk.bytes, out);
+    writer_.add(chunk.bytes, out_);
     offset_ += chunk.bytes.size();
     chunk_ = std::move(chunk);
-    return file_.append(out);
+    return file_.append(out_);
   }
 
   Result<backup::SnapshotTotals> finish() {
@@ -102,7 +103,9 @@ class SnapshotDownload {
   program::AtomicFile& file_;
   std::uint64_t number_ = random_number();
   std::uint64_t offset_ = 0;
-  SnapshotChunk chunk_;  // the latest chunk
+  SnapshotChunk chunk_;               // the latest chunk
+  std::future<Result<Reply>> ahead_;  // the next chunk travels while the latest is written
+  std::string out_;
   backup::ChecksummedWriter writer_;
   backup::SnapshotCheck check_;
   backup::Labels labels_;

@@ -16,12 +16,14 @@ struct SnapshotCheck::Parts {
   bool has_meta = false;
 
   Result<void> count(codec::Table table, ByteView key, ByteView value) {
+    if (table == codec::Table::keys) {
+      ++totals.keys;
+      return codec::view_key_row(value).map(
+          [&](const codec::KeyRowView& row) { totals.data_bytes += key.size() + row.value.size(); });
+    }
     const auto row = codec::decode_row(table, key, value);
     if (!row) return fail(row.error());
-    if (const auto* kv = std::get_if<mvcc::KeyRow>(&*row)) {
-      ++totals.keys;
-      totals.data_bytes += kv->kv->key().size() + kv->kv->value().size();
-    } else if (const auto* lease = std::get_if<mvcc::LeaseRow>(&*row)) {
+    if (const auto* lease = std::get_if<mvcc::LeaseRow>(&*row)) {
       ++(lease->session ? totals.sessions : totals.leases);
     } else if (const auto* meta = std::get_if<mvcc::MetaRow>(&*row)) {
       has_meta = true;

@@ -80,11 +80,17 @@ Result<ByteView> content_of(ByteView value) {
   return value.substr(prefix_bytes);
 }
 
-Result<mvcc::Row> decode_key(ByteView key, ByteView content) {
+Result<KeyRowView> view_key_content(ByteView content) {
   ByteReader reader(content);
   const auto versions = read_versions(reader);
   if (!reader.ok()) return bad_row("truncated key row");
-  return mvcc::KeyRow{mvcc::make_key_value(key, reader.take(reader.left()), versions)};
+  return KeyRowView{versions, reader.take(reader.left())};
+}
+
+Result<mvcc::Row> decode_key(ByteView key, ByteView content) {
+  const auto row = view_key_content(content);
+  if (!row) return fail(row.error());
+  return mvcc::KeyRow{mvcc::make_key_value(key, row->value, row->versions)};
 }
 
 Result<mvcc::Row> decode_lease(ByteView key, ByteView content) {
@@ -194,14 +200,18 @@ RowBytes encode_row(const mvcc::Row& row) {
 RowBytes encode_meta(const mvcc::MetaRow& meta) { return bytes_of(meta); }
 RowBytes encode_history(const mvcc::HistoryRow& row) { return bytes_of(row); }
 
-std::string encode_key_value(const mvcc::KeyValue& kv) {
+std::string encode_key_value(const KeyRowView& row) {
   std::string value;
-  value.reserve(prefix_bytes + 32 + kv.value().size());
+  value.reserve(prefix_bytes + 32 + row.value.size());
   append_u64(value, row_format);
-  append_versions(value, kv.versions());
-  value.append(kv.value());
+  append_versions(value, row.versions);
+  value.append(row.value);
   return value;
 }
+
+std::string encode_key_value(const mvcc::KeyValue& kv) { return encode_key_value(KeyRowView{kv.versions(), kv.value()}); }
+
+Result<KeyRowView> view_key_row(ByteView value) { return content_of(value).and_then(view_key_content); }
 
 ChangeBytes encode_change(const mvcc::Change& change) {
   return std::visit(

@@ -199,9 +199,21 @@ void Stewardship::depart() {
   departure_.tick(connected);
 }
 
+/// Members that share a disk stall together, and another leader would be no faster.
+bool Stewardship::stalls_alone() {
+  if (!context_.core.is_leader() || !proposals_.disk_stalled()) {
+    stalled_at_.reset();
+    return false;
+  }
+  const raft::Status status = context_.core.status();
+  if (!stalled_at_) stalled_at_ = status.last;
+  const auto to = best_successor();
+  return to && std::ranges::find(status.peers, *to, &raft::PeerStatus::id)->match >= *stalled_at_;
+}
+
 /// A leader that goes, or whose disk is nearly full or stalls, hands over to the most caught-up voter with room.
 void Stewardship::hand_over() {
-  const bool wanted = shutdown_since_ || context_.disk_low || proposals_.disk_stalled() || context_.scrub.needs_rejoin;
+  const bool wanted = stalls_alone() || shutdown_since_ || context_.disk_low || context_.scrub.needs_rejoin;
   if (!context_.core.is_leader() || !wanted || context_.now < next_hand_over_) return;
   next_hand_over_ = context_.now + context_.config.election_timeout;
   const auto to = best_successor();

@@ -81,6 +81,7 @@ class Stewardship {
   /// The newest version that every member knows; nothing: one has not said yet.
   [[nodiscard]] std::optional<MachineVersion> version_of_all() const;
   void note_memory_of_others();
+  [[nodiscard]] bool stalls_alone();
   void hand_over();
   void depart();
   void send_news(MemberId to) const;
@@ -98,6 +99,7 @@ class Stewardship {
   MachineVersion version_proposed_;  ///< in this leadership; zero: none
   Instant leader_since_{};           ///< since when there is this leader
   Instant next_hand_over_{};
+  std::optional<Index> stalled_at_;  // the end of the log when the present stall was noticed
   std::optional<Instant> stalled_;       ///< when the disk of this member of the leader's zone last stalled, if that was recently
   bool serves_clients_ = true;           ///< what the others were told
   std::optional<Instant> clients_left_;  ///< nothing: some are there

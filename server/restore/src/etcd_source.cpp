@@ -114,13 +114,9 @@ Result<RestoredState> state_of_etcd(const fs::path& path, const backup::Key* key
   state.warnings = source->database.warnings;
   state.imported_bytes = source->database.data_bytes;
   state.rows = [source](const OnEtcdRow& on_row) { return give_rows(source->database, WithHistory::yes, on_row); };
-  StateDigest digest;
-  const auto read = give_rows(source->database, WithHistory::no, [&](codec::Table table, ByteView row_key, ByteView value) {
-    digest.add(table, row_key, value);
-    return Result<void>();
-  });
+  const auto read =
+      give_rows(source->database, WithHistory::no, std::bind_front(&StateTotals::add, &state.totals.emplace(StateTotals{})));
   if (!read) return in_etcd_source(path, read.error());
-  state.digest = digest.value();
   return state;
 }
 

@@ -8,20 +8,6 @@
 #include "conclave/storage/first_state.hpp"
 
 namespace conclave::restore {
-namespace {
-
-Result<std::uint64_t> digest_of_state(const RestoredState& state) {
-  if (state.digest) return *state.digest;
-  StateDigest digest;
-  const auto read = state.rows([&](codec::Table table, ByteView key, ByteView value) {
-    digest.add(table, key, value);
-    return Result<void>();
-  });
-  if (!read) return fail(read.error());
-  return digest.value();
-}
-
-}  // namespace
 
 raft::ClusterSettings settings_for(const std::vector<engine::InitialMember>& members, raft::ClusterSettings old) {
   const auto is_declared = [&](const engine::InitialMember& member) { return std::ranges::count(old.members, member.name) != 0; };
@@ -42,10 +28,10 @@ Result<NewCluster> plan_cluster(const std::string& token, const std::vector<engi
   if (!membership) return fail(membership.error());
   membership->settings = settings_for(founders, source.settings.value_or(raft::ClusterSettings{}));
   membership->timeline.restored_from = std::max(source.meta.revision, Revision(1));
-  const auto digest = digest_of_state(source);
-  if (!digest) return fail(digest.error());
+  const auto totals = totals_of(source);
+  if (!totals) return fail(totals.error());
   NameHash id;
-  id.add("restored").add(token).add(to_string(source.cluster)).add(std::to_string(*digest)).add(std::to_string(margin));
+  id.add("restored").add(token).add(to_string(source.cluster)).add(std::to_string(totals->digest)).add(std::to_string(margin));
   for (const engine::InitialMember& founder : founders) id.add(founder.name).add(founder.peer_address);
   if (source.is_imported()) id.add(std::to_string(membership->settings.quota_bytes));
   if (!source.is_imported() || margin > 0) source = renewed(std::move(source), margin);

@@ -18,6 +18,7 @@
 #include "conclave/restore/archive_source.hpp"
 #include "conclave/restore/etcd_source.hpp"
 #include "conclave/restore/sources.hpp"
+#include "conclave/storage/first_state.hpp"
 #include "flags.hpp"
 #include "member_config.hpp"
 
@@ -98,6 +99,7 @@ int run_restore(const Flags& flags) {
   WarningPrinter log;
   const auto key = flags.key_file.empty() ? std::unique_ptr<backup::Key>() : backup::read_key_file(flags.key_file);
   if (!key) return report_error(key.error());
+  auto library = flags.writes_directories() ? storage::prepare_database_library() : std::future<void>();
   const auto source = read_source(flags, key->get(), log);
   if (!source) return report_error(source.error());
   const auto summary = summary_of(source->state);

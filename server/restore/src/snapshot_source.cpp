@@ -33,14 +33,12 @@ Result<backup::Labels> read_snapshot(const std::filesystem::path& file, const ba
 Result<RestoredState> state_of_snapshot(const std::filesystem::path& file, const backup::Key* key, bool allow_unencrypted) {
   RestoredState state;
   std::optional<mvcc::MetaRow> meta;
-  StateDigest digest;
+  StateTotals totals;
   const auto labels =
       read_snapshot(file, key, allow_unencrypted, [&](codec::Table table, ByteView row_key, ByteView value) -> Result<void> {
-        digest.add(table, row_key, value);
-        // Any bytes may follow the numbers of a key, and checksums cover them. Decoding would only duplicate and hash them.
-        constexpr std::size_t numbers_bytes_max = 64;
-        const auto row =
-            codec::decode_row(table, row_key, table == codec::Table::keys ? value.substr(0, numbers_bytes_max) : value);
+        if (auto added = totals.add(table, row_key, value); !added) return added;
+        if (table == codec::Table::keys) return codec::view_key_row(value).map([](const codec::KeyRowView&) {});
+        const auto row = codec::decode_row(table, row_key, value);
         if (!row) return fail(row.error());
         if (const auto* found = std::get_if<mvcc::MetaRow>(&*row)) meta = *found;
         return {};
@@ -53,7 +51,7 @@ Result<RestoredState> state_of_snapshot(const std::filesystem::path& file, const
   state.timeline = origin.timeline;
   state.settings = origin.settings;
   state.millis = static_cast<std::int64_t>(backup::number_in(*labels, "made"));
-  state.digest = digest.value();
+  state.totals = totals;
   state.rows = [file, key, allow_unencrypted](const codec::SnapshotReader::OnRow& on_row) -> Result<void> {
     const auto read = read_snapshot(file, key, allow_unencrypted, on_row);
     if (!read) return fail(read.error());

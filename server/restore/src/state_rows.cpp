@@ -7,15 +7,32 @@
 
 namespace conclave::restore {
 
-void StateDigest::add(codec::Table table, ByteView key, ByteView value) {
-  if (table == codec::Table::history) return;
+Result<void> StateTotals::add(codec::Table table, ByteView key, ByteView value) {
+  if (table == codec::Table::history) return {};
   const std::uint64_t row = (std::uint64_t{crc32c(key, static_cast<std::uint32_t>(table))} << 32) | crc32c(value);
-  value_ = Prng(value_ ^ row).next();
+  digest = Prng(digest ^ row).next();
+  if (table == codec::Table::keys) ++keys;
+  if (table == codec::Table::leases) ++leases;
+  if (table != codec::Table::access) return {};
+  const auto decoded = codec::decode_row(table, key, value);
+  if (!decoded) return fail(decoded.error());
+  const auto& item = std::get<mvcc::AccessRow>(*decoded).item;
+  if (const auto* settings = std::get_if<mvcc::AccessSettings>(&item)) access_control = settings->enabled;
+  if (std::holds_alternative<mvcc::UserRow>(item)) ++users;
+  if (std::holds_alternative<mvcc::RoleRow>(item)) ++roles;
+  if (std::holds_alternative<mvcc::QuotaRow>(item)) ++quotas;
+  return {};
+}
+
+Result<StateTotals> totals_of(const RestoredState& state) {
+  if (state.totals) return *state.totals;
+  StateTotals totals;
+  return state.rows(std::bind_front(&StateTotals::add, &totals)).map([&] { return totals; });
 }
 
 RestoredState renewed(RestoredState state, std::uint64_t margin) {
   state.meta.revision = Revision(state.meta.revision.value() + margin);
-  state.digest.reset();
+  state.totals.reset();
   state.meta.compacted = state.meta.revision;
   const auto meta = codec::encode_meta(state.meta);
   state.rows = [meta, rows = std::move(state.rows)](const codec::SnapshotReader::OnRow& on_row) {

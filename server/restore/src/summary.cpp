@@ -12,30 +12,6 @@
 namespace conclave::restore {
 namespace {
 
-struct Counts {
-  std::uint64_t keys = 0, leases = 0, users = 0, roles = 0, quotas = 0;
-  bool access_control = false;
-};
-
-Result<Counts> count_rows(const RestoredState& state) {
-  Counts counts;
-  const auto read = state.rows([&](codec::Table table, ByteView key, ByteView value) -> Result<void> {
-    if (table == codec::Table::keys) ++counts.keys;
-    if (table == codec::Table::leases) ++counts.leases;
-    if (table != codec::Table::access) return {};
-    const auto row = codec::decode_row(table, key, value);
-    if (!row) return fail(row.error());
-    const auto& item = std::get<mvcc::AccessRow>(*row).item;
-    if (const auto* settings = std::get_if<mvcc::AccessSettings>(&item)) counts.access_control = settings->enabled;
-    if (std::holds_alternative<mvcc::UserRow>(item)) ++counts.users;
-    if (std::holds_alternative<mvcc::RoleRow>(item)) ++counts.roles;
-    if (std::holds_alternative<mvcc::QuotaRow>(item)) ++counts.quotas;
-    return {};
-  });
-  if (!read) return fail(read.error());
-  return counts;
-}
-
 backup::TimeOfDay time_at(std::int64_t millis) { return backup::TimeOfDay(std::chrono::milliseconds(millis)); }
 
 std::string time_line(const std::optional<std::int64_t>& millis) {
@@ -86,7 +62,7 @@ std::string settings_line(const std::optional<raft::ClusterSettings>& found) {
 }  // namespace
 
 Result<std::string> summary_of(const RestoredState& state) {
-  const auto counts = count_rows(state);
+  const auto counts = totals_of(state);
   if (!counts) return fail(counts.error());
   std::string text = "  time:      " + time_line(state.millis) + "\n";
   if (state.span)

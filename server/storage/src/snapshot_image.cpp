@@ -60,20 +60,36 @@ Result<bool> SnapshotImage::measure_some() {
   return !is_end(measured_);
 }
 
+/// A piece has either only keys or none.
+Result<void> SnapshotImage::resolve(Piece& piece) const {
+  constexpr auto cached = HistoryFiles::Reading::cached;
+  std::vector<Piece::Row*> rows;
+  for (Piece::Row& row : piece.rows)
+    if (row.decoded) rows.push_back(&row);
+  if (!rows.empty() && rows.front()->stored.table == codec::Table::keys) {
+    CONCLAVE_ASSERT(rows.size() == piece.references.size());
+    return table_.values().read_rows(piece.references, cached, [&](std::size_t index, const codec::KeyRowView& row) {
+      rows[index]->stored.value = codec::encode_key_value(row);
+    });
+  }
+  if (auto resolved = table_.values().resolve(std::move(piece.references), cached); !resolved) return resolved;
+  for (Piece::Row* const row : rows) {
+    row->stored = codec::encode_row(*row->decoded);
+    if (row->keeps_references) codec::mark_references(row->stored.value);
+  }
+  return {};
+}
+
 Result<void> SnapshotImage::encode_piece(std::uint64_t offset, Position at) {
   Piece piece;
   while (piece.rows.empty() && !is_end(at)) {  // a stretch of deleted keys gives none
     if (auto read = read_piece(at, piece_bytes_, piece); !read) return read;
   }
-  if (auto resolved = table_.values().resolve(std::move(piece.references), HistoryFiles::Reading::cached); !resolved) return resolved;
+  if (auto resolved = resolve(piece); !resolved) return resolved;
   encoded_.clear();
   encoded_offset_ = offset;
   if (offset == 0) at.writer.start(encoded_, content_ == engine::SnapshotContent::history_with_references);
-  for (Piece::Row& row : piece.rows) {
-    if (row.decoded) row.stored = codec::encode_row(*row.decoded);
-    if (row.keeps_references) codec::mark_references(row.stored.value);
-    at.writer.add(row.stored.table, row.stored.key, row.stored.value, encoded_);
-  }
+  for (const Piece::Row& row : piece.rows) at.writer.add(row.stored.table, row.stored.key, row.stored.value, encoded_);
   if (is_end(at)) at.writer.finish(encoded_);
   const std::uint64_t end = offset + encoded_.size();
   CONCLAVE_ASSERT(is_end(at) ? end == meta_.total_bytes : end < meta_.total_bytes);
@@ -83,7 +99,10 @@ Result<void> SnapshotImage::encode_piece(std::uint64_t offset, Position at) {
 
 Result<raft::SnapshotChunk> SnapshotImage::chunk(std::uint64_t offset, std::size_t bytes_max) {
   CONCLAVE_ASSERT(is_end(measured_));
+  if (auto ahead = std::exchange(ahead_, std::nullopt); ahead && ahead->offset == offset && ahead_bytes_max_ == bytes_max)
+    return std::move(*ahead);
   std::string bytes;
+  bytes.reserve(std::min<std::uint64_t>(bytes_max, meta_.total_bytes));
   for (std::uint64_t next = offset; next < meta_.total_bytes && bytes.size() < bytes_max; next = offset + bytes.size()) {
     if (next >= encoded_offset_ && next - encoded_offset_ < encoded_.size()) {
       bytes.append(encoded_, next - encoded_offset_, bytes_max - bytes.size());
@@ -98,6 +117,11 @@ Result<raft::SnapshotChunk> SnapshotImage::chunk(std::uint64_t offset, std::size
   chunk.done = offset + bytes.size() == meta_.total_bytes;
   chunk.bytes = Bytes(std::move(bytes));
   return chunk;
+}
+
+void SnapshotImage::read_ahead(std::uint64_t offset, std::size_t bytes_max) {
+  if (auto next = chunk(offset, bytes_max)) ahead_ = std::move(*next);
+  ahead_bytes_max_ = bytes_max;
 }
 
 }  // namespace conclave::storage

@@ -29,6 +29,8 @@ class SnapshotImage {
   [[nodiscard]] engine::SnapshotContent content() const { return content_; }
   /// An offset past the end gives no bytes.
   [[nodiscard]] Result<raft::SnapshotChunk> chunk(std::uint64_t offset, std::size_t bytes_max);
+  /// Prepares the result of the next chunk(), which reports any error.
+  void read_ahead(std::uint64_t offset, std::size_t bytes_max);
 
  private:
   struct Position {
@@ -51,6 +53,7 @@ class SnapshotImage {
   [[nodiscard]] Result<void> add_row(Piece& piece, codec::RowBytes stored) const;
   /// Moves `at` past about `bytes` of the stream.
   [[nodiscard]] Result<void> read_piece(Position& at, std::size_t bytes, Piece& piece) const;
+  [[nodiscard]] Result<void> resolve(Piece& piece) const;
   [[nodiscard]] Result<void> encode_piece(std::uint64_t offset, Position at);
 
   StateTable& table_;
@@ -62,6 +65,8 @@ class SnapshotImage {
   std::map<std::uint64_t, Position> starts_;  // of the pieces encoded so far and the next, by offset
   std::string encoded_;                       // the piece that was used last
   std::uint64_t encoded_offset_ = 0;
+  std::optional<raft::SnapshotChunk> ahead_;
+  std::size_t ahead_bytes_max_ = 0;
 };
 
 }  // namespace conclave::storage

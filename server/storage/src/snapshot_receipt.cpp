@@ -17,24 +17,29 @@ SnapshotReceipt::SnapshotReceipt(raft::SnapshotMeta meta, StateTable table, cons
   reader_.accept_references();
 }
 
-Result<void> SnapshotReceipt::append(ByteView bytes) {
+void SnapshotReceipt::append(ByteView bytes) {
   CONCLAVE_ASSERT(!bad_ && bytes.size() <= meta_.total_bytes - size_);
   size_ += bytes.size();
-  std::vector<std::pair<std::string, std::string>> rows;
   const auto fed = reader_.feed(bytes, [&](codec::Table kind, ByteView key, ByteView value) -> Result<void> {
-    rows.emplace_back(state_key(kind, key), value);
-    if (rows.back().first <= last_key_) return fail(Errc::corruption, "the snapshot's rows are out of order");
-    last_key_ = rows.back().first;
+    rows_.emplace_back(state_key(kind, key), value);
+    if (rows_.back().first <= last_key_) return fail(Errc::corruption, "the snapshot's rows are out of order");
+    last_key_ = rows_.back().first;
     if (kind != codec::Table::history) return loader_.add(kind, key, value);
     const auto row = reader_.has_references() ? codec::decode_stored_row(kind, key, value) : codec::decode_row(kind, key, value);
     return row.has_value() ? Result<void>() : fail(row.error());
   });
-  if (!fed.has_value()) {
-    bad_ = fed.error();
-    return {};
+  if (!fed.has_value()) bad_ = fed.error();
+}
+
+Result<void> SnapshotReceipt::write(std::size_t piece_bytes) {
+  for (auto next = rows_.begin(); next != rows_.end();) {
+    Rows piece;
+    for (std::size_t bytes = 0; next != rows_.end() && bytes < piece_bytes; piece.push_back(std::move(*next++)))
+      bytes += next->first.size() + next->second.size();
+    // A snapshot without references may be of a cluster that can still be rolled back to a program that knows none.
+    if (auto done = table_.import(std::move(piece), reader_.has_references()); !done.has_value()) return done;
   }
-  // A snapshot without references may be of a cluster that can still be rolled back to a program that knows none.
-  if (auto done = table_.import(std::move(rows), reader_.has_references()); !done.has_value()) return done;
+  rows_.clear();
   if (!has_all()) return {};
   if (auto finished = finish(); !finished.has_value()) bad_ = finished.error();
   return {};

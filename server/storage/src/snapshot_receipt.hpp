@@ -21,8 +21,10 @@ class SnapshotReceipt {
   [[nodiscard]] const raft::SnapshotMeta& meta() const { return meta_; }
   [[nodiscard]] std::uint64_t size() const { return size_; }
   [[nodiscard]] bool has_all() const { return size_ == meta_.total_bytes; }
-  /// Takes bytes that belong at size() and do not go past the announced total. An error is one of our own disk.
-  [[nodiscard]] Result<void> append(ByteView bytes);
+  /// Takes bytes that belong at size() and do not go past the announced total.
+  void append(ByteView bytes);
+  /// Writes what was appended, in pieces that fit into WiredTiger's cache. An error is one of our own disk.
+  [[nodiscard]] Result<void> write(std::size_t piece_bytes);
   /// Why the snapshot is refused; nothing may be appended then.
   [[nodiscard]] const std::optional<Error>& bad() const { return bad_; }
   /// Once it has all and is not bad.
@@ -30,6 +32,7 @@ class SnapshotReceipt {
   [[nodiscard]] StateTable& table() { return table_; }
 
  private:
+  using Rows = std::vector<std::pair<std::string, std::string>>;
   [[nodiscard]] Result<void> finish();
 
   raft::SnapshotMeta meta_;
@@ -38,6 +41,7 @@ class SnapshotReceipt {
   MachineLoader loader_;
   std::uint64_t size_ = 0;
   std::string last_key_;  // of the rows so far
+  Rows rows_;             // not written yet
   std::optional<Error> bad_;
   std::unique_ptr<mvcc::Machine> machine_;
 };

@@ -196,6 +196,14 @@ Result<void> StateTable::import(std::vector<std::pair<std::string, std::string>>
   for (auto& [key, value] : rows) {
     puts.push_back({key, &value});
     if (!store_values || (value.size() < large_value_bytes && !codec::has_references(value))) continue;
+    if (is_key(key)) {
+      const auto row = codec::view_key_row(value);
+      if (!row.has_value()) return fail(row.error());
+      if (row->value.size() < large_value_bytes) continue;
+      value = codec::encode_key_value(*values_.import_key(ByteView(key).substr(1), *row));
+      codec::mark_references(value);
+      continue;
+    }
     auto row = codec::decode_stored_row(static_cast<codec::Table>(key.front()), ByteView(key).substr(1), value);
     const auto refers = row.has_value() ? values_.import(*row) : fail(row.error());
     if (!refers.has_value()) return fail(refers.error());

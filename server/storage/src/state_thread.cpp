@@ -10,6 +10,7 @@ namespace {
 
 constexpr auto tick_interval = std::chrono::seconds(1);
 constexpr std::chrono::steady_clock::duration pause_max = std::chrono::milliseconds(20);
+constexpr auto quiet_after = std::chrono::milliseconds(100);
 constexpr auto look_interval = std::chrono::milliseconds(20);
 
 }  // namespace
@@ -50,6 +51,7 @@ void StateThread::post_later(Task task) {
   {
     const std::scoped_lock lock(mutex_);
     first = tasks_.empty();
+    has_writes_ = true;
     tasks_.push_back(std::move(task));
   }
   if (first) wake_.notify_one();  // so that it sets its alarm
@@ -63,6 +65,7 @@ StateThread::Turn StateThread::wait() {
     if (Clock::now() >= alarm || wake_.wait_until(lock, alarm) == std::cv_status::timeout) break;
   }
   next_look_ = Clock::now() + look_interval;
+  if (std::exchange(has_writes_, false)) quiet_from_ = Clock::now() + quiet_after;
   Turn turn;
   turn.tasks.swap(tasks_);
   turn.stop = stop_;
@@ -110,7 +113,7 @@ void StateThread::step_job() {
     return {};
   });
   const auto after = Clock::now();
-  next_step_ = after + std::min(after - before, pause_max);
+  next_step_ = has_writers() ? after + std::min(after - before, pause_max) : after;
   if (!more && !jobs_.empty()) jobs_.pop_front();
 }
 

@@ -22,7 +22,8 @@ class Job {
 };
 
 /// The thread that writes the state and does the background work. Tasks run in the order they were posted; one job at a time goes
-/// on between them, with a pause after each step as long as the step took, so that the log's flushes find the disk free.
+/// on between them. While there are writers it pauses after each step as long as the step took, so that the log's flushes find the
+/// disk free.
 ///
 /// A task or step that gives an error fails the storage: nothing runs after it.
 class StateThread {
@@ -48,6 +49,8 @@ class StateThread {
   /// From the thread itself.
   void add(std::unique_ptr<Job> job) { jobs_.push_back(std::move(job)); }
   void wake_background() { next_background_ = {}; }
+  /// Whether post_later(), which brings the applied entries, was called a moment ago.
+  [[nodiscard]] bool has_writers() const { return Clock::now() < quiet_from_; }
   [[nodiscard]] bool has_jobs() const { return !jobs_.empty(); }
 
  private:
@@ -70,10 +73,12 @@ class StateThread {
   std::condition_variable wake_;
   std::deque<Task> tasks_;
   bool urgent_ = false;  // one of tasks_ does not wait
+  bool has_writes_ = false;  // among tasks_
   bool stop_ = false;
 
   std::deque<std::unique_ptr<Job>> jobs_;  // this and below: of the thread
   Clock::time_point next_step_;
+  Clock::time_point quiet_from_;
   Clock::time_point next_tick_;
   Clock::time_point next_background_;
   Clock::time_point next_look_;  // at tasks that have time

@@ -8,6 +8,7 @@
 
 #include "catch_up.hpp"
 #include "completions.hpp"
+#include "conclave/base/assert.hpp"
 #include "conclave/codec/batch_codec.hpp"
 #include "conclave/storage/first_state.hpp"
 #include "disk_watch.hpp"
@@ -150,15 +151,17 @@ Result<Found> read_all(const Options& options, Ground& ground) {
   found.next_generation = *next;
   auto table = StateTable::open(connection, head->generation);
   if (!table.has_value()) return fail(table.error());
+  const auto stored = table->meta();
+  if (!stored.has_value()) return fail(stored.error());
+  found.settled = *stored ? (*stored)->applied : Index();
+  if (options.batches != nullptr) found.settled = std::max(found.settled, std::min(ground.mark.settled(), head->last.index));
+  auto recovering = std::async(std::launch::async, [&] { return recover_log(*ground.segments, *found.index, found.settled, keep_log_bytes); });
   auto machine = load_machine(*table, options.machine, &found.damage);
   if (!machine.has_value()) return fail(machine.error());
   found.machine = std::move(*machine);
   const mvcc::MetaRow meta = found.machine->meta();
   found.checkpoint = {meta.applied_term, meta.applied};
-
-  found.settled = meta.applied;
-  if (options.batches != nullptr) found.settled = std::max(found.settled, std::min(ground.mark.settled(), head->last.index));
-  auto log = recover_log(*ground.segments, *found.index, found.settled, keep_log_bytes);
+  auto log = recovering.get();
   if (!log.has_value()) return fail(log.error());
   if (log->head.last.index < meta.applied) {
     return fail(Errc::corruption,
@@ -351,6 +354,17 @@ Result<void> Storage::Parts::tick() {
   state->note_time();
   state->write_if_due();  // an engine that waits for the backlog to shrink hands over nothing that would start it
   return ground.mark.sync();
+}
+
+std::future<void> prepare_database_library() {
+  return std::async(std::launch::async, [] {
+    WT_EVENT_HANDLER silent{};
+    silent.handle_error = [](WT_EVENT_HANDLER*, WT_SESSION*, int, const char*) { return 0; };
+    WT_CONNECTION* connection = nullptr;
+    // It calibrates first, and rejects the unknown option before it touches a file.
+    const int code = wiredtiger_open(nullptr, &silent, "no_such_option", &connection);
+    CONCLAVE_ASSERT(code != 0);
+  });
 }
 
 Result<Opened> Storage::open(Options options, LogSink& log, Sink sink) {

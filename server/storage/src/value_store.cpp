@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "conclave/base/assert.hpp"
 #include "conclave/base/little_endian.hpp"
 #include "conclave/codec/row_codec.hpp"
 #include "own_rows.hpp"
@@ -28,18 +29,19 @@ std::string release_key(Revision replaced, const mvcc::KeyValue& kv) {
   return own_rows::value_release + codec::sortable(replaced.value()) + id_of(kv);
 }
 
-mvcc::KeyValuePtr reference_to(const mvcc::KeyValue& kv) {
-  mvcc::KeyValue::Versions versions = kv.versions();
-  versions.version |= reference_bit;
+mvcc::KeyValuePtr reference_to(ByteView key, codec::KeyRowView row) {
+  row.versions.version |= reference_bit;
   std::string size;
-  put_little_endian(size, static_cast<std::uint32_t>(kv.value().size()));
-  return mvcc::make_key_value(kv.key(), size, versions);
+  put_little_endian(size, static_cast<std::uint32_t>(row.value.size()));
+  return mvcc::make_key_value(key, size, row.versions);
 }
 
-mvcc::KeyValuePtr with_value(const mvcc::KeyValue& reference, ByteView value) {
+mvcc::KeyValuePtr reference_to(const mvcc::KeyValue& kv) { return reference_to(kv.key(), {kv.versions(), kv.value()}); }
+
+mvcc::KeyValue::Versions real_versions(const mvcc::KeyValue& reference) {
   mvcc::KeyValue::Versions versions = reference.versions();
   versions.version &= ~reference_bit;
-  return mvcc::make_key_value(reference.key(), value, versions);
+  return versions;
 }
 
 Unexpected bad_value_row() { return fail(Errc::corruption, "a row that locates large values is invalid"); }
@@ -54,7 +56,7 @@ std::size_t resolved_size(const mvcc::KeyValuePtr& kv) {
 }
 
 void drop_reference(mvcc::KeyValuePtr& kv) {
-  if (kv && is_reference(*kv)) kv = with_value(*kv, {});
+  if (kv && is_reference(*kv)) kv = mvcc::make_key_value(kv->key(), {}, real_versions(*kv));
 }
 
 void find_references(mvcc::Row& row, std::vector<mvcc::KeyValuePtr*>& references, bool of_puts) {
@@ -190,8 +192,15 @@ Result<bool> ValueStore::import_version(mvcc::KeyValuePtr& kv) {
   return true;
 }
 
+/// The keys are a snapshot's first rows, so the value is neither stored nor awaited yet.
+mvcc::KeyValuePtr ValueStore::import_key(ByteView key, const codec::KeyRowView& row) {
+  CONCLAVE_ASSERT(awaited_.empty());
+  mvcc::KeyValuePtr reference = reference_to(key, row);
+  append(own_rows::value_place + id_of(*reference), row.value);
+  return reference;
+}
+
 Result<bool> ValueStore::import(mvcc::Row& row) {
-  if (auto* key = std::get_if<mvcc::KeyRow>(&row)) return import_version(key->kv);
   auto* history = std::get_if<mvcc::HistoryRow>(&row);
   if (history == nullptr) return false;
   bool refers = false;
@@ -219,6 +228,13 @@ Result<void> ValueStore::write(WtSession& session) {
 
 Result<void> ValueStore::resolve(std::vector<mvcc::KeyValuePtr*> references, HistoryFiles::Reading reading) {
   std::ranges::sort(references, {}, [](const mvcc::KeyValuePtr* kv) { return (*kv)->mod_revision(); });  // as the table is
+  return read_rows(references, reading, [&](std::size_t index, const codec::KeyRowView& row) {
+    *references[index] = mvcc::make_key_value((*references[index])->key(), row.value, row.versions);
+  });
+}
+
+Result<void> ValueStore::read_rows(std::span<mvcc::KeyValuePtr* const> references, HistoryFiles::Reading reading,
+                                   const TakeRow& take) {
   std::vector<HistoryPlace> places;
   places.reserve(references.size());
   for (const mvcc::KeyValuePtr* const kv : references) {
@@ -229,8 +245,9 @@ Result<void> ValueStore::resolve(std::vector<mvcc::KeyValuePtr*> references, His
                   "the value of revision " + to_string((*kv)->mod_revision()) + " is missing in " + directory_.string());
     places.push_back(**place);
   }
-  return files_.read_all(places, reading,
-                         [&](std::size_t index, ByteView value) { *references[index] = with_value(**references[index], value); });
+  return files_.read_all(places, reading, [&](std::size_t index, ByteView value) {
+    take(index, {real_versions(**references[index]), value});
+  });
 }
 
 Result<bool> ValueStore::release_some(WtSession& session, Revision compacted) {

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "conclave/codec/row_codec.hpp"
 #include "conclave/mvcc/state_row.hpp"
 #include "disk_room.hpp"
 #include "history_files.hpp"
@@ -40,8 +41,10 @@ class ValueStore {
 
   /// Stores the row's new large values, and replaces them and stored previous ones by references. False: it has none.
   [[nodiscard]] Result<bool> store(mvcc::HistoryRow& row);
-  /// The same for a row of a snapshot, in which a value may come several times, or after a reference to it.
+  /// The same for the history of a snapshot, in which a value may come several times, or after a reference to it.
   [[nodiscard]] Result<bool> import(mvcc::Row& row);
+  /// The same for a row of the keys with a large value. Returns the reference.
+  [[nodiscard]] mvcc::KeyValuePtr import_key(ByteView key, const codec::KeyRowView& row);
   /// Whether import() has seen a reference to a value that has not come.
   [[nodiscard]] bool lacks_imported_values() const { return !awaited_.empty(); }
   [[nodiscard]] bool empty() const { return usage_.empty(); }
@@ -55,6 +58,10 @@ class ValueStore {
   /// The last revision whose history needs one of these values, given by mod revision and key; `newest` if that is not written yet.
   [[nodiscard]] Result<Revision> last_use_of(const std::set<std::pair<Revision, std::string>>& values, Revision newest);
   [[nodiscard]] HistoryFiles& files() { return files_; }
+  /// Gives `take` the row of each reference, in any order.
+  using TakeRow = std::function<void(std::size_t index, const codec::KeyRowView& row)>;
+  [[nodiscard]] Result<void> read_rows(std::span<mvcc::KeyValuePtr* const> references, HistoryFiles::Reading reading,
+                                       const TakeRow& take);
   /// Replaces the references by their versions.
   [[nodiscard]] Result<void> resolve(std::vector<mvcc::KeyValuePtr*> references, HistoryFiles::Reading reading);
 

@@ -133,7 +133,11 @@ Result<void> WtSnapshotStore::send_chunk(const std::shared_ptr<SnapshotImage>& i
       answer.chunk = std::move(*chunk);
     }
   }
+  // Receivers that share an image would discard each other's chunks.
+  const auto uses_image = [&](const auto& pinned) { return pinned.second == image; };
+  const bool reads_ahead = answer.chunk && !answer.chunk->done && !thread_.has_writers() && std::ranges::count_if(images_, uses_image) == 1;
   completions_.report(std::move(answer));
+  if (reads_ahead) image->read_ahead(request.offset + request.bytes_max, request.bytes_max);
   return {};
 }
 
@@ -220,16 +224,13 @@ Result<void> WtSnapshotStore::append(const raft::SnapshotReceived& chunk) {
     receipt_ = std::make_unique<SnapshotReceipt>(chunk.meta, std::move(*table), parts_.machine);
   }
   idle_seconds_ = 0;
-  // In pieces, because a transaction must fit into WiredTiger's cache.
-  for (std::size_t at = 0; at < chunk.bytes.size(); at += parts_.chunk_bytes) {
-    if (auto done = receipt_->append(chunk.bytes.view().substr(at, parts_.chunk_bytes)); !done.has_value()) return done;
-    if (receipt_->bad()) return refuse(chunk.meta.last, *receipt_->bad());
-  }
-  if (receipt_->has_all()) {
-    thread_.add(std::make_unique<LoadJob>(*this));
-  } else {
-    completions_.report(engine::SnapshotStored{chunk.meta.last, receipt_->size(), false, true});
-  }
+  receipt_->append(chunk.bytes.view());
+  if (receipt_->bad()) return refuse(chunk.meta.last, *receipt_->bad());
+  // The next chunk travels while this one is written. Only the last answer promises that anything is durable.
+  if (!receipt_->has_all()) completions_.report(engine::SnapshotStored{chunk.meta.last, receipt_->size(), false, true});
+  if (auto done = receipt_->write(parts_.chunk_bytes); !done.has_value()) return done;
+  if (receipt_->bad()) return refuse(chunk.meta.last, *receipt_->bad());
+  if (receipt_->has_all()) thread_.add(std::make_unique<LoadJob>(*this));
   return {};
 }
 

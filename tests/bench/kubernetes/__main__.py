@@ -57,6 +57,9 @@ def measure(members: Any, options: argparse.Namespace, size: int) -> Figures:
         os.sync()
         found["updates a second, as fast as they go"] = report["updates"] / report["seconds"]
         found["bytes a member writes for a byte of value"] = (sampling.written_bytes(device) - before) / 3 / (report["updates"] * size)
+        found["p99 of small writes beside them, ms"] = report["small_write_p99_ms"]
+        found["the watches end this far behind, s"] = report["watch_lag_seconds"]
+        found["list in pages of 500 beside them, s"] = run_phase(members, options, size, "--page", 500, "--rate", -1)["seconds"]
         found["peak memory of the largest member, MiB"] = max(processes.resident(pid, peak=True) for pid in members.pids()) / 2**20
         found["kill -9 of all to the first read, s"] = seconds_to_restart(members)
         members.await_ready()

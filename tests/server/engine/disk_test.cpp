@@ -59,6 +59,20 @@ TEST_CASE("a leader whose disk stalls for half an election timeout hands over, a
   CHECK(bench[leader].engine->status().alarms.empty());
 }
 
+TEST_CASE("a leader stays when the disks of all members stall together") {
+  Bench bench(3);
+  const std::size_t leader = bench.elect();
+  bench.run(milliseconds(500));
+  const Term term = bench[leader].engine->core().term();
+  for (std::size_t member = 0; member < 3; ++member) bench[member].disk_stopped = true;
+  const RequestId put = bench.write(leader, "put a 1");
+  bench.run(milliseconds(900));
+  for (std::size_t member = 0; member < 3; ++member) bench[member].disk_stopped = false;
+  bench.run(seconds(2));
+  CHECK(bench.response(leader, put) != nullptr);
+  CHECK(bench[leader].engine->core().term() == term);
+}
+
 TEST_CASE("checkpoints that are due together are made one after the other") {
   Bench bench = with_checkpoints_after_a_minute();
   const std::size_t leader = bench.elect();

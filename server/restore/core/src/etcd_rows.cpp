@@ -121,8 +121,8 @@ Result<void> give_table(const EtcdDatabaseView& database, codec::Table table, co
       for (const EtcdDatabaseView::Key& key : database.keys) {
         VersionView version = version_in(key.record);
         if (!database.leases.contains(version.versions.lease)) version.versions.lease = {};
-        if (auto done = give_row(mvcc::KeyRow{mvcc::make_key_value(key.key, version.value, version.versions)}, on_row); !done)
-          return done;
+        const std::string row = codec::encode_key_value(codec::KeyRowView{version.versions, version.value});
+        if (auto done = on_row(table, key.key, row); !done) return done;
       }
       break;
     case codec::Table::leases:

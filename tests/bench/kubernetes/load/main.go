@@ -32,7 +32,7 @@ var (
 	objects   = flag.Int("objects", 100000, "number of objects")
 	valueSize = flag.Int("value-size", 10240, "bytes of each object")
 	pageSize  = flag.Int64("page", 500, "list: objects in a page")
-	rate      = flag.Int("rate", 0, "list: guarded updates a second beside it")
+	rate      = flag.Int("rate", 0, "list: guarded updates a second beside it; -1: as fast as they go")
 	changes   = flag.Int("changes", 50000, "past: changes between the revision that is listed and the list")
 	duration  = flag.Duration("duration", 20*time.Second, "update: for how long")
 )
@@ -43,6 +43,7 @@ type Report struct {
 	Updates      int64   `json:"updates"`
 	SmallWriteMs float64 `json:"small_write_p99_ms"`
 	PastSeconds  float64 `json:"past_seconds"`
+	WatchLag     float64 `json:"watch_lag_seconds"`
 }
 
 func check(err error, what string) {
@@ -118,7 +119,8 @@ func besideUpdates(client *clientv3.Client, model *Model, rate int, work func())
 			stop.Store(true)
 		}
 	})
-	deadline := time.Now().Add(callTimeout)
+	stopped := time.Now()
+	deadline := stopped.Add(callTimeout)
 	for number := range watched {
 		for watched[number].Load() != report.Updates {
 			if time.Now().After(deadline) {
@@ -127,6 +129,7 @@ func besideUpdates(client *clientv3.Client, model *Model, rate int, work func())
 			time.Sleep(10 * time.Millisecond)
 		}
 	}
+	report.WatchLag = time.Since(stopped).Seconds()
 	return report
 }
 

@@ -75,7 +75,7 @@ func (m *Model) update(client *clientv3.Client, rate int, stop *atomic.Bool) int
 	inParallel(callers, func(number int) {
 		random := rand.New(rand.NewSource(m.start + int64(number)))
 		for {
-			if rate != 0 {
+			if rate > 0 {
 				time.Sleep(time.Until(began.Add(time.Duration(begun.Add(1)) * time.Second / time.Duration(rate))))
 			}
 			if stop.Load() {

@@ -37,6 +37,14 @@ using ChangeBytes = std::variant<RowBytes, RowErase, RowsEraseBelow>;
 [[nodiscard]] RowBytes encode_history(const mvcc::HistoryRow& row);
 /// The value alone of a KeyRow.
 [[nodiscard]] std::string encode_key_value(const mvcc::KeyValue& kv);
+/// The same in parts. Whoever only passes a value on saves the copy and the hash that a KeyValue costs.
+struct KeyRowView {
+  mvcc::KeyValue::Versions versions;
+  ByteView value;
+};
+[[nodiscard]] std::string encode_key_value(const KeyRowView& row);
+/// Refuses what decode_row() refuses.
+[[nodiscard]] Result<KeyRowView> view_key_row(ByteView value);
 /// Total: bytes that no encoder made are Errc::corruption, a format byte from the future Errc::version_mismatch.
 [[nodiscard]] Result<mvcc::Row> decode_row(Table table, ByteView key, ByteView value);
 

@@ -15,14 +15,13 @@ namespace conclave::restore {
 /// Gives all rows of one state, in the order of a snapshot, and the same ones at each call.
 using StateRows = std::function<Result<void>(const codec::SnapshotReader::OnRow&)>;
 
-/// Tells states apart by their rows, without history. It guards against mistakes, not against forgery.
-class StateDigest {
- public:
-  void add(codec::Table table, ByteView key, ByteView value);
-  [[nodiscard]] std::uint64_t value() const { return value_; }
+/// What one pass over the rows finds. History does not count.
+struct StateTotals {
+  std::uint64_t digest = 0;  ///< tells states apart; it guards against mistakes, not against forgery
+  std::uint64_t keys = 0, leases = 0, users = 0, roles = 0, quotas = 0;
+  bool access_control = false;
 
- private:
-  std::uint64_t value_ = 0;
+  [[nodiscard]] Result<void> add(codec::Table table, ByteView key, ByteView value);
 };
 
 /// The moments that a continuous backup can restore. Times are milliseconds since 1970.
@@ -42,12 +41,14 @@ struct RestoredState {
   std::optional<std::int64_t> millis{};             ///< since 1970: the time of the state, if the source records it
   std::optional<BackupSpan> span{};                 ///< of a continuous backup
   std::vector<std::string> warnings{};              ///< for the operator: why this may not be the state that was asked for
-  std::optional<std::uint64_t> digest{};            ///< StateDigest of `rows`, where the source has computed it on the way
+  std::optional<StateTotals> totals{};              ///< of `rows`, where the source has found them on the way
   std::optional<std::uint64_t> imported_bytes{};    ///< only if it comes from etcd's format: what it counts for in the quota
   std::string damage{};  ///< with Reading::salvage: the damaged file, beyond which the backup may have later writes
 
   [[nodiscard]] bool is_imported() const { return imported_bytes.has_value(); }
 };
+
+[[nodiscard]] Result<StateTotals> totals_of(const RestoredState& state);
 
 /// The initial state of a new cluster: no history, and a revision that is `margin` higher, with all earlier ones compacted. A
 /// client that saw lost revisions never sees them reused, and its watch fails with `compacted`.

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <future>
 
 #include "conclave/base/log_sink.hpp"
 #include "conclave/base/result.hpp"
@@ -19,5 +20,9 @@ using GiveRows = std::function<Result<void>(const std::function<Result<void>(cod
 /// io_error.
 [[nodiscard]] Result<void> write_first_state(const Options& options, const raft::SnapshotMeta& meta, const GiveRows& rows,
                                              LogSink& log);
+
+/// WiredTiger spins for a third of a second at its first use, to calibrate a clock. This does that beside the caller, who has a
+/// state to read meanwhile. The result waits for it when destroyed.
+[[nodiscard]] std::future<void> prepare_database_library();
 
 }  // namespace conclave::storage
