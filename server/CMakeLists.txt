@@ -43,6 +43,7 @@ conclave_layer(archive OPTIMISE -O1 PUBLIC_LIBS Threads::Threads
 conclave_layer(restore_core ONE_BATCH OPTIMISE -O2 PRIVATE_LIBS nlohmann_json::nlohmann_json absl::flat_hash_map)
 conclave_program(conclave-restore restore OPTIMISE -O1 PRIVATE_LIBS tomlplusplus::tomlplusplus)
 
+install(FILES gateway/messages/conclave/recipes.proto DESTINATION ${CMAKE_INSTALL_DATADIR}/conclave)
 conclave_man_pages(app/man)
 conclave_man_pages(restore/man)
 set(units "${conclave_SOURCE_DIR}/deploy/systemd")

@@ -80,6 +80,8 @@ int Events::wait(std::chrono::milliseconds at_most) const {
   return signal.number == SIGTSTP || signal.number == SIGCONT ? 0 : signal.number;
 }
 
+void suspend() { suffer(SIGTSTP); }
+
 void end_as_asked(int signal) {
   if (signal == asked_by_terminal && signal != 0) suffer(signal);
 }

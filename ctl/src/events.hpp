@@ -42,6 +42,9 @@ class Events {
 };
 using EventsPtr = std::shared_ptr<Events>;
 
+/// Stops this program as SIGTSTP does, and returns when it is continued.
+void suspend();
+
 /// If a key at the terminal asked to end with this signal: ends this program by it, so that a script it is part of ends, too.
 void end_as_asked(int signal);
 

@@ -12,14 +12,7 @@ namespace {
 /// `parts` is sorted.
 Result<void> check_parts(const std::vector<std::string>& parts, const PartitionOptions& options) {
   if (options.ttl < std::chrono::seconds(2)) return fail(Errc::invalid_argument, "the TTL must be at least 2s");
-  if (parts.empty() || parts.size() > core::parts_max)
-    return fail(Errc::invalid_argument, "a group must have 1 to " + std::to_string(core::parts_max) + " parts");
-  for (const std::string& part : parts)
-    if (const auto valid = core::check_name(part); !valid)
-      return fail(Errc::invalid_argument, "invalid part: " + valid.error().context);
-  if (const auto twice = std::ranges::adjacent_find(parts); twice != parts.end())
-    return fail(Errc::invalid_argument, "the part '" + *twice + "' is named twice");
-  return {};
+  return core::check_parts(parts);
 }
 
 std::vector<PartitionOwner> owners_in(const core::PartitionKeys& keys, core::Listing listing) {
@@ -70,8 +63,9 @@ struct Partitions::State {
     std::ranges::sort(parts);
     valid = valid_name ? check_parts(parts, options) : valid_name;
     const core::KeeperOptions keeper{options.ttl, options.owner.empty() ? default_owner() : options.owner};
-    member = std::make_shared<core::PartitionMember>(base.hub, core::PartitionRequest{keys, std::move(parts), keeper, options.note,
-                                                                                      client::clamp_span(options.release_timeout)});
+    member = std::make_shared<core::PartitionMember>(
+        base.hub, core::PartitionRequest{keys, std::move(parts), keeper, options.note, client::clamp_span(options.release_timeout),
+                                         options.member_id});
   }
   ~State() {
     base.loop->post([member = std::move(member)] { member->stop(); });

@@ -25,17 +25,13 @@ core::Machine machine_of(const RebootLockOptions& options) {
 }
 
 Result<void> check(const std::string& group, const RebootLockOptions& options) {
-  if (options.slots > 1000) return fail(Errc::invalid_argument, "a reboot group can have at most 1000 slots");
+  if (auto valid = core::check_reboot_slots(options.slots); !valid) return valid;
   return core::check_name(group);
 }
 
 /// Who only looks at a group or changes its budget need not be one of its machines.
 Result<void> check(const core::Machine& machine) {
-  const auto allowed = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '-' || c == '_';
-  };
-  if (machine.id.empty() || machine.id.size() > 128 || !std::all_of(machine.id.begin(), machine.id.end(), allowed))
-    return fail(Errc::invalid_argument, "the machine id '" + machine.id + "' must consist of 1 to 128 letters, digits, '.', '-' and '_'");
+  if (auto valid = core::check_machine_id(machine.id); !valid) return valid;
   if (machine.boot.empty()) return fail(Errc::invalid_argument, "cannot determine the boot id; set it in the options");
   return {};
 }
@@ -155,7 +151,7 @@ Result<void> RebootLock::resume(Wait wait) {
   return blocking<void>(*state_->base.loop, [&](auto done) { resume(std::move(done), wait); });
 }
 void RebootLock::resize(std::function<void(Result<void>)> done, std::uint64_t slots, Wait wait) {
-  if (slots > 1000) return done(fail(Errc::invalid_argument, "a reboot group can have at most 1000 slots"));
+  if (auto valid = core::check_reboot_slots(slots); !valid) return done(valid);
   state_->change({slots, {}}, std::move(done), wait);
 }
 Result<void> RebootLock::resize(std::uint64_t slots, Wait wait) {

@@ -5,7 +5,7 @@ import signal
 import subprocess
 
 from bench import Bench
-from harness import MemberGroup, main, wait_for
+from harness import MemberGroup, main, processes, wait_for
 
 
 class Recipes(Bench):
@@ -138,6 +138,18 @@ class Recipes(Bench):
         wait_for("the rest", lambda: len(self.text("second").split()) == 6)
         second.send_signal(signal.SIGTERM)
         self.assertEqual((second.wait(30), self.text("twice")), (0, ""))
+
+    def test_the_commands_of_parts_are_stopped_with_conclavectl(self):
+        script = 'trap "" TSTP; echo $$ >pid; exec sleep 600'
+        # The kernel discards SIGTSTP in an orphaned process group, which a new session would be.
+        member = subprocess.Popen(["conclavectl", "partition", "stopped", "--count", "1", "--", "sh", "-c", script], env=self.environment, cwd=self.here, process_group=0)
+        self.addCleanup(member.wait)
+        self.addCleanup(member.kill)
+        pid = int(wait_for("the command", lambda: self.text("pid")))
+        member.send_signal(signal.SIGTSTP)
+        wait_for("both are stopped", lambda: processes.state(pid) == processes.state(member.pid) == "T")
+        member.send_signal(signal.SIGCONT)
+        wait_for("it goes on", lambda: processes.state(pid) == "S")
 
 
 if __name__ == "__main__":

@@ -4,3 +4,9 @@ conclave_test(recipes . TIMEOUT 600 COST 100 LAYERS recipes RUNS conclaved recip
 
 # What the headers promise about cancellation, loss, outages and limits, and the recipes for groups; on conclave::testing::Cluster.
 conclave_test(recipe_promises promises TIMEOUT 600 COST 60 LAYERS recipes testing RUNS conclaved)
+
+# The recipes that the members serve.
+conclave_script_test(served_calls served/calls_test.py ARGS "${bin}")
+conclave_test_program(served_worker served/worker.cpp LIBS conclave_recipes)
+conclave_script_test(served_languages served/languages_test.py TIMEOUT 900 COST 60 MEMORY ARGS "${bin}")
+conclave_uses_python_package(served_languages)

@@ -15,6 +15,7 @@
 #include "recipes/group_program.hpp"
 #include "recipes/queue_world.hpp"
 #include "recipes/recipes_world.hpp"
+#include "recipes/served_world.hpp"
 #include "scheduler/schedule_world.hpp"
 #include "scheduler/scheduler_world.hpp"
 #include "zones/zones_world.hpp"
@@ -31,7 +32,7 @@ const std::vector<NamedScenario>& scenarios() {
                                               {"groups", run_group_world},        {"cancels", run_cancel_world},
                                               {"zones", run_zones_world},         {"reboots", run_reboots_world},
                                               {"disasters", run_disasters_world}, {"rollbacks", run_rollbacks_world},
-                                              {"damage", run_damage_world}};
+                                              {"damage", run_damage_world},       {"served", run_served_world}};
   return all;
 }
 

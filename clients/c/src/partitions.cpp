@@ -42,10 +42,20 @@ extern "C" {
 conclave_code conclave_partitions_new(conclave_client* client, const char* name, const char* const* parts, size_t count,
                                       const conclave_lock_options* options, conclave_partitions** partitions,
                                       conclave_error* error) {
+  return conclave_partitions_new_member(client, name, parts, count, options, nullptr, 0, partitions, error);
+}
+
+conclave_code conclave_partitions_new_member(conclave_client* client, const char* name, const char* const* parts, size_t count,
+                                             const conclave_lock_options* options, const char* member_id,
+                                             int64_t release_timeout_ms, conclave_partitions** partitions, conclave_error* error) {
+  if (release_timeout_ms < 0)
+    return report(error, conclave::Error{conclave::Errc::invalid_argument, "the release timeout is negative"});
   if (parts == nullptr) return report(error, conclave::Error{conclave::Errc::invalid_argument, "parts is NULL"});
   return make_recipe(client, name, options, partitions, error, [&](const LockArguments& with) {
-    return new conclave_partitions(client, with.name, Arguments().texts(parts, count),
-                                   conclave::recipes::PartitionOptions{with.ttl, with.owner, with.note});
+    conclave::recipes::PartitionOptions all{with.ttl, with.owner, with.note};
+    if (release_timeout_ms != 0) all.release_timeout = std::chrono::milliseconds(release_timeout_ms);
+    if (member_id != nullptr) all.member_id = member_id;
+    return new conclave_partitions(client, with.name, Arguments().texts(parts, count), all);
   });
 }
 void conclave_partitions_free(conclave_partitions* partitions) { delete partitions; }

@@ -27,6 +27,7 @@ struct PartitionFlags {
   TakeFlags take;
   std::vector<std::string> parts;
   std::uint16_t count = 0;
+  std::string member_id;
 };
 
 /// An owned part, and the command that works on it in a process group of its own.
@@ -38,6 +39,11 @@ class PartWorker {
   PartWorker& operator=(const PartWorker&) = delete;
 
   [[nodiscard]] const recipes::Part& part() const { return part_; }
+
+  /// SIGSTOP, because a command that ignored SIGTSTP would work on after the lease has expired.
+  void suspend() const { signal(SIGSTOP); }
+  /// A command whose part was lost meanwhile must not run again.
+  void resume() const { signal(part_.is_held() ? SIGCONT : SIGKILL); }
 
   /// Stops the command in time. Returns true once the part can be given up.
   bool step(milliseconds grace, bool is_ending) {
@@ -120,7 +126,13 @@ int work_on_parts(const Session& session, const EventsPtr& events, const TakeFla
   std::optional<int> code;
   auto next = ask_for_part(group, events);
   while (!code || !workers.empty()) {
-    if (asks_to_end(events->wait(workers.empty() ? for_long : part_poll_interval)) && !code) code = exit_ok;
+    const int signal = events->next(workers.empty() ? for_long : part_poll_interval).number;
+    if (signal == SIGTSTP) {
+      for (const PartWorker& worker : workers) worker.suspend();
+      suspend();
+      for (const PartWorker& worker : workers) worker.resume();
+    }
+    if (asks_to_end(signal) && !code) code = exit_ok;
     if (!code && next.wait_for(milliseconds::zero()) == std::future_status::ready) {
       Result<recipes::Part> part = next.get();
       const Result<::pid_t> pid = part ? start_part(session, flags, *part) : fail(part.error());
@@ -146,7 +158,8 @@ int run_partition(Session& session, PartitionFlags flags) {
   if (flags.parts.empty() && !flags.take.show) return usage_error("name the parts with --parts or --count");
   if (!flags.take.command.empty() && report_if_missing(flags.take.command.front())) return exit_not_found;
   const auto events = begin_waiting(session);
-  const recipes::PartitionOptions options{times->ttl, flags.take.owner, flags.take.note, times->grace + std::chrono::seconds(5)};
+  const recipes::PartitionOptions options{times->ttl, flags.take.owner, flags.take.note, times->grace + std::chrono::seconds(5),
+                                          flags.member_id};
   recipes::Partitions group(session.client(), flags.take.name, std::move(flags.parts), options);
   const auto owners = group.status({session.timeout(), {}});
   if (!owners) return report(owners.error());
@@ -167,6 +180,10 @@ void add_partition(CLI::App& app, Run& run) {
                     ->delimiter(',')
                     ->allow_extra_args(false);
   partition->add_option("--count", flags->count, "Use this many parts, named 0, 1, 2 and so on; at most 8192")->excludes(parts);
+  partition
+      ->add_option("--member-id", flags->member_id,
+                   "Name that this member keeps across restarts, to replace its predecessor at once")
+      ->type_name("NAME");
   partition->add_flag("--show", flags->take.show, "Print the members and their parts, and exit");
   partition->add_option("COMMAND", flags->take.command,
                         "Command to run, after --, for each part that this member owns, and again a second after it exits. Its "

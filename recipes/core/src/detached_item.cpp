@@ -4,16 +4,6 @@
 namespace conclave::recipes::core {
 namespace {
 
-/// Empty if the key is no claim of this queue.
-std::string item_of_claim(const QueueKeys& keys, const std::string& key) {
-  if (!key.starts_with(keys.claims())) return {};
-  const std::string rest = key.substr(keys.claims().size());
-  const std::size_t slash = rest.find('/');
-  if (slash == std::string::npos || slash + 1 == rest.size()) return {};
-  std::string id = rest.substr(0, slash);
-  return check_item_id(id) ? id : std::string();
-}
-
 /// Without compares: once the guard held it was done.
 Task<Result<bool>> settle_claim(Store& store, Txn txn, Guard claim, Call call) {
   auto asking = execute(store, Write{std::move(txn), {std::move(claim)}}, std::move(call));
@@ -27,6 +17,22 @@ Error no_claim(const QueueKeys& keys, const Guard& claim) {
 }
 
 }  // namespace
+
+std::string item_of_claim(const QueueKeys& keys, const std::string& key) {
+  if (!key.starts_with(keys.claims())) return {};
+  const std::string rest = key.substr(keys.claims().size());
+  const std::size_t slash = rest.find('/');
+  if (slash == std::string::npos || slash + 1 == rest.size()) return {};
+  std::string id = rest.substr(0, slash);
+  return check_item_id(id) ? id : std::string();
+}
+
+Txn acknowledgement_of(const QueueKeys& keys, const std::string& id, const std::string& claim_key, std::vector<Op> with) {
+  Txn txn;
+  txn.success = std::move(with);
+  for (std::string key : {keys.item(id), keys.held_item(id), claim_key}) txn.then(DeleteOp{Keys::one(std::move(key)), false});
+  return txn;
+}
 
 Task<Result<Guard>> WorkQueue::detach(TakenItemPtr item, milliseconds ttl, Call call) {
   if (!item->is_held()) co_return fail(Errc::fenced, "this consumer no longer holds the item");
@@ -55,18 +61,17 @@ Task<Result<Guard>> WorkQueue::detach(TakenItemPtr item, milliseconds ttl, Call 
 Task<Result<bool>> acknowledge_claim(HubPtr hub, QueueKeys keys, Guard claim, Call call) {
   const std::string id = item_of_claim(keys, claim.key);
   if (id.empty()) co_return fail(no_claim(keys, claim));
-  Txn txn;
-  for (std::string key : {keys.item(id), keys.held_item(id), claim.key}) txn.then(DeleteOp{Keys::one(std::move(key)), false});
+  Txn txn = acknowledgement_of(keys, id, claim.key, {});
   auto settling = settle_claim(hub->store(), std::move(txn), std::move(claim), std::move(call));
   Result<bool> settled = co_await std::move(settling);
   co_return settled;
 }
 
-Task<Result<bool>> reject_claim(HubPtr hub, QueueKeys keys, Guard claim, milliseconds delay, std::optional<std::string> why,
+Task<Result<Txn>> rejection_of_claim(Store& store, QueueKeys keys, Guard claim, milliseconds delay, std::optional<std::string> why,
                                 Call call) {
   const std::string id = item_of_claim(keys, claim.key);
   if (id.empty()) co_return fail(no_claim(keys, claim));
-  auto reading = execute(hub->store(), newest(row_of(keys.held_item(id))), call);
+  auto reading = execute(store, newest(row_of(keys.held_item(id))), call);
   Result<Reply> reply = co_await std::move(reading);
   if (!reply) co_return fail(std::move(reply.error()));
   const auto* range = std::get_if<RangeResult>(&reply->body);
@@ -76,7 +81,12 @@ Task<Result<bool>> reject_claim(HubPtr hub, QueueKeys keys, Guard claim, millise
     co_return fail(Errc::invalid_argument, "the claimed key with this id does not contain a valid queue item");
   record->error = why.value_or("");
   if (!why && record->attempts > 0) --record->attempts;
-  auto planning = rejection_of(hub->store(), keys, std::move(*record), claim.key, delay, call);
+  co_return co_await rejection_of(store, keys, std::move(*record), claim.key, delay, call);
+}
+
+Task<Result<bool>> reject_claim(HubPtr hub, QueueKeys keys, Guard claim, milliseconds delay, std::optional<std::string> why,
+                                Call call) {
+  auto planning = rejection_of_claim(hub->store(), std::move(keys), claim, delay, std::move(why), call);
   Result<Txn> txn = co_await std::move(planning);
   if (!txn) co_return fail(std::move(txn.error()));
   auto settling = settle_claim(hub->store(), std::move(*txn), std::move(claim), std::move(call));

@@ -20,7 +20,7 @@ struct Candidates {
 
   void apply(const Event& event) {
     if (event.kind == EventKind::put) {
-      if (!event.kv.value.empty()) by_age[event.kv.create_revision] = event.kv;
+      by_age[event.kv.create_revision] = event.kv;
       return;
     }
     std::erase_if(by_age, [&](const auto& entry) { return entry.second.key == event.kv.key; });
@@ -121,8 +121,7 @@ Detached Election::watch_leaders(Election self, OnLeader on_leader, std::shared_
       co_return;
     }
     candidates->by_age.clear();
-    for (const KeyValue& kv : range->kvs)
-      if (!kv.value.empty()) candidates->by_age[kv.create_revision] = kv;
+    for (const KeyValue& kv : range->kvs) candidates->by_age[kv.create_revision] = kv;
     if (candidates->changed()) on_leader(candidates->leader());
     auto following = follow(store, self.directory_, candidates, range->revision, on_leader, stop);
     Result<Error> end = co_await std::move(following);

@@ -83,6 +83,7 @@ Subscription Hub::delay_close() {
 }
 
 Subscription Hub::track(Place& place) {
+  if (served_) return {};
   if (!store_.on_fenced) {
     store_.on_fenced = [this](const Guard& guard) {
       const auto found = places_.find(guard.key);

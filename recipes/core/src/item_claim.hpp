@@ -11,6 +11,7 @@ namespace conclave::recipes::core {
 struct ItemClaim {
   ItemRecord held;
   Undo undo;
+  bool goes_alone = false;  ///< nobody settled its last claim
 };
 
 /// Nothing if `ready` does not hold an item.
@@ -23,7 +24,7 @@ struct ItemClaim {
   held.error.clear();
   held.claim = std::to_string(store.random());
   if (mutants::count_unseen_attempt) return ItemClaim{held, nullptr};
-  return ItemClaim{held, [keys, held, before] { return undo_claim(keys, held, *before); }};
+  return ItemClaim{held, [keys, held, before] { return undo_claim(keys, held, *before); }, !before->claim.empty()};
 }
 
 [[nodiscard]] inline RangeOp first_ready(const QueueKeys& keys, std::uint64_t rows) {

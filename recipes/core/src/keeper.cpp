@@ -31,7 +31,13 @@ KeptLease::KeptLease(Store& store, LeaseId id, milliseconds ttl, Instant granted
   store_.keep_alive(id, ttl, granted_at, view_);
 }
 
-KeptLease::~KeptLease() { give_up(); }
+KeptLease::KeptLease(Store& store, LeaseId id) : store_(store), id_(id), ttl_(0), has_lock_delay_(false), is_borrowed_(true) {
+  view_->until = Instant::max().time_since_epoch().count();
+}
+
+KeptLease::~KeptLease() {
+  if (!is_borrowed_) give_up();
+}
 
 Instant KeptLease::until() const {
   const Duration until(view_->until.load());
@@ -57,6 +63,7 @@ void KeptLease::give_up() {
 }
 
 std::string KeptLease::unique_name() {
+  if (is_borrowed_) return to_string(id_) + "-0-" + std::to_string(store_.random()) + "-";  // other members use it too
   char name[32];
   std::snprintf(name, sizeof name, "%016" PRIx64 "-%08" PRIx32, id_.value(), ++names_);
   return name;

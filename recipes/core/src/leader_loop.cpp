@@ -23,13 +23,15 @@ Task<Result<bool>> serve_term(Store& store, PlacePtr place, LeaderLoop loop, Cal
   Result<bool> worked = co_await std::move(working);
   if (!worked) co_return worked;
   if (stop->raised() || !place->is_kept()) co_return false;
+  // Work that ends during an outage has given up, and is not done.
+  if (!store.trouble().empty() || place->lease()->until() - store.now() < place->lease()->ttl() / 2) co_return false;
   // The work may have ended because a request was fenced, which the watch has not reported yet.
   Read check;
   check.query = count_of(place->key());
   check.guards.push_back(place->guard());
   auto checking = execute(store, std::move(check), Call{store.now() + resign_timeout, call.stop});
   const Result<Reply> checked = co_await std::move(checking);
-  co_return checked || checked.error().code != Errc::fenced;
+  co_return checked.has_value();
 }
 
 }  // namespace

@@ -13,6 +13,9 @@ CONCLAVE_PLANTED_BUG(leave_place_behind);
 /// A semaphore's waiter that is told its turn goes by the slots that it saw when it began to wait.
 CONCLAVE_PLANTED_BUG(ignore_fewer_slots);
 
+/// An attempt of a served request that has timed out deletes the place, although another attempt may have reported it as held.
+CONCLAVE_PLANTED_BUG(withdraw_held_place);
+
 /// A reboot slot is taken although the budget may have become smaller since it was looked at.
 CONCLAVE_PLANTED_BUG(give_slot_unseen);
 

@@ -3,9 +3,11 @@
 #include <algorithm>
 
 #include "conclave/recipes_core/cached_view.hpp"
+#include "conclave/recipes_core/names.hpp"
 #include "conclave/recipes_core/record.hpp"
 #include "conclave/recipes_core/wakener.hpp"
 #include "mutants.hpp"
+#include "waiter.hpp"
 
 namespace conclave::recipes::core {
 namespace {
@@ -26,7 +28,50 @@ std::string after_directory(std::string directory) {
   return directory;
 }
 
+/// The value of a part's key: the hash of the list, from the directory of that list's members.
+std::string list_of(const PartitionKeys& keys, const std::string& directory) {
+  return directory.substr(keys.members().size(), directory.size() - keys.members().size() - 1);
+}
+
+/// All members and all owned parts are of one list. A member that is leaving has no member key any more, so this waits until the
+/// parts that may be of another list are given up.
+Task<Result<std::vector<Compare>>> conditions_to_join(Store& store, PartitionKeys keys, std::string directory, Call call) {
+  while (true) {
+    Read read;
+    read.query = Txn().then(oldest_of(keys.members(), 1)).then(oldest_of(keys.owners(), 1)).then(count_of(directory));
+    auto reading = execute<TxnResult>(store, std::move(read), call);
+    auto seen = co_await std::move(reading);
+    if (!seen) co_return fail(seen.error());
+    const auto members = result_at<RangeResult>(seen->results, 0);
+    const auto owners = result_at<RangeResult>(seen->results, 1);
+    const auto alike = result_at<RangeResult>(seen->results, 2);
+    if (!members || !owners || !alike) co_return unexpected_response();
+    if (members->count != alike->count)
+      co_return fail(Errc::invalid_argument,
+                     "the members of this group have another list of parts; stop them all before changing it");
+    std::vector<Compare> when;
+    when.push_back(no_key_in(keys.members(), directory));
+    when.push_back(no_key_in(after_directory(directory), after_directory(keys.members())));
+    const Compare no_new_owner{
+        Keys::prefix(keys.owners()), Compare::Target::create, Compare::Relation::less, seen->header.revision.value() + 1, {}};
+    when.push_back(members->kvs.empty() ? no_new_owner : Compare::exists(members->kvs[0].key));
+    if (!members->kvs.empty() || owners->kvs.empty() || owners->kvs[0].value == list_of(keys, directory)) co_return when;
+    const Result<bool> rested = co_await pause(store, rejoin_pause, call);
+    if (!rested) co_return fail(rested.error());
+  }
+}
+
 }  // namespace
+
+Result<void> check_parts(const std::vector<std::string>& parts) {
+  if (parts.empty() || parts.size() > parts_max)
+    return fail(Errc::invalid_argument, "a group must have 1 to " + std::to_string(parts_max) + " parts");
+  for (const std::string& part : parts)
+    if (const auto valid = check_name(part); !valid) return fail(Errc::invalid_argument, "invalid part: " + valid.error().context);
+  if (const auto twice = std::ranges::adjacent_find(parts); twice != parts.end())
+    return fail(Errc::invalid_argument, "the part '" + *twice + "' is named twice");
+  return {};
+}
 
 Task<Result<AssignedPart>> PartitionMember::next(Self self, Call call) {
   Store& store = self->hub_->store();
@@ -107,20 +152,54 @@ Detached PartitionMember::run(Self self) {
   self->changed_.tell();
 }
 
+Task<Result<bool>> PartitionMember::end_predecessor(Self self, Call call) {
+  auto listing = list_prefix(self->hub_->store(), self->request_.keys.members(), call);
+  const Result<Listing> members = co_await std::move(listing);
+  if (!members) co_return fail(members.error());
+  for (const KeyValue& kv : members->kvs) {
+    if (record_from_json(kv.value).value != self->request_.member_id) continue;
+    auto revoking = execute(self->hub_->store(), Write{Write::LeaseRevoke{kv.lease}, {}}, call);
+    const Result<Reply> reply = co_await std::move(revoking);
+    if (!reply && reply.error().code != Errc::lease_not_found) co_return fail(reply.error());
+  }
+  co_return true;
+}
+
 Task<Result<PlacePtr>> PartitionMember::join(Self self, std::shared_ptr<Keeper> keeper) {
   const PartitionRequest& group = self->request_;
+  const Call call{Instant::max(), self->stop_};
+  Record record{group.keeper.owner, group.note, self->hub_->store().wall_millis(), 1, {}};
+  if (!group.member_id.empty()) record.value = group.member_id;
+  if (record.value && !self->has_joined_) {  // only once, or two live members with one id would end each other in turn
+    const Result<bool> ended = co_await end_predecessor(self, call);
+    if (!ended) co_return fail(ended.error());
+  }
   PlaceRequest request;
   request.directory = group.keys.members(group.parts);
-  request.value = to_json(Record{group.keeper.owner, group.note, self->hub_->store().wall_millis(), 1, {}});
-  request.when.push_back(no_key_in(group.keys.members(), request.directory));
-  request.when.push_back(no_key_in(after_directory(request.directory), after_directory(group.keys.members())));
-  auto entering = enter(self->hub_, std::move(keeper), std::move(request), Call{Instant::max(), self->stop_});
-  Result<Entered> entered = co_await std::move(entering);
-  if (!entered) co_return fail(std::move(entered.error()));
-  if (!entered->place)
-    co_return fail(Errc::invalid_argument,
-                   "the members of this group have another list of parts; stop them all before changing it");
-  co_return entered->place;
+  request.value = to_json(record);
+  while (true) {
+    auto conditions = co_await conditions_to_join(self->hub_->store(), group.keys, request.directory, call);
+    if (!conditions) co_return fail(conditions.error());
+    request.when = std::move(*conditions);
+    const Result<Entered> entered = co_await enter(self->hub_, keeper, request, call);
+    if (!entered) co_return fail(entered.error());
+    self->has_joined_ = self->has_joined_ || entered->place;
+    if (entered->place) co_return entered->place;
+  }
+}
+
+Task<Result<bool>> PartitionMember::report(Self self, std::function<void(const std::deque<AssignedPart>&)> on_parts, Call call) {
+  const Result<PlacePtr> member = co_await join(self, nullptr);
+  if (!member) co_return fail(member.error());
+  const auto end = [place = *member] { place->lease()->declare_lost(); };
+  const Subscription on_stop = call.stop->on_raise(end);
+  const Subscription on_change = self->changed_.add([&] {
+    if (self->failure_) return end();
+    if (self->has_planned_) on_parts(self->pending_);
+  });
+  if (!call.stop->raised()) (void)co_await serve(self, *member);
+  self->lose_all();
+  co_return fail(self->failure_.value_or(Error{request_ended, "the lease has ended, or the member's key was deleted"}));
 }
 
 /// Until the lease is lost, or the member is out of the group and has given up all its parts.
@@ -138,6 +217,7 @@ Task<bool> PartitionMember::serve(Self self, PlacePtr member) {
     const bool is_current = view->mirror().revision() >= written;
     if (is_current) view->mirror().look([&](const KeyMap& keys) { share = self->follow(keys, *member); });
     if (is_current || !member->is_kept()) self->shed(member->is_kept() ? share.quota : 0);
+    self->has_planned_ = is_current;
     const Instant next_overdue = self->take_away_overdue();
     self->changed_.tell();
     if (!member->is_kept()) {
@@ -197,10 +277,10 @@ void PartitionMember::shed(std::size_t quota) {
   std::erase_if(pending_, [](const AssignedPart& part) { return !part.place->is_kept(); });
   const auto stays = [](const auto& entry) { return !entry.second.stop.stop_requested(); };
   auto staying = static_cast<std::size_t>(std::count_if(owned_.begin(), owned_.end(), stays));
-  for (; staying > quota && !pending_.empty(); --staying) pending_.pop_back();
+  for (; staying > quota && !pending_.empty() && !hub_->served(); --staying) pending_.pop_back();
   for (auto it = owned_.rbegin(); staying > quota && it != owned_.rend(); ++it) {
     if (!stays(*it)) continue;
-    it->second.release_by = hub_->store().now() + request_.release_timeout;
+    if (!hub_->served()) it->second.release_by = hub_->store().now() + request_.release_timeout;
     it->second.stop.request_stop();
     --staying;
   }
@@ -217,6 +297,7 @@ Instant PartitionMember::take_away_overdue() {
       next = std::min(next, *owned.release_by);
       continue;
     }
+    hub_->store().warn("the part " + key + " was not given up within the release timeout, and is taken away");
     place->lose();
     start(Place::leave(place, Call{now + partition_write_timeout}), [](auto) {});
   }
@@ -233,11 +314,12 @@ void PartitionMember::lose_all() {
 Task<Result<Revision>> PartitionMember::claim(Self self, PlacePtr member, std::vector<std::string> parts) {
   Store& store = self->hub_->store();
   parts.resize(std::min(parts.size(), parts_per_write));
+  const std::string list = list_of(self->request_.keys, self->request_.keys.members(self->request_.parts));
   Txn txn;
   for (const std::string& part : parts) {
     const std::string directory = self->request_.keys.owners(part);
     if (!mutants::claim_owned_part) txn.when(no_key_under(directory));
-    txn.then(PutOp{directory + member->lease()->unique_name(), {}, member->lease()->id()});
+    txn.then(PutOp{directory + member->lease()->unique_name(), list, member->lease()->id()});
   }
   Write write;
   write.body = std::move(txn);

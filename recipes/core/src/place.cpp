@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "conclave/recipes_core/cached_view.hpp"
+#include "conclave/recipes_core/record.hpp"
+#include "conclave/recipes_core/work_queue.hpp"
 #include "mutants.hpp"
 
 namespace conclave::recipes::core {
@@ -77,9 +79,55 @@ Entered entered_of(const HubPtr& hub, const KeptLeasePtr& lease, std::vector<std
   return entered;
 }
 
+/// The last two reads of a served write that has failed are the request's place and its receipt.
+Result<Entered> earlier_attempt_in(const HubPtr& hub, Entered entered, std::uint64_t weight, bool is_claim) {
+  if (entered.reads.size() < 2) return fail(Errc::unknown_outcome, "the response was lost");
+  const auto last = entered.reads.end() - 2;
+  const std::vector<KeyValue> own = std::get<RangeResult>(last[0].body).kvs;
+  if (!std::get<RangeResult>(last[1].body).kvs.empty()) return fail(request_ended, "this request_id has ended; use a new one");
+  entered.reads.erase(last, entered.reads.end());
+  if (is_claim || own.empty()) return entered;
+  entered.reads.clear();
+  entered.is_repeat = true;
+  return adopt_place(hub, own[0], weight).map([&](PlacePtr place) {
+    entered.place = std::move(place);
+    return entered;
+  });
+}
+
+/// A claim of items ends the request: it replaces the request's place by a receipt that lists the claims.
+Task<Result<Entered>> enter_served(HubPtr hub, PlaceRequest request, Call call) {
+  Store& store = hub->store();
+  const ServedRequest& served = *hub->served();
+  std::vector<std::string> keys(1, request.directory + served.name);
+  for (const PlaceRequest::Further& further : request.further) keys.push_back(further.directory + served.name);
+  const bool is_claim = keys.front() != served.place;
+  Result<LeaseId> lease = served.lease;
+  if (is_claim && served.hold_for > milliseconds::zero()) {
+    auto granting = grant_delay(store, served.hold_for, held_items_owner, call);
+    lease = co_await std::move(granting);
+    if (!lease) co_return fail(lease.error());
+  }
+  Txn txn = take_of(request, keys, *lease);
+  txn.when(is_claim ? made_only_once(served.place) : Compare::missing(served.place));
+  txn.otherwise(row_of(served.place)).otherwise(row_of(gone_key(served.place)));
+  if (is_claim) txn.then(DeleteOp{Keys::one(served.place), false});
+  PutOp receipt{gone_key(served.place), {}};
+  for (const std::string& key : keys) receipt.value += key + "\n";
+  const Write write{std::move(txn), {}};
+  auto writing = is_claim ? served.receipts->write(store, write, receipt, Receipts::Need::required, call) : execute(store, write, call);
+  Result<Reply> reply = co_await std::move(writing);
+  if (!reply) co_return fail(std::move(reply.error()));
+  Entered entered = entered_of(hub, std::make_shared<KeptLease>(store, *lease), std::move(keys), request, std::move(*reply));
+  if (entered.place) co_return entered;
+  if (*lease != served.lease) store.submit(Write{Write::LeaseRevoke{*lease}, {}}, call.deadline, [](const Result<Reply>&) {});
+  co_return earlier_attempt_in(hub, std::move(entered), request.weight, is_claim);
+}
+
 }  // namespace
 
 Task<Result<Entered>> enter(HubPtr hub, std::shared_ptr<Keeper> keeper, PlaceRequest request, Call call) {
+  if (hub->served()) co_return co_await enter_served(hub, std::move(request), call);
   Store& store = hub->store();
   while (true) {
     Task<Result<KeptLeasePtr>> granted_task = keeper->lease(call);
@@ -122,6 +170,11 @@ Task<Result<Entered>> enter(HubPtr hub, std::shared_ptr<Keeper> keeper, PlaceReq
     }
     co_return fail(why_not(std::move(reply.error()), store, call, *lease));
   }
+}
+
+Result<PlacePtr> adopt_place(const HubPtr& hub, const KeyValue& kv, std::uint64_t weight) {
+  if (record_from_json(kv.value).weight != weight) return fail(Errc::invalid_argument, "this request_id is in use with another weight");
+  return std::make_shared<Place>(hub, std::make_shared<KeptLease>(hub->store(), kv.lease), kv.key, kv.create_revision, kv.value);
 }
 
 Error why_wait_failed(Place& place, Error error) {

@@ -2,16 +2,24 @@
 
 #include <algorithm>
 
+#include "conclave/recipes_core/names.hpp"
 #include "waiter.hpp"
 
 namespace conclave::recipes::core {
 
-Seat seat_of(const KeyValue& kv) { return {kv.key, kv.create_revision, kv.lease, record_from_json(kv.value)}; }
+Seat seat_of(const KeyValue& kv) {
+  Seat seat{kv.key, kv.create_revision, kv.lease, record_from_json(kv.value)};
+  if (kv.key.starts_with(key_of(kind::election, ""))) seat.record.value = proclaimed_in(kv.value);
+  return seat;
+}
+
+/// The keys of etcd's clients may have no value either.
+static bool is_further_key(const KeyValue& kv) { return kv.value.empty() && kv.key.size() > 4 && kv.key[kv.key.size() - 4] == '+'; }
 
 std::vector<Seat> seats_in(const RangeResult& range) {
   std::vector<Seat> seats;
   for (const KeyValue& kv : range.kvs)
-    if (!kv.value.empty()) seats.push_back(seat_of(kv));
+    if (!is_further_key(kv)) seats.push_back(seat_of(kv));
   return seats;
 }
 
@@ -40,6 +48,7 @@ static Task<Result<PlacePtr>> take_turn_once(HubPtr hub, KeeperOptions keeper, Q
   auto entering = enter(hub, hub->keeper(keeper), std::move(request), call);
   Result<Entered> entered = co_await std::move(entering);
   if (!entered) co_return fail(std::move(entered.error()));
+  if (!wait && entered->is_repeat) co_return PlacePtr();
   const PlacePtr place = entered->place;
   const auto before = result_at<RangeResult>(entered->reads, 0);
   const bool first = before && before->count == 0;

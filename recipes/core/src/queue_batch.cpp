@@ -91,6 +91,7 @@ Task<Result<std::vector<TakenItemPtr>>> WorkQueue::claim_batch(WorkQueue self, s
     for (const KeyValue& kv : ready->kvs) {
       auto claim = plan_claim(store, self.keys_, kv);
       if (!claim) break;  // not an item: the next single claim clears it away
+      if (claim->goes_alone) break;
       claims.push_back(std::move(*claim));
     }
     if (claims.empty()) break;
@@ -112,6 +113,12 @@ Task<Result<std::vector<TakenItemPtr>>> WorkQueue::claim_batch(WorkQueue self, s
   co_return items;
 }
 
+Task<Result<std::vector<TakenItemPtr>>> WorkQueue::take_ready(WorkQueue self, std::size_t count, Call call) {
+  const Result<Revision> looked = co_await look(self, true, call);
+  if (!looked) co_return fail(looked.error());
+  co_return co_await claim_batch(self, std::min(count, claims_per_write), call);
+}
+
 Task<Result<std::vector<TakenItemPtr>>> WorkQueue::take_items(WorkQueue self, std::size_t count, Duration hold_for, Call call) {
   if (count == 0 || count > batch_items_max)
     co_return fail(Errc::invalid_argument, "a batch must have 1 to " + std::to_string(batch_items_max) + " items");
@@ -124,7 +131,7 @@ Task<Result<std::vector<TakenItemPtr>>> WorkQueue::take_items(WorkQueue self, st
     if (!first) co_return fail(std::move(first.error()));
     items.push_back(std::move(*first));
     const Subscription delay = self.hub_->delay_close();
-    while (items.size() < count && !self.hub_->is_closing()) {
+    while (items.size() < count && !items.front()->goes_alone() && !self.hub_->is_closing()) {
       const std::size_t wanted = std::min(count - items.size(), claims_per_write);
       auto claiming = claim_batch(self, wanted, rest);
       Result<std::vector<TakenItemPtr>> more = co_await std::move(claiming);

@@ -1,5 +1,6 @@
 #include <map>
 #include <set>
+#include <span>
 
 #include "conclave/base/hex.hpp"
 #include "conclave/base/limits.hpp"
@@ -39,6 +40,7 @@ Result<void> check(const PushRequest& request, bool is_alone) {
 struct PlannedPush {
   std::size_t index = 0;
   std::vector<PutOp> puts;
+  std::size_t unique = 1;  ///< the item is new if none of the keys of so many first puts exists
 };
 
 /// Where the write that begins with `pushes[begin]` ends.
@@ -56,9 +58,11 @@ std::size_t end_of_write(const std::vector<PlannedPush>& pushes, std::size_t beg
 Txn push_of(const std::vector<PlannedPush>& pushes, std::size_t begin, std::size_t end) {
   Txn txn;
   for (std::size_t i = begin; i < end; ++i) {
-    RangeOp exists = row_of(pushes[i].puts.front().key);
-    exists.count_only = true;
-    txn.when(Compare::missing(pushes[i].puts.front().key)).otherwise(std::move(exists));
+    for (const PutOp& put : std::span(pushes[i].puts).first(pushes[i].unique)) {
+      RangeOp exists = row_of(put.key);
+      exists.count_only = true;
+      txn.when(Compare::missing(put.key)).otherwise(std::move(exists));
+    }
     for (const PutOp& put : pushes[i].puts) txn.then(put);
   }
   return txn;
@@ -85,9 +89,11 @@ Task<Result<std::vector<Pushed>>> write_pushes(Store& store, std::vector<Planned
       continue;
     }
     auto* txn = std::get_if<TxnResult>(&reply->body);
-    for (std::size_t i = begin; i < end; ++i) {
-      const auto found = txn == nullptr ? RangeResult() : result_at<RangeResult>(txn->results, i - begin).value_or(RangeResult());
-      if (found.count > 0 || end - begin == 1) pushed[pushes[i].index].is_new = false;
+    for (std::size_t i = begin, result = 0; i < end; ++i) {
+      std::uint64_t found = 0;
+      for (std::size_t key = 0; txn != nullptr && key < pushes[i].unique; ++key)
+        found += result_at<RangeResult>(txn->results, result++).value_or(RangeResult()).count;
+      if (found > 0 || end - begin == 1) pushed[pushes[i].index].is_new = false;
     }
     std::erase_if(pushes, [&](const PlannedPush& push) { return !pushed[push.index].is_new; });
   }
@@ -126,6 +132,8 @@ Task<Result<std::vector<Pushed>>> WorkQueue::push_items(WorkQueue self, std::vec
     std::vector<PutOp>& puts = pushes.emplace_back().puts;
     pushes.back().index = pushed.size() - 1;
     puts.push_back({self.keys_.item(record.item), std::move(request.body)});
+    if (request.receipt) puts.push_back(*request.receipt);
+    pushes.back().unique = puts.size();
     if (request.delay == milliseconds::zero()) {
       puts.push_back(put_ready(self.keys_, record));
       continue;

@@ -27,6 +27,9 @@ Request read_of(Txn txn) {
   return read;
 }
 
+/// The wait begins again, and finds the slot. To go on would be to wait for this machine's own reboot.
+Error slot_came_meanwhile() { return {unanswered, "another request of this machine has just taken a slot"}; }
+
 std::optional<RebootHolding> slot_of(const RebootView& view, const std::string& machine) {
   for (const RebootHolding& holding : view.holders)
     if (holding.record.machine == machine) return holding;
@@ -34,6 +37,19 @@ std::optional<RebootHolding> slot_of(const RebootView& view, const std::string& 
 }
 
 }  // namespace
+
+Result<void> check_machine_id(const std::string& id) {
+  const auto allowed = [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '-' || c == '_';
+  };
+  if (id.empty() || id.size() > 128 || !std::all_of(id.begin(), id.end(), allowed))
+    return fail(Errc::invalid_argument, "the machine id '" + id + "' must consist of 1 to 128 letters, digits, '.', '-' and '_'");
+  return {};
+}
+
+Result<void> check_reboot_slots(std::uint64_t slots) {
+  return slots <= 1000 ? Result<void>() : fail(Errc::invalid_argument, "a reboot group can have at most 1000 slots");
+}
 
 std::string RebootLock::slot_key(std::uint64_t number) const {
   const std::string digits = std::to_string(number);
@@ -90,11 +106,13 @@ Task<Result<RebootHolding>> RebootLock::take(RebootLock self, std::string reason
   request.directory = self.queue_directory();
   request.value = to_json(seat);
   request.insists = true;
+  request.when.push_back(Compare::missing(self.machine_key(self.machine_.id)));
   request.reads.emplace_back(count_of(self.queue_directory()));
   auto entering = enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
   Result<Entered> entered = co_await std::move(entering);
   if (!entered) co_return fail(std::move(entered.error()));
   const PlacePtr place = entered->place;
+  if (!place) co_return fail(slot_came_meanwhile());
   Waiter waiter(place, WaitQueue{self.queue_directory(), [self](Call look) { return turns_now(self, std::move(look)); }});
   Result<bool> is_first = true;
   if (const auto before = result_at<RangeResult>(entered->reads, 0); !before || before->count > 0) {
@@ -170,6 +188,7 @@ Task<Result<RebootHolding>> RebootLock::take_slot(RebootLock self, PlacePtr plac
     Result<RebootView> view = co_await std::move(looking);
     if (const auto going = may_go_on(store, call); is_full && !view && !going) co_return fail(going.error());
     if (!view) co_return fail(std::move(view.error()));
+    if (slot_of(*view, self.machine_.id)) co_return fail(slot_came_meanwhile());
     const auto slot = self.free_slot(*view);
     if (!slot) {
       auto waiting = await_room(self, place, view->revision, call);
@@ -189,7 +208,7 @@ Task<Result<RebootHolding>> RebootLock::take_slot(RebootLock self, PlacePtr plac
       if (reply.error().code == Errc::fenced)
         co_return fail(lease_lost, "the waiter's key was deleted from the wait queue; nothing was acquired");
       if (reply.error().certainty() == Certainty::unknown) {
-        undo(self, place, *slot, value);
+        if (!self.hub_->served()) undo(self, place, *slot, value);
         if (call.stop->raised()) co_return fail(Errc::cancelled, "the caller cancelled the wait; nothing was acquired");
         co_return fail(out_of_time(store, "no response before the timeout: " + reply.error().message() + "; nothing was acquired"));
       }

@@ -62,6 +62,12 @@ Record record_from_json(std::string_view text) {
   return record;
 }
 
+std::string proclaimed_in(std::string_view text) {
+  const Json json = object_of(text);
+  if (!json.contains("owner") || !json.contains("at_ms")) return std::string(text);
+  return record_from_json(text).value.value_or("");
+}
+
 std::string to_json(const SlotsRecord& record) {
   Json json = record.others.empty() ? Json::object() : object_of(record.others);
   json["slots"] = record.slots;

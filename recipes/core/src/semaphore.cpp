@@ -81,6 +81,12 @@ Task<Result<Semaphore::Standing>> Semaphore::standing(Semaphore self, PlacePtr p
   co_return standing_in(txn->results, txn->header.revision);
 }
 
+Task<Result<bool>> Semaphore::is_let_in(Semaphore self, PlacePtr place, std::uint64_t weight, Call call) {
+  const Result<Standing> now = co_await standing(self, place, call);
+  if (!now) co_return fail(now.error());
+  co_return now->record && lets_in(now->ahead, weight, place->token(), *now->record);
+}
+
 Task<Result<std::uint64_t>> Semaphore::slots_now(Semaphore self, Call call) {
   auto reading = execute<RangeResult>(self.hub_->store(), newest(row_of(self.record_)), std::move(call));
   const auto row = co_await std::move(reading);
@@ -196,6 +202,7 @@ Task<Result<Semaphore::Held>> Semaphore::wait_for_room(Semaphore self, PlacePtr 
     Held held;
     held.place = place;
     held.slots = seen->record->slots;
+    held.has_waited = true;
     held.before_shrinking = place->token() <= seen->record->admitted;
     co_return held;
   }

@@ -7,12 +7,6 @@ namespace {
 
 constexpr Duration leave_patience = seconds(5);
 
-/// The deletions that take an item out of its taker's hands.
-void unclaim(Txn& txn, const TakenItem& item) {
-  txn.then(DeleteOp{Keys::one(item.keys().held_item(item.record().item)), false})
-      .then(DeleteOp{Keys::one(item.claim()->key()), false});
-}
-
 Task<Result<bool>> settle_by(TakenItemPtr item, Txn txn, bool acknowledges, Call call) {
   const Subscription postponed = item->claim()->postpone_loss();
   Write write{std::move(txn), {item->claim()->guard()}};
@@ -28,8 +22,9 @@ Task<Result<bool>> settle_by(TakenItemPtr item, Txn txn, bool acknowledges, Call
 
 }  // namespace
 
-TakenItem::TakenItem(QueueKeys keys, ItemRecord record, std::string body, PlacePtr claim, Undo undo)
-    : keys_(std::move(keys)), record_(std::move(record)), body_(std::move(body)), claim_(std::move(claim)), undo_(std::move(undo)) {}
+TakenItem::TakenItem(QueueKeys keys, ItemRecord record, std::string body, PlacePtr claim, Undo undo, bool goes_alone)
+    : keys_(std::move(keys)), record_(std::move(record)), body_(std::move(body)), claim_(std::move(claim)), undo_(std::move(undo)),
+      goes_alone_(goes_alone) {}
 
 void TakenItem::hand_out(Duration span) {
   claim_->set_undo(nullptr);
@@ -63,10 +58,7 @@ void TakenItem::settle(bool acknowledged) {
 
 Task<Result<bool>> WorkQueue::acknowledge(TakenItemPtr item, std::vector<Op> with, Call call) {
   if (!item->is_held()) co_return fail(Errc::fenced, "this consumer no longer holds the item");
-  Txn txn;
-  txn.success = std::move(with);
-  txn.then(DeleteOp{Keys::one(item->keys().item(item->record().item)), false});
-  unclaim(txn, *item);
+  Txn txn = acknowledgement_of(item->keys(), item->record().item, item->claim()->key(), std::move(with));
   auto settling = settle_by(std::move(item), std::move(txn), true, std::move(call));
   Result<bool> settled = co_await std::move(settling);
   co_return settled;

@@ -169,14 +169,16 @@ Detached Waiter::monitor(std::shared_ptr<State> state) {
   auto resting = pause(store, mark_after, state->call);
   const Result<bool> has_waited = co_await std::move(resting);
   if (!has_waited) co_return;
-  Record record = record_from_json(state->place.lock()->value());
-  record.waiting_ttl_millis = state->place.lock()->lease()->ttl().count();
-  state->may_be_marked = true;
-  // The condition makes a mark that arrives after the confirmation fail.
-  auto marking =
-      execute(store, rewrite(Compare::mod_revision_is(own.key, own.create_revision), own.key, to_json(record)), state->call);
-  const Result<Reply> marked = co_await std::move(marking);
-  if (!marked && marked.error().certainty() == Certainty::definite) state->may_be_marked = false;
+  if (!state->hub->served()) {  // a remote caller keeps its place while it looks for another member
+    Record record = record_from_json(state->place.lock()->value());
+    record.waiting_ttl_millis = state->place.lock()->lease()->ttl().count();
+    state->may_be_marked = true;
+    // The condition makes a mark that arrives after the confirmation fail.
+    auto marking =
+        execute(store, rewrite(Compare::mod_revision_is(own.key, own.create_revision), own.key, to_json(record)), state->call);
+    const Result<Reply> marked = co_await std::move(marking);
+    if (!marked && marked.error().certainty() == Certainty::definite) state->may_be_marked = false;
+  }
 
   while (!state->call.stop->raised()) {
     auto looking = look_at_head(store, state->queue, own.create_revision, state->call);

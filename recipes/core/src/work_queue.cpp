@@ -52,7 +52,7 @@ Task<Result<TakenItemPtr>> WorkQueue::claim_next(WorkQueue self, bool wait, Call
 
 Task<Result<TakenItemPtr>> WorkQueue::claim_once(WorkQueue self, bool wait, Call call) {
   Consumer& consumer = *self.consumer_;
-  consumer.sweeper->start();
+  if (!self.hub_->served()) consumer.sweeper->start();
   // Where many take, what was told a moment ago is gone; a read is cheaper than a write that comes to nothing.
   const bool looks = consumer.next.empty() || consumer.spread > 1;
   if (looks) {
@@ -268,7 +268,7 @@ Task<Result<TakenItemPtr>> WorkQueue::claim(WorkQueue self, KeyValue ready, Plac
     if (auto* range = std::get_if<RangeResult>(&reply->body)) body = std::move(*range);
   }
   std::string bytes = body && !body->kvs.empty() ? std::move(body->kvs.front().value) : std::string();
-  co_return std::make_shared<TakenItem>(keys, std::move(plan->held), std::move(bytes), entered->place, plan->undo);
+  co_return std::make_shared<TakenItem>(keys, std::move(plan->held), std::move(bytes), entered->place, plan->undo, plan->goes_alone);
 }
 
 /// Waits until it is time to look (false), or a new item is known (true).

@@ -31,19 +31,23 @@ struct CommandWriter {
 
 }  // namespace
 
-Bytes encode_command(const mvcc::CommandBody& body) {
+Bytes encode_command(const mvcc::CommandBody& body, std::span<const mvcc::Guard> guards) {
   Builder builder(256);
   CommandWriter writer{CommandWriter::Writer(builder)};
   const auto [kind, offset] = std::visit(writer, body);
-  builder.Finish(wire::CreateWriteRequest(builder, 0, 0, 0, 0, kind, offset));
+  std::vector<flatbuffers::Offset<wire::Guard>> offsets;
+  for (const mvcc::Guard& guard : guards)
+    offsets.push_back(wire::CreateGuard(builder, guard.lease.value(), bytes_of(builder, guard.key), guard.create_revision.value()));
+  const auto list = guards.empty() ? 0 : builder.CreateVector(offsets);
+  builder.Finish(wire::CreateWriteRequest(builder, 0, 0, 0, list, kind, offset));
   return Bytes::copy_of(view_of(builder));  // readers need it at a multiple of 8, where a built buffer need not stand
 }
 
-Result<mvcc::CommandBody> decode_command(const Bytes& request, Arena& arena, const mvcc::Limits& limits) {
+Result<mvcc::Command> decode_command(const Bytes& request, Arena& arena, const mvcc::Limits& limits) {
   const auto read = read_command(request.view(), arena, limits);
   if (!read) return fail(read.error());
   if (read->internal) return fail(Errc::permission_denied, "only cluster members may send this request");
-  return read->command.body;
+  return read->command;
 }
 
 }  // namespace conclave::codec

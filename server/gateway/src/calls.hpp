@@ -45,11 +45,14 @@ struct Answer {
 };
 [[nodiscard]] inline Answer done(std::string body) { return {200, std::move(body)}; }
 
+struct RecipeThread;
+
 /// What the calls share; outlives every one of them.
 struct CallContext {
   EngineLink& link;
   const CallSettings& settings;
   EventForms& events;
+  RecipeThread& recipes;
 
   [[nodiscard]] Head head(const engine::ReplyHeader& header, Revision revision) const {
     return {settings.cluster, header.member, header.term, revision};
@@ -73,7 +76,10 @@ struct Applied {
   const mvcc::ResponsePtr& response;  ///< which has `body`
 };
 using Outcome = tl::expected<Applied, ApiError>;
-/// Puts a command into the log; `then` is called once.
+/// Reads LEASE:TOKEN:KEY. The result points into `text`.
+[[nodiscard]] Result<mvcc::Guard> parse_guard(std::string_view text);
+
+/// Puts a command into the log, with the identity's guards; `then` is called once.
 void carry_out(const CallContext& context, const Identity& identity, const mvcc::CommandBody& command,
                std::function<void(const Outcome&)> then, EngineLink::Rows rows = EngineLink::Rows::copied);
 

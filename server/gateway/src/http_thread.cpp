@@ -16,7 +16,7 @@ namespace {
 http::Fields cors_fields(const std::string& origin) {
   return {{"Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE"},
           {"Access-Control-Allow-Origin", origin},
-          {"Access-Control-Allow-Headers", "accept, content-type, authorization"},
+          {"Access-Control-Allow-Headers", "accept, content-type, authorization, conclave-guard"},
           {"Access-Control-Expose-Headers", "X-Etcd-Cluster-Id, X-Etcd-Index, X-Raft-Index, X-Raft-Term"},
           {"Vary", "Origin"}};
 }
@@ -42,7 +42,8 @@ HttpThread::HttpThread(Common& common, std::size_t number)
       io(*thread.io()),
       link(io, number, common.deliver, settings.limits, common.last_header),
       inbox(io, link),
-      context{link, settings, events},
+      recipe_thread{io, common.waiting_recipe_calls},
+      context{link, settings, events, recipe_thread},
       logins(link),
       v2(io, context, common.v2_statistics),
       streams([this](std::function<void()> work) { asio::post(io, std::move(work)); }),
@@ -84,6 +85,8 @@ void HttpThread::add_routes() {
       call(exchange, path.insert(0, 1, '/'));
     });
   }
+  router.add("POST", "/recipes/v1/{call*}",
+             [this](const http::ExchangePtr& exchange) { call(exchange, exchange->request().head.path); });
   router.add("GET", "/version", [this](const http::ExchangePtr& exchange) {
     exchange->reply({200, version_answer(config_.version), "application/json", {}});
   });
@@ -103,7 +106,10 @@ void HttpThread::handle(const http::ExchangePtr& exchange) {
                              "cross-origin request from " + (origin == nullptr ? "another site" : *origin) +
                                  " rejected; allow the origin with --cors"});
   }
-  const bool asks_engine = head.path.starts_with("/v2/") || head.path.starts_with("/v3") || head.path == "/ui/state";
+  if (head.path.starts_with("/v2/") && !identity_of(exchange->request()).guards.empty())
+    return refuse(exchange, {Code::invalid_argument, "conclave: the v2 API takes no guards"});
+  const bool asks_engine = head.path.starts_with("/v2/") || head.path.starts_with("/v3") || head.path.starts_with("/recipes/") ||
+                           head.path == "/ui/state";
   if (!asks_engine || !PasswordLogins::accepts(exchange->request())) return serve(exchange);
   logins.resolve(exchange, [this, exchange](const mvcc::Refused* why) {
     if (why == nullptr) return serve(exchange);

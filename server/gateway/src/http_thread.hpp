@@ -10,6 +10,7 @@
 #include "link/inbox.hpp"
 #include "link/own_thread.hpp"
 #include "password_logins.hpp"
+#include "recipes/recipe_call.hpp"
 #include "v2/v2_api.hpp"
 #include "v3/json_caller.hpp"
 #include "v3/methods.hpp"
@@ -24,6 +25,7 @@ struct Common {
   LogSink& log;
   LastHeader last_header{};
   V2Statistics v2_statistics{wall_clock_ms()};
+  std::atomic<std::size_t> waiting_recipe_calls{0};
 };
 
 /// One HTTP thread and what lives on it: it serves its connections from the socket to the engine and back. Once the thread runs,
@@ -46,6 +48,7 @@ class HttpThread {
   EngineLink link;
   Inbox inbox;
   EventForms events;
+  RecipeThread recipe_thread;
   CallContext context;
   PasswordLogins logins;
   V2Api v2;

@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "conclave/base/base64.hpp"
 #include "conclave/grpc/call.hpp"
 #include "conclave/http/exchange.hpp"
 
@@ -14,16 +15,31 @@ std::string without_scheme(std::string_view text) {
   return std::string(named ? text.substr(scheme.size()) : text);
 }
 
+/// gRPC allows only ASCII in metadata, unless its name ends in "-bin"; it is then in base64, with or without padding.
+std::vector<std::string> guards_in(const http::Fields& fields) {
+  std::vector<std::string> guards;
+  for (const auto& [name, value] : fields.all()) {
+    if (http::same_text(name, "conclave-guard") || http::same_text(name, "grpc-metadata-conclave-guard")) guards.push_back(value);
+    if (http::same_text(name, "conclave-guard-bin"))
+      guards.push_back(from_base64(value + std::string((4 - value.size() % 4) % 4, '=')).value_or("?"));
+  }
+  return guards;
+}
+
 }  // namespace
 
 Identity identity_of(const http::Request& request) {
-  return {request.remote.common_name, without_scheme(request.head.fields.get("Authorization")), request.remote.address};
+  return {
+      request.remote.common_name,    without_scheme(request.head.fields.get("Authorization")), request.remote.address, false, false,
+      guards_in(request.head.fields)};
 }
 
 Identity identity_of(const grpc::Call& call) {
   const std::string* token = call.metadata("token");
   if (token == nullptr) token = call.metadata("authorization");
-  return {call.remote().common_name, token == nullptr ? std::string() : without_scheme(*token), call.remote().address};
+  return {
+      call.remote().common_name,     token == nullptr ? std::string() : without_scheme(*token), call.remote().address, false, false,
+      guards_in(call.all_metadata())};
 }
 
 }  // namespace conclave::gateway

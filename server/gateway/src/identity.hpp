@@ -2,6 +2,8 @@
 
 #include <compare>
 #include <string>
+#include <tuple>
+#include <vector>
 
 namespace conclave::http {
 struct Request;
@@ -14,12 +16,17 @@ namespace conclave::gateway {
 
 /// The credentials of a request. The engine verifies them.
 struct Identity {
-  std::string certificate;   ///< common name of the verified client certificate, or empty
-  std::string token;         ///< from an earlier login, or empty
-  std::string address;       ///< the client's address, for logs
-  bool member = false;       ///< an internal request, which needs no authentication
-  bool whole_store = false;  ///< ignore the user's namespace
-  auto operator<=>(const Identity&) const = default;
+  std::string certificate;            ///< common name of the verified client certificate, or empty
+  std::string token;                  ///< from an earlier login, or empty
+  std::string address;                ///< the client's address, for logs
+  bool member = false;                ///< an internal request, which needs no authentication
+  bool whole_store = false;           ///< ignore the user's namespace
+  std::vector<std::string> guards{};  ///< what it claims to hold, from `conclave-guard`; its writes fail otherwise
+  /// Requests that differ only in their guards share a connection.
+  auto operator<=>(const Identity& other) const {
+    return std::tie(certificate, token, address, member, whole_store) <=>
+           std::tie(other.certificate, other.token, other.address, other.member, other.whole_store);
+  }
   [[nodiscard]] bool is_named() const { return !certificate.empty() || !token.empty(); }
 };
 

@@ -29,9 +29,7 @@ class WireCall final : public Call, private Deadlines::Owner {
 
   [[nodiscard]] const std::string& method() const override { return exchange_->request().head.path; }
   [[nodiscard]] const http::Remote& remote() const override { return exchange_->request().remote; }
-  [[nodiscard]] const std::string* metadata(std::string_view name) const override {
-    return exchange_->request().head.fields.find(name);
-  }
+  [[nodiscard]] const http::Fields& all_metadata() const override { return exchange_->request().head.fields; }
   [[nodiscard]] std::optional<Duration> timeout() const override { return timeout_; }
 
   void read(std::function<void(Incoming)> then) override;

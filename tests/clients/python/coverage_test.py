@@ -21,6 +21,7 @@ NOT_USED = {
         " view_snapshot_size view_step_size",
     "the token is the guard's create revision": "hold_token leadership_token",
     "it is a short form of conclave_txn_compare": "txn_if_create_revision txn_if_exists txn_if_missing txn_if_mod_revision txn_if_value",
+    "it is a short form of conclave_partitions_new_member": "partitions_new",
     "the request determines the kind of its reply": "reply_kind_of",
     "a snapshot is copied into a dict": "view_snapshot_find",
     "a watch is read through its tag, and cancelled by freeing it": "watch_cancel watch_next",

@@ -1544,6 +1544,19 @@ conclave_partitions_new: Any = function(
     POINTER(c_void_p),
     POINTER(conclave_error),
 )
+conclave_partitions_new_member: Any = function(
+    "conclave_partitions_new_member",
+    c_uint,
+    c_void_p,
+    c_char_p,
+    POINTER(c_char_p),
+    c_size_t,
+    POINTER(conclave_lock_options),
+    c_char_p,
+    c_int64,
+    POINTER(c_void_p),
+    POINTER(conclave_error),
+)
 conclave_partitions_free: Any = function("conclave_partitions_free", None, c_void_p)
 conclave_partitions_next: Any = function(
     "conclave_partitions_next",

@@ -116,6 +116,7 @@ class Election {
   using Work = std::function<void(std::stop_token stop, const Guard& guard)>;
   /// The leader loop: campaigns, runs `work` on the calling thread, stops it when the leadership is lost, and campaigns again once
   /// it has returned. Outages do not end the loop. It resigns and succeeds when `work` returns by itself while this program leads.
+  /// Work that returns during an outage or in jeopardy counts as interrupted, and runs again in the next term.
   /// An exception from `work` resigns too, and is thrown on. Errors: called_off after `options.stop`; refusals, such as
   /// permission_denied and wrong_cluster.
   Result<void> run(const Work& work, const RunOptions& options = {});

@@ -19,6 +19,9 @@ struct PartitionOptions {
   std::string note{};                     ///< shown to others
   /// How long the program may keep a part after its stop token was requested. Then the part is lost, and its guard fails.
   std::chrono::milliseconds release_timeout{10'000};
+  /// A name that this member keeps across restarts, such as that of its pod. It then ends its predecessor at once, whose parts
+  /// would have no owner for a TTL. If that process still runs, only the guards keep the two apart until it notices.
+  std::string member_id{};
 };
 
 /// A part that this member owns. Work on it until stop_token() is requested, and then destroy it: only then does the next owner get

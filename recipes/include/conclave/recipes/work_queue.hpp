@@ -219,7 +219,7 @@ class WorkQueue {
   Result<WorkItem> take(TakeOptions options = {}, Wait wait = {});
   void take(TakeOptions options, std::function<void(Result<WorkItem>)> done, Wait wait = {});
   /// Waits for an item, and takes with it those that are ready next: 1 to `count` in all, at most 10,000. Each 60 cost two reads
-  /// and one write. The items are independent of each other.
+  /// and one write. The items are independent of each other. One whose last taker was lost comes alone, in case it was the cause.
   Result<std::vector<WorkItem>> take_batch(std::size_t count, TakeOptions options = {}, Wait wait = {});
   void take_batch(std::size_t count, TakeOptions options, std::function<void(Result<std::vector<WorkItem>>)> done, Wait wait = {});
   /// Acknowledges the items, 42 with one write, and returns the ids of those that were not held any more and so will be handed out

@@ -89,6 +89,7 @@ ApiError api_error(Errc code, std::string_view context) {
     case Errc::timeout:
     case Errc::connection_lost:
     case Errc::unknown_outcome: return {Code::unavailable, "etcdserver: request timed out"};
+    case Errc::fenced: return ours(Code::failed_precondition, "fenced", context);
     case Errc::too_large: return ours(Code::invalid_argument, "limit exceeded", context);
     case Errc::invalid_argument: return ours(Code::invalid_argument, "invalid request", context);
     case Errc::malformed: return ours(Code::invalid_argument, "malformed request", context);

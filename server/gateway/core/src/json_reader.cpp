@@ -69,6 +69,13 @@ const Json* JsonObject::find(std::string_view name) const {
   return found == json_->end() || found->is_null() ? nullptr : &*found;
 }
 
+std::vector<std::string> JsonObject::field_names() const {
+  std::vector<std::string> names;
+  if (json_ == nullptr) return names;
+  for (const auto& field : json_->items()) names.push_back(field.key());
+  return names;
+}
+
 std::string JsonObject::path_to(std::string_view name) const {
   return path_.empty() ? std::string(name) : path_ + "." + std::string(name);
 }

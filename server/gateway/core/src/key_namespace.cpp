@@ -63,12 +63,16 @@ engine::ReadRequest KeyNamespace::read_in(engine::ReadRequest read) const {
   if (const auto* range = std::get_if<mvcc::RangeOp>(&read.query))
     read.query = std::get<mvcc::RangeOp>(add_prefix(mvcc::Op{*range}, mine).body);
   if (const auto* txn = std::get_if<mvcc::TxnOp>(&read.query)) read.query = txn_in(*txn, mine);
-  read.guards = changed(read.guards, mine, [&](mvcc::Guard guard) {
-    guard.key = key_in(guard.key, mine);
-    return guard;
-  });
+  read.guards = add_prefix(read.guards, mine);
   read.backing = Bytes(keep, {});
   return read;
+}
+
+std::span<const mvcc::Guard> KeyNamespace::add_prefix(std::span<const mvcc::Guard> guards, Keep& keep) const {
+  return changed(guards, keep, [&](mvcc::Guard guard) {
+    guard.key = key_in(guard.key, keep);
+    return guard;
+  });
 }
 
 engine::ClientBody KeyNamespace::add_prefix(engine::ClientBody body) const {

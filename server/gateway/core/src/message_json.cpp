@@ -44,8 +44,30 @@ void read_single(const JsonObject& json, const FieldDescriptor& field, Message& 
   }
 }
 
+/// Keys and values are text.
+void read_map(const JsonObject& json, const FieldDescriptor& field, Message& message) {
+  for (const std::string& name : json.field_names()) {
+    Message& entry = *message.GetReflection()->AddMessage(&message, &field);
+    entry.GetReflection()->SetString(&entry, field.message_type()->map_key(), name);
+    entry.GetReflection()->SetString(&entry, field.message_type()->map_value(), json.text(name));
+  }
+}
+
+/// etcd ignores unknown fields and omits empty ones. conclave's own messages do neither: a misspelt timeout would wait for ever.
+bool is_strict(const Message& message) { return message.GetDescriptor()->file()->package().starts_with("conclave."); }
+
+void refuse_unknown_fields(const JsonObject& json, const google::protobuf::Descriptor& description) {
+  for (const std::string& name : json.field_names()) {
+    if (description.FindFieldByName(name) != nullptr || description.FindFieldByCamelcaseName(name) != nullptr) continue;
+    std::string known;
+    for (int i = 0; i < description.field_count(); ++i) known += (i == 0 ? "" : ", ") + description.field(i)->name();
+    return json.refuse(Code::invalid_argument, "unknown field " + json.path_to(name) + "; the fields are " + known);
+  }
+}
+
 void read_repeated(const JsonObject& json, const FieldDescriptor& field, Message& message) {
   const google::protobuf::Reflection& set = *message.GetReflection();
+  if (field.is_map()) return read_map(json.object(field.name()), field, message);
   if (field.cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE)
     return json.for_each_object(field.name(),
                                 [&](const JsonObject& item) { read_message(item, *set.AddMessage(&message, &field)); });
@@ -68,6 +90,7 @@ void write_zero_revision(std::string& json) {
 
 void read_message(const JsonObject& json, Message& message) {
   const google::protobuf::Descriptor& description = *message.GetDescriptor();
+  if (is_strict(message)) refuse_unknown_fields(json, description);
   for (int i = 0; i < description.field_count() && !json.refused(); ++i) {
     const FieldDescriptor& field = *description.field(i);
     if (!json.has(field.name())) continue;
@@ -82,6 +105,7 @@ void read_message(const JsonObject& json, Message& message) {
 std::string to_json(const Message& message) {
   google::protobuf::util::JsonPrintOptions options;
   options.preserve_proto_field_names = true;
+  options.always_print_primitive_fields = is_strict(message);
   std::string out;
   const auto written = google::protobuf::util::MessageToJsonString(message, &out, options);
   if (!written.ok()) return "{}";  // cannot happen for a generated message

@@ -44,9 +44,10 @@ Result<engine::ClientBody> request_with_prefix(const KeyNamespace& space, engine
   Keep keep;
   const auto command = codec::decode_command(write->request, keep.arena, limits);
   if (!command.has_value()) return fail(command.error());
-  const auto* op = std::get_if<mvcc::Op>(&*command);
-  if (op == nullptr) return body;  // the command has no keys
-  return codec::decode_request(protocol::FrameKind::write, codec::encode_command(space.add_prefix(*op, keep)), limits);
+  const auto* op = std::get_if<mvcc::Op>(&command->body);
+  if (op == nullptr && command->guards.empty()) return body;  // the command has no keys
+  const mvcc::CommandBody prefixed = op == nullptr ? command->body : space.add_prefix(*op, keep);
+  return codec::decode_request(protocol::FrameKind::write, codec::encode_command(prefixed, space.add_prefix(command->guards, keep)), limits);
 }
 
 /// Strips the prefix from encoded events. Bytes that cannot be decoded are returned unchanged.

@@ -2,6 +2,8 @@
 
 #include "conclave/codec/event_codec.hpp"
 #include "conclave/gateway_core/queue_names.hpp"
+#include "conclave/recipes_core/names.hpp"
+#include "conclave/recipes_core/record.hpp"
 #include "etcd/election.pb.h"
 
 namespace conclave::gateway {
@@ -10,6 +12,11 @@ namespace {
 constexpr std::size_t contenders_max = 10'000;
 
 }  // namespace
+
+void show_proclaimed_value(mvccpb::KeyValue& leader) {
+  if (leader.key().starts_with(recipes::core::key_of(recipes::core::kind::election, "")))
+    leader.set_value(recipes::core::proclaimed_in(leader.value()));
+}
 
 ElectionObserver::~ElectionObserver() {
   if (stream_) context_.link.close(*stream_);
@@ -70,6 +77,7 @@ void ElectionObserver::tell(Revision revision) {
   told_ = leader.versions.mod;
   auto answer = answer_of<v3electionpb::LeaderResponse>(context_.head(context_.link.last_header(), revision));
   write(KeyValueFields{leader.key, leader.value, leader.versions}, *answer.mutable_kv());
+  show_proclaimed_value(*answer.mutable_kv());
   out_.send(answer);
 }
 

@@ -10,6 +10,9 @@
 
 namespace conclave::gateway {
 
+/// In an election that is shared with conclave's recipes, replaces a candidate's record by the value that it proclaims.
+void show_proclaimed_value(mvccpb::KeyValue& leader);
+
 /// Follows one election: a message with the leader's key and value, and another each time that either changes. All keys of the
 /// election are read once and then watched, so each proclamation is told, in order.
 class ElectionObserver final : public StreamTask, public StreamSink {

@@ -9,6 +9,7 @@
 #include "grpc_stream.hpp"
 #include "keep_alive.hpp"
 #include "range_stream.hpp"
+#include "recipes/recipe_methods.hpp"
 #include "services.hpp"
 #include "snapshot_task.hpp"
 #include "watch_stream.hpp"
@@ -17,11 +18,11 @@ namespace conclave::gateway {
 namespace {
 
 using google::protobuf::Message;
-using Paths = std::vector<std::string_view>;
+using Paths = std::vector<std::string>;
 
 template <class Request>
 Method method(std::string_view name, Paths paths, void (*serve)(const CallContext&, const RequestPtr<Request>&, const CallerPtr&)) {
-  return {name, std::move(paths), [] { return std::make_shared<Request>(); },
+  return {std::string(name), std::move(paths), [] { return std::make_shared<Request>(); },
           [serve](const CallContext& context, const std::shared_ptr<Message>& request, const CallerPtr& caller) {
             serve(context, std::static_pointer_cast<const Request>(request), caller);
           }};
@@ -132,6 +133,7 @@ const std::vector<Method>& methods() {
     add_members(made);
     add_queues(made);
     add_auth(made);
+    add_recipes(made);
     return made;
   }();
   return all;
@@ -149,16 +151,21 @@ const Method* method_at(std::string_view path) {
 }
 
 std::span<const StreamMethod> stream_methods() {
-  static const auto all = std::to_array<StreamMethod>({
-      {"/etcdserverpb.KV/RangeStream", "/kv/rangestream", false, make_request<etcdserverpb::RangeRequest>, open_task<RangeStream>},
-      {"/etcdserverpb.Watch/Watch", "/watch", true, make_request<etcdserverpb::WatchRequest>, open_task<WatchStream>},
-      {"/etcdserverpb.Lease/LeaseKeepAlive", "/lease/keepalive", true, make_request<etcdserverpb::LeaseKeepAliveRequest>,
-       open_task<KeepAliveStream>},
-      {"/v3electionpb.Election/Observe", "/election/observe", false, make_request<v3electionpb::LeaderRequest>,
-       open_task<ElectionObserver>},
-      {"/etcdserverpb.Maintenance/Snapshot", "/maintenance/snapshot", false, make_request<etcdserverpb::SnapshotRequest>,
-       open_task<SnapshotTask>},
-  });
+  static const auto all = [] {
+    std::vector<StreamMethod> made{
+        {"/etcdserverpb.KV/RangeStream", "/kv/rangestream", false, make_request<etcdserverpb::RangeRequest>,
+         open_task<RangeStream>},
+        {"/etcdserverpb.Watch/Watch", "/watch", true, make_request<etcdserverpb::WatchRequest>, open_task<WatchStream>},
+        {"/etcdserverpb.Lease/LeaseKeepAlive", "/lease/keepalive", true, make_request<etcdserverpb::LeaseKeepAliveRequest>,
+         open_task<KeepAliveStream>},
+        {"/v3electionpb.Election/Observe", "/election/observe", false, make_request<v3electionpb::LeaderRequest>,
+         open_task<ElectionObserver>},
+        {"/etcdserverpb.Maintenance/Snapshot", "/maintenance/snapshot", false, make_request<etcdserverpb::SnapshotRequest>,
+         open_task<SnapshotTask>},
+    };
+    add_recipes(made);
+    return made;
+  }();
   return all;
 }
 

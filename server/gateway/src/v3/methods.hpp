@@ -15,8 +15,8 @@ namespace conclave::gateway {
 
 /// A unary method.
 struct Method {
-  std::string_view name;                ///< in gRPC: "/etcdserverpb.KV/Range"
-  std::vector<std::string_view> paths;  ///< in JSON, after the version: "/kv/range"
+  std::string name;                ///< in gRPC: "/etcdserverpb.KV/Range"
+  std::vector<std::string> paths;  ///< in JSON, after the version: "/kv/range"
   /// Creates an empty request message.
   std::function<std::shared_ptr<google::protobuf::Message>()> make;
   /// Handles a request that `make` created.

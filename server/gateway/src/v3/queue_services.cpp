@@ -1,6 +1,7 @@
 #include <array>
 
 #include "conclave/gateway_core/queue_names.hpp"
+#include "election_observer.hpp"
 #include "queue_place.hpp"
 #include "services.hpp"
 
@@ -127,6 +128,7 @@ void leader(const CallContext& context, const RequestPtr<v3electionpb::LeaderReq
         if (found.empty()) return caller->refuse({Code::unknown, "election: no leader"});
         auto response = answer_of<v3electionpb::LeaderResponse>(context.head(header, result->revision));
         write(*found.front(), *response.mutable_kv());
+        show_proclaimed_value(*response.mutable_kv());
         caller->respond(response);
       });
 }

@@ -50,8 +50,8 @@ struct StreamOpening {
 
 /// A streaming method.
 struct StreamMethod {
-  std::string_view name;  ///< in gRPC
-  std::string_view path;  ///< in JSON, after the version
+  std::string name;  ///< in gRPC
+  std::string path;  ///< in JSON, after the version
   bool many_requests = false;
   std::unique_ptr<google::protobuf::Message> (*make)() = nullptr;
   std::shared_ptr<StreamTask> (*open)(const CallContext& context, const StreamOpening& opening, MessageSink& out) = nullptr;

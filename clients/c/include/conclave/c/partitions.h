@@ -13,7 +13,7 @@ extern "C" {
 /// member takes it. A member that joins or leaves moves only the parts that it gets or had.
 typedef struct conclave_partitions conclave_partitions;
 /// A part that this member owns. Work on it until its stop is raised, and then free it: only then does the next owner get it. After
-/// 10 s it is taken away.
+/// the release timeout it is taken away.
 typedef struct conclave_part conclave_part;
 /// How the wait for a part ended; the part is yours, and NULL if it failed.
 typedef void (*conclave_part_callback)(void* user, const conclave_error* error, conclave_part* part);
@@ -22,6 +22,12 @@ typedef void (*conclave_part_callback)(void* user, const conclave_error* error, 
 CONCLAVE_API conclave_code conclave_partitions_new(conclave_client* client, const char* name, const char* const* parts,
                                                    size_t count, const conclave_lock_options* options,
                                                    conclave_partitions** partitions, conclave_error* error);
+/// The same with two more options. `release_timeout_ms`: how long a part may be kept after its stop was raised; 0: 10 s.
+/// `member_id`, or NULL: a name that the member keeps across restarts, so that it replaces its predecessor at once.
+CONCLAVE_API conclave_code conclave_partitions_new_member(conclave_client* client, const char* name, const char* const* parts,
+                                                          size_t count, const conclave_lock_options* options, const char* member_id,
+                                                          int64_t release_timeout_ms, conclave_partitions** partitions,
+                                                          conclave_error* error);
 /// Begins to leave the group, calls off what waits with it, and ends the handle. Its parts are still to be freed.
 CONCLAVE_API void conclave_partitions_free(conclave_partitions* partitions);
 /// Waits until this member gets one more part. The first call joins the group; keep calling it.

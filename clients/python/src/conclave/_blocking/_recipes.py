@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from .. import _native as N
-from .._checks import c_text, flag, integer, option_millis, required_text, signed, unsigned
+from .._checks import c_text, flag, integer, millis, option_millis, required_text, signed, unsigned
 from .._convert import Data, Duration, new_options
 from .._handles import Handle
 from .._recipe_convert import c_texts, delay_millis, lock_options, texts
@@ -123,11 +123,16 @@ class Recipes(ClientBase):
         return DoubleBarrier(self._runtime, handle, f"the place in double barrier {name!r}", timeout)
 
     def partitions(self, name: str, parts: Iterable[str], *, ttl: Duration | None = None, owner: str | None = None,
-                   note: str | None = None) -> Partitions:
-        """A member of a group that shares `parts` evenly. All members must name the same parts, in any order."""
-        encoded = texts(parts, "parts")
-        handle = self._recipe(N.conclave_partitions_new, N.conclave_partitions_free, name, c_texts(encoded), len(encoded), lock_options(ttl, owner, note))
-        return Partitions(self._runtime, handle, name)
+                   note: str | None = None, member_id: str | None = None, release_timeout: Duration = 10) -> Partitions:
+        """A member of a group that shares `parts` evenly. All members must name the same parts, in any order.
+
+        With a `member_id` that it keeps across restarts, it replaces its predecessor at once. A part that is not released within
+        `release_timeout` of its `stopping` is taken away.
+        """
+        encoded, release_millis = texts(parts, "parts"), max(millis(release_timeout, "release_timeout"), 1)
+        handle = self._recipe(N.conclave_partitions_new_member, N.conclave_partitions_free, name, c_texts(encoded), len(encoded),
+                              lock_options(ttl, owner, note), c_text(member_id, "member_id"), release_millis)
+        return Partitions(self._runtime, handle, name, release_millis / 1000)
 
     def _recipe(self, new: Any, free: Any, name: str, *arguments: object) -> Handle:
         return self._runtime.create_recipe(new, (required_text(name, "name"), *arguments), free)

@@ -14,12 +14,12 @@ from ._block_runtime import after_block
 from ._held import SingleHeld
 from ._runtime import Event, Runtime
 
-# The library takes a part away 10 s after it was told to stop.
-_LEAVE_SECONDS = 15
+# Leaving may take this much longer than the release timeout.
+_LEAVE_MARGIN_SECONDS = 5
 
 
 class Part(SingleHeld):
-    """A part that this member owns. Work on it until `stopping` is set, and then release it, within 10 s, for its next owner.
+    """A part that this member owns. Work on it until `stopping` is set, and then release it, within `release_timeout`, for its next owner.
 
     `with part:` releases it at the end of the block, and raises PartLostError if it was lost. In asyncio `stopping` cancels the block,
     which then ends without an exception unless the part was lost.
@@ -90,7 +90,8 @@ class Partitions:
     The end of the block leaves the group, and `leave` ends the iteration.
     """
 
-    def __init__(self, runtime: Runtime, handle: Handle, name: str) -> None:
+    def __init__(self, runtime: Runtime, handle: Handle, name: str, release_seconds: float) -> None:
+        self._leave_seconds = release_seconds + _LEAVE_MARGIN_SECONDS
         self._runtime = runtime
         self._handle = handle
         self._name = name
@@ -111,9 +112,9 @@ class Partitions:
         self._parts.add(weakref.ref(part, self._parts.discard))
         return part
 
-    async def leave(self, *, timeout: Duration = _LEAVE_SECONDS) -> None:
+    async def leave(self, *, timeout: Duration | None = None) -> None:
         """Leaves for good: sets `stopping` of all parts, and waits until they are released. After an error that goes on in the background."""
-        milliseconds = request_timeout(timeout)
+        milliseconds = request_timeout(self._leave_seconds if timeout is None else timeout)
         try:
             self._has_left = True
             if self._handle:
@@ -139,7 +140,7 @@ class Partitions:
     @guarded_exit
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
         try:
-            # Nobody would notice that these are to stop, so leaving would wait for their 10 s.
+            # Nobody would notice that these are to stop, so leaving would wait for their release timeout.
             for reference in self._parts.copy():
                 if (part := reference()) is not None and not part._is_watched:
                     part._drop()

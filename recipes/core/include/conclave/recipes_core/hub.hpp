@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "conclave/recipes_core/keeper.hpp"
+#include "conclave/recipes_core/served_request.hpp"
 
 namespace conclave::recipes::core {
 
@@ -32,16 +33,21 @@ struct Removal {
 class Hub {
  public:
   explicit Hub(Store& store) : store_(store) {}
+  /// For one attempt of a remote caller's request. Its places outlive it: only explicit writes remove them.
+  Hub(Store& store, ServedRequest served) : store_(store), served_(std::move(served)) {}
   ~Hub() = default;
   Hub(const Hub&) = delete;
   Hub& operator=(const Hub&) = delete;
 
   [[nodiscard]] Store& store() { return store_; }
+  [[nodiscard]] const std::optional<ServedRequest>& served() const { return served_; }
   [[nodiscard]] std::shared_ptr<Keeper> keeper(const KeeperOptions& options);
   /// A keeper whose leases nobody shares.
   [[nodiscard]] std::shared_ptr<Keeper> own_keeper(const KeeperOptions& options);
   /// Repeats the removal until it is known to be done or no longer needed.
-  void remove(Removal removal) { run_removal(std::move(removal)); }
+  void remove(Removal removal) {
+    if (!served_) run_removal(std::move(removal));
+  }
   /// While the result lives, a client that is being closed waits a moment: the end of its leases would not undo everything.
   [[nodiscard]] Subscription delay_close();
   /// The client waits for that now, so nothing more may be handed out.
@@ -70,6 +76,7 @@ class Hub {
   Detached run_removal(Removal removal);
 
   Store& store_;
+  std::optional<ServedRequest> served_;
   std::vector<std::weak_ptr<Keeper>> own_keepers_;
   std::unordered_map<std::string_view, Place*> places_;
   std::size_t close_delays_ = 0;

@@ -15,6 +15,8 @@ namespace conclave::recipes::core {
 class KeptLease : public std::enable_shared_from_this<KeptLease> {
  public:
   KeptLease(Store& store, LeaseId id, milliseconds ttl, Instant granted_at, bool has_lock_delay = false);
+  /// The lease of a remote caller, who renews and revokes it. Here it counts as alive.
+  KeptLease(Store& store, LeaseId id);
   ~KeptLease();
   KeptLease(const KeptLease&) = delete;
   KeptLease& operator=(const KeptLease&) = delete;
@@ -58,6 +60,7 @@ class KeptLease : public std::enable_shared_from_this<KeptLease> {
   bool given_up_ = false;
   bool revoked_ = false;
   bool has_lock_delay_;
+  bool is_borrowed_ = false;
 };
 using KeptLeasePtr = std::shared_ptr<KeptLease>;
 

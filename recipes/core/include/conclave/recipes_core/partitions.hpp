@@ -22,7 +22,10 @@ struct PartitionRequest {
   KeeperOptions keeper;
   std::string note;
   Duration release_timeout = seconds(10);
+  std::string member_id{};  ///< not empty: the first join ends an older member with this id
 };
+/// `parts` is sorted.
+[[nodiscard]] Result<void> check_parts(const std::vector<std::string>& parts);
 
 /// A part that this member owns. It is given up when `place` is left or destroyed.
 struct AssignedPart {
@@ -40,6 +43,9 @@ class PartitionMember : public std::enable_shared_from_this<PartitionMember> {
 
   /// Waits for a part. The first call joins the group.
   static Task<Result<AssignedPart>> next(Self self, Call call);
+  /// For a served request, instead of next(): joins, and reports all owned parts whenever they may have changed, until the call or
+  /// the membership ends. A part stays until somebody deletes its key, because the caller may be cut off.
+  static Task<Result<bool>> report(Self self, std::function<void(const std::deque<AssignedPart>&)> on_parts, Call call);
   /// Begins to leave the group, for good.
   void stop() { stop_->raise(); }
   /// The same, and waits until all parts are given up.
@@ -54,6 +60,7 @@ class PartitionMember : public std::enable_shared_from_this<PartitionMember> {
 
   static Detached run(Self self);
   static Task<Result<PlacePtr>> join(Self self, std::shared_ptr<Keeper> keeper);
+  static Task<Result<bool>> end_predecessor(Self self, Call call);
   static Task<bool> serve(Self self, PlacePtr member);
   static Task<Result<Revision>> claim(Self self, PlacePtr member, std::vector<std::string> parts);
   [[nodiscard]] Share follow(const KeyMap& keys, Place& member);
@@ -67,6 +74,8 @@ class PartitionMember : public std::enable_shared_from_this<PartitionMember> {
   std::shared_ptr<Signal> stop_ = std::make_shared<Signal>();
   bool started_ = false;
   bool running_ = false;
+  bool has_joined_ = false;
+  bool has_planned_ = false;
   std::map<std::string, Owned> owned_;  ///< by key
   std::deque<AssignedPart> pending_;    ///< owned, and not yet returned by next()
   std::optional<Error> failure_;        ///< the latest refusal; the member keeps trying

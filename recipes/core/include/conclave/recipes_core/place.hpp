@@ -103,10 +103,15 @@ struct Entered {
   Revision revision;
   ComingTurnPtr turn;  ///< if one was asked for and there is a place
   std::vector<PlacePtr> further;
+  bool is_repeat = false;  ///< another attempt of this served request made the place, so the compares say nothing
 };
 
 /// Takes a place: one write, once the client has a lease. On any error the place is not there or is being removed.
+/// A served request finds its place again instead, and fails with request_ended once it has a receipt.
 Task<Result<Entered>> enter(HubPtr hub, std::shared_ptr<Keeper> keeper, PlaceRequest request, Call call);
+
+/// The place that another attempt of the hub's served request has made. Fails if that asked for another weight.
+[[nodiscard]] Result<PlacePtr> adopt_place(const HubPtr& hub, const KeyValue& kv, std::uint64_t weight);
 
 /// Waits until fewer than `places` keys under `prefix` are older than the place. Errors: lease_lost at once when the lease is lost
 /// or the key is gone; deadline_passed, cancelled.

@@ -15,6 +15,9 @@ struct Machine {
   std::string host;
 };
 
+[[nodiscard]] Result<void> check_machine_id(const std::string& id);
+[[nodiscard]] Result<void> check_reboot_slots(std::uint64_t slots);
+
 /// A slot that a machine has; it hangs on no lease.
 struct RebootHolding {
   Guard guard;

@@ -24,6 +24,8 @@ struct Record {
 };
 [[nodiscard]] std::string to_json(const Record& record);
 [[nodiscard]] Record record_from_json(std::string_view text);
+/// What the value of a candidate's key proclaims. etcd's clients store that without a record.
+[[nodiscard]] std::string proclaimed_in(std::string_view text);
 
 /// A semaphore's or reboot group's own record.
 struct SlotsRecord {

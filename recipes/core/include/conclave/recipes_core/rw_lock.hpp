@@ -28,10 +28,10 @@ class RwLock {
   }
   [[nodiscard]] Task<Result<std::vector<Seat>>> seats(Call call) const { return seats_under(hub_, directory_, std::move(call)); }
   [[nodiscard]] std::string writers_directory() const { return directory_ + "w/"; }
-
- private:
   [[nodiscard]] Queue writers() const { return {writers_directory(), directory_}; }
   [[nodiscard]] Queue readers() const { return {directory_ + "r/", writers_directory(), directory_}; }
+
+ private:
   [[nodiscard]] Record record() const { return {keeper_.owner, note_, hub_->store().wall_millis(), 1, {}}; }
 
   HubPtr hub_;

@@ -31,6 +31,7 @@ class Semaphore {
     PlacePtr place;                 ///< null: there was no room, and nobody waited
     std::uint64_t slots = 0;        ///< at the time
     bool before_shrinking = false;  ///< there was room before the slots became fewer: it is among the over-committed
+    bool has_waited = false;
   };
   [[nodiscard]] Task<Result<Held>> acquire(std::uint64_t weight, Call call) const {
     return outlast_outages<Held>(hub_->store(), std::move(call),
@@ -45,6 +46,8 @@ class Semaphore {
   }
   [[nodiscard]] Task<Result<SemaphoreView>> view(Call call) const { return look(*this, std::move(call)); }
 
+  /// Whether the place has its turn now.
+  static Task<Result<bool>> is_let_in(Semaphore self, PlacePtr place, std::uint64_t weight, Call call);
   /// Deletes the record. False, and nothing is done, while somebody holds slots or waits.
   [[nodiscard]] Task<Result<bool>> remove(Call call) const { return remove_record(*this, std::move(call)); }
 

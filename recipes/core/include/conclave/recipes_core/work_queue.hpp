@@ -14,12 +14,14 @@ namespace conclave::recipes::core {
 /// the store's thread, except where it says otherwise.
 class TakenItem : public std::enable_shared_from_this<TakenItem> {
  public:
-  TakenItem(QueueKeys keys, ItemRecord record, std::string body, PlacePtr claim, Undo undo);
+  TakenItem(QueueKeys keys, ItemRecord record, std::string body, PlacePtr claim, Undo undo, bool goes_alone = false);
 
   [[nodiscard]] const QueueKeys& keys() const { return keys_; }
   [[nodiscard]] const ItemRecord& record() const { return record_; }
   [[nodiscard]] const std::string& body() const { return body_; }
   [[nodiscard]] const PlacePtr& claim() const { return claim_; }
+  /// Its last taker was lost. If it kills this one too, no other item must lose an attempt with it.
+  [[nodiscard]] bool goes_alone() const { return goes_alone_; }
   /// Any thread.
   [[nodiscard]] bool is_held() const;
   /// Raised when it was lost or its time is over.
@@ -50,6 +52,7 @@ class TakenItem : public std::enable_shared_from_this<TakenItem> {
   std::string body_;
   PlacePtr claim_;
   Undo undo_;
+  bool goes_alone_;
   bool acknowledged_ = false;
   std::atomic<std::int64_t> until_{Instant::max().time_since_epoch().count()};
   std::unique_ptr<Timer> timer_;
@@ -62,6 +65,7 @@ struct PushRequest {
   unsigned priority = 0;
   std::uint64_t attempts_max = 5;
   milliseconds delay{0};
+  std::optional<PutOp> receipt{};  ///< written with the item, which is not pushed if this key exists
 };
 struct Pushed {
   std::string id;
@@ -108,6 +112,8 @@ class WorkQueue {
   [[nodiscard]] Task<Result<std::vector<TakenItemPtr>>> take_batch(std::size_t count, Duration hold_for, Call call) const {
     return take_items(*this, count, hold_for, std::move(call));
   }
+  /// Up to `count` of the items that are ready now, in one write. None if the first must be taken alone.
+  static Task<Result<std::vector<TakenItemPtr>>> take_ready(WorkQueue self, std::size_t count, Call call);
   [[nodiscard]] Task<Result<QueueCounts>> counts(Call call) const { return count(hub_, keys_, std::move(call)); }
   [[nodiscard]] const QueueKeys& keys() const { return keys_; }
   [[nodiscard]] const HubPtr& hub() const { return hub_; }
@@ -182,6 +188,11 @@ Task<Result<bool>> acknowledge_claim(HubPtr hub, QueueKeys keys, Guard claim, Ca
 /// `why` nothing: the item is released, and the attempt does not count.
 Task<Result<bool>> reject_claim(HubPtr hub, QueueKeys keys, Guard claim, milliseconds delay, std::optional<std::string> why,
                                 Call call);
+/// Empty if the key is no claim of this queue.
+[[nodiscard]] std::string item_of_claim(const QueueKeys& keys, const std::string& key);
+/// The writes of the two above, without the guard.
+[[nodiscard]] Txn acknowledgement_of(const QueueKeys& keys, const std::string& id, const std::string& claim_key, std::vector<Op> with);
+Task<Result<Txn>> rejection_of_claim(Store& store, QueueKeys keys, Guard claim, milliseconds delay, std::optional<std::string> why, Call call);
 /// What a rejection does: the item comes back after `delay`, or is dead. Grants the lease of the delay.
 Task<Result<Txn>> rejection_of(Store& store, QueueKeys keys, ItemRecord record, std::string claim_key, milliseconds delay,
                                Call call);

@@ -8,12 +8,12 @@
 
 namespace conclave::codec {
 
-/// A command that a client may give, as the bytes of a WriteRequest without session and guards: what a client would send, for
+/// A command that a client may give, as the bytes of a WriteRequest without a session: what a client would send, for
 /// requests that reach a member in another form. Commands that only leaders make are not among them.
-[[nodiscard]] Bytes encode_command(const mvcc::CommandBody& body);
+[[nodiscard]] Bytes encode_command(const mvcc::CommandBody& body, std::span<const mvcc::Guard> guards = {});
 
 /// The command in the bytes of a WriteRequest, for callers that change it before it enters the log. `request` and `arena` outlive the
 /// command. Rejects what decode_request() rejects.
-[[nodiscard]] Result<mvcc::CommandBody> decode_command(const Bytes& request, Arena& arena, const mvcc::Limits& limits);
+[[nodiscard]] Result<mvcc::Command> decode_command(const Bytes& request, Arena& arena, const mvcc::Limits& limits);
 
 }  // namespace conclave::codec

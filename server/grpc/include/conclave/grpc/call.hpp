@@ -36,7 +36,8 @@ class Call : public std::enable_shared_from_this<Call> {
   /// The client's address and the common name of its certificate.
   [[nodiscard]] virtual const http::Remote& remote() const = 0;
   /// The first value of this metadata key (in lower case), or null.
-  [[nodiscard]] virtual const std::string* metadata(std::string_view name) const = 0;
+  [[nodiscard]] const std::string* metadata(std::string_view name) const { return all_metadata().find(name); }
+  [[nodiscard]] virtual const http::Fields& all_metadata() const = 0;
   /// The client's timeout for the whole call. The server enforces it, so handlers need not.
   [[nodiscard]] virtual std::optional<Duration> timeout() const = 0;
 

@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "conclave/gateway_core/api_error.hpp"
 #include "conclave/gateway_core/json_splitter.hpp"
@@ -21,6 +22,7 @@ class JsonObject {
       : json_(json), path_(std::move(path)), problem_(problem) {}
 
   [[nodiscard]] bool has(std::string_view name) const { return find(name) != nullptr; }
+  [[nodiscard]] std::vector<std::string> field_names() const;
   /// A number or a string of digits.
   [[nodiscard]] std::int64_t int64(std::string_view name) const;
   [[nodiscard]] std::uint64_t uint64(std::string_view name) const;

@@ -16,6 +16,7 @@ class KeyNamespace {
 
   /// The keys of the result are stored in `keep`.
   [[nodiscard]] mvcc::Op add_prefix(const mvcc::Op& op, Keep& keep) const;
+  [[nodiscard]] std::span<const mvcc::Guard> add_prefix(std::span<const mvcc::Guard> guards, Keep& keep) const;
   /// Prefixes reads and watches. Other requests, including writes, are returned unchanged.
   [[nodiscard]] engine::ClientBody add_prefix(engine::ClientBody body) const;
 

@@ -1,0 +1,76 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "conclave/recipes_core/reboot_lock.hpp"
+#include "conclave/recipes_core/served_request.hpp"
+#include "conclave/recipes_core/work_queue.hpp"
+
+/// The recipes as requests of remote callers. Each function is one attempt. Attempts of one request may run at the same time, and
+/// may stop anywhere: they share one place, and none takes back what another may have reported.
+namespace conclave::recipes::core::served {
+
+struct Attempt {
+  Store* store = nullptr;
+  std::shared_ptr<Receipts> receipts;
+  Call call{};  ///< its deadline and `no_wait` limit only the wait for others
+  LeaseId lease{};
+  std::string request_id{};
+  std::string owner{};
+
+  [[nodiscard]] Call without_deadline() const { return {Instant::max(), call.stop}; }
+  [[nodiscard]] KeeperOptions keeper() const { return {.owner = owner}; }
+  /// The hub for a request that waits under `directory`. Fails if the lease or the request id is missing or invalid.
+  [[nodiscard]] Result<HubPtr> hub_for(const std::string& directory, milliseconds hold_for = {}) const;
+};
+[[nodiscard]] Result<void> check_request_id(std::string_view id);
+/// Whether a wait that failed so is over, so that its place must go. After other errors the caller may repeat the request.
+[[nodiscard]] inline bool ends_wait(Errc code) {
+  return code == deadline_passed || code == unanswered || code == lease_lost || code == request_ended;
+}
+
+struct HoldRequest {
+  std::string_view kind;  ///< lock, rw_lock, semaphore or election
+  std::string name;
+  std::string note{};
+  bool shared = false;       ///< of a read-write lock
+  std::uint64_t slots = 0;   ///< of a semaphore
+  std::uint64_t weight = 1;  ///< likewise
+  std::string value{};       ///< of a candidate
+};
+Task<Result<Guard>> acquire(Attempt attempt, HoldRequest request);
+/// Errors: fenced if it was lost before.
+Task<Result<bool>> release(Attempt attempt, std::string directory, Guard guard);
+/// Ends the request that waits or holds under `directory`, also if it has not arrived yet. Returns whether it had a place.
+Task<Result<bool>> cancel(Attempt attempt, std::string directory);
+
+struct RebootRequest {
+  std::string group;
+  Machine machine;
+  std::uint64_t slots = 1;
+  std::string reason{};
+};
+Task<Result<RebootHolding>> acquire_reboot_slot(Attempt attempt, RebootRequest request);
+
+struct Item {
+  ItemRecord record;
+  std::string body;
+  Guard guard;
+};
+Task<Result<std::vector<Pushed>>> push(Attempt attempt, QueueKeys keys, std::vector<PushRequest> items);
+/// Up to `count` items, as many as one write can claim; none at the deadline.
+Task<Result<std::vector<Item>>> take(Attempt attempt, QueueKeys keys, std::size_t count, milliseconds hold_for);
+
+struct Settlement {
+  enum class Kind : std::uint8_t { acknowledge, reject, release, extend };
+  Kind kind = Kind::acknowledge;
+  std::vector<Op> with{};  ///< in the write that acknowledges
+  milliseconds delay{0};   ///< of a rejection
+  std::string reason{};
+};
+/// Errors: fenced, which names the items that were not held any more. The others are settled then.
+Task<Result<bool>> settle(Attempt attempt, QueueKeys keys, std::vector<Guard> claims, Settlement how);
+
+}  // namespace conclave::recipes::core::served

@@ -1,0 +1,170 @@
+#include "conclave/recipes_core/names.hpp"
+#include "conclave/recipes_core/rw_lock.hpp"
+#include "conclave/recipes_core/semaphore.hpp"
+#include "conclave/recipes_core/served.hpp"
+#include "mutants.hpp"
+
+namespace conclave::recipes::core::served {
+
+namespace {
+
+Unexpected not_acquired(Errc why) {
+  if (why == request_ended)
+    return fail(request_ended, "not acquired: this request_id was released or has timed out; use a new one");
+  if (why == lease_lost) return fail(request_ended, "not acquired: the lease ended while waiting, or the request was cancelled");
+  return fail(request_ended, "not acquired: others held it until the timeout");
+}
+
+/// Deletes the keys of a place and writes its tombstone, if the conditions of `txn` hold.
+Task<Result<Reply>> remove_place(const Attempt& attempt, Txn txn, const std::string& key) {
+  txn.then(DeleteOp{Keys::range(key, key + ","), false});  // its further keys continue with '+'
+  return attempt.receipts->write(*attempt.store, Write{std::move(txn), {}}, PutOp{gone_key(key), {}}, Receipts::Need::optional,
+                                 attempt.without_deadline());
+}
+
+Queue queue_of(const HoldRequest& request) {
+  const std::string directory = directory_of(request.kind, request.name);
+  if (request.kind != kind::rw_lock) return {directory, directory};
+  const RwLock lock(nullptr, {}, directory, {});
+  return request.shared ? lock.readers() : lock.writers();
+}
+
+Semaphore semaphore_of(const Attempt& attempt, const HubPtr& hub, const HoldRequest& request) {
+  return {hub, attempt.keeper(), key_of(kind::semaphore, request.name), request.note, request.slots};
+}
+
+/// Changes the mod revision of a semaphore's place that has waited, after which withdraw() cannot delete it.
+Task<Result<PlacePtr>> confirm(Attempt attempt, PlacePtr place) {
+  Write write{PutOp{place->key(), place->value(), attempt.lease}, {}};
+  write.guards.push_back(place->guard());
+  auto writing = execute(*attempt.store, std::move(write), attempt.without_deadline());
+  const Result<Reply> reply = co_await std::move(writing);
+  if (reply) co_return place;
+  if (reply.error().code == Errc::fenced) co_return not_acquired(lease_lost);
+  co_return fail(reply.error());
+}
+
+Task<Result<PlacePtr>> take_slots(Attempt attempt, HubPtr hub, HoldRequest request, Call call) {
+  const Semaphore semaphore = semaphore_of(attempt, hub, request);
+  auto taking = attempt.call.no_wait ? semaphore.try_acquire(request.weight, call) : semaphore.acquire(request.weight, call);
+  const Result<Semaphore::Held> held = co_await std::move(taking);
+  if (!held) co_return fail(held.error());
+  if (!held->has_waited) co_return held->place;
+  co_return co_await confirm(attempt, held->place);
+}
+
+Task<Result<PlacePtr>> take_place(const Attempt& attempt, const HubPtr& hub, const HoldRequest& request) {
+  const Call call = attempt.call.no_wait ? attempt.without_deadline() : attempt.call;
+  if (request.kind == kind::semaphore) return take_slots(attempt, hub, request, call);
+  Record record{attempt.owner, request.note, attempt.store->wall_millis(), 1, {}};
+  if (request.kind == kind::election) record.value = request.value;
+  if (attempt.call.no_wait) return take_if_free(hub, attempt.keeper(), queue_of(request), std::move(record), call);
+  return take_turn(hub, attempt.keeper(), queue_of(request), std::move(record), true, call);
+}
+
+/// A condition under which no attempt can have reported the place as held. Nothing: it is held.
+Task<Result<std::optional<Compare>>> proof_of_waiting(Attempt attempt, HoldRequest request, PlacePtr place, Revision modified) {
+  const Call call = attempt.without_deadline();
+  if (mutants::withdraw_held_place) co_return Compare::exists(place->key());
+  if (request.kind == kind::semaphore) {
+    if (modified != place->token()) co_return std::nullopt;
+    auto asking = Semaphore::is_let_in(semaphore_of(attempt, place->shared_hub(), request), place, request.weight, call);
+    const Result<bool> is_in = co_await std::move(asking);
+    if (!is_in) co_return fail(is_in.error());
+    if (!*is_in) co_return Compare::mod_revision_is(place->key(), modified);
+    const Result<PlacePtr> confirmed = co_await confirm(attempt, place);
+    if (!confirmed) co_return fail(confirmed.error());
+    co_return std::nullopt;
+  }
+  RangeOp previous = rows_of(queue_of(request).before);
+  previous.sort_order = SortOrder::descending;
+  previous.max_create = place->token().prev();
+  previous.limit = 1;
+  if (previous.max_create.is_zero()) co_return std::nullopt;
+  auto reading = execute<RangeResult>(*attempt.store, newest(std::move(previous)), call);
+  const auto found = co_await std::move(reading);
+  if (!found) co_return fail(found.error());
+  if (found->kvs.empty()) co_return std::nullopt;
+  co_return Compare::create_revision_is(found->kvs[0].key, found->kvs[0].create_revision);
+}
+
+/// Ends a request that has stopped waiting because of `why`, unless its turn has come.
+Task<Result<Guard>> withdraw(Attempt attempt, HubPtr hub, HoldRequest request, Errc why) {
+  const std::string key = hub->served()->place;
+  while (true) {
+    auto reading = execute<RangeResult>(*attempt.store, newest(row_of(key)), attempt.without_deadline());
+    const auto own = co_await std::move(reading);
+    if (!own) co_return fail(own.error());
+    Result<std::optional<Compare>> proof = Compare::missing(key);
+    if (!own->kvs.empty()) {
+      const Result<PlacePtr> place = adopt_place(hub, own->kvs[0], request.weight);
+      if (!place) co_return fail(place.error());
+      proof = co_await proof_of_waiting(attempt, request, *place, own->kvs[0].mod_revision);
+      if (!proof) co_return fail(proof.error());
+      if (!*proof) co_return (*place)->guard();
+    }
+    auto removing = remove_place(attempt, Txn().when(**proof), key);
+    const Result<Reply> reply = co_await std::move(removing);
+    if (!reply) co_return fail(reply.error());
+    if (txn_succeeded(*reply).value_or(false)) co_return not_acquired(why);
+  }
+}
+
+}  // namespace
+
+Task<Result<Guard>> acquire(Attempt attempt, HoldRequest request) {
+  const Result<HubPtr> hub = attempt.hub_for(queue_of(request).enter);
+  if (!hub) co_return fail(hub.error());
+  const Result<PlacePtr> place = co_await take_place(attempt, *hub, request);
+  if (place && *place) co_return (*place)->guard();
+  const Errc why = place ? deadline_passed : place.error().code;
+  if (why == request_ended) co_return not_acquired(why);
+  if (!ends_wait(why)) co_return fail(place.error());
+  co_return co_await withdraw(attempt, *hub, request, why);
+}
+
+Task<Result<bool>> release(Attempt attempt, std::string directory, Guard guard) {
+  if (!guard.key.starts_with(directory) || guard.create_revision.is_zero())
+    co_return fail(Errc::invalid_argument, "the guard is of '" + guard.key + "', which is not under '" + directory + "'");
+  auto removing = remove_place(attempt, Txn().when(Compare::create_revision_is(guard.key, guard.create_revision)), guard.key);
+  const Result<Reply> reply = co_await std::move(removing);
+  if (!reply) co_return fail(reply.error());
+  if (txn_succeeded(*reply).value_or(false)) co_return true;
+  auto reading = execute<RangeResult>(*attempt.store, newest(count_of(gone_key(guard.key))), attempt.without_deadline());
+  const auto receipts = co_await std::move(reading);
+  if (!receipts) co_return fail(receipts.error());
+  if (receipts->count == 0)
+    co_return fail(Errc::fenced, "it was lost before this release: its lease ended, or its key was deleted");
+  co_return true;
+}
+
+Task<Result<bool>> cancel(Attempt attempt, std::string directory) {
+  const Result<HubPtr> hub = attempt.hub_for(directory);
+  if (!hub) co_return fail(hub.error());
+  auto removing = remove_place(attempt, Txn(), (*hub)->served()->place);
+  Result<Reply> reply = co_await std::move(removing);
+  if (!reply) co_return fail(reply.error());
+  auto* const txn = std::get_if<TxnResult>(&reply->body);
+  co_return txn == nullptr || result_at<DeleteResult>(txn->results, 0).value_or(DeleteResult()).deleted > 0;
+}
+
+/// The write that takes a slot is guarded by the place. So once the place is gone, the machine has its slot or never gets one.
+Task<Result<RebootHolding>> acquire_reboot_slot(Attempt attempt, RebootRequest request) {
+  const std::string budget = key_of(kind::reboot, request.group);
+  const std::string directory = RebootLock(nullptr, {}, budget, {}, 0).queue_directory();
+  const Result<HubPtr> hub = attempt.hub_for(directory);
+  if (!hub) co_return fail(hub.error());
+  const RebootLock lock(*hub, attempt.keeper(), budget, request.machine, request.slots);
+  Result<RebootHolding> held = co_await lock.acquire(request.reason, 0, attempt.call);
+  if (!held && !ends_wait(held.error().code)) co_return held;
+  const Result<bool> ended = co_await cancel(attempt, directory);
+  if (!ended) co_return fail(ended.error());
+  if (held) co_return held;
+  auto asking = lock.mine(attempt.without_deadline());
+  const Result<std::optional<RebootHolding>> mine = co_await std::move(asking);
+  if (!mine) co_return fail(mine.error());
+  if (!*mine) co_return not_acquired(held.error().code);
+  co_return **mine;
+}
+
+}  // namespace conclave::recipes::core::served

@@ -1,0 +1,172 @@
+#include <deque>
+#include <sstream>
+
+#include "conclave/base/name_hash.hpp"
+#include "conclave/recipes_core/served.hpp"
+
+namespace conclave::recipes::core::served {
+
+namespace {
+
+/// Claims are named after the caller's lease, and have another if the take had `hold_for`.
+bool has_own_lease(const Guard& claim) {
+  return !claim.key.substr(claim.key.rfind('/') + 1).starts_with(to_string(claim.lease) + "-");
+}
+
+/// Those items of a receipt that are still held.
+Task<Result<std::vector<Item>>> items_of_receipt(Attempt attempt, QueueKeys keys, std::string receipt) {
+  std::vector<Item> items;
+  std::istringstream lines(receipt);
+  for (std::string key; std::getline(lines, key);) {
+    const std::string id = item_of_claim(keys, key);
+    Read read;
+    read.query = Txn().then(row_of(key)).then(row_of(keys.held_item(id))).then(row_of(keys.item(id)));
+    auto reading = execute<TxnResult>(*attempt.store, std::move(read), attempt.without_deadline());
+    auto found = co_await std::move(reading);
+    if (!found) co_return fail(found.error());
+    std::vector<KeyValue> rows;
+    for (OpResult& result : found->results) std::ranges::move(std::get<RangeResult>(result.body).kvs, std::back_inserter(rows));
+    const auto record = rows.size() == 3 ? item_from_json(rows[1].value) : std::nullopt;
+    if (record) items.push_back({*record, std::move(rows[2].value), {rows[0].lease, key, rows[0].create_revision}});
+  }
+  if (items.empty())
+    co_return fail(request_ended, "nothing was taken: this request_id has timed out, or its items are gone; use a new one");
+  co_return items;
+}
+
+/// Ends a take that has found nothing, unless another attempt has.
+Task<Result<std::vector<Item>>> end_take(Attempt attempt, QueueKeys keys, std::string place, Errc why) {
+  Txn txn;
+  txn.when(made_only_once(place)).then(DeleteOp{Keys::one(place), false}).otherwise(row_of(gone_key(place)));
+  auto writing = attempt.receipts->write(*attempt.store, Write{std::move(txn), {}}, PutOp{gone_key(place), {}},
+                                         Receipts::Need::optional, attempt.without_deadline());
+  Result<Reply> reply = co_await std::move(writing);
+  if (!reply) co_return fail(reply.error());
+  if (txn_succeeded(*reply).value_or(false)) {
+    if (why == lease_lost) co_return fail(request_ended, "nothing was taken: the lease ended while waiting");
+    co_return std::vector<Item>();
+  }
+  auto* const result = std::get_if<TxnResult>(&reply->body);
+  if (result == nullptr) co_return fail(Errc::unknown_outcome, "the response was lost");
+  const std::string receipt = std::get<RangeResult>(result->results.at(0).body).kvs.at(0).value;
+  co_return co_await items_of_receipt(attempt, keys, receipt);
+}
+
+Task<Result<bool>> extend(Attempt attempt, Guard claim) {
+  if (!has_own_lease(claim))
+    co_return fail(Errc::invalid_argument,
+                   "the item was taken without hold_for_ms, so it is held as long as its lease is kept alive");
+  Write write{Write::LeaseRenew{std::vector(1, claim.lease)}, {}};
+  auto renewing = execute(*attempt.store, std::move(write), attempt.call);
+  Result<Reply> reply = co_await std::move(renewing);
+  if (!reply) co_return fail(reply.error());
+  Read check;
+  check.query = count_of(claim.key);
+  check.guards.push_back(claim);
+  auto checking = execute(*attempt.store, std::move(check), attempt.call);
+  reply = co_await std::move(checking);
+  co_return reply.map([](const Reply&) { return true; });
+}
+
+/// A lease with a long `hold_for` would stay for that long after its last item.
+Task<bool> revoke_if_empty(Attempt attempt, LeaseId lease) {
+  Read read;
+  read.query = Read::LeaseTimeToLive{lease, false};
+  auto reading = execute<LeaseInfo>(*attempt.store, std::move(read), attempt.call);
+  const auto info = co_await std::move(reading);
+  if (!info || info->key_count != 0 || info->owner != held_items_owner) co_return false;
+  auto revoking = execute(*attempt.store, Write{Write::LeaseRevoke{lease}, {}}, attempt.call);
+  const Result<Reply> reply = co_await std::move(revoking);
+  co_return reply.has_value();
+}
+
+Task<Result<bool>> settle_one(Attempt attempt, QueueKeys keys, Guard claim, Settlement how) {
+  using Kind = Settlement::Kind;
+  if (how.kind == Kind::extend) co_return co_await extend(attempt, claim);
+  const PutOp receipt{gone_key(claim.key), how.kind == Kind::acknowledge ? "acknowledged" : "returned"};
+  Result<Txn> txn = acknowledgement_of(keys, item_of_claim(keys, claim.key), claim.key, how.with);
+  if (how.kind != Kind::acknowledge) {
+    const auto why = how.kind == Kind::reject ? std::optional(how.reason) : std::nullopt;
+    txn = co_await rejection_of_claim(*attempt.store, keys, claim, how.delay, why, attempt.call);
+  }
+  Result<Reply> reply = fail(txn ? Error{} : txn.error());
+  if (txn) {
+    const Write write{std::move(*txn), std::vector(1, claim)};
+    reply = co_await attempt.receipts->write(*attempt.store, write, receipt, Receipts::Need::optional, attempt.call);
+  }
+  if (reply) co_return true;
+  if (reply.error().code != Errc::fenced) co_return fail(reply.error());
+  auto reading = execute<RangeResult>(*attempt.store, newest(row_of(receipt.key)), attempt.call);
+  const auto earlier = co_await std::move(reading);
+  if (!earlier) co_return fail(earlier.error());
+  if (earlier->kvs.empty() || earlier->kvs[0].value != receipt.value) co_return fail(reply.error());
+  co_return true;
+}
+
+}  // namespace
+
+Task<Result<std::vector<Pushed>>> push(Attempt attempt, QueueKeys keys, std::vector<PushRequest> items) {
+  if (auto valid = check_request_id(attempt.request_id); !valid) co_return fail(valid.error());
+  const Result<LeaseId> lease = co_await attempt.receipts->lease_for(*attempt.store, items.size(), attempt.call);
+  if (!lease) co_return fail(lease.error());
+  // Other items under a request id that was used before are no repeat, and must not be dropped.
+  NameHash content;
+  for (const PushRequest& item : items) content.add(item.id).add(std::to_string(item.body.size())).add(item.body);
+  for (std::size_t index = 0; index < items.size(); ++index) {
+    const std::string name = attempt.request_id + "-" + std::to_string(content.value()) + "-" + std::to_string(index);
+    if (items[index].id.empty()) items[index].id = name;
+    items[index].receipt = PutOp{gone_key(keys.item(name)), {}, *lease};
+  }
+  const WorkQueue queue(std::make_shared<Hub>(*attempt.store), attempt.keeper(), keys.directory);
+  Result<std::vector<Pushed>> pushed = co_await queue.push_batch(std::move(items), attempt.call);
+  if (pushed || pushed.error().code != Errc::lease_not_found) co_return pushed;
+  attempt.receipts->forget();
+  co_return fail(Errc::not_sent, "the lease of the receipts was revoked");
+}
+
+Task<Result<std::vector<Item>>> take(Attempt attempt, QueueKeys keys, std::size_t count, milliseconds hold_for) {
+  const Result<HubPtr> hub = attempt.hub_for(keys.line(), hold_for);
+  if (!hub) co_return fail(hub.error());
+  const WorkQueue queue(*hub, attempt.keeper(), keys.directory);
+  const Call call = attempt.call.no_wait ? attempt.without_deadline() : attempt.call;
+  Result<std::vector<TakenItemPtr>> taken;
+  if (count > 1) taken = co_await WorkQueue::take_ready(queue, count, call);
+  if (taken && taken->empty()) {
+    const Result<TakenItemPtr> one = co_await queue.take(!attempt.call.no_wait, Duration::max(), call);
+    if (!one) taken = fail(one.error());
+    if (one && *one) taken->push_back(*one);
+  }
+  const Errc why = taken ? deadline_passed : taken.error().code;
+  if (!ends_wait(why)) co_return fail(taken.error());
+  if (!taken || taken->empty()) co_return co_await end_take(attempt, keys, (*hub)->served()->place, why);
+  std::vector<Item> items;
+  for (const TakenItemPtr& item : *taken) items.push_back({item->record(), item->body(), item->claim()->guard()});
+  co_return items;
+}
+
+/// All writes are sent at once, so they share their flushes.
+Task<Result<bool>> settle(Attempt attempt, QueueKeys keys, std::vector<Guard> claims, Settlement how) {
+  std::set<LeaseId> own_leases;
+  for (const Guard& claim : claims) {
+    if (item_of_claim(keys, claim.key).empty())
+      co_return fail(Errc::invalid_argument, "the guard is of '" + claim.key + "', which is not an item of this queue");
+    if (has_own_lease(claim) && how.kind != Settlement::Kind::extend) own_leases.insert(claim.lease);
+  }
+  (void)co_await attempt.receipts->lease_for(*attempt.store, claims.size(), attempt.call);  // or each write would grant one
+  std::deque<Promise<Result<bool>>> outcomes;
+  for (const Guard& claim : claims)
+    start(settle_one(attempt, keys, claim, how),
+          [&outcome = outcomes.emplace_back()](Result<bool> done) { outcome.set(std::move(done)); });
+  Result<bool> all = true;
+  std::string lost;
+  for (std::size_t index = 0; index < claims.size(); ++index) {
+    const Result<bool> one = co_await outcomes[index].wait();
+    if (!one && one.error().code == Errc::fenced) lost += " " + item_of_claim(keys, claims[index].key);
+    if (!one && one.error().code != Errc::fenced) all = one;
+  }
+  for (const LeaseId lease : own_leases) (void)co_await revoke_if_empty(attempt, lease);
+  if (all && !lost.empty()) co_return fail(Errc::fenced, "these items were no longer held:" + lost);
+  co_return all;
+}
+
+}  // namespace conclave::recipes::core::served

@@ -1,0 +1,58 @@
+#include <algorithm>
+
+#include "conclave/recipes_core/served.hpp"
+
+namespace conclave::recipes::core {
+
+Task<Result<LeaseId>> Receipts::lease_for(Store& store, std::size_t keys, Call call) {
+  constexpr std::chrono::minutes use_for{1};
+  constexpr std::size_t keys_max = 10'000;  // what a lease holds before machine version 6
+  if (lease_.is_zero() || store.now() >= use_until_ || keys_ + keys > keys_max) {
+    const Instant sent = store.now();
+    auto granting = grant_delay(store, receipt_life + use_for, "receipts of served recipes", std::move(call));
+    Result<LeaseId> granted = co_await std::move(granting);
+    if (!granted) co_return granted;
+    lease_ = *granted;
+    use_until_ = sent + use_for;
+    keys_ = 0;
+  }
+  keys_ += keys;
+  co_return lease_;
+}
+
+Task<Result<Reply>> Receipts::write(Store& store, Write write, PutOp receipt, Need need, Call call) {
+  Result<Reply> reply = fail(Errc::lease_not_found);
+  for (int tries = 0; tries < 2 && !reply && reply.error().code == Errc::lease_not_found; ++tries) {
+    if (tries > 0) forget();
+    const Result<LeaseId> lease = co_await lease_for(store, 1, call);
+    if (!lease) {
+      reply = fail(lease.error());
+      break;
+    }
+    Write whole = write;
+    receipt.lease = *lease;
+    std::get<Txn>(whole.body).then(receipt);
+    auto writing = execute(store, std::move(whole), call);
+    reply = co_await std::move(writing);
+  }
+  if (reply || need == Need::required || reply.error().code != Errc::no_space) co_return reply;
+  auto writing = execute(store, std::move(write), call);
+  co_return co_await std::move(writing);
+}
+
+Result<void> served::check_request_id(std::string_view id) {
+  constexpr std::size_t bytes_max = 64;
+  const auto is_allowed = [](char c) { return c > ' ' && c <= '~' && c != '/' && c != '+'; };
+  if (!id.empty() && id.size() <= bytes_max && std::ranges::all_of(id, is_allowed)) return {};
+  return fail(Errc::invalid_argument, "request_id must be 1 to 64 ASCII characters without spaces, '/' and '+'; a UUID will do");
+}
+
+Result<HubPtr> served::Attempt::hub_for(const std::string& directory, milliseconds hold_for) const {
+  if (lease.is_zero()) return fail(Errc::invalid_argument, "lease is missing; grant one with etcd's LeaseGrant, and keep it alive");
+  if (auto valid = check_request_id(request_id); !valid) return fail(valid.error());
+  // With the length, no name is the beginning of another.
+  const std::string name = to_string(lease) + "-" + std::to_string(request_id.size()) + "-" + request_id;
+  return std::make_shared<Hub>(*store, ServedRequest{lease, name, directory + name, receipts, hold_for});
+}
+
+}  // namespace conclave::recipes::core

@@ -1,0 +1,81 @@
+#pragma once
+
+#include <asio/steady_timer.hpp>
+#include <map>
+
+#include "calls.hpp"
+#include "conclave/base/prng.hpp"
+#include "conclave/client/store.hpp"
+
+namespace conclave::gateway {
+
+/// The Store of one served call: its requests go to this member's engine under the caller's identity. It has no session, because
+/// the served recipes may repeat every write. It lives until it is closed and its last callback has run.
+class EngineStore final : public client::Store, private StreamSink, public std::enable_shared_from_this<EngineStore> {
+ public:
+  EngineStore(const CallContext& context, Identity identity);
+
+  /// Fails all that is pending, and sends nothing more. It closes itself when the caller should go on at another member.
+  void close(const Error& why);
+  [[nodiscard]] const std::optional<Error>& why_closed() const { return closed_; }
+  [[nodiscard]] const std::string& warning() const { return warning_; }
+  /// Further guards for every write.
+  void guard_writes(std::vector<Guard> guards) { guards_ = std::move(guards); }
+
+  [[nodiscard]] Instant now() const override { return Instant(std::chrono::steady_clock::now().time_since_epoch()); }
+  [[nodiscard]] std::int64_t wall_millis() const override;
+  [[nodiscard]] std::uint64_t random() override;
+  client::OperationId submit(conclave::Request request, Instant deadline, Callback done) override;
+  void cancel(client::OperationId operation) override;
+  client::LocalWatchId watch(WatchOptions options, Notice notice) override;
+  client::LocalWatchId watch_turn(TurnOptions options, Notice notice) override;
+  void unwatch(client::LocalWatchId watch) override;
+  client::TimerId call_at(Instant when, std::function<void()> work) override;
+  void cancel_timer(client::TimerId timer) override { timers_.erase(timer.value()); }
+  [[nodiscard]] bool is_closed() const override { return closed_.has_value(); }
+  void warn(const std::string& text) override { warning_ = text; }
+  void forget_lease(LeaseId) override {}
+  /// Only recipes with leases of their own use these two.
+  client::QueuedUp queue_up(Write, Instant, Callback, TurnOptions, Notice) override;
+  void keep_alive(LeaseId, milliseconds, Instant, std::shared_ptr<client::LeaseObserver>) override;
+
+ private:
+  struct Operation {
+    Callback done;
+    client::TimerId deadline{};
+  };
+  struct Watch {
+    Notice notice;
+    std::vector<conclave::Event> events{};  // of a revision that spans frames
+  };
+  struct Timer {
+    asio::steady_timer timer;
+    std::function<void()> work;
+  };
+
+  void on_reply(engine::RequestId request, const engine::ReplyHeader& header, const engine::ReplyBody& body) override;
+  void on_events(const PushedEvents& pushed) override;
+  void on_bookmark(const PushedBookmark& pushed) override { context_.link.written(*stream_, pushed.credit); }
+  void on_watch_ended(engine::WatchId watch, const engine::WatchEnded& why) override;
+  void on_leader_news(bool has_leader) override;
+  void on_turn(engine::WatchId watch, const mvcc::TurnFired& turn) override;
+
+  void post(std::function<void()> work);
+  void complete(std::uint64_t operation, Result<Reply> reply);
+  client::LocalWatchId begin_watch(std::uint64_t id, engine::ClientBody request, Notice notice);
+  void end_watch(std::uint64_t id, const WatchNotice& last);
+  void close_if_unusable(const Error& why);
+
+  const CallContext& context_;
+  Identity identity_;
+  std::vector<Guard> guards_;
+  std::optional<engine::ConnectionId> stream_;  // for the watches
+  std::optional<Error> closed_;
+  std::string warning_;
+  std::uint64_t last_id_ = 0;
+  std::map<std::uint64_t, Operation> operations_;
+  std::map<std::uint64_t, Watch> watches_;
+  std::map<std::uint64_t, Timer> timers_;
+};
+
+}  // namespace conclave::gateway

@@ -1,0 +1,96 @@
+#include "conclave/recipes_core/names.hpp"
+#include "handlers.hpp"
+
+namespace conclave::gateway::served {
+
+namespace {
+
+using core::served::Settlement;
+
+core::QueueKeys queue_keys(const std::string& name) { return {core::directory_of("queue", name)}; }
+
+Result<void> check_batch(int size, const char* field) {
+  constexpr int batch_max = 1000;
+  if (size >= 1 && size <= batch_max) return {};
+  return fail(Errc::invalid_argument, std::string(field) + " must have 1 to " + std::to_string(batch_max) + " entries");
+}
+
+Served<api::Empty> settle(RecipeCall& call, const std::string& name, const google::protobuf::RepeatedPtrField<std::string>& texts,
+                          Settlement how) {
+  const auto guards = check_batch(texts.size(), "guards").and_then([&] { return guards_of(texts); });
+  if (!guards) co_return fail(guards.error());
+  if (!how.with.empty() && guards->size() > 1) co_return fail(Errc::invalid_argument, "puts go with exactly one guard");
+  auto settling = core::served::settle(call.attempt, queue_keys(name), *guards, std::move(how));
+  const Result<bool> done = co_await std::move(settling);
+  co_return emptied(done);
+}
+
+}  // namespace
+
+Served<api::PushResponse> push(RecipeCall& call, const api::PushRequest& request) {
+  if (auto valid = check_batch(request.items_size(), "items"); !valid) co_return fail(valid.error());
+  std::vector<core::PushRequest> items;
+  for (const api::PushRequest::Item& item : request.items()) {
+    items.push_back({.body = item.body(), .id = item.id(), .priority = item.priority(), .delay = milliseconds(item.delay_ms())});
+    if (item.max_attempts() != 0) items.back().attempts_max = item.max_attempts();
+  }
+  auto pushing = core::served::push(call.attempt, queue_keys(request.name()), std::move(items));
+  const Result<std::vector<core::Pushed>> pushed = co_await std::move(pushing);
+  if (!pushed) co_return fail(pushed.error());
+  api::PushResponse response;
+  for (const core::Pushed& one : *pushed) {
+    api::PushResponse::Item& item = *response.add_items();
+    item.set_id(one.id);
+    item.set_duplicate(!one.is_new);
+  }
+  co_return response;
+}
+
+Served<api::TakeResponse> take(RecipeCall& call, const api::TakeRequest& request) {
+  const milliseconds hold_for(request.hold_for_ms());
+  if (request.hold_for_ms() != 0 && (hold_for < core::delay_min || hold_for > core::delay_max))
+    co_return fail(Errc::invalid_argument, "hold_for_ms must be between 2 seconds and 24 hours");
+  auto taking = core::served::take(call.attempt, queue_keys(request.name()), request.max_items(), hold_for);
+  Result<std::vector<core::served::Item>> taken = co_await std::move(taking);
+  if (!taken) co_return fail(taken.error());
+  api::TakeResponse response;
+  for (core::served::Item& one : *taken) {
+    api::TakeResponse::Item& item = *response.add_items();
+    item.set_id(one.record.item);
+    item.set_body(std::move(one.body));
+    item.set_guard(guard_text(one.guard));
+    item.set_attempt(count32(one.record.attempts));
+    item.set_max_attempts(count32(one.record.attempts_max));
+  }
+  co_return response;
+}
+
+Served<api::Empty> extend(RecipeCall& call, const api::ExtendRequest& request) {
+  return settle(call, request.name(), request.guards(), {Settlement::Kind::extend});
+}
+
+Served<api::Empty> acknowledge(RecipeCall& call, const api::AcknowledgeRequest& request) {
+  Settlement how;
+  for (const api::AcknowledgeRequest::Put& put : request.puts()) how.with.emplace_back(PutOp{put.key(), put.value()});
+  return settle(call, request.name(), request.guards(), std::move(how));
+}
+
+Served<api::Empty> reject(RecipeCall& call, const api::RejectRequest& request) {
+  const auto kind = request.untouched() ? Settlement::Kind::release : Settlement::Kind::reject;
+  return settle(call, request.name(), request.guards(), {kind, {}, milliseconds(request.delay_ms()), request.reason()});
+}
+
+Served<api::CountResponse> count(RecipeCall& call, const api::NameRequest& request) {
+  const core::WorkQueue queue(call.hub(), {}, queue_keys(request.name()).directory);
+  const Result<core::QueueCounts> counts = co_await queue.counts(call.attempt.call);
+  if (!counts) co_return fail(counts.error());
+  api::CountResponse response;
+  response.set_ready(count32(counts->ready));
+  response.set_taken(count32(counts->taken));
+  response.set_delayed(count32(counts->delayed));
+  response.set_returning(count32(counts->returning));
+  response.set_dead(count32(counts->dead));
+  co_return response;
+}
+
+}  // namespace conclave::gateway::served

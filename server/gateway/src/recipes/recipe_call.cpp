@@ -1,0 +1,52 @@
+#include "recipe_call.hpp"
+
+namespace conclave::gateway {
+
+RecipeCall::RecipeCall(const CallContext& context, const Identity& identity)
+    : store(std::make_shared<EngineStore>(context, identity)), thread_(context.recipes) {
+  constexpr std::size_t users_max = 4096;
+  if (thread_.receipts.size() >= users_max) thread_.receipts.clear();
+  auto& receipts = thread_.receipts[{identity.certificate, identity.token, {}}];
+  if (!receipts) receipts = std::make_shared<core::Receipts>();
+  attempt = {.store = store.get(), .receipts = receipts, .owner = identity.address};
+}
+
+RecipeCall::~RecipeCall() {
+  if (is_waiter_) --thread_.waiting_calls;
+}
+
+Result<void> RecipeCall::admit_waiter() {
+  constexpr std::size_t waiting_calls_max = 20'000;  // each takes up to three of the member's 100,000 watches
+  is_waiter_ = true;
+  if (++thread_.waiting_calls <= waiting_calls_max) return {};
+  return fail(Errc::overloaded, "this member has " + std::to_string(waiting_calls_max) + " waiting callers; use another member");
+}
+
+void RecipeCall::end() {
+  store->close({Errc::shutting_down, "the call is over"});
+  const auto stop = attempt.call.stop;
+  stop->raise();
+}
+
+ApiError RecipeCall::to_api_error(const Error& error) const {
+  const Error& why = store->why_closed() ? *store->why_closed() : error;
+  if (why.code == core::request_ended) return {Code::aborted, "conclave: " + why.context};
+  if (why.code == Errc::overloaded) return {Code::resource_exhausted, "conclave: " + why.message()};
+  if (why.code == Errc::permission_denied) return {Code::permission_denied, "conclave: " + why.message()};
+  if (why.code == Errc::no_space) return {Code::resource_exhausted, "conclave: " + why.message()};
+  if (why.code != Errc::internal && (core::may_pass(why.code) || why.code == core::deadline_passed || why.code == Errc::not_leader))
+    return {Code::unavailable, "conclave: " + why.message() + "; repeat the request"};
+  return api_error(why.code, why.context);
+}
+
+std::string guard_text(const Guard& guard) {
+  return to_string(guard.lease) + ":" + to_string(guard.create_revision) + ":" + guard.key;
+}
+
+Result<Guard> guard_of(std::string_view text) {
+  return parse_guard(text).map([](const mvcc::Guard& guard) {
+    return Guard{guard.lease, std::string(guard.key), guard.create_revision};
+  });
+}
+
+}  // namespace conclave::gateway

@@ -1,0 +1,63 @@
+#pragma once
+
+#include <atomic>
+#include <map>
+#include <random>
+
+#include "conclave/recipes.pb.h"
+#include "conclave/recipes_core/served.hpp"
+#include "engine_store.hpp"
+
+namespace conclave::gateway {
+
+namespace core = recipes::core;
+namespace api = recipes::v1;
+
+/// What the served calls of one HTTP thread share.
+struct RecipeThread {
+  asio::io_context& io;
+  std::atomic<std::size_t>& waiting_calls;  ///< of all threads
+  Prng prng{(std::uint64_t{std::random_device()()} << 32U) | std::random_device()()};
+  std::map<Identity, std::shared_ptr<core::Receipts>> receipts{};
+};
+
+/// One call of the service, as its handler sees it.
+class RecipeCall {
+ public:
+  RecipeCall(const CallContext& context, const Identity& identity);
+  ~RecipeCall();
+  RecipeCall(const RecipeCall&) = delete;
+  RecipeCall& operator=(const RecipeCall&) = delete;
+
+  /// Counts the call among those that may wait. Fails if there are too many.
+  [[nodiscard]] Result<void> admit_waiter();
+  /// The caller is gone or has its response. What the call has made stays as it is.
+  void end();
+  [[nodiscard]] ApiError to_api_error(const Error& error) const;
+  /// For calls that take no place.
+  [[nodiscard]] core::HubPtr hub() const { return std::make_shared<core::Hub>(*store); }
+
+  std::shared_ptr<EngineStore> store;
+  core::served::Attempt attempt;
+  /// Of a stream. Each message is a whole state, so a slow reader gets only the newest, and `make` runs only for that.
+  std::function<void(std::function<std::unique_ptr<google::protobuf::Message>()> make)> publish;
+
+ private:
+  RecipeThread& thread_;
+  bool is_waiter_ = false;
+};
+
+[[nodiscard]] std::string guard_text(const Guard& guard);
+[[nodiscard]] Result<Guard> guard_of(std::string_view text);
+template <class Texts>
+[[nodiscard]] Result<std::vector<Guard>> guards_of(const Texts& texts) {
+  std::vector<Guard> guards;
+  for (const std::string& text : texts) {
+    auto guard = guard_of(text);
+    if (!guard) return fail(guard.error());
+    guards.push_back(std::move(*guard));
+  }
+  return guards;
+}
+
+}  // namespace conclave::gateway

@@ -1,0 +1,166 @@
+#include "recipe_methods.hpp"
+
+#include "conclave/recipes_core/names.hpp"
+#include "handlers.hpp"
+
+namespace conclave::gateway {
+
+namespace {
+
+constexpr const char* recipes_service = "/conclave.recipes.v1.Recipes/";
+constexpr const char* recipes_path = "/recipes/v1/";
+
+/// Checks and takes over the fields that many requests have.
+template <class Request>
+Result<void> read_common_fields(const Request& request, RecipeCall& call) {
+  constexpr std::size_t text_bytes_max = 1024;
+  std::size_t text_bytes = 0;
+  if (auto valid = core::check_name(request.name()); !valid) return valid;
+  if constexpr (requires { request.lease(); }) call.attempt.lease = LeaseId(static_cast<std::uint64_t>(request.lease()));
+  if constexpr (requires { request.request_id(); }) call.attempt.request_id = request.request_id();
+  if constexpr (requires { request.note(); }) text_bytes = request.note().size();
+  if constexpr (requires { request.owner(); }) {
+    if (!request.owner().empty()) call.attempt.owner = request.owner();
+  }
+  if (std::max(text_bytes, call.attempt.owner.size()) > text_bytes_max)
+    return fail(Errc::too_large, "owner and note may have 1024 bytes each");
+  if constexpr (requires { request.timeout_ms(); }) {
+    call.attempt.call.no_wait = request.has_timeout_ms() && request.timeout_ms() == 0;
+    if (request.timeout_ms() != 0) call.attempt.call.deadline = call.store->now() + milliseconds(request.timeout_ms());
+    if (!call.attempt.call.no_wait) return call.admit_waiter();
+  }
+  return {};
+}
+
+/// A repeat of the other calls must find its outcome also after a guard is lost, so only these two are fenced.
+template <class Request>
+Result<void> read_guard_header(const Identity& identity, RecipeCall& call) {
+  if (!std::is_same_v<Request, api::PushRequest> && !std::is_same_v<Request, api::RegisterRequest>) return {};
+  return guards_of(identity.guards).map([&](std::vector<Guard> guards) { call.store->guard_writes(std::move(guards)); });
+}
+
+template <class Request, class Response>
+void serve_recipe(const std::function<served::Served<Response>(RecipeCall&, const Request&)>& handler, const CallContext& context,
+                  const std::shared_ptr<google::protobuf::Message>& message, const CallerPtr& caller) {
+  const auto& request = static_cast<const Request&>(*message);
+  const auto call = std::make_shared<RecipeCall>(context, caller->identity());
+  const auto valid =
+      read_common_fields(request, *call).and_then([&] { return read_guard_header<Request>(caller->identity(), *call); });
+  if (!valid) return caller->refuse(call->to_api_error(valid.error()));
+  caller->on_gone([weak = std::weak_ptr(call)] {
+    if (const auto gone = weak.lock()) gone->end();
+  });
+  core::start(handler(*call, request), [call, message, caller](const Result<Response>& response) {
+    response ? caller->respond(*response) : caller->refuse(call->to_api_error(response.error()));
+    call->end();
+  });
+}
+
+template <class Request, class Response>
+Method recipe(const std::string& name, const std::string& path,
+              std::function<served::Served<Response>(RecipeCall&, const Request&)> handler) {
+  return {recipes_service + name,
+          {recipes_path + path},
+          [] { return std::make_shared<Request>(); },
+          std::bind_front(serve_recipe<Request, Response>, std::move(handler))};
+}
+
+template <class Request, class Response>
+Method recipe(const std::string& name, const std::string& path, served::Served<Response> (*handler)(RecipeCall&, const Request&)) {
+  return recipe(name, path, std::function(handler));
+}
+
+template <class Request, class Response>
+Method recipe(const std::string& name, std::string_view kind, const char* verb,
+              served::Served<Response> (*handler)(std::string_view, RecipeCall&, const Request&)) {
+  return recipe<Request, Response>(name, std::string(kind) + "/" + verb, std::bind_front(handler, kind));
+}
+
+template <class Request, served::ServedStream (*handler)(RecipeCall&, const Request&)>
+class RecipeStream final : public StreamTask, public std::enable_shared_from_this<RecipeStream<Request, handler>> {
+ public:
+  RecipeStream(const CallContext& context, const StreamOpening& opening, MessageSink& out)
+      : call_(context, opening.identity), out_(&out) {}
+
+  static StreamMethod method(const char* name, const char* path) {
+    return {std::string(recipes_service) + name, std::string(recipes_path) + path, false,
+            []() -> std::unique_ptr<google::protobuf::Message> { return std::make_unique<Request>(); },
+            [](const CallContext& context, const StreamOpening& opening, MessageSink& out) -> std::shared_ptr<StreamTask> {
+              return std::make_shared<RecipeStream>(context, opening, out);
+            }};
+  }
+
+  void take(const google::protobuf::Message& request) override {
+    if (request_) return;
+    request_ = static_cast<const Request&>(request);
+    const auto valid = read_common_fields(*request_, call_).and_then([&] { return call_.admit_waiter(); });
+    if (!valid) return out_->fail(call_.to_api_error(valid.error()));
+    call_.publish = [weak = this->weak_from_this()](Make make) {
+      if (const auto self = weak.lock()) self->publish(std::move(make));
+    };
+    core::start(handler(call_, *request_), [self = this->shared_from_this()](const Result<bool>& ended) {
+      if (self->out_ != nullptr) self->out_->fail(self->call_.to_api_error(ended.error()));
+    });
+  }
+  void complete() override { take(Request()); }
+  void written(std::size_t) override {
+    is_busy_ = false;
+    if (newest_) publish(std::exchange(newest_, nullptr));
+  }
+  void stop() override {
+    out_ = nullptr;
+    call_.end();
+  }
+
+ private:
+  using Make = std::function<std::unique_ptr<google::protobuf::Message>()>;
+
+  /// Sends later, so that changes that arrive together make one message, and the recipe is not ended from within.
+  void publish(Make make) {
+    newest_ = std::move(make);
+    if (std::exchange(is_busy_, true)) return;
+    call_.store->call_at(call_.store->now(), [self = this->shared_from_this()] {
+      if (self->out_ != nullptr) self->out_->send(*std::exchange(self->newest_, nullptr)());
+      if (self->out_ != nullptr) self->out_->owe(1);
+    });
+  }
+
+  RecipeCall call_;
+  MessageSink* out_;
+  std::optional<Request> request_;
+  Make newest_;
+  bool is_busy_ = false;
+};
+
+}  // namespace
+
+void add_recipes(std::vector<Method>& to) {
+  namespace kind = core::kind;
+  using Kind = std::pair<std::string, std::string_view>;
+  for (const auto& [name, key] : {Kind("Lock", kind::lock), Kind("RwLock", kind::rw_lock), Kind("Semaphore", kind::semaphore),
+                                  Kind("Election", kind::election)}) {
+    to.push_back(recipe("Acquire" + name, key, "acquire", served::acquire));
+    to.push_back(recipe("Release" + name, key, "release", served::release));
+    to.push_back(recipe("Show" + name, key, "show", served::show));
+  }
+  to.push_back(recipe("Proclaim", "election/proclaim", served::proclaim));
+  to.push_back(recipe("AcquireRebootSlot", "reboot/acquire", served::acquire_reboot_slot));
+  to.push_back(recipe("ReleaseRebootSlot", "reboot/release", served::release_reboot_slot));
+  to.push_back(recipe("ShowRebootGroup", "reboot/show", served::show_reboot_group));
+  to.push_back(recipe("Push", "queue/push", served::push));
+  to.push_back(recipe("Take", "queue/take", served::take));
+  to.push_back(recipe("Extend", "queue/extend", served::extend));
+  to.push_back(recipe("Acknowledge", "queue/acknowledge", served::acknowledge));
+  to.push_back(recipe("Reject", "queue/reject", served::reject));
+  to.push_back(recipe("Count", "queue/count", served::count));
+  to.push_back(recipe("Register", "service/register", served::register_instance));
+  to.push_back(recipe("ReleasePart", kind::partition, "release", served::release));
+}
+
+void add_recipes(std::vector<StreamMethod>& to) {
+  to.push_back(RecipeStream<api::NameRequest, served::observe>::method("Observe", "election/observe"));
+  to.push_back(RecipeStream<api::NameRequest, served::watch_service>::method("WatchService", "service/watch"));
+  to.push_back(RecipeStream<api::JoinRequest, served::join_partitions>::method("JoinPartitions", "partition/join"));
+}
+
+}  // namespace conclave::gateway

@@ -1,0 +1,200 @@
+#!/usr/bin/python3
+"""Each call of the served recipes, in JSON, on three members."""
+import json
+import urllib.error
+import urllib.request
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+
+from harness import Cluster, TestCase, decode, encode, main, wait_for
+
+
+class Served(TestCase):
+    def setUp(self):
+        super().setUp()
+        self.pool = ThreadPoolExecutor(4)
+        self.addCleanup(self.pool.shutdown)
+        self.cluster = self.own(Cluster(self.programs))
+        self.cluster[0].flags += ["--audit-log", self.folder / "audit"]
+        self.cluster.start()
+        self.cluster.await_ready()
+        self.headers = {}
+        self.lease = self.grant()
+
+    def open(self, path, at=0, headers=(), **body):
+        if not path.startswith("/"):
+            path, body = "/recipes/v1/" + path, {"name": "a", **body}
+        request = urllib.request.Request(self.cluster[at].url + path, json.dumps(body).encode(), {**self.headers, **dict(headers)})
+        try:
+            response = urllib.request.urlopen(request, timeout=60)
+        except urllib.error.HTTPError as error:
+            response = error
+        self.addCleanup(response.close)
+        return response
+
+    def call(self, path, status=200, **body):
+        response = self.open(path, **body)
+        answer = json.load(response)
+        self.assertEqual(response.status, status, answer)
+        return answer
+
+    def ask(self, path, status=200, **body):
+        return self.call(path, status, **{"lease": self.lease, "request_id": str(uuid.uuid4()), **body})
+
+    def grant(self, ttl=600):
+        return self.call("/v3/lease/grant", TTL=ttl)["ID"]
+
+    def until(self, stream, holds):
+        return next(result for result in (json.loads(line)["result"] for line in stream) if holds(result))
+
+    def await_waiters(self, kind, count):
+        wait_for("the waiters", lambda: len(self.call(f"{kind}/show")["waiters"]) == count)
+
+    def put(self, guard, status=200):
+        return self.call("/v3/kv/put", status, key=encode("k"), headers={"Conclave-Guard": guard})
+
+    def test_holds_repeat_time_out_and_fence(self):
+        for kind, more in (("lock", {}), ("rwlock", {}), ("election", {}), ("semaphore", {"slots": 3, "weight": 2})):
+            held = self.ask(f"{kind}/acquire", request_id="one", **more)
+            for again in ({}, {"timeout_ms": 0}, {"timeout_ms": 1}):
+                self.assertEqual(self.ask(f"{kind}/acquire", request_id="one", at=1, **again, **more), held)
+            for timeout in (0, 50):
+                self.ask(f"{kind}/acquire", 409, timeout_ms=timeout, **more)
+            self.assertEqual(self.call(f"{kind}/show")["waiters"], [])
+            waiting = self.pool.submit(self.ask, f"{kind}/acquire", 409, request_id="two", **more)
+            self.await_waiters(kind, 1)
+            self.assertTrue(self.ask(f"{kind}/release", request_id="two", at=2)["found"])
+            waiting.result()
+            self.put(held["guard"])
+            self.cluster.ctl("put", "k", "v", "--guard", held["guard"])
+            for at in (0, 1):
+                self.call(f"{kind}/release", guard=held["guard"], at=at)
+            self.assertIn("fenced", self.put(held["guard"], 400)["message"])
+            self.assertIn("use a new one", self.ask(f"{kind}/acquire", 409, request_id="one", **more)["message"])
+        for _ in range(2):
+            self.ask("rwlock/acquire", shared=True, timeout_ms=0)
+        self.assertEqual([holder["shared"] for holder in self.call("rwlock/show")["holders"]], [True, True])
+        self.assertIn("3 slots", self.ask("semaphore/acquire", slots=9)["warning"])
+
+    def test_a_dead_member_loses_no_place_and_no_member_renews(self):
+        held = self.ask("lock/acquire")
+        first = self.pool.submit(self.ask, "lock/acquire", request_id="first", at=2)
+        self.await_waiters("lock", 1)
+        token = self.call("lock/show")["waiters"][0]["token"]
+        self.ask("lock/acquire", 409, lease=self.grant(2))
+        self.cluster.move_leader(0)
+        self.cluster.kill(2)
+        self.assertRaises(OSError, first.result)
+        self.call("lock/release", guard=held["guard"])
+        self.cluster.ctl("lock", "a", "--wait", "2s", "--", "true", code=3)
+        held = self.ask("lock/acquire", request_id="first", at=1)
+        self.assertEqual(held["token"], token)
+        self.call("/v3/lease/revoke", ID=self.lease)
+        self.assertIn("lost", self.call("lock/release", 400, guard=held["guard"])["message"])
+        self.lease = self.grant()
+        self.ask("lock/acquire")
+        cut_off = self.pool.submit(self.ask, "lock/acquire", 503)
+        self.await_waiters("lock", 1)
+        self.cluster.kill(1)
+        cut_off.result()
+
+    def test_queues(self):
+        items = [{"body": encode(str(number))} for number in range(200)]
+        waiting = self.pool.submit(self.ask, "queue/take", request_id="t", at=1)
+        pushed = self.call("queue/push", request_id="p", items=items)["items"]
+        [item] = waiting.result()["items"]
+        self.assertEqual((item["id"], decode(item["body"]), item["attempt"]), (pushed[0]["id"], "0", 1))
+        self.assertEqual(self.ask("queue/take", request_id="t")["items"], [item])
+        for at in (0, 1):
+            self.call("queue/acknowledge", guards=[item["guard"]], puts=[{"key": encode("done")}], at=at)
+        self.assertEqual(self.call("/v3/kv/range", key=encode("done"))["kvs"][0]["version"], "1")
+        self.call("queue/reject", 400, guards=[item["guard"]])
+        self.ask("queue/take", 409, request_id="t")
+        self.assertTrue(all(one["duplicate"] for one in self.call("queue/push", request_id="p", items=items, at=2)["items"]))
+        self.assertFalse(self.call("queue/push", request_id="p", items=items[:1])["items"][0]["duplicate"])
+        batch = self.ask("queue/take", request_id="b", max_items=100)["items"]
+        self.assertEqual(self.ask("queue/take", request_id="b", max_items=100, at=2)["items"], batch)
+        self.call("queue/reject", guards=[one["guard"] for one in batch[:10]], delay_ms=600_000)
+        self.assertEqual(self.call("queue/count"), {"ready": 140, "taken": 50, "delayed": 10, "returning": 0, "dead": 0})
+
+        self.assertEqual(self.ask("queue/take", name="b", timeout_ms=20)["items"], [])
+        self.call("queue/push", name="b", request_id="p", items=items[:2])
+        guards = [one["guard"] for one in self.ask("queue/take", name="b", max_items=2, hold_for_ms=3000)["items"]]
+        self.call("queue/extend", name="b", guards=guards)
+        self.assertEqual([one["attempt"] for one in self.ask("queue/take", name="b", max_items=2)["items"]], [2])
+        for verb in ("extend", "acknowledge"):
+            self.assertIn("no longer held", self.call(f"queue/{verb}", 400, name="b", guards=guards)["message"])
+
+    def test_etcds_lock_and_election_meet_conclaves(self):
+        self.call("/v3/lock/lock", name=encode("/conclave/lock/a/"), lease=self.lease)
+        self.ask("lock/acquire", 409, timeout_ms=0)
+        self.assertEqual(len(self.call("lock/show")["holders"]), 1)
+        name, leaders = encode("/conclave/election/a/"), self.open("election/observe")
+        leader = self.call("/v3/election/campaign", name=name, lease=self.lease, value=encode("etcd"))["leader"]
+        self.assertEqual(decode(self.until(leaders, lambda seen: "leader" in seen)["leader"]["value"]), "etcd")
+        self.call("/v3/election/resign", leader=leader)
+        self.call("election/proclaim", guard=self.ask("election/acquire", value=encode("one"))["guard"], value=encode("two"))
+        self.until(leaders, lambda seen: seen.get("leader", {}).get("value") == encode("two"))
+        self.assertEqual(decode(self.call("/v3/election/leader", name=name)["kv"]["value"]), "two")
+        self.assertEqual(decode(self.until(self.open("/v3/election/observe", name=name), bool)["kv"]["value"]), "two")
+
+    def test_reboot_slots_services_and_partitions(self):
+        slot = self.ask("reboot/acquire", machine="m", boot="1")
+        self.assertEqual(self.ask("reboot/acquire", machine="m", boot="2", at=1), slot)
+        for timeout in (0, 50):
+            self.ask("reboot/acquire", 409, machine="n", boot="1", timeout_ms=timeout)
+        self.assertEqual(self.call("reboot/show"), {"holders": [slot], "waiters": [], "slots": 1, "paused": False})
+        self.call("reboot/release", 400, machine="m", boot="1")
+        self.call("reboot/release", machine="m", boot="2")
+        self.ask("reboot/acquire", machine="n", boot="1", timeout_ms=0)
+
+        watch = self.open("service/watch")
+        self.call("service/register", lease=self.lease, instance={"id": "one", "address": "10.0.0.1", "port": 80, "meta": {"rack_id": "7"}})
+        self.cluster.ctl("put", "/conclave/service/a//other", '{"Op":0,"Addr":"10.0.0.9:80"}')
+        self.cluster.ctl("put", "/conclave/service/a//text", '{"address":"10.0.0.9","port":"80"}')
+        seen = self.until(watch, lambda seen: len(seen["instances"]) == 3)["instances"]
+        self.assertEqual([(one["state"], one["meta"]) for one in seen], [("UP", {"rack_id": "7"}), ("UNHEALTHY", {}), ("UNHEALTHY", {})])
+
+        first = self.open("partition/join", lease=self.lease, parts=["x", "y"])
+        owned = self.until(first, lambda seen: len(seen["parts"]) == 2)
+        first.close()
+        first = self.open("partition/join", lease=self.lease, parts=["y", "x"], at=1)
+        self.assertEqual(self.until(first, bool), owned)
+        self.call("partition/join", 400, lease=self.grant(), parts=["z"])
+        second = self.open("partition/join", lease=self.grant(), parts=["x", "y"], at=2)
+        [moving] = [part for part in self.until(first, bool)["parts"] if part["must_release"]]
+        self.call("partition/release", guard=moving["guard"])
+        self.assertEqual([part["name"] for part in self.until(second, lambda seen: seen["parts"])["parts"]], [moving["name"]])
+        self.call("/v3/lease/revoke", ID=self.lease)
+        self.until(second, lambda seen: len(seen["parts"]) == 2)
+        self.assertEqual(json.loads(first.readlines()[-1])["error"]["http_code"], 409)
+
+    def test_mistakes_rights_namespaces_and_the_audit_log(self):
+        for wrong, cause in (({"timeout": 1}, "timeout_ms"), ({"lease": 0}, "lease"), ({"request_id": ""}, "request_id"), ({"name": "a//b"}, "slashes"),
+                             ({"slots": 2}, "semaphore"), ({"shared": True}, "read-write")):
+            self.assertIn(cause, self.ask("lock/acquire", 400, **wrong)["message"])
+        self.ask("lock/acquire", 404, lease=12345)
+        for guard in ("", "null", "1:2:"):
+            self.put(guard, 400)
+        self.call("lock/release", 400, guard=self.ask("lock/acquire", name="b")["guard"])
+        (self.folder / "password").write_text("secret")
+        for words in ("user add root --password-file password", "user grant root root", "user add ann --password-file password", "role add r",
+                      "role grant r readwrite --prefix blue//conclave/lock/a", "role grant r readwrite --prefix blue//conclave/gone/conclave/lock/a",
+                      "role grant r readwrite blue/k", "user grant ann r", "user home ann blue/", "auth enable"):
+            self.cluster.ctl(*words.split(), cwd=self.folder)
+        self.assertNotEqual(self.open("lock/show").status, 200)
+        self.headers = {"Authorization": "Basic " + encode("ann:secret")}
+        self.lease = self.grant()
+        self.ask("lock/acquire", 403, name="b")
+        guard = self.ask("lock/acquire")["guard"]
+        waiting = self.pool.submit(self.ask, "lock/acquire")
+        self.await_waiters("lock", 1)
+        self.put(guard)
+        self.call("lock/release", guard=guard)
+        self.put(guard, 400)
+        self.put(waiting.result()["guard"])
+        wait_for("the audit log", lambda: any('"ann"' in line and "/conclave/lock/a/" in line for line in (self.folder / "audit").read_text().splitlines()))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,80 @@
+#!/usr/bin/python3
+"""Served callers in Go, JavaScript and shell beside native ones in Python and C++."""
+import itertools
+import os
+import pathlib
+import random
+import subprocess
+import sys
+
+from harness import Cluster, TestCase, main, processes, require, resident, wait_for
+from harness.golang import TREE, build_recipes_caller
+
+HERE = pathlib.Path(__file__).resolve().parent
+ROUNDS = int(os.environ.get("ROUNDS", "60"))
+
+
+class Languages(TestCase):
+    def setUp(self):
+        super().setUp()
+        require("node", "curl", "jq")
+        self.cluster = self.own(Cluster(self.programs))
+        self.cluster.start()
+        self.cluster.await_ready()
+
+    def go(self, folder):
+        return build_recipes_caller(folder, self.programs.parent, self.folder / "go-program")
+
+    def start(self, command, **options):
+        process = processes.start(command, **options)
+        self.addCleanup(processes.kill_all, [process])
+        return process
+
+    def test_the_examples_write_under_the_lock_and_release_it(self):
+        members = self.cluster.http_endpoints().split(",")
+        examples = {"go": [self.go("examples/served/go")], "javascript": ["node", TREE / "examples/served/lock.mjs"], "shell": [TREE / "examples/served/lock.sh"]}
+        for language, command in examples.items():
+            self.assertIn(":/conclave/lock/report//", subprocess.check_output([*command, *members], text=True, timeout=60))
+            self.assertIn(language, self.cluster.ctl("get", "author").stdout)
+            self.cluster.ctl("lock", "report", "--try", "--", "true")
+
+    def test_four_languages_share_a_semaphore_a_counter_and_a_queue_while_members_die(self):
+        """In each round a worker prints "in" and "out" around its slot, counts one up, pushes an item, and prints "done" for one."""
+        cluster, log = self.cluster, self.folder / "log"
+        cluster.ctl("put", "count", "0")
+        commands = {"go": [self.go("tests/recipes/served/go"), "work", cluster.http_endpoints()], "node": ["node", HERE / "worker.mjs", cluster.http_endpoints()],
+                    "python": [sys.executable, HERE / "worker.py", cluster.endpoints()], "c++": [self.programs / "served_worker", cluster.endpoints()]}
+        lease = cluster.call(0, "/v3/lease/grant", {"TTL": 600})["ID"]
+        cluster.call(0, "/recipes/v1/semaphore/acquire", {"name": "slots", "slots": 2, "weight": 2, "lease": lease, "request_id": "gate"})
+        with log.open("a") as output:
+            workers = [self.start([*command, ROUNDS], stdout=output) for command in commands.values()]
+        wait_for("all wait", lambda: len(cluster.call(0, "/recipes/v1/semaphore/show", {"name": "slots"})["waiters"]) == 4)
+        cluster.call(0, "/v3/lease/revoke", {"ID": lease})
+        for done in range(0, 3 * ROUNDS, 30):
+            wait_for("progress", lambda: log.read_text().count("done") >= done or any(worker.poll() for worker in workers), 120)
+            victim = random.choice([cluster.await_leader(), random.randrange(3)])
+            cluster.kill(victim)
+            cluster.start(victim)
+            wait_for("it is back", cluster[victim].is_healthy, ignore=OSError)
+        self.assertEqual([worker.wait(120 + ROUNDS) for worker in workers], [0] * 4)
+        lines = log.read_text().splitlines()
+        self.assertEqual(max(itertools.accumulate({"in": 1, "out": -1}.get(line, 0) for line in lines)), 2)
+        self.assertEqual(cluster.ctl("get", "count").stdout.split()[-1], str(4 * ROUNDS))
+        self.assertCountEqual([line[5:] for line in lines if line.startswith("done")], [f"{name}-{n}" for name in commands for n in range(ROUNDS)])
+        self.assertFalse(any(cluster.call(0, "/recipes/v1/queue/count", {"name": "work"}).values()))
+
+    def test_ten_thousand_waiting_callers_take_no_thread_and_under_200_mib(self):
+        member = self.cluster[0]
+        before, threads = resident(member.pid), len(os.listdir(f"/proc/{member.pid}/task"))
+        crowd = self.start([self.go("tests/recipes/served/go"), "crowd", self.cluster.http_endpoints().split(",")[0], 10_001], stdin=subprocess.PIPE)
+        wait_for("all wait", lambda: crowd.poll() or self.cluster.ctl("get", "--prefix", "/conclave/lock/crowd/", "--count-only").stdout.split() == ["10001"], 120)
+        self.assertEqual(len(self.cluster.call(0, "/recipes/v1/lock/show", {"name": "crowd"}, timeout=60)["waiters"]), 10_000)
+        self.assertIsNone(crowd.poll())
+        cost = (resident(member.pid, peak=True) - before) >> 20
+        print(f"10,000 waiting callers: {cost} MiB")
+        self.assertLess(cost, 200)
+        self.assertLess(len(os.listdir(f"/proc/{member.pid}/task")), threads + 8)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,192 @@
+#include "recipes/served_world.hpp"
+
+#include "conclave/recipes_core/names.hpp"
+#include "conclave/recipes_core/served.hpp"
+#include "engine/engine_cluster.hpp"
+#include "recipes/queue_program.hpp"
+#include "recipes/recipe_program.hpp"
+
+namespace conclave::sim {
+
+using namespace recipes::core;
+
+namespace {
+
+using served::Attempt;
+
+/// A caller whose attempts are cut off, go on unheard, or arrive late. It keeps its lease, so a place that leaks blocks the others.
+class ServedProgram final : public MortalProgram {
+ public:
+  /// One of the two worlds is null.
+  ServedProgram(EngineWorld& shared, SimClient& client, RecipeWorld* holds, QueueWorld* queue)
+      : MortalProgram(shared, client, 7700), holds_(holds), queue_(queue) {}
+  ~ServedProgram() override { end_life(); }
+
+  void judge(Revision) const override {
+    std::set<std::string> places;
+    for (const auto& batch : shared_.store.reference()) {
+      for (const auto& event : batch.events) {
+        if (!event.is_create() || event.row.lease.is_zero() || event.key.find("-request") == std::string::npos) continue;
+        require(event.key.starts_with(gone_key("")) || places.insert(event.key).second,
+                [&] { return event.key + " is made twice"; });
+      }
+    }
+  }
+
+ private:
+  void live(const LifePtr& life) override {
+    for (int callers = 0; callers < 3; ++callers) work(life);
+  }
+  void prove(const LifePtr&) override { proven(); }  // the native programs must get the lock, and empty the queue
+  void died() override { lease_.reset(); }
+
+  /// Repeats a request until it has an outcome.
+  template <class T>
+  Task<Result<T>> repeat(LifePtr life, Attempt attempt, std::function<Task<Result<T>>(Attempt)> request) {
+    const Duration timeout = prng_.between(milliseconds(1), prng_.chance(1, 2) ? milliseconds(50) : milliseconds(4000));
+    const bool tries = prng_.chance(1, 5);
+    const auto send = [=](const std::shared_ptr<Signal>& stop) mutable {
+      attempt.call = {life->store.now() + timeout, stop, tries};
+      if (std::is_same_v<T, bool> || std::is_same_v<T, std::vector<Pushed>>) attempt.call = attempt.without_deadline();
+      return request(attempt);
+    };
+    while (is_current(life)) {
+      if (prng_.chance(1, 3)) {
+        life->store.call_at(life->store.now() + prng_.between(Duration(0), seconds(3)),
+                            [late = send]() mutable { recipes::core::start(late(std::make_shared<Signal>()), [](auto) {}); });
+      }
+      const auto outcome = std::make_shared<Promise<Result<T>>>();
+      const auto stop = std::make_shared<Signal>();
+      const Duration patience = prng_.chance(1, 3) ? prng_.between(Duration(0), timeout) : timeout + seconds(5);
+      const Timer cut(life->store, life->store.now() + patience, [outcome] { outcome->set(fail(Errc::connection_lost)); });
+      auto first = send;
+      recipes::core::start(first(stop), [outcome](Result<T> result) { outcome->set(std::move(result)); });
+      Result<T> result = co_await outcome->wait();
+      if (result || !(may_pass(result.error().code) || result.error().code == deadline_passed)) co_return result;
+      if (prng_.chance(1, 2)) stop->raise();
+    }
+    co_return fail(Errc::shutting_down);
+  }
+
+  Detached work(LifePtr life) {
+    while (goes_on(life)) {
+      const Result<bool> rested = co_await rest(life, 40);
+      if (!*rested) co_return;
+      auto granting = life->hub->keeper(life->keeper)->lease(Call{});
+      const Result<KeptLeasePtr> lease = co_await std::move(granting);
+      if (!lease || !goes_on(life)) co_return;
+      lease_ = *lease;
+      const Attempt attempt{&life->store, receipts_, {}, lease_->id(), "request" + std::to_string(prng_.next())};
+      const bool is_rarer = prng_.chance(1, holds_ != nullptr ? 6 : 3);
+      if (holds_ != nullptr && is_rarer) (void)co_await reboot(life, attempt);
+      if (holds_ != nullptr && !is_rarer) (void)co_await hold(life, attempt, *lease);
+      if (queue_ != nullptr && is_rarer) (void)co_await push(life, attempt);
+      if (queue_ != nullptr && !is_rarer) (void)co_await consume(life, attempt);
+    }
+  }
+
+  served::HoldRequest some_hold() {
+    switch (prng_.below(4)) {
+      case 0: return {kind::lock, "lock"};
+      case 1: return {kind::election, "lead"};
+      case 2: return {.kind = kind::rw_lock, .name = "rw", .shared = prng_.chance(2, 3)};
+      default: return {.kind = kind::semaphore, .name = "slots", .slots = 3, .weight = prng_.between(1, 2)};
+    }
+  }
+
+  [[nodiscard]] bool exists(const std::string& key) const {
+    return shared_.store.keys_at(key, Revision(shared_.store.reference().size())).contains(key);
+  }
+
+  Task<bool> hold(LifePtr life, Attempt attempt, KeptLeasePtr lease) {
+    const served::HoldRequest wanted = some_hold();
+    auto acquiring = repeat<Guard>(life, attempt, [wanted](Attempt each) { return served::acquire(std::move(each), wanted); });
+    const Result<Guard> guard = co_await std::move(acquiring);
+    if (!guard || !is_current(life) || !lease->is_alive()) co_return false;
+    auto belief = std::make_shared<Place>(*attempt.hub_for(""), lease, guard->key, guard->create_revision, "");
+    const bool is_rw = wanted.kind == kind::rw_lock;
+    const std::uint64_t capacity = wanted.kind == kind::semaphore ? 4 : 1;  // the most that the native programs resize it to
+    holds_->oracle.acquired(wanted.name, is_rw ? 100 : capacity, client_.endpoint(), belief,
+                            is_rw && !wanted.shared ? 100 : wanted.weight);
+    auto resting = pause(life->store, prng_.between(Duration(0), seconds(1)), Call{});
+    (void)co_await std::move(resting);
+    if (!is_current(life)) co_return false;
+    require(!lease->is_alive() || exists(guard->key), [&] { return guard->key + " is deleted while its caller holds it"; });
+    belief.reset();
+    auto releasing = repeat<bool>(life, attempt, [wanted, guard](Attempt each) {
+      return served::release(std::move(each), directory_of(wanted.kind, wanted.name), *guard);
+    });
+    const Result<bool> released = co_await std::move(releasing);
+    require(released || !is_current(life) || !lease->is_alive(), [&] { return "a release fails: " + released.error().message(); });
+    co_return true;
+  }
+
+  Task<bool> reboot(LifePtr life, Attempt attempt) {
+    const served::RebootRequest wanted{"group", {std::to_string(prng_.next()), "1", "host"}, 2};
+    auto acquiring = repeat<RebootHolding>(life, attempt,
+                                           [wanted](Attempt each) { return served::acquire_reboot_slot(std::move(each), wanted); });
+    const Result<RebootHolding> held = co_await std::move(acquiring);
+    (void)co_await rest(life, 40);
+    if (!is_current(life) || (!held && held.error().code != request_ended)) co_return false;
+    const std::string budget = key_of(kind::reboot, wanted.group);
+    require(held.has_value() == exists(budget + "//machine/" + wanted.machine.id),
+            [] { return std::string("a machine is wrong about its slot"); });
+    auto evicting = RebootLock(life->hub, life->keeper, budget, {}, 2).evict(wanted.machine.id, Call{});
+    (void)co_await std::move(evicting);
+    co_return true;
+  }
+
+  Task<bool> push(LifePtr life, Attempt attempt) {
+    const std::vector<PushRequest> items(prng_.between(1, 3));
+    auto pushing = repeat<std::vector<Pushed>>(life, attempt, [keys = keys_, items](Attempt each) {
+      auto all = items;
+      for (std::size_t i = 0; i < all.size(); ++i)
+        all[i].body = "body of " + (all[i].id = each.request_id + "." + std::to_string(i));
+      return served::push(std::move(each), keys, std::move(all));
+    });
+    const auto pushed = co_await std::move(pushing);
+    for (const Pushed& item : pushed.value_or(std::vector<Pushed>())) queue_->queue.pushed(item.id);
+    co_return true;
+  }
+
+  Task<bool> consume(LifePtr life, Attempt attempt) {
+    const std::size_t count = prng_.between(1, 3);
+    auto taking = repeat<std::vector<served::Item>>(
+        life, attempt, [keys = keys_, count](Attempt each) { return served::take(std::move(each), keys, count, {}); });
+    const auto taken = co_await std::move(taking);
+    if (!taken) co_return false;
+    for (const served::Item& item : *taken) {
+      served::Settlement how;
+      if (prng_.chance(1, 4)) how.kind = served::Settlement::Kind::reject;
+      how.with.emplace_back(PutOp{"effect/" + item.record.item, {}});
+      auto settling = repeat<bool>(life, attempt, [keys = keys_, item, how](Attempt each) {
+        return served::settle(std::move(each), keys, {item.guard}, how);
+      });
+      const Result<bool> settled = co_await std::move(settling);
+      if (settled && how.kind == served::Settlement::Kind::acknowledge) queue_->queue.acknowledged(item.record.item);
+    }
+    co_return true;
+  }
+
+  RecipeWorld* holds_;
+  QueueWorld* queue_;
+  QueueKeys keys_{directory_of("queue", "work")};
+  KeptLeasePtr lease_;
+  std::shared_ptr<Receipts> receipts_ = std::make_shared<Receipts>();
+};
+
+}  // namespace
+
+void run_served_world(World& world, const RunOptions& options) {
+  const auto holds = world.stream(9000).chance(1, 2) ? std::make_shared<RecipeWorld>() : nullptr;
+  const auto queue = holds ? nullptr : std::make_shared<QueueWorld>();
+  const auto make = [&](EngineWorld& shared, SimClient& client, test::History&) -> std::unique_ptr<Program> {
+    if ((client.endpoint() - client_endpoint_first) % 2 == 1)
+      return std::make_unique<ServedProgram>(shared, client, holds.get(), queue.get());
+    if (holds) return std::make_unique<RecipeProgram>(shared, client, holds);
+    return std::make_unique<QueueProgram>(shared, client, queue);
+  };
+  run_cluster(world, options, make, false);
+}
+
+}  // namespace conclave::sim

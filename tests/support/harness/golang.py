@@ -1,0 +1,24 @@
+"""Builds Go programs that call the served recipes, from Debian's packages."""
+import os
+import pathlib
+import subprocess
+import tempfile
+
+from .checks import require, skip
+
+TREE = pathlib.Path(__file__).resolve().parents[3]
+DEBIAN = pathlib.Path("/usr/share/gocode")
+
+
+def build_recipes_caller(folder: str, build: pathlib.Path, program: pathlib.Path) -> pathlib.Path:
+    """`folder` is relative to the source tree; the compiler's cache is below `build`."""
+    require("go", "protoc")
+    if not (DEBIAN / "src/go.etcd.io/etcd/clientv3").is_dir():
+        skip("the Go programs need the client of etcd 3.4, from golang-etcd-server-dev of Debian 12")
+    require("protoc-gen-go")
+    with tempfile.TemporaryDirectory() as generated:
+        os.mkdir(f"{generated}/src")
+        subprocess.run(["protoc", f"--go_out=plugins=grpc:{generated}/src", "recipes.proto"], cwd=TREE / "server/gateway/messages/conclave", check=True)
+        environment = {**os.environ, "GOPATH": f"{generated}:{DEBIAN}", "GO111MODULE": "off", "GOFLAGS": "", "GOCACHE": str(build / "client_programs/go")}
+        subprocess.run(["go", "build", "-o", program, "."], cwd=TREE / folder, env=environment, timeout=900, check=True)
+    return program
