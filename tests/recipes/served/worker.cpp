@@ -2,6 +2,7 @@
 #include <iostream>
 #include <sstream>
 
+#include "conclave/client.hpp"
 #include "conclave/recipes/mutex.hpp"
 #include "conclave/recipes/semaphore.hpp"
 #include "conclave/recipes/work_queue.hpp"
@@ -28,7 +29,7 @@ int main(int, char** argv) {
   for (std::string endpoint; std::getline(endpoints, endpoint, ',');) options.endpoints.push_back(endpoint);
   options.request_timeout = ttl / 2;
   Client client = must(Client::open(options));
-  recipes::Semaphore slots(client, "slots", 2, {.ttl = ttl});
+  recipes::Semaphore slots(client, "slots", {.slots = 2, .ttl = ttl});
   recipes::Mutex counter(client, "counter", {.ttl = ttl});
   recipes::WorkQueue queue(client, "work", {.ttl = ttl});
   std::cout << std::unitbuf;

@@ -26,7 +26,7 @@ class ServedProgram final : public MortalProgram {
     std::set<std::string> places;
     for (const auto& batch : shared_.store.reference()) {
       for (const auto& event : batch.events) {
-        if (!event.is_create() || event.row.lease.is_zero() || event.key.find("-request") == std::string::npos) continue;
+        if (!event.is_create() || event.key.find("-request") == std::string::npos) continue;
         require(event.key.starts_with(gone_key("")) || places.insert(event.key).second,
                 [&] { return event.key + " is made twice"; });
       }
