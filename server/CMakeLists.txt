@@ -7,7 +7,13 @@ include(../cmake/protoc.cmake)
 conclave_protoc(NAME etcd_messages DIR server/gateway/messages)
 conclave_optimise(conclave_etcd_messages -O2)
 conclave_layer(gateway_core OPTIMISE -O2 PUBLIC_LIBS conclave_etcd_messages nlohmann_json::nlohmann_json PRIVATE_LIBS absl::strings absl::str_format)
-conclave_layer(gateway ONE_BATCH OPTIMISE -O2)
+conclave_layer(gateway OPTIMISE -O2)
+# Two batches: the served recipes have other headers, and take as long as all the rest.
+get_target_property(gateway_sources conclave_gateway SOURCES)
+set_target_properties(conclave_gateway PROPERTIES UNITY_BUILD_MODE GROUP)
+set_source_files_properties(${gateway_sources} PROPERTIES UNITY_GROUP etcd)
+list(FILTER gateway_sources INCLUDE REGEX "src/recipes/")
+set_source_files_properties(${gateway_sources} PROPERTIES UNITY_GROUP recipes)
 
 # gRPC services and calls on the HTTP server, with health and reflection.
 conclave_protoc(NAME grpc_messages DIR server/grpc/messages)

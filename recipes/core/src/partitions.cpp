@@ -297,7 +297,6 @@ Instant PartitionMember::take_away_overdue() {
       next = std::min(next, *owned.release_by);
       continue;
     }
-    hub_->store().warn("the part " + key + " was not given up within the release timeout, and is taken away");
     place->lose();
     start(Place::leave(place, Call{now + partition_write_timeout}), [](auto) {});
   }

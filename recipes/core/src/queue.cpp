@@ -45,8 +45,7 @@ static Task<Result<PlacePtr>> take_turn_once(HubPtr hub, KeeperOptions keeper, Q
   else
     request.when.push_back(no_key_under(queue.before));
   if (wait && hub->was_crowded(queue.before)) request.turn = TurnOptions{queue.before, {}, 1};
-  auto entering = enter(hub, hub->keeper(keeper), std::move(request), call);
-  Result<Entered> entered = co_await std::move(entering);
+  Result<Entered> entered = co_await enter(hub, hub->keeper(keeper), std::move(request), call);  // a named task would keep its frame
   if (!entered) co_return fail(std::move(entered.error()));
   if (!wait && entered->is_repeat) co_return PlacePtr();
   const PlacePtr place = entered->place;
@@ -54,7 +53,7 @@ static Task<Result<PlacePtr>> take_turn_once(HubPtr hub, KeeperOptions keeper, Q
   const bool first = before && before->count == 0;
   if (wait && place) hub->note_crowd(queue.before, !first);
   if (!wait || !place || first) co_return place;
-  Waiter waiter(place, WaitQueue{directory_of_all(queue)});
+  Waiter waiter(place, WaitQueue{directory_of_all(queue), {}, before ? before->count : 0});
   auto waiting = entered->turn ? await_turn(place, entered->turn, call) : await_turn(place, queue.before, 1, call);
   Result<bool> turn = co_await std::move(waiting);
   auto taking = waiter.take_turn(std::move(turn), call);

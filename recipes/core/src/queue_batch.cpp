@@ -58,6 +58,15 @@ Task<Result<std::vector<std::string>>> read_bodies(Store& store, QueueKeys keys,
   co_return bodies;
 }
 
+/// gRPC's clients refuse messages of more than 4 MiB by default, and the items would stay taken unseen.
+std::size_t count_in_one_response(const std::vector<std::string>& bodies) {
+  constexpr std::size_t bytes_max = std::size_t{3} << 20U;
+  std::size_t count = 1;
+  for (std::size_t bytes = bodies[0].size(); count < bodies.size() && bytes + bodies[count].size() <= bytes_max; ++count)
+    bytes += bodies[count].size();
+  return count;
+}
+
 /// One write for all; false if one of the claims is gone, and then nothing was done.
 Task<Result<bool>> acknowledge_together(std::vector<TakenItemPtr> items, Call call) {
   Txn txn;
@@ -95,6 +104,12 @@ Task<Result<std::vector<TakenItemPtr>>> WorkQueue::claim_batch(WorkQueue self, s
       claims.push_back(std::move(*claim));
     }
     if (claims.empty()) break;
+    Result<std::vector<std::string>> bodies;
+    if (self.hub_->served()) {
+      bodies = co_await read_bodies(store, self.keys_, claims, call);
+      if (!bodies) co_return fail(std::move(bodies.error()));
+      claims.resize(count_in_one_response(*bodies));
+    }
     PlaceRequest request = batch_claim_of(self.keys_, ready->kvs, claims, ready->header.revision);
     request.value = to_json(Record{self.keeper_.owner, "", store.wall_millis(), 1, {}});
     auto entering = enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
@@ -102,8 +117,7 @@ Task<Result<std::vector<TakenItemPtr>>> WorkQueue::claim_batch(WorkQueue self, s
     if (!entered) co_return fail(std::move(entered.error()));
     if (!entered->place) continue;
     self.consumer_->next.clear();
-    auto fetching = read_bodies(store, self.keys_, claims, call);
-    Result<std::vector<std::string>> bodies = co_await std::move(fetching);
+    if (bodies->empty()) bodies = co_await read_bodies(store, self.keys_, claims, call);
     if (!bodies) co_return fail(std::move(bodies.error()));
     for (std::size_t i = 0; i < claims.size(); ++i)
       items.push_back(std::make_shared<TakenItem>(self.keys_, std::move(claims[i].held), std::move((*bodies)[i]),

@@ -154,8 +154,7 @@ Task<Result<Semaphore::Held>> Semaphore::take(Semaphore self, std::uint64_t weig
     request.weight = weight;
     request.when.push_back(Compare::exists(self.record_));
     request.reads = self.standing_query(nullptr).success;
-    auto entering = enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
-    Result<Entered> entered = co_await std::move(entering);
+    Result<Entered> entered = co_await enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
     if (!entered) co_return fail(std::move(entered.error()));
     if (!entered->place) {
       auto making = make_record(self, call);

@@ -12,7 +12,7 @@ Unexpected not_acquired(Errc why) {
   if (why == request_ended)
     return fail(request_ended, "not acquired: this request_id was released or has timed out; use a new one");
   if (why == lease_lost) return fail(request_ended, "not acquired: the lease ended while waiting, or the request was cancelled");
-  return fail(request_ended, "not acquired: others held it until the timeout");
+  return fail(request_ended, "not acquired: its turn did not come before the timeout");
 }
 
 /// Deletes the keys of a place and writes its tombstone, if the conditions of `txn` hold.

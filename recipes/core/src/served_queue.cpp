@@ -1,6 +1,7 @@
 #include <deque>
 #include <sstream>
 
+#include "conclave/base/limits.hpp"
 #include "conclave/base/name_hash.hpp"
 #include "conclave/recipes_core/served.hpp"
 
@@ -52,6 +53,47 @@ Task<Result<std::vector<Item>>> end_take(Attempt attempt, QueueKeys keys, std::s
   co_return co_await items_of_receipt(attempt, keys, receipt);
 }
 
+/// An item that was not pushed because the queue had its id must not be pushed by a repeat either.
+Task<Result<std::vector<Pushed>>> note_duplicates(Attempt attempt, const std::vector<PushRequest>& items,
+                                                  std::vector<Pushed> pushed) {
+  for (std::size_t next = 0; next < items.size();) {
+    Txn txn;
+    for (; next < items.size() && txn.success.size() < limits::txn_ops_min; ++next)
+      if (!pushed[next].is_new) txn.then(*items[next].receipt);
+    if (txn.success.empty()) break;
+    auto writing = execute(*attempt.store, Write{std::move(txn), {}}, attempt.call);
+    const Result<Reply> reply = co_await std::move(writing);
+    if (!reply && reply.error().code == Errc::lease_not_found) attempt.receipts->forget();
+    if (!reply && reply.error().code != Errc::no_space) co_return fail(Errc::unknown_outcome, reply.error().message());
+  }
+  co_return pushed;
+}
+
+/// A push that is fenced now may have been done while its guard held. Its items were written in order.
+Task<Result<std::vector<Pushed>>> earlier_push(Attempt attempt, const std::vector<PushRequest>& items, Error fenced) {
+  auto reading = execute<RangeResult>(*attempt.store, newest(row_of(items.back().receipt->key)), attempt.call);
+  const auto last = co_await std::move(reading);
+  if (!last || last->kvs.empty()) co_return fail(last ? fenced : last.error());
+  std::vector<Pushed> pushed;
+  pushed.reserve(items.size());
+  for (const PushRequest& item : items) pushed.push_back({item.id, false});
+  co_return pushed;
+}
+
+/// A repeat of an acknowledgement has the same writes.
+std::string receipt_text(const Settlement& how) {
+  NameHash writes;
+  for (const Op& op : how.with)
+    if (const auto* put = std::get_if<PutOp>(&op.body)) writes.add(put->key).add(put->value);
+  return how.kind == Settlement::Kind::acknowledge ? "acknowledged " + std::to_string(writes.value()) : "returned";
+}
+
+Task<Result<Response<LeaseInfo>>> read_lease(const Attempt& attempt, LeaseId lease) {
+  Read read;
+  read.query = Read::LeaseTimeToLive{lease, false};
+  return execute<LeaseInfo>(*attempt.store, std::move(read), attempt.without_deadline());
+}
+
 Task<Result<bool>> extend(Attempt attempt, Guard claim) {
   if (!has_own_lease(claim))
     co_return fail(Errc::invalid_argument,
@@ -70,10 +112,7 @@ Task<Result<bool>> extend(Attempt attempt, Guard claim) {
 
 /// A lease with a long `hold_for` would stay for that long after its last item.
 Task<bool> revoke_if_empty(Attempt attempt, LeaseId lease) {
-  Read read;
-  read.query = Read::LeaseTimeToLive{lease, false};
-  auto reading = execute<LeaseInfo>(*attempt.store, std::move(read), attempt.call);
-  const auto info = co_await std::move(reading);
+  const auto info = co_await read_lease(attempt, lease);
   if (!info || info->key_count != 0 || info->owner != held_items_owner) co_return false;
   auto revoking = execute(*attempt.store, Write{Write::LeaseRevoke{lease}, {}}, attempt.call);
   const Result<Reply> reply = co_await std::move(revoking);
@@ -83,7 +122,7 @@ Task<bool> revoke_if_empty(Attempt attempt, LeaseId lease) {
 Task<Result<bool>> settle_one(Attempt attempt, QueueKeys keys, Guard claim, Settlement how) {
   using Kind = Settlement::Kind;
   if (how.kind == Kind::extend) co_return co_await extend(attempt, claim);
-  const PutOp receipt{gone_key(claim.key), how.kind == Kind::acknowledge ? "acknowledged" : "returned"};
+  const PutOp receipt{gone_key(claim.key), receipt_text(how)};
   Result<Txn> txn = acknowledgement_of(keys, item_of_claim(keys, claim.key), claim.key, how.with);
   if (how.kind != Kind::acknowledge) {
     const auto why = how.kind == Kind::reject ? std::optional(how.reason) : std::nullopt;
@@ -118,7 +157,11 @@ Task<Result<std::vector<Pushed>>> push(Attempt attempt, QueueKeys keys, std::vec
     items[index].receipt = PutOp{gone_key(keys.item(name)), {}, *lease};
   }
   const WorkQueue queue(std::make_shared<Hub>(*attempt.store), attempt.keeper(), keys.directory);
-  Result<std::vector<Pushed>> pushed = co_await queue.push_batch(std::move(items), attempt.call);
+  Result<std::vector<Pushed>> pushed = co_await queue.push_batch(items, attempt.call);
+  if (pushed) co_return co_await note_duplicates(attempt, items, *pushed);
+  if (pushed.error().code == Errc::fenced) pushed = co_await earlier_push(attempt, items, pushed.error());
+  if (!pushed && items.size() > 1 && pushed.error().code != Errc::invalid_argument)
+    attempt.store->warn("the first items may have been pushed, and an unchanged repeat pushes only the rest");
   if (pushed || pushed.error().code != Errc::lease_not_found) co_return pushed;
   attempt.receipts->forget();
   co_return fail(Errc::not_sent, "the lease of the receipts was revoked");
@@ -127,6 +170,10 @@ Task<Result<std::vector<Pushed>>> push(Attempt attempt, QueueKeys keys, std::vec
 Task<Result<std::vector<Item>>> take(Attempt attempt, QueueKeys keys, std::size_t count, milliseconds hold_for) {
   const Result<HubPtr> hub = attempt.hub_for(keys.line(), hold_for);
   if (!hub) co_return fail(hub.error());
+  if (attempt.call.no_wait || hold_for > milliseconds::zero()) {  // no write may come to use the lease
+    const auto lease = co_await read_lease(attempt, attempt.lease);
+    if (!lease) co_return fail(lease.error());
+  }
   const WorkQueue queue(*hub, attempt.keeper(), keys.directory);
   const Call call = attempt.call.no_wait ? attempt.without_deadline() : attempt.call;
   Result<std::vector<TakenItemPtr>> taken;
@@ -165,7 +212,8 @@ Task<Result<bool>> settle(Attempt attempt, QueueKeys keys, std::vector<Guard> cl
     if (!one && one.error().code != Errc::fenced) all = one;
   }
   for (const LeaseId lease : own_leases) (void)co_await revoke_if_empty(attempt, lease);
-  if (all && !lost.empty()) co_return fail(Errc::fenced, "these items were no longer held:" + lost);
+  if (all && !lost.empty())
+    co_return fail(Errc::fenced, "all is done but for these items, which were no longer held, or fenced by conclave-guard:" + lost);
   co_return all;
 }
 

@@ -17,6 +17,8 @@ constexpr Duration mark_after = milliseconds(250);
 constexpr Duration confirm_within = seconds(1);
 /// So many waiters look at the head once in `confirm_within`. Those behind them look less often, so that a queue of N costs log N.
 constexpr std::uint64_t front_waiters = 4;
+/// A look sorts the whole queue, so a crowd's first looks would cost N squared. Waiters behind so many begin with a rest.
+constexpr std::uint64_t long_queue = 256;
 constexpr Duration look_timeout = seconds(10);
 
 Write rewrite(Compare condition, std::string key, std::string value) {
@@ -163,26 +165,37 @@ Waiter::Waiter(PlacePtr place, WaitQueue queue)
 
 Waiter::~Waiter() { state_->call.stop->raise(); }
 
+Task<bool> Waiter::mark(std::shared_ptr<State> state) {
+  const Guard& own = state->guard;
+  Record record = record_from_json(state->place.lock()->value());
+  record.waiting_ttl_millis = state->place.lock()->lease()->ttl().count();
+  state->may_be_marked = true;
+  // The condition makes a mark that arrives after the confirmation fail.
+  auto marking = execute(state->hub->store(),
+                         rewrite(Compare::mod_revision_is(own.key, own.create_revision), own.key, to_json(record)), state->call);
+  const Result<Reply> marked = co_await std::move(marking);
+  if (!marked && marked.error().certainty() == Certainty::definite) state->may_be_marked = false;
+  co_return true;
+}
+
+/// Its steps are coroutines of their own, so that the frame that lives through a long wait is small.
 Detached Waiter::monitor(std::shared_ptr<State> state) {
+  const Result<bool> has_waited = co_await pause(state->hub->store(), mark_after, state->call);
+  if (!has_waited) co_return;
+  if (!state->hub->served()) (void)co_await mark(state);  // a remote caller keeps its place while it looks for another member
+  if (state->queue.ahead > long_queue) {
+    TurnOptions position{state->queue.directory, state->guard.key, 1};
+    const bool goes_on = co_await rest_until_next_look(state->hub, std::move(position), state->queue.ahead, state->call);
+    if (!goes_on) co_return;
+  }
+  skip_the_dead(std::move(state));
+}
+
+Detached Waiter::skip_the_dead(std::shared_ptr<State> state) {
   Store& store = state->hub->store();
   const Guard& own = state->guard;
-  auto resting = pause(store, mark_after, state->call);
-  const Result<bool> has_waited = co_await std::move(resting);
-  if (!has_waited) co_return;
-  if (!state->hub->served()) {  // a remote caller keeps its place while it looks for another member
-    Record record = record_from_json(state->place.lock()->value());
-    record.waiting_ttl_millis = state->place.lock()->lease()->ttl().count();
-    state->may_be_marked = true;
-    // The condition makes a mark that arrives after the confirmation fail.
-    auto marking =
-        execute(store, rewrite(Compare::mod_revision_is(own.key, own.create_revision), own.key, to_json(record)), state->call);
-    const Result<Reply> marked = co_await std::move(marking);
-    if (!marked && marked.error().certainty() == Certainty::definite) state->may_be_marked = false;
-  }
-
   while (!state->call.stop->raised()) {
-    auto looking = look_at_head(store, state->queue, own.create_revision, state->call);
-    const Result<Head> head = co_await std::move(looking);
+    const Result<Head> head = co_await look_at_head(store, state->queue, own.create_revision, state->call);
     if (!head && !may_pass(head.error().code) && head.error().code != deadline_passed) co_return;
     const std::uint64_t older = head ? head->oldest.count : 0;
     const std::uint64_t capacity = head ? head->capacity : 0;

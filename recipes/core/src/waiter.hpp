@@ -15,6 +15,7 @@ struct WaitQueue {
   std::string directory;  ///< of all its places
   /// How many of the oldest keys have their turn now. Empty: one.
   std::function<Task<Result<std::uint64_t>>(Call)> capacity{};
+  std::uint64_t ahead = 0;  ///< places before this one when it was taken, if that is known and the capacity is one
 };
 
 /// While this lives, `place` gets its mark, and marked places before it that do not take their turn are deleted.
@@ -33,6 +34,8 @@ class Waiter {
  private:
   struct State;
   static Detached monitor(std::shared_ptr<State> state);
+  static Task<bool> mark(std::shared_ptr<State> state);
+  static Detached skip_the_dead(std::shared_ptr<State> state);
 
   PlacePtr place_;
   std::shared_ptr<State> state_;

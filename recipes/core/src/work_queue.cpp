@@ -124,6 +124,13 @@ Task<Result<TakenItemPtr>> WorkQueue::take_in_line(WorkQueue self, Call call) {
     if (const auto waiter = weak.lock()) waiter->on_turn(notice);
   };
   const WatchHold turn(store, store.watch_turn({self.keys_.line(), line->place->key(), 1}, on_turn));
+  WatchHold own_key;
+  if (self.hub_->served()) {  // nothing else tells that the caller's lease has ended, or that another attempt has taken an item
+    const WatchOptions deletion{.keys = Keys::one(line->place->key()), .from = entered->revision.next(), .no_put = true};
+    own_key = WatchHold(store, store.watch(deletion, [on_turn](const WatchNotice& notice) {
+      if (std::holds_alternative<WatchEvents>(notice)) on_turn(TurnFired{.gone = true});
+    }));
+  }
   const std::vector<KeyValue>& next = self.consumer_->next;
   while (true) {
     auto listening = await_item(self, line, call);

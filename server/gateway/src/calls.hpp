@@ -5,6 +5,7 @@
 #include <string_view>
 #include <tl/expected.hpp>
 
+#include "conclave/base/prng.hpp"
 #include "conclave/gateway_core/json_splitter.hpp"
 #include "conclave/gateway_core/kv_answer.hpp"
 #include "conclave/mvcc/limits.hpp"
@@ -53,6 +54,7 @@ struct CallContext {
   const CallSettings& settings;
   EventForms& events;
   RecipeThread& recipes;
+  Prng& prng;
 
   [[nodiscard]] Head head(const engine::ReplyHeader& header, Revision revision) const {
     return {settings.cluster, header.member, header.term, revision};

@@ -111,6 +111,7 @@ Result<std::unique_ptr<Gateway>> Gateway::open(asio::io_context& loop, const Con
   http::Options options = config.http;
   options.error_body = refusal_body;
   options.http2 = true;
+  options.limits.handshake_deadline = seconds(15);  // an idle channel of gRPC's C core takes each step only at a poll, every 5 s
   const auto handler_of = [](HttpThread& thread) { return [&thread](const http::ExchangePtr& exchange) { thread.handle(exchange); }; };
   HttpThread& first = parts->threads.front();
   auto server = http::Server::open(first.io, std::move(options), handler_of(first), log);

@@ -2,6 +2,7 @@
 
 #include <asio/post.hpp>
 #include <optional>
+#include <random>
 #include <utility>
 
 #include "conclave/gateway_core/json_writer.hpp"
@@ -43,7 +44,8 @@ HttpThread::HttpThread(Common& common, std::size_t number)
       link(io, number, common.deliver, settings.limits, common.last_header),
       inbox(io, link),
       recipe_thread{io, common.waiting_recipe_calls},
-      context{link, settings, events, recipe_thread},
+      prng((std::uint64_t{std::random_device()()} << 32U) | std::random_device()()),
+      context{link, settings, events, recipe_thread, prng},
       logins(link),
       v2(io, context, common.v2_statistics),
       streams([this](std::function<void()> work) { asio::post(io, std::move(work)); }),

@@ -49,6 +49,7 @@ class HttpThread {
   Inbox inbox;
   EventForms events;
   RecipeThread recipe_thread;
+  Prng prng;
   CallContext context;
   PasswordLogins logins;
   V2Api v2;

@@ -5,6 +5,7 @@
 """
 import os
 import pathlib
+import re
 import signal
 import socket
 
@@ -31,6 +32,10 @@ class Contained(Member):
             folder.mkdir(parents=True)
         for link in ("lib", "lib64"):
             (self.root / link).symlink_to(f"usr/{link}")
+        # The thread sanitizer does not start without its suppressions.
+        for path in re.findall(r"suppressions=/(\S+)", os.environ.get("TSAN_OPTIONS", "")):
+            (self.root / path).parent.mkdir(parents=True)
+            (self.root / path).write_bytes(pathlib.Path("/", path).read_bytes())
 
     def command(self):
         flags = ["/data" if word == self.directory else word for word in super().command()[1:]]

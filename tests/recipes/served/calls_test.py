@@ -125,6 +125,33 @@ class Served(TestCase):
         for verb in ("extend", "acknowledge"):
             self.assertIn("no longer held", self.call(f"queue/{verb}", 400, name="b", guards=guards)["message"])
 
+    def test_queues_with_lost_guards_ended_leases_and_large_items(self):
+        guards = [self.ask("lock/acquire", name=name)["guard"] for name in ("a", "b, c")]
+        guarded = {"Conclave-Guard": ", ".join(guards)}
+        self.call("queue/push", request_id="1", items=[{"id": "x"}], headers=guarded)
+        self.call("queue/push", request_id="2", items=[{"id": "x"}])
+        self.call("lock/release", guard=guards[0], headers=guarded)
+        self.call("queue/push", request_id="1", items=[{"id": "x"}], headers=guarded)
+        self.call("queue/push", 400, request_id="3", items=[{}], headers=guarded)
+        taken = [self.ask("queue/take")["items"][0]["guard"]]
+        self.call("queue/acknowledge", 400, guards=taken, headers=guarded)
+        self.call("queue/acknowledge", guards=taken)
+        self.call("queue/acknowledge", 400, guards=taken, puts=[{"key": encode("late")}])
+        self.assertTrue(self.call("queue/push", request_id="2", items=[{"id": "x"}])["items"][0]["duplicate"])
+        self.ask("queue/take", 404, lease=12345, timeout_ms=0)
+        self.ask("queue/take", 409, lease=self.grant(2))
+        for number in range(5):
+            self.call("queue/push", request_id=str(number), items=[{"body": encode("x" * 10**6)}])
+        self.assertEqual(len(self.ask("queue/take", max_items=5)["items"]), 3)
+
+    def test_a_restored_cluster_does_not_grant_the_leases_that_it_lost(self):
+        self.cluster.ctl("snapshot", "save", self.folder / "saved")
+        lost = {self.grant() for _ in range(30)}
+        self.cluster = self.own(Cluster(self.programs, 3, ["--restore-from", self.folder / "saved"]))
+        self.cluster.start()
+        self.cluster.await_ready()
+        self.assertEqual(lost & {self.grant() for _ in range(30)}, set())
+
     def test_etcds_lock_and_election_meet_conclaves(self):
         self.call("/v3/lock/lock", name=encode("/conclave/lock/a/"), lease=self.lease)
         self.ask("lock/acquire", 409, timeout_ms=0)

@@ -67,10 +67,12 @@ class Languages(TestCase):
         member = self.cluster[0]
         before, threads = resident(member.pid), len(os.listdir(f"/proc/{member.pid}/task"))
         crowd = self.start([self.go("tests/recipes/served/go"), "crowd", self.cluster.http_endpoints().split(",")[0], 10_001], stdin=subprocess.PIPE)
+        self.addCleanup(crowd.stdin.close)
         wait_for("all wait", lambda: crowd.poll() or self.cluster.ctl("get", "--prefix", "/conclave/lock/crowd/", "--count-only").stdout.split() == ["10001"], 120)
+        self.cluster.ctl("lock", "crowd", "--wait", "1s", "--", "true", code=3)  # by its end all have begun their long wait
+        cost = (resident(member.pid, peak=True) - before) >> 20
         self.assertEqual(len(self.cluster.call(0, "/recipes/v1/lock/show", {"name": "crowd"}, timeout=60)["waiters"]), 10_000)
         self.assertIsNone(crowd.poll())
-        cost = (resident(member.pid, peak=True) - before) >> 20
         print(f"10,000 waiting callers: {cost} MiB")
         self.assertLess(cost, 200)
         self.assertLess(len(os.listdir(f"/proc/{member.pid}/task")), threads + 8)

@@ -63,12 +63,16 @@ class Export(TransferCase):
                 self.assertEqual([decode(event["kv"]["key"]) for event in restored.events(last + 1, last + 2)], ["next"])
 
     def test_a_lease_id_is_not_issued_again(self):
-        store = self.client_of(self.started(self.own(Cluster(self.programs, 1))))
-        issued = [int(store.call("lease/grant", TTL=900)["ID"]) for _ in range(20)]
+        def grant(cluster):
+            return int(cluster.ctl("lease", "grant", "900s").stdout.split()[1])  # etcd's API draws its ids at random
+
+        cluster = self.started(self.own(Cluster(self.programs, 1)))
+        store = self.client_of(cluster)
+        issued = [grant(cluster) for _ in range(20)]
         for lease in issued:
             store.call("lease/revoke", ID=lease)
-        _, restored = self.imported(store.save(self.folder / "conclave.db"))
-        self.assertGreater(int(restored.call("lease/grant", TTL=900)["ID"]), max(issued))
+        restored, _ = self.imported(store.save(self.folder / "conclave.db"))
+        self.assertGreater(grant(restored), max(issued))
 
     def test_downloads_that_are_abandoned_leave_room_for_others(self):
         store = self.client_of(self.started(self.own(Cluster(self.programs, 1))))

@@ -31,7 +31,8 @@ Error refusal_of(const Rows& rows) {
   for (const auto& [key, value] : rows) writer.add(codec::Table::leases, key, value, bytes);
   writer.finish(bytes);
   SnapshotReceipt receipt({{Term(1), Index(9)}, {}, bytes.size()}, std::move(*table), {});
-  while (!receipt.has_all() && !receipt.bad()) REQUIRE(receipt.append(ByteView(bytes).substr(receipt.size(), 50)).has_value());
+  while (!receipt.has_all() && !receipt.bad()) receipt.append(ByteView(bytes).substr(receipt.size(), 50));
+  if (!receipt.bad()) REQUIRE(receipt.write(1 << 20).has_value());
   REQUIRE(receipt.bad().has_value());
   return *receipt.bad();
 }

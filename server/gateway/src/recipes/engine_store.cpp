@@ -12,6 +12,10 @@ namespace {
 
 Error call_is_over() { return {Errc::shutting_down, "the call is over"}; }
 
+bool changes_keys(const Write& write) {
+  return std::holds_alternative<Txn>(write.body) || std::holds_alternative<PutOp>(write.body);
+}
+
 }  // namespace
 
 EngineStore::EngineStore(const CallContext& context, Identity identity) : context_(context), identity_(std::move(identity)) {}
@@ -20,7 +24,7 @@ std::int64_t EngineStore::wall_millis() const {
   return std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
 }
 
-std::uint64_t EngineStore::random() { return context_.recipes.prng.next(); }
+std::uint64_t EngineStore::random() { return context_.prng.next(); }
 
 void EngineStore::post(std::function<void()> work) {
   asio::post(context_.recipes.io, [self = shared_from_this(), work = std::move(work)] { work(); });
@@ -46,7 +50,8 @@ void EngineStore::close_if_unusable(const Error& why) {
 client::OperationId EngineStore::submit(conclave::Request request, Instant deadline, Callback done) {
   const std::uint64_t id = ++last_id_;
   Operation& operation = operations_[id] = {std::move(done)};
-  if (auto* write = std::get_if<Write>(&request)) write->guards.insert(write->guards.end(), guards_.begin(), guards_.end());
+  if (auto* write = std::get_if<Write>(&request); write != nullptr && changes_keys(*write))
+    write->guards.insert(write->guards.end(), guards_.begin(), guards_.end());
   auto make = closed_ ? fail(call_is_over()) : engine_request(std::move(request), context_.settings);
   if (!make) {
     post([this, id, why = make.error()] { complete(id, fail(why)); });

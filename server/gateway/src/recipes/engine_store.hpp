@@ -4,7 +4,6 @@
 #include <map>
 
 #include "calls.hpp"
-#include "conclave/base/prng.hpp"
 #include "conclave/client/store.hpp"
 
 namespace conclave::gateway {
@@ -19,7 +18,7 @@ class EngineStore final : public client::Store, private StreamSink, public std::
   void close(const Error& why);
   [[nodiscard]] const std::optional<Error>& why_closed() const { return closed_; }
   [[nodiscard]] const std::string& warning() const { return warning_; }
-  /// Further guards for every write.
+  /// Further guards for every put and transaction.
   void guard_writes(std::vector<Guard> guards) { guards_ = std::move(guards); }
 
   [[nodiscard]] Instant now() const override { return Instant(std::chrono::steady_clock::now().time_since_epoch()); }

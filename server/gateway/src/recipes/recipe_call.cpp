@@ -29,7 +29,8 @@ void RecipeCall::end() {
 }
 
 ApiError RecipeCall::to_api_error(const Error& error) const {
-  const Error& why = store->why_closed() ? *store->why_closed() : error;
+  Error why = store->why_closed().value_or(error);
+  if (!store->warning().empty() && why.code != Errc::unauthenticated) why.context += "; " + store->warning();
   if (why.code == core::request_ended) return {Code::aborted, "conclave: " + why.context};
   if (why.code == Errc::overloaded) return {Code::resource_exhausted, "conclave: " + why.message()};
   if (why.code == Errc::permission_denied) return {Code::permission_denied, "conclave: " + why.message()};

@@ -2,7 +2,6 @@
 
 #include <atomic>
 #include <map>
-#include <random>
 
 #include "conclave/recipes.pb.h"
 #include "conclave/recipes_core/served.hpp"
@@ -17,7 +16,6 @@ namespace api = recipes::v1;
 struct RecipeThread {
   asio::io_context& io;
   std::atomic<std::size_t>& waiting_calls;  ///< of all threads
-  Prng prng{(std::uint64_t{std::random_device()()} << 32U) | std::random_device()()};
   std::map<Identity, std::shared_ptr<core::Receipts>> receipts{};
 };
 

@@ -32,10 +32,12 @@ Result<void> read_common_fields(const Request& request, RecipeCall& call) {
   return {};
 }
 
-/// A repeat of the other calls must find its outcome also after a guard is lost, so only these two are fenced.
+/// Calls that take or give back a place are not fenced: a caller whose context carries a lost guard must still be able to end them.
 template <class Request>
 Result<void> read_guard_header(const Identity& identity, RecipeCall& call) {
-  if (!std::is_same_v<Request, api::PushRequest> && !std::is_same_v<Request, api::RegisterRequest>) return {};
+  if (!std::is_same_v<Request, api::PushRequest> && !std::is_same_v<Request, api::AcknowledgeRequest> &&
+      !std::is_same_v<Request, api::RegisterRequest> && !std::is_same_v<Request, api::ProclaimRequest>)
+    return {};
   return guards_of(identity.guards).map([&](std::vector<Guard> guards) { call.store->guard_writes(std::move(guards)); });
 }
 
