@@ -124,7 +124,9 @@ TEST_CASE("batches keep order and identity across writes, with bodies of any siz
   must(members.client.erase(Keys::one(taken[100].guard().key)));
   CHECK(must(queue.acknowledge_batch(taken)) == std::vector<std::string>{"100"});
   CHECK(await(20s, [&] { return must(queue.counts()).ready == 51; }));
-  CHECK(must(queue.take_batch(1000)).size() == 51);
+  const std::vector<WorkItem> lost = must(queue.take_batch(1000));
+  CHECK(lost.size() == 1);  // an item whose taker lost it comes alone
+  CHECK(must(queue.take_batch(1000)).size() == 50);
   CHECK(code_of(queue.take_batch(0)) == "invalid argument");
 }
 
