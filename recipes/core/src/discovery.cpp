@@ -1,14 +1,30 @@
 #include "conclave/recipes_core/discovery.hpp"
 
+#include <nlohmann/json.hpp>
+
 #include <utility>
 
 namespace conclave::recipes::core {
+
+namespace {
+
+/// Records of other programs may lack the address, or have something else for a port. Nobody must pick those.
+ServiceRecord unhealthy_if_unreadable(ServiceRecord record, std::string_view text) {
+  if (record.state != ServiceState::up || (!record.address.empty() && record.port != 0)) return record;
+  auto json = nlohmann::json::parse(text, nullptr, false);
+  const bool has_bad_port = record.port == 0 && json.contains("port") && json["port"] != 0;
+  if (has_bad_port || !json["address"].is_string()) record.state = ServiceState::unhealthy;
+  return record;
+}
+
+}  // namespace
 
 std::vector<Instance> instances_in(const KeyMap& keys, const std::string& directory) {
   std::vector<Instance> instances;
   for (auto it = keys.lower_bound(directory); it != keys.end() && it->first.starts_with(directory); ++it)
     if (auto record = service_from_json(it->second.value))
-      instances.push_back({it->first.substr(directory.size()), std::move(*record), it->second.create_revision});
+      instances.push_back({it->first.substr(directory.size()), unhealthy_if_unreadable(std::move(*record), it->second.value),
+                           it->second.create_revision});
   return instances;
 }
 

@@ -68,9 +68,6 @@ std::optional<ServiceRecord> service_from_json(std::string_view text) {
     for (const auto& [name, value] : meta->items())
       if (value.is_string()) record.meta.emplace(name, value.get<std::string>());
   record.state = state_in(json);
-  // Records of other programs may lack the address, or have a port that is no number.
-  const bool is_readable = json.contains("address") && json["address"].is_string() && (record.port != 0 || json.value("port", Json(0)) == 0);
-  if (!is_readable && record.state == ServiceState::up) record.state = ServiceState::unhealthy;
   record.owner = field_in(json, "owner");
   record.incarnation = field_in(json, "incarnation");
   const auto at = json.find("at_ms");
