@@ -24,6 +24,7 @@ bool is_server_failure(Code code) {
 /// Most methods are never called, and get few series. One in use shows its failures from zero on, because rate() misses the
 /// increase with which a series begins.
 void add_method(http::MetricsPage& page, const MethodCounters& method) {
+  if (method.started == 0 && method.service.starts_with("conclave.")) return;  // no dashboard of etcd's expects these
   const http::Labels labels = {
       {"grpc_service", method.service}, {"grpc_method", method.method}, {"grpc_type", type_of(method.kind)}};
   const auto add = [&page](std::string_view name, std::string_view help, std::uint64_t value, http::Labels of) {
