@@ -20,9 +20,10 @@ int wait_while_held(const Events& events, const std::function<milliseconds()>& c
   }
 }
 
-/// A command may end because its write was refused, before the watch reports the loss.
+/// A command may end because its write was refused, before the watch reports the loss. A slow cluster gets as long to answer as
+/// the hold is certain.
 bool is_fenced(Session& session, const Held& held) {
-  CallOptions call{std::min(held.certain_for(), milliseconds(1000)), held.more_guards};
+  CallOptions call{held.certain_for(), held.more_guards};
   call.guards.insert(call.guards.begin(), held.guard);
   call.guards.resize(std::min<std::size_t>(call.guards.size(), 16));  // the most that a request carries
   const auto found = session.client().get(held.guard.key, {.keys_only = true}, call);
