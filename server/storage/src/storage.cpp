@@ -80,12 +80,13 @@ Result<void> make_missing(const std::filesystem::path& root, const DurableMark& 
 
 /// WiredTiger's threads take over what the system knows of the thread that opens the connection.
 Result<std::unique_ptr<WtConnection>> open_database(const std::filesystem::path& path, const Options& options, LogSink& log) {
-  std::optional<Result<std::unique_ptr<WtConnection>>> opened;
-  std::thread([&] {
+  std::packaged_task<Result<std::unique_ptr<WtConnection>>()> open([&] {
     if (options.on_background_thread) options.on_background_thread();
-    opened = WtConnection::open(path, config_of(options), log);
-  }).join();
-  return std::move(*opened);
+    return WtConnection::open(path, config_of(options), log);
+  });
+  auto opened = open.get_future();
+  std::thread(std::move(open)).detach();  // a signal may end the process before anybody could join it
+  return opened.get();
 }
 
 Result<Ground> open_ground(const Options& options, LogSink& log) {
