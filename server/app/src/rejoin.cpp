@@ -82,7 +82,7 @@ engine::OwnDirectory own_directory(const Options& options, Incarnation incarnati
     own.members.push_back({member.name, member.peer_address});
     if (raft::is_voter(core.membership(), member.id)) own.voters.push_back(member.name);
   }
-  own.revision = engine.machine().revision();
+  own.revision = engine.revision_with_log();
   own.has_leader = core.leader().has_value();
   return own;
 }

@@ -156,7 +156,7 @@ StateCopy copy_of(const Options& options, const engine::Engine& engine) {
           .recovered = timeline.recovered,
           .term = core.term_at(last).value_or(Term()),
           .index = last,
-          .revision = engine.machine().revision(),
+          .revision = engine.revision_with_log(),
           .millis = storage::last_write_millis(options.data_dir).value_or(0),
           .open = true,
           .serves = core.leader().has_value()};

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "conclave/base/assert.hpp"
+#include "conclave/engine/entry_batch.hpp"
 #include "conclave/raft/log_loss.hpp"
 #include "parts.hpp"
 
@@ -23,6 +24,13 @@ raft::Membership membership_at_applied(const raft::Recovered& recovered) {
     if (const auto* change = std::get_if<raft::Membership>(&entry->body)) membership = *change;
   }
   return membership;
+}
+
+std::span<const LeaseId> leases_ended_by(const mvcc::CommandBody& command) {
+  if (const auto* expiry = std::get_if<mvcc::ExpireLeases>(&command)) return expiry->ids;
+  if (const auto* revoke = std::get_if<mvcc::LeaseRevoke>(&command)) return {&revoke->id, 1};
+  if (const auto* close = std::get_if<mvcc::SessionClose>(&command)) return {&close->id, 1};
+  return {};
 }
 
 }  // namespace
@@ -295,6 +303,25 @@ StatusReply Engine::Parts::status() const {
   if (reply.backup_behind > backup_behind_max || (reply.backup && reply.backup->failing)) reply.alarms.emplace_back("backup-behind");
   stewardship.backup_record().add_alarm(reply);
   return reply;
+}
+
+Revision Engine::revision_with_log() const {
+  const Context& context = parts_->context;
+  Revision revision = context.machine->revision();
+  if (context.core.leader()) return revision;
+  for (const raft::EntryPtr& entry : context.core.unapplied()) {
+    Arena arena;
+    const auto batch = batch_of(*entry, *context.machine, context.ports.batches, arena);
+    if (!batch) return revision.next();
+    for (const mvcc::Command& command : batch->commands) {
+      if (std::holds_alternative<mvcc::Op>(command.body)) revision = revision.next();
+      for (const LeaseId id : leases_ended_by(command.body)) {
+        const auto lease = context.machine->lease(id, false);
+        if ((lease && lease->key_count != 0) || revision != context.machine->revision()) revision = revision.next();
+      }
+    }
+  }
+  return revision;
 }
 
 StatusReply Engine::status() const { return parts_->status(); }

@@ -226,6 +226,13 @@ Ready Core::take_ready() {
   return std::exchange(p.out, Ready{});
 }
 
+std::vector<EntryPtr> Core::unapplied() const {
+  const Log& log = parts_->log;
+  std::vector<EntryPtr> entries;
+  for (Index index = log.applied().next(); index <= log.last(); index = index.next()) entries.push_back(log.at(index));
+  return entries;
+}
+
 Status Core::status() const {
   const Parts& p = *parts_;
   const RoleChange role = current_role(p);

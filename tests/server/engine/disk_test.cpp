@@ -73,6 +73,19 @@ TEST_CASE("a leader stays when the disks of all members stall together") {
   CHECK(bench[leader].engine->core().term() == term);
 }
 
+TEST_CASE("a member without a leader counts the writes in its log, which others may have acknowledged") {
+  Bench bench(3);
+  const std::size_t leader = bench.elect();
+  bench.run(milliseconds(500));
+  const Engine& engine = *bench[leader].engine;
+  const Revision before = engine.machine().revision();
+  bench[leader].cut_off = true;
+  bench.write(leader, "put a 1");
+  bench.run(seconds(3));
+  CHECK(engine.machine().revision() == before);
+  CHECK(engine.revision_with_log() == before.next());
+}
+
 TEST_CASE("checkpoints that are due together are made one after the other") {
   Bench bench = with_checkpoints_after_a_minute();
   const std::size_t leader = bench.elect();

@@ -37,7 +37,7 @@ StateCopy Data::as_copy(StateCopy::Kind kind, const std::string& holder) const {
     copy = {kind, holder, "b/" + std::to_string(history), ClusterId(history), TimelineId(history)};
   copy.term = log.back().term;
   copy.index = Index(log.size());
-  copy.revision = log.at(applied - 1).revision;
+  copy.revision = log.back().revision;
   copy.millis = log.at(applied - 1).millis;
   return copy;
 }
@@ -153,7 +153,7 @@ engine::OwnDirectory Site::directory_of(const Host& host) const {
   const Data& data = *host.data;
   engine::OwnDirectory own{host.name, MemberId(), data.incarnation, ClusterId(data.history), TimelineId(data.history)};
   for (const auto& [name, incarnation] : data.log.back().voters) own.voters.push_back(name);
-  own.revision = data.log.at(data.applied - 1).revision;
+  own.revision = data.log.back().revision;
   own.has_leader = host.has_leader;
   return own;
 }

@@ -53,6 +53,9 @@ class Engine {
   /// While is_applying_long(), it is a stand-in with nothing but the meta row.
   [[nodiscard]] const mvcc::Machine& machine() const;
   [[nodiscard]] bool is_applying_long() const;
+  /// The revision of this member's copy of the state. Without a leader it cannot tell which entries of its log were acknowledged,
+  /// so every command there that may change a key counts.
+  [[nodiscard]] Revision revision_with_log() const;
   /// As applied, and so committed.
   [[nodiscard]] const raft::Timeline& timeline() const;
 
