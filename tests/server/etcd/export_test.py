@@ -3,6 +3,8 @@
 
     export_test.py BIN_DIR [TEST...]
 """
+import os
+
 from harness import Cluster, decode, main
 from transfer import Store, TransferCase
 
@@ -45,6 +47,29 @@ class Export(TransferCase):
         self.assertEqual(Store(in_conclave.address, "tenant", "blue").call("kv/range", key=b"k")["count"], "1")
         again = Store(in_etcd.address, "root", root.password).save(self.folder / "again.db")
         self.assertRegex(self.restore(again), "(?s)0 quotas.*of an earlier conclave cluster are not restored")
+
+    def test_etcd_writes_deletes_compacts_and_restarts_on_every_shape_of_file(self):
+        """Each value fills a leaf, and a branch of keys has up to 51 children. LEAVES names other counts."""
+        store = self.client_of(self.started(self.own(Cluster(self.programs, 1))))
+        have = 0
+        for leaves in map(int, os.environ.get("LEAVES", "0 1 51 52 103 2602 3000").split()):
+            for have in range(have + 1, leaves + 1):
+                store.call("lease/grant", ID=have, TTL=3600)
+                store.put(b"k%d" % have, b"x" * 3000)
+                store.call("auth/role/add", name=f"{have:0256}")
+                store.add_user(f"{have:0256}", None)
+            etcd, back = self.etcd(snapshot=store.save(self.folder / f"{leaves}.db"))
+            back.call("kv/compaction", revision=back.put(b"k%d" % have), physical=True)
+            for last in range(have, max(have - 20, 0), -1):
+                back.call("lease/revoke", ID=last)
+                back.call("auth/user/delete", name=f"{last:0256}")
+                back.call("auth/role/delete", role=f"{last:0256}")
+            self.assertEqual(int(back.call("kv/deleterange", key=b"k", range_end=b"l")["deleted"]), max(leaves, 1))
+            back.call("kv/compaction", revision=back.put(b"last"), physical=True)
+            etcd.stop()
+            self.started(etcd)
+            self.assertEqual((len(back.keys()), len(back.call("auth/user/list").get("users", []))), (1, max(leaves - 20, 0)))
+            etcd.stop()
 
     def test_a_watch_resumes_or_is_compacted_and_the_revision_does_not_go_back(self):
         store = self.client_of(self.started(self.own(Cluster(self.programs, 1))))

@@ -141,13 +141,17 @@ void BoltFile::put_leaf(std::string& out) {
   children_.push_back(std::move(child));
 }
 
-/// Writes branch pages level by level, up to the root.
+/// Writes branch pages level by level, up to the root. The pages of a level share the children evenly, because bbolt panics when it
+/// rebalances the only child of a branch.
 void BoltFile::put_branches(std::string& out) {
   const std::size_t branch_children_max = children_per_branch(trees_[tree_].bucket);
   while (children_.size() > 1) {
     std::vector<Child> above;
-    for (std::size_t from = 0; from < children_.size(); from += branch_children_max) {
-      const std::size_t count = std::min(branch_children_max, children_.size() - from);
+    const std::size_t branches = (children_.size() + branch_children_max - 1) / branch_children_max;
+    for (std::size_t branch = 0; branch < branches; ++branch) {
+      const std::size_t from = children_.size() * branch / branches;
+      const std::size_t count = children_.size() * (branch + 1) / branches - from;
+      CONCLAVE_ASSERT(count >= 2 && count <= branch_children_max);
       std::size_t offset = count * item_head_bytes;
       put_page_head(out, page_, branch_page, count, 1);
       for (std::size_t i = from; i < from + count; ++i) {

@@ -1,5 +1,6 @@
 #include <cstring>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -44,7 +45,7 @@ class BoltReader {
     }
     return found;
   }
-  [[nodiscard]] std::size_t pages_read() const { return pages_read_; }
+  [[nodiscard]] std::size_t pages_read() const { return pages_read_.size(); }
 
  private:
   static constexpr std::size_t page_bytes = 4096;
@@ -57,29 +58,42 @@ class BoltReader {
   }
   std::string text(std::size_t at, std::size_t bytes) { return std::string(file_.substr(at, bytes)); }
 
-  void read(std::uint64_t page, Items& into) {
+  /// Returns the height. The rules are those that bbolt asserts in node.go and checks in Tx.Check.
+  std::size_t read(std::uint64_t page, Items& into) {
     const std::size_t begin = page * page_bytes;
-    REQUIRE(number<std::uint64_t>(begin) == page);
-    pages_read_ += 1 + number<std::uint32_t>(begin + 12);
+    const std::size_t pages = 1 + number<std::uint32_t>(begin + 12);
+    const std::size_t count = number<std::uint16_t>(begin + 10);
     const bool leaf = number<std::uint16_t>(begin + 8) == 2;
-    for (std::size_t i = 0; i < number<std::uint16_t>(begin + 10); ++i) {
-      const std::size_t item = begin + 16 + 16 * i;
-      if (!leaf) {
-        const std::string first = text(item + number<std::uint32_t>(item), number<std::uint32_t>(item + 4));
-        Items below;
-        read(number<std::uint64_t>(item + 8), below);
-        REQUIRE(below.begin()->first == first);
-        into.merge(below);
+    expect(number<std::uint64_t>(begin) == page && (leaf || number<std::uint16_t>(begin + 8) == 1), "a page has its id and a type");
+    expect(leaf || count >= 2, "a branch has at least 2 children");
+    for (std::size_t part = page; part < page + pages; ++part)
+      expect(part > 2 && part * page_bytes < file_.size() && pages_read_.insert(part).second, "a page has one reference");
+    std::set<std::size_t> heights;
+    for (std::size_t item = begin + 16; item < begin + 16 + 16 * count; item += 16) {
+      const std::size_t at = item + number<std::uint32_t>(leaf ? item + 4 : item);
+      const std::string key = text(at, number<std::uint32_t>(leaf ? item + 8 : item + 4));
+      const std::size_t value_bytes = leaf ? number<std::uint32_t>(item + 12) : 0;
+      expect(at + key.size() + value_bytes <= begin + pages * page_bytes, "an item lies within its page");
+      expect(!key.empty() && (into.empty() || into.rbegin()->first < key), "keys ascend");
+      if (leaf) {
+        into.emplace_hint(into.end(), key, text(at + key.size(), value_bytes));
         continue;
       }
-      const std::size_t key_bytes = number<std::uint32_t>(item + 8);
-      const std::size_t key = item + number<std::uint32_t>(item + 4);
-      CHECK(into.emplace(text(key, key_bytes), text(key + key_bytes, number<std::uint32_t>(item + 12))).second);
+      Items below;
+      heights.insert(read(number<std::uint64_t>(item + 8), below));
+      expect(!below.empty() && below.begin()->first == key, "a branch has the first key of each child");
+      into.merge(below);
     }
+    expect(heights.size() <= 1, "all leaves have the same depth");
+    return leaf ? 0 : *heights.begin() + 1;
+  }
+
+  static void expect(bool holds, const char* rule) {
+    if (!holds) FAIL(rule);
   }
 
   std::string_view file_;
-  std::size_t pages_read_ = 0;
+  std::set<std::size_t> pages_read_;
 };
 
 }  // namespace
@@ -101,4 +115,23 @@ TEST_CASE("a file of bbolt gives back every bucket, however many pages it takes"
   BoltReader reader(bytes);
   CHECK(reader.buckets() == all);
   CHECK(reader.pages_read() + 3 == bytes.size() / 4096);  // with the three at the front every page has its place
+}
+
+TEST_CASE("a bucket of up to 3,000 leaves keeps bbolt's invariants") {
+  const std::size_t key_bytes_max = GENERATE(64U, 256U, 1024U);
+  const std::size_t children_max = 4080 / (16 + key_bytes_max);
+  Items items;
+  for (std::size_t leaves = 0; leaves <= 3000; items.emplace(std::to_string(1'000'000 + leaves++), std::string(2040, 'v'))) {
+    // Beyond the small sizes, those around a full level of branches and a sample of the others.
+    if (leaves > 160 && leaves % (children_max > 3 ? children_max * children_max : 729) > 1 && leaves % 250 != 0) continue;
+    CAPTURE(key_bytes_max, leaves);
+    std::vector<BoltBucket> buckets{bucket_with("any", items)};
+    buckets.front().key_bytes_max = key_bytes_max;
+    BoltFile file(std::move(buckets));
+    std::string bytes;
+    while (file.next(bytes)) continue;
+    BoltReader reader(bytes);
+    REQUIRE((reader.buckets().at("any") == items));
+    REQUIRE(reader.pages_read() + 3 == bytes.size() / 4096);
+  }
 }
