@@ -119,12 +119,23 @@ Result<void> WtSnapshotStore::answer_read(const Request& request) {
   return {};
 }
 
+/// Writes wait while a chunk passes through the loop or the disk, so beside writers chunks are small. They grow with the round
+/// trip, or a distant member would never catch up.
+std::size_t WtSnapshotStore::chunk_bytes_for(const Request& request) {
+  constexpr std::size_t bytes_min = 256 << 10;
+  constexpr std::size_t bytes_per_millisecond = 16 << 10;
+  const auto now = std::chrono::steady_clock::now();
+  const auto round_trip = static_cast<std::size_t>((now - std::exchange(last_chunk_, now)) / std::chrono::milliseconds(1));
+  if (!thread_.has_writers()) return request.bytes_max;
+  return std::min(request.bytes_max, std::max(bytes_min, round_trip * bytes_per_millisecond));
+}
+
 /// Without an image it answers that there is no chunk.
 Result<void> WtSnapshotStore::send_chunk(const std::shared_ptr<SnapshotImage>& image, const Request& request) {
   engine::SnapshotChunkRead answer{request.peer, std::nullopt};
   if (image) {
     images_[request.peer] = image;
-    auto chunk = image->chunk(request.offset, request.bytes_max);
+    auto chunk = image->chunk(request.offset, chunk_bytes_for(request));
     answer.damaged = !chunk.has_value();
     if (answer.damaged) {
       if (auto survived = completions_.survive(chunk.error()); !survived.has_value()) return survived;

@@ -58,6 +58,7 @@ class WtSnapshotStore final : public engine::SnapshotStore {
   // On the state thread.
   [[nodiscard]] Result<void> answer_read(const Request& request);
   [[nodiscard]] std::shared_ptr<SnapshotImage> image_for(const Request& request) const;
+  [[nodiscard]] std::size_t chunk_bytes_for(const Request& request);
   [[nodiscard]] Result<void> send_chunk(const std::shared_ptr<SnapshotImage>& image, const Request& request);
   [[nodiscard]] Result<void> take_chunk(const raft::SnapshotReceived& chunk);
   [[nodiscard]] Result<void> append(const raft::SnapshotReceived& chunk);
@@ -76,6 +77,7 @@ class WtSnapshotStore final : public engine::SnapshotStore {
 
   std::map<MemberId, std::shared_ptr<SnapshotImage>> images_;  // pinned by peers
   std::map<MemberId, Request> waiting_;                        // first reads, until the image is made
+  std::chrono::steady_clock::time_point last_chunk_ = std::chrono::steady_clock::now();
   std::unique_ptr<SnapshotReceipt> receipt_;
   unsigned idle_seconds_ = 0;  // of the receipt
   std::unique_ptr<Loaded> loaded_;
