@@ -60,18 +60,24 @@ Result<CertificateRules> CertificateRules::load(const TlsRules& rules) {
 }
 
 // OpenSSL's own check would reject everybody once a list has expired, and the certificates of every authority without a list. etcd
-// compares serial numbers only, and its operators' files are made for that.
-bool CertificateRules::is_revoked(const X509* certificate) const {
-  return std::ranges::any_of(lists_, [certificate](const CrlPtr& list) {
+// compares serial numbers only, and its operators' files are made for that. But an authority's number may equal that of a
+// certificate that it has issued, so only a list of its own issuer revokes it.
+bool CertificateRules::is_revoked(const X509* certificate, int depth) const {
+  return std::ranges::any_of(lists_, [certificate, depth](const CrlPtr& list) {
+    if (depth > 0 && X509_NAME_cmp(X509_CRL_get_issuer(list.get()), X509_get_issuer_name(certificate)) != 0) return false;
     X509_REVOKED* entry = nullptr;
     return X509_CRL_get0_by_serial(list.get(), &entry, X509_get0_serialNumber(certificate)) != 0;
   });
 }
 
+bool has_purpose(X509* certificate, bool of_server) {
+  const std::uint32_t wanted = of_server ? XKU_SSL_SERVER | XKU_ANYEKU : XKU_SSL_CLIENT | XKU_ANYEKU;
+  return (X509_get_extended_key_usage(certificate) & wanted) != 0;  // all bits are set without the extension
+}
+
 std::optional<CertificateRules::Violation> CertificateRules::check(X509* certificate, int depth) const {
-  // No list revokes a root, but its serial number may equal that of a certificate that it issued.
-  const bool is_root = depth > 0 && (X509_get_extension_flags(certificate) & EXFLAG_SS) != 0;
-  if (!is_root && is_revoked(certificate)) return Violation{X509_V_ERR_CERT_REVOKED, "is revoked by " + rules_.crl_file};
+  const bool is_root = depth > 0 && (X509_get_extension_flags(certificate) & EXFLAG_SS) != 0;  // no list revokes one
+  if (!is_root && is_revoked(certificate, depth)) return Violation{X509_V_ERR_CERT_REVOKED, "is revoked by " + rules_.crl_file};
   if (depth > 0) return std::nullopt;
   if (const auto& names = rules_.allowed_common_names; !names.empty()) {
     const auto own = common_names(certificate);

@@ -15,6 +15,10 @@ namespace conclave::net {
 /// In the order of the subject. They live as long as the certificate.
 [[nodiscard]] std::vector<const ASN1_STRING*> common_names(const X509* certificate);
 
+/// Whether a certificate of a server's or a client's chain is fit for it by Go's rule, which ignores the key usage and Netscape's
+/// certificate type, and accepts anyExtendedKeyUsage.
+[[nodiscard]] bool has_purpose(X509* certificate, bool of_server);
+
 /// The rules for the other side's certificates, with the revocation lists as they were read. Immutable, so handshakes on several
 /// threads may share it.
 class CertificateRules {
@@ -34,7 +38,7 @@ class CertificateRules {
  private:
   using CrlPtr = std::unique_ptr<X509_CRL, decltype(&X509_CRL_free)>;
 
-  [[nodiscard]] bool is_revoked(const X509* certificate) const;
+  [[nodiscard]] bool is_revoked(const X509* certificate, int depth) const;
 
   TlsRules rules_;
   std::vector<CrlPtr> lists_;

@@ -149,6 +149,9 @@ std::string why_refused(X509_STORE_CTX* store) {
     case X509_V_ERR_CERT_HAS_EXPIRED: return whose + "expired on " + time_text(X509_get0_notAfter(certificate));
     case X509_V_ERR_CERT_NOT_YET_VALID:
       return whose + "is not valid before " + time_text(X509_get0_notBefore(certificate)) + ", according to this machine's clock";
+    case X509_V_ERR_INVALID_PURPOSE:
+      return whose + "has an unsuitable purpose: its extended key usage lacks " +
+             (has_purpose(certificate, false) ? "serverAuth" : "clientAuth");
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH: return whose + "is for another host: " + hosts_text(certificate);
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
@@ -237,9 +240,20 @@ const char* objection(int reason) {
 int judge_certificate(int accepted, X509_STORE_CTX* store) {
   auto* ssl = static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
   if (ssl == nullptr) return 0;
+  X509* const certificate = X509_STORE_CTX_get_current_cert(store);
+  if (accepted != 1 && X509_STORE_CTX_get_error(store) == X509_V_ERR_INVALID_PURPOSE &&
+      has_purpose(certificate, SSL_is_server(ssl) == 0)) {
+    X509_STORE_CTX_set_error(store, X509_V_OK);  // the other checks follow
+    return 1;
+  }
+  // OpenSSL is lenient with the anchor, for the sake of old roots.
+  if (accepted == 1 && X509_STORE_CTX_get_error_depth(store) > 0 &&
+      (X509_get_extension_flags(certificate) & (EXFLAG_SS | EXFLAG_CA)) == 0) {
+    X509_STORE_CTX_set_error(store, X509_V_ERR_INVALID_CA);
+    accepted = 0;
+  }
   std::string why;
   if (accepted == 1) {
-    X509* certificate = X509_STORE_CTX_get_current_cert(store);
     const auto violation = rules_of(ssl).check(certificate, X509_STORE_CTX_get_error_depth(store));
     if (!violation) return 1;
     X509_STORE_CTX_set_error(store, violation->verify_error);
@@ -249,6 +263,38 @@ int judge_certificate(int accepted, X509_STORE_CTX* store) {
   }
   delete static_cast<std::string*>(SSL_get_ex_data(ssl, slot()));
   SSL_set_ex_data(ssl, slot(), new std::string(std::move(why)));
+  return 0;
+}
+
+/// A chain ends at its first anchor, but the authority above that may be revoked. It is found in the CA file, or in what was sent.
+std::optional<std::string> revocation_above(X509_STORE_CTX* store, const CertificateRules& rules, X509* anchor,
+                                            STACK_OF(X509) * sent) {
+  constexpr std::size_t levels_max = 8;
+  if (rules.rules().crl_file.empty()) return std::nullopt;
+  std::vector<std::unique_ptr<X509, decltype(&X509_free)>> above;
+  for (X509* next = anchor; above.size() < levels_max && X509_STORE_CTX_get1_issuer(&next, store, anchor) == 1; anchor = next)
+    above.emplace_back(next, X509_free);
+  for (int at = 0; at < sk_X509_num(sent); ++at)
+    if (X509_up_ref(sk_X509_value(sent, at)) == 1) above.emplace_back(sk_X509_value(sent, at), X509_free);
+  for (const auto& certificate : above) {
+    if (const auto violation = rules.check(certificate.get(), 1))
+      return "the certificate of " + name_text(X509_get_subject_name(certificate.get())) + " " + violation->why;
+  }
+  return std::nullopt;
+}
+
+X509* anchor_of(const STACK_OF(X509) * chain) { return sk_X509_value(chain, sk_X509_num(chain) - 1); }
+
+/// As in Go, every certificate of the CA file is an anchor.
+int verify_chain(X509_STORE_CTX* store, void*) {
+  X509_STORE_CTX_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+  if (X509_verify_cert(store) != 1) return 0;
+  auto* ssl = static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  auto why =
+      revocation_above(store, rules_of(ssl), anchor_of(X509_STORE_CTX_get0_chain(store)), X509_STORE_CTX_get0_untrusted(store));
+  if (!why) return 1;
+  X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
+  SSL_set_ex_data(ssl, slot(), new std::string(std::move(*why)));
   return 0;
 }
 
@@ -297,6 +343,7 @@ Result<SslContextPtr> TlsContext::load(bool may_prompt) const {
   if (settings_.protocols != nullptr)
     SSL_CTX_set_alpn_select_cb(context.get(), choose_protocol, const_cast<char*>(settings_.protocols));
   SSL_CTX_set_verify(context.get(), settings_.verify_mode, judge_certificate);
+  SSL_CTX_set_cert_verify_callback(context.get(), verify_chain, nullptr);
   if (auto restricted = restrict_handshakes(context.get(), settings_.rules); !restricted) return fail(restricted.error());
   if (auto attached = attach_rules(context.get(), settings_.rules, latest_rules_); !attached) return fail(attached.error());
   if (auto read = read_files(context.get()); !read.has_value()) return fail(read.error());
@@ -413,7 +460,11 @@ std::optional<std::string> revocation_of(SSL* ssl) {
     if (const auto violation = rules->check(certificate, depth))
       return "the certificate of " + name_text(X509_get_subject_name(certificate)) + " " + violation->why;
   }
-  return std::nullopt;
+  if (chain == nullptr) return std::nullopt;
+  const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> store(X509_STORE_CTX_new(), X509_STORE_CTX_free);
+  if (store == nullptr || X509_STORE_CTX_init(store.get(), SSL_CTX_get_cert_store(SSL_get_SSL_CTX(ssl)), nullptr, nullptr) != 1)
+    throw std::bad_alloc();
+  return revocation_above(store.get(), *rules, anchor_of(chain), SSL_get_peer_cert_chain(ssl));
 }
 
 std::string tls_failure(SSL* ssl, unsigned long code) {
