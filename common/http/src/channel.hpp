@@ -28,7 +28,7 @@ class Channel {
   /// Tells the other side that nothing more comes. `then` is called when that is done or has failed.
   virtual void end_sending(Then then) = 0;
   virtual void close() = 0;
-  [[nodiscard]] virtual const asio::ip::tcp::socket& socket() const = 0;
+  [[nodiscard]] virtual asio::ip::tcp::socket& socket() = 0;
   [[nodiscard]] virtual bool is_tls() const = 0;
   /// After the handshake: whether the client asked for HTTP/2 there.
   [[nodiscard]] virtual bool chose_http2() = 0;

@@ -6,6 +6,7 @@
 
 #include "conclave/http_core/http2_session.hpp"
 #include "http2_connection.hpp"
+#include "unix_listener.hpp"
 
 namespace conclave::http {
 
@@ -22,6 +23,10 @@ Connection::Connection(std::shared_ptr<Shared> shared, std::unique_ptr<Channel> 
       parser_(shared_->options.limits.parse),
       since_(shared_->now),
       may_speak_http2_(shared_->options.http2) {
+  if (is_unix_socket(channel_->socket().native_handle())) {
+    remote_ = {"unix", 0, channel_->is_tls(), {}};
+    return;
+  }
   std::error_code failed;
   const auto endpoint = channel_->socket().remote_endpoint(failed);
   if (!failed) remote_ = {endpoint.address().to_string(), endpoint.port(), channel_->is_tls(), {}};

@@ -25,7 +25,7 @@ class PlainChannel final : public Channel {
     std::error_code ignored;
     socket_.close(ignored);
   }
-  [[nodiscard]] const asio::ip::tcp::socket& socket() const override { return socket_; }
+  [[nodiscard]] asio::ip::tcp::socket& socket() override { return socket_; }
   [[nodiscard]] bool is_tls() const override { return false; }
   [[nodiscard]] bool chose_http2() override { return false; }
   [[nodiscard]] std::string why_refused(std::error_code failed) override { return failed.message(); }

@@ -12,9 +12,11 @@
 #include <vector>
 
 #include "certificates.hpp"
+#include "conclave/http/unix_socket.hpp"
 #include "conclave/http_core/response.hpp"
 #include "conclave/net/hang_up.hpp"
 #include "connection.hpp"
+#include "unix_listener.hpp"
 
 namespace conclave::http {
 namespace {
@@ -38,7 +40,7 @@ std::string date_now() {
 /// Nothing: the connection has failed meanwhile, and is closed.
 std::optional<tcp::socket> move_to(asio::io_context& io, tcp::socket socket) {
   std::error_code failed;
-  const tcp protocol = socket.local_endpoint(failed).protocol();
+  const tcp protocol = is_unix_socket(socket.native_handle()) ? tcp::v4() : socket.local_endpoint(failed).protocol();
   const int descriptor = failed ? -1 : socket.release(failed);
   if (failed) return std::nullopt;
   tcp::socket moved(io);
@@ -86,6 +88,8 @@ Result<void> Server::Parts::bind(const ListenAddress& address) {
   const std::string& host = address.host;
   const std::string port = std::to_string(address.port);
   tcp::acceptor& acceptor = sockets.emplace_back(shared->io, certificates != nullptr && !address.plain).acceptor;
+  if (host.starts_with(unix_prefix))
+    return listen_on_unix_socket(host.substr(unix_prefix.size())).map([&](int descriptor) { acceptor.assign(tcp::v4(), descriptor); });
   std::error_code failed;
   tcp::resolver resolver(shared->io);
   const auto found = resolver.resolve(host, port, tcp::resolver::passive, failed);
@@ -225,7 +229,7 @@ Server::Server(std::shared_ptr<Parts> parts) : parts_(std::move(parts)) {
 Server::~Server() { parts_->close(); }
 
 std::uint16_t Server::port() const {
-  if (parts_->sockets.empty()) return 0;
+  if (parts_->sockets.empty() || parts_->shared->options.host.starts_with(unix_prefix)) return 0;
   std::error_code failed;
   const auto endpoint = parts_->sockets.front().acceptor.local_endpoint(failed);
   return failed ? std::uint16_t{0} : endpoint.port();

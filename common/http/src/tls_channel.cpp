@@ -26,7 +26,7 @@ class TlsChannel final : public Channel {
     std::error_code ignored;
     stream_.next_layer().close(ignored);
   }
-  [[nodiscard]] const asio::ip::tcp::socket& socket() const override { return stream_.next_layer(); }
+  [[nodiscard]] asio::ip::tcp::socket& socket() override { return stream_.next_layer(); }
   [[nodiscard]] bool is_tls() const override { return true; }
   [[nodiscard]] bool chose_http2() override {
     const unsigned char* name = nullptr;
