@@ -8,6 +8,7 @@
 #include "founding/founding_world.hpp"
 #include "locksmith/locksmith_world.hpp"
 #include "members/members_world.hpp"
+#include "members/removals_world.hpp"
 #include "members/replacements_world.hpp"
 #include "raft/raft_cluster.hpp"
 #include "recipes/cancel_program.hpp"
@@ -32,7 +33,8 @@ const std::vector<NamedScenario>& scenarios() {
                                               {"groups", run_group_world},        {"cancels", run_cancel_world},
                                               {"zones", run_zones_world},         {"reboots", run_reboots_world},
                                               {"disasters", run_disasters_world}, {"rollbacks", run_rollbacks_world},
-                                              {"damage", run_damage_world},       {"served", run_served_world}};
+                                              {"damage", run_damage_world},       {"served", run_served_world},
+                                              {"removals", run_removals_world}};
   return all;
 }
 

@@ -6,11 +6,18 @@
 
 namespace conclave {
 
-bool is_name(std::string_view text) {
-  constexpr std::size_t name_bytes_max = 64;
-  return !text.empty() && text.size() <= name_bytes_max && std::ranges::all_of(text, [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
-  });
+namespace {
+
+bool is_name_character(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
+}
+
+}  // namespace
+
+bool is_name(std::string_view text) { return !text.empty() && text.size() <= 64 && std::ranges::all_of(text, is_name_character); }
+
+bool is_member_name(std::string_view text) {
+  return !text.empty() && text.size() <= 253 && std::ranges::all_of(text, [](char c) { return c == ':' || is_name_character(c); });
 }
 
 Result<std::vector<ListedMember>> parse_member_list(std::string_view text) {
@@ -19,11 +26,14 @@ Result<std::vector<ListedMember>> parse_member_list(std::string_view text) {
   while (!text.empty()) {
     const std::string_view item = text.substr(0, text.find(','));
     text.remove_prefix(std::min(text.size(), item.size() + 1));
-    const auto invalid = [&](const char* why) { return fail(Errc::invalid_argument, "'" + std::string(item) + "' " + why); };
+    const auto invalid = [&](const std::string& why) { return fail(Errc::invalid_argument, "'" + std::string(item) + "' " + why); };
     const auto equals = item.find('=');
-    if (equals == std::string_view::npos || !parse_address(item.substr(equals + 1))) return invalid("is not NAME=HOST:PORT");
-    ListedMember member{std::string(item.substr(0, equals)), std::string(item.substr(equals + 1))};
-    if (!is_name(member.name)) return invalid("has an invalid name: use 1 to 64 letters, digits, '-', '_' or '.'");
+    std::string_view address = item.substr(equals + 1);
+    if (address.starts_with("http://") || address.starts_with("https://")) address.remove_prefix(address.find("//") + 2);
+    if (equals == std::string_view::npos || !parse_address(address)) return invalid("is not NAME=HOST:PORT");
+    ListedMember member{std::string(item.substr(0, equals)), std::string(address)};
+    if (!is_member_name(member.name)) return invalid(std::string("has an invalid name: use ") + member_name_rule);
+    if (member.name == member.peer_address) return invalid("has its address for a name, like a member that has not started yet");
     if (std::ranges::count(members, member.name, &ListedMember::name) != 0) return invalid("has the same name as another member");
     if (std::ranges::count(members, member.peer_address, &ListedMember::peer_address) != 0)
       return invalid("has the same address as another member");

@@ -6,6 +6,7 @@
 #include "conclave/base/assert.hpp"
 #include "conclave/engine/entry_batch.hpp"
 #include "conclave/raft/log_loss.hpp"
+#include "mutants.hpp"
 #include "parts.hpp"
 
 namespace conclave::engine {
@@ -57,7 +58,7 @@ Engine::Parts::Parts(const Config& config, Recovered recovered, const Ports& por
   context.db_size = recovered.db_size;
   CONCLAVE_ASSERT(context.machine != nullptr);
   on_membership_applied(applied_membership);
-  ports.peers.set_members(context.core.membership());
+  link_to_members();
   ports.snapshots.set_membership(context.machine->applied(), applied_membership);
   const auto& voters = context.core.membership().voters;
   on_access_changed();
@@ -163,8 +164,8 @@ void Engine::Parts::carry_out(raft::Ready& ready) {
     context.ports.log.submit(std::move(*ready.write));
   }
   for (raft::Outbound& outbound : ready.messages) context.ports.peers.send(outbound.to, std::move(outbound.message));
-  if (ready.membership) {
-    context.ports.peers.set_members(*ready.membership);
+  if (ready.membership || (links_departing && context.core.departing_members().empty())) {
+    link_to_members();
     proposals.on_members_changed();
   }
   if (ready.role) leader_changed();
@@ -182,6 +183,14 @@ void Engine::Parts::carry_out(raft::Ready& ready) {
   log_durable = ready.durable;
   queue_to_apply(ready.apply);
   if (!applying_can_wait()) apply_queued();
+}
+
+void Engine::Parts::link_to_members() {
+  raft::Membership linked = context.core.membership();
+  const auto departing = mutants::unlink_before_commit ? std::vector<raft::Member>() : context.core.departing_members();
+  linked.members.insert(linked.members.end(), departing.begin(), departing.end());
+  links_departing = !departing.empty();
+  context.ports.peers.set_members(linked);
 }
 
 /// What is durable and not applied may still be replaced in the log by other entries, whose effects would then pass the log on the
@@ -325,6 +334,7 @@ Revision Engine::revision_with_log() const {
 }
 
 StatusReply Engine::status() const { return parts_->status(); }
+ReplyHeader Engine::header() const { return parts_->context.header(); }
 const Counters& Engine::counters() const { return parts_->context.counters; }
 const ScrubStatus& Engine::scrub() const { return parts_->context.scrub; }
 std::pair<std::uint64_t, std::uint64_t> Engine::reader_memory() const {

@@ -11,7 +11,6 @@
 #include "conclave/engine/member_id.hpp"
 #include "conclave/raft/membership_change.hpp"
 #include "mutants.hpp"
-#include "quorum_rule.hpp"
 
 namespace conclave::engine {
 namespace {
@@ -50,17 +49,6 @@ Result<void> declared_only() {
   return fail(Errc::invalid_argument, "the members of this cluster are declared; change them with `conclavectl cluster apply`");
 }
 
-/// The voters, and whether they respond to this leader.
-ClusterSeen voters_seen_by(const raft::Core& leader) {
-  const raft::Status status = leader.status();
-  ClusterSeen seen;
-  for (const MemberId id : leader.membership().voters) {
-    const auto peer = std::ranges::find(status.peers, id, &raft::PeerStatus::id);
-    seen.members.push_back({.id = id, .name = {}, .votes = true, .answers = peer == status.peers.end() || peer->active});
-  }
-  return seen;
-}
-
 }  // namespace
 
 Roles roles_of(const raft::Membership& membership) {
@@ -95,7 +83,7 @@ void MembershipKeeper::change(const MemberChange& wanted, Done done) {
   switch (wanted.verb) {
     case MemberChange::Verb::add: break;
     // Older programs give the member a new id when it starts, so nobody could promote it.
-    case MemberChange::Verb::add_learner: change.member.standby = check_version(stable_ids_since).has_value(); break;
+    case MemberChange::Verb::add_learner: change.member.standby = change.member.replica = check_version(stable_ids_since).has_value(); break;
     case MemberChange::Verb::remove: change.verb = Verb::remove; break;
     case MemberChange::Verb::update: change.verb = Verb::update; break;
     case MemberChange::Verb::promote: change.verb = Verb::promote; break;
@@ -111,7 +99,36 @@ MembershipKeeper::Done MembershipKeeper::reply_to(ConnectionId connection, Reque
   };
 }
 
-void MembershipKeeper::submit(const Change& change, Done done) { await_commit(propose_change(change), change.api, std::move(done)); }
+void MembershipKeeper::submit(Change change, Done done) {
+  if (context_.core.is_leader() && (change.verb == Verb::remove || change.verb == Verb::promote)) change.roll_call.emplace(context_);
+  calling_.emplace_back(std::move(change), std::move(done));
+  end_roll_calls();
+}
+
+void MembershipKeeper::end_roll_calls() {
+  for (auto& [change, done] : std::exchange(calling_, {})) {
+    if (has_answers_for(change) || change.roll_call->is_over()) {
+      await_commit(propose_change(change), change.api, std::move(done));
+    } else {
+      calling_.emplace_back(std::move(change), std::move(done));
+    }
+  }
+}
+
+const raft::Member* MembershipKeeper::member_of(const Change& change) const {
+  const raft::Membership& now = context_.core.membership();
+  return change.api.by_name ? record_with(now, &raft::Member::name, change.member.name) : record_with(now, &raft::Member::id, change.member.id);
+}
+
+/// Whether the members that the quorum would rest on have answered since the request came. A promotion needs only the learner: a
+/// majority stays one when a member that answers is added to it.
+bool MembershipKeeper::has_answers_for(const Change& change) const {
+  const raft::Member* const member = member_of(change);
+  if (!change.roll_call || member == nullptr) return true;
+  if (change.verb == Verb::promote) return member->incarnation.is_zero() || change.roll_call->has_answered(member->id);
+  std::vector<raft::Member> voters = roles_of(context_.core.membership()).voters;
+  return std::erase(voters, *member) == 0 || voters.empty() || change.roll_call->has_quorum_of(voters);
+}
 
 /// Also a change that needed no entry waits: the membership that already has it may not be committed yet.
 void MembershipKeeper::await_commit(const Result<void>& proposed, const Api& api, Done done) {
@@ -128,15 +145,13 @@ Result<void> MembershipKeeper::propose_change(const Change& change) {
   if ((change.verb == Verb::add || change.verb == Verb::update) && !parse_address(wanted.peer_address))
     return fail(Errc::invalid_argument, "invalid peer address '" + wanted.peer_address + "': expected HOST:PORT");
   if (change.verb == Verb::add) return propose_addition(change);
-  const raft::Membership& now = context_.core.membership();
-  const raft::Member* member =
-      change.api.by_name ? record_with(now, &raft::Member::name, wanted.name) : record_with(now, &raft::Member::id, wanted.id);
+  const raft::Member* member = member_of(change);
   if (member == nullptr) {
     const std::string which = change.api.by_name ? "named " + wanted.name : "with id " + to_string(wanted.id);
     return fail(change.api.unknown_member, "there is no member " + which + "; see `conclavectl member list`");
   }
-  if (change.verb == Verb::remove) return propose_removal(change.api, member->id);
-  return change.verb == Verb::update ? propose_address(change, *member) : propose_promotion(*member);
+  if (change.verb == Verb::remove) return propose_removal(change, member->id);
+  return change.verb == Verb::update ? propose_address(change, *member) : propose_promotion(change, *member);
 }
 
 MemberId MembershipKeeper::id_for(const raft::Member& wanted) const {
@@ -172,8 +187,8 @@ Result<void> MembershipKeeper::propose_addition(const Change& change) {
     return fail(Errc::invalid_argument, wanted.name + " is not a declared member; declare it first with `conclavectl cluster apply`");
   }
   const bool standby = wanted.standby || wanted.replica || (inherits && known->standby);
-  const raft::Member record =
-      in_declared_role(now.settings, {id, Incarnation(), wanted.name, wanted.peer_address, "", "", standby, wanted.replica});
+  const bool replica = wanted.replica || (inherits && known->replica && !wanted.standby);
+  const raft::Member record = in_declared_role(now.settings, {id, Incarnation(), wanted.name, wanted.peer_address, "", "", standby, replica});
   if (known != nullptr && !inherits) {
     if (known->name != wanted.name)
       return fail(Errc::invalid_argument, "the name hashes to the member id of " + known->name + "; choose another name");
@@ -181,8 +196,8 @@ Result<void> MembershipKeeper::propose_addition(const Change& change) {
     if (known->peer_address == wanted.peer_address && same_role && !votes(now, id)) return {};
     return fail(Errc::already_exists, wanted.name + " is already a member, with peer address " + known->peer_address);
   }
-  if (!is_name(wanted.name) && !is_nameless(wanted))
-    return fail(Errc::invalid_argument, "invalid member name '" + wanted.name + "': use 1 to 64 letters, digits, '-', '_' or '.'");
+  if (!is_member_name(wanted.name) && !is_nameless(wanted))
+    return fail(Errc::invalid_argument, "invalid member name '" + wanted.name + "': use " + member_name_rule);
   if (wanted.standby || wanted.replica) {
     if (auto possible = check_version(wanted.replica ? declaration_since : settings_since); !possible) return possible;
   }
@@ -206,12 +221,13 @@ Result<void> MembershipKeeper::propose_address(const Change& change, const raft:
 }
 
 /// A leader does not remove itself. If it hands over, the member that has the client repeats the request.
-Result<void> MembershipKeeper::propose_removal(const Api& api, MemberId id) {
+Result<void> MembershipKeeper::propose_removal(const Change& change, MemberId id) {
+  const Api& api = change.api;
   const raft::Membership& now = context_.core.membership();
   const bool is_self = id == context_.config.self;
   if (now.voters == std::vector{id}) return fail(Errc::invalid_argument, "cannot remove the last voter");
   if (is_self && !api.hands_over) return fail(Errc::invalid_argument, "cannot remove the leader; run `conclavectl move-leader` first");
-  if (votes(now, id) && !keeps_quorum(voters_seen_by(context_.core), id))
+  if (!has_answers_for(change))
     return fail(api.loses_quorum, "removing this member would lose quorum; start or remove the unreachable members first");
   if (is_self) {
     if (const auto successor = stewardship_.best_successor()) static_cast<void>(context_.core.transfer_leadership(*successor));
@@ -223,10 +239,12 @@ Result<void> MembershipKeeper::propose_removal(const Api& api, MemberId id) {
   return propose(std::move(roles));
 }
 
-Result<void> MembershipKeeper::propose_promotion(const raft::Member& member) {
+Result<void> MembershipKeeper::propose_promotion(const Change& change, const raft::Member& member) {
   const raft::Membership& now = context_.core.membership();
   if (raft::is_voter(now, member.id)) return fail(Errc::invalid_argument, std::string(member_text::not_a_learner));
-  if (member.replica) return fail(Errc::invalid_argument, member.name + " is a read replica, which never votes");
+  // A learner of etcd's API, which has a drawn id, is a replica until it is promoted.
+  const bool is_of_etcd = member.id != member_id(context_.config.cluster_token, member.name);
+  if (member.replica && !is_of_etcd) return fail(Errc::invalid_argument, member.name + " is a read replica, which never votes");
   if (has_declaration(now.settings)) return declared_only();
   if (now.settings.voters != 0 && now.voters.size() >= now.settings.voters) {
     return fail(Errc::invalid_argument, "the cluster settings allow " + std::to_string(now.settings.voters) +
@@ -234,13 +252,13 @@ Result<void> MembershipKeeper::propose_promotion(const raft::Member& member) {
   }
   const raft::Status status = context_.core.status();
   const auto peer = std::ranges::find(status.peers, member.id, &raft::PeerStatus::id);
-  const bool in_sync = peer != status.peers.end() && peer->active && !peer->match.is_zero() &&
+  const bool in_sync = peer != status.peers.end() && has_answers_for(change) && !peer->match.is_zero() &&
                        peer->match.value() + promotion_lag_max >= status.committed.value();
   if (!in_sync || member.incarnation.is_zero()) return fail(Errc::invalid_argument, std::string(member_text::not_in_sync));
   Roles roles = roles_of(now);
   std::erase(roles.learners, member);
   roles.voters.push_back(member);
-  roles.voters.back().standby = false;
+  roles.voters.back().standby = roles.voters.back().replica = false;
   return propose(std::move(roles));
 }
 
@@ -307,6 +325,7 @@ void MembershipKeeper::on_leader_changed() {
 }
 
 void MembershipKeeper::tick() {
+  end_roll_calls();
   if (!context_.core.is_leader()) return;
   answer();
   promote_learners();

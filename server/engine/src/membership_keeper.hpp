@@ -6,6 +6,7 @@
 
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
+#include "roll_call.hpp"
 #include "stewardship.hpp"
 
 namespace conclave::engine {
@@ -52,7 +53,7 @@ class MembershipKeeper {
     int commit_timeouts;  ///< in election timeouts
   };
   static constexpr Api native_api{true, false, Errc::invalid_argument, Errc::invalid_argument, Errc::invalid_argument, 2};
-  /// A new leader has not heard from all of its peers yet, so a refusal for the quorum is one that MemberChanges repeats.
+  /// A refusal for the quorum is one that MemberChanges repeats.
   static constexpr Api etcd_api{false, true, Errc::key_not_found, Errc::already_exists, Errc::membership_busy, 7};
 
   enum class Verb : std::uint8_t { add, remove, update, promote };
@@ -60,6 +61,7 @@ class MembershipKeeper {
     Api api;
     Verb verb;
     raft::Member member;  ///< the fields that the request has
+    std::optional<RollCall> roll_call{};  ///< of a removal or promotion
   };
   struct Waiting {
     Term term;
@@ -69,13 +71,16 @@ class MembershipKeeper {
   };
 
   [[nodiscard]] Done reply_to(ConnectionId connection, RequestId request) const;
-  void submit(const Change& change, Done done);
+  void submit(Change change, Done done);
+  [[nodiscard]] const raft::Member* member_of(const Change& change) const;
+  [[nodiscard]] bool has_answers_for(const Change& change) const;
+  void end_roll_calls();
   void await_commit(const Result<void>& proposed, const Api& api, Done done);
   [[nodiscard]] Result<void> propose_change(const Change& change);
   [[nodiscard]] Result<void> propose_addition(const Change& change);
-  [[nodiscard]] Result<void> propose_removal(const Api& api, MemberId id);
+  [[nodiscard]] Result<void> propose_removal(const Change& change, MemberId id);
   [[nodiscard]] Result<void> propose_address(const Change& change, const raft::Member& member);
-  [[nodiscard]] Result<void> propose_promotion(const raft::Member& member);
+  [[nodiscard]] Result<void> propose_promotion(const Change& change, const raft::Member& member);
   [[nodiscard]] Result<void> propose_settings(const raft::ClusterSettings& wanted);
   [[nodiscard]] MemberId id_for(const raft::Member& wanted) const;
   [[nodiscard]] Result<void> check_address_is_free(const Change& change, MemberId owner) const;
@@ -86,6 +91,7 @@ class MembershipKeeper {
 
   Context& context_;
   const Stewardship& stewardship_;
+  std::vector<std::pair<Change, Done>> calling_;  ///< changes that wait for their roll call
   std::vector<Waiting> waiting_;
   Term promoting_in_;  ///< the term in which this member, leading, last named every learner for promotion
 };

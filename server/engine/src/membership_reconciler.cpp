@@ -151,10 +151,17 @@ void MembershipReconciler::note_alarms(const ClusterSeen& cluster) {
 
 void MembershipReconciler::execute(const NextStep& step) {
   step_ = step.text;
-  if (std::holds_alternative<std::monostate>(step.change)) return;
+  if (std::holds_alternative<std::monostate>(step.change)) return roll_call_.reset();
   if (const auto* successor = std::get_if<HandOver>(&step.change)) return hand_over(successor->to, step.text);
   Changed changed{roles_of(context_.core.membership())};
   std::visit(changed, step.change);
+  const Index membership = context_.core.membership_index();
+  const bool is_current = std::exchange(roll_call_membership_, membership) == membership && roll_call_;
+  if (!is_current || !roll_call_->has_quorum_of(changed.roles.voters)) {
+    if (!is_current || roll_call_->is_over()) roll_call_.emplace(context_);
+    return;
+  }
+  roll_call_.reset();
   // A proposal that fails is made again at the next check.
   if (members_.propose(std::move(changed.roles))) context_.log.warning("members changed", {{"why", step.text}});
 }

@@ -51,6 +51,8 @@ class MembershipReconciler {
   Duration leading_{};
   Duration short_of_voters_{};
   Instant next_hand_over_{};
+  std::optional<RollCall> roll_call_;  // for the change that is due
+  Index roll_call_membership_;         // that change follows from the membership at this index
   std::string step_;
   bool member_down_ = false;
   bool spare_missing_ = false;

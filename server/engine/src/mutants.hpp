@@ -38,6 +38,12 @@ CONCLAVE_PLANTED_BUG(remove_before_quorum);
 /// A new leader changes the voters before it knows which of them respond.
 CONCLAVE_PLANTED_BUG(presume_alive);
 
+/// The voters are changed on the strength of answers from before the request.
+CONCLAVE_PLANTED_BUG(skip_roll_call);
+
+/// A member refuses a peer as soon as the removal of that peer is in its log.
+CONCLAVE_PLANTED_BUG(unlink_before_commit);
+
 /// Members leave their cluster for any that was restored from it.
 CONCLAVE_PLANTED_BUG(yield_to_any_restore);
 

@@ -52,6 +52,7 @@ struct Engine::Parts {
   void work();
   bool carry_out_ready();
   void carry_out(raft::Ready& ready);
+  void link_to_members();
   void allow_on_disk();
   void leader_changed();
   void watch_for_silence();
@@ -94,6 +95,7 @@ struct Engine::Parts {
 
   Admission admission = Admission::joining;
   std::deque<HeldRequest> held_requests;  ///< in the order of their arrival
+  bool links_departing = false;  ///< the links include members whose removal was not committed
   bool log_lost = false;  ///< and this member has said so
 
   std::vector<Event> inbox;

@@ -202,9 +202,15 @@ void Reads::execute(Waiting& waiting) {
     if (!result) return context_.refuse(waiting.connection, waiting.request, result.error().code, result.error().context);
     return respond(std::move(*result));
   }
+  // The machine knows only the time of the last entry. Only an entry can say that a lease has run out: a new leader may know less.
+  const auto count_down = [&](mvcc::LeaseInfo& lease) {
+    const milliseconds passed(static_cast<std::int64_t>(context_.core.stamp().value()) - to_millis(machine.stamp()));
+    lease.remaining = std::min(lease.remaining, std::max(lease.remaining - passed, milliseconds(1)));
+  };
   if (const auto* lease = std::get_if<LeaseTimeToLive>(&waiting.read.query)) {
-    const auto info = machine.lease(lease->id, lease->with_keys);
+    auto info = machine.lease(lease->id, lease->with_keys);
     if (!info) return context_.refuse(waiting.connection, waiting.request, Errc::lease_not_found, "lease " + to_string(lease->id));
+    count_down(*info);
     return reply(*info);
   }
   const mvcc::Caller caller = context_.clients.at(waiting.connection).caller();
@@ -222,6 +228,7 @@ void Reads::execute(Waiting& waiting) {
   if (machine.access().enabled) {
     std::erase_if(page.leases, [&](const mvcc::LeaseInfo& lease) { return !machine.permits(caller, lease.id, mvcc::Permission::read); });
   }
+  std::ranges::for_each(page.leases, count_down);
   reply(page);
 }
 

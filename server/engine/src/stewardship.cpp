@@ -17,7 +17,7 @@ constexpr Duration stall_remembered = std::chrono::minutes(5);
 constexpr MachineVersion timeline_since{5};
 
 bool is_free_name(const raft::Membership& membership, const std::string& name) {
-  return is_name(name) && std::ranges::count(membership.members, name, &raft::Member::name) == 0;
+  return is_member_name(name) && std::ranges::count(membership.members, name, &raft::Member::name) == 0;
 }
 
 }  // namespace
@@ -199,16 +199,18 @@ void Stewardship::depart() {
   departure_.tick(connected);
 }
 
-/// Members that share a disk stall together, and another leader would be no faster.
+/// Members that share a disk stall together, and another leader would be no faster. They do not go on at the same moment.
 bool Stewardship::stalls_alone() {
   if (!context_.core.is_leader() || !proposals_.disk_stalled()) {
     stalled_at_.reset();
     return false;
   }
   const raft::Status status = context_.core.status();
-  if (!stalled_at_) stalled_at_ = status.last;
   const auto to = best_successor();
-  return to && std::ranges::find(status.peers, *to, &raft::PeerStatus::id)->match >= *stalled_at_;
+  const bool is_ahead = stalled_at_ && to && std::ranges::find(status.peers, *to, &raft::PeerStatus::id)->match >= *stalled_at_;
+  if (!stalled_at_) stalled_at_ = status.last;
+  if (!is_ahead) others_stalled_ = context_.now;
+  return context_.now - others_stalled_ >= context_.config.election_timeout * 2 / 5;
 }
 
 /// A leader that goes, or whose disk is nearly full or stalls, hands over to the most caught-up voter with room.
@@ -302,9 +304,10 @@ raft::Timeline Stewardship::next_timeline() const {
 }
 
 std::optional<MachineVersion> Stewardship::version_of_all() const {
-  // A new cluster serves nobody until it has root, which needs a recent version, so it could not even replace a lost founder. It
-  // waits for an unheard member only as long as a first write does. If that member turns out to be older, it stops.
-  const bool skips_unheard = is_root_due(context_) && context_.machine->meta().applied_term == context_.core.term() &&
+  // Under the oldest rules a new cluster could have no users, and could not even replace a lost founder. It waits for an unheard
+  // member only as long as a first write does. If that member turns out to be older, it stops.
+  const bool is_new = is_root_due(context_) || (context_.machine->revision().is_zero() && !context_.timeline.id.is_zero());
+  const bool skips_unheard = is_new && context_.machine->meta().applied_term == context_.core.term() &&
                              context_.now - leader_since_ >= 3 * context_.config.election_timeout / 2;
   MachineVersion all = context_.config.machine_version_max;
   for (const raft::Member& member : context_.core.membership().members) {

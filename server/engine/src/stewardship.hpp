@@ -100,6 +100,7 @@ class Stewardship {
   Instant leader_since_{};           ///< since when there is this leader
   Instant next_hand_over_{};
   std::optional<Index> stalled_at_;  // the end of the log when the present stall was noticed
+  Instant others_stalled_{};         // when no successor had got that far
   std::optional<Instant> stalled_;       ///< when the disk of this member of the leader's zone last stalled, if that was recently
   bool serves_clients_ = true;           ///< what the others were told
   std::optional<Instant> clients_left_;  ///< nothing: some are there

@@ -147,6 +147,12 @@ Result<EntryId> Core::propose_records(std::vector<Member> records, Timeline time
 
 Result<ReadRoundId> Core::begin_read() { return raft::begin_read(*parts_); }
 
+std::uint64_t Core::request_heartbeats() {
+  CONCLAVE_ASSERT(is_leader());
+  parts_->lead->heartbeat_due = true;
+  return parts_->lead->round + 1;
+}
+
 Result<void> Core::transfer_leadership(MemberId to) { return begin_transfer(*parts_, to); }
 
 void Core::tell_term() { raft::tell_term(*parts_); }
@@ -226,6 +232,16 @@ Ready Core::take_ready() {
   return std::exchange(p.out, Ready{});
 }
 
+/// No change is proposed before the one before it is committed.
+std::vector<Member> Core::departing_members() const {
+  const Parts& p = *parts_;
+  const auto& history = p.memberships.history();
+  if (history.size() < 2 || p.memberships.since() <= p.log.committed()) return {};
+  std::vector<Member> departing = history[history.size() - 2].second.members;
+  std::erase_if(departing, [&](const Member& member) { return member.id == p.self() || is_member(p.membership(), member.id); });
+  return departing;
+}
+
 std::vector<EntryPtr> Core::unapplied() const {
   const Log& log = parts_->log;
   std::vector<EntryPtr> entries;
@@ -257,7 +273,8 @@ Status Core::status() const {
                          .next = peer.next(),
                          .snapshotting = peer.state() == Progress::State::snapshot,
                          .active = p.ticks - peer.heard_tick <= p.config.election_timeout_ticks,
-                         .inflight_messages = peer.inflight().messages()});
+                         .inflight_messages = peer.inflight().messages(),
+                         .round = peer.round});
   }
   return out;
 }

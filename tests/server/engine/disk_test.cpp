@@ -67,7 +67,9 @@ TEST_CASE("a leader stays when the disks of all members stall together") {
   for (std::size_t member = 0; member < 3; ++member) bench[member].disk_stopped = true;
   const RequestId put = bench.write(leader, "put a 1");
   bench.run(milliseconds(900));
-  for (std::size_t member = 0; member < 3; ++member) bench[member].disk_stopped = false;
+  for (std::size_t member = 0; member < 3; ++member) bench[member].disk_stopped = member == leader;
+  bench.run(milliseconds(200));
+  bench[leader].disk_stopped = false;
   bench.run(seconds(2));
   CHECK(bench.response(leader, put) != nullptr);
   CHECK(bench[leader].engine->core().term() == term);

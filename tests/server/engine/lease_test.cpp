@@ -27,6 +27,21 @@ TEST_CASE("a lease expires after its TTL and takes its keys along") {
   CHECK(bench[0].engine->machine().lease_count() == 0);
 }
 
+TEST_CASE("the time that a lease has left counts down on every member, although nobody writes") {
+  Bench bench(3);
+  const LeaseId lease = grant(bench, bench.elect(), 30'000);
+  for (int second = 1; second <= 9; ++second) {
+    bench.run(seconds(1));
+    const auto member = static_cast<std::size_t>(second % 3);
+    ReadRequest read;
+    read.query = LeaseTimeToLive{lease, false};
+    const RequestId request = bench.ask(member, std::move(read));
+    bench.settle();
+    REQUIRE(bench.reply(member, request) != nullptr);
+    CHECK(std::get<mvcc::LeaseInfo>(*bench.reply(member, request)).remaining.count() == 1000 * (30 - second));
+  }
+}
+
 TEST_CASE("a renewed lease lives on") {
   Bench bench(1);
   bench.elect();

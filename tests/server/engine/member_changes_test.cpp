@@ -52,6 +52,7 @@ TEST_CASE_METHOD(ChangeBench, "a member that was added by its address keeps its 
   REQUIRE(added != members.end());
   CHECK(added->name == "n4");
   CHECK(added->standby);
+  CHECK(added->replica);  // so it never takes a voter's place
   CHECK(bench->refusal(follower, change(follower, {ChangeVerb::promote, id})) == Errc::invalid_argument);  // it never ran
 }
 
@@ -85,6 +86,14 @@ TEST_CASE_METHOD(ChangeBench, "no member is removed if the rest would lack a quo
   for (const std::size_t node : {leader, follower})
     CHECK(bench->refusal(follower, change(follower, {ChangeVerb::remove, id_of(node)}, seconds(4))) == Errc::membership_busy);
   CHECK((*bench)[leader].engine->core().membership().voters.size() == 3);
+}
+
+TEST_CASE_METHOD(ChangeBench, "a member that has died just before a removal does not count for the quorum") {
+  (*bench)[third].cut_off = true;
+  const RequestId native = bench->ask(leader, MemberRemoveRequest{"n" + std::to_string(follower + 1)});
+  CHECK(bench->refusal(leader, change(leader, {ChangeVerb::remove, id_of(follower)}, seconds(5))) == Errc::membership_busy);
+  CHECK(bench->refusal(leader, native) == Errc::invalid_argument);
+  CHECK(result(leader, change(leader, {ChangeVerb::remove, id_of(third)})).voters.size() == 2);
 }
 
 }  // namespace conclave::engine::test

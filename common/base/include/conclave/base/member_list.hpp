@@ -17,11 +17,15 @@ struct ListedMember {
   bool operator==(const ListedMember&) const = default;
 };
 
-/// Whether `text` may name a member or be a cluster token: 1 to 64 letters, digits, '-', '_' or '.'.
+/// Whether `text` may name a zone or be a cluster token: 1 to 64 letters, digits, '-', '_' or '.'.
 [[nodiscard]] bool is_name(std::string_view text);
 
-/// Parses "NAME=HOST:PORT,..." and sorts it by name. invalid_argument, naming the item: a malformed item, a name or address that
-/// occurs twice, no member, or more than nine.
+/// Long enough for a DNS name, which kubeadm uses.
+inline constexpr const char* member_name_rule = "1 to 253 letters, digits, '-', '_', '.' or ':'";
+[[nodiscard]] bool is_member_name(std::string_view text);
+
+/// Parses "NAME=HOST:PORT,..." and sorts it by name. As in etcd's lists, an address may begin with http:// or https://.
+/// invalid_argument, naming the item: a malformed item, a name or address that occurs twice, no member, or more than nine.
 [[nodiscard]] Result<std::vector<ListedMember>> parse_member_list(std::string_view text);
 
 }  // namespace conclave

@@ -54,9 +54,8 @@ template <class Settings>
   std::set<std::string> seen;
   for (const auto* names : {&wanted.members, &wanted.spare_members, &wanted.replica_members}) {
     for (const std::string& name : *names) {
-      if (!is_name(name))
-        return fail(Errc::invalid_argument,
-                    "invalid member name '" + name.substr(0, 80) + "': use 1 to 64 letters, digits, '-', '_' or '.'");
+      if (!is_member_name(name))
+        return fail(Errc::invalid_argument, "invalid member name '" + name.substr(0, 80) + "': use " + member_name_rule);
       if (!seen.insert(name).second) return fail(Errc::invalid_argument, "the member " + name + " is declared twice");
     }
   }

@@ -45,6 +45,7 @@ class Engine {
   // --- Observers: consistent between two calls of run_once
   // --------------------------------------------------------------------------
   [[nodiscard]] StatusReply status() const;
+  [[nodiscard]] ReplyHeader header() const;  ///< of a reply at this moment
   [[nodiscard]] const Counters& counters() const;
   [[nodiscard]] const ScrubStatus& scrub() const;
   /// What reads of the past and watches that catch up take now, and what they may.

@@ -32,6 +32,7 @@ struct PeerStatus {
   bool snapshotting = false;
   bool active = false;  ///< heard from within an election timeout
   std::size_t inflight_messages = 0;
+  std::uint64_t round = 0;  ///< the newest round of heartbeats that it has answered in this term
   bool operator==(const PeerStatus&) const = default;
 };
 
@@ -81,6 +82,8 @@ class Core {
   [[nodiscard]] Result<EntryId> propose_records(std::vector<Member> records, Timeline timeline);
   /// Joins the read round that has not been sent yet (dissertation 6.4). Errors: not_leader.
   [[nodiscard]] Result<ReadRoundId> begin_read();
+  /// A leader sends heartbeats with the next Ready. Returns the number of that round.
+  [[nodiscard]] std::uint64_t request_heartbeats();
   /// Errors: not_leader, invalid_argument (not a voter, or self). Gives up by itself after an election timeout.
   [[nodiscard]] Result<void> transfer_leadership(MemberId to);
   /// Tells every member the term of this one, so that who still follows an older leader stops doing so.
@@ -127,6 +130,8 @@ class Core {
   [[nodiscard]] const Membership& membership() const;
   [[nodiscard]] Index membership_index() const;     ///< an index as of which the membership in force holds
   [[nodiscard]] bool membership_committed() const;  ///< the membership in force is committed and not joint
+  /// The other members that the membership in force removes, while it is not committed: one of them may still become the leader.
+  [[nodiscard]] std::vector<Member> departing_members() const;
   /// More is committed than Config::apply_bytes_max lets out before some of it is applied.
   [[nodiscard]] bool withholds_committed() const;
   /// The entries after the applied index. After a restart they may include writes that were acknowledged.
