@@ -54,7 +54,7 @@ class EngineDriver final : public transport::Driven {
     meter_.pass_begins();
     engine_.run_once(now);
     if (gateway_ != nullptr) {
-      gateway_->follow(engine_.core().membership().settings);
+      gateway_->follow(engine_.core().membership().settings, engine_.header());
       gateway_->flush();
     }
     meter_.pass_ended(engine_.machine().applied());

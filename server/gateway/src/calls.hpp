@@ -6,6 +6,7 @@
 #include <tl/expected.hpp>
 
 #include "conclave/base/prng.hpp"
+#include "conclave/gateway/etcd_version.hpp"
 #include "conclave/gateway_core/json_splitter.hpp"
 #include "conclave/gateway_core/kv_answer.hpp"
 #include "conclave/mvcc/limits.hpp"
@@ -14,19 +15,16 @@
 
 namespace conclave::gateway {
 
-/// The etcd version whose API this is. Clients choose features by it: kubeadm wants 3.5.24, Go's client 3.7 can insist on 3.6, and
-/// Kubernetes trusts progress notifications from 3.5.13 on.
-inline constexpr std::string_view etcd_version = "3.6.14";
-/// The same without the patch level, as etcd reports the version of a cluster and of its storage.
-inline constexpr std::string_view etcd_minor_version = "3.6.0";
-
 /// How members are shown to clients.
 struct MemberUrls {
   bool peer_tls = false;
   bool client_tls = false;
 
   [[nodiscard]] std::string peer(const raft::Member& member) const { return scheme(peer_tls) + member.peer_address; }
-  [[nodiscard]] std::string client(const raft::Member& member) const { return scheme(client_tls) + member.http_address; }
+  /// With etcd's options a member may have recorded a whole URL, for a Unix socket or a port without TLS.
+  [[nodiscard]] std::string client(const raft::Member& member) const {
+    return member.http_address.find("://") != std::string::npos ? member.http_address : scheme(client_tls) + member.http_address;
+  }
   [[nodiscard]] static std::string scheme(bool tls) { return tls ? "https://" : "http://"; }
 };
 

@@ -135,7 +135,12 @@ void Gateway::start() {
 
 engine::ClientLinks& Gateway::clients(engine::ClientLinks& others) { return parts_->joined.emplace(parts_->from_loop, others); }
 
-void Gateway::follow(const raft::ClusterSettings& settings) {
+void Gateway::follow(const raft::ClusterSettings& settings, const engine::ReplyHeader& now) {
+  LastHeader& last = parts_->common.last_header;
+  last.applied_revision.store(now.revision.value(), std::memory_order_relaxed);
+  if (!last.leaderless.exchange(now.leaderless) && now.leaderless) {
+    for (HttpThread& thread : parts_->threads) asio::post(thread.io, [&thread] { thread.streams.on_leader_lost(); });
+  }
   const auto limits = parts_->common.config.requests.overridden_by(engine::RequestLimits::set_in(settings));
   if (std::exchange(parts_->requests, limits) == limits) return;
   for (HttpThread& thread : parts_->threads) asio::post(thread.io, [&thread, limits] { thread.set_limits(limits); });

@@ -152,6 +152,7 @@ void HttpThread::answer(const Method& method, const std::shared_ptr<JsonCaller>&
   const auto ask = method.make();
   if (!problem) read_message(document.root(problem), *ask);
   if (problem) return caller->refuse(*problem);
+  if (link.lacks_leader_for(caller->identity())) return caller->refuse(api_error(Errc::no_leader, {}));
   method.serve(context, ask, caller);
 }
 

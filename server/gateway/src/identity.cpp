@@ -43,17 +43,25 @@ std::vector<std::string> guards_in(const http::Fields& fields) {
 }  // namespace
 
 Identity identity_of(const http::Request& request) {
-  return {
-      request.remote.common_name,    without_scheme(request.head.fields.get("Authorization")), request.remote.address, false, false,
-      guards_in(request.head.fields)};
+  return {request.remote.common_name,
+          without_scheme(request.head.fields.get("Authorization")),
+          request.remote.address,
+          false,
+          false,
+          guards_in(request.head.fields),
+          request.head.fields.get("Grpc-Metadata-hasleader") == "true"};
 }
 
 Identity identity_of(const grpc::Call& call) {
   const std::string* token = call.metadata("token");
   if (token == nullptr) token = call.metadata("authorization");
-  return {
-      call.remote().common_name,     token == nullptr ? std::string() : without_scheme(*token), call.remote().address, false, false,
-      guards_in(call.all_metadata())};
+  return {call.remote().common_name,
+          token == nullptr ? std::string() : without_scheme(*token),
+          call.remote().address,
+          false,
+          false,
+          guards_in(call.all_metadata()),
+          call.all_metadata().get("hasleader") == "true"};
 }
 
 }  // namespace conclave::gateway

@@ -22,7 +22,8 @@ struct Identity {
   bool member = false;                ///< an internal request, which needs no authentication
   bool whole_store = false;           ///< ignore the user's namespace
   std::vector<std::string> guards{};  ///< what it claims to hold, from `conclave-guard`; its writes fail otherwise
-  /// Requests that differ only in their guards share a connection.
+  bool needs_leader = false;          ///< `hasleader`: a member that has no leader fails the call, so that the client moves on
+  /// Requests that differ only in the last two share a connection.
   auto operator<=>(const Identity& other) const {
     return std::tie(certificate, token, address, member, whole_store) <=>
            std::tie(other.certificate, other.token, other.address, other.member, other.whole_store);

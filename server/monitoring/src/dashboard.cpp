@@ -40,7 +40,8 @@ Json members_json(const Sources& sources) {
     Json json = {{"id", to_string(member.id)}, {"name", member.name}, {"kind", member_role(membership, member)}};
     if (!member.zone.empty()) json["zone"] = member.zone;
     if (member.never_leads) json["never_leads"] = true;
-    if (!member.http_address.empty()) json["http"] = origin_of(member.http_address, sources.tls);
+    const bool is_url = member.http_address.find("://") != std::string::npos;  // one that this page cannot use
+    if (!member.http_address.empty() && !is_url) json["http"] = origin_of(member.http_address, sources.tls);
     if (std::ranges::binary_search(membership.voters, member.id)) json["voter"] = true;
     const auto peer = std::ranges::find(raft.peers, member.id, &raft::PeerStatus::id);
     if (peer != raft.peers.end()) {

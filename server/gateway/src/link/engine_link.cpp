@@ -195,7 +195,7 @@ void EngineLink::try_again(const Identity& identity, Make make, Done done, Rows 
   ask(identity, std::move(body),
       [this, identity, make = std::move(make), done = std::move(done), rows, tries_left](const engine::ReplyHeader& header,
                                                                                    const engine::ReplyBody& answer) mutable {
-        if (tries_left == 0 || !is_worth_another_try(answer)) return done(header, answer);
+        if (tries_left == 0 || !is_worth_another_try(answer) || lacks_leader_for(identity)) return done(header, answer);
         try_again(identity, std::move(make), std::move(done), rows, tries_left - 1);
       },
       rows);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <mutex>
 
 #include "conclave/engine/types.hpp"
@@ -17,6 +18,10 @@ class LastHeader {
     const std::scoped_lock lock(mutex_);
     return header_;
   }
+
+  // These two are as of the engine's last pass.
+  std::atomic<bool> leaderless{false};
+  std::atomic<std::uint64_t> applied_revision{0};
 
  private:
   mutable std::mutex mutex_;

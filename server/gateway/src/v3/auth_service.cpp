@@ -155,7 +155,7 @@ void user_add(const CallContext& context, const RequestPtr<etcdserverpb::AuthUse
   if (has_only_hash(*request) && !request->options().no_password()) return reject_change(context, caller, hash_not_supported());
   AccessRequest rule = rule_change(AccessVerb::user_add, request->name());
   rule.password = request->password();
-  rule.no_password = request->options().no_password();
+  rule.no_password = request->options().no_password() || rule.password.empty();  // a user for a certificate, to older tools
   change_rules<etcdserverpb::AuthUserAddResponse>(context, rule, caller);
 }
 

@@ -17,6 +17,14 @@ std::string address_in(std::string_view url) {
   return url.size() <= protocol::name_bytes_max && parse_address(url) ? std::string(url) : std::string();
 }
 
+/// Only the address is stored, so another scheme would be dropped in silence.
+Problem check_scheme(const std::string& url, const MemberUrls& urls) {
+  const std::string scheme = MemberUrls::scheme(urls.peer_tls);
+  if (url.starts_with(scheme)) return {};
+  return ApiError{Code::invalid_argument, "conclave: the peer URLs of this cluster begin with " + scheme +
+                                              "; to turn TLS between members on or off, restart all of them with the new options"};
+}
+
 bool is_voter(const raft::Membership& membership, MemberId id) { return std::ranges::binary_search(membership.voters, id); }
 
 void write_member(const raft::Membership& membership, const raft::Member& member, const MemberUrls& urls,
@@ -51,6 +59,8 @@ ApiError change_error(const mvcc::Refused& refused) {
   if (refused.code == Errc::already_exists) return {Code::failed_precondition, "etcdserver: Peer URLs already exists"};
   if (refused.context == engine::member_text::not_a_learner || refused.context == engine::member_text::not_in_sync)
     return {Code::failed_precondition, "etcdserver: " + refused.context};
+  if (refused.context == "cannot remove the last voter")
+    return {Code::failed_precondition, "etcdserver: re-configuration failed due to not enough started members"};
   return api_error(refused);
 }
 
@@ -90,6 +100,7 @@ void member_list(const CallContext& context, const RequestPtr<etcdserverpb::Memb
 void member_add(const CallContext& context, const RequestPtr<etcdserverpb::MemberAddRequest>& request, const CallerPtr& caller) {
   const std::string address = request->peerurls_size() == 1 ? address_in(request->peerurls(0)) : "";
   if (address.empty()) return caller->refuse(bad_urls);
+  if (const Problem wrong = check_scheme(request->peerurls(0), context.settings.urls)) return caller->refuse(*wrong);
   const auto verb = request->islearner() ? engine::MemberChange::Verb::add_learner : engine::MemberChange::Verb::add;
   change_members<etcdserverpb::MemberAddResponse>(context, {verb, MemberId(), address}, caller);
 }
@@ -98,6 +109,7 @@ void member_update(const CallContext& context, const RequestPtr<etcdserverpb::Me
                    const CallerPtr& caller) {
   const std::string address = request->peerurls_size() == 1 ? address_in(request->peerurls(0)) : "";
   if (address.empty()) return caller->refuse(bad_urls);
+  if (const Problem wrong = check_scheme(request->peerurls(0), context.settings.urls)) return caller->refuse(*wrong);
   change_members<etcdserverpb::MemberUpdateResponse>(
       context, {engine::MemberChange::Verb::update, MemberId(request->id()), address}, caller);
 }

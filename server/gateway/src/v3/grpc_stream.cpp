@@ -7,8 +7,7 @@
 namespace conclave::gateway {
 
 void GrpcStream::begin() {
-  const std::string* const needs_leader = call_->metadata("hasleader");
-  open(context_, method_, {identity_of(*call_), needs_leader != nullptr && *needs_leader == "true"});
+  open(context_, method_, {identity_of(*call_)});
   call_->on_gone([weak = weak_from_this()] {
     if (const auto self = std::static_pointer_cast<GrpcStream>(weak.lock())) self->close();
   });
@@ -21,7 +20,7 @@ void GrpcStream::start() {
 
 void GrpcStream::start(const std::string& request) {
   begin();
-  take(request);
+  if (!closing()) take(request);
   if (!closing()) task().complete();
 }
 

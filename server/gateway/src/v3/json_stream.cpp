@@ -6,7 +6,8 @@ namespace conclave::gateway {
 
 void JsonStream::start(std::optional<Duration> timeout) {
   const http::Request& request = exchange_->request();
-  open(context_, method_, {identity_of(request), request.head.fields.get("Grpc-Metadata-hasleader") == "true"});
+  open(context_, method_, {identity_of(request)});
+  if (closing()) return;
   exchange_->on_gone([weak = weak_from_this()] {
     if (const auto self = std::static_pointer_cast<JsonStream>(weak.lock())) self->close();
   });

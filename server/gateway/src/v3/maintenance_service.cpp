@@ -115,7 +115,9 @@ void status(const CallContext& context, const RequestPtr<etcdserverpb::StatusReq
     response.set_raftappliedindex(status.applied.value());
     response.set_islearner(static_cast<raft::Role>(status.role) == raft::Role::learner);
     if (status.leader.is_zero()) response.add_errors("etcdserver: no leader");
-    for (const std::string& alarm : status.alarms) response.add_errors(alarm);
+    // Cluster API takes a member with any error for lost, so only what keeps this member from serving is one.
+    for (const std::string& alarm : status.alarms)
+      if (is_space_alarm(alarm) || alarm == "log-lost") response.add_errors(alarm);
     caller->respond(response);
   });
 }

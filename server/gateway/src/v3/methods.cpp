@@ -180,7 +180,9 @@ void add_methods(grpc::Services& services, const CallContext& context, StreamSes
       const auto message = method.make();
       if (!message->ParseFromString(request))
         return call->finish({Code::internal, "grpc: failed to unmarshal the received message"});  // grpc-go's text
-      method.serve(context, message, std::make_shared<GrpcCaller>(call));
+      const auto caller = std::make_shared<GrpcCaller>(call);
+      if (context.link.lacks_leader_for(caller->identity())) return caller->refuse(api_error(Errc::no_leader, {}));
+      method.serve(context, message, caller);
     });
   }
   for (const StreamMethod& method : stream_methods()) add_stream(services, method, context, sessions);

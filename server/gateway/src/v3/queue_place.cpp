@@ -130,6 +130,11 @@ void QueuePlace::on_turn(engine::WatchId, const mvcc::TurnFired& turn) {
 
 void QueuePlace::on_watch_ended(engine::WatchId, const engine::WatchEnded& why) { refuse(api_error(why.reason, {})); }
 
+/// The place stays: the same call at another member finds it by its lease.
+void QueuePlace::on_leader_news(bool has_leader) {
+  if (!has_leader && caller_->identity().needs_leader) refuse(api_error(Errc::no_leader, {}));
+}
+
 void QueuePlace::refuse(const ApiError& why) {
   const auto self = std::exchange(self_, nullptr);
   if (!std::exchange(done_, true)) caller_->refuse(why);

@@ -49,7 +49,7 @@ class QueuePlace final : public StreamSink, public std::enable_shared_from_this<
   void on_events(const PushedEvents&) override {}
   void on_bookmark(const PushedBookmark&) override {}
   void on_watch_ended(engine::WatchId watch, const engine::WatchEnded& why) override;
-  void on_leader_news(bool) override {}
+  void on_leader_news(bool has_leader) override;
   void on_turn(engine::WatchId watch, const mvcc::TurnFired& turn) override;
 
  private:

@@ -47,7 +47,7 @@ std::size_t stored_bytes(const mvcc::KeyValue& kv) {
 }  // namespace
 
 SnapshotTask::SnapshotTask(const CallContext& context, const StreamOpening& opening, MessageSink& out)
-    : context_(context), identity_(opening.identity), out_(&out), digest_(EVP_MD_CTX_new()) {
+    : context_(context), identity_(opening.identity), out_(&out), digest_(EVP_MD_CTX_new()), pause_(context.link.io()) {
   EVP_DigestInit_ex(digest_.get(), EVP_sha256(), nullptr);
 }
 
@@ -203,7 +203,18 @@ void SnapshotTask::begin_file() {
 /// Only one chunk is in flight, which limits the memory that a slow client holds.
 void SnapshotTask::written(std::size_t credit) {
   owed_ -= std::min(owed_, credit);
-  if (owed_ == 0 && file_ && out_ != nullptr) send_next();
+  if (owed_ != 0 || !file_ || out_ == nullptr) return;
+  // Without a pause the writers' requests would wait for this thread, and for a client on the same machine.
+  constexpr milliseconds pause_beside_writers{1};
+  constexpr milliseconds quiet_after{100};
+  const auto now = std::chrono::steady_clock::now();
+  const Revision revision = context_.link.applied_revision();
+  if (std::exchange(revision_seen_, revision) != revision) quiet_from_ = now + quiet_after;
+  if (now >= quiet_from_) return send_next();
+  pause_.expires_after(pause_beside_writers);
+  pause_.async_wait([weak = weak_from_this()](const std::error_code& failed) {
+    if (const auto self = weak.lock(); !failed && self != nullptr && self->out_ != nullptr) self->send_next();
+  });
 }
 
 void SnapshotTask::send_next() {
@@ -219,6 +230,7 @@ void SnapshotTask::send_next() {
 /// `remaining` is the number of bytes that follow these.
 void SnapshotTask::send(std::string_view bytes, std::uint64_t remaining) {
   etcdserverpb::SnapshotResponse message;
+  message.set_version(std::string(etcd_minor_version));
   for (; !bytes.empty(); bytes.remove_prefix(std::min(bytes.size(), blob_bytes_max))) {
     const std::string_view blob = bytes.substr(0, blob_bytes_max);
     message.set_blob(blob.data(), blob.size());

@@ -2,6 +2,7 @@
 
 #include <openssl/evp.h>
 
+#include <asio/steady_timer.hpp>
 #include <map>
 #include <memory>
 #include <optional>
@@ -19,7 +20,7 @@ namespace conclave::gateway {
 /// the same revisions, leases and users (docs/decisions/0160).
 ///
 /// Leases and users come from the member's own snapshot, and the keys from a read at its revision. They share their memory with the
-/// store while they are sorted by revision and sent, as fast as the client reads.
+/// store while they are sorted by revision and sent, as fast as the client reads unless others write.
 class SnapshotTask final : public StreamTask, public std::enable_shared_from_this<SnapshotTask> {
  public:
   /// `context` outlives it.
@@ -65,6 +66,9 @@ class SnapshotTask final : public StreamTask, public std::enable_shared_from_thi
   std::unique_ptr<EVP_MD_CTX, FreeDigest> digest_;
   std::uint64_t sent_bytes_ = 0;
   std::size_t owed_ = 0;  // bytes that are still queued for the client
+  asio::steady_timer pause_;
+  Revision revision_seen_;
+  std::chrono::steady_clock::time_point quiet_from_;
 };
 
 }  // namespace conclave::gateway

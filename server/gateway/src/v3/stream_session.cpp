@@ -11,9 +11,19 @@ void StreamSessions::remove(const std::shared_ptr<StreamSession>& session) {
   });
 }
 
+void StreamSessions::on_leader_lost() {
+  for (const auto& session : open_) session->on_leader_lost();
+}
+
 void StreamSession::open(const CallContext& context, const StreamMethod& method, const StreamOpening& opening) {
   sessions_.add(shared_from_this());
   task_ = method.open(context, opening, *this);
+  needs_leader_ = opening.identity.needs_leader;
+  if (context.link.lacks_leader_for(opening.identity)) on_leader_lost();
+}
+
+void StreamSession::on_leader_lost() {
+  if (needs_leader_ && !closing_) fail(api_error(Errc::no_leader, {}));
 }
 
 void StreamSession::owe(std::size_t credit) {

@@ -19,6 +19,8 @@ class StreamSessions {
   void add(const std::shared_ptr<StreamSession>& session) { open_.insert(session); }
   /// Lets go of a session, which may be within a call of its own, after that.
   void remove(const std::shared_ptr<StreamSession>& session);
+  /// Ends those that were opened with `hasleader`.
+  void on_leader_lost();
   void clear() { open_.clear(); }
 
  private:
@@ -33,6 +35,7 @@ class StreamSession : public MessageSink, public std::enable_shared_from_this<St
   explicit StreamSession(StreamSessions& sessions) : sessions_(sessions) {}
 
   void owe(std::size_t credit) final;
+  void on_leader_lost();
   /// After the last call to it: ends what is still open towards the client.
   virtual void release() {}
 
@@ -53,6 +56,7 @@ class StreamSession : public MessageSink, public std::enable_shared_from_this<St
   std::size_t owed_ = 0;  // credit of messages whose leaving was not told to the task yet
   bool waiting_for_room_ = false;
   bool closing_ = false;
+  bool needs_leader_ = false;
 };
 
 /// Messages count as sent when less than this waits: then the engine may push on.

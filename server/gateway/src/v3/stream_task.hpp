@@ -42,10 +42,9 @@ class StreamTask {
   virtual void stop() {}
 };
 
-/// The identity and options of the client that opened a stream.
+/// The client that opened a stream.
 struct StreamOpening {
   Identity identity;
-  bool needs_leader = false;  ///< end the stream after an election timeout without a leader, so that the client fails over
 };
 
 /// A streaming method.

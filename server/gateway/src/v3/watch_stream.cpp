@@ -42,7 +42,7 @@ std::string access_reason(const ApiError& why) {
 }  // namespace
 
 WatchStream::WatchStream(const CallContext& context, const StreamOpening& opening, MessageSink& out)
-    : context_(context), needs_leader_(opening.needs_leader), out_(out), connection_(context.link.open(opening.identity, *this)) {}
+    : context_(context), out_(out), connection_(context.link.open(opening.identity, *this)) {}
 
 WatchStream::~WatchStream() { context_.link.close(connection_); }
 
@@ -138,7 +138,6 @@ void WatchStream::on_reply(engine::RequestId request, const engine::ReplyHeader&
   const Asked what = std::move(found->second);
   asked_.erase(found);
   // An election is no reason to end: the watchers of a dead leader arrive just then, and their clients take the error as final.
-  if (needs_leader_ && header.leaderless) return fail(api_error(Errc::no_leader, {}));
   if (const auto* created = std::get_if<Created>(&what)) return on_created(*created, body);
   if (const auto* refused = refused_in(body)) {
     const bool declines = std::holds_alternative<Declined>(what) && is_about_access(refused->code);
@@ -248,10 +247,6 @@ void WatchStream::on_watch_ended(engine::WatchId watch, const engine::WatchEnded
   if (why.reason == Errc::too_large) return cancel_too_large(id);
   if (why.reason != Errc::compacted) return fail(api_error(why.reason, {}));
   send_compacted(id, why.oldest);
-}
-
-void WatchStream::on_leader_news(bool has_leader) {
-  if (!has_leader && needs_leader_) fail(api_error(Errc::no_leader, {}));
 }
 
 }  // namespace conclave::gateway

@@ -29,7 +29,7 @@ class WatchStream final : public StreamTask, public StreamSink {
   void on_events(const PushedEvents& pushed) override;
   void on_bookmark(const PushedBookmark& pushed) override;
   void on_watch_ended(engine::WatchId watch, const engine::WatchEnded& why) override;
-  void on_leader_news(bool has_leader) override;
+  void on_leader_news(bool) override {}
 
  private:
   struct Watch {
@@ -79,7 +79,6 @@ class WatchStream final : public StreamTask, public StreamSink {
   [[nodiscard]] etcdserverpb::WatchResponse message_to(std::int64_t id, Revision revision) const;
 
   const CallContext& context_;
-  bool needs_leader_;
   MessageSink& out_;
   engine::ConnectionId connection_;
   engine::RequestId last_request_;

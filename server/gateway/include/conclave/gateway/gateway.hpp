@@ -48,8 +48,8 @@ class Gateway {
 
   /// The engine's way to clients: to those of this gateway, and to all others through `others`, which lives as long.
   [[nodiscard]] engine::ClientLinks& clients(engine::ClientLinks& others);
-  /// Admits requests by the limits of these settings from now on. Cheap if they have not changed.
-  void follow(const raft::ClusterSettings& settings);
+  /// After each pass of the engine: requests are admitted by the limits of these settings, and by whether there is a leader.
+  void follow(const raft::ClusterSettings& settings, const engine::ReplyHeader& now);
   /// After each pass of the engine: hands its output to the threads.
   void flush();
   /// Further paths, for what else the member serves on this port: their handlers run on the engine's thread, with an exchange that
