@@ -56,7 +56,7 @@ if(CONCLAVE_PROGRAMS)  # the libraries for clients need none of these
   endforeach()
   find_package(absl CONFIG REQUIRED)
   find_package(prometheus-cpp CONFIG REQUIRED COMPONENTS core)
-  foreach(library http_parser ldns nghttp2 systemd wiredtiger)
+  foreach(library http_parser ldns minizip nghttp2 systemd wiredtiger yaml-cpp z)
     string(TOUPPER ${library} variable)
     find_library(${variable} ${library} REQUIRED)
   endforeach()

@@ -21,7 +21,7 @@ conclave_optimise(conclave_grpc_messages -O1)
 conclave_layer(grpc OPTIMISE -O2 PUBLIC_LIBS conclave_asio conclave_grpc_messages)
 
 # Options, threads, start and shutdown.
-conclave_program(conclaved app ONE_BATCH OPTIMISE -O1 PRIVATE_LIBS crypt resolv CURL::libcurl ${SYSTEMD} absl::strings absl::time nlohmann_json::nlohmann_json)
+conclave_program(conclaved app ONE_BATCH OPTIMISE -O1 PRIVATE_LIBS crypt resolv CURL::libcurl ${SYSTEMD} ${YAML-CPP} absl::strings absl::time nlohmann_json::nlohmann_json)
 # Versions of keys are allocated on the loop and freed on the state thread; decision 0021 says why that needs this allocator.
 find_library(JEMALLOC jemalloc)
 if(JEMALLOC AND NOT CONCLAVE_SANITIZE)
@@ -47,7 +47,7 @@ conclave_layer(backup OPTIMISE -O2 PRIVATE_LIBS OpenSSL::Crypto absl::strings ab
 conclave_layer(archive OPTIMISE -O1 PUBLIC_LIBS Threads::Threads
   PRIVATE_LIBS CURL::libcurl OpenSSL::Crypto pugixml::pugixml nlohmann_json::nlohmann_json absl::time)
 conclave_layer(restore_core ONE_BATCH OPTIMISE -O2 PRIVATE_LIBS nlohmann_json::nlohmann_json absl::flat_hash_map)
-conclave_program(conclave-restore restore OPTIMISE -O1 PRIVATE_LIBS tomlplusplus::tomlplusplus)
+conclave_program(conclave-restore restore OPTIMISE -O1 PRIVATE_LIBS tomlplusplus::tomlplusplus ${MINIZIP} ${Z} absl::strings)
 
 install(FILES gateway/messages/conclave/recipes.proto DESTINATION ${CMAKE_INSTALL_DATADIR}/conclave)
 conclave_man_pages(app/man)

@@ -46,6 +46,7 @@ target_link_libraries(hanging_disk PRIVATE ${CMAKE_DL_LIBS})
 conclave_script_test(gateway_disk_hangs gateway/disk_hangs.py ALONE ARGS "${conclaved}" $<TARGET_FILE:hanging_disk>)
 
 # Taking the place of etcd: its data, its options, its tools and its alerts, compared with a real etcd.
+conclave_script_test(etcd_cut_off etcd/cut_off.py ALONE ARGS "${bin}")
 file(GLOB scripts CONFIGURE_DEPENDS etcd/*_test.py)
 foreach(script IN LISTS scripts)
   string(REGEX REPLACE ".*/(.*)_test.py$" "\\1" part "${script}")

@@ -26,11 +26,14 @@
 #include "engine_driver.hpp"
 #include "event_relay.hpp"
 #include "metrics_port.hpp"
+#include "option_table.hpp"
 #include "rejoin.hpp"
 #include "reloader.hpp"
 #include "scheduling.hpp"
+#include "self_signed.hpp"
 #include "service_manager.hpp"
 #include "settings.hpp"
+#include "start_checks.hpp"
 #include "zone.hpp"
 
 namespace conclave::app {
@@ -124,17 +127,6 @@ Result<void> ask_whether_known(const Options& options, Incarnation incarnation, 
   if (verdict.has_value()) return {};
   return fail(verdict.error().code, verdict.error().context + ", and the data directory " + options.data_dir +
                                         " is empty: its votes and acknowledgements are lost. " + way_back(options));
-}
-
-/// The list of members counts only for an empty directory. After an import without --members, every listed member would therefore
-/// become a healthy cluster of its own.
-Result<void> check_first_start_of_import(const Options& options, const raft::Recovered& recovered) {
-  const raft::Membership& membership = recovered.membership;
-  const bool is_first = membership.timeline.founding && !membership.timeline.restored_from.is_zero() && recovered.entries.empty();
-  const bool lists_others = !other_members(options, options.initial_cluster).empty();
-  if (!options.as_etcd || !is_first || membership.members.size() != 1 || !lists_others) return {};
-  return fail(Errc::wrong_cluster, options.data_dir + " was restored for a cluster of one member, but --initial-cluster lists others; " +
-                                       "empty it, and run conclave-restore again with --members and the whole list");
 }
 
 /// Verifies the data directory of a stopped member, and returns the exit code.
@@ -237,7 +229,10 @@ Result<void> Member::open(const FirstStart& first) {
   if (opened->fresh) {
     if (auto unknown = ask_whether_known(options_, opened->incarnation, log_); !unknown.has_value()) return unknown;
   }
-  if (auto fits = check_first_start_of_import(options_, opened->recovered.raft); !fits.has_value()) return fits;
+  if (is_freshly_restored(opened->recovered.raft)) {
+    if (auto fits = check_restored_members(options_, opened->recovered.raft.membership); !fits.has_value()) return fits;
+    if (auto fits = check_peer_tls(options_, true, log_); !fits.has_value()) return fits;
+  }
   incarnation_ = opened->incarnation;
   auto config = engine_settings(options_, version_, incarnation_);
   if (options_.keeps_recorded_zone) config.zone = recorded_zone(opened->recovered.raft, config.self);
@@ -431,7 +426,7 @@ void Member::on_signal(int signal) {
 
 void Member::tell_ready() const {
   const auto with_port = [](const std::string& listen, std::uint16_t port) {
-    return listen.substr(0, listen.rfind(':') + 1) + std::to_string(port);
+    return port == 0 ? listen : listen.substr(0, listen.rfind(':') + 1) + std::to_string(port);
   };
   std::string http = gateway_ == nullptr ? "" : " http " + with_port(options_.listen_http, gateway_->port());
   if (metrics_port_ != nullptr) http += " metrics " + with_port(options_.listen_metrics, metrics_port_->port());
@@ -489,6 +484,9 @@ int run(const Options& given, const std::string& version, const ParseAgain& pars
   if (auto may = come_first(options); !may.has_value()) return refuse_to_start(log, may.error());
   // Before a directory is made, or other members wait for this one.
   if (auto password = root_password(options); !password.has_value()) return refuse_to_start(log, password.error());
+  for (const TlsPaths* const paths : {&options.client_tls, &options.peer_tls})
+    if (auto made = make_self_signed(*paths, options.data_dir); !made.has_value()) return refuse_to_start(log, made.error());
+  if (auto fits = check_peer_tls(options, is_first_start(options.data_dir), log); !fits.has_value()) return refuse_to_start(log, fits.error());
   std::unique_ptr<MetricsPort> metrics_port;
   if (!options.listen_metrics.empty()) {
     auto opened = MetricsPort::open(options.listen_metrics, options.more_metrics, log);

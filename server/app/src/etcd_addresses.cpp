@@ -6,6 +6,7 @@
 
 #include "conclave/base/address.hpp"
 #include "conclave/base/name_hash.hpp"
+#include "conclave/http/unix_socket.hpp"
 #include "etcd_translation.hpp"
 #include "option_table.hpp"
 
@@ -21,13 +22,21 @@ std::string address_to_bind(const std::string& address) {
   return address.starts_with(localhost) ? "127.0.0.1:" + address.substr(localhost.size()) : address;
 }
 
-bool is_wildcard_address(const std::string& address) { return is_wildcard(parse_address(address, true).value()); }
+bool is_wildcard_address(const std::string& address) { return parse_address(address, true).map(is_wildcard).value_or(false); }
 
 }  // namespace
 
 Result<EtcdTranslation::Url> EtcdTranslation::parse_url(std::string_view flag, std::string_view text) const {
   const std::string url(absl::StripAsciiWhitespace(std::string(text)));
-  if (url.starts_with("unix:") || url.starts_with("unixs:")) return refusal(flag, "'" + url + "': Unix sockets are not supported");
+  if (url.starts_with("unix:") || url.starts_with("unixs:")) {
+    if (flag.find("-client-") == std::string_view::npos)
+      return refusal(flag, "'" + url + "': Unix sockets are supported only for clients");
+    const std::string scheme = url.substr(0, url.find(':'));
+    const std::string path = url.substr(scheme.size() + (url.starts_with(scheme + "://") ? 3 : 1));
+    if (path.empty()) return refusal(flag, "'" + url + "' is invalid; expected unix://PATH");
+    return Url{std::string(http::unix_prefix) + (path.starts_with('/') ? "" : "./") + path, scheme == "unixs",
+               scheme + "://" + path};
+  }
   const bool tls = url.starts_with("https://");
   if (tls || url.starts_with("http://")) {
     std::string address = url.substr(url.find("//") + 2);
@@ -80,15 +89,15 @@ Result<void> EtcdTranslation::translate_client_urls() {
     warnings_.push_back(find("listen-client-http-urls")->origin + ": conclave serves both gRPC and HTTP on every client URL");
     listen->insert(listen->end(), http_only->begin(), http_only->end());
   }
-  std::ranges::stable_partition(*listen, &Url::tls);
+  std::ranges::stable_sort(*listen, {}, [](const Url& url) { return std::pair(!url.tls, !url.unix_url.empty()); });
   const Url& first = listen->front();
-  std::vector<std::string> like_first;
   for (const Url& url : *listen) {
     if (!url.address.ends_with(":0") && std::ranges::count(*listen, url.address, &Url::address) > 1)
       return refusal("listen-client-urls", url.address + " is listed twice; one port serves either http or https");
-    (url.tls == first.tls ? like_first : plain_http_).push_back(url.address);
+    (url.tls == first.tls ? http_ : plain_http_).push_back(url.address);
   }
-  given_["listen-http"] = absl::StrJoin(like_first, ",");
+  given_["listen-http"] = first.unix_url.empty() ? first.address : "127.0.0.1:0";  // adjust() sets the whole list
+  advertised_url_ = first.unix_url;
   if (auto secured = translate_client_tls(*listen); !secured) return secured;
 
   const auto urls = urls_of("advertise-client-urls", find("listen-client-urls") == nullptr ? "http://localhost:2379" : "");
@@ -96,9 +105,12 @@ Result<void> EtcdTranslation::translate_client_urls() {
   if (urls->empty() && is_wildcard_address(first.address))
     return refusal("advertise-client-urls", "is required, because " + first.address + " is a wildcard address");
   if (urls->empty()) return {};
-  const auto advertised = choose_advertised("advertise-client-urls", *urls, {{}, first.tls});
+  const bool tls = first.tls && (plain_http_.empty() || std::ranges::any_of(*urls, &Url::tls));
+  const auto advertised = choose_advertised("advertise-client-urls", *urls, {{}, tls});
   if (!advertised) return fail(advertised.error());
-  given_["advertise-http"] = advertised->address;
+  const bool is_tcp = advertised->unix_url.empty();
+  given_["advertise-http"] = is_tcp ? advertised->address : "localhost:2379";
+  advertised_url_ = is_tcp && tls != first.tls ? "http://" + advertised->address : advertised->unix_url;
   return {};
 }
 
@@ -116,13 +128,14 @@ Result<void> EtcdTranslation::translate_client_tls(const Urls& listen) {
                "no client URL is https, so clients connect without TLS, as with etcd");
     return {};
   }
-  if (!has_certificate && text_of("auto-tls") == "true") return refusal("auto-tls");
-  if (!has_certificate) return refusal("cert-file", "is required, because a client URL is https");
-  ignore_tls({"auto-tls"}, "--cert-file is set");
+  if (!has_certificate && text_of("auto-tls") != "true") return refusal("cert-file", "is required, because a client URL is https");
+  if (has_certificate) ignore_tls({"auto-tls"}, "--cert-file is set");
+  if (!has_certificate) client_self_signed_for_ = use_self_signed("client", listen);
   const bool verifies = given_.contains("trusted-ca-file") || text_of("client-cert-auth") == "true";
   if (verifies) given_["client-cert-auth"] = "true";
   for (const std::string& address : plain_http_)
-    warnings_.push_back("http://" + address + " is served without TLS or client certificates, as with etcd");
+    warnings_.push_back((address.starts_with(http::unix_prefix) ? "" : "http://") + address +
+                        " is served without TLS or client certificates, as with etcd");
   return {};
 }
 
@@ -149,7 +162,7 @@ Result<void> EtcdTranslation::translate_peer_urls() {
     addresses.push_back(url.address);
   }
   given_["listen-peer"] = absl::StrJoin(addresses, ",");
-  if (auto secured = translate_peer_tls(first.tls); !secured) return secured;
+  if (auto secured = translate_peer_tls(*listen); !secured) return secured;
 
   auto members = initial_members(first.tls);
   if (!members) return fail(members.error());
@@ -169,15 +182,36 @@ Result<void> EtcdTranslation::translate_peer_urls() {
   return translate_cluster(std::move(*members));
 }
 
-Result<void> EtcdTranslation::translate_peer_tls(bool tls) {
-  if (!tls) {
-    ignore_tls({"peer-cert-file", "peer-key-file", "peer-trusted-ca-file", "peer-client-cert-auth", "peer-crl-file",
-                "peer-cert-allowed-cn", "peer-cert-allowed-hostname", "peer-auto-tls"},
-               "no peer URL is https, so members connect without TLS, as with etcd");
+/// The files are where etcd has them, for the clients that are pointed at them.
+std::vector<std::string> EtcdTranslation::use_self_signed(const std::string& side, const Urls& listen) {
+  const std::string directory = given_["data-dir"] + "/fixtures/" + side;
+  given_[side == "peer" ? "peer-cert-file" : "cert-file"] = directory + "/cert.pem";
+  given_[side == "peer" ? "peer-key-file" : "key-file"] = directory + "/key.pem";
+  std::vector<std::string> hosts(1, "localhost");
+  for (const Url& url : listen)
+    if (const auto address = parse_address(url.address, true)) hosts.push_back(address->host);
+  return hosts;
+}
+
+Result<void> EtcdTranslation::translate_peer_tls(const Urls& listen) {
+  if (!listen.front().tls) {
+    ignore_tls(
+        {"peer-cert-file", "peer-key-file", "peer-trusted-ca-file", "peer-client-cert-auth", "peer-crl-file",
+         "peer-cert-allowed-cn", "peer-cert-allowed-hostname", "peer-auto-tls", "peer-client-cert-file", "peer-client-key-file"},
+        "no peer URL is https, so members connect without TLS, as with etcd");
     return {};
   }
   const bool has_certificate = given_.contains("peer-cert-file");
-  if (!has_certificate && text_of("peer-auto-tls") == "true") return refusal("peer-auto-tls");
+  if (!has_certificate && text_of("peer-auto-tls") == "true") {
+    ignore_tls({"peer-trusted-ca-file", "peer-client-cert-auth", "peer-crl-file", "peer-cert-allowed-cn",
+                "peer-cert-allowed-hostname", "peer-client-cert-file", "peer-client-key-file"},
+               "with --peer-auto-tls members do not verify each other, as with etcd");
+    peer_self_signed_for_ = use_self_signed("peer", listen);
+    given_["peer-trusted-ca-file"] = given_["peer-cert-file"];  // conclaved's own options demand one; adjust() drops it
+    return {};
+  }
+  if ((find("peer-client-cert-file") == nullptr) != (find("peer-client-key-file") == nullptr))
+    return refusal("peer-client-cert-file", "must be set together with --peer-client-key-file");
   if (!has_certificate) return refusal("peer-cert-file", "is required, because the peer URLs are https");
   ignore_tls({"peer-auto-tls"}, "--peer-cert-file is set");
   if (text_of("peer-client-cert-auth") == "false") ignore("peer-client-cert-auth", "TLS between members is always mutual");

@@ -6,6 +6,7 @@
 #include <array>
 
 #include "conclave/command_line/settings.hpp"
+#include "etcd_config_file.hpp"
 #include "etcd_flags.hpp"
 #include "option_table.hpp"
 
@@ -84,6 +85,26 @@ Result<void> read_etcd_variables(EtcdArguments& read, std::span<const std::strin
   return {};
 }
 
+/// As in etcd, the file takes the place of all flags and variables.
+Result<void> apply_config_file(EtcdArguments& read) {
+  const auto file = read.etcd.extract("config-file");
+  if (file.empty()) return {};
+  for (const auto& [name, value] : std::exchange(read.etcd, {}))
+    read.warnings.push_back(value.origin + " is ignored: as with etcd, only the file of " + file.mapped().origin + " counts");
+  auto settings = read_etcd_config_file(file.mapped().text);
+  if (!settings) return fail(settings.error());
+  for (auto& [name, value] : *settings) {
+    if (const EtcdFlag* const flag = find_etcd_flag(name)) {
+      if (auto kept = keep_etcd_value(read, *flag, std::move(value)); !kept) return kept;
+    } else if (!value.text.empty()) {
+      read.own[name] = value.text;  // etcd has it only in the file
+    } else {
+      read.warnings.push_back(value.origin + " is ignored: etcd has no such option");
+    }
+  }
+  return {};
+}
+
 /// Reads the first flag of `words`, and removes it with its value.
 Result<void> read_go_flag(EtcdArguments& read, std::span<const std::string>& words) {
   const std::string& word = words.front();
@@ -96,7 +117,8 @@ Result<void> read_go_flag(EtcdArguments& read, std::span<const std::string>& wor
     return {};
   }
   const std::string written = "--" + flag->name;
-  if (flag->name == "config") return fail(Errc::invalid_argument, "--config cannot be combined with --as-etcd; use flags");
+  if (flag->name == "config")
+    return fail(Errc::invalid_argument, "--config cannot be combined with --as-etcd; use flags, or --config-file");
   const EtcdFlag* const etcd = find_etcd_flag(flag->name);
   const OptionSpec* const own = etcd == nullptr ? find_own_option(flag->name) : nullptr;
   if (etcd == nullptr && own == nullptr)
@@ -126,6 +148,7 @@ Result<EtcdArguments> read_etcd_arguments(std::span<const std::string> arguments
     if (!read.text_flag.empty()) return read;
   }
   if (auto variables = read_etcd_variables(read, environment); !variables) return fail(variables.error());
+  if (auto file = apply_config_file(read); !file) return fail(file.error());
   return read;
 }
 

@@ -65,16 +65,15 @@ void add_mapped_flags(EtcdFlagTable& table) {
   table.translated("logger", "log-format");
   table.translated("client-cert-auth!", "client-cert-auth");
   table.translated("peer-client-cert-auth!", "peer-trusted-ca-file");
-  table.translated("auto-tls!", {}, "conclave generates no certificates; set --cert-file and --key-file");
-  table.translated("peer-auto-tls!", {},
-                   "conclave generates no certificates; set --peer-cert-file, --peer-key-file and --peer-trusted-ca-file");
+  table.translated("config-file", "config");
+  for (const std::string_view name : {"auto-tls!", "peer-auto-tls!", "peer-client-cert-file", "peer-client-key-file"})
+    table.translated(name, {}, "it works only with --as-etcd");
   table.translated("host-whitelist", {}, "conclave does not check the Host header of requests without TLS; use https URLs");
   table.translated("auth-token-ttl", {}, "a login token of conclave expires after about an hour without use");
   table.translated("bcrypt-cost", {}, "conclave hashes new passwords with scrypt, at a fixed cost");
 }
 
 void add_refused_flags(EtcdFlagTable& table) {
-  table.refused({"config-file"}, "conclaved does not read etcd's YAML file; give its settings as flags or ETCD_* variables");
   table.refused({"force-new-cluster!"}, "make a new cluster from a member's data with `conclave-restore --from DATA_DIR`", "false");
   table.refused({"proxy"}, "conclave has no proxy mode", "off");
   table.refused({"discovery", "discovery-srv", "discovery-endpoints", "discovery-token"},
@@ -107,11 +106,9 @@ void add_ignored_flags(EtcdFlagTable& table) {
   table.ignored({"enable-v2!"}, "the v2 keys API is always served, under the same access control as v3", "true");
   table.ignored({"enable-grpc-gateway!"}, "the JSON API is always served, under the same access control as gRPC", "true");
   table.ignored({"client-cert-file", "client-key-file"}, "a member presents --cert-file as a client too");
-  table.ignored({"peer-client-cert-file", "peer-client-key-file"},
-                "a member presents --peer-cert-file in both directions, so that certificate must allow client authentication");
   table.ignored({"peer-skip-client-san-verification!"}, "a member's certificate must always be valid for its advertised peer host",
                 "false");
-  table.ignored({"self-signed-cert-validity"}, "conclave generates no certificates");
+  table.ignored({"self-signed-cert-validity"}, "a generated certificate is valid for 100 years");
   table.ignored({"log-outputs", "log-output"}, "the log goes to standard error", "stderr");
   table.ignored({"enable-log-rotation!", "log-rotation-config-json"}, "the log goes to standard error", "false");
   table.ignored({"log-package-levels", "warning-apply-duration", "warning-unary-request-duration"},

@@ -57,7 +57,17 @@ Result<EtcdTranslation> EtcdTranslation::of(EtcdArguments arguments) {
 
 void EtcdTranslation::adjust(Options& options) const {
   options.as_etcd = true;
+  options.listen_http = http_.front();
+  options.more_http.assign(http_.begin() + 1, http_.end());
   options.plain_http = plain_http_;
+  if (!advertised_url_.empty()) options.advertise_http = advertised_url_;
+  options.client_tls.self_signed_for = client_self_signed_for_;
+  options.peer_tls.self_signed_for = peer_self_signed_for_;
+  if (!peer_self_signed_for_.empty()) options.peer_tls.trusted_ca_file.clear();
+  if (!options.peer_tls.trusted_ca_file.empty()) {
+    options.peer_tls.client_cert_file = text_of("peer-client-cert-file");
+    options.peer_tls.client_key_file = text_of("peer-client-key-file");
+  }
   if (cluster_exists_) options.mode = StartMode::etcd_existing;
   options.token_given = false;  // as in etcd, the token of an existing data directory wins
   // etcd demands a certificate as soon as it has an authority, but logs its owner in only with --client-cert-auth.

@@ -24,8 +24,9 @@ class EtcdTranslation {
 
  private:
   struct Url {
-    std::string address;  ///< HOST:PORT
+    std::string address;  ///< HOST:PORT, or unix:PATH
     bool tls = false;
+    std::string unix_url{};  ///< of a Unix socket, as it is advertised
     auto operator<=>(const Url&) const = default;
   };
   using Urls = std::vector<Url>;
@@ -62,7 +63,9 @@ class EtcdTranslation {
   [[nodiscard]] Result<void> translate_client_tls(const Urls& listen);
   [[nodiscard]] Result<void> translate_metrics_urls();
   [[nodiscard]] Result<void> translate_peer_urls();
-  [[nodiscard]] Result<void> translate_peer_tls(bool tls);
+  [[nodiscard]] Result<void> translate_peer_tls(const Urls& listen);
+  /// Sets the options for the files of "client" or "peer", and returns the hosts of the certificate.
+  [[nodiscard]] std::vector<std::string> use_self_signed(const std::string& side, const Urls& listen);
   [[nodiscard]] Result<Members> initial_members(bool tls);
   [[nodiscard]] Result<void> translate_cluster(Members members);
   void ignore_tls(std::initializer_list<std::string_view> flags, std::string_view reason);
@@ -70,7 +73,11 @@ class EtcdTranslation {
   std::map<std::string, EtcdValue, std::less<>> etcd_;
   std::map<std::string, std::string> given_;
   std::vector<std::string> warnings_;
+  std::vector<std::string> http_;  // with TLS, if any has it
   std::vector<std::string> plain_http_;
+  std::string advertised_url_;  // if an address alone would not say it
+  std::vector<std::string> client_self_signed_for_;
+  std::vector<std::string> peer_self_signed_for_;
   bool cluster_exists_ = false;
 };
 

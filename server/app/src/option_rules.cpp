@@ -179,6 +179,10 @@ Result<void> complete(Options& options, const std::map<std::string, std::string>
   const auto mode = start_mode(options, given);
   if (!mode.has_value()) return fail(mode.error());
   options.mode = *mode;
+  for (const std::string list : {"members", "initial-cluster", "standby-members"}) {
+    if (given.contains(list) && given.at(list).find("=https://") != std::string::npos && options.peer_tls.cert_file.empty())
+      return invalid("--" + list + " has https URLs, which require --peer-cert-file");
+  }
   if (auto role = check_role(options); !role.has_value()) return role;
   fill_join_login(options);
   if (auto recovery = check_recovery(options); !recovery.has_value()) return recovery;

@@ -108,7 +108,7 @@ OptionSpec with_default(OptionSpec spec, std::string described) {
 }
 
 Result<void> set_name(Options& options, std::string_view value) {
-  if (!is_name(value)) return wrong();
+  if (!is_member_name(value)) return wrong();
   options.name = std::string(value);
   options.name_given = true;
   return {};
@@ -124,7 +124,7 @@ Setter list_setter(std::vector<InitialMember> Options::*field) {
 }
 
 Result<void> set_recover_from(Options& options, std::string_view value) {
-  const auto members = is_name(value) ? std::vector<InitialMember>{{std::string(value), {}}}
+  const auto members = is_member_name(value) ? std::vector<InitialMember>{{std::string(value), {}}}
                                       : parse_member_list(value).value_or(std::vector<InitialMember>());
   if (members.size() != 1) return wrong();
   options.recover_from = members.front();
@@ -249,7 +249,7 @@ const std::string cluster_allowed = "1 to 9 entries NAME=HOST:PORT, separated by
 /// Enough for a first cluster.
 std::vector<OptionSpec> basic_options() {
   return {
-      {"name", "NAME", "Name of this member: " + name_allowed, Options{}.name, name_allowed, set_name},
+      {"name", "NAME", std::string("Name of this member: ") + member_name_rule, Options{}.name, member_name_rule, set_name},
       text("data-dir", "DIR", "Data directory; created if missing", &Options::data_dir),
       {"members", "NAME=HOST:PORT,...",
        "Names and peer addresses of all members (at most 9), the same on every member and at every start. A member without data "

@@ -3,6 +3,7 @@
 #include "command_line.hpp"
 #include "conclave/base/limits.hpp"
 #include "conclave/command_line/quantity.hpp"
+#include "conclave/gateway/etcd_version.hpp"
 #include "etcd_translation.hpp"
 #include "option_table.hpp"
 #include "variables.hpp"
@@ -70,14 +71,12 @@ std::string option_list() {
   return lines;
 }
 
-/// etcd has options of the same names with other values: milliseconds, and URLs.
+/// etcd has options of the same names with values in milliseconds.
 std::string hint_for_etcd_value(const std::map<std::string, std::string>& given, const std::string& error) {
   const auto is_wrong = [&](const std::string& name) { return given.contains(name) && error.starts_with("--" + name + ": "); };
   for (const std::string name : {"heartbeat-interval", "election-timeout"})
     if (is_wrong(name) && given.at(name).find_first_not_of("0123456789") == std::string::npos)
       return " (a bare number is seconds; write " + given.at(name) + "ms, or add --as-etcd to take etcd's options)";
-  if (is_wrong("initial-cluster") && given.at("initial-cluster").find("://") != std::string::npos)
-    return " (add --as-etcd to take etcd's URLs)";
   return {};
 }
 
@@ -85,6 +84,8 @@ Parsed parse_as_etcd(std::span<const std::string> arguments, const std::string& 
                      const Variables& variables) {
   auto read = read_etcd_arguments(arguments, environment);
   if (!read) return usage_error(read.error().context);
+  if (read->text_flag == "--version")  // scripts look for etcd's first line
+    return {std::nullopt, "etcd Version: " + std::string(gateway::etcd_version) + "\nconclaved " + version + "\n", 0};
   if (!read->text_flag.empty()) return parse_options({&read->text_flag, 1}, version);
   read->warnings.insert(read->warnings.end(), variables.warnings().begin(), variables.warnings().end());
   const auto origins = variables.add_to(*read);

@@ -11,6 +11,7 @@
 #include "conclave/base/assert.hpp"
 #include "conclave/base/limits.hpp"
 #include "conclave/engine/member_id.hpp"
+#include "conclave/http/unix_socket.hpp"
 #include "scheduling.hpp"
 
 namespace conclave::app {
@@ -39,7 +40,9 @@ std::string random_secret() {
   return secret;
 }
 
-transport::TlsFiles files(const TlsPaths& paths) { return {paths.cert_file, paths.key_file, paths.trusted_ca_file, paths.rules}; }
+transport::TlsFiles files(const TlsPaths& paths) {
+  return {paths.cert_file, paths.key_file, paths.trusted_ca_file, paths.rules, paths.client_cert_file, paths.client_key_file};
+}
 
 }  // namespace
 
@@ -47,8 +50,8 @@ std::vector<http::ListenAddress> http_addresses(const std::vector<std::string>& 
   std::vector<http::ListenAddress> parsed;
   for (const std::string& text : addresses) {
     const auto address = parse_address(text, true);
-    CONCLAVE_ASSERT(address.has_value());
-    parsed.push_back({address->host, address->port, plain});
+    CONCLAVE_ASSERT(address.has_value() || text.starts_with(http::unix_prefix));
+    parsed.push_back(address ? http::ListenAddress{address->host, address->port, plain} : http::ListenAddress{text, 0, plain});
   }
   return parsed;
 }
@@ -114,9 +117,10 @@ transport::Config transport_settings(const Options& options, Incarnation incarna
 
 gateway::Config http_settings(const Options& options, const std::string& version, const Descriptors& descriptors) {
   gateway::Config config;
-  if (const auto address = parse_address(options.listen_http, true)) {
-    config.http.host = address->host;
-    config.http.port = address->port;
+  if (!options.listen_http.empty()) {
+    const http::ListenAddress first = http_addresses({options.listen_http}, false).front();
+    config.http.host = first.host;
+    config.http.port = first.port;
   }
   config.http.more = http_addresses(options.more_http, false);
   for (http::ListenAddress& address : http_addresses(options.plain_http, true)) config.http.more.push_back(std::move(address));

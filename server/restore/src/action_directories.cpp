@@ -72,7 +72,8 @@ Ownership::Ownership(const std::filesystem::path& directory, const std::optional
 std::optional<std::string> Ownership::hand_over() const {
   const std::string word = command_line::shell_word(directory_.string());
   if (owner_.user == 0 && ::geteuid() == 0)
-    return "the files belong to root; if the member runs as another user, as the packaged service does, run: chown -R conclave: " +
+    return "the files belong to root; give them to the user that the member runs as (etcd in a unit of etcd). "
+           "For the packaged service, run: chown -R conclave: " +
            word;
   if (owner_.user == 0 || owner_.user == ::geteuid()) return std::nullopt;
 

@@ -132,7 +132,8 @@ Result<void> check_flags(const Flags& flags) {
   if (!flags.quota.empty() && command_line::parse_bytes(flags.quota).value_or(0) < (1U << 20))
     return fail(Errc::invalid_argument, "--quota-bytes: '" + flags.quota + "' is not a size of at least 1MiB, such as 8GiB");
   if (auto good = check_name("--cluster-token", flags.token); !good) return good;
-  if (auto good = check_name("--name", flags.name); !good) return good;
+  if (!flags.name.empty() && !is_member_name(flags.name))
+    return fail(Errc::invalid_argument, "--name: '" + flags.name + "' is not a valid name; use " + member_name_rule);
   return check_members(flags);
 }
 

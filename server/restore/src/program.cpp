@@ -1,5 +1,7 @@
 #include "conclave/restore/program.hpp"
 
+#include <absl/strings/str_replace.h>
+
 #include <algorithm>
 #include <chrono>
 #include <csignal>
@@ -21,6 +23,7 @@
 #include "conclave/storage/first_state.hpp"
 #include "flags.hpp"
 #include "member_config.hpp"
+#include "packed_file.hpp"
 
 namespace conclave::restore {
 namespace {
@@ -68,9 +71,10 @@ Result<Source> read_etcd(const Flags& flags, const backup::Key* key) {
     state->warnings.push_back(fits.error().context);
   }
   if (flags.writes_directories() && !flags.margin)
-    state->warnings.emplace_back(
-        "revisions go on without a gap; if the old cluster took writes after this state, restore with --revision-margin " +
-        std::to_string(default_revision_margin) + " instead, or clients that saw them miss changes");
+    print_note(
+        "revisions go on without a gap, as a move needs. Only if the old cluster took writes after this state, restore with "
+        "--revision-margin " +
+        std::to_string(default_revision_margin) + " instead, which drops the history");
   return Source{std::move(*state)};
 }
 
@@ -100,8 +104,14 @@ int run_restore(const Flags& flags) {
   const auto key = flags.key_file.empty() ? std::unique_ptr<backup::Key>() : backup::read_key_file(flags.key_file);
   if (!key) return report_error(key.error());
   auto library = flags.writes_directories() ? storage::prepare_database_library() : std::future<void>();
-  const auto source = read_source(flags, key->get(), log);
-  if (!source) return report_error(source.error());
+  Flags reading = flags;
+  const bool unpacks = is_packed(flags.from);
+  const auto unpacked = unpacks ? UnpackedFile::of(flags.from) : UnpackedFile();
+  if (!unpacked) return report_error(unpacked.error());
+  if (unpacks) reading.from = unpacked->path();
+  const auto source = read_source(reading, key->get(), log);
+  if (!source)
+    return report_error({source.error().code, absl::StrReplaceAll(source.error().context, {{reading.from, flags.from}})});
   const auto summary = summary_of(source->state);
   if (!summary) return report_error(summary.error());
   command_line::write_output("The state is that of revision " + to_string(source->state.meta.revision) + ".\n");

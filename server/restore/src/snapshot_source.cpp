@@ -5,6 +5,7 @@
 #include "conclave/backup/origin.hpp"
 #include "conclave/backup/read_file.hpp"
 #include "conclave/restore/sources.hpp"
+#include "packed_file.hpp"
 
 namespace conclave::restore {
 namespace {
@@ -31,6 +32,8 @@ Result<backup::Labels> read_snapshot(const std::filesystem::path& file, const ba
 }  // namespace
 
 Result<RestoredState> state_of_snapshot(const std::filesystem::path& file, const backup::Key* key, bool allow_unencrypted) {
+  if (is_packed(file))
+    return fail(Errc::invalid_argument, file.string() + " is compressed; unpack it, or restore it with conclave-restore");
   RestoredState state;
   std::optional<mvcc::MetaRow> meta;
   StateTotals totals;

@@ -100,7 +100,8 @@ Incarnation draw_incarnation() {
 }
 
 bool outlives_data(const std::filesystem::path& name) {
-  return name == "LOCK" || name == "lost+found" || name == set_aside_name || name.string().starts_with(recoveries_name) ||
+  constexpr const char* self_signed_certificates = "fixtures";
+  return name == self_signed_certificates || name == "LOCK" || name == "lost+found" || name == set_aside_name || name.string().starts_with(recoveries_name) ||
          name.stem() == scrub_record_name;
 }
 

@@ -83,7 +83,7 @@ void PeerInLink::turn_away(const protocol::PeerHello& hello) {
 Result<void> PeerInLink::check_certificate(const std::string& name, const std::string& peer_address) const {
   if (ssl() == nullptr) return {};
   const auto address = parse_address(peer_address, true);
-  if (address.has_value() && certificate_names(ssl(), address->host)) return {};
+  if (address.has_value() && may_be_peer_at(ssl(), address->host, hub_.config.peer_tls)) return {};
   return fail(Errc::wrong_member, "the certificate is not valid for " + peer_address + ", the peer address of " + name);
 }
 

@@ -18,8 +18,8 @@ namespace conclave::transport {
 /// chunks have a connection of their own, so that heartbeats never wait behind them. Loop thread only.
 class PeerTable final : public engine::PeerLinks {
  public:
-  /// `tls` may be empty; it outlives the table.
-  PeerTable(Hub& hub, net::TlsContext* tls) : hub_(hub), tls_(tls) {}
+  /// The contexts for accepting and for connecting outlive the table; null: without TLS.
+  PeerTable(Hub& hub, net::TlsContext* tls, net::TlsContext* client_tls) : hub_(hub), tls_(tls), client_tls_(client_tls) {}
 
   void accept(asio::ip::tcp::socket socket);
   void close_all(const Error& why);
@@ -31,7 +31,7 @@ class PeerTable final : public engine::PeerLinks {
   // --- For the links
   // ----------------------------------------------------------------------------------------------------------------
   [[nodiscard]] std::optional<raft::Member> record_of(MemberId member) const;
-  [[nodiscard]] net::TlsContext* tls() const { return tls_; }
+  [[nodiscard]] net::TlsContext* tls() const { return client_tls_; }
   void lane_up(MemberId peer, Incarnation incarnation);
   void lane_down(MemberId peer, bool by_other_side);
   /// A frame to this peer was dropped. Told to the engine at most once per interval: it may answer by sending more.
@@ -75,6 +75,7 @@ class PeerTable final : public engine::PeerLinks {
 
   Hub& hub_;
   net::TlsContext* tls_;
+  net::TlsContext* client_tls_;
   raft::Membership membership_;
   std::map<MemberId, Peer> peers_;
   std::vector<std::shared_ptr<PeerInLink>> accepted_;  // in order of age

@@ -15,7 +15,7 @@ Result<std::vector<engine::PeerAnswer>> probe_peers(const Config& config, std::s
   Counters counters;
   std::unique_ptr<net::TlsContext> tls;
   if (config.peer_tls.enabled()) {
-    auto side = open_tls(config.peer_tls, TlsPolicy::peers, log, counters);
+    auto side = open_tls(config.peer_tls.for_connecting(), TlsPolicy::peers, log, counters);
     if (!side.has_value()) return fail(side.error());
     tls = std::move(*side);
   }

@@ -48,9 +48,11 @@ std::string verified_common_name(SSL* ssl) {
   return {bytes, bytes + std::min<std::size_t>(size, protocol::identity_bytes_max - 1)};
 }
 
-bool certificate_names(SSL* ssl, const std::string& host) {
+bool may_be_peer_at(SSL* ssl, const std::string& host, const TlsFiles& own) {
+  if (own.trusted_ca_file.empty()) return true;
   X509* certificate = SSL_get0_peer_certificate(ssl);
   if (certificate == nullptr) return false;
+  if (!own.client_cert_file.empty() && X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1) < 0) return true;
   if (net::is_address(host)) return X509_check_ip_asc(certificate, host.c_str(), 0) == 1;
   return X509_check_host(certificate, host.c_str(), host.size(), host_name_rules, nullptr) == 1;
 }

@@ -27,7 +27,8 @@ enum class TlsPolicy {
 
 /// The common name of the certificate the other side showed and that was verified; else empty.
 [[nodiscard]] std::string verified_common_name(SSL* ssl);
-/// True if the certificate that the other side showed names `host` (a name or an address).
-[[nodiscard]] bool certificate_names(SSL* ssl, const std::string& host);
+/// Whether the side that connected may be the member at `host` (a name or an address): its certificate names that host. Where
+/// members have separate certificates for connecting, one without any host will do, as in etcd. `own` are this member's files.
+[[nodiscard]] bool may_be_peer_at(SSL* ssl, const std::string& host, const TlsFiles& own);
 
 }  // namespace conclave::transport

@@ -53,6 +53,7 @@ struct Transport::Parts {
   Mailbox mailbox;
   std::unique_ptr<net::TlsContext> client_tls;
   std::unique_ptr<net::TlsContext> peer_tls;
+  std::unique_ptr<net::TlsContext> peer_client_tls;  // null: `peer_tls` serves both directions
   std::unique_ptr<ClientTable> clients;
   std::unique_ptr<PeerTable> peers;
   std::unique_ptr<Listener> client_listener;
@@ -75,8 +76,13 @@ Result<void> Transport::Parts::open() {
     if (!side.has_value()) return fail(side.error());
     peer_tls = std::move(*side);
   }
+  if (!config.peer_tls.client_cert_file.empty()) {
+    auto side = open_tls(config.peer_tls.for_connecting(), TlsPolicy::peers, log, counters);
+    if (!side.has_value()) return fail(side.error());
+    peer_client_tls = std::move(*side);
+  }
   clients = std::make_unique<ClientTable>(hub, client_tls.get());
-  peers = std::make_unique<PeerTable>(hub, peer_tls.get());
+  peers = std::make_unique<PeerTable>(hub, peer_tls.get(), (peer_client_tls != nullptr ? peer_client_tls : peer_tls).get());
   auto for_clients = Listener::open(hub.io, config.listen_client, log,
                                     [this](asio::ip::tcp::socket socket) { clients->accept(std::move(socket)); });
   if (!for_clients.has_value()) return fail(for_clients.error());
@@ -113,6 +119,7 @@ void Transport::Parts::stop() {
 void Transport::Parts::sweep() {
   if (client_tls != nullptr) client_tls->look_for_revocations();
   if (peer_tls != nullptr) peer_tls->look_for_revocations();
+  if (peer_client_tls != nullptr) peer_client_tls->look_for_revocations();
   hub.sweep();
   sweeper.expires_after(sweep_interval);
   sweeper.async_wait([this](std::error_code cancelled) {
@@ -191,9 +198,10 @@ Result<bool> Transport::reload_certificates() {
   };
   const auto clients = reload(parts_->client_tls.get(), parts_->config.client_tls);
   const auto peers = reload(parts_->peer_tls.get(), parts_->config.peer_tls);
+  const auto outgoing = reload(parts_->peer_client_tls.get(), parts_->config.peer_tls.for_connecting());
   if (!clients.has_value()) return clients;
   if (!peers.has_value()) return peers;
-  return *clients || *peers;
+  return outgoing.map([&](bool changed) { return changed || *clients || *peers; });
 }
 
 std::vector<CertificateExpiry> Transport::certificates() {
@@ -201,6 +209,9 @@ std::vector<CertificateExpiry> Transport::certificates() {
   if (parts_->client_tls != nullptr) all = loaded_certificates(*parts_->client_tls, "client");
   if (parts_->peer_tls == nullptr) return all;
   for (CertificateExpiry& one : loaded_certificates(*parts_->peer_tls, "peer")) all.push_back(std::move(one));
+  if (parts_->peer_client_tls == nullptr) return all;
+  for (CertificateExpiry& one : loaded_certificates(*parts_->peer_client_tls, "peer"))
+    if (std::ranges::count(all, one) == 0) all.push_back(std::move(one));
   return all;
 }
 

@@ -87,7 +87,7 @@ TEST_CASE("etcd's flags have Go's syntax and units") {
   CHECK(as_etcd("--quota-backend-bytes 0").quota_bytes == 2ULL << 30);
   CHECK(as_etcd("--quota-backend-bytes -1").quota_bytes == 1ULL << 40);
   CHECK(as_etcd("-debug").log_level == LogLevel::debug);
-  CHECK(parse_line("--as-etcd -version").output == "conclaved 9.9\n");
+  CHECK(parse_line("--as-etcd -version").output == "etcd Version: 3.6.14\nconclaved 9.9\n");
 }
 
 TEST_CASE("ETCD_ variables set options, but not one that a flag sets") {
@@ -116,9 +116,7 @@ TEST_CASE("no option of etcd without a counterpart passes in silence") {
 TEST_CASE("what would be less protected than in etcd is refused") {
   const auto [line, error] = GENERATE(table<std::string, std::string>({
       {"--listen-client-urls http://h:1,https://h:2", "--cert-file: is required"},
-      {"--listen-client-urls https://h:1 --auto-tls", "--auto-tls: not supported"},
       {"--listen-peer-urls https://h:1", "--peer-cert-file: is required"},
-      {"--listen-peer-urls https://h:1 --peer-auto-tls", "--peer-auto-tls: not supported"},
       {https_clients + "--client-cert-auth", "--trusted-ca-file is required"},
       {https_clients + "--client-cert-allowed-hostname a", "requires --client-cert-auth"},
       {https_clients + "--advertise-client-urls http://h:1", "has no https URL"},
@@ -145,7 +143,7 @@ TEST_CASE("a wrong option of etcd is refused by name") {
       {"--listen-client-urls h:1", "expected http://HOST:PORT"},
       {"--listen-client-urls http://h:1/path", "expected http://HOST:PORT"},
       {"--listen-client-urls ,", "--listen-client-urls: ',' is invalid"},
-      {"--listen-client-urls unix://etcd.sock:0", "Unix sockets"},
+      {"--listen-peer-urls unix://etcd.sock:0", "Unix sockets"},
       {"--listen-client-urls http://0.0.0.0:1", "--advertise-client-urls: is required"},
       {"--initial-cluster http://h:1", "expected NAME=URL"},
       {"--initial-cluster-state old", "new or existing"},
@@ -224,7 +222,7 @@ TEST_CASE("without --as-etcd an option of etcd is refused with its counterpart, 
   check_refused("-data-dir d", "use --data-dir");
   check_refused("--wal-dir d", "without a counterpart: the log is kept in --data-dir");
   check_refused("--heartbeat-interval 100", "write 100ms");
-  check_refused("--initial-cluster default=http://h:1", "add --as-etcd");
+  check_refused("--initial-cluster default=https://h:1", "require --peer-cert-file");
   check_refused("--as-etcd=true", "takes no value");
   const Parsed parsed = parse_line("", {"ETCD_NAME=a", "ETCD_SERVICE_HOST=h", "ETCDCTL_API=3"});
   CHECK(parsed.options.value().name == "default");

@@ -50,7 +50,7 @@ TEST_CASE("a wrong value names the flag, the value and what is allowed, and exit
       {{"--snapshot-entries", "-1"}, "--snapshot-entries", "'-1'", "100 to 1000000000"},
       {{"--log-level", "loud"}, "--log-level", "'loud'", "debug, info, warning, error"},
       {{"--log-format", "xml"}, "--log-format", "'xml'", "text, json"},
-      {{"--name", "a/b"}, "--name", "'a/b'", "1 to 64 letters"},
+      {{"--name", "a/b"}, "--name", "'a/b'", "1 to 253 letters"},
       {{"--initial-cluster", "n1=127.0.0.1:1,n1=127.0.0.1:2"}, "--initial-cluster", "n1=127.0.0.1:1,n1", "no name twice"},
       {{"--name", "n9", "--initial-cluster", "n1=127.0.0.1:1"}, "--name", "'n9'", "n1"},
       {{"--listen-client", "0.0.0.0:7400"}, "--listen-client", "'0.0.0.0:7400'", "--advertise-client"},

@@ -30,6 +30,9 @@ struct TlsPaths {
   std::string key_file;
   std::string trusted_ca_file;
   TlsRules rules{};
+  std::string client_cert_file{};  ///< presented to other members when connecting; empty: `cert_file`
+  std::string client_key_file{};
+  std::vector<std::string> self_signed_for{};  ///< not empty: the member makes the files, for these hosts
   bool operator==(const TlsPaths&) const = default;
 };
 

@@ -17,9 +17,14 @@ namespace conclave::transport {
 struct TlsFiles {
   std::string cert_file;
   std::string key_file;
-  std::string trusted_ca_file;  ///< may be empty for clients, never for peers
+  std::string trusted_ca_file;  ///< empty: the other side is not verified
   TlsRules rules{};
+  std::string client_cert_file{};  ///< what a member presents when it connects; empty: `cert_file`
+  std::string client_key_file{};
   [[nodiscard]] bool enabled() const { return !cert_file.empty(); }
+  [[nodiscard]] TlsFiles for_connecting() const {
+    return client_cert_file.empty() ? *this : TlsFiles{client_cert_file, client_key_file, trusted_ca_file, rules};
+  }
 };
 
 /// Every bound of the transport.
@@ -61,7 +66,7 @@ struct Config {
   std::vector<std::string> more_listen_peer;  ///< further addresses for members
   TlsFiles client_tls;
   bool client_cert_auth = false;  ///< refuse clients without a certificate that client_tls.trusted_ca_file vouches for
-  TlsFiles peer_tls;              ///< always mutual
+  TlsFiles peer_tls;              ///< mutual
   Limits limits;
   engine::RequestLimits requests;  ///< unless the cluster settings have others
   std::uint64_t seed = 1;          ///< of the jitter

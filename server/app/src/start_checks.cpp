@@ -1,0 +1,61 @@
+#include "start_checks.hpp"
+
+#include <absl/strings/str_replace.h>
+
+#include <algorithm>
+
+#include "conclave/transport/tls_check.hpp"
+#include "settings.hpp"
+
+namespace conclave::app {
+namespace {
+
+bool is_same_address(const std::string& one, const std::string& other) {
+  const auto numeric = [](const std::string& address) { return absl::StrReplaceAll(address, {{"localhost:", "127.0.0.1:"}}); };
+  return numeric(one) == numeric(other);
+}
+
+}  // namespace
+
+Result<void> check_peer_tls(const Options& options, bool is_first, LogSink& log) {
+  auto checked = transport::check_peer_certificates(inquiry_settings(options, Incarnation(1)));
+  if (checked || checked.error().code == Errc::io_error) return checked;
+  const bool is_alone = options.initial_cluster.size() == 1 && options.initial_cluster.front().name == options.name;
+  if (!is_alone && (is_first || checked.error().code == Errc::unsupported))
+    return fail(Errc::invalid_argument, checked.error().context);
+  log.warning("configuration", {{"what", checked.error().context}});
+  return {};
+}
+
+bool is_freshly_restored(const raft::Recovered& recovered) {
+  const raft::Timeline& timeline = recovered.membership.timeline;
+  return timeline.founding && !timeline.recovered && !timeline.restored_from.is_zero() && recovered.entries.empty();
+}
+
+Result<void> check_restored_members(const Options& options, const raft::Membership& restored) {
+  if (!options.as_etcd) return {};
+  std::string list;
+  for (const InitialMember& member : options.initial_cluster)
+    list.append(list.empty() ? "" : ",").append(member.name).append("=").append(member.peer_address);
+  const auto mismatch = [&](const std::string& what) {
+    const bool is_whole = std::ranges::count(options.initial_cluster, options.name, &InitialMember::name) != 0 &&
+                          options.initial_cluster.size() >= restored.members.size();
+    return fail(Errc::wrong_cluster, options.data_dir + " was restored " + what +
+                                         "; empty it, and run conclave-restore again with --members " +
+                                         (is_whole ? list : "and the whole list"));
+  };
+  if (restored.members.size() == 1 && !other_members(options, options.initial_cluster).empty())
+    return mismatch("for a cluster of one member, but --initial-cluster lists others");
+  std::vector<InitialMember> expected = options.initial_cluster;
+  expected.push_back({options.name, options.advertise_peer});
+  for (const InitialMember& member : expected) {
+    const auto record = std::ranges::find(restored.members, member.name, &raft::Member::name);
+    if (record == restored.members.end() || member.peer_address.ends_with(":0")) continue;
+    if (!is_same_address(record->peer_address, member.peer_address))
+      return mismatch("with the peer address " + record->peer_address + " for " + member.name + ", but the options say " +
+                      member.peer_address);
+  }
+  return {};
+}
+
+}  // namespace conclave::app
