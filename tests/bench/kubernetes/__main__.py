@@ -51,6 +51,8 @@ def measure(members: Any, options: argparse.Namespace, size: int) -> Figures:
             report = run_phase(members, options, size, "--page", page, "--rate", UPDATES_BESIDE)
             found[f"list in pages of {page:,} beside updates, s"] = report["seconds"]
             found[f"p99 of small writes beside pages of {page:,}, ms"] = report["small_write_p99_ms"]
+        report = run_phase(members, options, size, "--phase", "update", "--rate", 1000, "--duration", f"{options.seconds}s")
+        found["the watches end this far behind 1,000 updates a second, s"] = report["watch_lag_seconds"]
         os.sync()
         before = sampling.written_bytes(device)
         report = run_phase(members, options, size, "--phase", "update", "--duration", f"{options.seconds}s")

@@ -20,24 +20,11 @@ from typing import Any
 from harness import Failure, processes, wait_for
 
 from ..compare import conclave, etcd, programs
+from . import scale
+from .timing import PHASE_SECONDS, Figures, run, seconds_of
 
-PHASE_SECONDS = 900
 UPDATES_BESIDE = 500
 QUIET_SECONDS = 10
-Figures = dict[str, float]
-
-
-def run(*command: object) -> str:
-    ran = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=PHASE_SECONDS, check=False)
-    if ran.returncode != 0:
-        raise Failure(f"{command[0]}: {ran.stderr.strip()}")
-    return ran.stdout
-
-
-def seconds_of(work: Callable[[], object]) -> float:
-    began = time.monotonic()
-    work()
-    return time.monotonic() - began
 
 
 class Trial:
@@ -142,6 +129,7 @@ def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="./dev bench recovery", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--objects", type=int, default=100_000, help="Number of values (default: %(default)s)")
     parser.add_argument("--size", type=int, default=10_240, help="Bytes of a value (default: %(default)s)")
+    parser.add_argument("--scale", action="store_true", help="Instead, compare conclave with itself at ten times as many values")
     parser.add_argument("--etcd", default="etcd", help="The etcd program, or '' for conclave alone (default: %(default)s)")
     parser.add_argument("--programs", default="build/bin", help="Directory of conclave's programs (default: %(default)s)")
     parser.add_argument("--directory", default=None, help="Directory for the members' data (default: a temporary one)")
@@ -157,6 +145,8 @@ def main() -> None:
     options = parse()
     options.load = programs.build_go(os.path.abspath("build/bench"), str(pathlib.Path(__file__).parent.parent / "kubernetes/load"), "kubernetes-load")
     processes.end_on_signals(24 * PHASE_SECONDS)
+    if options.scale:
+        return print(scale.table(options))
     with tempfile.TemporaryDirectory(prefix="conclave-bench-", dir=options.directory) as name:
         directory, theirs = pathlib.Path(name), {}
         with conclave.Conclave(name, options.programs, ["--quota-bytes", "16GiB"], http=True) as cluster:

@@ -32,7 +32,7 @@ var (
 	objects   = flag.Int("objects", 100000, "number of objects")
 	valueSize = flag.Int("value-size", 10240, "bytes of each object")
 	pageSize  = flag.Int64("page", 500, "list: objects in a page")
-	rate      = flag.Int("rate", 0, "list: guarded updates a second beside it; -1: as fast as they go")
+	rate      = flag.Int("rate", 0, "list: guarded updates a second beside it; -1: as fast as they go. update: a limit")
 	changes   = flag.Int("changes", 50000, "past: changes between the revision that is listed and the list")
 	duration  = flag.Duration("duration", 20*time.Second, "update: for how long")
 )
@@ -155,7 +155,7 @@ func run(client *clientv3.Client) Report {
 	}
 	model := readModel(client)
 	if *phase == "update" {
-		return besideUpdates(client, model, 0, func() { time.Sleep(*duration) })
+		return besideUpdates(client, model, *rate, func() { time.Sleep(*duration) })
 	}
 	if *phase == "beside" {
 		return besideUpdates(client, model, *rate, func() {

@@ -1,0 +1,53 @@
+"""The same recoveries at two sizes. It uses one member and one that joins, so that two copies of 8 GiB fit into memory."""
+import argparse
+import os
+import pathlib
+import shutil
+import sys
+from collections.abc import Callable
+
+from harness import MemberGroup, processes, wait_for
+
+from .timing import PHASE_SECONDS, Figures, run, seconds_of
+
+
+def measure(options: argparse.Namespace, objects: int) -> Figures:
+    found: Figures = {}
+
+    def note(what: str, work: Callable[[], object]) -> None:
+        os.sync()
+        found[f"{what}, s"] = seconds_of(work)
+        print(f"  {objects} values: {what}: {found[f'{what}, s']:.1f}", file=sys.stderr, flush=True)
+
+    def start_and_read(name: str) -> None:
+        group.start(name)
+        wait_for("a read", lambda: group[name].check_runs() and '"true"' in group[name].get("/health")[1], PHASE_SECONDS, OSError)
+
+    group = MemberGroup(options.programs, ["--quota-bytes", "16GiB"], parent=options.directory)
+    first = group.add("n1")
+    with group:
+        address = first.url.removeprefix("http://")
+        run(options.load, "--endpoints", address, "--objects", objects, "--value-size", options.size, "--phase", "fill")
+        group.kill(first)
+        note("kill -9 to the first read", lambda: start_and_read("n1"))
+        file, target = group.directory / "snapshot", group.directory / "restored"
+        for tool, endpoint in ((pathlib.Path(group.program("conclavectl")), first.endpoint), (options.tools / "etcdctl", address)):
+            note(f"{tool.name} snapshot save", lambda: run(tool, "--endpoints", endpoint, "snapshot", "save", file))
+            quota = ["--quota-bytes", "16GiB"] if tool.name == "etcdctl" else []
+            note(f"restore of {tool.name}'s file", lambda: run(group.program("conclave-restore"), "--from", file, "--data-dir", target, *quota))
+            shutil.rmtree(target)
+            if not quota:
+                note("copy and flush as many bytes", lambda: run("dd", f"if={file}", f"of={target}", "bs=4M", "conv=fsync"))
+                target.unlink()
+            file.unlink()
+        group.add("n2", "--join", first.endpoint)
+        note("an empty member's catch-up", lambda: start_and_read("n2"))
+        found["peak memory of the larger member, MiB"] = max(processes.resident(pid, peak=True) for pid in group.pids()) / 2**20
+        group.kill()
+    return found
+
+
+def table(options: argparse.Namespace) -> str:
+    small, large = measure(options, options.objects), measure(options, 10 * options.objects)
+    rows = [f"| {name} | {value:,.1f} | {large[name]:,.1f} | {large[name] / value:.1f} |" for name, value in small.items()]
+    return "\n".join([f"| | {options.objects:,} values | ten times as many | ratio |", "|---|---:|---:|---:|", *rows])
