@@ -126,6 +126,7 @@ bool MembershipKeeper::has_answers_for(const Change& change) const {
   const raft::Member* const member = member_of(change);
   if (!change.roll_call || member == nullptr) return true;
   if (change.verb == Verb::promote) return member->incarnation.is_zero() || change.roll_call->has_answered(member->id);
+  if (member->id == context_.config.self && !change.api.hands_over) return true;  // it is refused in any case
   std::vector<raft::Member> voters = roles_of(context_.core.membership()).voters;
   return std::erase(voters, *member) == 0 || voters.empty() || change.roll_call->has_quorum_of(voters);
 }

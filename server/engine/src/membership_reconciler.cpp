@@ -157,7 +157,7 @@ void MembershipReconciler::execute(const NextStep& step) {
   std::visit(changed, step.change);
   const Index membership = context_.core.membership_index();
   const bool is_current = std::exchange(roll_call_membership_, membership) == membership && roll_call_;
-  if (!is_current || !roll_call_->has_quorum_of(changed.roles.voters)) {
+  if ((!is_current || !roll_call_->has_quorum_of(changed.roles.voters)) && !mutants::remove_before_quorum) {
     if (!is_current || roll_call_->is_over()) roll_call_.emplace(context_);
     return;
   }

@@ -76,7 +76,7 @@ TEST_CASE("a member is not removed when those that answer would be no majority w
   bench.run(milliseconds(1500));
   REQUIRE(bench[leader].engine->core().is_leader());
   const RequestId removed = bench.ask(leader, MemberRemoveRequest{name_of((leader + 2) % 3)});
-  bench.settle();
+  bench.run(milliseconds(1100));  // the silent member has an election timeout to answer
   CHECK(bench.refusal(leader, removed) == Errc::invalid_argument);
   const RequestId silent = bench.ask(leader, MemberRemoveRequest{name_of((leader + 1) % 3)});
   bench.run(milliseconds(100));
