@@ -8,6 +8,7 @@ from collections.abc import Callable
 
 from harness import MemberGroup, processes, wait_for
 
+from ..memory import cap
 from .timing import PHASE_SECONDS, Figures, run, seconds_of
 
 
@@ -23,9 +24,11 @@ def measure(options: argparse.Namespace, objects: int) -> Figures:
         group.start(name)
         wait_for("a read", lambda: group[name].check_runs() and '"true"' in group[name].get("/health")[1], PHASE_SECONDS, OSError)
 
-    group = MemberGroup(options.programs, ["--quota-bytes", "16GiB"], parent=options.directory)
-    first = group.add("n1")
-    with group:
+    limit = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") * 15 // 16
+    with cap.capped(limit) as (enter_cap, _), MemberGroup(options.programs, ["--quota-bytes", "16GiB"], parent=options.directory) as group:
+        group.start_options.update(start_new_session=True, preexec_fn=enter_cap)
+        first = group.add("n1")
+        start_and_read("n1")
         address = first.url.removeprefix("http://")
         run(options.load, "--endpoints", address, "--objects", objects, "--value-size", options.size, "--phase", "fill")
         group.kill(first)
