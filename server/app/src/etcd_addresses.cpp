@@ -41,7 +41,8 @@ Result<EtcdTranslation::Url> EtcdTranslation::parse_url(std::string_view flag, s
   if (tls || url.starts_with("http://")) {
     std::string address = url.substr(url.find("//") + 2);
     const bool listens = flag.starts_with("listen-");
-    if (parse_address(address, listens)) return Url{listens ? address_to_bind(address) : std::move(address), tls};
+    if (parse_address(address, listens || flag == "advertise-client-urls"))
+      return Url{listens ? address_to_bind(address) : std::move(address), tls};
   }
   return refusal(flag, "'" + url + "' is invalid; expected http://HOST:PORT or https://HOST:PORT");
 }
@@ -109,8 +110,9 @@ Result<void> EtcdTranslation::translate_client_urls() {
   const auto advertised = choose_advertised("advertise-client-urls", *urls, {{}, tls});
   if (!advertised) return fail(advertised.error());
   const bool is_tcp = advertised->unix_url.empty();
-  given_["advertise-http"] = is_tcp ? advertised->address : "localhost:2379";
-  advertised_url_ = is_tcp && tls != first.tls ? "http://" + advertised->address : advertised->unix_url;
+  const bool is_ordinary = is_tcp && tls == first.tls && !advertised->address.ends_with(":0");
+  given_["advertise-http"] = is_ordinary ? advertised->address : "localhost:2379";  // adjust() sets any other
+  advertised_url_ = is_tcp && !is_ordinary ? (tls ? "https://" : "http://") + advertised->address : advertised->unix_url;
   return {};
 }
 

@@ -85,16 +85,22 @@ Result<void> read_etcd_variables(EtcdArguments& read, std::span<const std::strin
   return {};
 }
 
-/// As in etcd, the file takes the place of all flags and variables.
+/// As in etcd, the file takes the place of the flags and variables.
 Result<void> apply_config_file(EtcdArguments& read) {
   const auto file = read.etcd.extract("config-file");
   if (file.empty()) return {};
-  for (const auto& [name, value] : std::exchange(read.etcd, {}))
-    read.warnings.push_back(value.origin + " is ignored: as with etcd, only the file of " + file.mapped().origin + " counts");
+  std::erase_if(read.etcd, [&](const auto& given) {
+    // Dropping these would admit those whom the operator has shut out.
+    if (given.first.ends_with("-crl-file") || given.first.find("-allowed-") != std::string::npos) return false;
+    read.warnings.push_back(given.second.origin + " is ignored: as with etcd, the file of " + file.mapped().origin +
+                            " takes its place");
+    return true;
+  });
   auto settings = read_etcd_config_file(file.mapped().text);
   if (!settings) return fail(settings.error());
   for (auto& [name, value] : *settings) {
     if (const EtcdFlag* const flag = find_etcd_flag(name)) {
+      if (value.text.empty()) continue;
       if (auto kept = keep_etcd_value(read, *flag, std::move(value)); !kept) return kept;
     } else if (!value.text.empty()) {
       read.own[name] = value.text;  // etcd has it only in the file

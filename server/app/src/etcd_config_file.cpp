@@ -20,6 +20,7 @@ std::string flag_of_key(const std::string& section, const std::string& key) {
   if (section == "socket-options") return "socket-" + key;
   const bool of_peers = section == "peer-transport-security";
   if (key.starts_with("allowed-")) return (of_peers ? "peer-cert-" : "client-cert-") + key;
+  if (key == "crl-file" && !of_peers) return "client-crl-file";
   return of_peers ? "peer-" + key : key;
 }
 

@@ -25,7 +25,7 @@ client-transport-security:
   key-file: {pki}/root.key
   client-cert-auth: true
   trusted-ca-file: {pki}/ca.pem
-  allowed-cn: [root, ann]
+  allowed-cn: [root, ann, revoked]
 peer-transport-security:
   cert-file:
   auto-tls: false
@@ -44,11 +44,12 @@ class Deployments(LikeEtcd):
         return subprocess.run([self.programs / "conclave-restore", "--from", source, *flags], capture_output=True, text=True, timeout=TIMEOUT)
 
     def test_a_config_file_and_users_without_a_password(self):
-        certificates = Certificates(self.folder, "root", "ann", "stranger")
+        certificates = Certificates(self.folder, "root", "ann", "stranger", "revoked")
+        (self.folder / "list.crl").write_bytes(certificates.revocation_list("revoked"))
         client, peer = local_urls(2)
         client = client.replace("http", "https")
         (self.folder / "etcd.yml").write_text("\ufeff" + CONFIG.format(client=client, peer=peer, pki=self.folder), newline="\r\n")
-        member = self.start("a", "--name", "from-flag", ETCD_CONFIG_FILE=self.folder / "etcd.yml")
+        member = self.start("a", "--name", "from-flag", "--client-crl-file", self.folder / "list.crl", ETCD_CONFIG_FILE=self.folder / "etcd.yml")
         self.assertRegex(member.output(), "(?s)--name is ignored.*etcd.yml:22: colour is ignored.*ready: from-file")
 
         def login(name):
@@ -57,7 +58,8 @@ class Deployments(LikeEtcd):
         for words in ("put k v", "user add root --no-password", "user add ann:", "role add root", "user grant-role root root", "auth enable", "get k"):
             until_done(*login("root"), *words.split())
         self.assertIn("permission denied", etcdctl(*login("ann"), "get", "k").stderr)
-        self.assertEqual(http_get(f"{client}/version", certificates.client_context("stranger"))[0], 0)
+        for name in ("stranger", "revoked"):
+            self.assertEqual(http_get(f"{client}/version", certificates.client_context(name))[0], 0)
 
     def test_a_wrong_config_file_is_named_with_its_line(self):
         file = self.folder / "etcd.yml"
@@ -90,6 +92,14 @@ class Deployments(LikeEtcd):
                 until_done(url, "put", "k", "v")
             wait_for("the socket is listed", lambda: f", {url}," in until_done(url, "member", "list"))
             self.group.kill(member)
+
+    def test_the_advertised_url_may_be_the_plain_one_or_have_no_port(self):
+        plain, secure, peer = local_urls(3)
+        for advertised in (plain, "http://0.0.0.0:0"):
+            member = self.start("a", "--listen-client-urls", f"{plain},{secure.replace('http', 'https')}", "--auto-tls",
+                                "--advertise-client-urls", advertised, "--listen-peer-urls", peer)
+            wait_for("it is listed", lambda: f", {advertised}," in until_done(plain, "member", "list"))
+            member.stop()
 
     def test_a_peer_that_hangs_up_does_not_end_the_first_start(self):
         with socket.create_server(("127.0.0.1", 0)) as proxy:

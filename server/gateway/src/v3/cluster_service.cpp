@@ -100,7 +100,9 @@ void member_list(const CallContext& context, const RequestPtr<etcdserverpb::Memb
 void member_add(const CallContext& context, const RequestPtr<etcdserverpb::MemberAddRequest>& request, const CallerPtr& caller) {
   const std::string address = request->peerurls_size() == 1 ? address_in(request->peerurls(0)) : "";
   if (address.empty()) return caller->refuse(bad_urls);
-  if (const Problem wrong = check_scheme(request->peerurls(0), context.settings.urls)) return caller->refuse(*wrong);
+  // Scripts that add http:// to a cluster with TLS get what is safer, and see it in the response.
+  const MemberUrls& urls = context.settings.urls;
+  if (const Problem wrong = check_scheme(request->peerurls(0), urls); wrong && !urls.peer_tls) return caller->refuse(*wrong);
   const auto verb = request->islearner() ? engine::MemberChange::Verb::add_learner : engine::MemberChange::Verb::add;
   change_members<etcdserverpb::MemberAddResponse>(context, {verb, MemberId(), address}, caller);
 }
