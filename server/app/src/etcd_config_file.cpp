@@ -79,6 +79,9 @@ Result<FileSettings> read_etcd_config_file(const std::string& path) {
   FileSettings settings;
   try {
     if (const YAML::Node root = YAML::Load(text); !root.IsNull()) add_file_settings(root, {}, path, settings);
+  } catch (const YAML::ParserException& error) {
+    return fail(Errc::invalid_argument, path + ":" + std::to_string(error.mark.line + 1) + ": invalid YAML (" + error.msg +
+                                            "); indent with plain spaces, not tabs, and put one after each colon");
   } catch (const YAML::Exception& error) {
     return fail(Errc::invalid_argument, path + ":" + std::to_string(error.mark.line + 1) + ": " + error.msg);
   }

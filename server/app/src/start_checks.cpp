@@ -1,8 +1,11 @@
 #include "start_checks.hpp"
 
 #include <absl/strings/str_replace.h>
+#include <openssl/pem.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
+#include <filesystem>
 
 #include "conclave/transport/tls_check.hpp"
 #include "settings.hpp"
@@ -18,6 +21,9 @@ bool is_same_address(const std::string& one, const std::string& other) {
 }  // namespace
 
 Result<void> check_peer_tls(const Options& options, bool is_first, LogSink& log) {
+  std::error_code ignored;
+  for (const std::string& file : {options.peer_tls.cert_file, options.peer_tls.key_file, options.peer_tls.trusted_ca_file})
+    if (std::filesystem::is_fifo(file, ignored)) return {};  // it can be read only once
   auto checked = transport::check_peer_certificates(inquiry_settings(options, Incarnation(1)));
   if (checked || checked.error().code == Errc::io_error) return checked;
   const bool is_alone = options.initial_cluster.size() == 1 && options.initial_cluster.front().name == options.name;
@@ -25,6 +31,20 @@ Result<void> check_peer_tls(const Options& options, bool is_first, LogSink& log)
     return fail(Errc::invalid_argument, checked.error().context);
   log.warning("configuration", {{"what", checked.error().context}});
   return {};
+}
+
+void warn_of_client_tls(const Options& options, LogSink& log) {
+  const std::string& path = options.client_tls.cert_file;
+  std::error_code ignored;
+  if (!std::filesystem::is_regular_file(path, ignored)) return;
+  const std::unique_ptr<BIO, decltype(&BIO_free)> file(BIO_new_file(path.c_str(), "rb"), BIO_free);
+  const std::unique_ptr<X509, decltype(&X509_free)> own(
+      file == nullptr ? nullptr : PEM_read_bio_X509(file.get(), nullptr, nullptr, nullptr), X509_free);
+  if (own == nullptr) return;  // opening the port reports it
+  const bool may_serve = (X509_get_extended_key_usage(own.get()) & (XKU_SSL_SERVER | XKU_ANYEKU)) != 0;
+  if (may_serve && X509_get_ext_by_NID(own.get(), NID_subject_alt_name, -1) >= 0) return;
+  const char* const why = may_serve ? ": it has no subject alternative name" : ": its extended key usage lacks serverAuth";
+  log.warning("configuration", {{"what", "clients that verify the server will refuse " + path + why}});
 }
 
 bool is_freshly_restored(const raft::Recovered& recovered) {

@@ -150,6 +150,11 @@ class Chains(LikeEtcd):
                 self.assertNotEqual(member.process.wait(TIMEOUT), 0)
                 self.assertRegex(member.output(), f"would refuse {name}.pem.*{reason}")
 
+    def test_a_certificate_that_clients_would_refuse_is_named(self):
+        self.issue("server", "mid", "extendedKeyUsage=clientAuth")
+        self.serve("a", ["mid"])
+        self.assertIn("will refuse server.pem: its extended key usage lacks serverAuth", self.group["a"].output())
+
     def test_a_native_client_trusts_an_intermediate(self):
         self.issue("server", "mid", HOST)
         endpoint = local_urls(1)[0].removeprefix("http://")
