@@ -94,7 +94,7 @@ class MembersTest(TestCase):
             self.assertIn("removed", leaving.output())
         last, = self.group.running()
         self.assertEqual(self.group.call(last, "/v3/kv/range", {"key": encode("k")})["count"], "1")
-        self.assertIn("cannot remove the last voter", self.error_of(last, "remove", ID=self.id_of(last)))
+        self.assertIn("not enough started members", self.error_of(last, "remove", ID=self.id_of(last)))
 
     def test_the_leader_removes_itself(self):
         leader = self.leader()
