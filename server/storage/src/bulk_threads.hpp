@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <atomic>
 #include <cstddef>
+#include <deque>
 #include <functional>
-#include <future>
 #include <thread>
-#include <vector>
 
+#include "async_work.hpp"
 #include "conclave/base/result.hpp"
 
 namespace conclave::storage {
@@ -26,8 +26,8 @@ Result<void> run_on_all_processors(std::size_t count, const std::function<Result
     return {};
   };
   const std::size_t threads = std::clamp(std::thread::hardware_concurrency(), threads_min, threads_max);
-  std::vector<std::future<Result<void>>> others;
-  while (others.size() + 1 < std::min(threads, count)) others.push_back(std::async(std::launch::async, take_turns));
+  std::deque<AsyncWork<Result<void>>> others;
+  while (others.size() + 1 < std::min(threads, count)) others.emplace_back(take_turns);
   Result<void> outcome = take_turns();
   for (auto& other : others) {
     if (auto theirs = other.get(); outcome) outcome = std::move(theirs);

@@ -6,6 +6,7 @@
 #include <thread>
 #include <utility>
 
+#include "async_work.hpp"
 #include "catch_up.hpp"
 #include "completions.hpp"
 #include "conclave/base/assert.hpp"
@@ -80,12 +81,10 @@ Result<void> make_missing(const std::filesystem::path& root, const DurableMark& 
 
 /// WiredTiger's threads take over what the system knows of the thread that opens the connection.
 Result<std::unique_ptr<WtConnection>> open_database(const std::filesystem::path& path, const Options& options, LogSink& log) {
-  std::packaged_task<Result<std::unique_ptr<WtConnection>>()> open([&] {
+  AsyncWork<Result<std::unique_ptr<WtConnection>>> opened([&] {
     if (options.on_background_thread) options.on_background_thread();
     return WtConnection::open(path, config_of(options), log);
   });
-  auto opened = open.get_future();
-  std::thread(std::move(open)).detach();  // a signal may end the process before anybody could join it
   return opened.get();
 }
 
@@ -156,7 +155,7 @@ Result<Found> read_all(const Options& options, Ground& ground) {
   if (!stored.has_value()) return fail(stored.error());
   found.settled = *stored ? (*stored)->applied : Index();
   if (options.batches != nullptr) found.settled = std::max(found.settled, std::min(ground.mark.settled(), head->last.index));
-  auto recovering = std::async(std::launch::async, [&] { return recover_log(*ground.segments, *found.index, found.settled, keep_log_bytes); });
+  AsyncWork<Result<RecoveredLog>> recovering([&] { return recover_log(*ground.segments, *found.index, found.settled, keep_log_bytes); });
   auto machine = load_machine(*table, options.machine, &found.damage);
   if (!machine.has_value()) return fail(machine.error());
   found.machine = std::move(*machine);
@@ -219,21 +218,21 @@ class RowsInto {
   }
   Result<void> finish() {
     if (auto done = write(); !done.has_value()) return done;
-    return writing_.get();
+    return writing_->get();
   }
 
  private:
   /// Beside the caller, who reads the next rows while these wait for the disk. Gives the outcome of those before.
   Result<void> write() {
-    if (auto done = writing_.valid() ? writing_.get() : Result<void>(); !done.has_value()) return done;
+    if (auto done = writing_ ? writing_->get() : Result<void>(); !done.has_value()) return done;
     bytes_ = 0;
-    writing_ = std::async(std::launch::async, [&table = table_, rows = std::exchange(rows_, {})]() mutable {
+    writing_.emplace([&table = table_, rows = std::exchange(rows_, {})]() mutable {
       return table.import(std::move(rows), true);
     });
     return {};
   }
 
-  std::future<Result<void>> writing_;  // its destructor waits
+  std::optional<AsyncWork<Result<void>>> writing_;  // its destructor waits
   StateTable& table_;
   std::size_t bytes_max_;
   std::vector<std::pair<std::string, std::string>> rows_;
