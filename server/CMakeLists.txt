@@ -6,6 +6,10 @@ include(../cmake/protoc.cmake)
 # etcd's API: its messages and what they mean to the engine; the services over HTTP and gRPC.
 conclave_protoc(NAME etcd_messages DIR server/gateway/messages)
 conclave_optimise(conclave_etcd_messages -O2)
+if(CONCLAVE_SANITIZE STREQUAL "thread")
+  # With this macro protobuf's map fields get members that Debian's library lacks. libstdc++ must still know of the sanitizer.
+  target_compile_options(conclave_etcd_messages PUBLIC -U__SANITIZE_THREAD__ -D_GLIBCXX_TSAN=1)
+endif()
 conclave_layer(gateway_core OPTIMISE -O2 PUBLIC_LIBS conclave_etcd_messages nlohmann_json::nlohmann_json PRIVATE_LIBS absl::strings absl::str_format)
 conclave_layer(gateway OPTIMISE -O2)
 # Two batches: the served recipes have other headers, and take as long as all the rest.
