@@ -24,7 +24,7 @@ from . import scale
 from .timing import PHASE_SECONDS, Figures, run, seconds_of
 
 UPDATES_BESIDE = 500
-QUIET_SECONDS = 10
+QUIET_SECONDS = 20
 
 
 class Trial:
@@ -85,6 +85,9 @@ class Trial:
             os.sync()
             with self.updates(what) if busy else contextlib.nullcontext():
                 self.note(f"{what}{', beside updates' if busy else ''}, s", seconds_of(work))
+        # A disk's latency drifts, and checkpoints come and go, so each transfer has an idle value of its own.
+        with self.updates(f"the updates alone, after {what}"):
+            time.sleep(QUIET_SECONDS)
 
     def restore(self, what: str, snapshot: pathlib.Path) -> None:
         target = self.directory / "restored"
@@ -97,8 +100,6 @@ class Trial:
     def measure(self) -> Figures:
         run(*self.load, "--phase", "fill")
         term = self.status(self.leader)["raftTerm"]
-        with self.updates("the updates alone"):
-            time.sleep(QUIET_SECONDS)
         self.transfer("an empty member's catch-up", self.lose_disk, lambda: self.start_and_read(self.victim))
         exported, own = self.directory / f"{self.members.name}.db", self.directory / "own.snapshot"
         self.transfer("etcdctl snapshot save", lambda: exported.unlink(missing_ok=True), lambda: self.etcdctl(self.leader, "snapshot", "save", exported))
