@@ -184,10 +184,20 @@ void BoltFile::put_root(std::string& out) const {
 }
 
 bool BoltFile::next(std::string& out) {
-  if (page_ == end_) return false;
-  const std::size_t from = out.size();
+  if (given_ == made_.size()) {
+    if (page_ == end_) return false;
+    made_.clear();
+    given_ = 0;
+    put_some(made_);
+  }
+  const std::size_t bytes = std::min(made_.size() - given_, 2 * output_bytes);
+  out.append(made_, std::exchange(given_, given_ + bytes), bytes);
+  return true;
+}
+
+void BoltFile::put_some(std::string& out) {
   if (!std::exchange(begun_, true)) put_head(out);
-  while (tree_ < trees_.size() && out.size() - from < output_bytes) {
+  while (tree_ < trees_.size() && out.size() < output_bytes) {
     put_leaf(out);
     if (leaf_ < trees_[tree_].leaves.size()) continue;
     put_branches(out);
@@ -198,7 +208,6 @@ bool BoltFile::next(std::string& out) {
     put_root(out);
     ++page_;
   }
-  return true;
 }
 
 }  // namespace conclave::gateway

@@ -6,6 +6,7 @@ namespace conclave::gateway {
 
 void StreamSessions::remove(const std::shared_ptr<StreamSession>& session) {
   post_([this, session] {
+    session->stop_task();
     session->release();
     open_.erase(session);
   });
@@ -42,7 +43,6 @@ void StreamSession::give_back() {
 
 void StreamSession::close() {
   if (std::exchange(closing_, true)) return;
-  task_->stop();
   sessions_.remove(shared_from_this());
 }
 

@@ -36,6 +36,8 @@ class StreamSession : public MessageSink, public std::enable_shared_from_this<St
 
   void owe(std::size_t credit) final;
   void on_leader_lost();
+  /// Not part of close(): a send may close the session, and its task goes on using the sink until it returns.
+  void stop_task() { task_->stop(); }
   /// After the last call to it: ends what is still open towards the client.
   virtual void release() {}
 

@@ -129,7 +129,8 @@ TEST_CASE("a bucket of up to 3,000 leaves keeps bbolt's invariants") {
     buckets.front().key_bytes_max = key_bytes_max;
     BoltFile file(std::move(buckets));
     std::string bytes;
-    while (file.next(bytes)) continue;
+    // A larger piece would overflow the queue of its connection.
+    for (std::size_t before = 0; file.next(bytes); before = bytes.size()) REQUIRE(bytes.size() - before <= 128 * 1024);
     BoltReader reader(bytes);
     REQUIRE((reader.buckets().at("any") == items));
     REQUIRE(reader.pages_read() + 3 == bytes.size() / 4096);

@@ -27,7 +27,7 @@ class BoltFile {
   explicit BoltFile(std::vector<BoltBucket> buckets);
 
   [[nodiscard]] std::uint64_t bytes() const;
-  /// Appends the next pages: about 64 KiB, or more for a large value. Returns false if no page is left.
+  /// Appends the next pages, at most 128 KiB. Returns false if no page is left.
   bool next(std::string& out);
 
  private:
@@ -51,6 +51,7 @@ class BoltFile {
   void put_leaf(std::string& out);
   void put_branches(std::string& out);
   void put_root(std::string& out) const;
+  void put_some(std::string& out);
 
   std::vector<Tree> trees_;
   PageId end_ = 0;  // the number of pages in the file
@@ -61,6 +62,8 @@ class BoltFile {
   std::size_t leaf_ = 0;
   std::size_t item_ = 0;
   std::vector<Child> children_;
+  std::string made_;  // a large value, and all branches of a bucket, are made at once
+  std::size_t given_ = 0;
 };
 
 }  // namespace conclave::gateway
