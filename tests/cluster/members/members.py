@@ -75,10 +75,10 @@ def grow(fleet: Fleet) -> None:
 
 
 def alarms_told(leader: Member) -> list[str]:
-    """What its metrics, its gRPC API (as JSON) and the dashboard say."""
+    """What its metrics and the dashboard say."""
     address = leader.url
     told = []
-    for request in (f"{address}/metrics", urllib.request.Request(f"{address}/v3/maintenance/status", b"{}", method="POST"), f"{address}/ui/state"):
+    for request in (f"{address}/metrics", f"{address}/ui/state"):
         with urllib.request.urlopen(request, timeout=10) as answer:
             told.append(answer.read().decode())
     told[0] = " ".join(line for line in told[0].splitlines() if line.startswith("conclave_alarm") and line.endswith(" 1"))

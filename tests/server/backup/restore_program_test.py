@@ -191,7 +191,7 @@ class RestoreProgramTest(BackupTest):
         copy, to = self.snapshot(), self.folder / "new"
         two = "n1=127.0.0.1:1,n2=127.0.0.1:2"
         wrong = [(("--only", "node1", "--initial-cluster", two), "not a member"), (("--only", "n1"), "not a member"),
-                 (("--name", "n3", "--members", two), "not a member"), (("--initial-cluster", "n1=http://127.0.0.1:7401"), "http://"),
+                 (("--name", "n3", "--members", two), "not a member"), (("--initial-cluster", "n1=ftp://127.0.0.1:7401"), "ftp://"),
                  (("--members", two.replace(",", ", ")), " n2"), (("--members", "n1=127.0.0.1:1,n1=127.0.0.1:2"), "n1"),
                  (("--cluster-token", "my token"), "my token"), (("--name", "a/b"), "a/b"), (("--name", ".."), "--data-dir"),
                  (("--to-revision", "0"), "no revision 0"), (("--to-revision", ""), "--to-revision"), (("--prefix", "a/"), "excludes"),
