@@ -25,7 +25,7 @@ def main() -> None:
             for callers in ("10", "100"):
                 rounds = [[int(subprocess.check_output([program, *load, callers], timeout=300)) for load in loads] for _ in range(3)]
                 rates = [statistics.median(column) for column in zip(*rounds)]
-                print(f"| {callers} | {rates[0]:,.0f}/s | {rates[1]:,.0f}/s | {statistics.median(a / b for a, b in rounds):.1f} |")
+                print(f"| {callers} | {rates[0]:,.0f}/s | {rates[1]:,.0f}/s | {rates[0] / rates[1]:.1f} |")
 
 
 if __name__ == "__main__":
