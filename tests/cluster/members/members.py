@@ -135,6 +135,9 @@ def heal(fleet: Fleet) -> None:
         wait_for("it says what to do", lambda: f"conclavectl member replace {victim}" in fleet.run("status").stdout)
         assert victim in fleet.roles()
         wait_for("the alarm is everywhere", lambda: all("member-down" in told for told in alarms_told(fleet.await_leader())))
+        # etcd's tools take a member with any error for lost, and this one serves.
+        with urllib.request.urlopen(f"{fleet.await_leader().url}/v3/maintenance/status", b"{}", timeout=10) as status:
+            assert b'"errors"' not in status.read()
     load.check()
 
 
