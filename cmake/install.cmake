@@ -107,5 +107,6 @@ file(GLOB alert_rules CONFIGURE_DEPENDS "${conclave_SOURCE_DIR}/deploy/prometheu
 foreach(rules IN LISTS alert_rules)
   get_filename_component(component "${rules}" NAME_WE)
   string(REPLACE conclave server component ${component})
+  file(REAL_PATH "${rules}" rules)  # those of the server are a link into the Helm chart
   install(FILES "${rules}" DESTINATION ${CMAKE_INSTALL_DATADIR}/conclave/prometheus COMPONENT ${component})
 endforeach()

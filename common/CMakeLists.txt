@@ -27,3 +27,6 @@ conclave_layer(command_line OPTIMISE -O1 PUBLIC_LIBS CLI11::CLI11 PRIVATE_LIBS t
 
 # Connection flags, error messages, child processes and atomic files for all programs.
 conclave_layer(program OPTIMISE -O1)
+
+# Requests to Kubernetes' API server from inside a pod.
+conclave_layer(kubernetes_api OPTIMISE -O1 PRIVATE_LIBS CURL::libcurl)

@@ -4,3 +4,7 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME client)
 conclave_program(conclavectl ctl ONE_BATCH OPTIMISE -Og PUBLIC_LIBS nlohmann_json::nlohmann_json
   PRIVATE_LIBS OpenSSL::Crypto absl::strings absl::time)
 conclave_man_pages(man)
+
+# The hooks and the rolling updates of the Helm chart. Only the image has this program.
+conclave_layer(rollout OPTIMISE -O1)
+conclave_program(conclave-kubernetes kubernetes NO_INSTALL OPTIMISE -Og PUBLIC_LIBS nlohmann_json::nlohmann_json PRIVATE_LIBS absl::strings)

@@ -25,7 +25,7 @@ conclave_optimise(conclave_grpc_messages -O1)
 conclave_layer(grpc OPTIMISE -O2 PUBLIC_LIBS conclave_asio conclave_grpc_messages)
 
 # Options, threads, start and shutdown.
-conclave_program(conclaved app ONE_BATCH OPTIMISE -O1 PRIVATE_LIBS crypt resolv CURL::libcurl ${SYSTEMD} ${YAML-CPP} absl::strings absl::time nlohmann_json::nlohmann_json)
+conclave_program(conclaved app ONE_BATCH OPTIMISE -O1 PRIVATE_LIBS crypt resolv ${SYSTEMD} ${YAML-CPP} absl::strings absl::time nlohmann_json::nlohmann_json)
 # Versions of keys are allocated on the loop and freed on the state thread; decision 0021 says why that needs this allocator.
 find_library(JEMALLOC jemalloc)
 if(JEMALLOC AND NOT CONCLAVE_SANITIZE)

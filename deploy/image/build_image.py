@@ -19,7 +19,10 @@ import tarfile
 import tempfile
 
 TREE = pathlib.Path(__file__).resolve().parents[2]
-PROGRAMS = ("conclaved", "conclavectl", "conclave-restore")
+PROGRAMS = ("conclaved", "conclavectl", "conclave-restore", "conclave-kubernetes", "locksmith-fleetlock", "locksmithctl", "conclave-scheduler",
+            "conclave-discovery")
+# `kubectl cp` needs tar, and rm deletes what it has copied.
+DEBIAN_PROGRAMS = ("/usr/bin/tar", "/usr/bin/rm")
 REPOSITORY = "localhost/conclave"
 USER_ID = 65532
 # Libraries that are compiled into the programs, so that ldd does not show them. Their licences go into the image too.
@@ -86,12 +89,13 @@ def run(*command: str | pathlib.Path, check: bool = True) -> str:
 def add_programs(root: Tar, bin_dir: pathlib.Path) -> set[str]:
     """Returns the libraries that it added with them. glibc has the lookup of users and hosts built in, and nothing else is loaded later."""
     libraries: set[str] = set()
-    for name in PROGRAMS:
+    for path in (*(bin_dir / name for name in PROGRAMS), *map(pathlib.Path, DEBIAN_PROGRAMS)):
+        name = path.name
         with tempfile.TemporaryDirectory() as scratch:
             stripped = pathlib.Path(scratch, name)
-            run("strip", "-o", stripped, bin_dir / name)
+            run("strip", "-o", stripped, path)
             root.add_file(f"/usr/bin/{name}", stripped.read_bytes(), 0o755)
-        listing = run("ldd", bin_dir / name)
+        listing = run("ldd", path)
         missing = re.findall(r"(\S+) => not found", listing)
         if missing:
             raise BuildError(f"{name} needs {', '.join(missing)}, which this machine does not have; make the image where the programs were built")
@@ -167,7 +171,7 @@ def root_file_system(bin_dir: pathlib.Path) -> bytes:
     add_authorities(root)
     add_time_zones(root)
     add_system_files(root)
-    add_package_records(root, packages_of(libraries) | {"ca-certificates", "tzdata", *COMPILED_IN})
+    add_package_records(root, packages_of({*libraries, *DEBIAN_PROGRAMS}) | {"ca-certificates", "tzdata", *COMPILED_IN})
     return root.to_bytes()
 
 

@@ -19,6 +19,19 @@ tests:
         exp_alerts:
           - exp_labels: {"severity": "warning", "job": "conclave", "instance": "a"}
             exp_annotations: {"summary": "Member a is unreachable", "description": "The cluster keeps working while it has a quorum. Check the member's log, and restart the member with its existing data directory."}
+  - name: ConclaveMemberMissing
+    interval: 15s
+    input_series:
+      - {series: "conclave_alarm{job=\"conclave\",instance=\"a\",alarm=\"spare-missing\"}", values: "1x40"}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ConclaveMemberMissing
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: ConclaveMemberMissing
+        exp_alerts:
+          - exp_labels: {"severity": "warning", "job": "conclave"}
+            exp_annotations: {"summary": "conclave has fewer members or spares than it should", "description": "Run conclavectl health to see which."}
   - name: ConclaveMajorityAtRisk
     interval: 15s
     input_series:

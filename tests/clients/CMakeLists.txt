@@ -4,9 +4,8 @@ conclave_test(client cpp FORKS LAYERS client)
 # The C library: programs compiled as C11 against its header and shared library alone, and run against real members.
 conclave_test(client_c c TIMEOUT 600 COST 40 RUNS conclaved)
 target_compile_definitions(client_c_test PRIVATE CONCLAVE_BIN_DIR="${bin}")
-if(NOT CONCLAVE_SANITIZE)  # neither Python nor valgrind runs what a sanitizer has instrumented
-  target_compile_definitions(client_c_test PRIVATE CONCLAVE_PYTHON="/usr/bin/python3" CONCLAVE_VALGRIND="/usr/bin/valgrind"
-    CONCLAVE_SHARED_LIBRARY="$<TARGET_FILE:conclave_shared>")
+if(NOT CONCLAVE_SANITIZE)  # valgrind cannot run what a sanitizer has instrumented
+  target_compile_definitions(client_c_test PRIVATE CONCLAVE_VALGRIND="/usr/bin/valgrind")
 endif()
 file(GLOB programs CONFIGURE_DEPENDS c/programs/*.c c/programs/*.cpp)
 foreach(program IN LISTS programs)

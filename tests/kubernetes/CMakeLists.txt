@@ -4,3 +4,6 @@ if(NOT CONCLAVE_SANITIZE)
   conclave_script_test(kubernetes chart_test.py ALONE TIMEOUT 900 ARGS "${bin}" Everyday)
   conclave_script_test(kubernetes_templates templates_test.py TIMEOUT 900 ARGS "${bin}")
 endif()
+
+# The decisions of the hooks and the updater, in a simulated release.
+conclave_test(rollout rollout IDLE LAYERS rollout)

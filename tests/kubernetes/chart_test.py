@@ -4,6 +4,8 @@
     chart_test.py BIN_DIR [NUMBER or WORD...]      the tests with one of these numbers, or words in their or their classes' names; default: all
 """
 import contextlib
+import http.client
+import json
 import os
 import pathlib
 import socket
@@ -16,7 +18,7 @@ import unittest
 
 from harness import Certificates, Failure
 from history import History
-from release import BY_CERTIFICATE, CLIENT_PORT, NAME, PEER_PORT, PODS, Release
+from release import BY_CERTIFICATE, CHART, CLIENT_PORT, NAME, PEER_PORT, PODS, Release, released_chart, umbrella_chart
 from standin import bucket, isolation, programs
 from standin.cluster import StandIn
 
@@ -45,6 +47,8 @@ class ChartTest(unittest.TestCase):
         cls.release.uninstall()
         cls.cluster.delay_names(cls.name_delay)
         cls.prepare()
+        if cls.values is None:
+            return
         try:
             began = time.monotonic()
             cls.release.install(cls.values)
@@ -308,11 +312,144 @@ class OwnCertificates(ChartTest):
                 self.await_whole()
 
 
-class WrongPassword(ChartTest):
-    def test_an_upgrade_to_a_password_that_is_not_roots_fails(self):
+class Refusals(ChartTest):
+    values = {**QUICK, "zones": ["zone-a"]}
+
+    def test_what_cannot_be_applied_is_refused_before_anything_changes(self):
         self.release.set_secret("wrong", {"password": "not root's"})
-        with self.assertRaisesRegex(Failure, "post-upgrade hooks failed"):
-            self.release.upgrade({"auth.existingSecret": f"{NAME}-wrong", "hook.timeoutSeconds": 10}, "--wait")
+        before = self.release.fingerprint()
+        for values, reason in [({"auth.existingSecret": f"{NAME}-wrong"}, "unauthenticated"), ({"auth.enabled": False}, "auth disable"),
+                               ({"tls.existingSecret": "typo"}, "Secret typo does not exist"), ({"tls.enabled": False}, "uninstall"),
+                               ({"zones": SMALL["zones"]}, "even spread"), ({"zones": []}, "even spread"), ({"zones": ["zone-b"]}, "not among"),
+                               ({"options.log-levle": "info"}, "unknown option"), ({"settings.history-retention": "soon"}, "not a duration"),
+                               ({"fullnameOverride": "other"}, "name cannot change"), ({"members": 1, "hook.enabled": False}, "hook.enabled=true")]:
+            with self.subTest(values), self.assertRaisesRegex(Failure, reason):
+                self.release.upgrade(values)
+            self.assertEqual(self.release.fingerprint(), before)
+
+    def test_members_move_to_other_zones_as_the_manual_says(self):
+        with self.history() as history:
+            self.release.upgrade({"zones": SMALL["zones"], "zoneSpread": "preferred"})
+            for pod in (f"{NAME}-1", f"{NAME}-2"):
+                self.cluster.kubectl("delete", "pvc", f"data-{pod}", "--wait=false")
+                self.cluster.kubectl("delete", "pod", pod)
+                self.await_whole()
+            self.release.upgrade({"zoneSpread": "required"})
+        self.assertEqual(sorted(map(self.release.zone_of, voters(3))), SMALL["zones"])
+        self.assertEqual(history.lost_writes(), [])
+
+    def test_nothing_restarts_or_leaves_while_a_member_is_down(self):
+        before = self.uids()
+        self.lose_zone(zone := self.release.zone_of(f"{NAME}-0"))
+        self.cluster.kubectl("delete", "pod", "--selector", "app.kubernetes.io/component=updater", "--grace-period=0", "--force")
+        self.cluster.kubectl("rollout", "restart", "statefulset", NAME)
+        self.cluster.wait("the pod is not ready", lambda: len(self.release.ready_pods()) == 2)
+        for values in ({"members": 1}, {"image.tag": "next"}):
+            with self.assertRaisesRegex(Failure, f"{NAME}-0 is down"):
+                self.release.upgrade(values)
+        self.assertEqual(self.uids(), before)
+        self.cluster.set_zone_lost(zone, False)
+        self.cluster.wait("all pods have restarted", lambda: not self.uids() & before, 120)
+        self.await_whole()
+
+
+class FromTheLastRelease(ChartTest):
+    values = {**QUICK, "zones": ["zone-a", "zone-b"], "spares": 1, "spareZones": ["zone-c"]}
+
+    @classmethod
+    def prepare(cls):
+        cls.release.chart = released_chart(cls.cluster.directory)
+        print(f"the programs of 0.2.0: {os.environ.get('RELEASED_PROGRAMS', 'RELEASED_PROGRAMS is not set, so those of this build stand in')}")
+
+    def test_9_a_release_of_0_2_0_whose_spare_votes_upgrades_in_place(self):
+        self.cluster.wait("the spare votes", lambda: f"{NAME}-spare-0" in self.release.voters())
+        pods, volumes = self.uids(), self.uids("persistentvolumeclaims")
+        self.release.chart = CHART
+        with self.no_call_fails():
+            self.release.upgrade({})
+            self.assertEqual((len(self.release.ready_pods()), self.uids() & pods, self.uids("persistentvolumeclaims")), (4, set(), volumes))
+            self.release.helm("test", NAME)
+
+    def test_9_a_voting_member_and_the_voting_spare_are_not_evicted_together(self):
+        member = min(self.release.voters())
+        with self.no_call_fails():
+            self.cluster.kubectl("cordon", "--selector", "topology.kubernetes.io/zone=zone-c")
+            self.addCleanup(self.cluster.kubectl, "uncordon", "--selector", "topology.kubernetes.io/zone=zone-c")
+            self.cluster.kubectl("drain", self.release.pods()[f"{NAME}-spare-0"]["spec"]["nodeName"])
+            with self.assertRaisesRegex(Failure, "disruption budget"):
+                self.cluster.kubectl("drain", self.release.pods()[member]["spec"]["nodeName"], "--dry-run=server", "--timeout=3s")
+
+
+class FirstInstalls(ChartTest):
+    values = None
+    single = {**QUICK, "members": 1, "tls.enabled": False, "auth.enabled": False}
+
+    def setUp(self):
+        self.release.uninstall()
+
+    def test_the_upgrade_that_repairs_a_failed_install_applies_the_settings(self):
+        with self.assertRaises(Failure):
+            self.release.install({**self.single, "members": 3, "replaceAfter": "never", "image.repository": "typo"}, "--timeout=5s")
+        self.release.upgrade({"image.repository": "conclave"})
+        self.release.fetch_credentials()
+        self.assertIn('replace-after = "never"', self.release.ctl("cluster", "show"))
+
+    def test_9_two_clusters_of_0_2_0_in_one_release_are_separated(self):
+        old = umbrella_chart(self.cluster.directory, released_chart(self.cluster.directory))
+        one, two = (Release(self.cluster, self.programs, name, old, name) for name in ("one", "two"))
+        one.install({f".{name}.{key}": value for name in ("one", "two") for key, value in {**self.single, "fullnameOverride": name}.items()}, "--no-hooks")
+        one.chart = umbrella_chart(self.cluster.directory)
+        one.upgrade({})
+        for release in (one, two):
+            self.assertEqual({name for _ in range(12) for name in release.members()}, {f"{release.name}-0"})
+
+    def test_access_control_is_not_reported_as_on_before_it_is(self):
+        self.release.install(self.single)
+        self.release.set_secret("root", {"password": "secret"})
+        wanted = {"auth.enabled": True, "auth.existingSecret": f"{NAME}-root"}
+        for values in ({"auth.enabled": True}, wanted):
+            with self.assertRaisesRegex(Failure, "turn it on first"):
+                self.release.upgrade(values)
+        for words in ("user add root --password-file /dev/stdin", "user grant root root", "auth enable"):
+            self.cluster.kubectl("exec", "-i", f"{NAME}-0", "--", "conclavectl", *words.split(), stdin="secret")
+        self.release.upgrade(wanted)
+        self.assertIn("unauthenticated", self.release.attempt("get", "key").stderr)
+
+    def test_a_snapshot_goes_out_and_in_with_kubectl(self):
+        inside, outside = "/data/saved.snapshot", self.cluster.directory / "saved.snapshot"
+        self.release.install(self.single)
+        self.release.ctl("put", "key", "kept")
+        self.cluster.kubectl("exec", f"{NAME}-0", "--", "conclavectl", "snapshot", "save", inside)
+        self.cluster.kubectl("cp", f"{NAME}-0:{inside}", outside)
+        self.cluster.kubectl("exec", f"{NAME}-0", "--", "rm", inside)
+        self.release.uninstall()
+        self.release.install({**self.single, "members": 3, "restoreFrom": inside}, "--no-hooks", "--wait=hookOnly")
+        self.cluster.wait("the first pod runs", lambda: self.release.pods().get(f"{NAME}-0", {}).get("status", {}).get("phase") == "Running")
+        self.cluster.kubectl("cp", outside, f"{NAME}-0:{inside}")
+        self.await_whole()
+        self.release.upgrade({"restoreFrom": ""})
+        self.assertEqual(self.release.ctl("get", "key", "--print-value-only").strip(), "kept")
+
+
+class FleetLock(ChartTest):
+    values = {**QUICK, "fleetLock.enabled": True}
+
+    def call(self, verb, machine, group="default"):
+        with contextlib.closing(http.client.HTTPConnection(f"{NAME}-fleetlock.default.svc.cluster.local", 7430, timeout=60)) as connection:
+            connection.request("POST", f"/v1/{verb}", json.dumps({"client_params": {"id": machine, "group": group}}), {"fleet-lock-protocol": "true"})
+            return connection.getresponse().status
+
+    def test_nodes_reboot_in_turn_and_only_while_all_members_serve(self):
+        self.assertEqual([self.call("pre-reboot", *who) for who in (["a"], ["b"], ["c", "workers"])], [200, 423, 423])
+        self.assertIn("FleetLock from", self.cluster.kubectl("exec", f"{NAME}-0", "--", "locksmithctl", "status"))
+        zone = ["--selector", f"topology.kubernetes.io/zone={self.release.zone_of(f'{NAME}-1')}"]
+        self.cluster.kubectl("cordon", *zone)
+        self.addCleanup(self.cluster.kubectl, "uncordon", *zone)
+        self.cluster.kubectl("delete", "pod", f"{NAME}-1")
+        self.assertEqual(self.call("steady-state", "a"), 423)
+        self.cluster.kubectl("uncordon", *zone)
+        self.await_whole()
+        self.assertEqual([self.call("steady-state", "a"), self.call("pre-reboot", "b")], [200, 200])
 
 
 class LostZone(ChartTest):
@@ -461,10 +598,10 @@ def select(words):
     return [test for test in tests if not words or any(matches(test, word) for word in words)]
 
 
-def main():
+def main(select_tests=select):
     if len(sys.argv) < 2 or not os.path.isdir(sys.argv[1]):
-        sys.exit(__doc__)
-    tests = select(sys.argv[2:])
+        sys.exit(sys.modules["__main__"].__doc__)
+    tests = select_tests(sys.argv[2:])
     if not isolation.is_inside():
         isolation.require_namespaces()
         programs.provide_kubernetes()

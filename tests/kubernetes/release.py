@@ -3,6 +3,7 @@ import base64
 import json
 import os
 import pathlib
+import shutil
 import socket
 import ssl
 import subprocess
@@ -25,25 +26,44 @@ BY_CERTIFICATE = {"user": None, "password_file": None}  # for `attempt`: a user 
 Values = Mapping[str, object]
 
 
-def _flags(values: Values) -> list[str]:
-    return [f"--set-json={key}={json.dumps(value)}" for key, value in values.items()]
+def released_chart(directory: pathlib.Path) -> pathlib.Path:
+    """The chart of release 0.2.0, from git."""
+    folder = pathlib.Path(tempfile.mkdtemp(dir=directory))
+    run("git", "-C", TREE, "archive", "--output", folder / "deploy.tar", "391333a", "deploy")
+    run("tar", "-xf", folder / "deploy.tar", "-C", folder)
+    return folder / "deploy/helm/conclave"
+
+
+def umbrella_chart(directory: pathlib.Path, chart: pathlib.Path = CHART) -> pathlib.Path:
+    """A chart with two clusters, under the aliases one and two."""
+    folder = pathlib.Path(tempfile.mkdtemp(dir=directory))
+    shutil.copytree(chart, folder / "charts/conclave")
+    dependencies = [{"name": "conclave", "version": "*", "alias": alias} for alias in ("one", "two")]
+    (folder / "Chart.yaml").write_text(json.dumps({"apiVersion": "v2", "name": "shop", "version": "1.0.0", "dependencies": dependencies}))
+    return folder
 
 
 class Release:
-    def __init__(self, cluster: StandIn, programs: pathlib.Path) -> None:
+    """`name` is the cluster's. With an `alias` it is a subchart, and values that begin with a dot are those of the parent."""
+
+    def __init__(self, cluster: StandIn, programs: pathlib.Path, name: str = NAME, chart: pathlib.Path = CHART, alias: str = "") -> None:
+        self.name, self.chart, self._alias = name, chart, alias
         self._cluster, self._programs = cluster, programs
         self._files = pathlib.Path(tempfile.mkdtemp(dir=cluster.directory)) / "current"
-        self.login = Login(programs.parent / "lib/libconclave.so", f"{NAME}.default.svc.cluster.local:{CLIENT_PORT}", self._files, "writer", "of-the-writer")
+        self.login = Login(f"{self.name}.default.svc.cluster.local:{CLIENT_PORT}", self._files, "writer", "of-the-writer")
+
+    def _flags(self, values: Values) -> list[str]:
+        return [f"--set-json={(key if key[0] == '.' else f'{self._alias}.{key}').lstrip('.')}={json.dumps(value)}" for key, value in values.items()]
 
     def helm(self, *words: object) -> str:
-        return run("helm", *words, "--timeout", f"{HELM_SECONDS}s", timeout=2 * HELM_SECONDS)
+        return run("helm", words[0], "--timeout", f"{HELM_SECONDS}s", *words[1:], timeout=2 * HELM_SECONDS)
 
-    def install(self, values: Values) -> None:
-        self.helm("install", NAME, CHART, "--wait", *_flags(values))
+    def install(self, values: Values, *flags: str) -> None:
+        self.helm("install", NAME, self.chart, "--wait", *self._flags(values), *flags)
         self.fetch_credentials()
 
     def upgrade(self, values: Values, *flags: str) -> None:
-        self.helm("upgrade", NAME, CHART, "--reuse-values", *_flags(values), *flags)
+        self.helm("upgrade", NAME, self.chart, "--reuse-values", *self._flags(values), *flags)
 
     def uninstall(self) -> None:
         """Also deletes the volumes and Secrets, which Helm keeps."""
@@ -51,12 +71,12 @@ class Release:
         self._cluster.kubectl("delete", "jobs,pods,pvc,secrets,configmaps", "--selector", f"app.kubernetes.io/instance={NAME}", "--grace-period=0", "--force")
 
     def secret(self, name: str) -> dict[str, bytes]:
-        return {key: base64.b64decode(text) for key, text in self._cluster.items("secrets")[f"{NAME}-{name}"]["data"].items()}
+        return {key: base64.b64decode(text) for key, text in self._cluster.items("secrets").get(f"{self.name}-{name}", {}).get("data", {}).items()}
 
     def set_secret(self, name: str, files: Mapping[str, str]) -> None:
         """Creates or replaces a Secret that `uninstall` deletes."""
         self._cluster.kubectl("apply", "-f", "-", stdin=json.dumps({
-            "apiVersion": "v1", "kind": "Secret", "metadata": {"name": f"{NAME}-{name}", "labels": {"app.kubernetes.io/instance": NAME}}, "stringData": files}))
+            "apiVersion": "v1", "kind": "Secret", "metadata": {"name": f"{self.name}-{name}", "labels": {"app.kubernetes.io/instance": NAME}}, "stringData": files}))
 
     def fetch_credentials(self) -> None:
         """Copies the client certificate and root's password from their Secrets, for the clients of the test."""
@@ -72,14 +92,17 @@ class Release:
         self.ctl("role", "add", "history")
         self.ctl("role", "grant", "history", "readwrite", "--prefix", PREFIX)
         self.ctl("user", "add", self.login.user, "--password-file", self._files / "writer")
-        self.ctl("user", "add", f"{NAME}-client", "--no-password")  # the name in the certificate
-        for user in (self.login.user, f"{NAME}-client"):
+        self.ctl("user", "add", f"{self.name}-client", "--no-password")  # the name in the certificate
+        for user in (self.login.user, f"{self.name}-client"):
             self.ctl("user", "grant", user, "history")
 
     def attempt(self, *words: object, **settings: object) -> subprocess.CompletedProcess[str]:
         """Runs conclavectl beside the pods, as root and through the Service. `settings` replace CONCLAVECTL_* variables; None removes one."""
         settings = {"endpoints": self.login.endpoints, "cacert": self._files / "ca.crt", "cert": self._files / "tls.crt", "key": self._files / "tls.key",
                     "user": "root", "password_file": self._files / "password", **settings}
+        for file, names in (("ca.crt", ("cacert", "cert", "key", "server_name")), ("password", ("user", "password_file"))):
+            if not (self._files / file).exists():
+                settings.update(dict.fromkeys(names))
         variables = {f"CONCLAVECTL_{name.upper()}": str(value) for name, value in settings.items() if value is not None}
         return subprocess.run([self._programs / "conclavectl", *map(str, words)], env={**os.environ, **variables}, stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, timeout=TIMEOUT, check=False)
@@ -94,7 +117,7 @@ class Release:
         return subprocess.run(["kubectl", "exec", pod, "--", "conclavectl", *words], capture_output=True, text=True, timeout=TIMEOUT, check=False)
 
     def pods(self) -> dict[str, Object]:
-        return {name: pod for name, pod in self._cluster.items("pods").items() if pod["metadata"]["labels"].get("app.kubernetes.io/name") == NAME}
+        return {name: pod for name, pod in self._cluster.items("pods").items() if pod["spec"].get("subdomain") == f"{self.name}-peers"}
 
     def ready_pods(self) -> set[str]:
         return {name for name, pod in self.pods().items() if is_ready(pod) and "deletionTimestamp" not in pod["metadata"]}
@@ -104,7 +127,7 @@ class Release:
 
     def endpoint(self, pod: str) -> dict[str, str]:
         """The settings with which `attempt` asks one pod, whatever DNS says."""
-        return {"endpoints": f"{self.pods()[pod]['status']['podIP']}:{CLIENT_PORT}", "server_name": f"{pod}.{NAME}-peers.default.svc.cluster.local"}
+        return {"endpoints": f"{self.pods()[pod]['status']['podIP']}:{CLIENT_PORT}", "server_name": f"{pod}.{self.name}-peers.default.svc.cluster.local"}
 
     def status(self, pod: str) -> Object:
         """Empty if the member does not answer."""
@@ -113,7 +136,7 @@ class Release:
 
     def members(self) -> dict[str, Object]:
         """By name. Empty if the cluster does not answer."""
-        ran = self.attempt("member", "list", "-w", "json", **BY_CERTIFICATE)
+        ran = self.attempt("member", "list", "-w", "json")
         return {member["name"]: member for member in json.loads(ran.stdout)["members"]} if ran.returncode == 0 else {}
 
     def voters(self) -> set[str]:
@@ -129,6 +152,11 @@ class Release:
         with socket.create_connection((self.pods()[pod]["status"]["podIP"], port), TIMEOUT) as plain:
             with tls.wrap_socket(plain, server_hostname=self.endpoint(pod)["server_name"]) as connection:
                 return connection.getpeercert(binary_form=True)
+
+    def fingerprint(self) -> object:
+        """What a refused change must leave as it is."""
+        sets = self._cluster.api.get("/apis/apps/v1/namespaces/default/statefulsets")["items"]
+        return [one["spec"] for one in sets], {pod["metadata"]["uid"] for pod in self.pods().values()}, self.ctl("cluster", "show")
 
     def destroy(self, *pods: str) -> None:
         """Kills the pods and deletes their volumes."""

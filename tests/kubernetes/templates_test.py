@@ -6,6 +6,7 @@
 import json
 import pathlib
 import re
+import shutil
 import subprocess
 import tomllib
 
@@ -47,7 +48,7 @@ def variables(resources):
 class Templates(TestCase):
     def test_helm_finds_no_fault(self):
         done = helm("lint", "--strict", "--kube-version", "1.34.0", CHART)
-        self.assertEqual(done.returncode, 0, done.stdout)
+        self.assertEqual((done.returncode, done.stderr), (0, ""), done.stdout)
 
     def test_quota_and_history_follow_from_the_smaller_of_volume_and_memory(self):
         for size, memory, quota, history in [("16Gi", "2Gi", 896, 1388), ("4Gi", "64Gi", 91, 91), ("4096Mi", "384Mi", 64, 91), ("0.5Ti", "1.5Gi", 640, 55000),
@@ -74,6 +75,8 @@ class Templates(TestCase):
                 ({"backup": {"keySecret": "k"}}, "set backup.to"), ({"backup": {"to": "/data/backup"}}, "shared volume"),
                 ({"restoreFrom": "s3://b/p", "auth": {}}, "set auth.existingSecret"), ({"recovery": {"from": "conclave-3"}}, "not a pod of this release"),
                 ({"backup": {"to": "s3://b/p"}, "settings": {"backup-to": "off"}}, "settings.backup-to"),
+                ({"service": {"type": "LoadBalancer"}}, "ipBlock"), ({"cpuLimit": "0.1"}, "below the request"), ({"image": {"tag": "0.2.0"}}, "raise or clear"),
+                ({"fleetLock": {"enabled": True}}, "fleetLock.tlsSecret"),
                 ({"options": {"initial-cluster": "a=b:1"}}, "options.initial-cluster"), ({"settings": {"voters": 3}}, "settings.voters")]:
             with self.subTest(values=values):
                 done = template(values)
@@ -123,6 +126,54 @@ class Templates(TestCase):
         self.assertEqual(found, render(**issued))
         volumes = found["StatefulSet/conclave"]["spec"]["template"]["spec"]["volumes"]
         self.assertIn(found["Certificate/conclave"]["spec"]["secretName"], [volume["secret"]["secretName"] for volume in volumes])
+
+    def test_two_clusters_of_one_release_select_only_their_own_pods(self):
+        shutil.copytree(CHART, self.folder / "charts/conclave")
+        dependencies = [{"name": "conclave", "version": "*", "alias": alias} for alias in "ab"]
+        (self.folder / "Chart.yaml").write_text(json.dumps({"apiVersion": "v2", "name": "shop", "version": "1.0.0", "dependencies": dependencies}))
+        self.assertIn("its own fullnameOverride", template({"a": OWN_SECRETS, "b": OWN_SECRETS}, self.folder).stderr)
+        values = {**OWN_SECRETS, "spares": 1, "replicas": 1, "monitoring": {"prometheus": {"enabled": True}}, "fleetLock": {"enabled": True, "tlsSecret": "s"}}
+        found = render(self.folder, **{name: {**values, "fullnameOverride": name} for name in "ab"})
+        selectors = {name: one["spec"][key] for name, one in found.items() for key in ("selector", "podSelector") if key in one.get("spec", {})}
+        self.assertEqual(len(selectors), 24)
+        for name, selector in selectors.items():
+            self.assertEqual(selector.get("matchLabels", selector)["conclave/cluster"], name.partition("/")[2][0])
+
+    def test_members_and_spares_share_one_budget(self):
+        found = render(members=5, spares=2, replicas=3)
+        budgets = [one["spec"] for one in found.values() if one["kind"] == "PodDisruptionBudget"]
+        self.assertEqual([(one["minAvailable"], one["selector"]["matchExpressions"][0]["values"]) for one in budgets], [(6, ["member", "spare"]), (2, ["replica"])])
+
+    def test_long_names_give_a_token_that_conclaved_takes_and_short_ones_keep_theirs(self):
+        self.assertEqual(variables(render())["CONCLAVED_CLUSTER_TOKEN"], "conclave.ns")
+        tokens = set()
+        for last in "12":
+            done = helm("template", "r" * 35, CHART, "-n", "n" * 62 + last, "--kube-version", "1.34.0", "--values", "-", values=OWN_SECRETS)
+            tokens |= set(re.findall(r'CLUSTER_TOKEN, value: "(.*)"', done.stdout))
+        self.assertEqual(len(tokens), 2)
+        subprocess.run([self.programs / "conclaved", "--formats", "--cluster-token", min(tokens)], check=True, stdout=subprocess.DEVNULL)
+
+    def test_a_resource_quota_a_mesh_and_cert_manager_get_what_they_need(self):
+        found = render(cpuLimit=2, hook={"podLabels": {"sidecar": "no"}}, fleetLock={"enabled": True}, tls={"certManager": {"issuerRef": {"name": "ca"}}})
+        pods = {name: one["spec"].get("template", one) for name, one in found.items() if one["kind"] in ("Pod", "Job", "Deployment", "StatefulSet")}
+        self.assertEqual({one["resources"]["limits"]["cpu"] for pod in pods.values() for key in ("containers", "initContainers") for one in pod["spec"].get(key, [])}, {2})
+        self.assertEqual({name for name, pod in pods.items() if "sidecar" in pod["metadata"]["labels"]}, {"Job/conclave-declare", "Job/conclave-verify", "Pod/conclave-test"})
+        self.assertEqual([port["appProtocol"] for port in found["Service/conclave"]["spec"]["ports"]], ["tcp", "https"])
+        self.assertEqual(found["Certificate/conclave-client"]["spec"]["secretName"], "conclave-client-tls")
+
+    def test_alerts_fire_for_pods_that_are_gone_by_the_voters_of_now(self):
+        require("promtool")
+        (self.folder / "rules.yml").write_text(yaml.safe_dump(render(members=5, spares=1, monitoring={"prometheus": {"enabled": True}})["PrometheusRule/conclave"]["spec"]))
+        missing, at_risk, tests = "ConclaveMemberMissing", "ConclaveMajorityAtRisk", []
+        for voting, learning, alerts in [(5, 1, []), (5, 0, [missing]), (4, 0, [missing]), (3, 1, [missing, at_risk]), (0, 0, [at_risk])]:
+            series = [{"series": f'{metric}job="ns/conclave",instance="{number}"}}', "values": f"{value}x20"}
+                      for number, role in enumerate(["follower"] * voting + ["learner"] * learning)
+                      for metric, value in (("up{", 1), (f'conclave_raft_role{{role="{role}",', 1), ('conclave_zone_members{role="voter",', 5))]
+            tests.append({"interval": "1m", "input_series": series, "promql_expr_test": [{
+                "expr": 'count by (alertname) (ALERTS{alertstate="firing"})', "eval_time": "10m",
+                "exp_samples": [{"labels": f'{{alertname="{name}"}}', "value": 1} for name in alerts]}]})
+        (self.folder / "test.yml").write_text(json.dumps({"rule_files": ["rules.yml"], "tests": tests}))
+        subprocess.run(["promtool", "test", "rules", "test.yml"], cwd=self.folder, check=True)
 
     def test_empty_lists_in_the_network_policy_admit_nobody_else(self):
         rules = render(networkPolicy={"clients": [], "metrics": []})["NetworkPolicy/conclave"]["spec"]["ingress"]

@@ -28,6 +28,7 @@ class Connection final : public AnyConnection, public Carrier, public std::enabl
   void sweep() override;
   void stop() override;
   void close() override;
+  [[nodiscard]] Instant waiting_since() const override { return phase_ == Phase::head && queued_bytes() == 0 ? since_ : Instant::max(); }
   /// Answers once, to a client that there is no room for, and closes.
   void turn_away(const Refusal& refusal);
 

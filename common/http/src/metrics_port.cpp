@@ -22,20 +22,24 @@ struct MetricsPort::Parts {
 
 MetricsPort::MetricsPort(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
 
-Result<std::unique_ptr<MetricsPort>> MetricsPort::open(const std::string& address, Fill fill) {
+Result<std::unique_ptr<MetricsPort>> MetricsPort::open(const std::string& address, Fill fill, std::string server_prefix) {
   const auto parsed = parse_address(address, true);
   if (!parsed) return fail(Errc::invalid_argument, "--metrics: '" + address + "' is not HOST:PORT: " + parsed.error().context);
   Options options;
   options.host = parsed->host;
   options.port = parsed->port;
   options.limits.connections_max = 64;
+  options.limits.evicts_idle = true;
   auto parts = std::make_unique<Parts>();
-  parts->router.add("GET", "/metrics", [fill = std::move(fill)](const ExchangePtr& exchange) {
-    MetricsPage page;
-    page.process();
-    fill(page);
-    exchange->reply(page.reply());
-  });
+  parts->router.add(
+      "GET", "/metrics",
+      [fill = std::move(fill), prefix = std::move(server_prefix), &server = parts->server](const ExchangePtr& exchange) {
+        MetricsPage page;
+        page.process();
+        if (!prefix.empty()) page.server(prefix, server->counters());
+        fill(page);
+        exchange->reply(page.reply());
+      });
   auto server = Server::open(
       parts->io, options, [&router = parts->router](const ExchangePtr& exchange) { router(exchange); }, parts->log);
   if (!server) return fail(server.error().code, "--metrics: " + server.error().context);

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <asio/ip/tcp.hpp>
 #include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
@@ -69,6 +70,7 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
   void pause_accepting(std::size_t which, const std::string& why);
   void stop_accepting();
   void admit(tcp::socket socket, bool tls);
+  void evict_idle();
   void serve(std::unique_ptr<Channel> channel, bool is_too_many);
   void sweep();
   void stopped_when_empty();
@@ -134,6 +136,7 @@ void Server::Parts::admit(tcp::socket socket, bool tls) {
   socket.set_option(tcp::no_delay(true), ignored);
   // Else the kernel holds megabytes for each slow reader, which count against the memory limit of a container.
   socket.set_option(asio::detail::socket_option::integer<IPPROTO_TCP, TCP_NOTSENT_LOWAT>(128 * 1024), ignored);
+  evict_idle();
   std::shared_ptr<Parts> least = shared_from_this();
   std::size_t all = shared->assigned;
   for (const auto& other : others) {
@@ -153,6 +156,16 @@ void Server::Parts::admit(tcp::socket socket, bool tls) {
   ++least->shared->assigned;
   if (least.get() == this) return serve(std::move(channel), full);
   asio::post(least->shared->io, [least, channel = std::move(channel), full]() mutable { least->serve(std::move(channel), full); });
+}
+
+void Server::Parts::evict_idle() {
+  const Limits& limits = shared->options.limits;
+  while (limits.evicts_idle && shared->connections.size() >= limits.connections_max) {
+    const auto oldest = std::ranges::min(shared->connections, {}, &AnyConnection::waiting_since);
+    if (oldest->waiting_since() == Instant::max()) return;
+    shared->refused("idle");
+    oldest->close();
+  }
 }
 
 void Server::Parts::serve(std::unique_ptr<Channel> channel, bool is_too_many) {

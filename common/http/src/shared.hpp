@@ -23,6 +23,8 @@ class AnyConnection {
   /// Closes the connection once no request is in progress.
   virtual void stop() = 0;
   virtual void close() = 0;
+  /// Since when it has waited for a request; the latest instant if it does not.
+  [[nodiscard]] virtual Instant waiting_since() const { return Instant::max(); }
 };
 
 /// What the connections on one thread of a server have in common.

@@ -40,6 +40,7 @@ ProbedMember finish_probe(Probe& probe, const Member& member) {
   const auto read = probe.read.get();
   const auto status = response_as<Status>(probe.status.get());
   if (status) probe.result.alarms = status->alarms;
+  if (status) probe.result.machine_version = status->machine_version;
   if (!read || !status)
     probe.result.problem = (read ? status.error() : read.error()).message();
   else if (status->member != member.id)
@@ -72,6 +73,13 @@ std::vector<ProbedMember> probe_members(const ClientOptions& options, const std:
   std::vector<ProbedMember> results;
   for (std::size_t i = 0; i < members.size(); ++i) results.push_back(finish_probe(probes[i], members[i]));
   return results;
+}
+
+MemberHealth health_for_downtime(const ProbedMember& probed) {
+  MemberHealth health = probed;
+  for (const std::string& alarm : probed.alarms)
+    if (health.problem.empty() && (alarm == "disk-full" || alarm == "disk-stalled")) health.problem = "it has the alarm " + alarm;
+  return health;
 }
 
 }  // namespace conclave::program

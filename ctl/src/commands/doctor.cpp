@@ -1,6 +1,7 @@
 #include <absl/strings/str_join.h>
 
 #include <cstdio>
+#include <map>
 #include <memory>
 
 #include "commands.hpp"
@@ -56,11 +57,25 @@ std::string last_scrub_text(const Json& scrub) {
          (problem.empty() ? "" : (scrub["damaged"] == 0 ? ", mended: " : ", damaged: ") + problem);
 }
 
-int report_diagnosis(const Session& session, const Json& diagnosis) {
+/// The risks that an operator may have chosen, with the end of the text in which members report them.
+std::map<std::string, std::string> acceptable_risks() {
+  return {{"no-backup", "it has no backup; set --backup-to"}, {"zone-at-risk", "has the alarm zone-at-risk"}};
+}
+
+/// Takes the accepted risks out of `problems`, and returns those that were there.
+std::vector<std::string> remove_accepted(std::vector<std::string>& problems, std::vector<std::string> accepted) {
+  std::erase_if(accepted, [&](const std::string& risk) {
+    return std::erase_if(problems, [&](const std::string& problem) { return problem.ends_with(acceptable_risks().at(risk)); }) == 0;
+  });
+  return accepted;
+}
+
+int report_diagnosis(const Session& session, const Json& diagnosis, const std::vector<std::string>& accepted) {
   const bool serves = diagnosis["step"] == "none";
   Json scrubs = Json::object();
   std::vector<std::string> problems =
       serves ? rehearse_at_members(session, diagnosis, scrubs) : std::vector<std::string>{diagnosis["problem"]};
+  const std::vector<std::string> risks = remove_accepted(problems, accepted);
   std::string next = next_command(session, diagnosis);
   if (diagnosis["lost"] != "") {
     problems.push_back("alarm data-lost: " + diagnosis["lost"].get<std::string>());
@@ -76,6 +91,7 @@ int report_diagnosis(const Session& session, const Json& diagnosis) {
                 {"members", diagnosis["members"]},
                 {"scrubs", scrubs},
                 {"problems", problems},
+                {"accepted", risks},
                 {"next", next.empty() ? Json() : Json(next)},
                 {"next_on", machines},
                 {"loses", loses}});
@@ -87,20 +103,22 @@ int report_diagnosis(const Session& session, const Json& diagnosis) {
     if (!next.empty())
       std::printf("Next%s: %s\n", machines.empty() ? "" : (", on " + absl::StrJoin(machines, ", ")).c_str(), next.c_str());
     if (!next.empty()) std::printf("That loses %s.\n", loses.empty() || !machines.empty() ? "nothing" : loses.c_str());
-    if (problems.empty())
+    if (problems.empty() && !risks.empty())
+      std::printf("Healthy, apart from the accepted risks: %s.\n", absl::StrJoin(risks, ", ").c_str());
+    if (problems.empty() && risks.empty())
       std::puts("Healthy. Each member could rejoin and read the backup, and a restore would give the current revision.");
   }
   return problems.empty() ? exit_ok : exit_error;
 }
 
-int run_doctor(const Session& session, const std::string& config) {
+int run_doctor(const Session& session, const std::string& config, const std::vector<std::string>& accepted) {
   const auto diagnosis = config.empty() ? get_settled_diagnosis(session, session.timeout()) : examine_on_disk(config);
   if (!diagnosis) return report(diagnosis.error());
-  if (!diagnosis->contains("running_at")) return report_diagnosis(session, *diagnosis);
+  if (!diagnosis->contains("running_at")) return report_diagnosis(session, *diagnosis, accepted);
   GlobalFlags flags = session.flags();
   flags.endpoints = (*diagnosis)["running_at"];
   const auto options = program::client_options(flags, "conclavectl");
-  return options ? run_doctor(Session(flags, *options), {}) : report(options.error());
+  return options ? run_doctor(Session(flags, *options), {}, accepted) : report(options.error());
 }
 
 }  // namespace
@@ -110,9 +128,14 @@ void add_doctor(CLI::App& app, Run& run) {
   CLI::App* doctor = app.add_subcommand("doctor", "Find the newest copy of the state, and say what to do next; needs no quorum");
   doctor->add_option("--config", *config, "Examine the member with this settings file on this machine, even if it is stopped")
       ->type_name("FILE");
+  auto accepted = std::make_shared<std::vector<std::string>>();
+  doctor->add_option("--accept", *accepted, "Do not count this risk as a problem; may be repeated")
+      ->type_name("RISK")
+      ->check(CLI::IsMember(acceptable_risks()));
   doctor->footer(
       "It exits with code 0 only if each member serves, could rejoin, and could restore the current revision from the backup.");
-  doctor->callback([config, &run] { run = [config](Session& session) { return run_doctor(session, *config); }; });
+  doctor->callback(
+      [config, accepted, &run] { run = [config, accepted](Session& session) { return run_doctor(session, *config, *accepted); }; });
 }
 
 }  // namespace conclave::ctl

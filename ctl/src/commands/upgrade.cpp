@@ -1,11 +1,11 @@
 #include <algorithm>
 #include <cstdio>
-#include <map>
 #include <memory>
 #include <optional>
 #include <sstream>
 
 #include "commands.hpp"
+#include "conclave/program/member_probe.hpp"
 #include "conclave/program/process.hpp"
 #include "print.hpp"
 
@@ -34,33 +34,19 @@ Result<std::uint64_t> machine_version_of(const std::string& program) {
   return fail(Errc::malformed, program + " --formats did not print a machine version; check --program");
 }
 
-/// The status of each member by name; empty for an unreachable member.
-using Statuses = std::map<std::string, std::optional<Status>>;
-
-Result<Statuses> status_of_members(Session& session) {
-  const auto members = session.client().members(session.call());
-  if (!members) return fail(members.error());
-  Statuses all;
-  for (const Member& member : members->members) {
-    auto client = session.client_of(member.client_address);
-    if (!client) return fail(client.error());
-    const auto status = client->status(session.call());
-    all[member.name] = status ? std::optional<Status>(*status) : std::nullopt;
-  }
-  return all;
-}
-
 /// Returns why members must not be restarted with the new binary, or an empty string.
-std::string upgrade_obstacle(const Statuses& all, std::uint64_t current, std::uint64_t supported) {
+std::string upgrade_obstacle(const std::vector<program::ProbedMember>& all, std::uint64_t current, std::uint64_t supported) {
   if (supported < current) {
     return "the cluster is at machine version " + std::to_string(current) + ", but this binary supports only version " +
            std::to_string(supported) + " and cannot read the cluster's Raft log; use a newer binary";
   }
-  for (const auto& [name, status] : all) {
-    if (!status) return name + " is unreachable; start it before you stop another member";
-    for (const std::string& alarm : status->alarms)
+  const std::vector<MemberHealth> members(all.begin(), all.end());
+  if (const MemberHealth* const down = other_member_down(members, {}))
+    return down->name + " is unreachable or does not serve; repair that before you stop another member (" + down->problem + ")";
+  for (const program::ProbedMember& member : all) {
+    for (const std::string& alarm : member.alarms)
       if (alarm.starts_with("disk") || alarm == "memory-low" || alarm == "member-down")
-        return name + " has the alarm " + alarm + "; resolve it first";
+        return member.name + " has the alarm " + alarm + "; resolve it first";
   }
   return {};
 }
@@ -68,12 +54,12 @@ std::string upgrade_obstacle(const Statuses& all, std::uint64_t current, std::ui
 int run_upgrade_check(Session& session, const std::string& program) {
   const auto supported = machine_version_of(program.empty() ? path_of_conclaved() : program);
   if (!supported) return usage_error(supported.error().context);
-  const auto all = status_of_members(session);
-  if (!all) return report(all.error());
+  const auto list = session.client().members(session.call());
+  if (!list) return report(list.error());
+  const auto all = program::probe_members(session.options(), list->members, session.timeout());
   std::uint64_t current = 0;
-  for (const auto& [name, status] : *all)
-    if (status) current = std::max(current, status->machine_version);
-  const std::string why = upgrade_obstacle(*all, current, *supported);
+  for (const program::ProbedMember& member : all) current = std::max(current, member.machine_version);
+  const std::string why = upgrade_obstacle(all, current, *supported);
   const std::string then = *supported > current ? "once every member runs this binary, the cluster moves to machine version " +
                                                       std::to_string(*supported) + " from " + std::to_string(current) +
                                                       " and can no longer be downgraded"

@@ -39,8 +39,10 @@ volume:
   storageClass: ""
 # Request and limit; at least 384Mi.
 memory: 2Gi
-# Request. There is no limit, because throttling delays heartbeats.
+# Request.
 cpu: 250m
+# Only for a namespace that demands a limit, because throttling delays heartbeats.
+cpuLimit: ""
 
 # Without existingSecret and certManager.issuerRef, the chart generates a certificate authority and certificates once, and keeps them.
 # That needs `helm install`: tools that run `helm template`, such as Argo CD, would generate new ones each time.
@@ -61,7 +63,7 @@ tls:
   # More names for the members' certificate, such as that of a load balancer.
   extraDnsNames: []
 
-# Access control, with the user root. Counts only when the cluster is created.
+# Access control, with the user root. The chart turns it on only in a new cluster.
 auth:
   enabled: true
   # A Secret with root's password under the key `password`. Default: generated once and kept, like the certificates.
@@ -82,7 +84,7 @@ backup:
   copyEvery: 1d
   keep: 7d
 
-# The backup from which a cluster without any data starts, usually the same as backup.to. It is read with the settings of `backup`.
+# The backup from which a cluster without any data starts, usually backup.to, or a file in /data. It is read with the settings of `backup`.
 restoreFrom: ""
 
 # After the loss of a majority: the pod whose data the cluster continues from. The recovery happens once for each id.
@@ -104,13 +106,25 @@ options: {}
 minReadySeconds: 35
 # How long a pod that is deleted keeps serving, while Services stop sending new connections to it.
 preStopSeconds: 5
-# Permit an upgrade that restarts a member while the cluster cannot do without it.
+# Restart and remove members even while another one is down, which can cost the quorum.
 allowDowntime: false
 
-# The Job that tells the cluster which members it should have.
+# The Jobs that check a change, tell the cluster which members it should have, and wait until the values hold.
 hook:
   enabled: true
+  # How long they wait without progress.
   timeoutSeconds: 280
+  # For their pods and that of `helm test`, such as one that leaves out a sidecar.
+  podLabels: {}
+  podAnnotations: {}
+
+# A FleetLock server, with which Fedora CoreOS and Flatcar nodes reboot in turn. It admits everybody who can reach its Service.
+fleetLock:
+  enabled: false
+  # With tls.existingSecret: a Secret with its client certificate, under the same keys.
+  tlsSecret: ""
+  # A fixed address for its Service, because nodes do not resolve the names of Services.
+  clusterIP: ""
 
 service:
   type: ClusterIP

@@ -29,6 +29,7 @@ Result<std::unique_ptr<MetricsPort>> MetricsPort::open(const std::string& addres
   options.port = parsed->port;
   options.more = http_addresses(more, true);
   options.limits.connections_max = metrics_connections_max;
+  options.limits.evicts_idle = true;
   options.limits.turned_away_max = metrics_turned_away_max;
   std::unique_ptr<MetricsPort> port(new MetricsPort());
   port->not_running("this member is starting: it waits for other members or restores a backup; see its log");

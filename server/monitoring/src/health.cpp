@@ -18,10 +18,14 @@ Checks local_checks(const engine::Engine& engine) {
   const auto unless = [](bool holds, std::string trouble) {
     return holds ? std::nullopt : std::optional<std::string>(std::move(trouble));
   };
-  // A spare or a replica remains a learner. Whether it has caught up shows in the linearizable read.
-  const auto& members = engine.core().membership().members;
+  // Spares and replicas remain learners, and so does a declared member whose vote a spare has. Whether they have caught up shows in
+  // the linearizable read.
+  const raft::Membership& membership = engine.core().membership();
+  const auto& members = membership.members;
+  const std::size_t declared = membership.settings.members.size();
+  const bool votes_are_taken = declared != 0 && membership.voters.size() >= declared;
   const auto own = std::ranges::find(members, status.member, &raft::Member::id);
-  const bool learner = engine.core().status().role == raft::Role::learner && (own == members.end() || !own->standby);
+  const bool learner = engine.core().status().role == raft::Role::learner && (own == members.end() || !(own->standby || votes_are_taken));
   return {{"data_corruption", finished && finished->code == Errc::corruption ? std::optional(finished->message()) : std::nullopt},
           {"serializable_read", unless(!finished, "this member is stopping")},
           {"leader", unless(!status.leader.is_zero(), "no leader is known")},

@@ -61,13 +61,6 @@ TEST_CASE("C: a completion queue gives results, and gives back what nobody colle
 }
 TEST_CASE("C: the header is C++ too") { must_succeed({programs + "c_as_cpp"}); }
 
-#ifdef CONCLAVE_PYTHON
-TEST_CASE("Python: keys, a lock, a semaphore and an election through ctypes") {
-  must_succeed({"/usr/bin/env", "PYTHONDONTWRITEBYTECODE=1", CONCLAVE_PYTHON, CONCLAVE_TEST_DIR "/python_test.py",
-                CONCLAVE_SHARED_LIBRARY, cluster().endpoints()});
-}
-#endif
-
 #ifdef CONCLAVE_VALGRIND
 TEST_CASE("C: no memory is lost or misused") {
   if (!std::filesystem::exists(CONCLAVE_VALGRIND)) FAIL("valgrind is missing: install the Debian package valgrind");

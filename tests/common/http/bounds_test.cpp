@@ -159,6 +159,17 @@ TEST_CASE("one connection too many is answered 503") {
   CHECK(first.ask(http_request("GET", "/hello")).status == 200);
 }
 
+TEST_CASE("a port for probes closes an idle connection to admit a new one") {
+  http::Options options;
+  options.limits.connections_max = 1;
+  options.limits.evicts_idle = true;
+  Site site(options);
+  RawHttp silent(site.port());
+  RawHttp probe(site.port());
+  CHECK(probe.ask(http_request("GET", "/hello")).status == 200);
+  CHECK(silent.is_closed());
+}
+
 TEST_CASE("a connection carries only so many requests") {
   http::Options options;
   options.limits.pipelined_requests_max = 3;

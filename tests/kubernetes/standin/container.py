@@ -83,7 +83,8 @@ class Container:
         if self.starts == 0:
             for name in ("rootfs", "upper", "work"):
                 (self._bundle / name).mkdir(parents=True)
-            run("mount", "-t", "overlay", "-o", f"lowerdir={self._sandbox.image.root},upperdir={self._bundle}/upper,workdir={self._bundle}/work",
+            layers = self._sandbox.image.layers(self.spec["image"])
+            run("mount", "-t", "overlay", "-o", f"lowerdir={layers},upperdir={self._bundle}/upper,workdir={self._bundle}/work",
                 "overlay", self._bundle / "rootfs")
         (self._bundle / "config.json").write_text(json.dumps(config))
         (self._bundle / "pid").unlink(missing_ok=True)

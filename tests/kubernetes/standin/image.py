@@ -1,6 +1,8 @@
 """The one image that the nodes have."""
 import json
+import os
 import pathlib
+import shutil
 
 from .commands import run
 from .environment import CannotStart
@@ -22,11 +24,18 @@ class Image:
         run("umoci", "unpack", "--image", f"{layout}:{manifest['annotations']['org.opencontainers.image.ref.name']}", bundle)
         config = blob(blob(manifest)["config"])["config"]
         self.root = bundle / "rootfs"
+        self._released = STATE / "image/released"
+        if programs := os.environ.get("RELEASED_PROGRAMS"):
+            shutil.copytree(programs, self._released / "usr/bin")
         self.entrypoint: list[str] = config.get("Entrypoint") or []
         self.arguments: list[str] = config.get("Cmd") or []
         self.variables: dict[str, str] = dict(variable.split("=", 1) for variable in config.get("Env") or [])
         self.directory: str = config.get("WorkingDir") or "/"
         self.user: str = config.get("User") or "0"
+
+    def layers(self, reference: str) -> str:
+        """For overlayfs. The tag 0.2.0 gets the programs of the directory RELEASED_PROGRAMS, if that variable is set."""
+        return f"{self._released}:{self.root}" if reference.endswith(":0.2.0") and self._released.exists() else str(self.root)
 
     @staticmethod
     def check_name(reference: str) -> None:

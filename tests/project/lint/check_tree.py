@@ -28,7 +28,7 @@ OUTSIDE = [
     (r"asio(\.hpp|/.*)", {"net", "transport", "http", "grpc", "gateway", "client", "recipes", "ctl", "app", EXAMPLES}),
     (r"boost/asio/.*", {"client"}),  # for programs that have it instead of Asio
     (r"boost/(?!asio/).*", set()),
-    (r"curl/.*", {"archive", "app", "discovery_program"}),
+    (r"curl/.*", {"archive", "kubernetes_api", "discovery_program"}),
     (r"pugixml\.hpp", {"archive"}),
     (r"openssl/.*", {"archive", "backup", "gateway", "net", "transport", "http", "client", "app", "ctl"}),
     (r"nghttp2/.*", {"http_core"}),

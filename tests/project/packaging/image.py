@@ -74,7 +74,9 @@ class Image(TestCase):
 
     def test_it_has_no_other_programs(self):
         executable = [name for name, entry in self.entries.items() if entry.isfile() and entry.mode & 0o111 and ".so" not in name]
-        self.assertEqual(executable, ["usr/bin/conclave-restore", "usr/bin/conclavectl", "usr/bin/conclaved"])
+        self.assertEqual(executable, [f"usr/bin/{name}" for name in (
+            "conclave-discovery", "conclave-kubernetes", "conclave-restore", "conclave-scheduler", "conclavectl", "conclaved", "locksmith-fleetlock",
+            "locksmithctl", "rm", "tar")])
 
     def test_it_has_public_authorities_time_zones_and_licences(self):
         public = len(list(pathlib.Path("/usr/share/ca-certificates/mozilla").glob("*.crt")))
@@ -118,7 +120,8 @@ class Image(TestCase):
         put = self.run_in("n1", *ctl, "put", "greeting", "hello")
         self.assertEqual(put.returncode, 0, put.stderr)
         self.assertIn("hello", self.run_in("n3", *ctl, "--endpoints", "n3:7400", "get", "greeting").stdout)
-        self.assertIn(self.version, self.run_in("n1", "conclave-restore", "--version").stdout)
+        for program in ("conclave-restore", "conclave-discovery", "conclave-scheduler", "locksmith-fleetlock", "locksmithctl"):
+            self.assertIn(self.version, self.run_in("n1", program, "--version").stdout)
 
 
 if __name__ == "__main__":

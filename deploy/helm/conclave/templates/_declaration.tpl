@@ -14,50 +14,30 @@ leader-zone = {{ toJson . }}
 {{- end }}
 {{- end -}}
 
-{{/* Changes whenever a client that is set up from the new values may be unable to log in to members that run with the old ones. */}}
-{{- define "conclave.credentialsChecksum" -}}
-{{- list .Values.tls.enabled (include "conclave.tlsSecret" .) .Values.tls.generated.serial .Values.auth | toJson | sha256sum -}}
-{{- end -}}
-
 {{/* CONCLAVED_RECOVER_FROM. It has the address, because a spare or a replica is not in CONCLAVED_MEMBERS. */}}
 {{- define "conclave.survivor" -}}
 {{- with .Values.recovery.from }}{{ . }}={{ . }}.{{ include "conclave.peersHost" $ }}:7401{{ end -}}
 {{- end -}}
 
-{{/*
-The events at which the hook runs. Before an upgrade it needs a majority that accepts the new credentials, so it is left out of an
-upgrade that may be there to bring one back. Such an upgrade must leave the declaration as it is. After new credentials it runs
-afterwards, so that wrong ones fail the upgrade.
-*/}}
-{{- define "conclave.hookEvents" -}}
-{{- $name := include "conclave.fullname" . -}}
-{{- $skip := false -}}
-{{- $afterwards := false -}}
-{{- $installed := and .Release.IsUpgrade (lookup "v1" "ConfigMap" .Release.Namespace $name) -}}
-{{- if $installed -}}
-  {{- $before := $installed.metadata.annotations | default dict -}}
-  {{- $checksum := include "conclave.declaration" . | sha256sum -}}
-  {{- $sameDeclaration := eq (get $before "checksum/declaration") $checksum -}}
-  {{- $reason := "" -}}
-  {{- if ne (get $before "checksum/credentials") (include "conclave.credentialsChecksum" .) -}}
-    {{- $reason = "tls or auth" -}}
-    {{- $afterwards = true -}}
-  {{- else if and .Values.restoreFrom (ne .Values.restoreFrom (get $installed.data "CONCLAVED_RESTORE_FROM")) -}}
-    {{- $reason = "restoreFrom" -}}
-  {{- else if .Values.recovery.from -}}
-    {{- $sameSurvivor := eq (include "conclave.survivor" .) (get $installed.data "CONCLAVED_RECOVER_FROM") -}}
-    {{- $sameId := eq (include "conclave.text" .Values.recovery.id) (get $installed.data "CONCLAVED_RECOVERY_ID") -}}
-    {{- if not (and $sameSurvivor $sameId) }}{{ $reason = "recovery" }}{{ end -}}
-  {{- end -}}
-  {{- if and $reason (not $sameDeclaration) -}}
-    {{- fail (printf "this upgrade changes %s, and also members, spares, replicas or cluster settings; change %s first, and the rest in a second upgrade" $reason $reason) -}}
-  {{- end -}}
-  {{- $voters := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
-  {{- $down := and $voters (le (mul 2 (dig "status" "readyReplicas" 0 $voters)) (int64 $voters.spec.replicas)) -}}
-  {{- /* A Job that was left behind may have applied another declaration, and only a new run takes that back. */ -}}
-  {{- $job := lookup "batch/v1" "Job" .Release.Namespace (printf "%s-declare" $name) -}}
-  {{- $sameAsJob := eq (dig "metadata" "annotations" "checksum/declaration" $checksum $job) $checksum -}}
-  {{- $skip = or $reason (and $down $sameDeclaration $sameAsJob) -}}
+{{/* What conclave-kubernetes needs to find the pods, as JSON. */}}
+{{- define "conclave.release" -}}
+{{- dict "name" (include "conclave.fullname" .) "namespace" .Release.Namespace "instance" .Release.Name "allowDowntime" (not (not .Values.allowDowntime)) | toJson -}}
 {{- end -}}
-post-install,pre-rollback{{ if not $skip }},pre-upgrade{{ end }}{{ if $afterwards }},post-upgrade{{ end }}
+
+{{/* The same, with the values that the hooks compare with the cluster. */}}
+{{- define "conclave.hookValues" -}}
+{{- $all := pick .Values "zoneSpread" "readNodeZone" "nodeSelector" "minReadySeconds" | merge (include "conclave.release" . | fromJson) -}}
+{{- $sets := list -}}
+{{- range $component := list "member" "spare" "replica" -}}
+  {{- $set := get (include "conclave.sets" $ | fromYaml) $component -}}
+  {{- $sets = append $sets (set $set "checksum" (include "conclave.memberPod" (list $ $component) | sha256sum)) -}}
+{{- end -}}
+{{- $files := dict -}}
+{{- $keys := dict "tls" "tls.key" "root" "password" "backup-key" "key" "backup-ca" "ca.crt" "backup-credentials" "AWS_ACCESS_KEY_ID" -}}
+{{- range $directory, $secret := include "conclave.allSecrets" . | fromYaml -}}
+  {{- if $secret }}{{ $_ := set $files (printf "/etc/conclave/%s/%s" $directory (get $keys $directory)) $secret }}{{ end -}}
+{{- end -}}
+{{- $check := concat (list "conclaved" "--formats") (include "conclave.extraFlags" . | fromJsonArray) -}}
+{{- $more := dict "sets" $sets "secretFiles" $files "checkOptions" $check "declaration" "/etc/conclave/declaration/cluster.toml" -}}
+{{- dict "auth" .Values.auth.enabled "backup" (not (empty .Values.backup.to)) "timeoutSeconds" .Values.hook.timeoutSeconds | merge $all $more | toJson -}}
 {{- end -}}

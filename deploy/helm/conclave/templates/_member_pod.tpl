@@ -3,7 +3,7 @@
 {{- $component := last . -}}
 {{- with first . -}}
 {{- $name := include "conclave.fullname" . -}}
-{{- $secrets := dict "backup-key" .Values.backup.keySecret "backup-ca" .Values.backup.caSecret | merge (include "conclave.loginSecrets" . | fromYaml) -}}
+{{- $secrets := omit (include "conclave.allSecrets" . | fromYaml) "backup-credentials" -}}
 {{- $roleFlags := dict "member" list "spare" (list "--standby") "replica" (list "--replica") -}}
 {{- $set := get (include "conclave.sets" . | fromYaml) $component -}}
 {{- $labels := set (include "conclave.serverLabels" . | fromYaml) "app.kubernetes.io/component" $component -}}
@@ -73,9 +73,6 @@ spec:
         - {name: CONCLAVED_RECOVER_AFTER, value: {{ quote . }}}
         {{- end }}
         # `kubectl exec POD -- conclavectl` asks this pod's own member, on loopback.
-        {{- if .Values.tls.enabled }}
-        - {name: CONCLAVECTL_SERVER_NAME, value: {{ include "conclave.peersHost" . }}}
-        {{- end }}
         {{- include "conclave.loginEnv" . | indent 8 }}
         {{- range .Values.extraEnv }}
         - {{ toJson . }}
@@ -109,7 +106,7 @@ spec:
       {{- end }}
       resources:
         requests: {cpu: {{ toJson .Values.cpu }}, memory: {{ toJson .Values.memory }}}
-        limits: {memory: {{ toJson .Values.memory }}}
+        limits: {memory: {{ toJson .Values.memory }}{{ with .Values.cpuLimit }}, cpu: {{ toJson . }}{{ end }}}
       volumeMounts:
         - {name: data, mountPath: /data}
         {{- include "conclave.secretMounts" $secrets | indent 8 }}

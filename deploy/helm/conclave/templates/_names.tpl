@@ -16,9 +16,9 @@
 {{/* The three StatefulSets, as YAML, by their component label. */}}
 {{- define "conclave.sets" -}}
 {{- $name := include "conclave.fullname" . -}}
-member: {name: {{ quote $name }}, count: {{ int .Values.members }}, zones: {{ toJson .Values.zones }}}
-spare: {name: {{ $name }}-spare, count: {{ int .Values.spares }}, zones: {{ .Values.spareZones | default .Values.zones | toJson }}}
-replica: {name: {{ $name }}-replica, count: {{ int .Values.replicas }}, zones: {{ .Values.replicaZones | default .Values.zones | toJson }}}
+member: {name: {{ quote $name }}, count: {{ int .Values.members }}, zones: {{ .Values.zones | default list | toJson }}}
+spare: {name: {{ $name }}-spare, count: {{ int .Values.spares }}, zones: {{ .Values.spareZones | default .Values.zones | default list | toJson }}}
+replica: {name: {{ $name }}-replica, count: {{ int .Values.replicas }}, zones: {{ .Values.replicaZones | default .Values.zones | default list | toJson }}}
 {{- end -}}
 
 {{/* The pods of one entry of conclave.sets, as a JSON list. A pod's name is its member's name. */}}
@@ -34,16 +34,28 @@ replica: {name: {{ $name }}-replica, count: {{ int .Values.replicas }}, zones: {
 {{- end -}}
 {{- end -}}
 
+{{/* A token has at most 64 characters. */}}
+{{- define "conclave.token" -}}
+{{- $token := printf "%s.%s" (include "conclave.fullname" .) .Release.Namespace -}}
+{{- if gt (len $token) 64 }}{{ trunc 47 $token }}-{{ sha256sum $token | trunc 16 }}{{ else }}{{ $token }}{{ end -}}
+{{- end -}}
+
+{{/* One release may hold several clusters, as subcharts. */}}
+{{- define "conclave.clusterLabels" -}}
+app.kubernetes.io/instance: {{ quote .Release.Name }}
+conclave/cluster: {{ include "conclave.fullname" . | quote }}
+{{- end -}}
+
 {{/* Selects all pods that run conclaved. */}}
 {{- define "conclave.serverLabels" -}}
 app.kubernetes.io/name: conclave
-app.kubernetes.io/instance: {{ quote .Release.Name }}
+{{ include "conclave.clusterLabels" . }}
 {{- end -}}
 
-{{/* Selects the pods of the hook and the test, which the Services must not select. */}}
+{{/* Selects the pods of the hooks, the updater and the test, which the Services must not select. */}}
 {{- define "conclave.toolLabels" -}}
 app.kubernetes.io/name: conclavectl
-app.kubernetes.io/instance: {{ quote .Release.Name }}
+{{ include "conclave.clusterLabels" . }}
 {{- end -}}
 
 {{/* For resources only: a version in a pod's labels would restart it, and in a claim template it would block upgrades. */}}

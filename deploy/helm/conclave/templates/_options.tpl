@@ -17,7 +17,7 @@ number of members, or on whether this is an install or an upgrade; configmap.yam
   valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
 {{- end }}
 - {name: CONCLAVED_DATA_DIR, value: /data/member}
-- {name: CONCLAVED_CLUSTER_TOKEN, value: "{{ $name }}.{{ .Release.Namespace }}"}
+- {name: CONCLAVED_CLUSTER_TOKEN, value: {{ include "conclave.token" . | quote }}}
 - {name: CONCLAVED_LISTEN_CLIENT, value: "{{ $any }}:7400"}
 - {name: CONCLAVED_LISTEN_PEER, value: "{{ $any }}:7401"}
 - {name: CONCLAVED_LISTEN_HTTP, value: "{{ $any }}:2379"}

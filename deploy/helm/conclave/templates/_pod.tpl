@@ -1,4 +1,4 @@
-{{/* The parts that the members' pods share with those of the hook and the test. */}}
+{{/* The parts that the members' pods share with all others. */}}
 
 {{- define "conclave.podSettings" -}}
 # A Service named conclave or conclaved would inject variables that the programs take for options.
@@ -45,6 +45,13 @@ tls: {{ ternary (include "conclave.tlsSecret" .) "" .Values.tls.enabled | quote 
 root: {{ ternary (include "conclave.rootSecret" .) "" .Values.auth.enabled | quote }}
 {{- end -}}
 
+{{- define "conclave.allSecrets" -}}
+{{ include "conclave.loginSecrets" . }}
+backup-key: {{ quote .Values.backup.keySecret }}
+backup-ca: {{ quote .Values.backup.caSecret }}
+backup-credentials: {{ quote .Values.backup.credentialsSecret }}
+{{- end -}}
+
 {{/* These two take such a map. A Secret is mounted whole, because the kubelet does not update a subPath. */}}
 {{- define "conclave.secretVolumes" -}}
 {{- range $directory, $secret := . }}
@@ -63,21 +70,22 @@ root: {{ ternary (include "conclave.rootSecret" .) "" .Values.auth.enabled | quo
 {{- end }}
 {{- end -}}
 
-{{/* The variables with which conclavectl logs in as root. */}}
+{{/* The variables with which the image's programs log in as root. */}}
 {{- define "conclave.loginEnv" -}}
 {{- if .Values.tls.enabled }}
-- {name: CONCLAVECTL_CACERT, value: /etc/conclave/tls/ca.crt}
-- {name: CONCLAVECTL_CERT, value: /etc/conclave/tls/tls.crt}
-- {name: CONCLAVECTL_KEY, value: /etc/conclave/tls/tls.key}
+- {name: CONCLAVE_SERVER_NAME, value: {{ include "conclave.peersHost" . }}}
+- {name: CONCLAVE_CACERT, value: /etc/conclave/tls/ca.crt}
+- {name: CONCLAVE_CERT, value: /etc/conclave/tls/tls.crt}
+- {name: CONCLAVE_KEY, value: /etc/conclave/tls/tls.key}
 {{- end }}
 {{- if .Values.auth.enabled }}
-- {name: CONCLAVECTL_USER, value: root}
-- {name: CONCLAVECTL_PASSWORD_FILE, value: /etc/conclave/root/password}
+- {name: CONCLAVE_USER, value: root}
+- {name: CONCLAVE_PASSWORD_FILE, value: /etc/conclave/root/password}
 {{- end }}
 {{- end -}}
 
 {{- define "conclave.toolResources" -}}
 resources:
   requests: {cpu: 10m, memory: 64Mi}
-  limits: {memory: 64Mi}
+  limits: {memory: 64Mi{{ with .Values.cpuLimit }}, cpu: {{ toJson . }}{{ end }}}
 {{- end -}}

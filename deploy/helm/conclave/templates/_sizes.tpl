@@ -9,6 +9,11 @@
 {{- divf (mulf (trimSuffix $unit $text | float64) (get $units $unit)) 0x1p20 | minf 1e15 | int64 -}}
 {{- end -}}
 
+{{- define "conclave.millicores" -}}
+{{- $text := include "conclave.text" . -}}
+{{- mulf (trimSuffix "m" $text | float64) (ternary 1 1000 (hasSuffix "m" $text)) | int -}}
+{{- end -}}
+
 {{/*
 The quota and the size of the history in MiB, as YAML. The figures are those of "Disk, memory and quota" in docs/operations.md.
 

@@ -10,6 +10,24 @@
 {{- fail (printf "the name %q cannot name a Service, which starts with a letter and has only a-z, 0-9 and '-'; use another release name or set fullnameOverride" $name) -}}
 {{- end -}}
 
+{{/* Helm gives all subcharts of a release the same .Release, and would let the resources of one overwrite those of another. */}}
+{{- if hasKey .Release (print "conclave/" $name) -}}
+{{- fail (printf "two clusters of this release have the name %q; give each its own fullnameOverride" $name) -}}
+{{- end -}}
+{{- $_ := set .Release (print "conclave/" $name) true -}}
+
+{{- if and (not .Values.image.digest) (regexMatch `^0\.[12]\.0$` .Values.image.tag) -}}
+{{- fail (printf "image.tag is %s, but this chart runs conclave-kubernetes, which images have since 0.3.0; raise or clear image.tag" .Values.image.tag) -}}
+{{- end -}}
+{{- if and (ne .Values.service.type "ClusterIP") .Values.networkPolicy.enabled (not (contains `"ipBlock"` (toJson .Values.networkPolicy.clients))) -}}
+{{- fail (printf "service.type is %s, but the network policy admits no client from outside; add {ipBlock: {cidr: ...}} to networkPolicy.clients" .Values.service.type) -}}
+{{- end -}}
+{{- with .Values.cpuLimit -}}
+  {{- if lt (include "conclave.millicores" . | int) (include "conclave.millicores" $.Values.cpu | int | max 10) -}}
+    {{- fail "cpuLimit is below the request, cpu; raise it" -}}
+  {{- end -}}
+{{- end -}}
+
 {{- if eq (mod $members 2) 0 -}}
 {{- fail (printf "members is %d, but an even number survives no more failures than %d members do; use an odd number, and spares or replicas for further pods" $members (sub $members 1)) -}}
 {{- end -}}
@@ -36,7 +54,7 @@
 {{- end -}}
 {{- end -}}
 {{- range $value, $location := dict "backup.to" .Values.backup.to "restoreFrom" .Values.restoreFrom -}}
-  {{- $reachable := or (not $location) (hasPrefix "s3://" $location) -}}
+  {{- $reachable := or (not $location) (hasPrefix "s3://" $location) (and (eq $value "restoreFrom") (hasPrefix "/data/" $location)) -}}
   {{- range $.Values.extraVolumeMounts -}}
     {{- if hasPrefix (printf "%s/" (clean .mountPath)) (printf "%s/" (clean $location)) }}{{ $reachable = true }}{{ end -}}
   {{- end -}}
@@ -75,7 +93,7 @@
     {{- $size := $claim.resources.requests.storage -}}
     {{- $sameSize := eq (include "conclave.mebibytes" (list "the claim's size" $size)) (include "conclave.mebibytes" (list "volume.size" $.Values.volume.size)) -}}
     {{- if not (and $sameSize (eq (get $claim "storageClassName") $.Values.volume.storageClass)) -}}
-      {{- fail (printf "the StatefulSet %s has volumes of %s, and Kubernetes cannot change their size or class in it; enlarge the claims, run `kubectl delete statefulset %s --cascade=orphan`, and upgrade again (docs/kubernetes.md, \"Enlarge the volumes\")" .name $size .name) -}}
+      {{- fail (printf "the StatefulSet %s has volumes of %s, and Kubernetes cannot change their size or class in it; enlarge the claims, run `kubectl delete statefulset %s --cascade=orphan`, and upgrade again (docs/operate/kubernetes.md#enlarge-the-volumes)" .name $size .name) -}}
     {{- end -}}
   {{- end -}}
 {{- end -}}
@@ -85,17 +103,33 @@
 {{- fail "the cluster runs without a backup, so after a loss of all volumes restoreFrom would bring back an old state; clear restoreFrom, or set backup.to" -}}
 {{- end -}}
 
-{{/* A rolling update begins with the last pod, even if another one is down. If the last pod is the broken one, that is the repair. */}}
-{{- if and $voters (not .Values.allowDowntime) -}}
-  {{- $count := int $voters.spec.replicas -}}
-  {{- $ready := dig "status" "readyReplicas" 0 $voters | int -}}
-  {{- $restarts := ne (dig "metadata" "annotations" "checksum/pod" "" $voters) (include "conclave.memberPod" (list . "member") | sha256sum) -}}
-  {{- if and $restarts (lt $ready $count) (eq $ready (div $count 2 | add1 | int)) -}}
-    {{- $last := printf "%s-%d" $name (sub $count 1) -}}
-    {{- range lookup "v1" "Pod" .Release.Namespace $last | dig "status" "conditions" list -}}
-      {{- if and (eq .type "Ready") (eq .status "True") -}}
-        {{- fail (printf "only %d of %d members are ready, and this upgrade would restart %s, which costs the majority; wait until all are ready, or set allowDowntime=true" $ready $count $last) -}}
-      {{- end -}}
+{{/* What a running cluster cannot change. The hook checks the rest, because it can ask the members. */}}
+{{- with $voters -}}
+  {{- $env := dict -}}
+  {{- range (first .spec.template.spec.containers).env }}{{ $_ := set $env .name .value }}{{ end -}}
+  {{- if ne (hasKey $env "CONCLAVED_PEER_CERT_FILE") $.Values.tls.enabled -}}
+    {{- fail "tls.enabled cannot change in a rolling update, because members with and without TLS cannot connect; uninstall the release, which keeps its volumes, and install it with the new value" -}}
+  {{- end -}}
+  {{- if not (hasSuffix (printf ".%s:7401" (include "conclave.peersHost" $)) $env.CONCLAVED_ADVERTISE_PEER) -}}
+    {{- fail "clusterDomain cannot change, because the members have stored their addresses; keep it, or restore a backup into a new release" -}}
+  {{- end -}}
+  {{- if and $.Values.auth.enabled (not $.Values.auth.existingSecret) (not (hasKey $env "CONCLAVED_ROOT_PASSWORD_FILE")) -}}
+    {{- fail "auth.enabled does not turn on access control in a cluster that exists; turn it on first, and name root's password in auth.existingSecret (docs/operate/kubernetes.md#credentials)" -}}
+  {{- end -}}
+{{- else -}}
+  {{- /* Subcharts without an alias cannot be told apart. */ -}}
+  {{- range and .Release.IsUpgrade (or .Chart.IsRoot (ne .Chart.Name "conclave")) (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items | default list -}}
+    {{- $labels := .metadata.labels | default dict -}}
+    {{- if and (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) (regexMatch (printf `^%s-[0-9]+\.` $.Chart.Name) (get $labels "helm.sh/chart")) -}}
+      {{- fail (printf "the name cannot change to %s, which would be a new, empty cluster; set fullnameOverride=%s" $name (trimSuffix "-peers" .spec.serviceName)) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+
+{{- if not .Values.hook.enabled -}}
+  {{- range list $sets.member $sets.spare -}}
+    {{- if gt (lookup "apps/v1" "StatefulSet" $.Release.Namespace .name | dig "spec" "replicas" 0 | int) (int .count) -}}
+      {{- fail "without the hook, pods would be deleted while they may still vote; set hook.enabled=true to remove members or spares" -}}
     {{- end -}}
   {{- end -}}
 {{- end -}}

@@ -16,10 +16,6 @@ metadata:
   name: {{ include "conclave.fullname" . | quote }}
   namespace: {{ quote .Release.Namespace }}
   labels: {{- include "conclave.labels" . | nindent 4 }}
-  annotations:
-    # The next upgrade compares these to decide whether its hook can run.
-    checksum/declaration: {{ include "conclave.declaration" . | sha256sum | quote }}
-    checksum/credentials: {{ include "conclave.credentialsChecksum" . | quote }}
 data:
   CONCLAVED_MEMBERS: {{ join "," $members | quote }}
   {{- with $standbys }}

@@ -19,11 +19,14 @@ spec:
         - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
         - {action: replace, targetLabel: component, sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_component]}
 {{- /* Each rule is limited to this release's job, or every release would raise the alerts of all the others too. */}}
-{{- $rules := .Files.Get "files/conclave.rules.yml" | required "files/conclave.rules.yml is missing; copy the chart with `helm package` or `cp -rL`" | fromYaml }}
+{{- $rules := .Files.Get "files/conclave.rules.yml" | fromYaml }}
 {{- range $rules.groups }}
   {{- range .rules }}
     {{- $selector := printf "job=%q" $job }}
-    {{- if eq (get . "alert") "ConclaveMajorityAtRisk" }}{{ $selector = printf "%s,component=\"member\"" $selector }}{{ end }}
+    {{- /* A pod that is gone or Pending is no target, so it has no `up`. */}}
+    {{- if eq (get . "alert") "ConclaveMemberMissing" }}
+      {{- $_ := set . "expr" (printf "%s or count by (job) (up{}) < %d" .expr (add $.Values.members $.Values.spares $.Values.replicas)) }}
+    {{- end }}
     {{- $expression := regexReplaceAll `job="conclave",? *` .expr "" }}
     {{- $expression = regexReplaceAll `\b(conclave_\w+)([^\w{]|$)` $expression "${1}{}${2}" }}
     {{- $expression = $expression | replace "{" (printf "{%s," $selector) | replace ",}" "}" }}
@@ -49,5 +52,5 @@ metadata:
   namespace: {{ quote .Release.Namespace }}
   labels: {{ merge (dict) .Values.monitoring.dashboard.labels (include "conclave.labels" . | fromYaml) | toJson }}
 data:
-  conclave.json: {{ .Files.Get "files/conclave.json" | required "files/conclave.json is missing; copy the chart with `helm package` or `cp -rL`" | toJson }}
+  conclave.json: {{ .Files.Get "files/conclave.json" | toJson }}
 {{- end }}

@@ -14,11 +14,14 @@ spec:
     - ports: [{port: 7401}]
       from:
         - podSelector: {matchLabels: {{ $servers }}}
-    # A member joins through the client port. The hook is always admitted, because it runs under the policy of the previous revision.
+    # A member joins through the client port. The hook of any chart version is admitted, because it runs under the policy of the previous revision.
     - ports: [{port: 7400}, {port: 2379}]
       from:
         - podSelector: {matchLabels: {{ $servers }}}
-        - podSelector: {matchLabels: {{ include "conclave.toolLabels" . | fromYaml | toJson }}}
+        - podSelector: {matchLabels: {{ omit (include "conclave.toolLabels" . | fromYaml) "conclave/cluster" | toJson }}}
+        {{- if (.Values.fleetLock).enabled }}
+        - podSelector: {matchLabels: {{ set (fromJson $servers) "app.kubernetes.io/name" "locksmith-fleetlock" | toJson }}}
+        {{- end }}
         {{- range .Values.networkPolicy.clients }}
         - {{ toJson . }}
         {{- end }}

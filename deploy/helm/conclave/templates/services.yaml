@@ -1,4 +1,6 @@
 {{- $name := include "conclave.fullname" . -}}
+{{- /* A mesh would take the name http for HTTP/1.1 without TLS, but the port serves gRPC too. */ -}}
+{{- $etcd := ternary "https" "tcp" .Values.tls.enabled -}}
 apiVersion: v1
 kind: Service
 metadata:
@@ -11,10 +13,10 @@ spec:
   publishNotReadyAddresses: true
   selector: {{- include "conclave.serverLabels" . | nindent 4 }}
   ports:
-    - {name: client, port: 7400, targetPort: client}
-    - {name: peer, port: 7401, targetPort: peer}
-    - {name: http, port: 2379, targetPort: http}
-    - {name: metrics, port: 2381, targetPort: metrics}
+    - {name: client, port: 7400, targetPort: client, appProtocol: tcp}
+    - {name: peer, port: 7401, targetPort: peer, appProtocol: tcp}
+    - {name: http, port: 2379, targetPort: http, appProtocol: {{ $etcd }}}
+    - {name: metrics, port: 2381, targetPort: metrics, appProtocol: http}
 ---
 apiVersion: v1
 kind: Service
@@ -29,5 +31,5 @@ spec:
   type: {{ .Values.service.type }}
   selector: {{- include "conclave.serverLabels" . | nindent 4 }}
   ports:
-    - {name: client, port: 7400, targetPort: client}
-    - {name: http, port: 2379, targetPort: http}
+    - {name: client, port: 7400, targetPort: client, appProtocol: tcp}
+    - {name: http, port: 2379, targetPort: http, appProtocol: {{ $etcd }}}

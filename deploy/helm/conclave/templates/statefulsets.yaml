@@ -1,4 +1,10 @@
 {{- $name := include "conclave.fullname" . -}}
+{{- /*
+A selector cannot change, those of chart 0.2.0 lack conclave/cluster, and `helm template` cannot see which chart made a set. So only a new
+cluster under an alias has it. A StatefulSet manages only the pods that bear its name, so a wider selector takes none from another.
+*/ -}}
+{{- $exact := ne .Chart.Name "conclave" -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}{{ $exact = hasKey .spec.selector.matchLabels "conclave/cluster" }}{{ end -}}
 {{- range $component, $set := include "conclave.sets" . | fromYaml }}
 {{- if $set.count }}
 {{- with $ }}
@@ -21,10 +27,12 @@ spec:
   serviceName: {{ $name }}-peers
   # No pod is ready without a majority, so none can wait for the one before it.
   podManagementPolicy: Parallel
+  # Kubernetes would update all sets at once, and whether or not another member is down. updater.yaml does it instead.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
   minReadySeconds: {{ int .Values.minReadySeconds }}
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
-    matchLabels: {{ toJson $labels }}
+    matchLabels: {{ ternary $labels (omit $labels "conclave/cluster") $exact | toJson }}
   template: {{- $pod | nindent 4 }}
   volumeClaimTemplates:
     - apiVersion: v1

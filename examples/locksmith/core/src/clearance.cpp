@@ -23,7 +23,8 @@ constexpr milliseconds window_horizon = std::chrono::hours(24 * 15);
 std::string cluster_objection(const Conditions& conditions, const OwnSlot& own) {
   const MemberChecks& cluster = conditions.cluster;
   if (!runs_protected_voter(cluster)) return {};
-  const std::string subject = "this machine runs conclave member " + absl::StrJoin(cluster.local, ", ");
+  const std::string subject = cluster.anywhere ? "this machine may run a member of conclave"
+                                               : "this machine runs conclave member " + absl::StrJoin(cluster.local, ", ");
   for (const SlotView& slot : conditions.other_slots) {
     const bool is_ahead = own.token.is_zero() || slot.token < own.token;
     if (is_ahead && voters_among(cluster.members, slot.claim.members) > 0 && !mutants::ignore_other_voters)
@@ -50,6 +51,11 @@ std::optional<Obstacle> store_obstacle(const Conditions& conditions) {
 std::string_view name_of(Cause cause) { return cause_names[static_cast<std::size_t>(cause)]; }
 
 std::vector<std::string> protected_members(const MemberChecks& cluster) {
+  if (cluster.anywhere) {
+    std::vector<std::string> all;
+    for (const MemberHealth& member : cluster.members) all.push_back(member.name);
+    return all;
+  }
   return can_spare(cluster.members, cluster.local) ? cluster.local : std::vector<std::string>();
 }
 

@@ -31,6 +31,8 @@ void describe(CLI::App& app, Options& options, Texts& texts) {
   finish(command_line::add_duration(app, "--queue-time", options.queue_time,
                                     "Maximum time that a request waits for a slot, up to 25m"))
       ->default_str("0s");
+  finish(app.add_flag("--members-anywhere", options.members_anywhere,
+                      "Assume that any machine may run a member of conclave, as in Kubernetes: one reboots at a time, while all members serve"));
   finish(app.add_option("--max-connections", options.http.limits.connections_max, "Maximum number of client connections"))
       ->capture_default_str();
   group = "HTTPS for FleetLock clients";

@@ -14,6 +14,7 @@ struct Options {
   http::Options http;
   std::vector<std::string> groups;          ///< that are served; none: any
   bool match_common_name = false;           ///< a machine's id must be the common name in its certificate
+  bool members_anywhere = false;            ///< the address of a machine does not tell which member it runs
   std::chrono::milliseconds queue_time{0};  ///< how long a request may wait for a slot
   std::chrono::milliseconds store_timeout{10'000};
 };

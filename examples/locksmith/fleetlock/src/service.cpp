@@ -134,7 +134,8 @@ void Service::check(const CallPtr& call, std::optional<SlotView> slot, void (Ser
     call->warning = clearance->warning;
     (self.*then)(call);
   });
-  const ClearanceQuery query{call->params.group, call->params.id, at_address(call->exchange->request().remote.address), {}, slot};
+  const MemberLocator locator = options_.members_anywhere ? MemberLocator() : at_address(call->exchange->request().remote.address);
+  const ClearanceQuery query{call->params.group, call->params.id, locator, {}, slot};
   asio::post(workers_, [this, checked, query] { checked(check_clearance(client_, options_.client, query)); });
 }
 

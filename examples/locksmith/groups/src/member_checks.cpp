@@ -12,16 +12,6 @@
 namespace conclave::locksmith {
 namespace {
 
-/// A member with one of these alarms responds to reads, but does not help a write to its quorum.
-bool stops_the_log(const std::string& alarm) { return alarm == "disk-full" || alarm == "disk-stalled"; }
-
-MemberHealth health_for_reboots(const program::ProbedMember& probed) {
-  MemberHealth health = probed;
-  const auto alarm = std::ranges::find_if(probed.alarms, stops_the_log);
-  if (health.problem.empty() && alarm != probed.alarms.end()) health.problem = "it has the alarm " + *alarm;
-  return health;
-}
-
 Result<std::vector<SlotView>> slots_with_members(Client& client, const std::string& group, const std::string& machine) {
   using Slots = std::vector<SlotView>;
   const recipes::Base base(client);
@@ -56,6 +46,7 @@ Result<Conditions> read_conditions(Client& client, const std::string& group, con
 
 MemberChecks check_members(Client& client, const ClientOptions& options, const MemberQuery& query) {
   MemberChecks checks;
+  checks.anywhere = !query.locator;
   // Any member responds to this, even without a quorum.
   const auto known = client.members({.timeout = query.connect_timeout, .stop = query.stop});
   const auto current = known ? program::current_members(client, {.stop = query.stop}) : fail(known.error());
@@ -64,14 +55,14 @@ MemberChecks check_members(Client& client, const ClientOptions& options, const M
   const std::vector<Member>& members = current ? current->members : known->members;
   for (const Member& member : members) {
     checks.members.push_back({member.name, member.voter});
-    if (query.locator(member)) checks.local.push_back(member.name);
+    if (query.locator && query.locator(member)) checks.local.push_back(member.name);
   }
   if (!current || (protected_members(checks).empty() && query.claimed.empty())) return checks;
   ClientOptions probing = options;
   probing.on_news = {};
   checks.members.clear();
   for (const program::ProbedMember& probed : program::probe_members(probing, members, options.request_timeout, query.stop))
-    checks.members.push_back(health_for_reboots(probed));
+    checks.members.push_back(program::health_for_downtime(probed));
   return checks;
 }
 

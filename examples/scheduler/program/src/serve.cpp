@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <csignal>
 #include <cstdio>
+#include <future>
 #include <cstdlib>
 #include <thread>
 
@@ -12,7 +13,7 @@
 #include "conclave/scheduler/agent.hpp"
 #include "conclave/scheduler/leader.hpp"
 #include "conclave/scheduler_http/schedule_metrics.hpp"
-#include "metrics_port.hpp"
+#include "conclave/http/metrics_port.hpp"
 #include "process_executor.hpp"
 #include "reboot_files.hpp"
 #include "reboot_watch.hpp"
@@ -21,6 +22,19 @@
 
 namespace conclave::scheduler {
 namespace {
+
+/// `fill` runs on the client's thread. The port must outlive the client, whose end releases a scrape that waits for it.
+Result<std::unique_ptr<http::MetricsPort>> open_metrics(const std::string& address, const recipes::Base& base, http::MetricsPort::Fill fill) {
+  const auto on_loop = [loop = base.loop, fill = std::move(fill)](http::MetricsPage& page) {
+    auto task = std::make_shared<std::packaged_task<void()>>([&] { fill(page); });
+    const std::future<void> done = task->get_future();
+    if (loop->post([task = std::move(task)] { (*task)(); })) done.wait();
+  };
+  auto port = http::MetricsPort::open(address, on_loop, "conclave_scheduler");
+  if (port)
+    std::fprintf(stderr, "conclave-scheduler: metrics at http://%s:%u/metrics\n", address.substr(0, address.rfind(':')).c_str(), unsigned{(*port)->port()});
+  return port;
+}
 
 using recipes::core::Call;
 using recipes::core::Task;
@@ -185,7 +199,7 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
   if (!options) return report(options.error());
   auto groups = groups_of(flags);
   if (!groups) return report(groups.error());
-  std::unique_ptr<MetricsPort> metrics;
+  std::unique_ptr<http::MetricsPort> metrics;
   auto session = supervisor.open_session(global, "agent " + flags.name);
   if (!session) return report(session.error());
   options->env = {{"CONCLAVE_ENDPOINTS", global.connection.endpoints}, {"CONCLAVE_SCHEDULER", global.scheduler}};
@@ -195,7 +209,7 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
   if (!executor) return report(executor.error());
   const auto agent = std::make_shared<Agent>(session->base().hub, session->keys(), *options, **executor);
   if (!flags.metrics.empty()) {
-    auto port = MetricsPort::open(flags.metrics, session->base(), [agent](http::MetricsPage& page) { show(*agent, page); });
+    auto port = open_metrics(flags.metrics, session->base(), [agent](http::MetricsPage& page) { show(*agent, page); });
     if (!port) return report(port.error());
     metrics = std::move(*port);
   }
@@ -264,7 +278,7 @@ void show(const Scheduler& scheduler, const http::LatencyHistogram& latency, htt
 
 int run_scheduler(const GlobalFlags& global, const LeaderFlags& flags) {
   const Supervisor supervisor;
-  std::unique_ptr<MetricsPort> metrics;
+  std::unique_ptr<http::MetricsPort> metrics;
   auto session = supervisor.open_session(global, "scheduler");
   if (!session) return report(session.error());
   LeaderOptions options = flags.options;
@@ -275,7 +289,7 @@ int run_scheduler(const GlobalFlags& global, const LeaderFlags& flags) {
   options.on_assigned = [latency](Duration took) { latency->observe(took); };
   const auto leader = std::make_shared<Scheduler>(session->base().hub, session->keys(), options);
   if (!flags.metrics.empty()) {
-    auto port = MetricsPort::open(flags.metrics, session->base(), [leader, latency, name = global.scheduler](http::MetricsPage& page) {
+    auto port = open_metrics(flags.metrics, session->base(), [leader, latency, name = global.scheduler](http::MetricsPage& page) {
       show(*leader, *latency, page);
       if (!leader->leads()) return;  // a standby cannot tell whether its view is current
       const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch());

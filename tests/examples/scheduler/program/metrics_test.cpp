@@ -52,7 +52,7 @@ TEST_CASE("agents and schedulers count what they do for Prometheus") {
   CHECK(has(leader, "conclave_scheduler_leader_frozen 0"));
   const Ran wrong = park.verb({"scheduler", "--metrics", "nowhere"});
   CHECK(wrong.code == 2);
-  CHECK(wrong.err.find("--metrics nowhere: expected HOST:PORT") != std::string::npos);
+  CHECK(wrong.err.find("--metrics: 'nowhere' is not HOST:PORT") != std::string::npos);
 }
 
 }  // namespace conclave::test

@@ -11,6 +11,8 @@ import re
 import subprocess
 import sys
 
+import yaml
+
 from harness import require
 
 METRIC = re.compile(r"\b(?:conclave|locksmith|process)_[a-z_]+\b")
@@ -35,9 +37,8 @@ def base_of(name, known):
 
 def expressions(root, rules=True):
     """Of the rules and the dashboard."""
-    for line in (root / "deploy/prometheus/conclave.rules.yml").read_text().splitlines() if rules else ():
-        if "expr:" in line:
-            yield line
+    for group in yaml.safe_load((root / "deploy/prometheus/conclave.rules.yml").read_text())["groups"] if rules else ():
+        yield from (rule["expr"] for rule in group["rules"])
     dashboard = json.loads((root / "deploy/grafana/conclave.json").read_text())
     ids = [panel["id"] for panel in dashboard["panels"]]
     assert len(ids) == len(set(ids)), "two panels have one id"

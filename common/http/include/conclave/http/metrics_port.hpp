@@ -17,7 +17,9 @@ class MetricsPort {
   using Fill = std::function<void(MetricsPage&)>;
 
   /// `address` is HOST:PORT; with port 0 the system chooses. Errors: invalid_argument for the address; those of binding the port.
-  [[nodiscard]] static Result<std::unique_ptr<MetricsPort>> open(const std::string& address, Fill fill);
+  /// With a `server_prefix`, the page also has the port's own counters under that name.
+  [[nodiscard]] static Result<std::unique_ptr<MetricsPort>> open(const std::string& address, Fill fill,
+                                                                 std::string server_prefix = {});
   /// Waits for a running call of `fill`.
   ~MetricsPort();
   MetricsPort(const MetricsPort&) = delete;

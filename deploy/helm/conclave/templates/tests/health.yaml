@@ -9,14 +9,14 @@ volumeMounts: {{- include "conclave.loginSecrets" . | fromYaml | include "concla
 {{- end -}}
 
 {{- $secrets := include "conclave.loginSecrets" . | fromYaml -}}
-# Taking a lock through the Service needs TLS, a login and a committed write, and leaves no key behind. `health` then checks every member.
+# Taking a lock through the Service needs TLS, a login and a committed write, and leaves no key behind. `doctor` then checks every member.
 apiVersion: v1
 kind: Pod
 metadata:
   name: {{ include "conclave.fullname" . }}-test
   namespace: {{ quote .Release.Namespace }}
-  labels: {{ merge (include "conclave.toolLabels" . | fromYaml) .Values.podLabels | toJson }}
-  annotations: {{ merge (dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation") .Values.podAnnotations | toJson }}
+  labels: {{ merge (include "conclave.toolLabels" . | fromYaml) (.Values.hook.podLabels | default dict) .Values.podLabels | toJson }}
+  annotations: {{ merge (dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation" "helm.sh/hook-output-log-policy" "hook-failed") (.Values.hook.podAnnotations | default dict) .Values.podAnnotations | toJson }}
 spec:
   {{- include "conclave.podSettings" . | nindent 2 }}
   automountServiceAccountToken: false
@@ -31,6 +31,8 @@ spec:
   {{- end }}
   containers:
     - name: test
-      command: [/usr/bin/conclavectl, lock, --wait, 30s, helm-test, --, /usr/bin/conclavectl, health]
+      command: [/usr/bin/conclavectl, lock, --wait, 30s, helm-test, --, /usr/bin/conclavectl, doctor]
+      # The chart does not know how many zones there are. The log names the risks that it finds.
+      args: [--accept=zone-at-risk{{ if not .Values.backup.to }}, --accept=no-backup{{ end }}]
       {{- include "conclave.testContainer" . | nindent 6 }}
   volumes: {{- include "conclave.secretVolumes" $secrets | indent 4 }}

@@ -56,6 +56,7 @@ struct MemberChecks {
   std::vector<std::string> local{};  ///< the names of those that run on the machine
   std::string error{};               ///< why the members could not be listed; the other fields are then the last known ones
   bool has_unknown_member = false;   ///< `error` is that the settings name a member which the cluster lacks
+  bool anywhere = false;             ///< the machine may run any one member, as a node of Kubernetes may; `local` is empty
 };
 /// The local members that a reboot must take care of: all of them, unless the cluster cannot spare them anyway.
 [[nodiscard]] std::vector<std::string> protected_members(const MemberChecks& cluster);

@@ -13,7 +13,7 @@
 /// so they must not run on a client's thread.
 namespace conclave::locksmith {
 
-/// Whether a member runs on the machine in question.
+/// Whether a member runs on the machine in question. Empty: any one of them may.
 using MemberLocator = std::function<bool(const Member&)>;
 /// Matches a member whose peer address is one of this machine's. `endpoints` are the client's: a member that advertises a loopback
 /// address is here only if the cluster is reached on this machine.

@@ -1,0 +1,150 @@
+#include "resources.hpp"
+
+#include <absl/strings/str_join.h>
+
+#include <set>
+
+namespace conclave::kubernetes {
+namespace {
+
+constexpr const char* cluster_label = "conclave/cluster";
+
+/// The API leaves out fields that are empty or zero.
+template <class T = std::string>
+T field(const Json& object, const char* path) {
+  const Json::json_pointer pointer(path);
+  return object.contains(pointer) ? object[pointer].get<T>() : T();
+}
+
+std::string label_of(const Json& object, const char* name) {
+  return field<std::map<std::string, std::string>>(object, "/metadata/labels")[name];
+}
+
+bool has_condition(const Json& pod, const char* type) {
+  return std::ranges::any_of(field<std::vector<Json>>(pod, "/status/conditions"),
+                             [&](const Json& condition) { return condition["type"] == type && condition["status"] == "True"; });
+}
+
+bool is_terminating(const Json& pod) { return pod.is_null() || pod["metadata"].contains("deletionTimestamp"); }
+bool is_ready(const Json& pod) { return !is_terminating(pod) && has_condition(pod, "Ready"); }
+
+rollout::Pod pod_state(const std::string& name, const Json& pod, const Json& set) {
+  rollout::Pod state{name};
+  // After a rollback to chart 0.2.0, Kubernetes replaces the pods.
+  state.outdated = !pod.is_null() && field(set, "/spec/updateStrategy/type") == "OnDelete" &&
+                   label_of(pod, "controller-revision-hash") != field(set, "/status/updateRevision");
+  state.started = std::ranges::any_of(field<std::vector<Json>>(pod, "/status/containerStatuses"), [](const Json& container) {
+    return container["name"] == "conclaved" && field<bool>(container, "/started");
+  });
+  state.terminating = is_terminating(pod);
+  state.ready = is_ready(pod);
+  // The node controller changes only Ready, and a kubelet that runs changes both.
+  state.node_lost = !has_condition(pod, "Ready") && has_condition(pod, "ContainersReady");
+  return state;
+}
+
+}  // namespace
+
+Resources::Resources(ApiClient api, const Json& release)
+    : api_(std::move(api)),
+      name_(release.at("name")),
+      namespace_(release.at("namespace")),
+      selector_("?labelSelector=app.kubernetes.io/name=conclave,app.kubernetes.io/instance=" + field(release, "/instance")),
+      reads_nodes_(field<bool>(release, "/readNodeZone")) {
+  for (const auto& [key, value] : field<std::map<std::string, std::string>>(release, "/nodeSelector"))
+    node_selector_.append(",").append(key).append("=").append(value);
+}
+
+Result<Json> Resources::call(const std::string& method, const std::string& path, const Json& body) {
+  const auto response = api_.send(method, path, body.is_null() ? "" : body.dump());
+  if (!response) return fail(response.error().code, method + " " + path + ": " + response.error().context);
+  if (response->status == 404) return Json::object();
+  Json json = Json::parse(response->body, nullptr, false);
+  if (response->status / 100 == 2 && json.is_object()) return json;
+  return fail(Errc::io_error,
+              method + " " + path + ": HTTP status " + std::to_string(response->status) + ": " + field(json, "/message"));
+}
+
+/// The sets are read after the pods, so that their counts are at least as new.
+Result<rollout::Observation> Resources::read() {
+  const auto pods = call("GET", path_of("pods") + selector_);
+  const auto sets = pods ? call("GET", "/apis/apps/v1/namespaces/" + namespace_ + "/statefulsets" + selector_) : pods;
+  if (!sets) return fail(sets.error());
+  pods_.clear();
+  for (const Json& pod : field<std::vector<Json>>(*pods, "/items"))
+    if (field(pod, "/spec/subdomain") == name_ + "-peers") pods_[field(pod, "/metadata/name")] = pod;
+  rollout::Observation seen;
+  for (const Json& set : field<std::vector<Json>>(*sets, "/items")) {
+    if (field(set, "/spec/serviceName") != name_ + "-peers") continue;
+    const rollout::PodSet& added =
+        seen.sets.emplace_back(rollout::PodSet{field(set, "/metadata/name"), field<std::size_t>(set, "/spec/replicas"),
+                                               field(set, "/metadata/annotations/checksum~1pod")});
+    if (field<int>(set, "/status/observedGeneration") != field<int>(set, "/metadata/generation"))
+      return fail(Errc::timeout, "Kubernetes has not yet acted on the StatefulSet " + added.name);
+    const auto first = std::ssize(seen.pods);
+    for (const std::string& name : added.pod_names())
+      seen.pods.push_back(pod_state(name, pods_.contains(name) ? pods_[name] : Json(), set));
+    const std::ranges::subrange own(seen.pods.begin() + first, seen.pods.end());
+    // The controller's counts need no clock of ours.
+    const bool settled = field<int>(set, "/status/availableReplicas") >= std::ranges::count_if(own, &rollout::Pod::ready);
+    for (rollout::Pod& pod : own) pod.settled = pod.ready && settled;
+  }
+  return seen;
+}
+
+std::string Resources::endpoints() const {
+  std::vector<std::string> addresses;
+  for (const auto& [name, pod] : pods_) {
+    const std::string host = field(pod, "/status/podIP");
+    if (is_ready(pod)) addresses.push_back((host.find(':') == std::string::npos ? host : "[" + host + "]") + ":7400");
+  }
+  return absl::StrJoin(addresses, ",");
+}
+
+Result<void> Resources::label_pods() {
+  for (const auto& [name, pod] : pods_) {
+    if (label_of(pod, cluster_label) == name_) continue;
+    const auto done = call("PATCH", path_of("pods/") + name, {{"metadata", {{"labels", {{cluster_label, name_}}}}}});
+    if (!done) return fail(done.error());
+  }
+  return {};
+}
+
+Result<void> Resources::restart(const std::string& pod, bool force) {
+  const Json options{{"preconditions", {{"uid", field(pods_.at(pod), "/metadata/uid")}}}};
+  const Json eviction{{"apiVersion", "policy/v1"}, {"kind", "Eviction"}, {"metadata", {{"name", pod}}}, {"deleteOptions", options}};
+  const std::string path = path_of("pods/") + pod;
+  return (force ? call("DELETE", path, options) : call("POST", path + "/eviction", eviction)).map([](const Json&) {});
+}
+
+Result<std::map<std::string, std::string>> Resources::volume_zones(const rollout::PodSet& set) {
+  std::map<std::string, std::string> zones;
+  for (const std::string& name : set.pod_names()) {
+    const Json pod = pods_.contains(name) ? pods_[name] : Json();
+    const auto claim = call("GET", path_of("persistentvolumeclaims/data-") + name);
+    if (!claim) return fail(claim.error());
+    std::string node = field(pod, "/spec/nodeName");
+    if (node.empty()) node = field(*claim, "/metadata/annotations/volume.kubernetes.io~1selected-node");
+    const auto labelled = reads_nodes_ && !node.empty() ? call("GET", "/api/v1/nodes/" + node) : Result<Json>(pod);
+    if (!labelled) return fail(labelled.error());
+    if (std::string zone = label_of(*labelled, zone_label); !zone.empty()) zones[name] = std::move(zone);
+  }
+  return zones;
+}
+
+/// One node of each zone is read, however many there are.
+Result<std::size_t> Resources::zone_count(const rollout::PodSet& set, const std::map<std::string, std::string>& volumes) {
+  if (!set.zones.empty()) return set.zones.size();
+  std::set<std::string> zones;
+  for (const auto& [pod, zone] : volumes) zones.insert(zone);
+  while (reads_nodes_ && !zones.empty() && zones.size() < set.count) {
+    const auto nodes = call("GET", std::string("/api/v1/nodes?limit=1&labelSelector=") + zone_label + "," + zone_label +
+                                       "+notin+(" + absl::StrJoin(zones, ",") + ")" + node_selector_);
+    if (!nodes) return fail(nodes.error());
+    const std::string zone = label_of(field<Json>(*nodes, "/items/0"), zone_label);
+    if (zone.empty() || !zones.insert(zone).second) break;
+  }
+  return zones.size();
+}
+
+}  // namespace conclave::kubernetes
