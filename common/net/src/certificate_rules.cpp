@@ -75,6 +75,12 @@ bool has_purpose(X509* certificate, bool of_server) {
   return (X509_get_extended_key_usage(certificate) & wanted) != 0;  // all bits are set without the extension
 }
 
+std::optional<CertificateRules::Violation> CertificateRules::check_sent(X509* certificate, bool by_client) const {
+  if (rules_.strict_as_etcd && by_client && is_revoked(certificate, 0))
+    return Violation{X509_V_ERR_CERT_REVOKED, "has a serial number that is listed in " + rules_.crl_file};
+  return check(certificate, 1);
+}
+
 std::optional<CertificateRules::Violation> CertificateRules::check(X509* certificate, int depth) const {
   const bool is_root = depth > 0 && (X509_get_extension_flags(certificate) & EXFLAG_SS) != 0;  // no list revokes one
   if (!is_root && is_revoked(certificate, depth)) return Violation{X509_V_ERR_CERT_REVOKED, "is revoked by " + rules_.crl_file};

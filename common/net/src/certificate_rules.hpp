@@ -33,6 +33,8 @@ class CertificateRules {
 
   /// For a certificate of a verified chain. `depth` is zero for the other side's own.
   [[nodiscard]] std::optional<Violation> check(X509* certificate, int depth) const;
+  /// For an authority that the other side sent, whether or not the chain needs it.
+  [[nodiscard]] std::optional<Violation> check_sent(X509* certificate, bool by_client) const;
   [[nodiscard]] const TlsRules& rules() const { return rules_; }
 
  private:

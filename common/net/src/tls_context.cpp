@@ -247,8 +247,8 @@ int judge_certificate(int accepted, X509_STORE_CTX* store) {
     return 1;
   }
   // OpenSSL is lenient with the anchor, for the sake of old roots.
-  if (accepted == 1 && X509_STORE_CTX_get_error_depth(store) > 0 &&
-      (X509_get_extension_flags(certificate) & (EXFLAG_SS | EXFLAG_CA)) == 0) {
+  const std::uint32_t may_sign = rules_of(ssl).rules().strict_as_etcd ? EXFLAG_CA | EXFLAG_V1 : EXFLAG_CA | EXFLAG_SS;
+  if (accepted == 1 && X509_STORE_CTX_get_error_depth(store) > 0 && (X509_get_extension_flags(certificate) & may_sign) == 0) {
     X509_STORE_CTX_set_error(store, X509_V_ERR_INVALID_CA);
     accepted = 0;
   }
@@ -268,14 +268,16 @@ int judge_certificate(int accepted, X509_STORE_CTX* store) {
 
 /// A chain ends at its first anchor, but the authority above that may be revoked. It is found in the CA file, or in what was sent.
 std::optional<std::string> revocation_above(X509_STORE_CTX* store, const CertificateRules& rules, X509* anchor,
-                                            STACK_OF(X509) * sent) {
+                                            STACK_OF(X509) * sent, bool by_client) {
   constexpr std::size_t levels_max = 8;
   if (rules.rules().crl_file.empty()) return std::nullopt;
   std::vector<std::unique_ptr<X509, decltype(&X509_free)>> above;
   for (X509* next = anchor; above.size() < levels_max && X509_STORE_CTX_get1_issuer(&next, store, anchor) == 1; anchor = next)
     above.emplace_back(next, X509_free);
-  for (int at = 0; at < sk_X509_num(sent); ++at)
-    if (X509_up_ref(sk_X509_value(sent, at)) == 1) above.emplace_back(sk_X509_value(sent, at), X509_free);
+  for (int at = 0; at < sk_X509_num(sent); ++at) {
+    if (const auto violation = rules.check_sent(sk_X509_value(sent, at), by_client))
+      return "the certificate of " + name_text(X509_get_subject_name(sk_X509_value(sent, at))) + " " + violation->why;
+  }
   for (const auto& certificate : above) {
     if (const auto violation = rules.check(certificate.get(), 1))
       return "the certificate of " + name_text(X509_get_subject_name(certificate.get())) + " " + violation->why;
@@ -290,8 +292,8 @@ int verify_chain(X509_STORE_CTX* store, void*) {
   X509_STORE_CTX_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
   if (X509_verify_cert(store) != 1) return 0;
   auto* ssl = static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
-  auto why =
-      revocation_above(store, rules_of(ssl), anchor_of(X509_STORE_CTX_get0_chain(store)), X509_STORE_CTX_get0_untrusted(store));
+  auto why = revocation_above(store, rules_of(ssl), anchor_of(X509_STORE_CTX_get0_chain(store)),
+                              X509_STORE_CTX_get0_untrusted(store), SSL_is_server(ssl) == 1);
   if (!why) return 1;
   X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
   SSL_set_ex_data(ssl, slot(), new std::string(std::move(*why)));
@@ -386,6 +388,8 @@ SslPtr TlsContext::connecting(const std::string& host) {
   look_for_changes();
   SslPtr ssl = connection_of(context_.get());
   SSL_set_connect_state(ssl.get());
+  // The other member compares the serial numbers of all that it gets, so like etcd this one sends only its certificate file.
+  if (settings_.rules.strict_as_etcd && !settings_.rules.crl_file.empty()) SSL_set_mode(ssl.get(), SSL_MODE_NO_AUTO_CHAIN);
   if (const char* ours = settings_.protocols; ours != nullptr)
     SSL_set_alpn_protos(ssl.get(), reinterpret_cast<const unsigned char*>(ours), static_cast<unsigned int>(std::strlen(ours)));
   SSL_set_hostflags(ssl.get(), settings_.host_name_rules);
@@ -464,7 +468,7 @@ std::optional<std::string> revocation_of(SSL* ssl) {
   const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> store(X509_STORE_CTX_new(), X509_STORE_CTX_free);
   if (store == nullptr || X509_STORE_CTX_init(store.get(), SSL_CTX_get_cert_store(SSL_get_SSL_CTX(ssl)), nullptr, nullptr) != 1)
     throw std::bad_alloc();
-  return revocation_above(store.get(), *rules, anchor_of(chain), SSL_get_peer_cert_chain(ssl));
+  return revocation_above(store.get(), *rules, anchor_of(chain), SSL_get_peer_cert_chain(ssl), SSL_is_server(ssl) == 1);
 }
 
 std::string tls_failure(SSL* ssl, unsigned long code) {

@@ -57,6 +57,7 @@ Result<EtcdTranslation> EtcdTranslation::of(EtcdArguments arguments) {
 
 void EtcdTranslation::adjust(Options& options) const {
   options.as_etcd = true;
+  options.peer_tls.rules.strict_as_etcd = true;
   options.listen_http = http_.front();
   options.more_http.assign(http_.begin() + 1, http_.end());
   options.plain_http = plain_http_;

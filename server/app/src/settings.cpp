@@ -126,6 +126,7 @@ gateway::Config http_settings(const Options& options, const std::string& version
   for (http::ListenAddress& address : http_addresses(options.plain_http, true)) config.http.more.push_back(std::move(address));
   config.http.tls = {options.client_tls.cert_file, options.client_tls.key_file, options.client_tls.trusted_ca_file,
                      options.client_cert_auth, options.client_tls.rules};
+  config.http.tls.rules.strict_as_etcd = options.as_etcd;
   config.cluster = cluster_id(options);
   config.version = version;
   config.peer_tls = !options.peer_tls.cert_file.empty();

@@ -16,7 +16,8 @@ AUTHORITIES = {"root": (None, CA), "mid": ("root", CA), "sub": ("mid", CA), "sis
                "for-servers": ("root", f"{CA}\nextendedKeyUsage=serverAuth"), "for-any": ("root", f"{CA}\nextendedKeyUsage=anyExtendedKeyUsage"),
                "cannot-sign": ("root", f"{CA}\nkeyUsage=digitalSignature"), "no-ca": ("root", "basicConstraints=CA:false"),
                "unconstrained": ("root", "keyUsage=keyCertSign"), "last": ("root", f"{CA},pathlen:0"), "too-deep": ("last", CA),
-               "expired": ("root", CA), "elsewhere": ("root", f"{CA}\nnameConstraints=critical,permitted;IP:10.0.0.0/255.0.0.0")}
+               "expired": ("root", CA), "elsewhere": ("root", f"{CA}\nnameConstraints=critical,permitted;IP:10.0.0.0/255.0.0.0"),
+               "unconstrained-root": (None, "keyUsage=keyCertSign")}
 USAGES = ["", "extendedKeyUsage=clientAuth", "extendedKeyUsage=serverAuth", "extendedKeyUsage=anyExtendedKeyUsage", "extendedKeyUsage=codeSigning",
           "keyUsage=keyEncipherment", "keyUsage=digitalSignature", "nsCertType=server", "1.2.3.4=critical,ASN1:NULL"]
 
@@ -91,7 +92,10 @@ class Chains(LikeEtcd):
         leaves = {f"leaf{number}": kind for number, kind in enumerate(kinds)}
         for name, (issuer, usage) in leaves.items():
             self.issue(name, issuer, f"{HOST}\n{usage}")
-        setups = [(["root"], "mid"), (["mid"], None), (["root"], None), (list(AUTHORITIES)[1:], None), (["sub"], "mid")]
+        for name in ("mid", "root"):
+            self.issue(f"numbered-as-{name}", "mid", HOST, serial=self.serials[name])
+        setups = [(["root"], "mid"), (["mid"], None), (["root"], None), (list(AUTHORITIES)[1:], None), (["sub"], "mid"),
+                  (["root", "mid"], "numbered-as-mid"), (["root"], "numbered-as-root")]
         setups += [(draw.sample([*AUTHORITIES, "leaf0"], 4), draw.choice(["sub", "sister", "leaf1", "leaf2", None])) for _ in range(4)]
         verdicts, differences = collections.Counter(), []
         for number, (anchors, revoked) in enumerate(setups):
@@ -109,13 +113,16 @@ class Chains(LikeEtcd):
         self.assertEqual(differences, [], "\n".join(differences))
         self.assertGreater(min(verdicts[True], verdicts[False]), 50)
 
-    def test_a_list_revokes_an_authority_only_if_its_issuer_made_it(self):
+    def test_revoking_a_client_with_its_authoritys_number_locks_out_only_those_that_etcd_would(self):
         self.issue("server", None, HOST)
         self.issue("old", "mid", HOST, serial=self.serials["mid"])
         self.issue("sub", *AUTHORITIES["sub"])
         self.issue("good", "sub", HOST)
-        url = self.serve("a", ["sub", "mid", "root"], *self.revoke("old"))
-        self.assertEqual([self.admits(url, chain) for chain in (["old"], ["good"], ["good", "sub", "mid"])], [False, True, True])
+        endpoint = local_urls(1)[0].removeprefix("http://")
+        url = self.serve("a", ["sub", "mid", "root"], *self.revoke("old"), "--listen-client", endpoint)
+        self.assertEqual([self.admits(url, chain) for chain in (["old"], ["good"], ["good", "sub", "mid"])], [False, True, False])
+        subprocess.run([self.programs / "conclavectl", "--endpoints", endpoint, "--cacert", "a.ca", "--cert", "good.pem", "--key", "good.key",
+                        "put", "k", "v"], cwd=self.group.directory, check=True, capture_output=True, timeout=TIMEOUT)
         self.revoke("mid")
         self.assertFalse(self.admits(url, ["good"]))
 
@@ -131,7 +138,9 @@ class Chains(LikeEtcd):
         self.issue("encipher", "mid", f"{HOST}\nkeyUsage=keyEncipherment", key="rsa:2048")
         self.issue("listens", "mid", f"{HOST}\nextendedKeyUsage=serverAuth")
         self.issue("calls", "mid", "extendedKeyUsage=clientAuth")
-        setups = {"usage": self.peer_flags("encipher"), "auto": ["--peer-auto-tls"],
+        self.issue("old", "mid", HOST, serial=self.serials["mid"])
+        setups = {"revoked": [*self.peer_flags("encipher"), "--peer-crl-file", self.revoke("old")[1]],
+                  "usage": self.peer_flags("encipher"), "auto": ["--peer-auto-tls"],
                   "two": [*self.peer_flags("listens"), "--peer-client-cert-file", "calls.pem", "--peer-client-key-file", "calls.key"]}
         for name, flags in setups.items():
             (first, second), members = self.pair(name, *flags)

@@ -1,15 +1,12 @@
 """The service Maintenance. members.py has MoveLeader."""
 import hashlib
 
-from .api import Disturbed
 from .generate import INT64_MAX, UNKNOWN_ENUM
 
 
 def status(pair, user=None):
     """Sizes and indexes differ between any two clusters, so only their presence counts."""
     def summary(response):
-        if {"disk-stalled", "member-down"} & set(response.get("errors", [])):
-            raise Disturbed(f"the alarms {response['errors']}")
         numbers = response.keys() & {"dbSize", "dbSizeInUse", "leader", "raftIndex", "raftTerm", "raftAppliedIndex"}
         return {**response, **dict.fromkeys(numbers, "set")}
 

@@ -22,6 +22,9 @@ struct TlsRules {
   std::vector<std::string> allowed_common_names{};  ///< the other side's only common name is one of them; empty: any
   std::vector<std::string> allowed_hosts{};         ///< it is valid for one of these names or addresses; empty: any
   CertificateUser user = CertificateUser::first_common_name;
+  /// Also refuses what only etcd would: a version 3 root without basic constraints, and an authority that a client sent
+  /// whose serial number is on another issuer's list.
+  bool strict_as_etcd = false;
 
   bool operator==(const TlsRules&) const = default;
 };
