@@ -114,7 +114,7 @@ void SnapshotTask::read_keys(const std::shared_ptr<StateReader>& reader) {
     if (!page && page.error().text == api_error(Errc::compacted, {}).text && self->attempts_ < attempts_max) return self->begin();
     if (!page) return self->fail(page.error());
     for (const mvcc::KeyValuePtr& kv : page->rows.kvs) self->keys_.emplace_back(kv->mod_revision(), kv);
-    if (!page->last) return self->read_keys(reader);
+    if (!page->last) return self->pace([task = self.get(), reader] { task->read_keys(reader); });
     if (!self->keys_.empty()) self->last_key_ = self->keys_.back().second->key();
     std::ranges::stable_sort(self->keys_, {}, [](const auto& key) { return key.first; });
     self->begin_file();
@@ -204,16 +204,20 @@ void SnapshotTask::begin_file() {
 void SnapshotTask::written(std::size_t credit) {
   owed_ -= std::min(owed_, credit);
   if (owed_ != 0 || !file_ || out_ == nullptr) return;
-  // Without a pause the writers' requests would wait for this thread, and for a client on the same machine.
+  pace([this] { send_next(); });
+}
+
+/// Without a pause the writers' requests would wait for this thread, and for a client on the same machine.
+void SnapshotTask::pace(std::function<void()> step) {
   constexpr milliseconds pause_beside_writers{1};
   constexpr milliseconds quiet_after{100};
   const auto now = std::chrono::steady_clock::now();
   const Revision revision = context_.link.applied_revision();
   if (std::exchange(revision_seen_, revision) != revision) quiet_from_ = now + quiet_after;
-  if (now >= quiet_from_) return send_next();
+  if (now >= quiet_from_) return step();
   pause_.expires_after(pause_beside_writers);
-  pause_.async_wait([weak = weak_from_this()](const std::error_code& failed) {
-    if (const auto self = weak.lock(); !failed && self != nullptr && self->out_ != nullptr) self->send_next();
+  pause_.async_wait([weak = weak_from_this(), step = std::move(step)](const std::error_code& failed) {
+    if (const auto self = weak.lock(); !failed && self != nullptr && self->out_ != nullptr) step();
   });
 }
 

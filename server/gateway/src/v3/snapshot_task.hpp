@@ -3,6 +3,7 @@
 #include <openssl/evp.h>
 
 #include <asio/steady_timer.hpp>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -43,6 +44,7 @@ class SnapshotTask final : public StreamTask, public std::enable_shared_from_thi
   void begin_file();
   [[nodiscard]] BoltBucket keys_bucket();
   [[nodiscard]] BoltBucket leases_bucket() const;
+  void pace(std::function<void()> step);
   void send_next();
   void send(std::string_view bytes, std::uint64_t remaining);
   void send_sum();
