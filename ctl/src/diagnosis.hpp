@@ -6,7 +6,7 @@
 #include "print.hpp"
 #include "session.hpp"
 
-/// What `doctor` and `recover` share. A diagnosis is the JSON that a member makes (docs/protocol.md).
+/// What `doctor` and `recover` share. A diagnosis is the JSON that a member makes (docs/internals/protocol.md).
 namespace conclave::ctl {
 
 /// Sends `action` to `member`, an element of a diagnosis's "members": at its advertised address, or else at the one of the

@@ -1,4 +1,4 @@
-// A recipe of your own: a mailbox that holds one message. docs/recipes.md, "Write your own recipe", explains it.
+// A recipe of your own: a mailbox that holds one message. docs/internals/recipes.md, "Write your own recipe", explains it.
 #include <conclave/recipes/own/run.hpp>
 #include <conclave/recipes_core/place.hpp>
 #include <cstdio>

@@ -6,7 +6,7 @@ target_link_libraries(silent_names PRIVATE ${CMAKE_DL_LIBS})
 conclave_test(integration integration TIMEOUT 600 COST 100 ALONE UNTIMED LIBS nlohmann_json::nlohmann_json RUNS conclaved conclavectl silent_names)
 target_compile_definitions(integration_test PRIVATE CONCLAVE_SILENT_NAMES="$<TARGET_FILE:silent_names>")
 
-# Every request through every member of a healthy cluster, and not one error; by hand with more requests (docs/testing.md).
+# Every request through every member of a healthy cluster, and not one error; by hand with more requests (docs/internals/testing.md).
 file(GLOB sources CONFIGURE_DEPENDS every_request/*.cpp)
 conclave_test_program(every_request ${sources} LIBS conclave_test_cluster)
 add_dependencies(every_request conclaved)
@@ -29,7 +29,7 @@ foreach(script IN LISTS scripts)
 endforeach()
 set_tests_properties(cluster_doctor PROPERTIES TIMEOUT 900 COST 100)
 
-# Two rounds of each disaster; by hand with more (docs/testing.md).
+# Two rounds of each disaster; by hand with more (docs/internals/testing.md).
 conclave_script_test(disaster disaster/disaster.py TIMEOUT 600 COST 100 DISK ARGS "${bin}" --seed 0 --rounds 14)
 
 # The quota or the memory runs out.

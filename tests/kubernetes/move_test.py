@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A Kubernetes control plane moves from etcd to conclave and back, with the commands of docs/from-etcd.md.
+"""A Kubernetes control plane moves from etcd to conclave and back, with the commands of docs/operate/from-etcd.md.
 
     move_test.py BIN_DIR
 

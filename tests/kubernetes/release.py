@@ -1,4 +1,4 @@
-"""A release of the chart in the stand-in cluster, handled with the commands of docs/kubernetes.md."""
+"""A release of the chart in the stand-in cluster, handled with the commands of docs/operate/kubernetes.md."""
 import base64
 import json
 import os

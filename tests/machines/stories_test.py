@@ -14,7 +14,7 @@ from fleet.packages import TREE
 from fleet.recorder import COMMAND as REPORT
 from harness import Certificates, Failure, Group, http_get
 
-# The smallest roles of docs/access.md. Each program logs in with a certificate of its own.
+# The smallest roles of docs/operate/access.md. Each program logs in with a certificate of its own.
 ROLES = {
     "locksmithd": ["/conclave/reboot/", "/conclave/gone/conclave/reboot/"],
     "conclave-scheduler-agent": ["/conclave/scheduler/main/", "/conclave/scheduler-run/main/", "/conclave/gone/conclave/scheduler/main/"],

@@ -1,4 +1,4 @@
-# The declaration of a conclave cluster. docs/kubernetes.md explains how to install, change and repair it.
+# The declaration of a conclave cluster. docs/operate/kubernetes.md explains how to install, change and repair it.
 
 image:
   # No registry has the image. Build it with `./dev image`, and push it to yours or load it on the nodes.
@@ -50,7 +50,7 @@ tls:
   enabled: true
   # Require a certificate from clients. Members always require one from each other.
   clientCertAuth: true
-  # A Secret with tls.crt, tls.key and ca.crt. docs/kubernetes.md lists the names that the certificate needs.
+  # A Secret with tls.crt, tls.key and ca.crt. docs/operate/kubernetes.md lists the names that the certificate needs.
   existingSecret: ""
   certManager:
     # The issuer, such as {name: my-ca, kind: ClusterIssuer}. It must fill in ca.crt.
@@ -97,7 +97,7 @@ recoverAfter: ""
 
 # How long a member is silent before a spare takes its vote, or `never`.
 replaceAfter: 10m
-# More cluster settings, by their keys in docs/operations.md, such as {history-retention: 6h}. They change without a restart.
+# More cluster settings, by their keys in docs/reference/settings.md, such as {history-retention: 6h}. They change without a restart.
 settings: {}
 # More options of conclaved, by their flags without the dashes, such as {log-format: json}. A change restarts the pods one by one.
 options: {}

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <cstddef>
 
-/// The bounds of the bucket client. docs/buckets.md states them for operators.
+/// The bounds of the bucket client. docs/reference/buckets.md states them for operators.
 namespace conclave::archive {
 
 constexpr std::size_t response_bytes_max = std::size_t{64} << 20;

@@ -1,4 +1,4 @@
-// Locks, elections, semaphores and read-write locks: who holds each, since when, and who waits (docs/recipes.md).
+// Locks, elections, semaphores and read-write locks: who holds each, since when, and who waits (docs/internals/recipes.md).
 
 import { fromBase64, readable } from "./bytes.js";
 import { el } from "./dom.js";

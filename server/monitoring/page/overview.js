@@ -9,7 +9,7 @@ import { alarm, caution, good, joined, note, quiet, section, table } from "./wid
 
 const EVENTS_MAX = 30;
 
-/** The meaning and the remedy of each alarm, as in docs/monitoring.md. Backticks mark commands. */
+/** The meaning and the remedy of each alarm, as in docs/operate/alarms.md. Backticks mark commands. */
 const ALARMS = new Map([
   ["disk-low", ["Less than 512 MiB are free on the data disk. Writes that add data may be rejected.",
     "Free or add disk space, or run `conclavectl compact REVISION`."]],

@@ -1,4 +1,4 @@
-// Work queues (docs/recipes.md). A queue may hold any number of large items, so the page polls counts and a few records, and watches nothing.
+// Work queues (docs/internals/recipes.md). A queue may hold any number of large items, so the page polls counts and a few records, and watches nothing.
 
 import { PARTIAL_NOTICE, readableParts } from "./access.js";
 import { call } from "./api.js";

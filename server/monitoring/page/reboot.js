@@ -1,4 +1,4 @@
-// Reboot groups: the machines that have a slot, need a reboot or need an operator, and what blocks them (docs/locksmith.md).
+// Reboot groups: the machines that have a slot, need a reboot or need an operator, and what blocks them (examples/locksmith/internals.md).
 
 import { readable } from "./bytes.js";
 import { el } from "./dom.js";

@@ -1,4 +1,4 @@
-// What the keys of a reboot group say about it and its machines (docs/locksmith.md). The rules are those of machine_status.cpp and
+// What the keys of a reboot group say about it and its machines (examples/locksmith/internals.md). The rules are those of machine_status.cpp and
 // group_view.cpp in examples/locksmith/core, so that the page shows the same causes as locksmithctl and the metrics.
 
 import { readable } from "./bytes.js";

@@ -1,4 +1,4 @@
-// The keys and JSON values of the recipes (docs/recipes.md). Any client may have written anything there.
+// The keys and JSON values of the recipes (docs/internals/recipes.md). Any client may have written anything there.
 
 import { decode, fromBase64, visible } from "./bytes.js";
 

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <limits>
 
-/// The one account of a member's disk (docs/storage.md, "Disk space").
+/// The one account of a member's disk (docs/internals/storage.md, "Disk space").
 namespace conclave::storage {
 
 /// All in bytes.

@@ -17,7 +17,7 @@ namespace conclave::storage {
 ///
 /// A record that does not verify may have been torn by a crash and is then the end of the log. A bit that flipped within
 /// acknowledged records would so be forgotten in silence. The head of the log counts records, this mark counts those that were
-/// flushed, and a log that recovers with less than the mark is refused (docs/storage.md, "Detection of damage").
+/// flushed, and a log that recovers with less than the mark is refused (docs/internals/storage.md, "Detection of damage").
 ///
 /// The mark is written to the page cache before each acknowledgement, so it survives the death of the process, and is flushed once
 /// a second, so it is at most a second old after a power cut. Two slots are written in turn: a torn write leaves the other.

@@ -7,7 +7,7 @@
 #include "conclave/engine/ports.hpp"
 #include "state_table.hpp"
 
-/// Good copies of a large value or a row of history: from memory, or from a peer (docs/storage.md, "Scrub and repair"). A copy is
+/// Good copies of a large value or a row of history: from memory, or from a peer (docs/internals/storage.md, "Scrub and repair"). A copy is
 /// the value, or an encoded row with those revisions; empty: there is none.
 namespace conclave::storage {
 

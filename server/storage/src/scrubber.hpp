@@ -16,7 +16,7 @@
 
 namespace conclave::storage {
 
-/// Rereads all files of a running member, and mends them (docs/storage.md, "Scrub and repair"). A pass is one round if that finds
+/// Rereads all files of a running member, and mends them (docs/internals/storage.md, "Scrub and repair"). A pass is one round if that finds
 /// nothing; else further rounds show whether the repairs hold. The port's calls only post to the state thread, which does all the
 /// rest.
 class Scrubber final : public engine::Scrub {

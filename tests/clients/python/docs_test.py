@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs every Python block of docs/python.md, with pytest if it defines a test.
+"""Runs every Python block of docs/use/python.md, with pytest if it defines a test.
 
 A comment after a `print` is what that must print, and a comment "logs: TEXT" is a warning that must come first.
 """
@@ -13,7 +13,7 @@ PAGE_ENDPOINT = "127.0.0.1:7400"
 
 class Docs(Scenario):
     def test_every_block_prints_what_its_comments_say(self):
-        page = (TREE / "docs/python.md").read_text(encoding="utf-8")
+        page = (TREE / "docs/use/python.md").read_text(encoding="utf-8")
         blocks = list(re.finditer(r"^```python\n(.*?)^```$", page, re.M | re.S))
         self.assertEqual(2 * len(blocks), page.count("```"), "the page has a block that this test does not run")
         self.clients.environment.update(CONCLAVED=self.cluster.program("conclaved"), PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Programs that use only what docs/python.md says work in web servers, in pools and on greenlets."""
+"""Programs that use only what docs/use/python.md says work in web servers, in pools and on greenlets."""
 import contextlib
 import http.client
 import socket

@@ -2,7 +2,7 @@
 # first_build.sh up|test: how long a newcomer waits, with the parts: a clone of the last commit in a minimal Debian tree (needs root and mmdebstrap).
 #   up    until three members are healthy
 #   test  until all tests have run
-# Anything else that the machine does meanwhile counts, too. docs/testing.md has the figures.
+# Anything else that the machine does meanwhile counts, too. docs/internals/testing.md has the figures.
 set -euo pipefail
 tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 readonly tree what=${1:-}

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""changing.py BIN_DIRECTORY: the steps of docs/changing.md that no other test would miss, and that the files it names are there."""
+"""changing.py BIN_DIRECTORY: the steps of docs/internals/changing.md that no other test would miss, and that the files it names are there."""
 import pathlib
 import re
 import subprocess
@@ -13,18 +13,18 @@ def read(path):
 
 
 def missing_files():
-    paths = re.findall(r"`(\w+/[\w./*-]+)`", read("docs/changing.md"))
-    assert paths, "docs/changing.md names no files"
-    return [f"docs/changing.md names {path}, which does not exist" for path in paths if not any(TREE.glob(path))]
+    paths = re.findall(r"`(\w+/[\w./*-]+)`", read("docs/internals/changing.md"))
+    assert paths, "docs/internals/changing.md names no files"
+    return [f"docs/internals/changing.md names {path}, which does not exist" for path in paths if not any(TREE.glob(path))]
 
 
 def undocumented_options(programs):
     helped = subprocess.run([f"{programs}/conclaved", "--help"], capture_output=True, text=True, check=True, timeout=30).stdout
     options = set(re.findall(r"^  (?:-\w,)?(--[a-z-]+)", helped, re.M))
     assert "--data-dir" in options, helped
-    first_cells = "\n".join(re.findall(r"^\| (`--.*?) \|", read("docs/operations.md"), re.M))
+    first_cells = "\n".join(re.findall(r"^\| (`--.*?) \|", read("docs/reference/options.md"), re.M))
     documented = set(re.findall(r"--[a-z-]+", first_cells))
-    return [f"{option} is not in the table of options in docs/operations.md" for option in sorted(options - documented)]
+    return [f"{option} is not in the table of options in docs/reference/options.md" for option in sorted(options - documented)]
 
 
 def declared_methods():

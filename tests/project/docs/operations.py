@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""operations.py BIN_DIRECTORY: every command that docs/operations.md has for running a cluster, as it stands there, in a network of
+"""operations.py BIN_DIRECTORY: every command that docs/reference/options.md has for running a cluster, as it stands there, in a network of
 its own whose loopback has the addresses of the page. Only folders differ, and the address that every interface stands for. Lost
 members have a test of their own (tests/server/backup/night_test.py).
 """
@@ -12,7 +12,7 @@ import sys
 import page as pages
 from harness import TIMEOUT, Group, wait_for
 
-PAGE = pages.TREE / "docs/operations.md"
+PAGE = pages.TREE / "docs/reference/options.md"
 OF_OTHERS = r"^## Lost members$.*?^(?=## )"
 # In the text, with a letter or a word in capitals where the reader puts something in.
 PLACES = {"REVISION": "2", "KEY": "greeting"}

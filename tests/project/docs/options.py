@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""options.py [--write] CONCLAVED: the options in conclaved(8) and in docs/operations.md are those of the program's option table.
+"""options.py [--write] CONCLAVED: the options in conclaved(8) and in docs/reference/options.md are those of the program's option table.
 
 Each page has them between two marker lines. Without --write a page that is out of date fails the test; with it the page is updated.
 """
@@ -61,7 +61,7 @@ def main():
     arguments = parser.parse_args()
     groups = groups_of(arguments.conclaved)
     stale = False
-    for name, render in (("docs/operations.md", markdown), ("server/app/man/conclaved.8", roff)):
+    for name, render in (("docs/reference/options.md", markdown), ("server/app/man/conclaved.8", roff)):
         lines = (TREE / name).read_text(encoding="utf-8").splitlines()
         (begin,), (end,) = ([at for at, line in enumerate(lines) if f"{marker} generated options" in line] for marker in ("BEGIN", "END"))
         wanted = [*lines[:begin + 1], *render(groups), *lines[end:]]

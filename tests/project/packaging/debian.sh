@@ -94,10 +94,10 @@ tail -n 1 "$root/etc/conclave/conclaved.toml" | grep -q '^# changed here$' || fa
 start
 [ "$(ctl get greeting --print-value-only)" = hello ] || fail "the data is gone after an upgrade"
 
-echo "the program of docs/clients.md builds with the packages and finds the member"
+echo "the program of docs/use/cpp.md builds with the packages and finds the member"
 apt install "$(package libconclave0)" "$(package libconclave-dev)" g++ cmake make
 mkdir "$root/first"
-block() { awk -v fence="\`\`\`$1" '$0 == fence { inside = !found++; next } /^```/ { inside = 0 } inside' "$tree/docs/clients.md"; }
+block() { awk -v fence="\`\`\`$1" '$0 == fence { inside = !found++; next } /^```/ { inside = 0 } inside' "$tree/docs/use/cpp.md"; }
 block cpp >"$root/first/first.cpp"
 block cmake >"$root/first/CMakeLists.txt"
 quietly inside cmake -S /first -B /first/build

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """examples.py CMAKE BUILD_DIR CXX: the programs in examples/ take the client and the recipes from the installed package alone.
 
-The compiler's own dependency output says which headers each of their objects read. A recipe like theirs, the one in docs/recipes.md,
+The compiler's own dependency output says which headers each of their objects read. A recipe like theirs, the one in docs/internals/recipes.md,
 is then built against the installed package and run.
 """
 import filecmp
@@ -54,8 +54,8 @@ def check_examples(build, prefix):
 
 
 def check_sample(build, cxx, prefix):
-    shown = re.search(r"Write your own recipe\n.*?```cpp\n(.*?)```", (TREE / "docs/recipes.md").read_text(), re.S)
-    assert shown and shown[1] in SAMPLE.read_text(), f"docs/recipes.md does not show the code of {SAMPLE.name}"
+    shown = re.search(r"Write your own recipe\n.*?```cpp\n(.*?)```", (TREE / "docs/internals/recipes.md").read_text(), re.S)
+    assert shown and shown[1] in SAMPLE.read_text(), f"docs/internals/recipes.md does not show the code of {SAMPLE.name}"
     environment = {**os.environ, "PKG_CONFIG_PATH": str(next(prefix.rglob("conclave.pc")).parent)}
     flags = output_of("pkg-config", "--cflags", "--libs", "conclave", env=environment).split()
     program, page = prefix / "own_recipe", prefix / "page.md"

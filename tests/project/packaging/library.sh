@@ -1,10 +1,10 @@
 #!/bin/bash
-# library.sh CMAKE BUILD_DIR CXX CC: the programs of docs/clients.md build with what `cmake --install` puts down, with find_package and with
+# library.sh CMAKE BUILD_DIR CXX CC: the programs of docs/use/cpp.md build with what `cmake --install` puts down, with find_package and with
 # pkg-config, and with FetchContent, and find the cluster of `./dev up`.
 set -euo pipefail
 readonly cmake=$1 build=$2 cxx=$3 cc=$4
 sources=$(cd "$(dirname "${BASH_SOURCE[0]}")/programs" && pwd)
-readonly sources page=$sources/../../../../docs/clients.md
+readonly sources page=$sources/../../../../docs/use/cpp.md
 scratch=$(mktemp -d)
 readonly scratch
 trap 'rm -rf "$scratch"' EXIT
@@ -20,10 +20,10 @@ echo "no header of an inner layer is installed, and no installed header needs on
 generated=$(find "$prefix" -name '*_generated.h' -o -path '*conclave/protocol*' -name '*.hpp')
 [ -z "$generated" ] || fail "installed by mistake: $generated"
 
-# block LANGUAGE [N]: the first block of that language in docs/clients.md, or the Nth.
+# block LANGUAGE [N]: the first block of that language in docs/use/cpp.md, or the Nth.
 block() { awk -v fence="\`\`\`$1" -v wanted="${2:-1}" '$0 == fence { inside = ++found == wanted; next } /^```/ { if (inside) exit } inside' "$page"; }
 
-echo "with find_package: the program of docs/clients.md"
+echo "with find_package: the program of docs/use/cpp.md"
 mkdir "$scratch/first"
 block cpp >"$scratch/first/first.cpp"
 block cmake >"$scratch/first/CMakeLists.txt"
@@ -65,9 +65,9 @@ echo "what most programs include is light: no Asio, no OpenSSL, no FlatBuffers"
 heavy=$("$cxx" -std=c++20 -M "$sources/refused.cpp" $(pkg-config --cflags conclave) | grep -oE '[^ ]*/(asio|openssl|flatbuffers)[^ ]*' | head -3 || true)
 [ -z "$heavy" ] || fail "included by mistake: $heavy"
 
-echo "with a recipe: the lock of docs/clients.md, and one that nobody can be asked for"
+echo "with a recipe: the lock of docs/use/cpp.md, and one that nobody can be asked for"
 block cpp 2 >"$scratch/lock.cpp"
-grep -q Mutex "$scratch/lock.cpp" || fail "docs/clients.md has no lock"
+grep -q Mutex "$scratch/lock.cpp" || fail "docs/use/cpp.md has no lock"
 # shellcheck disable=SC2046
 when_idle "$cxx" -std=c++20 -O0 -Wall -Wextra -Werror "$scratch/lock.cpp" $(pkg-config --cflags --libs conclave) -o "$scratch/lock"
 # shellcheck disable=SC2046
@@ -88,7 +88,7 @@ readonly libraries
 "$cc" -std=c11 -Wall -Wextra -pedantic -Werror "$sources/refused.c" $(pkg-config --cflags --libs conclave-c) -o "$scratch/refused_c"
 LD_LIBRARY_PATH=$libraries timeout 20 "$scratch/refused_c"
 block c >"$scratch/first.c"
-[ -s "$scratch/first.c" ] || fail "docs/clients.md has no program in C"
+[ -s "$scratch/first.c" ] || fail "docs/use/cpp.md has no program in C"
 # shellcheck disable=SC2046
 "$cc" -std=c11 -Wall -Wextra -pedantic -Werror "$scratch/first.c" $(pkg-config --cflags --libs conclave-c) -o "$scratch/first_c"
 readelf -d "$scratch/refused_c" | grep -q 'NEEDED.*libconclave.so.0' || fail "the program does not ask for the soname"

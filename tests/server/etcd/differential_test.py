@@ -4,7 +4,7 @@
     differential_test.py BIN_DIRECTORY [--seeds COUNT] [--first-seed SEED] [--only WORD]
 
 The reference is etcd 3.5.30. With an older `etcd` on PATH, the requests that it handles differently are left out and listed.
-A difference fails the test unless differential/accepted.py explains it, with a phrase from the table in docs/from-etcd.md.
+A difference fails the test unless differential/accepted.py explains it, with a phrase from the table in docs/reference/etcd-differences.md.
 """
 import argparse
 import random
@@ -66,7 +66,7 @@ def main():
         if scenarios:
             run_scenarios(options.programs, etcd_members, scenarios, report)
 
-    failures = report.differences + [f"docs/from-etcd.md has no row with: {phrase}" for phrase in accepted.undocumented()]
+    failures = report.differences + [f"docs/reference/etcd-differences.md has no row with: {phrase}" for phrase in accepted.undocumented()]
     if not report.compared:
         failures.append(f"no scenario has '{options.only}' in its name")
     if not options.only:

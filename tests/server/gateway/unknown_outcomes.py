@@ -11,7 +11,7 @@ import urllib.request
 
 from harness import Cluster, wait_for
 
-MANUAL = pathlib.Path(__file__).resolve().parents[3] / "docs/http.md"
+MANUAL = pathlib.Path(__file__).resolve().parents[3] / "docs/use/etcd-api.md"
 PROPOSED = "conclave_commands_proposed_total"
 
 

@@ -281,7 +281,7 @@ class Client {
 
   /// The session of this client; zero while none is open.
   [[nodiscard]] LeaseId session() const;
-  /// The port for recipes: conclave/client_loop.hpp, and "Write your own recipe" in docs/recipes.md.
+  /// The port for recipes: conclave/client_loop.hpp, and "Write your own recipe" in docs/internals/recipes.md.
   [[nodiscard]] std::shared_ptr<ClientLoop> loop() const;
 
   struct Impl;

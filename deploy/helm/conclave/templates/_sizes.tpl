@@ -15,7 +15,7 @@
 {{- end -}}
 
 {{/*
-The quota and the size of the history in MiB, as YAML. The figures are those of "Disk, memory and quota" in docs/operations.md.
+The quota and the size of the history in MiB, as YAML. The figures are those of "Disk, memory and quota" in docs/operate/capacity.md.
 
 Disk: the file system keeps 5 %. The log, the reserved files and the threshold of disk-low take 3 GiB. With a history as large as the
 quota, a member needs nine times the quota, both while it merges files (8 + 1) and while it receives a snapshot (4 + 1 + 2 * 2).

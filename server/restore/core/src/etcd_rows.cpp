@@ -8,7 +8,7 @@
 namespace conclave::restore {
 namespace {
 
-/// The sizes at which a member cuts its own history into rows, and a revision into parts (docs/storage.md).
+/// The sizes at which a member cuts its own history into rows, and a revision into parts (docs/internals/storage.md).
 constexpr std::size_t history_row_bytes = std::size_t{12} << 10;
 constexpr std::size_t history_part_bytes = std::size_t{1} << 20;
 

@@ -7,7 +7,7 @@
 #include "conclave/scheduler_core/phase.hpp"
 #include "conclave/scheduler_core/spec.hpp"
 
-/// Rules of docs/scheduler.md, against which the tests and the simulation check the scheduler.
+/// Rules of examples/scheduler/internals.md, against which the tests and the simulation check the scheduler.
 namespace conclave::scheduler {
 
 /// Whether a job may go from one phase to the other. Only `retry` leaves a final phase: from dead or cancelled to pending.

@@ -1,4 +1,4 @@
-"""The differences that are accepted. Each has a phrase that must be in the table of docs/from-etcd.md.
+"""The differences that are accepted. Each has a phrase that must be in the table of docs/reference/etcd-differences.md.
 
 A rule gets a case (see pair.py) whose results differ. If it recognizes the difference, it changes that part of conclave's result to etcd's,
 and no more, so that the rest is still compared.
@@ -20,7 +20,7 @@ def documented_as(phrase):
 
 
 def undocumented():
-    section = (ROOT / "docs/from-etcd.md").read_text().partition("\n## Differences\n")[2].partition("\n## ")[0]
+    section = (ROOT / "docs/reference/etcd-differences.md").read_text().partition("\n## Differences\n")[2].partition("\n## ")[0]
     rows = [line for line in section.splitlines() if line.startswith("|")]
     return [phrase for phrase, _ in RULES if not any(phrase in row for row in rows)]
 

@@ -1,4 +1,4 @@
-"""A small site with something for each view of the dashboard, in the layouts of docs/recipes.md."""
+"""A small site with something for each view of the dashboard, in the layouts of docs/internals/recipes.md."""
 import itertools
 import time
 

@@ -1,5 +1,5 @@
 /// @file
-/// Who may do what: users have roles, and roles grant keys. docs/access.md has the rules.
+/// Who may do what: users have roles, and roles grant keys. docs/operate/access.md has the rules.
 #ifndef CONCLAVE_C_ACCESS_H
 #define CONCLAVE_C_ACCESS_H
 

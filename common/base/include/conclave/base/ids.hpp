@@ -2,7 +2,7 @@
 
 #include "conclave/base/strong_id.hpp"
 
-/// The ids that more than one layer speaks of. docs/glossary.md says what each word means.
+/// The ids that more than one layer speaks of. docs/internals/glossary.md says what each word means.
 namespace conclave {
 
 /// A server of the cluster. Never zero; unique within the cluster.

@@ -29,7 +29,7 @@ struct OperatorRequest {
   bool operator==(const OperatorRequest&) const = default;
 };
 struct OperatorReply {
-  std::string json{};                  ///< docs/protocol.md has the fields
+  std::string json{};                  ///< docs/internals/protocol.md has the fields
   std::optional<PeerReport> report{};  ///< answers `describe`
   bool operator==(const OperatorReply&) const = default;
 };

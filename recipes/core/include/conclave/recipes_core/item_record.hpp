@@ -34,7 +34,7 @@ struct ItemRecord {
 /// 1 to 128 bytes, no slash, no control characters.
 [[nodiscard]] Result<void> check_item_id(std::string_view id);
 
-/// Where a queue keeps what; docs/recipes.md.
+/// Where a queue keeps what; docs/internals/recipes.md.
 struct QueueKeys {
   std::string directory;  ///< ends in "//"
 

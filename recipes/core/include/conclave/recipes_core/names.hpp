@@ -5,7 +5,7 @@
 
 #include "conclave/base/result.hpp"
 
-/// Where recipes keep their keys; docs/recipes.md is the contract that others read them by.
+/// Where recipes keep their keys; docs/internals/recipes.md is the contract that others read them by.
 namespace conclave::recipes::core {
 
 /// The kinds of things, as they stand in keys.

@@ -9,7 +9,7 @@
 
 namespace conclave::recipes::core {
 
-/// The keys of a group that shares parts; docs/recipes.md.
+/// The keys of a group that shares parts; docs/internals/recipes.md.
 struct PartitionKeys {
   std::string directory;  ///< ends in "//"
 

@@ -13,7 +13,7 @@
 #include "conclave/recipes/wait.hpp"
 #include "conclave/recipes_core/hub.hpp"
 
-/// How a recipe's coroutine becomes a callback or a blocking call. See "Write your own recipe" in docs/recipes.md.
+/// How a recipe's coroutine becomes a callback or a blocking call. See "Write your own recipe" in docs/internals/recipes.md.
 namespace conclave::recipes {
 
 /// What a recipe object needs of its client. It keeps the loop and the hub, which all recipes of the client share, in being.

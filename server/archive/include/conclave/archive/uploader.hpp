@@ -28,7 +28,7 @@ struct Plan {
 /// Validates the location and the key file. Sends no request.
 [[nodiscard]] Result<void> check(const Plan& plan);
 
-/// The intervals and sizes that decide what a backup costs (docs/backup.md).
+/// The intervals and sizes that decide what a backup costs (docs/operate/backup.md).
 struct Tuning {
   Duration upload_every = milliseconds(500);  ///< leaves half of the promised second for the upload
   Duration check_every = seconds(10);

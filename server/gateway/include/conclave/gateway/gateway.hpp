@@ -33,7 +33,7 @@ struct Config {
   std::size_t threads = 1;              ///< that share the connections; at most 128
 };
 
-/// What a member serves over HTTP: the interface of etcd v3 as gRPC and as JSON, the v2 keys API and /version (docs/http.md). To
+/// What a member serves over HTTP: the interface of etcd v3 as gRPC and as JSON, the v2 keys API and /version (docs/use/etcd-api.md). To
 /// the engine its requests are those of client connections. All of it happens on threads of its own, which give way to the
 /// engine's; the methods here are for the engine's thread.
 class Gateway {

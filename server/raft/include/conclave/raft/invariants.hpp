@@ -2,7 +2,7 @@
 
 #include "conclave/raft/core.hpp"
 
-/// What must always hold of one core (docs/invariants.md numbers them). Aborts with the broken rule; O(n) in the log in memory, so
+/// What must always hold of one core (docs/internals/invariants.md numbers them). Aborts with the broken rule; O(n) in the log in memory, so
 /// it runs after every step in tests and simulation only.
 namespace conclave::raft {
 

@@ -21,7 +21,7 @@ struct Opened;
 /// Errors: corruption (something else lies there), already_exists (another process has the directory open), io_error.
 [[nodiscard]] Result<Incarnation> reserve_incarnation(const std::filesystem::path& directory);
 
-/// The stores of one member on one data directory, which no other process has open (docs/storage.md). Three threads: one writes the
+/// The stores of one member on one data directory, which no other process has open (docs/internals/storage.md). Three threads: one writes the
 /// log and nothing else, one reads old entries for followers, one writes the state and does the background work.
 ///
 /// The stores' calls only enqueue; one thread at a time makes them. What they have to tell goes to the sink given to open(), from any of the

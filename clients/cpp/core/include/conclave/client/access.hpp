@@ -8,7 +8,7 @@
 
 #include "conclave/client/keys.hpp"
 
-/// Access control (docs/access.md): users have roles, and roles have permissions on keys. Keys are written here as the store has
+/// Access control (docs/operate/access.md): users have roles, and roles have permissions on keys. Keys are written here as the store has
 /// them, including a user's namespace (`home`).
 namespace conclave {
 

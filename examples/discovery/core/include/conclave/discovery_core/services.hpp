@@ -9,7 +9,7 @@
 #include "conclave/client/types.hpp"
 #include "conclave/recipes_core/service_record.hpp"
 
-/// The keys of registered services; docs/recipes.md describes their layout.
+/// The keys of registered services; docs/internals/recipes.md describes their layout.
 namespace conclave::discovery {
 
 inline constexpr std::string_view services_prefix = "/conclave/service/";

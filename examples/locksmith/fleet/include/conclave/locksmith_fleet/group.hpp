@@ -9,7 +9,7 @@
 #include "conclave/locksmith_core/group_view.hpp"
 #include "conclave/recipes_core/place.hpp"
 
-/// A group of machines in the store: a reboot lock (docs/recipes.md) with a policy, an order, machines that are known, and a
+/// A group of machines in the store: a reboot lock (docs/internals/recipes.md) with a policy, an order, machines that are known, and a
 /// history. Coroutines over the port of the recipes, so that they run on a client's thread and in the simulation.
 namespace conclave::locksmith::fleet {
 
@@ -93,7 +93,7 @@ class Group {
   /// for one or is heard.
   [[nodiscard]] Task<Result<bool>> remove(Call call) const { return remove_group(*this, std::move(call)); }
 
-  // Keys; docs/recipes.md has those of a reboot lock, docs of locksmith the others.
+  // Keys; docs/internals/recipes.md has those of a reboot lock, docs of locksmith the others.
   [[nodiscard]] std::string policy_key() const { return budget_; }
   [[nodiscard]] std::string directory(std::string_view part) const { return budget_ + "//" + std::string(part) + "/"; }
   [[nodiscard]] std::string key(std::string_view part, std::string_view machine) const {

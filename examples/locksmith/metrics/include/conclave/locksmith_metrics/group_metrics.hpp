@@ -9,7 +9,7 @@
 #include "conclave/http/metrics.hpp"
 #include "conclave/locksmith_core/machine_status.hpp"
 
-/// Groups and their machines as Prometheus metrics. docs/monitoring.md lists them.
+/// Groups and their machines as Prometheus metrics. examples/locksmith/monitoring.md lists them.
 namespace conclave::locksmith::metrics {
 
 /// A daemon exports at most this many machines besides its own, so the series of a group grow linearly with its size.

@@ -7,7 +7,7 @@
 
 #include "conclave/base/result.hpp"
 
-/// Where a scheduler keeps what it knows. docs/scheduler.md is the contract that others read it by.
+/// Where a scheduler keeps what it knows. examples/scheduler/internals.md is the contract that others read it by.
 namespace conclave::scheduler {
 
 /// Names of jobs, agents and groups: 1 to 64 of A-Z a-z 0-9 _ - and, not in front, the dot. So none can be taken for a path.
