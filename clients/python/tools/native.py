@@ -14,7 +14,7 @@ SLOW = re.compile(r"conclave_(client_open|client_free|election_run|test_cluster_
 PREAMBLE = '''\
 """The C API for ctypes. Generated from the C headers by clients/python/tools/generate.py: do not edit.
 
-Handles and callbacks are c_void_p. The ready-made callbacks conclave_complete_* are addresses, and so are the values of FREE.
+Handles and callbacks are c_void_p. The ready-made callbacks conclave_complete_* are addresses.
 Only functions that may wait release the interpreter's lock.
 """
 import ctypes
@@ -102,10 +102,6 @@ class Api:
         items = [f'"{name}"', self.ctype(result), *(ctype for _, ctype in variables), *(["waits=True"] if waits else [])]
         return wrapped(f"{name}: Any = function(", items, ")")
 
-    def free_functions(self) -> str:
-        names = [name for _, name, _ in self.functions if re.search(r"_free(_unseen)?$", name)]
-        return "FREE: dict[str, int] = {\n" + "".join(f'    "{name}": address("{name}"),\n' for name in names) + "}"
-
     def callbacks(self) -> str:
         """For each ..._async function, the first ready-made callback that has the parameters of its `done`."""
         def signature(parameters: str) -> str:
@@ -118,8 +114,16 @@ class Api:
         return "CALLBACK: dict[str, int] = {\n" + "".join(rows) + "}"
 
 
+def used_names() -> set[str]:
+    """Those that the package's sources name, and the one with which tests look for leaks."""
+    sources = [*OUTPUT.parent.glob("*.py"), *OUTPUT.parent.glob("aio/*.py"), *OUTPUT.parent.glob("_blocking/*_runtime.py")]
+    text = "".join(path.read_text(encoding="utf-8") for path in sources if path != OUTPUT)
+    return {"conclave_completions_open_tags", *re.findall(r"\bconclave_\w+", text)}
+
+
 def render() -> str:
-    api = Api()
+    api, used = Api(), used_names()
+    api.functions = [function for function in api.functions if function[1] in used or function[1].startswith("conclave_complete_")]
     parts = [PREAMBLE.rstrip("\n"), api.constants(), *(api.struct(*struct) for struct in api.structs),
-             "\n".join([*(api.function(*function) for function in api.functions), api.free_functions(), api.callbacks()])]
+             "\n".join([*(api.function(*function) for function in api.functions), api.callbacks()])]
     return "\n\n\n".join(parts) + "\n"

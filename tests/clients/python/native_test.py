@@ -32,10 +32,6 @@ class Declarations(TestCase):
             ran = subprocess.run(["cc", "-fsyntax-only", "-I", INCLUDE, source.name], capture_output=True, text=True, timeout=TIMEOUT)
         self.assertEqual((ran.returncode, ran.stderr), (0, ""))
 
-    def test_every_exported_function_is_declared(self):
-        exported = {word.rstrip(";") for word in (INCLUDE.parent / "libconclave.map").read_text().split() if word.startswith("conclave_")}
-        self.assertEqual(exported - set(vars(_native)), set())
-
 
 if __name__ == "__main__":
     main()

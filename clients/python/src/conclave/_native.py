@@ -1,6 +1,6 @@
 """The C API for ctypes. Generated from the C headers by clients/python/tools/generate.py: do not edit.
 
-Handles and callbacks are c_void_p. The ready-made callbacks conclave_complete_* are addresses, and so are the values of FREE.
+Handles and callbacks are c_void_p. The ready-made callbacks conclave_complete_* are addresses.
 Only functions that may wait release the interpreter's lock.
 """
 import ctypes
@@ -704,37 +704,19 @@ conclave_client_free: Any = function("conclave_client_free", c_uint, c_void_p, w
 conclave_client_session: Any = function("conclave_client_session", c_uint64, c_void_p)
 conclave_client_stats: Any = function("conclave_client_stats", c_uint, c_void_p, POINTER(conclave_stats))
 conclave_reply_free: Any = function("conclave_reply_free", None, c_void_p)
-conclave_reply_keep: Any = function("conclave_reply_keep", c_void_p, c_void_p)
-conclave_reply_kind_of: Any = function("conclave_reply_kind_of", c_uint, c_void_p)
 conclave_reply_header: Any = function("conclave_reply_header", POINTER(conclave_header), c_void_p)
-conclave_reply_kvs: Any = function("conclave_reply_kvs", c_size_t, c_void_p)
 conclave_reply_kv: Any = function("conclave_reply_kv", POINTER(conclave_kv), c_void_p, c_size_t)
 conclave_reply_count: Any = function("conclave_reply_count", c_uint64, c_void_p)
 conclave_reply_more: Any = function("conclave_reply_more", c_bool, c_void_p)
 conclave_reply_next_key: Any = function("conclave_reply_next_key", conclave_bytes, c_void_p)
 conclave_reply_key: Any = function("conclave_reply_key", conclave_bytes, c_void_p)
 conclave_reply_succeeded: Any = function("conclave_reply_succeeded", c_bool, c_void_p)
-conclave_reply_results: Any = function("conclave_reply_results", c_size_t, c_void_p)
 conclave_reply_result: Any = function("conclave_reply_result", c_void_p, c_void_p, c_size_t)
-conclave_reply_leases: Any = function("conclave_reply_leases", c_size_t, c_void_p)
 conclave_reply_lease: Any = function("conclave_reply_lease", POINTER(conclave_lease_info), c_void_p, c_size_t)
 conclave_reply_next_lease: Any = function("conclave_reply_next_lease", c_uint64, c_void_p)
 conclave_reply_status: Any = function("conclave_reply_status", POINTER(conclave_status), c_void_p)
-conclave_reply_members: Any = function("conclave_reply_members", c_size_t, c_void_p)
 conclave_reply_member: Any = function("conclave_reply_member", POINTER(conclave_member), c_void_p, c_size_t)
 conclave_reply_hash: Any = function("conclave_reply_hash", POINTER(conclave_hash), c_void_p)
-conclave_put: Any = function(
-    "conclave_put",
-    c_uint,
-    c_void_p,
-    conclave_bytes,
-    conclave_bytes,
-    POINTER(conclave_put_options),
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_put_async: Any = function(
     "conclave_put_async",
     c_uint,
@@ -746,17 +728,6 @@ conclave_put_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_get: Any = function(
-    "conclave_get",
-    c_uint,
-    c_void_p,
-    conclave_bytes,
-    POINTER(conclave_range_options),
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_get_async: Any = function(
     "conclave_get_async",
     c_uint,
@@ -766,17 +737,6 @@ conclave_get_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_range: Any = function(
-    "conclave_range",
-    c_uint,
-    c_void_p,
-    conclave_keys,
-    POINTER(conclave_range_options),
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_range_async: Any = function(
     "conclave_range_async",
@@ -788,17 +748,6 @@ conclave_range_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_delete: Any = function(
-    "conclave_delete",
-    c_uint,
-    c_void_p,
-    conclave_keys,
-    POINTER(conclave_delete_options),
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_delete_async: Any = function(
     "conclave_delete_async",
     c_uint,
@@ -809,16 +758,6 @@ conclave_delete_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_access_change: Any = function(
-    "conclave_access_change",
-    c_uint,
-    c_void_p,
-    POINTER(conclave_access),
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_access_change_async: Any = function(
     "conclave_access_change_async",
     c_uint,
@@ -827,15 +766,6 @@ conclave_access_change_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_access_list: Any = function(
-    "conclave_access_list",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_access_list_async: Any = function("conclave_access_list_async", c_uint, c_void_p, c_int64, c_void_p, c_void_p)
 conclave_reply_access_enabled: Any = function("conclave_reply_access_enabled", c_bool, c_void_p)
@@ -858,25 +788,11 @@ conclave_reply_access_quota: Any = function(
     c_void_p,
     c_size_t,
 )
-conclave_stop_new: Any = function("conclave_stop_new", c_void_p)
-conclave_stop_raise: Any = function("conclave_stop_raise", None, c_void_p)
-conclave_stop_is_raised: Any = function("conclave_stop_is_raised", c_bool, c_void_p)
-conclave_stop_bind: Any = function("conclave_stop_bind", None, c_void_p)
-conclave_stop_free: Any = function("conclave_stop_free", None, c_void_p)
 conclave_hold_is_held: Any = function("conclave_hold_is_held", c_bool, c_void_p)
 conclave_hold_certain_for_ms: Any = function("conclave_hold_certain_for_ms", c_int64, c_void_p)
 conclave_hold_guard: Any = function("conclave_hold_guard", POINTER(conclave_guard), c_void_p)
-conclave_hold_token: Any = function("conclave_hold_token", c_uint64, c_void_p)
 conclave_hold_on_lost: Any = function("conclave_hold_on_lost", c_uint, c_void_p, c_void_p, c_void_p)
 conclave_hold_on_jeopardy: Any = function("conclave_hold_on_jeopardy", c_uint, c_void_p, c_void_p, c_void_p)
-conclave_hold_release: Any = function(
-    "conclave_hold_release",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_hold_release_async: Any = function(
     "conclave_hold_release_async",
     c_uint,
@@ -886,13 +802,11 @@ conclave_hold_release_async: Any = function(
     c_void_p,
 )
 conclave_hold_free: Any = function("conclave_hold_free", None, c_void_p)
-conclave_line_size: Any = function("conclave_line_size", c_size_t, c_void_p)
 conclave_line_holders: Any = function("conclave_line_holders", c_size_t, c_void_p)
 conclave_line_at: Any = function("conclave_line_at", POINTER(conclave_holder), c_void_p, c_size_t)
 conclave_line_slots: Any = function("conclave_line_slots", c_uint64, c_void_p)
 conclave_line_held: Any = function("conclave_line_held", c_uint64, c_void_p)
 conclave_line_over_committed: Any = function("conclave_line_over_committed", c_uint64, c_void_p)
-conclave_line_free: Any = function("conclave_line_free", None, c_void_p)
 conclave_barrier_new: Any = function(
     "conclave_barrier_new",
     c_uint,
@@ -902,14 +816,6 @@ conclave_barrier_new: Any = function(
     POINTER(conclave_error),
 )
 conclave_barrier_free: Any = function("conclave_barrier_free", None, c_void_p)
-conclave_barrier_close: Any = function(
-    "conclave_barrier_close",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_barrier_close_async: Any = function(
     "conclave_barrier_close_async",
     c_uint,
@@ -918,14 +824,6 @@ conclave_barrier_close_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_barrier_open: Any = function(
-    "conclave_barrier_open",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_barrier_open_async: Any = function(
     "conclave_barrier_open_async",
     c_uint,
@@ -933,15 +831,6 @@ conclave_barrier_open_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_barrier_wait: Any = function(
-    "conclave_barrier_wait",
-    c_uint,
-    c_void_p,
-    c_int64,
-    c_void_p,
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_barrier_wait_async: Any = function(
     "conclave_barrier_wait_async",
@@ -962,26 +851,7 @@ conclave_counter_new: Any = function(
     POINTER(conclave_error),
 )
 conclave_counter_free: Any = function("conclave_counter_free", None, c_void_p)
-conclave_counter_get: Any = function(
-    "conclave_counter_get",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(c_int64),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_counter_get_async: Any = function("conclave_counter_get_async", c_uint, c_void_p, c_int64, c_void_p, c_void_p)
-conclave_counter_add: Any = function(
-    "conclave_counter_add",
-    c_uint,
-    c_void_p,
-    c_int64,
-    c_int64,
-    POINTER(c_int64),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_counter_add_async: Any = function(
     "conclave_counter_add_async",
     c_uint,
@@ -990,15 +860,6 @@ conclave_counter_add_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_counter_set: Any = function(
-    "conclave_counter_set",
-    c_uint,
-    c_void_p,
-    c_int64,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_counter_set_async: Any = function(
     "conclave_counter_set_async",
@@ -1019,16 +880,6 @@ conclave_latch_new: Any = function(
     POINTER(conclave_error),
 )
 conclave_latch_free: Any = function("conclave_latch_free", None, c_void_p)
-conclave_latch_count_down: Any = function(
-    "conclave_latch_count_down",
-    c_uint,
-    c_void_p,
-    c_uint32,
-    c_int64,
-    POINTER(c_int64),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_latch_count_down_async: Any = function(
     "conclave_latch_count_down_async",
     c_uint,
@@ -1038,15 +889,6 @@ conclave_latch_count_down_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_latch_wait: Any = function(
-    "conclave_latch_wait",
-    c_uint,
-    c_void_p,
-    c_int64,
-    c_void_p,
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_latch_wait_async: Any = function(
     "conclave_latch_wait_async",
     c_uint,
@@ -1055,15 +897,6 @@ conclave_latch_wait_async: Any = function(
     c_void_p,
     c_void_p,
     c_void_p,
-)
-conclave_latch_reset: Any = function(
-    "conclave_latch_reset",
-    c_uint,
-    c_void_p,
-    c_uint32,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_latch_reset_async: Any = function(
     "conclave_latch_reset_async",
@@ -1085,16 +918,6 @@ conclave_double_barrier_new: Any = function(
     POINTER(conclave_error),
 )
 conclave_double_barrier_free: Any = function("conclave_double_barrier_free", None, c_void_p)
-conclave_double_barrier_enter: Any = function(
-    "conclave_double_barrier_enter",
-    c_uint,
-    c_void_p,
-    c_int64,
-    c_void_p,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_double_barrier_enter_async: Any = function(
     "conclave_double_barrier_enter_async",
     c_uint,
@@ -1103,16 +926,6 @@ conclave_double_barrier_enter_async: Any = function(
     c_void_p,
     c_void_p,
     c_void_p,
-)
-conclave_double_barrier_leave: Any = function(
-    "conclave_double_barrier_leave",
-    c_uint,
-    c_void_p,
-    c_void_p,
-    c_int64,
-    c_void_p,
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_double_barrier_leave_async: Any = function(
     "conclave_double_barrier_leave_async",
@@ -1124,15 +937,6 @@ conclave_double_barrier_leave_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_cluster_status: Any = function(
-    "conclave_cluster_status",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_cluster_status_async: Any = function(
     "conclave_cluster_status_async",
     c_uint,
@@ -1140,15 +944,6 @@ conclave_cluster_status_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_cluster_members: Any = function(
-    "conclave_cluster_members",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_cluster_members_async: Any = function(
     "conclave_cluster_members_async",
@@ -1158,15 +953,6 @@ conclave_cluster_members_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_cluster_hash: Any = function(
-    "conclave_cluster_hash",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_cluster_hash_async: Any = function(
     "conclave_cluster_hash_async",
     c_uint,
@@ -1174,16 +960,6 @@ conclave_cluster_hash_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_cluster_compact: Any = function(
-    "conclave_cluster_compact",
-    c_uint,
-    c_void_p,
-    c_uint64,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_cluster_compact_async: Any = function(
     "conclave_cluster_compact_async",
@@ -1194,16 +970,6 @@ conclave_cluster_compact_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_cluster_move_leader: Any = function(
-    "conclave_cluster_move_leader",
-    c_uint,
-    c_void_p,
-    c_uint64,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_cluster_move_leader_async: Any = function(
     "conclave_cluster_move_leader_async",
     c_uint,
@@ -1212,17 +978,6 @@ conclave_cluster_move_leader_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_cluster_member_add: Any = function(
-    "conclave_cluster_member_add",
-    c_uint,
-    c_void_p,
-    c_char_p,
-    c_char_p,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_cluster_member_add_async: Any = function(
     "conclave_cluster_member_add_async",
@@ -1234,17 +989,6 @@ conclave_cluster_member_add_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_cluster_member_update: Any = function(
-    "conclave_cluster_member_update",
-    c_uint,
-    c_void_p,
-    c_char_p,
-    c_char_p,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_cluster_member_update_async: Any = function(
     "conclave_cluster_member_update_async",
     c_uint,
@@ -1254,16 +998,6 @@ conclave_cluster_member_update_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_cluster_member_remove: Any = function(
-    "conclave_cluster_member_remove",
-    c_uint,
-    c_void_p,
-    c_char_p,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_cluster_member_remove_async: Any = function(
     "conclave_cluster_member_remove_async",
@@ -1284,17 +1018,6 @@ conclave_election_new: Any = function(
     POINTER(conclave_error),
 )
 conclave_election_free: Any = function("conclave_election_free", None, c_void_p)
-conclave_election_campaign: Any = function(
-    "conclave_election_campaign",
-    c_uint,
-    c_void_p,
-    conclave_bytes,
-    c_int64,
-    c_void_p,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_election_campaign_async: Any = function(
     "conclave_election_campaign_async",
     c_uint,
@@ -1305,15 +1028,6 @@ conclave_election_campaign_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_election_leader: Any = function(
-    "conclave_election_leader",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_election_leader_async: Any = function(
     "conclave_election_leader_async",
     c_uint,
@@ -1321,16 +1035,6 @@ conclave_election_leader_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_election_proclaim: Any = function(
-    "conclave_election_proclaim",
-    c_uint,
-    c_void_p,
-    POINTER(conclave_guard),
-    conclave_bytes,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_election_proclaim_async: Any = function(
     "conclave_election_proclaim_async",
@@ -1342,7 +1046,6 @@ conclave_election_proclaim_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_leader_free: Any = function("conclave_leader_free", None, POINTER(conclave_leader))
 conclave_election_observe: Any = function(
     "conclave_election_observe",
     c_uint,
@@ -1356,18 +1059,8 @@ conclave_observation_free: Any = function("conclave_observation_free", None, c_v
 conclave_leadership_is_leader: Any = function("conclave_leadership_is_leader", c_bool, c_void_p)
 conclave_leadership_certain_for_ms: Any = function("conclave_leadership_certain_for_ms", c_int64, c_void_p)
 conclave_leadership_guard: Any = function("conclave_leadership_guard", POINTER(conclave_guard), c_void_p)
-conclave_leadership_token: Any = function("conclave_leadership_token", c_uint64, c_void_p)
 conclave_leadership_on_lost: Any = function("conclave_leadership_on_lost", c_uint, c_void_p, c_void_p, c_void_p)
 conclave_leadership_on_jeopardy: Any = function("conclave_leadership_on_jeopardy", c_uint, c_void_p, c_void_p, c_void_p)
-conclave_leadership_proclaim: Any = function(
-    "conclave_leadership_proclaim",
-    c_uint,
-    c_void_p,
-    conclave_bytes,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_leadership_proclaim_async: Any = function(
     "conclave_leadership_proclaim_async",
     c_uint,
@@ -1376,14 +1069,6 @@ conclave_leadership_proclaim_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_leadership_resign: Any = function(
-    "conclave_leadership_resign",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_leadership_resign_async: Any = function(
     "conclave_leadership_resign_async",
@@ -1394,28 +1079,6 @@ conclave_leadership_resign_async: Any = function(
     c_void_p,
 )
 conclave_leadership_free: Any = function("conclave_leadership_free", None, c_void_p)
-conclave_election_run: Any = function(
-    "conclave_election_run",
-    c_uint,
-    c_void_p,
-    conclave_bytes,
-    c_void_p,
-    c_void_p,
-    c_void_p,
-    POINTER(conclave_error),
-    waits=True,
-)
-conclave_lease_open: Any = function(
-    "conclave_lease_open",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(conclave_lease_options),
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_lease_open_async: Any = function(
     "conclave_lease_open_async",
     c_uint,
@@ -1432,17 +1095,6 @@ conclave_lease_ttl_ms: Any = function("conclave_lease_ttl_ms", c_int64, c_void_p
 conclave_lease_state_of: Any = function("conclave_lease_state_of", c_uint, c_void_p)
 conclave_lease_certain_for_ms: Any = function("conclave_lease_certain_for_ms", c_int64, c_void_p)
 conclave_lease_release: Any = function("conclave_lease_release", None, c_void_p)
-conclave_lease_grant: Any = function(
-    "conclave_lease_grant",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(conclave_lease_options),
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_lease_grant_async: Any = function(
     "conclave_lease_grant_async",
     c_uint,
@@ -1453,16 +1105,6 @@ conclave_lease_grant_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_lease_revoke: Any = function(
-    "conclave_lease_revoke",
-    c_uint,
-    c_void_p,
-    c_uint64,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_lease_revoke_async: Any = function(
     "conclave_lease_revoke_async",
     c_uint,
@@ -1471,17 +1113,6 @@ conclave_lease_revoke_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_lease_renew: Any = function(
-    "conclave_lease_renew",
-    c_uint,
-    c_void_p,
-    POINTER(c_uint64),
-    c_size_t,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_lease_renew_async: Any = function(
     "conclave_lease_renew_async",
@@ -1493,17 +1124,6 @@ conclave_lease_renew_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_lease_time_to_live: Any = function(
-    "conclave_lease_time_to_live",
-    c_uint,
-    c_void_p,
-    c_uint64,
-    c_bool,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_lease_time_to_live_async: Any = function(
     "conclave_lease_time_to_live_async",
     c_uint,
@@ -1514,16 +1134,6 @@ conclave_lease_time_to_live_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_lease_list: Any = function(
-    "conclave_lease_list",
-    c_uint,
-    c_void_p,
-    c_uint64,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_lease_list_async: Any = function(
     "conclave_lease_list_async",
     c_uint,
@@ -1532,17 +1142,6 @@ conclave_lease_list_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_partitions_new: Any = function(
-    "conclave_partitions_new",
-    c_uint,
-    c_void_p,
-    c_char_p,
-    POINTER(c_char_p),
-    c_size_t,
-    POINTER(conclave_lock_options),
-    POINTER(c_void_p),
-    POINTER(conclave_error),
 )
 conclave_partitions_new_member: Any = function(
     "conclave_partitions_new_member",
@@ -1558,16 +1157,6 @@ conclave_partitions_new_member: Any = function(
     POINTER(conclave_error),
 )
 conclave_partitions_free: Any = function("conclave_partitions_free", None, c_void_p)
-conclave_partitions_next: Any = function(
-    "conclave_partitions_next",
-    c_uint,
-    c_void_p,
-    c_int64,
-    c_void_p,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_partitions_next_async: Any = function(
     "conclave_partitions_next_async",
     c_uint,
@@ -1576,14 +1165,6 @@ conclave_partitions_next_async: Any = function(
     c_void_p,
     c_void_p,
     c_void_p,
-)
-conclave_partitions_leave: Any = function(
-    "conclave_partitions_leave",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_partitions_leave_async: Any = function(
     "conclave_partitions_leave_async",
@@ -1596,7 +1177,6 @@ conclave_partitions_leave_async: Any = function(
 conclave_part_name: Any = function("conclave_part_name", c_char_p, c_void_p)
 conclave_part_guard: Any = function("conclave_part_guard", POINTER(conclave_guard), c_void_p)
 conclave_part_is_held: Any = function("conclave_part_is_held", c_bool, c_void_p)
-conclave_part_stop: Any = function("conclave_part_stop", c_void_p, c_void_p)
 conclave_part_on_stop: Any = function("conclave_part_on_stop", c_uint, c_void_p, c_void_p, c_void_p)
 conclave_part_free: Any = function("conclave_part_free", None, c_void_p)
 conclave_txn_new: Any = function("conclave_txn_new", c_void_p)
@@ -1610,17 +1190,6 @@ conclave_txn_compare: Any = function(
     c_uint,
     c_uint64,
     conclave_bytes,
-)
-conclave_txn_if_exists: Any = function("conclave_txn_if_exists", c_uint, c_void_p, conclave_bytes)
-conclave_txn_if_missing: Any = function("conclave_txn_if_missing", c_uint, c_void_p, conclave_bytes)
-conclave_txn_if_value: Any = function("conclave_txn_if_value", c_uint, c_void_p, conclave_bytes, conclave_bytes)
-conclave_txn_if_mod_revision: Any = function("conclave_txn_if_mod_revision", c_uint, c_void_p, conclave_bytes, c_uint64)
-conclave_txn_if_create_revision: Any = function(
-    "conclave_txn_if_create_revision",
-    c_uint,
-    c_void_p,
-    conclave_bytes,
-    c_uint64,
 )
 conclave_txn_put: Any = function(
     "conclave_txn_put",
@@ -1648,17 +1217,6 @@ conclave_txn_delete: Any = function(
     POINTER(conclave_delete_options),
 )
 conclave_txn_nest: Any = function("conclave_txn_nest", c_uint, c_void_p, c_uint, c_void_p)
-conclave_txn_commit: Any = function(
-    "conclave_txn_commit",
-    c_uint,
-    c_void_p,
-    c_void_p,
-    POINTER(conclave_txn_options),
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_txn_commit_async: Any = function(
     "conclave_txn_commit_async",
     c_uint,
@@ -1679,17 +1237,6 @@ conclave_queue_new: Any = function(
     POINTER(conclave_error),
 )
 conclave_queue_free: Any = function("conclave_queue_free", None, c_void_p)
-conclave_queue_push: Any = function(
-    "conclave_queue_push",
-    c_uint,
-    c_void_p,
-    conclave_bytes,
-    POINTER(conclave_push_options),
-    c_int64,
-    POINTER(conclave_pushed),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_queue_push_async: Any = function(
     "conclave_queue_push_async",
     c_uint,
@@ -1700,17 +1247,6 @@ conclave_queue_push_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_queue_take: Any = function(
-    "conclave_queue_take",
-    c_uint,
-    c_void_p,
-    c_int64,
-    c_int64,
-    c_void_p,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_queue_take_async: Any = function(
     "conclave_queue_take_async",
     c_uint,
@@ -1720,16 +1256,6 @@ conclave_queue_take_async: Any = function(
     c_void_p,
     c_void_p,
     c_void_p,
-)
-conclave_queue_try_take: Any = function(
-    "conclave_queue_try_take",
-    c_uint,
-    c_void_p,
-    c_int64,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_queue_try_take_async: Any = function(
     "conclave_queue_try_take_async",
@@ -1751,15 +1277,6 @@ conclave_item_is_held: Any = function("conclave_item_is_held", c_bool, c_void_p)
 conclave_item_guard: Any = function("conclave_item_guard", POINTER(conclave_guard), c_void_p)
 conclave_item_on_lost: Any = function("conclave_item_on_lost", c_uint, c_void_p, c_void_p, c_void_p)
 conclave_item_extend: Any = function("conclave_item_extend", None, c_void_p, c_int64)
-conclave_item_acknowledge: Any = function(
-    "conclave_item_acknowledge",
-    c_uint,
-    c_void_p,
-    c_void_p,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_item_acknowledge_async: Any = function(
     "conclave_item_acknowledge_async",
     c_uint,
@@ -1768,16 +1285,6 @@ conclave_item_acknowledge_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_item_reject: Any = function(
-    "conclave_item_reject",
-    c_uint,
-    c_void_p,
-    c_char_p,
-    c_int64,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_item_reject_async: Any = function(
     "conclave_item_reject_async",
@@ -1788,14 +1295,6 @@ conclave_item_reject_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_item_release: Any = function(
-    "conclave_item_release",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_item_release_async: Any = function(
     "conclave_item_release_async",
@@ -1808,16 +1307,6 @@ conclave_item_release_async: Any = function(
 conclave_item_certain_for_ms: Any = function("conclave_item_certain_for_ms", c_int64, c_void_p)
 conclave_item_free: Any = function("conclave_item_free", None, c_void_p)
 conclave_item_free_unseen: Any = function("conclave_item_free_unseen", None, c_void_p)
-conclave_item_detach: Any = function(
-    "conclave_item_detach",
-    c_uint,
-    c_void_p,
-    c_int64,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_item_detach_async: Any = function(
     "conclave_item_detach_async",
     c_uint,
@@ -1827,15 +1316,6 @@ conclave_item_detach_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_queue_acknowledge: Any = function(
-    "conclave_queue_acknowledge",
-    c_uint,
-    c_void_p,
-    POINTER(conclave_guard),
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_queue_acknowledge_async: Any = function(
     "conclave_queue_acknowledge_async",
     c_uint,
@@ -1844,17 +1324,6 @@ conclave_queue_acknowledge_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_queue_reject: Any = function(
-    "conclave_queue_reject",
-    c_uint,
-    c_void_p,
-    POINTER(conclave_guard),
-    c_char_p,
-    c_int64,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_queue_reject_async: Any = function(
     "conclave_queue_reject_async",
@@ -1867,15 +1336,6 @@ conclave_queue_reject_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_queue_release: Any = function(
-    "conclave_queue_release",
-    c_uint,
-    c_void_p,
-    POINTER(conclave_guard),
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_queue_release_async: Any = function(
     "conclave_queue_release_async",
     c_uint,
@@ -1885,27 +1345,7 @@ conclave_queue_release_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_queue_count: Any = function(
-    "conclave_queue_count",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(conclave_queue_counts),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_queue_count_async: Any = function("conclave_queue_count_async", c_uint, c_void_p, c_int64, c_void_p, c_void_p)
-conclave_queue_list: Any = function(
-    "conclave_queue_list",
-    c_uint,
-    c_void_p,
-    c_uint,
-    c_char_p,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_queue_list_async: Any = function(
     "conclave_queue_list_async",
     c_uint,
@@ -1916,19 +1356,8 @@ conclave_queue_list_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_queue_page_size: Any = function("conclave_queue_page_size", c_size_t, c_void_p)
 conclave_queue_page_at: Any = function("conclave_queue_page_at", POINTER(conclave_queued_item), c_void_p, c_size_t)
 conclave_queue_page_next: Any = function("conclave_queue_page_next", c_char_p, c_void_p)
-conclave_queue_page_free: Any = function("conclave_queue_page_free", None, c_void_p)
-conclave_queue_revive: Any = function(
-    "conclave_queue_revive",
-    c_uint,
-    c_void_p,
-    c_char_p,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_queue_revive_async: Any = function(
     "conclave_queue_revive_async",
     c_uint,
@@ -1937,15 +1366,6 @@ conclave_queue_revive_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_queue_discard: Any = function(
-    "conclave_queue_discard",
-    c_uint,
-    c_void_p,
-    c_char_p,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_queue_discard_async: Any = function(
     "conclave_queue_discard_async",
@@ -1956,17 +1376,6 @@ conclave_queue_discard_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_queue_push_batch: Any = function(
-    "conclave_queue_push_batch",
-    c_uint,
-    c_void_p,
-    POINTER(conclave_new_item),
-    c_size_t,
-    c_int64,
-    POINTER(c_uint64),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_queue_push_batch_async: Any = function(
     "conclave_queue_push_batch_async",
     c_uint,
@@ -1976,19 +1385,6 @@ conclave_queue_push_batch_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_queue_take_batch: Any = function(
-    "conclave_queue_take_batch",
-    c_uint,
-    c_void_p,
-    c_size_t,
-    c_int64,
-    c_int64,
-    c_void_p,
-    POINTER(c_void_p),
-    POINTER(c_size_t),
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_queue_take_batch_async: Any = function(
     "conclave_queue_take_batch_async",
@@ -2001,17 +1397,6 @@ conclave_queue_take_batch_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_queue_acknowledge_batch: Any = function(
-    "conclave_queue_acknowledge_batch",
-    c_uint,
-    c_void_p,
-    POINTER(c_void_p),
-    c_size_t,
-    c_int64,
-    POINTER(c_uint64),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_queue_acknowledge_batch_async: Any = function(
     "conclave_queue_acknowledge_batch_async",
     c_uint,
@@ -2021,16 +1406,6 @@ conclave_queue_acknowledge_batch_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_queue_purge: Any = function(
-    "conclave_queue_purge",
-    c_uint,
-    c_void_p,
-    c_bool,
-    c_int64,
-    POINTER(c_uint64),
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_queue_purge_async: Any = function(
     "conclave_queue_purge_async",
@@ -2051,18 +1426,6 @@ conclave_reboot_lock_new: Any = function(
     POINTER(conclave_error),
 )
 conclave_reboot_lock_free: Any = function("conclave_reboot_lock_free", None, c_void_p)
-conclave_reboot_lock_acquire: Any = function(
-    "conclave_reboot_lock_acquire",
-    c_uint,
-    c_void_p,
-    c_char_p,
-    c_int64,
-    c_int64,
-    c_void_p,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_reboot_lock_acquire_async: Any = function(
     "conclave_reboot_lock_acquire_async",
     c_uint,
@@ -2074,15 +1437,6 @@ conclave_reboot_lock_acquire_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_reboot_lock_mine: Any = function(
-    "conclave_reboot_lock_mine",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_reboot_lock_mine_async: Any = function(
     "conclave_reboot_lock_mine_async",
     c_uint,
@@ -2091,14 +1445,6 @@ conclave_reboot_lock_mine_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_reboot_lock_release: Any = function(
-    "conclave_reboot_lock_release",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_reboot_lock_release_async: Any = function(
     "conclave_reboot_lock_release_async",
     c_uint,
@@ -2106,15 +1452,6 @@ conclave_reboot_lock_release_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_reboot_lock_evict: Any = function(
-    "conclave_reboot_lock_evict",
-    c_uint,
-    c_void_p,
-    c_char_p,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_reboot_lock_evict_async: Any = function(
     "conclave_reboot_lock_evict_async",
@@ -2125,15 +1462,6 @@ conclave_reboot_lock_evict_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_reboot_lock_pause: Any = function(
-    "conclave_reboot_lock_pause",
-    c_uint,
-    c_void_p,
-    c_bool,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_reboot_lock_pause_async: Any = function(
     "conclave_reboot_lock_pause_async",
     c_uint,
@@ -2142,15 +1470,6 @@ conclave_reboot_lock_pause_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_reboot_lock_resize: Any = function(
-    "conclave_reboot_lock_resize",
-    c_uint,
-    c_void_p,
-    c_uint64,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_reboot_lock_resize_async: Any = function(
     "conclave_reboot_lock_resize_async",
@@ -2161,16 +1480,6 @@ conclave_reboot_lock_resize_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_reboot_slot_free: Any = function("conclave_reboot_slot_free", None, POINTER(conclave_reboot_slot))
-conclave_reboot_lock_status: Any = function(
-    "conclave_reboot_lock_status",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_reboot_lock_status_async: Any = function(
     "conclave_reboot_lock_status_async",
     c_uint,
@@ -2179,11 +1488,9 @@ conclave_reboot_lock_status_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_reboot_status_free: Any = function("conclave_reboot_status_free", None, c_void_p)
 conclave_reboot_status_slots: Any = function("conclave_reboot_status_slots", c_uint64, c_void_p)
 conclave_reboot_status_paused: Any = function("conclave_reboot_status_paused", c_bool, c_void_p)
 conclave_reboot_status_over_committed: Any = function("conclave_reboot_status_over_committed", c_uint64, c_void_p)
-conclave_reboot_status_holders: Any = function("conclave_reboot_status_holders", c_size_t, c_void_p)
 conclave_reboot_status_holder: Any = function(
     "conclave_reboot_status_holder",
     POINTER(conclave_reboot_slot),
@@ -2203,15 +1510,6 @@ conclave_registration_new: Any = function(
     POINTER(conclave_error),
 )
 conclave_registration_free: Any = function("conclave_registration_free", None, c_void_p)
-conclave_registration_ready: Any = function(
-    "conclave_registration_ready",
-    c_uint,
-    c_void_p,
-    c_int64,
-    c_void_p,
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_registration_ready_async: Any = function(
     "conclave_registration_ready_async",
     c_uint,
@@ -2231,14 +1529,6 @@ conclave_registration_update: Any = function(
     POINTER(conclave_instance_options),
     POINTER(conclave_error),
 )
-conclave_registration_drain: Any = function(
-    "conclave_registration_drain",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_registration_drain_async: Any = function(
     "conclave_registration_drain_async",
     c_uint,
@@ -2246,14 +1536,6 @@ conclave_registration_drain_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_registration_resume: Any = function(
-    "conclave_registration_resume",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_registration_resume_async: Any = function(
     "conclave_registration_resume_async",
@@ -2263,14 +1545,6 @@ conclave_registration_resume_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_registration_deregister: Any = function(
-    "conclave_registration_deregister",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_registration_deregister_async: Any = function(
     "conclave_registration_deregister_async",
     c_uint,
@@ -2279,7 +1553,6 @@ conclave_registration_deregister_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_instances_size: Any = function("conclave_instances_size", c_size_t, c_void_p)
 conclave_instances_at: Any = function("conclave_instances_at", POINTER(conclave_instance), c_void_p, c_size_t)
 conclave_instances_free: Any = function("conclave_instances_free", None, c_void_p)
 conclave_discovery_new: Any = function(
@@ -2292,15 +1565,6 @@ conclave_discovery_new: Any = function(
     POINTER(conclave_error),
 )
 conclave_discovery_free: Any = function("conclave_discovery_free", None, c_void_p)
-conclave_discovery_ready: Any = function(
-    "conclave_discovery_ready",
-    c_uint,
-    c_void_p,
-    c_int64,
-    c_void_p,
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_discovery_ready_async: Any = function(
     "conclave_discovery_ready_async",
     c_uint,
@@ -2309,16 +1573,6 @@ conclave_discovery_ready_async: Any = function(
     c_void_p,
     c_void_p,
     c_void_p,
-)
-conclave_discovery_sync: Any = function(
-    "conclave_discovery_sync",
-    c_uint,
-    c_void_p,
-    c_int64,
-    c_void_p,
-    POINTER(c_uint64),
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_discovery_sync_async: Any = function(
     "conclave_discovery_sync_async",
@@ -2344,34 +1598,6 @@ conclave_discovery_pick: Any = function(
     POINTER(conclave_error),
 )
 conclave_discovery_age_ms: Any = function("conclave_discovery_age_ms", c_int64, c_void_p)
-conclave_update: Any = function(
-    "conclave_update",
-    c_uint,
-    c_void_p,
-    POINTER(conclave_bytes),
-    c_size_t,
-    c_void_p,
-    c_void_p,
-    POINTER(conclave_update_options),
-    c_int64,
-    POINTER(c_uint64),
-    POINTER(conclave_error),
-    waits=True,
-)
-conclave_update_async: Any = function(
-    "conclave_update_async",
-    c_uint,
-    c_void_p,
-    POINTER(conclave_bytes),
-    c_size_t,
-    c_void_p,
-    POINTER(conclave_update_options),
-    c_int64,
-    c_void_p,
-    c_void_p,
-)
-conclave_view_step_revision: Any = function("conclave_view_step_revision", c_uint64, c_void_p)
-conclave_view_step_size: Any = function("conclave_view_step_size", c_size_t, c_void_p)
 conclave_view_step_at: Any = function("conclave_view_step_at", POINTER(conclave_view_change), c_void_p, c_size_t)
 conclave_view_new: Any = function(
     "conclave_view_new",
@@ -2383,15 +1609,6 @@ conclave_view_new: Any = function(
     POINTER(conclave_error),
 )
 conclave_view_free: Any = function("conclave_view_free", None, c_void_p)
-conclave_view_ready: Any = function(
-    "conclave_view_ready",
-    c_uint,
-    c_void_p,
-    c_int64,
-    c_void_p,
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_view_ready_async: Any = function(
     "conclave_view_ready_async",
     c_uint,
@@ -2400,16 +1617,6 @@ conclave_view_ready_async: Any = function(
     c_void_p,
     c_void_p,
     c_void_p,
-)
-conclave_view_sync: Any = function(
-    "conclave_view_sync",
-    c_uint,
-    c_void_p,
-    c_int64,
-    c_void_p,
-    POINTER(c_uint64),
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_view_sync_async: Any = function(
     "conclave_view_sync_async",
@@ -2439,14 +1646,7 @@ conclave_view_snapshot_of: Any = function(
     POINTER(conclave_error),
 )
 conclave_view_snapshot_revision: Any = function("conclave_view_snapshot_revision", c_uint64, c_void_p)
-conclave_view_snapshot_size: Any = function("conclave_view_snapshot_size", c_size_t, c_void_p)
 conclave_view_snapshot_at: Any = function("conclave_view_snapshot_at", POINTER(conclave_kv), c_void_p, c_size_t)
-conclave_view_snapshot_find: Any = function(
-    "conclave_view_snapshot_find",
-    POINTER(conclave_kv),
-    c_void_p,
-    conclave_bytes,
-)
 conclave_view_snapshot_free: Any = function("conclave_view_snapshot_free", None, c_void_p)
 conclave_watch_open: Any = function(
     "conclave_watch_open",
@@ -2468,25 +1668,10 @@ conclave_watch_turn: Any = function(
     POINTER(c_void_p),
     POINTER(conclave_error),
 )
-conclave_watch_cancel: Any = function("conclave_watch_cancel", None, c_void_p)
 conclave_watch_free: Any = function("conclave_watch_free", None, c_void_p)
-conclave_watch_next: Any = function(
-    "conclave_watch_next",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
-conclave_notice_free: Any = function("conclave_notice_free", None, c_void_p)
 conclave_notice_kind_of: Any = function("conclave_notice_kind_of", c_uint, c_void_p)
-conclave_notice_revision: Any = function("conclave_notice_revision", c_uint64, c_void_p)
-conclave_notice_events: Any = function("conclave_notice_events", c_size_t, c_void_p)
 conclave_notice_event: Any = function("conclave_notice_event", POINTER(conclave_event), c_void_p, c_size_t)
 conclave_notice_gone: Any = function("conclave_notice_gone", c_bool, c_void_p)
-conclave_notice_ahead: Any = function("conclave_notice_ahead", c_uint64, c_void_p)
-conclave_notice_error: Any = function("conclave_notice_error", POINTER(conclave_error), c_void_p)
 conclave_notice_oldest: Any = function("conclave_notice_oldest", c_uint64, c_void_p)
 conclave_completions_new: Any = function("conclave_completions_new", c_uint, POINTER(c_void_p), POINTER(conclave_error))
 conclave_completions_close: Any = function("conclave_completions_close", None, c_void_p)
@@ -2585,16 +1770,6 @@ conclave_mutex_new: Any = function(
     POINTER(conclave_error),
 )
 conclave_mutex_free: Any = function("conclave_mutex_free", None, c_void_p)
-conclave_mutex_lock: Any = function(
-    "conclave_mutex_lock",
-    c_uint,
-    c_void_p,
-    c_int64,
-    c_void_p,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_mutex_lock_async: Any = function(
     "conclave_mutex_lock_async",
     c_uint,
@@ -2604,15 +1779,6 @@ conclave_mutex_lock_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_mutex_try_lock: Any = function(
-    "conclave_mutex_try_lock",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_mutex_try_lock_async: Any = function(
     "conclave_mutex_try_lock_async",
     c_uint,
@@ -2620,15 +1786,6 @@ conclave_mutex_try_lock_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_mutex_line: Any = function(
-    "conclave_mutex_line",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_mutex_line_async: Any = function("conclave_mutex_line_async", c_uint, c_void_p, c_int64, c_void_p, c_void_p)
 conclave_rw_lock_new: Any = function(
@@ -2641,17 +1798,6 @@ conclave_rw_lock_new: Any = function(
     POINTER(conclave_error),
 )
 conclave_rw_lock_free: Any = function("conclave_rw_lock_free", None, c_void_p)
-conclave_rw_lock_take: Any = function(
-    "conclave_rw_lock_take",
-    c_uint,
-    c_void_p,
-    c_uint,
-    c_int64,
-    c_void_p,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_rw_lock_take_async: Any = function(
     "conclave_rw_lock_take_async",
     c_uint,
@@ -2662,16 +1808,6 @@ conclave_rw_lock_take_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_rw_lock_try_take: Any = function(
-    "conclave_rw_lock_try_take",
-    c_uint,
-    c_void_p,
-    c_uint,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_rw_lock_try_take_async: Any = function(
     "conclave_rw_lock_try_take_async",
     c_uint,
@@ -2680,15 +1816,6 @@ conclave_rw_lock_try_take_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_rw_lock_line: Any = function(
-    "conclave_rw_lock_line",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_rw_lock_line_async: Any = function(
     "conclave_rw_lock_line_async",
@@ -2709,16 +1836,6 @@ conclave_multi_lock_new: Any = function(
     POINTER(conclave_error),
 )
 conclave_multi_lock_free: Any = function("conclave_multi_lock_free", None, c_void_p)
-conclave_multi_lock_take: Any = function(
-    "conclave_multi_lock_take",
-    c_uint,
-    c_void_p,
-    c_int64,
-    c_void_p,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_multi_lock_take_async: Any = function(
     "conclave_multi_lock_take_async",
     c_uint,
@@ -2727,19 +1844,6 @@ conclave_multi_lock_take_async: Any = function(
     c_void_p,
     c_void_p,
     c_void_p,
-)
-conclave_scan: Any = function(
-    "conclave_scan",
-    c_uint,
-    c_void_p,
-    conclave_keys,
-    c_bool,
-    c_void_p,
-    c_void_p,
-    c_int64,
-    POINTER(c_uint64),
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_semaphore_new: Any = function(
     "conclave_semaphore_new",
@@ -2752,17 +1856,6 @@ conclave_semaphore_new: Any = function(
     POINTER(conclave_error),
 )
 conclave_semaphore_free: Any = function("conclave_semaphore_free", None, c_void_p)
-conclave_semaphore_acquire: Any = function(
-    "conclave_semaphore_acquire",
-    c_uint,
-    c_void_p,
-    c_uint64,
-    c_int64,
-    c_void_p,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_semaphore_acquire_async: Any = function(
     "conclave_semaphore_acquire_async",
     c_uint,
@@ -2773,16 +1866,6 @@ conclave_semaphore_acquire_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_semaphore_try_acquire: Any = function(
-    "conclave_semaphore_try_acquire",
-    c_uint,
-    c_void_p,
-    c_uint64,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_semaphore_try_acquire_async: Any = function(
     "conclave_semaphore_try_acquire_async",
     c_uint,
@@ -2791,15 +1874,6 @@ conclave_semaphore_try_acquire_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_semaphore_resize: Any = function(
-    "conclave_semaphore_resize",
-    c_uint,
-    c_void_p,
-    c_uint64,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_semaphore_resize_async: Any = function(
     "conclave_semaphore_resize_async",
@@ -2810,15 +1884,6 @@ conclave_semaphore_resize_async: Any = function(
     c_void_p,
     c_void_p,
 )
-conclave_semaphore_line: Any = function(
-    "conclave_semaphore_line",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(c_void_p),
-    POINTER(conclave_error),
-    waits=True,
-)
 conclave_semaphore_line_async: Any = function(
     "conclave_semaphore_line_async",
     c_uint,
@@ -2826,14 +1891,6 @@ conclave_semaphore_line_async: Any = function(
     c_int64,
     c_void_p,
     c_void_p,
-)
-conclave_semaphore_remove: Any = function(
-    "conclave_semaphore_remove",
-    c_uint,
-    c_void_p,
-    c_int64,
-    POINTER(conclave_error),
-    waits=True,
 )
 conclave_semaphore_remove_async: Any = function(
     "conclave_semaphore_remove_async",
@@ -2910,46 +1967,6 @@ conclave_test_cluster_expire_lease: Any = function(
     POINTER(conclave_error),
     waits=True,
 )
-FREE: dict[str, int] = {
-    "conclave_client_free": address("conclave_client_free"),
-    "conclave_reply_free": address("conclave_reply_free"),
-    "conclave_stop_free": address("conclave_stop_free"),
-    "conclave_hold_free": address("conclave_hold_free"),
-    "conclave_line_free": address("conclave_line_free"),
-    "conclave_barrier_free": address("conclave_barrier_free"),
-    "conclave_counter_free": address("conclave_counter_free"),
-    "conclave_latch_free": address("conclave_latch_free"),
-    "conclave_double_barrier_free": address("conclave_double_barrier_free"),
-    "conclave_election_free": address("conclave_election_free"),
-    "conclave_leader_free": address("conclave_leader_free"),
-    "conclave_observation_free": address("conclave_observation_free"),
-    "conclave_leadership_free": address("conclave_leadership_free"),
-    "conclave_lease_free": address("conclave_lease_free"),
-    "conclave_partitions_free": address("conclave_partitions_free"),
-    "conclave_part_free": address("conclave_part_free"),
-    "conclave_txn_free": address("conclave_txn_free"),
-    "conclave_queue_free": address("conclave_queue_free"),
-    "conclave_item_free": address("conclave_item_free"),
-    "conclave_item_free_unseen": address("conclave_item_free_unseen"),
-    "conclave_queue_page_free": address("conclave_queue_page_free"),
-    "conclave_reboot_lock_free": address("conclave_reboot_lock_free"),
-    "conclave_reboot_slot_free": address("conclave_reboot_slot_free"),
-    "conclave_reboot_status_free": address("conclave_reboot_status_free"),
-    "conclave_instance_free": address("conclave_instance_free"),
-    "conclave_registration_free": address("conclave_registration_free"),
-    "conclave_instances_free": address("conclave_instances_free"),
-    "conclave_discovery_free": address("conclave_discovery_free"),
-    "conclave_view_free": address("conclave_view_free"),
-    "conclave_view_snapshot_free": address("conclave_view_snapshot_free"),
-    "conclave_watch_free": address("conclave_watch_free"),
-    "conclave_notice_free": address("conclave_notice_free"),
-    "conclave_completions_free": address("conclave_completions_free"),
-    "conclave_mutex_free": address("conclave_mutex_free"),
-    "conclave_rw_lock_free": address("conclave_rw_lock_free"),
-    "conclave_multi_lock_free": address("conclave_multi_lock_free"),
-    "conclave_semaphore_free": address("conclave_semaphore_free"),
-    "conclave_test_cluster_free": address("conclave_test_cluster_free"),
-}
 CALLBACK: dict[str, int] = {
     "conclave_put_async": conclave_complete_reply,
     "conclave_get_async": conclave_complete_reply,
@@ -3022,7 +2039,6 @@ CALLBACK: dict[str, int] = {
     "conclave_registration_deregister_async": conclave_complete_done,
     "conclave_discovery_ready_async": conclave_complete_done,
     "conclave_discovery_sync_async": conclave_complete_revision,
-    "conclave_update_async": conclave_complete_revision,
     "conclave_view_ready_async": conclave_complete_done,
     "conclave_view_sync_async": conclave_complete_revision,
     "conclave_mutex_lock_async": conclave_complete_hold,
