@@ -67,6 +67,13 @@ conclave_debian(server conclave-server "coordination service: server and restore
   UNITS conclaved.service USERS conclaved.conf
   SETTINGS deploy/debian/conclaved.toml=/etc/conclave/conclaved.toml)
 conclave_debian(client conclave-client "coordination service: command-line client")
+# Programs and alerts name its pages.
+install(DIRECTORY "${conclave_SOURCE_DIR}/docs" DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/conclave-client COMPONENT client EXCLUDE_FROM_ALL
+  REGEX "/docs/(doxygen|site)$" EXCLUDE)
+foreach(program locksmith discovery scheduler)
+  file(GLOB pages "${conclave_SOURCE_DIR}/examples/${program}/*.md")
+  install(FILES ${pages} DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/conclave-client/examples/${program} COMPONENT client EXCLUDE_FROM_ALL)
+endforeach()
 conclave_debian(library libconclave0 "coordination service: client library for C and other languages")
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA "${conclave_SOURCE_DIR}/deploy/debian/triggers")
 conclave_debian(development libconclave-dev "coordination service: development files for C++ and C"

@@ -62,9 +62,9 @@ function(conclave_script_test name script)
   conclave_command_test(${name} ${T_UNPARSED_ARGUMENTS} COMMAND ${command} ${T_ARGS})
 endfunction()
 
-# conclave_man_test(NAME FOLDER): the manual pages in FOLDER name every option of their programs.
+# conclave_man_test(NAME FOLDER): the manual pages in FOLDER are well formed.
 function(conclave_man_test name folder)
-  conclave_script_test(${name} "${conclave_SOURCE_DIR}/tests/project/man/pages.sh" ARGS "${conclave_SOURCE_DIR}/${folder}" "${bin}")
+  conclave_script_test(${name} "${conclave_SOURCE_DIR}/tests/project/man/pages.sh" ARGS "${conclave_SOURCE_DIR}/${folder}")
 endfunction()
 
 # Defines CONCLAVE_TEST_DIR (the source's own folder) and CONCLAVE_BIN_DIR for those of the sources that use them. Only for those:

@@ -18,7 +18,7 @@ tests:
         alertname: ConclaveMemberDown
         exp_alerts:
           - exp_labels: {"severity": "warning", "job": "conclave", "instance": "a"}
-            exp_annotations: {"summary": "Member a is unreachable", "description": "The cluster keeps working while it has a quorum. Check the member's log, and restart the member with its existing data directory."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclavememberdown", "summary": "Member a is unreachable", "description": "The cluster keeps working while it has a quorum. Check the member's log, and restart the member with its existing data directory."}
   - name: ConclaveMemberMissing
     interval: 15s
     input_series:
@@ -31,7 +31,7 @@ tests:
         alertname: ConclaveMemberMissing
         exp_alerts:
           - exp_labels: {"severity": "warning", "job": "conclave"}
-            exp_annotations: {"summary": "conclave has fewer members or spares than it should", "description": "Run conclavectl health to see which."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#member-down", "summary": "conclave has fewer members or spares than it should", "description": "Run conclavectl health to see which."}
   - name: ConclaveMajorityAtRisk
     interval: 15s
     input_series:
@@ -46,7 +46,7 @@ tests:
         alertname: ConclaveMajorityAtRisk
         exp_alerts:
           - exp_labels: {"severity": "critical", "job": "conclave"}
-            exp_annotations: {"summary": "The cluster has lost quorum or cannot tolerate another failure", "description": "Writes and linearizable reads need a majority of the members. Restart the members that are down."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclavemajorityatrisk", "summary": "The cluster has lost quorum or cannot tolerate another failure", "description": "Writes and linearizable reads need a majority of the members. Restart the members that are down."}
   - name: ConclaveMajorityAtRisk, one of five
     interval: 15s
     input_series:
@@ -71,7 +71,7 @@ tests:
         alertname: ConclaveMajorityAtRisk
         exp_alerts:
           - exp_labels: {"severity": "critical", "job": "conclave"}
-            exp_annotations: {"summary": "The cluster has lost quorum or cannot tolerate another failure", "description": "Writes and linearizable reads need a majority of the members. Restart the members that are down."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclavemajorityatrisk", "summary": "The cluster has lost quorum or cannot tolerate another failure", "description": "Writes and linearizable reads need a majority of the members. Restart the members that are down."}
   - name: ConclaveMajorityAtRisk, one of six
     interval: 15s
     input_series:
@@ -99,7 +99,7 @@ tests:
         alertname: ConclaveMajorityAtRisk
         exp_alerts:
           - exp_labels: {"severity": "critical", "job": "conclave"}
-            exp_annotations: {"summary": "The cluster has lost quorum or cannot tolerate another failure", "description": "Writes and linearizable reads need a majority of the members. Restart the members that are down."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclavemajorityatrisk", "summary": "The cluster has lost quorum or cannot tolerate another failure", "description": "Writes and linearizable reads need a majority of the members. Restart the members that are down."}
   - name: ConclaveMajorityAtRisk, two of five
     interval: 15s
     input_series:
@@ -113,7 +113,7 @@ tests:
         alertname: ConclaveMajorityAtRisk
         exp_alerts:
           - exp_labels: {"severity": "critical", "job": "conclave"}
-            exp_annotations: {"summary": "The cluster has lost quorum or cannot tolerate another failure", "description": "Writes and linearizable reads need a majority of the members. Restart the members that are down."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclavemajorityatrisk", "summary": "The cluster has lost quorum or cannot tolerate another failure", "description": "Writes and linearizable reads need a majority of the members. Restart the members that are down."}
   - name: ConclaveNoLeader
     interval: 15s
     input_series:
@@ -131,7 +131,7 @@ tests:
         alertname: ConclaveNoLeader
         exp_alerts:
           - exp_labels: {"severity": "critical", "instance": "a"}
-            exp_annotations: {"summary": "Member a has no leader", "description": "The member serves only serializable reads. Check whether other members are down or the network is partitioned."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclavenoleader", "summary": "Member a has no leader", "description": "The member serves only serializable reads. Check whether other members are down or the network is partitioned."}
   - name: ConclaveLeaderChanges
     interval: 1m
     input_series:
@@ -145,7 +145,7 @@ tests:
         alertname: ConclaveLeaderChanges
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a"}
-            exp_annotations: {"summary": "Member a saw 11 leader changes in 15 minutes", "description": "Common causes are stalling disks, CPU starvation and packet loss. Check conclave_disk_flush_seconds and conclave_loop_pass_seconds."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclaveleaderchanges", "summary": "Member a saw 11 leader changes in 15 minutes", "description": "Common causes are stalling disks, CPU starvation and packet loss. Check conclave_disk_flush_seconds and conclave_loop_pass_seconds."}
   - name: ConclaveSlowDisk
     interval: 15s
     input_series:
@@ -163,7 +163,7 @@ tests:
         alertname: ConclaveSlowDisk
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a"}
-            exp_annotations: {"summary": "The 99th percentile of disk flush latency on a is 254.7ms", "description": "Every write waits for a flush on a majority of the members. Check for a shared or failing disk."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclaveslowdisk", "summary": "The 99th percentile of disk flush latency on a is 254.7ms", "description": "Every write waits for a flush on a majority of the members. Check for a shared or failing disk."}
   - name: ConclaveSlowRequests
     interval: 15s
     input_series:
@@ -184,7 +184,7 @@ tests:
         alertname: ConclaveSlowRequests
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a", "kind": "write"}
-            exp_annotations: {"summary": "The 99th percentile latency of write requests on a is 995.1ms", "description": "Compare conclave_disk_flush_seconds, conclave_commit_seconds and conclave_loop_pass_seconds to find the slow step."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclaveslowrequests", "summary": "The 99th percentile latency of write requests on a is 995.1ms", "description": "Compare conclave_disk_flush_seconds, conclave_commit_seconds and conclave_loop_pass_seconds to find the slow step."}
   - name: ConclaveOverloaded
     interval: 15s
     input_series:
@@ -198,7 +198,7 @@ tests:
         alertname: ConclaveOverloaded
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a"}
-            exp_annotations: {"summary": "Member a is rejecting writes because too many are pending", "description": "Reduce the write load, or give the leader a faster disk or CPU."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclaveoverloaded", "summary": "Member a is rejecting writes because too many are pending", "description": "Reduce the write load, or give the leader a faster disk or CPU."}
   - name: ConclaveDiskLow
     interval: 15s
     input_series:
@@ -213,7 +213,7 @@ tests:
         alertname: ConclaveDiskLow
         exp_alerts:
           - exp_labels: {"severity": "critical", "instance": "a", "alarm": "disk-low"}
-            exp_annotations: {"summary": "Member a is low on disk space (disk-low)", "description": "Writes that add data may be rejected. Free disk space or run conclavectl compact; the alarm clears automatically."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#disk-low", "summary": "Member a is low on disk space (disk-low)", "description": "Writes that add data may be rejected. Free disk space or run conclavectl compact; the alarm clears automatically."}
   - name: ConclaveMemoryLow
     interval: 15s
     input_series:
@@ -227,7 +227,7 @@ tests:
         alertname: ConclaveMemoryLow
         exp_alerts:
           - exp_labels: {"severity": "critical", "instance": "a", "alarm": "memory-low"}
-            exp_annotations: {"summary": "Member a is close to its memory limit", "description": "The cluster rejects writes that add data. Delete keys or give the member more memory; the alarm clears automatically."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#memory-low", "summary": "Member a is close to its memory limit", "description": "The cluster rejects writes that add data. Delete keys or give the member more memory; the alarm clears automatically."}
   - name: ConclaveQuota
     interval: 15s
     input_series:
@@ -242,7 +242,7 @@ tests:
         alertname: ConclaveQuota
         exp_alerts:
           - exp_labels: {"severity": "critical", "instance": "a", "alarm": "quota"}
-            exp_annotations: {"summary": "The data on a has reached the quota", "description": "Writes that add data are rejected. Delete keys or raise --quota-bytes."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#quota", "summary": "The data on a has reached the quota", "description": "Writes that add data are rejected. Delete keys or raise --quota-bytes."}
   - name: ConclaveBackupFailing
     interval: 15s
     input_series:
@@ -256,7 +256,7 @@ tests:
         alertname: ConclaveBackupFailing
         exp_alerts:
           - exp_labels: {"severity": "critical", "instance": "a", "alarm": "backup-behind"}
-            exp_annotations: {"summary": "The continuous backup of a is behind or cannot be restored", "description": "Run conclavectl backup status to see the reason."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#backup-behind", "summary": "The continuous backup of a is behind or cannot be restored", "description": "Run conclavectl backup status to see the reason."}
   - name: ConclaveBackupMissing
     interval: 15s
     input_series:
@@ -270,7 +270,7 @@ tests:
         alertname: ConclaveBackupMissing
         exp_alerts:
           - exp_labels: {"severity": "critical", "instance": "a", "alarm": "backup-missing"}
-            exp_annotations: {"summary": "The cluster had a continuous backup, and its leader a keeps none", "description": "Run conclavectl backup status to see the location and the remedy."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#backup-missing", "summary": "The cluster had a continuous backup, and its leader a keeps none", "description": "Run conclavectl backup status to see the location and the remedy."}
   - name: ConclaveBackupWarning
     interval: 15s
     input_series:
@@ -283,7 +283,7 @@ tests:
         alertname: ConclaveBackupWarning
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a"}
-            exp_annotations: {"summary": "Member a found its backup empty, stale or damaged", "description": "The backup works again, but the cause may remain. Run conclavectl backup status to see what to check."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclavebackupwarning", "summary": "Member a found its backup empty, stale or damaged", "description": "The backup works again, but the cause may remain. Run conclavectl backup status to see what to check."}
   - name: ConclaveDiskStalled
     interval: 15s
     input_series:
@@ -298,7 +298,7 @@ tests:
         alertname: ConclaveDiskStalled
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a", "alarm": "disk-stalled"}
-            exp_annotations: {"summary": "A disk write on a is stalled", "description": "A write to the Raft log has taken longer than half an election timeout. Check the disk."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#disk-stalled", "summary": "A disk write on a is stalled", "description": "A write to the Raft log has taken longer than half an election timeout. Check the disk."}
   - name: ConclaveFollowerBehind
     interval: 15s
     input_series:
@@ -312,7 +312,7 @@ tests:
         alertname: ConclaveFollowerBehind
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a", "peer": "7"}
-            exp_annotations: {"summary": "Member 7 is 20k log entries behind the leader", "description": "Check the member's disk and network. If it falls further behind, it will need a snapshot."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclavefollowerbehind", "summary": "Member 7 is 20k log entries behind the leader", "description": "Check the member's disk and network. If it falls further behind, it will need a snapshot."}
   - name: ConclaveSlowWatchers
     interval: 15s
     input_series:
@@ -326,7 +326,7 @@ tests:
         alertname: ConclaveSlowWatchers
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a"}
-            exp_annotations: {"summary": "Watches on a keep falling behind", "description": "Clients read events more slowly than keys change. They catch up from history, unless it is compacted first."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclaveslowwatchers", "summary": "Watches on a keep falling behind", "description": "Clients read events more slowly than keys change. They catch up from history, unless it is compacted first."}
   - name: ConclaveManyExpiries
     interval: 15s
     input_series:
@@ -343,7 +343,7 @@ tests:
         alertname: ConclaveManyExpiries
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a"}
-            exp_annotations: {"summary": "300 leases expired in 5 minutes", "description": "Clients crashed or could not reach the cluster, and have lost their locks and registrations."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclavemanyexpiries", "summary": "300 leases expired in 5 minutes", "description": "Clients crashed or could not reach the cluster, and have lost their locks and registrations."}
   - name: ConclaveDescriptors
     interval: 15s
     input_series:
@@ -361,7 +361,7 @@ tests:
         alertname: ConclaveDescriptors
         exp_alerts:
           - exp_labels: {"severity": "warning", "job": "conclave", "instance": "a"}
-            exp_annotations: {"summary": "Member a is running out of file descriptors", "description": "Raise the limit of open files (LimitNOFILE= under systemd)."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclavedescriptors", "summary": "Member a is running out of file descriptors", "description": "Raise the limit of open files (LimitNOFILE= under systemd)."}
   - name: ConclaveCertificates
     interval: 1m
     input_series:
@@ -378,7 +378,7 @@ tests:
         alertname: ConclaveCertificates
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a"}
-            exp_annotations: {"summary": "Member a failed to reload its certificates", "description": "The member keeps using the old certificates. Its log says what is wrong with the new files."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclavecertificates", "summary": "Member a failed to reload its certificates", "description": "The member keeps using the old certificates. Its log says what is wrong with the new files."}
   - name: ConclaveCertificateExpiry
     interval: 1m
     input_series:
@@ -396,7 +396,7 @@ tests:
         alertname: ConclaveCertificateExpiry
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a", "port": "peer", "subject": "CN=n1", "serial": "01"}
-            exp_annotations: {"summary": "The certificate CN=n1 on the peer port of a has expired or expires within 14 days", "description": "New connections fail once it has expired. Replace the file, or remove an authority that is no longer used; the member reloads it without a restart."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclavecertificateexpiry", "summary": "The certificate CN=n1 on the peer port of a has expired or expires within 14 days", "description": "New connections fail once it has expired. Replace the file, or remove an authority that is no longer used; the member reloads it without a restart."}
   - name: ConclaveDiskDamaged, unless it is mended soon
     interval: 1m
     input_series:
@@ -410,7 +410,7 @@ tests:
         alertname: ConclaveDiskDamaged
         exp_alerts:
           - exp_labels: {"severity": "critical", "instance": "a", "alarm": "disk-failing"}
-            exp_annotations: {"summary": "Member a has the alarm disk-failing", "description": "Damage in its files could not be mended, or keeps coming back. Run conclavectl scrub, and check the disk."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#disk-damaged", "summary": "Member a has the alarm disk-failing", "description": "Damage in its files could not be mended, or keeps coming back. Run conclavectl scrub, and check the disk."}
   - name: ConclaveLogLost, unless the member rejoins at once
     interval: 1m
     input_series:
@@ -424,7 +424,7 @@ tests:
         alertname: ConclaveLogLost
         exp_alerts:
           - exp_labels: {"severity": "critical", "instance": "a", "alarm": "log-lost"}
-            exp_annotations: {"summary": "Member a has lost acknowledged log entries", "description": "The member neither votes nor serves, as after a rollback of its disk. Run conclavectl status for the remedy."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#log-lost", "summary": "Member a has lost acknowledged log entries", "description": "The member neither votes nor serves, as after a rollback of its disk. Run conclavectl status for the remedy."}
   - name: ConclaveZoneAtRisk, across a change of leader
     interval: 1m
     input_series:
@@ -439,7 +439,7 @@ tests:
         alertname: ConclaveZoneAtRisk
         exp_alerts:
           - exp_labels: {"severity": "warning", "job": "conclave"}
-            exp_annotations: {"summary": "The cluster would lose quorum with the loss of one zone", "description": "Start the voters that are down, or run voters or spares in three zones. Run conclavectl status --cluster for details."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#zone-at-risk", "summary": "The cluster would lose quorum with the loss of one zone", "description": "Start the voters that are down, or run voters or spares in three zones. Run conclavectl status --cluster for details."}
       - eval_time: 20m
         alertname: ConclaveZoneAtRisk
         exp_alerts: []
@@ -456,7 +456,7 @@ tests:
         alertname: ConclaveDeclaredMemberMissing
         exp_alerts:
           - exp_labels: {"severity": "warning", "job": "conclave"}
-            exp_annotations: {"summary": "The cluster lacks 2 of its declared members", "description": "Run conclavectl health to see which. Start them, or take them out of the cluster settings."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclavedeclaredmembermissing", "summary": "The cluster lacks 2 of its declared members", "description": "Run conclavectl health to see which. Start them, or take them out of the cluster settings."}
       - eval_time: 25m
         alertname: ConclaveDeclaredMemberMissing
         exp_alerts: []
@@ -477,11 +477,12 @@ tests:
         alertname: ConclaveSplitCluster
         exp_alerts:
           - exp_labels: {job: conclave, severity: critical}
-            exp_annotations: {summary: "Another cluster claims to replace conclave", description: "Both may serve. Run conclavectl doctor."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#split-cluster", summary: "Another cluster claims to replace conclave", description: "Both may serve. Run conclavectl doctor."}
       - eval_time: 2m
         alertname: ConclaveDataLost
         exp_alerts:
           - exp_labels: {job: conclave, severity: critical}
             exp_annotations:
+              runbook: "docs/operate/alarms.md#data-lost"
               summary: "conclave has recovered from a disaster without an operator"
               description: "Run conclavectl doctor to see what was lost."

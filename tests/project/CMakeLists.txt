@@ -40,7 +40,8 @@ target_compile_options(example_cpp_awaits PRIVATE -Wno-mismatched-new-delete)
 target_compile_options(example_recipes_awaited PRIVATE -Wno-mismatched-new-delete)
 
 # Every command of the documentation, as it stands there.
-file(GLOB pages CONFIGURE_DEPENDS RELATIVE "${tree}" "${tree}/docs/*.md" "${tree}/examples/*/README.md")
+file(GLOB pages CONFIGURE_DEPENDS RELATIVE "${tree}" "${tree}/docs/*/*.md" "${tree}/examples/*/*.md")
+list(FILTER pages EXCLUDE REGEX "^docs/decisions/")
 foreach(page README.md CONTRIBUTING.md ${pages})
   string(REGEX REPLACE "^docs/|\\.md$" "" name "${page}")
   string(REPLACE "/" "_" name "docs_${name}")
@@ -48,6 +49,8 @@ foreach(page README.md CONTRIBUTING.md ${pages})
 endforeach()
 conclave_script_test(docs_operations_commands docs/operations.py ALONE ARGS "${bin}")
 conclave_script_test(docs_links docs/links.py ARGS "${tree}")
+conclave_script_test(docs_generated docs/generate.py ARGS --check "${bin}")
+conclave_script_test(docs_site docs/site_test.py TIMEOUT 300 ARGS "${bin}")
 conclave_script_test(docs_changing_steps docs/changing.py ARGS "${bin}")
 
 conclave_script_test(deploy_units packaging/units.py ARGS "${tree}")

@@ -11,7 +11,6 @@ conclave_test(transport transport LAYERS transport)
 conclave_test(app app LAYERS app INTERNALS app)
 conclave_script_test(conclaved_service app/service_test.py ARGS "${bin}")
 conclave_man_test(conclaved_man server/app/man)
-conclave_script_test(conclaved_options ../project/docs/options.py ARGS "${conclaved}")
 
 conclave_test(grpc grpc LAYERS grpc LIBS ${NGHTTP2})
 target_sources(grpc_test PRIVATE ../common/http/http2_client.cpp)

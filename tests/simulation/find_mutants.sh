@@ -3,7 +3,7 @@
 # seed. Fails if a bug stays unfound, or if the seed fails without it.
 set -uo pipefail
 readonly PROGRAM=$1 SEEDS=$2 BOUND_SECONDS=1800
-PAGE=$(dirname "${BASH_SOURCE[0]}")/../../docs/internals/testing.md
+PAGE=$(dirname "${BASH_SOURCE[0]}")/../../docs/internals/simulation.md
 readonly PAGE
 bugs=("${@:3}")
 [ ${#bugs[@]} -gt 0 ] || mapfile -t bugs < <(CONCLAVE_PLANT=list "$PROGRAM" --seeds 0 | sed -n 's/^bug //p')
@@ -13,7 +13,7 @@ miss() { printf '%-26s %s\n' "$name" "$1"; missed=$((missed + 1)); }
 for name in "${bugs[@]}"; do
   # The table of the page names the world that finds each bug.
   world=$(awk -F ' *[|] *' -v bug="\`$name\`" '$2 == bug { print $3 }' "$PAGE")
-  [ -n "$world" ] || { miss "IS NOT IN THE TABLE OF docs/internals/testing.md"; continue; }
+  [ -n "$world" ] || { miss "IS NOT IN THE TABLE OF docs/internals/simulation.md"; continue; }
   output=$(CONCLAVE_PLANT=$name timeout "$BOUND_SECONDS" "$PROGRAM" --world "$world" --seeds "$SEEDS" --until-failure 2>&1)
   [ $? = 1 ] || { miss "NOT FOUND in $SEEDS seeds"; continue; }
   printf '%-26s found: %s\n' "$name" "$(grep -m 1 -oE 'seed [0-9]+ fails.*|an assertion fails.*' <<<"$output" | cut -c 1-150)"

@@ -15,7 +15,7 @@ namespace conclave::app {
 struct OptionSpec {
   std::string name;          ///< without the dashes
   std::string value_name;    ///< empty: a switch; in brackets: one that may also have a value
-  std::string help;          ///< also in the man page and the manual: tests/project/docs/options.py --write updates them
+  std::string help;          ///< also in the man page and the manual: tests/project/docs/generate.py updates them
   std::string default_text;  ///< empty: none to mention
   std::string allowed;       ///< for the message about a wrong value
   std::function<Result<void>(Options&, std::string_view)> set;

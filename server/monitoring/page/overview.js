@@ -9,23 +9,25 @@ import { alarm, caution, good, joined, note, quiet, section, table } from "./wid
 
 const EVENTS_MAX = 30;
 
-/** The meaning and the remedy of each alarm, as in docs/operate/alarms.md. Backticks mark commands. */
+/** The meaning and the remedy of each alarm. Backticks mark commands. docs/operate/alarms.md is generated from this. */
 const ALARMS = new Map([
   ["disk-low", ["Less than 512 MiB are free on the data disk. Writes that add data may be rejected.",
-    "Free or add disk space, or run `conclavectl compact REVISION`."]],
+    "Free or add disk space, or run `conclavectl compact REVISION` with the revision from `conclavectl status`."]],
   ["disk-full", ["Less than 128 MiB are free on the data disk. The member accepts no log entries.",
     "Free or add disk space now, or run `conclavectl compact REVISION`."]],
   ["disk-stalled", ["A write to the log has taken longer than half an election timeout.", "Check the member's disk."]],
   ["memory-low", ["The process is close to `--memory-max`. Writes that add data are rejected.", "Delete keys, or give the process more memory."]],
-  ["quota", ["The data has reached `--quota-bytes`. Writes that would exceed it are rejected.", "Delete keys, or raise the quota."]],
+  ["quota", ["The data has reached `--quota-bytes`. Writes that would exceed it are rejected.",
+    "Delete keys, or raise the quota: `conclavectl cluster show > cluster.toml`, set `quota-bytes` there, and `conclavectl cluster apply cluster.toml`."]],
   ["backup-behind", ["The backup lacks writes that are older than 30 s, or cannot be written or restored.",
     "Run `conclavectl backup status` as root for the reason."]],
   ["backup-missing", ["The cluster had a continuous backup, and its leader keeps none.",
     "Run `conclavectl backup status` as root for the location and the remedy."]],
   ["member-down", ["The leader has not heard from a member for 10 s.", "Start that member, or check its machine and network."]],
-  ["split-cluster", ["A listed member belongs to a cluster that was restored from this one.", "Run conclavectl doctor."]],
-  ["data-lost", ["The cluster has recovered without an operator, and may have lost writes.", "Run conclavectl doctor."]],
-  ["disk-damaged", ["The member has found damage in its files that it could not mend.", "Run conclavectl scrub."]],
+  ["split-cluster", ["A listed member belongs to a cluster that was restored from this one. Both may serve.", "Run `conclavectl doctor`."]],
+  ["data-lost", ["The cluster has recovered without an operator, and may have lost writes.",
+    "Run `conclavectl doctor` to see which, then `conclavectl recover --clear-alarm`."]],
+  ["disk-damaged", ["The member has found damage in its files that it could not mend.", "Run `conclavectl scrub`, which names it."]],
   ["disk-failing", ["The member has found damage in its files three times within a day.", "Replace its disk."]],
   ["log-lost", ["The member lacks log entries that it had acknowledged, as after a rollback of its disk. It neither votes nor serves.",
     "With `--members` it rejoins by itself. Otherwise empty its data directory and run `conclavectl member replace NAME`."]],

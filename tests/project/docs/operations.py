@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""operations.py BIN_DIRECTORY: every command that docs/reference/options.md has for running a cluster, as it stands there, in a network of
+"""operations.py BIN_DIRECTORY: every command that the manual has for running a cluster, as it stands there, in a network of
 its own whose loopback has the addresses of the page. Only folders differ, and the address that every interface stands for. Lost
 members have a test of their own (tests/server/backup/night_test.py).
 """
@@ -12,8 +12,7 @@ import sys
 import page as pages
 from harness import TIMEOUT, Group, wait_for
 
-PAGE = pages.TREE / "docs/reference/options.md"
-OF_OTHERS = r"^## Lost members$.*?^(?=## )"
+PAGES = ["operate/start", "operate/members", "operate/capacity", "operate/repair", "operate/upgrade", "concepts/timelines", "reference/settings"]
 # In the text, with a letter or a word in capitals where the reader puts something in.
 PLACES = {"REVISION": "2", "KEY": "greeting"}
 # Verbs that a longer command has, that the program says, or that belong to the page on disasters.
@@ -26,9 +25,9 @@ class Site(Group):
     def __init__(self, programs):
         super().__init__()
         self.folder = self.start_options["cwd"] = self.directory
-        self.text = re.sub(OF_OTHERS, "", PAGE.read_text(encoding="utf-8"), flags=re.M | re.S)
+        self.text = "\n".join((pages.TREE / f"docs/{name}.md").read_text(encoding="utf-8") for name in PAGES)
         self.left = {self.plain(command) for start, mark, lines in pages.blocks(self.text) if mark == "options"
-                     for _, command in pages.commands(start, lines) if command.strip()}
+                     for _, command in pages.commands(start, lines) if command.strip() and not re.search(r"\b(apt|systemctl) ", command)}
         prose = re.sub(r"^ *```.*?^ *```$", "", self.text, flags=re.M | re.S)
         self.left |= {self.plain(code) for code in re.findall(r"`([^`]+)`", prose) if re.match(r"(conclaved|conclavectl)( |$)", code)} - NAMED_ONLY
         self.environment = {**os.environ, "PATH": f"{programs}:{os.environ['PATH']}",
@@ -37,7 +36,7 @@ class Site(Group):
 
     @staticmethod
     def plain(command):
-        return " ".join(command.replace("\\\n", " ").split())
+        return " ".join(command.partition("  #")[0].replace("\\\n", " ").split())
 
     def take(self, beginning):
         """The one command of the page that begins so and was not run yet."""
@@ -132,6 +131,7 @@ def run_page(site):
 
     site.run("conclavectl get --consistency")
     site.run("conclavectl hash")
+    site.run("conclavectl health")
     assert site.run("conclavectl upgrade check").startswith("yes")
     assert '"machine_version"' in site.run("conclavectl -w json status")
     site.shut_down("s1")

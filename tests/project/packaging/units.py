@@ -64,7 +64,8 @@ def check_member(root):
     assert "remote-fs.target" in settings["After"][0].split(), "the member would start before the share of its backup"
     writable = [path.lstrip("-") for line in settings["ReadWritePaths"] for path in line.split()]
     writable += ["/var/lib/" + settings["StateDirectory"][0], "/var/log/" + settings["LogsDirectory"][0]]
-    pages = [root / "docs/reference/options.md", root / "docs/operate/systemd.md", root / "deploy/systemd/conclaved.toml", root / "deploy/debian/conclaved.toml"]
+    pages = [root / "docs/start/production.md", root / "docs/operate/start.md", root / "docs/operate/systemd.md",
+             root / "deploy/systemd/conclaved.toml", root / "deploy/debian/conclaved.toml"]
     named = [path for page in pages for path in re.findall(r'(?:backup-to|audit-log|data-dir)(?: = "| )(/[\w/.-]+)', page.read_text())]
     assert len(named) >= 3, named
     for path in named:

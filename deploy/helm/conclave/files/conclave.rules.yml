@@ -11,6 +11,7 @@ groups:
         annotations:
           summary: "Another cluster claims to replace {{ $labels.job }}"
           description: "Both may serve. Run conclavectl doctor."
+          runbook: "docs/operate/alarms.md#split-cluster"
 
       - alert: ConclaveDataLost
         expr: max by (job) (conclave_alarm{alarm="data-lost"}) == 1
@@ -18,6 +19,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has recovered from a disaster without an operator"
           description: "Run conclavectl doctor to see what was lost."
+          runbook: "docs/operate/alarms.md#data-lost"
 
       - alert: ConclaveMemberDown
         expr: up{job="conclave"} == 0
@@ -26,6 +28,7 @@ groups:
         annotations:
           summary: "Member {{ $labels.instance }} is unreachable"
           description: "The cluster keeps working while it has a quorum. Check the member's log, and restart the member with its existing data directory."
+          runbook: "docs/operate/alarms.md#conclavememberdown"
 
       - alert: ConclaveMemberMissing
         expr: max by (job) (conclave_alarm{alarm=~"member-down|spare-missing"}) == 1
@@ -34,6 +37,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has fewer members or spares than it should"
           description: "Run conclavectl health to see which."
+          runbook: "docs/operate/alarms.md#member-down"
 
       # The voters that run, against the voters of now. If no member reports those: the targets that are down, or that none runs.
       - alert: ConclaveMajorityAtRisk
@@ -47,6 +51,7 @@ groups:
         annotations:
           summary: "The cluster has lost quorum or cannot tolerate another failure"
           description: "Writes and linearizable reads need a majority of the members. Restart the members that are down."
+          runbook: "docs/operate/alarms.md#conclavemajorityatrisk"
 
       - alert: ConclaveZoneAtRisk
         expr: max by (job) (conclave_alarm{alarm="zone-at-risk"}) == 1
@@ -55,6 +60,7 @@ groups:
         annotations:
           summary: "The cluster would lose quorum with the loss of one zone"
           description: "Start the voters that are down, or run voters or spares in three zones. Run conclavectl status --cluster for details."
+          runbook: "docs/operate/alarms.md#zone-at-risk"
 
       - alert: ConclaveDeclaredMemberMissing
         expr: min by (job) (conclave_declared_members_missing) > 0
@@ -63,6 +69,7 @@ groups:
         annotations:
           summary: "The cluster lacks {{ $value }} of its declared members"
           description: "Run conclavectl health to see which. Start them, or take them out of the cluster settings."
+          runbook: "docs/operate/alarms.md#conclavedeclaredmembermissing"
 
       - alert: ConclaveDiskDamaged
         expr: conclave_alarm{alarm=~"disk-damaged|disk-failing"} == 1
@@ -71,6 +78,7 @@ groups:
         annotations:
           summary: "Member {{ $labels.instance }} has the alarm {{ $labels.alarm }}"
           description: "Damage in its files could not be mended, or keeps coming back. Run conclavectl scrub, and check the disk."
+          runbook: "docs/operate/alarms.md#disk-damaged"
 
       - alert: ConclaveLogLost
         expr: conclave_alarm{alarm="log-lost"} == 1
@@ -79,6 +87,7 @@ groups:
         annotations:
           summary: "Member {{ $labels.instance }} has lost acknowledged log entries"
           description: "The member neither votes nor serves, as after a rollback of its disk. Run conclavectl status for the remedy."
+          runbook: "docs/operate/alarms.md#log-lost"
 
       - alert: ConclaveNoLeader
         expr: conclave_raft_has_leader == 0
@@ -87,6 +96,7 @@ groups:
         annotations:
           summary: "Member {{ $labels.instance }} has no leader"
           description: "The member serves only serializable reads. Check whether other members are down or the network is partitioned."
+          runbook: "docs/operate/alarms.md#conclavenoleader"
 
       - alert: ConclaveLeaderChanges
         expr: increase(conclave_raft_leader_changes_total[15m]) > 4
@@ -94,6 +104,7 @@ groups:
         annotations:
           summary: "Member {{ $labels.instance }} saw {{ $value | printf \"%.0f\" }} leader changes in 15 minutes"
           description: "Common causes are stalling disks, CPU starvation and packet loss. Check conclave_disk_flush_seconds and conclave_loop_pass_seconds."
+          runbook: "docs/operate/alarms.md#conclaveleaderchanges"
 
       - alert: ConclaveSlowDisk
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(conclave_disk_flush_seconds_bucket[5m]))) > 0.1
@@ -102,6 +113,7 @@ groups:
         annotations:
           summary: "The 99th percentile of disk flush latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           description: "Every write waits for a flush on a majority of the members. Check for a shared or failing disk."
+          runbook: "docs/operate/alarms.md#conclaveslowdisk"
 
       - alert: ConclaveSlowRequests
         expr: histogram_quantile(0.99, sum by (instance, kind, le) (rate(conclave_request_seconds_bucket{kind=~"write|read|renewal"}[5m]))) > 0.5
@@ -110,6 +122,7 @@ groups:
         annotations:
           summary: "The 99th percentile latency of {{ $labels.kind }} requests on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           description: "Compare conclave_disk_flush_seconds, conclave_commit_seconds and conclave_loop_pass_seconds to find the slow step."
+          runbook: "docs/operate/alarms.md#conclaveslowrequests"
 
       - alert: ConclaveOverloaded
         expr: rate(conclave_requests_overloaded_total[5m]) > 0
@@ -118,6 +131,7 @@ groups:
         annotations:
           summary: "Member {{ $labels.instance }} is rejecting writes because too many are pending"
           description: "Reduce the write load, or give the leader a faster disk or CPU."
+          runbook: "docs/operate/alarms.md#conclaveoverloaded"
 
       - alert: ConclaveDiskLow
         expr: conclave_alarm{alarm=~"disk-low|disk-full"} == 1
@@ -126,6 +140,7 @@ groups:
         annotations:
           summary: "Member {{ $labels.instance }} is low on disk space ({{ $labels.alarm }})"
           description: "Writes that add data may be rejected. Free disk space or run conclavectl compact; the alarm clears automatically."
+          runbook: "docs/operate/alarms.md#disk-low"
 
       - alert: ConclaveMemoryLow
         expr: conclave_alarm{alarm="memory-low"} == 1
@@ -134,6 +149,7 @@ groups:
         annotations:
           summary: "Member {{ $labels.instance }} is close to its memory limit"
           description: "The cluster rejects writes that add data. Delete keys or give the member more memory; the alarm clears automatically."
+          runbook: "docs/operate/alarms.md#memory-low"
 
       - alert: ConclaveQuota
         expr: conclave_alarm{alarm="quota"} == 1
@@ -141,6 +157,7 @@ groups:
         annotations:
           summary: "The data on {{ $labels.instance }} has reached the quota"
           description: "Writes that add data are rejected. Delete keys or raise --quota-bytes."
+          runbook: "docs/operate/alarms.md#quota"
 
       - alert: ConclaveBackupFailing
         expr: conclave_alarm{alarm="backup-behind"} == 1
@@ -149,6 +166,7 @@ groups:
         annotations:
           summary: "The continuous backup of {{ $labels.instance }} is behind or cannot be restored"
           description: "Run conclavectl backup status to see the reason."
+          runbook: "docs/operate/alarms.md#backup-behind"
 
       - alert: ConclaveBackupMissing
         expr: conclave_alarm{alarm="backup-missing"} == 1
@@ -157,6 +175,7 @@ groups:
         annotations:
           summary: "The cluster had a continuous backup, and its leader {{ $labels.instance }} keeps none"
           description: "Run conclavectl backup status to see the location and the remedy."
+          runbook: "docs/operate/alarms.md#backup-missing"
 
       - alert: ConclaveBackupWarning
         expr: conclave_backup_warning == 1
@@ -164,6 +183,7 @@ groups:
         annotations:
           summary: "Member {{ $labels.instance }} found its backup empty, stale or damaged"
           description: "The backup works again, but the cause may remain. Run conclavectl backup status to see what to check."
+          runbook: "docs/operate/alarms.md#conclavebackupwarning"
 
       - alert: ConclaveDiskStalled
         expr: conclave_alarm{alarm="disk-stalled"} == 1
@@ -172,6 +192,7 @@ groups:
         annotations:
           summary: "A disk write on {{ $labels.instance }} is stalled"
           description: "A write to the Raft log has taken longer than half an election timeout. Check the disk."
+          runbook: "docs/operate/alarms.md#disk-stalled"
 
       - alert: ConclaveFollowerBehind
         expr: conclave_raft_peer_lag_entries > 10000
@@ -180,6 +201,7 @@ groups:
         annotations:
           summary: "Member {{ $labels.peer }} is {{ $value | humanize }} log entries behind the leader"
           description: "Check the member's disk and network. If it falls further behind, it will need a snapshot."
+          runbook: "docs/operate/alarms.md#conclavefollowerbehind"
 
       - alert: ConclaveSlowWatchers
         expr: rate(conclave_slow_watchers_total[10m]) > 1
@@ -188,6 +210,7 @@ groups:
         annotations:
           summary: "Watches on {{ $labels.instance }} keep falling behind"
           description: "Clients read events more slowly than keys change. They catch up from history, unless it is compacted first."
+          runbook: "docs/operate/alarms.md#conclaveslowwatchers"
 
       - alert: ConclaveManyExpiries
         expr: increase(conclave_leases_expired_total[5m]) > 100
@@ -195,6 +218,7 @@ groups:
         annotations:
           summary: "{{ $value | printf \"%.0f\" }} leases expired in 5 minutes"
           description: "Clients crashed or could not reach the cluster, and have lost their locks and registrations."
+          runbook: "docs/operate/alarms.md#conclavemanyexpiries"
 
       - alert: ConclaveDescriptors
         expr: process_open_fds{job="conclave"} / process_max_fds{job="conclave"} > 0.8
@@ -203,6 +227,7 @@ groups:
         annotations:
           summary: "Member {{ $labels.instance }} is running out of file descriptors"
           description: "Raise the limit of open files (LimitNOFILE= under systemd)."
+          runbook: "docs/operate/alarms.md#conclavedescriptors"
 
       - alert: ConclaveCertificates
         expr: increase(conclave_certificate_failures_total[1h]) > 0
@@ -210,6 +235,7 @@ groups:
         annotations:
           summary: "Member {{ $labels.instance }} failed to reload its certificates"
           description: "The member keeps using the old certificates. Its log says what is wrong with the new files."
+          runbook: "docs/operate/alarms.md#conclavecertificates"
 
       - alert: ConclaveCertificateExpiry
         expr: conclave_certificate_expiry_timestamp_seconds - time() < 14 * 86400
@@ -218,3 +244,4 @@ groups:
         annotations:
           summary: "The certificate {{ $labels.subject }} on the {{ $labels.port }} port of {{ $labels.instance }} has expired or expires within 14 days"
           description: "New connections fail once it has expired. Replace the file, or remove an authority that is no longer used; the member reloads it without a restart."
+          runbook: "docs/operate/alarms.md#conclavecertificateexpiry"

@@ -20,7 +20,7 @@ def documented_as(phrase):
 
 
 def undocumented():
-    section = (ROOT / "docs/reference/etcd-differences.md").read_text().partition("\n## Differences\n")[2].partition("\n## ")[0]
+    section = (ROOT / "docs/reference/etcd-differences.md").read_text()
     rows = [line for line in section.splitlines() if line.startswith("|")]
     return [phrase for phrase, _ in RULES if not any(phrase in row for row in rows)]
 

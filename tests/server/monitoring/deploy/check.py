@@ -55,7 +55,7 @@ def check_tests(root, rules):
     for kind, pattern in (("raised", r"alertname: (\w+)\n +exp_alerts:\n"), ("quiet", r"alertname: (\w+)\n +exp_alerts: \[\]\n")):
         missing = alerts - set(re.findall(pattern, tests.read_text()))
         assert not missing, f"no test sees these {kind}: " + ", ".join(sorted(missing))
-    manual = "".join(page.read_text() for pattern in ("docs/*.md", "examples/*/README.md") for page in root.glob(pattern))
+    manual = "".join(page.read_text() for pattern in ("docs/*/*.md", "examples/*/*.md") for page in root.glob(pattern))
     missing = {alert for alert in alerts if f"`{alert}`" not in manual}
     assert not missing, "the manual does not name " + ", ".join(sorted(missing))
     subprocess.run(["promtool", "test", "rules", tests.name], cwd=rules.parent, check=True, timeout=60)

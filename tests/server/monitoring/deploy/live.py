@@ -88,8 +88,6 @@ def check_documented(root, found):
     known = set(re.findall(r"`((?:conclave|process|grpc|etcd)_[a-z_]+)", text))
     missing = {base_of(name, known) for name in found} - known
     assert not missing, f"docs/reference/metrics.md does not tell of {sorted(missing)}"
-    for alert in re.findall(r"- alert: (\w+)", (root / "deploy/prometheus/conclave.rules.yml").read_text()):
-        assert f"`{alert}`" in text, f"docs/reference/metrics.md does not tell of {alert}"
 
 
 class Prometheus(Group):
