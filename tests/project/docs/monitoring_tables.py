@@ -29,7 +29,8 @@ def table(head, rows):
 
 def scrape(programs):
     """Of a leader with peers, certificates, a backup and a gRPC call, since some metrics appear only then."""
-    named = set(re.findall(r'"(conclave_[a-z_]+[a-z])",\s+"', read("server/monitoring/src/metrics.cpp"))) | {"grpc_server_handling_seconds"}
+    named = set(re.findall(r'"(conclave_[a-z_]+[a-z])",\s+"', read("server/monitoring/src/metrics.cpp")))
+    named |= {"grpc_server_handling_seconds", "etcd_network_peer_round_trip_time_seconds"}
     with tempfile.TemporaryDirectory(prefix="conclave-") as folder:
         flags = [flag for flag in Certificates(folder, "member").member_flags("member") if flag.startswith("--peer-")]
         with Cluster(programs, flags=[*flags, f"--backup-to={folder}/backup"]) as cluster:
@@ -90,5 +91,6 @@ def alerts():
         assert texts.get("runbook") == f"{RUNBOOK}#{section}", f"{rule['alert']} needs the annotation runbook: {RUNBOOK}#{section}"
         if not alarms_of(rule):
             summary = re.sub(r"\{\{.*?\}\}", lambda field: "N" if "$value" in field[0] else "…", texts["summary"])
-            yield from ["", f"### `{rule['alert']}`", "", f"{summary}. {texts['description']}"]
+            condition = f"Condition{', for ' + rule['for'] if 'for' in rule else ''}: `{rule['expr']}`"
+            yield from ["", f"### `{rule['alert']}`", "", f"{summary}. {texts['description']}", "", condition]
     yield ""
