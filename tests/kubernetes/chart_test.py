@@ -68,6 +68,8 @@ class ChartTest(unittest.TestCase):
         self.has_failed = lambda: len(result.failures) + len(result.errors) > earlier
         print(f"{self.id().rpartition('.')[2]}", flush=True)
         super().run(result)
+        for _, trace in [pair for pair in result.failures + result.errors if pair[0] is self]:
+            self.report(trace)
         self.report(f"{'FAILED' if self.has_failed() else 'passed'} in {time.monotonic() - began:.0f} s")
 
     def tearDown(self):

@@ -83,6 +83,7 @@ Result<void> prepare(Resources& resources, const program::ConnectionFlags& login
     responds = check_change(resources, login, release);
   }
   if (!responds) return fail(responds.error().code, "nothing was changed: " + responds.error().context);
+  if (auto cleared = resources.clear_rolling_update(); !cleared) return cleared;
   if (auto labelled = resources.label_pods(); !labelled || !*responds) return labelled;
   return apply_declaration(resources, release, seconds(release.at("timeoutSeconds").get<int>()));
 }

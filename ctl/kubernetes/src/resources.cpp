@@ -110,6 +110,20 @@ Result<void> Resources::label_pods() {
   return {};
 }
 
+Result<void> Resources::clear_rolling_update() {
+  const std::string path = "/apis/apps/v1/namespaces/" + namespace_ + "/statefulsets";
+  const auto sets = call("GET", path + selector_);
+  if (!sets) return fail(sets.error());
+  for (const Json& set : field<std::vector<Json>>(*sets, "/items")) {
+    if (field(set, "/spec/serviceName") != name_ + "-peers" || field<Json>(set, "/spec/updateStrategy/rollingUpdate").is_null())
+      continue;
+    const auto done =
+        call("PATCH", path + "/" + field(set, "/metadata/name"), {{"spec", {{"updateStrategy", {{"rollingUpdate", nullptr}}}}}});
+    if (!done) return fail(done.error());
+  }
+  return {};
+}
+
 Result<void> Resources::restart(const std::string& pod, bool force) {
   const Json options{{"preconditions", {{"uid", field(pods_.at(pod), "/metadata/uid")}}}};
   const Json eviction{{"apiVersion", "policy/v1"}, {"kind", "Eviction"}, {"metadata", {{"name", pod}}}, {"deleteOptions", options}};

@@ -24,6 +24,8 @@ class Resources {
   [[nodiscard]] std::string endpoints() const;
   /// Gives pods of chart 0.2.0 the label that Services, budgets and policies select.
   [[nodiscard]] Result<void> label_pods();
+  /// Kubernetes has added this default to the sets of chart 0.2.0. It forbids OnDelete, and a server-side apply cannot remove it.
+  [[nodiscard]] Result<void> clear_rolling_update();
   /// An eviction, so that the disruption budget orders it with the drains of nodes. `force` deletes the pod instead.
   [[nodiscard]] Result<void> restart(const std::string& pod, bool force);
 

@@ -10,7 +10,9 @@ it is the updater, which restarts pods, or a hook, which finds the zones of volu
 {{- $metadata := dict "name" $name "namespace" .Release.Namespace "labels" (include "conclave.toolLabels" . | fromYaml) "annotations" $annotations -}}
 {{- /* All pods that the schema allows, because a hook meets those of other values. */ -}}
 {{- $pods := list -}}
+{{- $sets := list -}}
 {{- range $component, $set := include "conclave.sets" . | fromYaml -}}
+  {{- $sets = append $sets $set.name -}}
   {{- $most := get (dict "member" 7 "spare" 16 "replica" 32) $component -}}
   {{- $pods = concat $pods (include "conclave.pods" (set $set "count" $most) | fromJsonArray) -}}
 {{- end -}}
@@ -30,6 +32,7 @@ rules:
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create], resourceNames: {{ toJson $pods }}}
   {{- else }}
   - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get]}
+  - {apiGroups: [apps], resources: [statefulsets], verbs: [patch], resourceNames: {{ toJson $sets }}}
   {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

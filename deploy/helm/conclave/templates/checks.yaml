@@ -127,6 +127,9 @@
 {{- end -}}
 
 {{- if not .Values.hook.enabled -}}
+  {{- if dig "spec" "updateStrategy" "rollingUpdate" dict $voters -}}
+    {{- fail "the upgrade from chart 0.2.0 needs the hook, which prepares its pods and StatefulSets; set hook.enabled=true this once" -}}
+  {{- end -}}
   {{- range list $sets.member $sets.spare -}}
     {{- if gt (lookup "apps/v1" "StatefulSet" $.Release.Namespace .name | dig "spec" "replicas" 0 | int) (int .count) -}}
       {{- fail "without the hook, pods would be deleted while they may still vote; set hook.enabled=true to remove members or spares" -}}
