@@ -78,7 +78,8 @@ class Doctor {
   std::thread thread_;
 };
 
-/// The diagnosis as the JSON of docs/internals/protocol.md. `refusal`: why this member's last recovery did not take place, or empty.
+/// The diagnosis as the JSON of docs/internals/protocol.md. `refusal`: why this member's last recovery did not take place, or
+/// empty.
 [[nodiscard]] std::string diagnosis_json(const OwnView& view, const Surveyor::Findings& findings, const std::string& refusal = {});
 /// Identifies what an operator accepts. It is the same in the surveys of all members that agree.
 [[nodiscard]] std::string plan_of(const engine::Diagnosis& diagnosis);

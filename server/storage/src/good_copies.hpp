@@ -7,8 +7,8 @@
 #include "conclave/engine/ports.hpp"
 #include "state_table.hpp"
 
-/// Good copies of a large value or a row of history: from memory, or from a peer (docs/internals/storage.md, "Scrub and repair"). A copy is
-/// the value, or an encoded row with those revisions; empty: there is none.
+/// Good copies of a large value or a row of history: from memory, or from a peer (docs/internals/storage.md, "Scrub and repair"). A
+/// copy is the value, or an encoded row with those revisions; empty: there is none.
 namespace conclave::storage {
 
 /// Names the same thing on every member, however each has stored it.

@@ -7,8 +7,8 @@
 
 #include "wt_handle.hpp"
 
-/// The rows of a state table that are the storage's own and no part of the state (docs/internals/storage.md, "Tables"). They sort behind the
-/// list of runs, where programs that know only directory format 4 stop reading.
+/// The rows of a state table that are the storage's own and no part of the state (docs/internals/storage.md, "Tables"). They sort
+/// behind the list of runs, where programs that know only directory format 4 stop reading.
 namespace conclave::storage::own_rows {
 
 inline const std::string run_list = "\xff";

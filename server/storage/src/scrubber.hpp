@@ -16,9 +16,9 @@
 
 namespace conclave::storage {
 
-/// Rereads all files of a running member, and mends them (docs/internals/storage.md, "Scrub and repair"). A pass is one round if that finds
-/// nothing; else further rounds show whether the repairs hold. The port's calls only post to the state thread, which does all the
-/// rest.
+/// Rereads all files of a running member, and mends them (docs/internals/storage.md, "Scrub and repair"). A pass is one round if
+/// that finds nothing; else further rounds show whether the repairs hold. The port's calls only post to the state thread, which
+/// does all the rest.
 class Scrubber final : public engine::Scrub {
  public:
   /// All references outlive it; the thread is stopped before it goes.

@@ -11,8 +11,9 @@
 
 namespace conclave::archive {
 
-/// One search for credentials, in botocore's order (docs/reference/buckets.md). The first source that is configured decides: if it fails, no
-/// later one is tried, because that could act under another identity. The EC2 instance metadata service is never contacted.
+/// One search for credentials, in botocore's order (docs/reference/buckets.md). The first source that is configured decides: if it
+/// fails, no later one is tried, because that could act under another identity. The EC2 instance metadata service is never
+/// contacted.
 class CredentialChain {
  public:
   struct Options {

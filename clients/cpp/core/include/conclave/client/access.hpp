@@ -8,8 +8,8 @@
 
 #include "conclave/client/keys.hpp"
 
-/// Access control (docs/operate/access.md): users have roles, and roles have permissions on keys. Keys are written here as the store has
-/// them, including a user's namespace (`home`).
+/// Access control (docs/operate/access.md): users have roles, and roles have permissions on keys. Keys are written here as the
+/// store has them, including a user's namespace (`home`).
 namespace conclave {
 
 enum class Permission : std::uint8_t { read, write, read_write };
