@@ -75,11 +75,14 @@ void PeerLane::drop_waiting() {
 
 void PeerLane::hurry() {
   pause_ = hub_.config.limits.reconnect_min;
-  if (state_ == State::pausing) dial();
+  // A peer that is back may have another address, while the old one swallows the attempt until its deadline.
+  if (state_ == State::pausing || (state_ == State::dialling && !connecting_.expired())) dial();
 }
 
 void PeerLane::dial() {
   ++attempt_;
+  std::error_code ignored;
+  if (const auto socket = std::exchange(connecting_, {}).lock()) socket->close(ignored);
   state_ = State::dialling;
   timer_.expires_after(hub_.config.limits.handshake_deadline);
   timer_.async_wait([weak = weak_from_this(), attempt = attempt_](std::error_code cancelled) {
@@ -103,6 +106,7 @@ void PeerLane::dial() {
 
 void PeerLane::connect(const std::vector<asio::ip::tcp::endpoint>& endpoints) {
   auto socket = std::make_shared<asio::ip::tcp::socket>(hub_.io);
+  connecting_ = socket;
   asio::async_connect(*socket, endpoints,
                       [weak = weak_from_this(), attempt = attempt_, socket](std::error_code failed, const auto&) {
                         const auto self = weak.lock();

@@ -60,6 +60,7 @@ class PeerLane : public std::enable_shared_from_this<PeerLane> {
   bool failure_logged_ = false;
   asio::steady_timer timer_;
   net::Lookups::Ticket lookup_ = 0;  ///< the last one; to be forgotten when nobody waits for it
+  std::weak_ptr<asio::ip::tcp::socket> connecting_;
   std::shared_ptr<PeerOutLink> link_;
   Incarnation incarnation_;                 // of the other side of the link, while it is up
   std::deque<protocol::OutFrame> waiting_;  // bulk only
