@@ -11,7 +11,7 @@ const EVENTS_MAX = 30;
 
 /** The meaning and the remedy of each alarm. Backticks mark commands. docs/operate/alarms.md is generated from this. */
 const ALARMS = new Map([
-  ["disk-low", ["Less than 512 MiB are free on the data disk. Writes that add data may be rejected.",
+  ["disk-low", ["Less than 512 MiB are free on the data disk, or down to 256 MiB on a small one. Writes that add data may be rejected.",
     "Free or add disk space, or run `conclavectl compact REVISION` with the revision from `conclavectl status`."]],
   ["disk-full", ["Less than 128 MiB are free on the data disk. The member accepts no log entries.",
     "Free or add disk space now, or run `conclavectl compact REVISION`."]],
@@ -19,7 +19,7 @@ const ALARMS = new Map([
   ["memory-low", ["The process is close to `--memory-max`. Writes that add data are rejected.", "Delete keys, or give the process more memory."]],
   ["quota", ["The data has reached `--quota-bytes`. Writes that would exceed it are rejected.",
     "Delete keys, or raise the quota: `conclavectl cluster show > cluster.toml`, set `quota-bytes` there, and `conclavectl cluster apply cluster.toml`."]],
-  ["backup-behind", ["The backup lacks writes that are older than 30 s, or cannot be written or restored.",
+  ["backup-behind", ["The backup lacks writes that are older than 30 s, cannot be written or restored, or its location belongs to another cluster.",
     "Run `conclavectl backup status` as root for the reason."]],
   ["backup-missing", ["The cluster had a continuous backup, and its leader keeps none.",
     "Run `conclavectl backup status` as root for the location and the remedy."]],

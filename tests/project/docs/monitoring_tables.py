@@ -55,7 +55,7 @@ def log_events():
     """The last column is written by hand, and kept."""
     levels = collections.defaultdict(set)
     for source in [*TREE.glob("server/**/*.?pp"), *TREE.glob("common/http/**/*.?pp")]:
-        for level, event in re.findall(r'\blog_?(?:\(\))?(?:\.|->)(info|warning|error)\(\s*"([^"]+)"', read(source)):
+        for level, event in re.findall(r'(?:\.|->)(info|warning|error)\(\s*"([^"]+)"', read(source)):
             levels[event].add(level)
         for failure, recovery in re.findall(r'failure\w*\([\w.]*log, "([^"]+)", "([^"]+)"\)', read(source)):
             levels[failure].add("warning")

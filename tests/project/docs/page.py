@@ -135,6 +135,8 @@ def lay_out(scratch, programs):
             (scratch / entry.name).symlink_to(entry)
     (scratch / "build/bin").mkdir(parents=True)
     targets = "".join(f"build {entry.name}: link\n" for entry in programs.iterdir())
+    (scratch / "build/lib").symlink_to(programs.parent / "lib")
+    targets += "build conclave_shared: phony\n"
     (scratch / "build/build.ninja").write_text(f"rule link\n  command = ln -sfn {shlex.quote(str(programs))}/$out bin/$out\n{targets}")
 
 
