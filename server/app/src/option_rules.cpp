@@ -97,6 +97,18 @@ void fill_join_login(Options& options) {
   if (options.join_user == "root" && options.join_password_file.empty()) options.join_password_file = options.root_password_file;
 }
 
+/// The unit's credentials exist only while it runs, so the doctor of a stopped member reads the files that they are copied from.
+void use_sources_of_credentials(Options& options) {
+  constexpr std::string_view copies = "/run/credentials/conclaved.service/tls_";
+  std::vector<std::string*> paths{&options.root_password_file, &options.join_password_file, &options.backup_key_file};
+  for (TlsPaths* tls : {&options.client_tls, &options.peer_tls})
+    paths.insert(paths.end(), {&tls->cert_file, &tls->key_file, &tls->trusted_ca_file, &tls->rules.crl_file});
+  for (std::string* path : paths) {
+    if (std::error_code ignored; path->starts_with(copies) && !std::filesystem::exists(*path, ignored))
+      path->replace(0, copies.size(), "/etc/conclave/tls/conclaved/");
+  }
+}
+
 Result<void> check_recovery(Options& options) {
   const bool has_members = options.mode == StartMode::members;
   if (!options.restore_from.empty() && !has_members) return invalid("--restore-from needs --members, even for a cluster of one member");
@@ -185,6 +197,7 @@ Result<void> complete(Options& options, const std::map<std::string, std::string>
   }
   if (auto role = check_role(options); !role.has_value()) return role;
   fill_join_login(options);
+  if (options.doctor) use_sources_of_credentials(options);
   if (auto recovery = check_recovery(options); !recovery.has_value()) return recovery;
   if (auto filled = fill_cluster(options); !filled.has_value()) return filled;
   if (options.election_timeout < 3 * options.heartbeat_interval) {

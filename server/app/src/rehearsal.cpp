@@ -45,7 +45,7 @@ Result<void> await_backup(const OwnView& view, const uploader::Plan& plan, const
     const bool is_own = !copies->empty() && engine::is_same_history(copies->back(), view.report.copies.front());
     if (is_own && copies->back().index >= view.status->applied) return {};
     if (transport::Transport::clock() >= until) {
-      return fail(Errc::timeout, copies->empty() ? plan.to + " holds no backup"
+      return fail(Errc::timeout, copies->empty() ? plan.to + " holds no backup; check that all members share it"
                                  : is_own ? engine::describe(copies->back()) + " lacks revision " + to_string(view.status->revision)
                                           : engine::describe(copies->back()) + " is that of another cluster");
     }

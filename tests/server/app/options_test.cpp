@@ -254,3 +254,9 @@ TEST_CASE("a list may end with a comma, but has no empty item") {
   }
   CHECK(parse({"--listen-http", "h:1", "--cors="}).exit_code == 2);
 }
+
+TEST_CASE("only the doctor reads the sources of the unit's credentials") {
+  const std::string copy = "/run/credentials/conclaved.service/tls_of-this-test";
+  CHECK(parse({"--root-password-file", copy}).options.value().root_password_file == copy);
+  CHECK(parse({"--root-password-file", copy, "--doctor"}).options.value().join_password_file == "/etc/conclave/tls/conclaved/of-this-test");
+}
