@@ -7,4 +7,4 @@ conclave_man_pages(man)
 
 # The hooks and the rolling updates of the Helm chart. Only the image has this program.
 conclave_layer(rollout OPTIMISE -O1)
-conclave_program(conclave-kubernetes kubernetes NO_INSTALL OPTIMISE -Og PUBLIC_LIBS nlohmann_json::nlohmann_json PRIVATE_LIBS absl::strings)
+conclave_program(conclave-kubernetes kubernetes NO_INSTALL OPTIMISE -Og PUBLIC_LIBS nlohmann_json::nlohmann_json PRIVATE_LIBS OpenSSL::Crypto absl::strings)

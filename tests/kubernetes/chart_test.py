@@ -323,11 +323,21 @@ class Refusals(ChartTest):
         for values, reason in [({"auth.existingSecret": f"{NAME}-wrong"}, "unauthenticated"), ({"auth.enabled": False}, "auth disable"),
                                ({"tls.existingSecret": "typo"}, "Secret typo does not exist"), ({"tls.enabled": False}, "uninstall"),
                                ({"zones": SMALL["zones"]}, "even spread"), ({"zones": []}, "even spread"), ({"zones": ["zone-b"]}, "not among"),
+                               ({"tls.existingSecret": f"{NAME}-client-tls"}, "not valid for"), ({"spares": 1, "spareZones": ["x"]}, "no node"),
                                ({"options.log-levle": "info"}, "unknown option"), ({"settings.history-retention": "soon"}, "not a duration"),
                                ({"fullnameOverride": "other"}, "name cannot change"), ({"members": 1, "hook.enabled": False}, "hook.enabled=true")]:
             with self.subTest(values), self.assertRaisesRegex(Failure, reason):
                 self.release.upgrade(values)
             self.assertEqual(self.release.fingerprint(), before)
+
+    def test_a_failed_revision_leaves_no_spare_behind(self):
+        zone = ["--selector", "topology.kubernetes.io/zone=zone-d"]
+        self.cluster.kubectl("cordon", *zone)
+        self.addCleanup(self.cluster.kubectl, "uncordon", *zone)
+        with self.assertRaisesRegex(Failure, "spare-0 is not ready"):
+            self.release.upgrade({**SPARE, "hook.timeoutSeconds": 10})
+        self.release.upgrade({})
+        self.await_whole()
 
     def test_members_move_to_other_zones_as_the_manual_says(self):
         with self.history() as history:
@@ -380,6 +390,14 @@ class FromTheLastRelease(ChartTest):
             self.cluster.kubectl("drain", self.release.pods()[f"{NAME}-spare-0"]["spec"]["nodeName"])
             with self.assertRaisesRegex(Failure, "disruption budget"):
                 self.cluster.kubectl("drain", self.release.pods()[member]["spec"]["nodeName"], "--dry-run=server", "--timeout=3s")
+
+    def test_9_an_upgrade_follows_a_rollback_that_stalls(self):
+        with self.history() as history:
+            self.cluster.wait("all pods are ready", lambda: len(self.release.ready_pods()) == 4)
+            with self.assertRaises(Failure):
+                self.release.helm("rollback", NAME, 1, "--wait", "--timeout=20s")
+            self.release.upgrade({})
+        self.assertEqual((len(self.release.ready_pods()), history.lost_writes()), (4, []))
 
 
 class FirstInstalls(ChartTest):
@@ -531,7 +549,7 @@ class LostCluster(ChartTest):
 
 
 class Doctor(ChartTest):
-    values = {**LostCluster.values, "backup.to": f"s3://{bucket.BUCKET}/doctor"}
+    values = {**LostCluster.values, "backup.to": f"s3://{bucket.BUCKET}/doctor", "fleetLock.enabled": True}
 
     @classmethod
     def prepare(cls):
@@ -559,6 +577,12 @@ class Doctor(ChartTest):
             self.assertEqual(self.uids(), uids)
         self.await_doctor(pods[0], "Healthy")
         self.assert_access_is_controlled()
+        self.release.upgrade({"options.log-format": "json"})  # the updater and FleetLock have followed
+        self.assertEqual(FleetLock.call(self, "pre-reboot", "a"), 200)
+
+    def test_a_misspelt_bucket_is_refused(self):
+        with self.assertRaisesRegex(Failure, "nothing was changed.*NoSuchBucket"):
+            self.release.upgrade({"backup.to": "s3://typo/doctor"})
 
 
 class LateNames(ChartTest):

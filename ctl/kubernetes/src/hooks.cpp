@@ -1,9 +1,9 @@
-#include <filesystem>
 #include <thread>
 
 #include "conclave/base/time.hpp"
 #include "conclave/program/process.hpp"
 #include "conclave/rollout/checks.hpp"
+#include "credentials.hpp"
 #include "verbs.hpp"
 
 namespace conclave::kubernetes {
@@ -40,21 +40,12 @@ Result<void> apply_declaration(const Resources& resources, const Json& release, 
 Result<void> check_placement(Resources& resources, const rollout::Values& values, const rollout::Observation& seen) {
   for (const rollout::PodSet& set : values.sets) {
     if (!rollout::changes_pods(set, seen)) continue;
+    if (auto found = resources.check_zones_exist(set); !found) return found;
     const auto volumes = resources.volume_zones(set);
     const auto zones = volumes ? resources.zone_count(set, *volumes) : fail(volumes.error());
     if (!zones) return fail(zones.error());
     if (std::string why = rollout::placement_refusal(set, values.spread_required, *volumes, *zones); !why.empty())
       return fail(Errc::invalid_argument, std::move(why));
-  }
-  return {};
-}
-
-/// The hook mounts them as optional, so that it starts and can name the one that is missing.
-Result<void> check_secrets(const Json& release) {
-  for (const auto& [path, secret] : release.at("secretFiles").get<std::map<std::string, std::string>>()) {
-    if (std::error_code ignored; !std::filesystem::exists(path, ignored))
-      return fail(Errc::invalid_argument, "the Secret " + secret + " does not exist or has no key " +
-                                              std::filesystem::path(path).filename().string() + "; create it first");
   }
   return {};
 }
@@ -65,7 +56,7 @@ Result<bool> check_change(Resources& resources, const program::ConnectionFlags& 
   auto seen = resources.read();
   if (!seen) return fail(seen.error());
   if (auto fits = check_placement(resources, values, *seen); !fits) return fail(fits.error());
-  if (auto found = check_secrets(release); !found && seen->any_ready()) return fail(found.error());
+  if (auto good = seen->any_ready() ? check_credentials(login, release) : Result<void>(); !good) return fail(good.error());
   observe_members(*seen, login, resources.endpoints());
   if (std::string why = rollout::refusal(values, *seen); !why.empty()) return fail(Errc::cancelled, std::move(why));
   return !seen->members.empty();
@@ -84,8 +75,10 @@ Result<void> prepare(Resources& resources, const program::ConnectionFlags& login
   }
   if (!responds) return fail(responds.error().code, "nothing was changed: " + responds.error().context);
   if (auto cleared = resources.clear_rolling_update(); !cleared) return cleared;
-  if (auto labelled = resources.label_pods(); !labelled || !*responds) return labelled;
-  return apply_declaration(resources, release, seconds(release.at("timeoutSeconds").get<int>()));
+  if (auto labelled = resources.label_pods(); !labelled) return labelled;
+  const seconds timeout(release.at("timeoutSeconds").get<int>());
+  if (auto applied = *responds ? apply_declaration(resources, release, timeout) : Result<void>(); !applied) return applied;
+  return resources.delete_unwanted(values_of(release));
 }
 
 Result<void> verify(Resources& resources, const program::ConnectionFlags& login, const Json& release) {
@@ -106,6 +99,7 @@ Result<void> verify(Resources& resources, const program::ConnectionFlags& login,
     }
     if (updated == std::ssize(seen->pods)) observe_members(*seen, login, resources.endpoints());
     if (std::string why = rollout::unfinished(values, *seen); !why.empty()) return fail(Errc::timeout, std::move(why));
+    if (auto runs = resources.check_fleetlock(release.at("fleetLock")); !runs) return runs;
     return release.at("backup") ? run_tool({"conclavectl", "backup", "status"}, resources.endpoints()) : Result<void>();
   };
   for (std::string last;; std::this_thread::sleep_for(hook_poll_interval)) {
@@ -113,7 +107,7 @@ Result<void> verify(Resources& resources, const program::ConnectionFlags& login,
     if (done) return done;
     if (done.error().code == Errc::invalid_argument || HookClock::now() >= deadline)
       return fail(done.error().code, "the values do not hold: " + done.error().context);
-    print_progress(last, done.error().context);
+    print_progress(last, done.error().context.substr(0, done.error().context.find('\n')));
   }
 }
 

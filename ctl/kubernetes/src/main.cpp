@@ -24,7 +24,7 @@ Result<void> run_verb(const std::string& verb, const program::ConnectionFlags& l
 }  // namespace
 
 int main(int argc, char** argv) try {
-  // Process 1 of a container ignores a signal without a handler. Every step can be repeated, so nothing needs to be finished.
+  // Process 1 of a container ignores a signal without a handler. Every step can be repeated.
   std::signal(SIGTERM, [](int number) { ::_exit(128 + number); });
   CLI::App app("Run the hooks and the rolling updates of conclave's Helm chart. Only the chart starts this program.", program_name);
   app.set_version_flag("--version", std::string(program_name) + " " CONCLAVE_VERSION);

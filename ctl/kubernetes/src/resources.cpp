@@ -68,7 +68,7 @@ Result<Json> Resources::call(const std::string& method, const std::string& path,
 /// The sets are read after the pods, so that their counts are at least as new.
 Result<rollout::Observation> Resources::read() {
   const auto pods = call("GET", path_of("pods") + selector_);
-  const auto sets = pods ? call("GET", "/apis/apps/v1/namespaces/" + namespace_ + "/statefulsets" + selector_) : pods;
+  const auto sets = pods ? call("GET", apps_path_of("statefulsets") + selector_) : pods;
   if (!sets) return fail(sets.error());
   pods_.clear();
   for (const Json& pod : field<std::vector<Json>>(*pods, "/items"))
@@ -111,7 +111,7 @@ Result<void> Resources::label_pods() {
 }
 
 Result<void> Resources::clear_rolling_update() {
-  const std::string path = "/apis/apps/v1/namespaces/" + namespace_ + "/statefulsets";
+  const std::string path = apps_path_of("statefulsets");
   const auto sets = call("GET", path + selector_);
   if (!sets) return fail(sets.error());
   for (const Json& set : field<std::vector<Json>>(*sets, "/items")) {
@@ -120,6 +120,47 @@ Result<void> Resources::clear_rolling_update() {
     const auto done =
         call("PATCH", path + "/" + field(set, "/metadata/name"), {{"spec", {{"updateStrategy", {{"rollingUpdate", nullptr}}}}}});
     if (!done) return fail(done.error());
+  }
+  return {};
+}
+
+Result<void> Resources::delete_unwanted(const rollout::Values& values) {
+  for (const rollout::PodSet& set : values.sets) {
+    const std::string path = apps_path_of("statefulsets/") + set.name;
+    auto found = call("GET", path);
+    if (found && set.count == 0 && field(*found, "/spec/serviceName") == name_ + "-peers") found = call("DELETE", path);
+    if (!found) return fail(found.error());
+  }
+  const std::string path = "/apis/policy/v1/namespaces/" + namespace_ + "/poddisruptionbudgets/" + name_ + "-spare";
+  auto budget = call("GET", path);
+  if (budget && field(*budget, "/spec/selector/matchLabels/app.kubernetes.io~1component") == "spare") budget = call("DELETE", path);
+  return budget.map([](const Json&) {});
+}
+
+Result<void> Resources::check_fleetlock(bool wanted) {
+  const std::string name = name_ + "-fleetlock";
+  const auto found = call("GET", apps_path_of("deployments/") + name);
+  if (!found) return fail(found.error());
+  if (!wanted && (label_of(*found, cluster_label) != name_ || is_terminating(*found))) return {};
+  if (!wanted)
+    return fail(Errc::invalid_argument,
+                "a failed revision has left FleetLock; run `kubectl delete deployment,service " + name + "`");
+  const auto number = [&](const char* path) { return field<int>(*found, path); };
+  if (number("/status/observedGeneration") == number("/metadata/generation") && number("/status/readyReplicas") > 0 &&
+      number("/status/updatedReplicas") == number("/status/replicas"))
+    return {};
+  return fail(Errc::timeout,
+              name + " is not ready; see `kubectl logs deployment/" + name + "`, and restart it if its user is gone");
+}
+
+Result<void> Resources::check_zones_exist(const rollout::PodSet& set) {
+  if (!reads_nodes_ || set.count == 0) return {};
+  for (const std::string& zone : set.zones) {
+    const auto nodes = call("GET", std::string("/api/v1/nodes?limit=1&labelSelector=") + zone_label + "=" + zone + node_selector_);
+    if (!nodes) return fail(nodes.error());
+    if (field<Json>(*nodes, "/items/0").is_null())
+      return fail(Errc::invalid_argument,
+                  "no node for " + set.name + " is in the zone " + zone + "; correct the zones, or start one there");
   }
   return {};
 }

@@ -26,9 +26,15 @@ class Resources {
   [[nodiscard]] Result<void> label_pods();
   /// Kubernetes has added this default to the sets of chart 0.2.0. It forbids OnDelete, and a server-side apply cannot remove it.
   [[nodiscard]] Result<void> clear_rolling_update();
+  /// Helm forgets what a failed revision has created. This deletes the sets without pods, and the spares' budget of chart 0.2.0,
+  /// beside which no spare can be evicted. Their members must have left the cluster.
+  [[nodiscard]] Result<void> delete_unwanted(const rollout::Values& values);
+  /// Whether FleetLock is up to date and ready, or absent if it is not wanted.
+  [[nodiscard]] Result<void> check_fleetlock(bool wanted);
   /// An eviction, so that the disruption budget orders it with the drains of nodes. `force` deletes the pod instead.
   [[nodiscard]] Result<void> restart(const std::string& pod, bool force);
 
+  [[nodiscard]] Result<void> check_zones_exist(const rollout::PodSet& set);
   /// The zones of those pods of `set` that have a volume, as far as they can be found.
   [[nodiscard]] Result<std::map<std::string, std::string>> volume_zones(const rollout::PodSet& set);
   /// The number of zones that `set` may use. It stops counting at one for each pod.
@@ -38,6 +44,9 @@ class Resources {
   /// An empty object for one that does not exist.
   [[nodiscard]] Result<Json> call(const std::string& method, const std::string& path, const Json& body = nullptr);
   [[nodiscard]] std::string path_of(const std::string& kind) const { return "/api/v1/namespaces/" + namespace_ + "/" + kind; }
+  [[nodiscard]] std::string apps_path_of(const std::string& kind) const {
+    return "/apis/apps/v1/namespaces/" + namespace_ + "/" + kind;
+  }
 
   ApiClient api_;
   std::string name_;

@@ -1,3 +1,4 @@
+#include <csignal>
 #include <cstdio>
 #include <thread>
 
@@ -24,6 +25,18 @@ Result<void> probe_cluster(rollout::Observation& seen, const program::Connection
   for (const auto& probed : program::probe_members(*options, list->members, login.timeout))
     seen.members.push_back(program::health_for_downtime(probed));
   return {};
+}
+
+/// An upgrade replaces the updater just as it begins to evict. The API server charges the budget before it deletes the pod, so a
+/// request that is cut off in between blocks all evictions for two minutes.
+Result<void> restart_uninterrupted(Resources& resources, const std::string& pod, bool force) {
+  sigset_t term;
+  sigemptyset(&term);
+  sigaddset(&term, SIGTERM);
+  pthread_sigmask(SIG_BLOCK, &term, nullptr);
+  auto done = resources.restart(pod, force);
+  pthread_sigmask(SIG_UNBLOCK, &term, nullptr);
+  return done;
 }
 
 }  // namespace
@@ -59,7 +72,7 @@ void update(Resources& resources, const program::ConnectionFlags& login, const J
     const rollout::RestartStep step = rollout::next_restart(*seen, context);
     if (step.pod.empty()) return step.text;
     context.previous = step.pod;
-    return resources.restart(step.pod, context.allow_downtime).map([&] { return step.text; });
+    return restart_uninterrupted(resources, step.pod, context.allow_downtime).map([&] { return step.text; });
   };
   for (std::string last;; std::this_thread::sleep_for(milliseconds(is_updating ? 500 : 2000))) {
     const auto text = round();

@@ -121,6 +121,16 @@ TEST_CASE("a cluster that is down takes a repair, but loses no member") {
   CHECK_FALSE(next_restart(seen, {.outage = outage_grace}).pod.empty());
 }
 
+TEST_CASE("a spare that never ran holds up neither the repair of a member nor its own removal") {
+  Observation seen = three_serving();
+  seen.sets.push_back({"c-spare", 1});
+  seen.pods.push_back({.name = "c-spare-0", .started = false, .ready = false});
+  seen.pods[1] = {.name = "c-1", .outdated = true, .ready = false};
+  seen.members[1].problem = "timeout";
+  CHECK(next_restart(seen, {}).pod == "c-1");
+  CHECK(refusal(with_members(3, "old"), seen).empty());
+}
+
 TEST_CASE("volumes must fit the zones and their even spread") {
   const auto fits = [](const std::string& placed, std::size_t count, const std::vector<std::string>& zones, bool required = true) {
     std::map<std::string, std::string> volumes;

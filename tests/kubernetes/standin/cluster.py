@@ -98,7 +98,7 @@ class StandIn(ControlPlane):
 
     def describe(self, lines: int = 25) -> str:
         """The pods, the latest warnings and the ends of the containers' logs, for a failure."""
-        parts = [output_of(["kubectl", "get", "pods,pvc", "--all-namespaces", "-o", "wide"]),
+        parts = [output_of(["kubectl", "get", "pods,pvc,pdb", "--all-namespaces", "-o", "wide"]),
                  *output_of(["kubectl", "events", "--all-namespaces", "--types", "Warning"]).splitlines()[-10:]]
         for log in sorted(LOGS.glob("*.log"), key=lambda log: log.stat().st_mtime)[-4:]:
             parts += [f"--- the log of the deleted pod {log.stem}", *log.read_text(errors="replace").splitlines()[-lines:]]

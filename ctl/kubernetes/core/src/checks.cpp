@@ -28,6 +28,10 @@ std::string shrink_refusal(const Values& wanted, const Observation& seen) {
   if (seen.members.empty())
     return "members and spares can be removed only while the cluster responds (" + seen.members_error +
            "); keep their numbers for now";
+  const auto stays = [&](const MemberHealth& member) {
+    return std::ranges::any_of(wanted.sets, [&](const PodSet& set) { return has_pod(set, member.name); });
+  };
+  if (std::ranges::all_of(seen.members, stays)) return {};  // the pods that go have never joined
   std::vector<MemberHealth> staying;
   for (const std::string& name : members.pod_names()) {
     const auto member = std::ranges::find(seen.members, name, &MemberHealth::name);

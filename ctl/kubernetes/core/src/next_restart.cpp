@@ -19,8 +19,9 @@ bool is_expendable(const Observation& seen, const Pod& pod, Duration outage) {
 
 /// A template that cannot start must not spread to pods that would come back with the old one.
 std::string obstacle_to_repair(const Observation& seen) {
+  const bool is_proven = std::ranges::any_of(seen.pods, [](const Pod& pod) { return !pod.outdated && pod.ready; });
   for (const Pod& pod : seen.pods) {
-    const bool works = seen.members.empty() ? pod.started : pod.ready;
+    const bool works = is_proven || (seen.members.empty() ? pod.started : pod.ready);
     if (!pod.node_lost && (pod.terminating || (!pod.outdated && !works))) return pod.name + " has not come back";
   }
   return {};

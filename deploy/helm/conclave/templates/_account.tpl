@@ -29,10 +29,12 @@ rules:
   - {apiGroups: [""], resources: [pods], verbs: [list]}
   - {apiGroups: [""], resources: [pods], verbs: [patch{{ if and $isUpdater .Values.allowDowntime }}, delete{{ end }}], resourceNames: {{ toJson $pods }}}
   {{- if $isUpdater }}
+  - {apiGroups: [apps], resources: [deployments], verbs: [get], resourceNames: [{{ include "conclave.fullname" . }}-fleetlock]}
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create], resourceNames: {{ toJson $pods }}}
   {{- else }}
   - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get]}
-  - {apiGroups: [apps], resources: [statefulsets], verbs: [patch], resourceNames: {{ toJson $sets }}}
+  - {apiGroups: [apps], resources: [statefulsets], verbs: [get, patch, delete], resourceNames: {{ toJson $sets }}}
+  - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, delete], resourceNames: [{{ include "conclave.fullname" . }}-spare]}
   {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

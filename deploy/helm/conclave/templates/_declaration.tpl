@@ -39,5 +39,9 @@ leader-zone = {{ toJson . }}
 {{- end -}}
 {{- $check := concat (list "conclaved" "--formats") (include "conclave.extraFlags" . | fromJsonArray) -}}
 {{- $more := dict "sets" $sets "secretFiles" $files "checkOptions" $check "declaration" "/etc/conclave/declaration/cluster.toml" -}}
+{{- $peers := include "conclave.peersHost" . -}}
+{{- $_ := set $more "hosts" (list (printf "%s-0.%s" $all.name $peers) $peers (include "conclave.serviceHost" .)) -}}
+{{- $_ := set $more "bucket" (pick .Values.backup "to" "endpoint" "credentialsSecret") -}}
+{{- $_ := set $more "fleetLock" (not (not (.Values.fleetLock).enabled)) -}}
 {{- dict "auth" .Values.auth.enabled "backup" (not (empty .Values.backup.to)) "timeoutSeconds" .Values.hook.timeoutSeconds | merge $all $more | toJson -}}
 {{- end -}}

@@ -54,6 +54,9 @@ spec:
           {{- include "conclave.containerSettings" . | nindent 10 }}
           {{- include "conclave.toolResources" . | nindent 10 }}
           command: [/usr/bin/conclave-kubernetes, {{ ternary "prepare" "verify" $isFirst }}, {{ include "conclave.hookValues" . | quote }}]
+          {{- with and $isFirst .Values.backup.credentialsSecret }}
+          envFrom: [{secretRef: {name: {{ quote . }}, optional: true}}]
+          {{- end }}
           env:
             {{- /* With these, conclaved can check the value `options`. */}}
             {{- include "conclave.serverEnv" . | nindent 12 }}

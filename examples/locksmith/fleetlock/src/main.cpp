@@ -55,6 +55,7 @@ int run(const Options& options) {
   StderrLog log;
   asio::io_context io(1);
   ClientOptions connection = options.client;
+  connection.follow_restore = true;  // it holds nothing: the slots are keys
   connection.on_news = [&log](const ConnectionEvent& event) {
     log.info("connection", {{"event", program::connection_event_text(event)}});
   };
