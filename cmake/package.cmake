@@ -71,7 +71,7 @@ conclave_debian(client conclave-client "coordination service: command-line clien
 install(DIRECTORY "${conclave_SOURCE_DIR}/docs" DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/conclave-client COMPONENT client EXCLUDE_FROM_ALL
   REGEX "/docs/(doxygen|site)$" EXCLUDE)
 foreach(program locksmith discovery scheduler)
-  file(GLOB pages "${conclave_SOURCE_DIR}/examples/${program}/*.md")
+  file(GLOB pages "${conclave_SOURCE_DIR}/examples/${program}/*.md" "${conclave_SOURCE_DIR}/examples/${program}/*.svg")
   install(FILES ${pages} DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/conclave-client/examples/${program} COMPONENT client EXCLUDE_FROM_ALL)
 endforeach()
 conclave_debian(library libconclave0 "coordination service: client library for C and other languages")

@@ -242,7 +242,7 @@ tests:
         alertname: ConclaveQuota
         exp_alerts:
           - exp_labels: {"severity": "critical", "instance": "a", "alarm": "quota"}
-            exp_annotations: {"runbook": "docs/operate/alarms.md#quota", "summary": "The data on a has reached the quota", "description": "Writes that add data are rejected. Delete keys or raise --quota-bytes."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#quota", "summary": "The data on a has reached the quota", "description": "Writes that add data are rejected. Delete keys or raise the quota."}
   - name: ConclaveBackupFailing
     interval: 15s
     input_series:

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
 #include <map>
 #include <memory>
 
@@ -156,9 +157,13 @@ std::vector<std::string> status_notes(const StatusReport& all, const std::string
     if (std::ranges::count(status.alarms, "zone-at-risk") != 0)
       notes.emplace_back("zone-at-risk: the cluster would not survive the loss of a zone; run voters or spares in three zones");
   }
+  const std::string page = "docs/operate/alarms.md";
+  const std::string installed = "/usr/share/doc/conclave-client/" + page;
+  std::error_code ignored;
+  const std::string remedy = "remedy: " + (std::filesystem::exists(installed, ignored) ? installed : page) + "#";
   for (const auto& [endpoint, status] : all.answers) {
     for (const std::string& alarm : status.alarms)
-      if (std::string note = "remedy: docs/operate/alarms.md#" + alarm; std::ranges::count(notes, note) == 0) notes.push_back(std::move(note));
+      if (std::string note = remedy + alarm; std::ranges::count(notes, note) == 0) notes.push_back(std::move(note));
   }
   if (std::ranges::all_of(all.answers, [](const auto& answer) { return answer.second.leader.is_zero(); }))
     notes.push_back(no_leader_note(all));

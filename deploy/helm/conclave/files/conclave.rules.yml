@@ -156,7 +156,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The data on {{ $labels.instance }} has reached the quota"
-          description: "Writes that add data are rejected. Delete keys or raise --quota-bytes."
+          description: "Writes that add data are rejected. Delete keys or raise the quota."
           runbook: "docs/operate/alarms.md#quota"
 
       - alert: ConclaveBackupFailing
