@@ -28,15 +28,16 @@ def table(head, rows):
 
 
 def scrape(programs):
-    """Of a leader with peers, certificates, a backup and a gRPC call, since some metrics appear only then."""
+    """Of a leader with peers, certificates, a backup, a gRPC call and a refused request, since some metrics appear only then."""
     named = set(re.findall(r'"(conclave_[a-z_]+[a-z])",\s+"', read("server/monitoring/src/metrics.cpp")))
-    named |= {"grpc_server_handling_seconds", "etcd_network_peer_round_trip_time_seconds"}
+    named |= {"grpc_server_handling_seconds", "etcd_network_peer_round_trip_time_seconds", "conclave_http_refused_total"}
     with tempfile.TemporaryDirectory(prefix="conclave-") as folder:
         flags = [flag for flag in Certificates(folder, "member").member_flags("member") if flag.startswith("--peer-")]
         with Cluster(programs, flags=[*flags, f"--backup-to={folder}/backup"]) as cluster:
             def complete_page():
                 leader = cluster[cluster.await_leader()]
                 subprocess.run(["etcdctl", "--endpoints", leader.url, "put", "k", "v"], capture_output=True, timeout=TIMEOUT, check=False)
+                leader.get("/" + 10_000 * "x")
                 page = leader.get("/metrics")[1]
                 return page if named <= set(re.findall(r"^# TYPE (\w+)", page, re.M)) else None
 

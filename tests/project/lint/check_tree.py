@@ -7,7 +7,8 @@
 The rules:
 1. Includes: a layer includes only itself and the layers that cmake/layers.txt lists for it, and outside libraries only where they belong
    (OUTSIDE below). A pure layer includes nothing that reaches a clock, a thread, a file or the environment.
-2. Nothing outside server/ includes the server, except that conclavectl reads and writes backup files (server/backup).
+2. Nothing outside server/ includes the server, except that conclavectl reads and writes backup files (server/backup), and that
+   the chart's hook lists a bucket with the members' own client (server/archive).
 3. An open point (TODO, FIXME and the like) names its issue: TODO(12).
 4. Command lines are read by conclave::command_line::parse, never by CLI11 alone, which changes words. An integer option keeps
    its type name, by which parse knows to check it.
@@ -21,6 +22,7 @@ from typing import NamedTuple
 
 FOLDERS = {"server", "recipes", "clients", "examples", "tests", "ctl", "common", "deploy", "docs", "cmake"}
 OWNER = {"client": "session_core", "locksmith": "locksmith_groups"}  # the layer of a folder below include/conclave, where the names differ
+MAY_USE_SERVER = {("ctl", "backup"), ("kubernetes", "archive")}
 EXAMPLES = "examples/"  # stands for every layer below that folder
 
 # Pattern of an include -> layers that may have it.
@@ -83,7 +85,7 @@ def layer_of(path, layers):
 def include_offence(path, layer, target, layers):
     own = re.match(r"conclave/([a-z0-9_]+)/", target)
     owner = own and layers.get(OWNER.get(own.group(1), own.group(1)))
-    if owner and owner.folder.startswith("server/") and not path.startswith("server/") and (layer.name, owner.name) != ("ctl", "backup"):
+    if owner and owner.folder.startswith("server/") and not path.startswith("server/") and (layer.name, owner.name) not in MAY_USE_SERVER:
         return f"{target}: nothing outside the server includes it"
     if owner and owner != layer and owner.name not in layer.edges:
         return f"{target}: cmake/layers.txt does not list {layer.name} -> {owner.name}"
