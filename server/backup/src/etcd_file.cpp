@@ -17,13 +17,17 @@ bool is_etcd_file(const std::filesystem::path& path) {
   return start && start->size() > page_header_bytes && ByteView(*start).substr(page_header_bytes) == bolt_magic;
 }
 
-Result<ByteView> without_etcd_checksum(ByteView file) {
+ByteView etcd_pages(ByteView file) {
   constexpr std::size_t page_multiple = 512;
+  return file.substr(0, file.size() - file.size() % page_multiple);
+}
+
+Result<ByteView> without_etcd_checksum(ByteView file) {
+  const ByteView database = etcd_pages(file);
   std::array<unsigned char, 32> sum{};
-  if (file.size() % page_multiple == 0) return file;
-  if (file.size() % page_multiple != sum.size())
+  if (file.size() == database.size()) return file;
+  if (file.size() != database.size() + sum.size())
     return fail(Errc::corruption, "the file is truncated: it ends neither with a whole page nor with a checksum");
-  const ByteView database = file.substr(0, file.size() - sum.size());
   if (EVP_Digest(database.data(), database.size(), sum.data(), nullptr, EVP_sha256(), nullptr) != 1)
     return fail(Errc::internal, "cannot compute SHA-256");
   if (file.substr(database.size()) != ByteView(reinterpret_cast<const char*>(sum.data()), sum.size()))

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <thread>
 #include <utility>
 
 #include "conclave/backup/etcd_file.hpp"
@@ -76,26 +77,41 @@ Result<void> settle_with_log(const fs::path& member, const mvcc::Limits& limits,
 
 /// The database points into the file.
 struct OpenEtcd {
-  std::unique_ptr<MappedFile> file;
+  std::shared_ptr<const MappedFile> file;
   EtcdDatabaseView database;
+  StateTotals totals;
 };
 
-Result<OpenEtcd> open_etcd(const EtcdPaths& paths) {
+Result<OpenEtcd> read_etcd(const EtcdPaths& paths, const std::shared_ptr<const MappedFile>& file) {
   const mvcc::Limits limits;
-  auto file = MappedFile::open(paths.database);
-  if (!file) return fail(file.error());
-  const auto pages = backup::without_etcd_checksum((*file)->bytes());
-  auto database = pages.and_then([&](ByteView bytes) { return read_etcd_database(bytes, limits); });
+  const ByteView pages = backup::etcd_pages(file->bytes());
+  auto database = read_etcd_database(pages, limits);
   if (!database) return in_etcd_source(paths.database, database.error());
   if (paths.member) {
     if (auto checked = check_v2_snapshot(*paths.member); !checked) return fail(checked.error());
     if (auto settled = settle_with_log(*paths.member, limits, *database); !settled) return fail(settled.error());
     database->warnings.emplace_back("a member that was stopped before the others lacks their later writes");
-  } else if (pages->size() == (*file)->bytes().size()) {
+  } else if (pages.size() == file->bytes().size()) {
     database->warnings.emplace_back(
         "the file has no checksum; if it is a copy of member/snap/db, it lacks the writes that were only in that member's log");
   }
-  return OpenEtcd{std::move(*file), std::move(*database)};
+  StateTotals totals;
+  const auto read = give_rows(*database, WithHistory::no, std::bind_front(&StateTotals::add, &totals));
+  if (!read) return in_etcd_source(paths.database, read.error());
+  return OpenEtcd{file, std::move(*database), totals};
+}
+
+/// The checksum takes as long as the reading, so it runs beside it. Its error wins, since it would be the cause of any other.
+Result<OpenEtcd> open_etcd(const EtcdPaths& paths) {
+  auto mapped = MappedFile::open(paths.database);
+  if (!mapped) return fail(mapped.error());
+  const std::shared_ptr<const MappedFile> file = std::move(*mapped);
+  Result<ByteView> verified;
+  std::jthread checksum([&] { verified = backup::without_etcd_checksum(file->bytes()); });
+  auto opened = read_etcd(paths, file);
+  checksum.join();
+  if (!verified) return in_etcd_source(paths.database, verified.error());
+  return opened;
 }
 
 }  // namespace
@@ -114,9 +130,7 @@ Result<RestoredState> state_of_etcd(const fs::path& path, const backup::Key* key
   state.warnings = source->database.warnings;
   state.imported_bytes = source->database.data_bytes;
   state.rows = [source](const OnEtcdRow& on_row) { return give_rows(source->database, WithHistory::yes, on_row); };
-  const auto read =
-      give_rows(source->database, WithHistory::no, std::bind_front(&StateTotals::add, &state.totals.emplace(StateTotals{})));
-  if (!read) return in_etcd_source(path, read.error());
+  state.totals = source->totals;
   return state;
 }
 
