@@ -107,6 +107,8 @@ class Trial:
             save = [self.members.program("conclavectl"), "--endpoints", self.members[self.leader].endpoint, "snapshot", "save", own]
             self.transfer("conclavectl snapshot save", lambda: own.unlink(missing_ok=True), lambda: run(*save))
         self.note("elections during the transfers", self.status(self.leader)["raftTerm"] - term)
+        for node in self.members.nodes.values():
+            sys.stderr.writelines(line for line in node.log().splitlines(True) if "handing over leadership" in line)
         self.restore("restore of its own snapshot, s", exported if self.is_etcd else own)
         if not self.is_etcd:
             self.restore("import of a file in etcd's format, s", exported)

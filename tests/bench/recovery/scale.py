@@ -12,13 +12,19 @@ from ..memory import cap
 from .timing import PHASE_SECONDS, Figures, run, seconds_of
 
 
+def mebibytes_read() -> int:
+    """By the whole machine. The small state may be in the page cache where the large one is not."""
+    return int(pathlib.Path("/proc/vmstat").read_text().partition("pgpgin ")[2].split()[0]) // 1024
+
+
 def measure(options: argparse.Namespace, objects: int) -> Figures:
     found: Figures = {}
 
     def note(what: str, work: Callable[[], object]) -> None:
         os.sync()
+        before = mebibytes_read()
         found[f"{what}, s"] = seconds_of(work)
-        print(f"  {objects} values: {what}: {found[f'{what}, s']:.1f}", file=sys.stderr, flush=True)
+        print(f"  {objects} values: {what}: {found[f'{what}, s']:.1f} s, {mebibytes_read() - before} MiB read from disk", file=sys.stderr, flush=True)
 
     def start_and_read(name: str) -> None:
         group.start(name)
