@@ -1,15 +1,18 @@
 #!/bin/bash
-# first_build.sh up|test: how long a newcomer waits, with the parts: a clone of the last commit in a minimal Debian tree (needs root and mmdebstrap).
+# first_build.sh up|test|both: how long a newcomer waits, with the parts: a clone of the last commit in a minimal Debian tree (needs root and mmdebstrap).
 #   up    until three members are healthy
 #   test  until all tests have run
+#   both  one after the other, as in the README
 # Anything else that the machine does meanwhile counts, too. docs/internals/testing.md has the figures.
 set -euo pipefail
 tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 readonly tree what=${1:-}
 case $what in
-  up | test) [ "$(id -u)" = 0 ] || exec sudo -- "${BASH_SOURCE[0]}" "$@" ;;
-  *) sed -n '2,5s/^# *//p' "${BASH_SOURCE[0]}" >&2; exit 2 ;;
+  up | test | both) [ "$(id -u)" = 0 ] || exec sudo -- "${BASH_SOURCE[0]}" "$@" ;;
+  *) sed -n '2,6s/^# *//p' "${BASH_SOURCE[0]}" >&2; exit 2 ;;
 esac
+verbs=("$what")
+[ "$what" != both ] || verbs=(up test)
 scratch=$(mktemp -d /var/tmp/conclave-first-XXXXXX)
 readonly scratch root=$scratch/machine
 trap 'rm -rf --one-file-system "$scratch"' EXIT
@@ -37,5 +40,6 @@ git clone --quiet "file://$tree" "$root/conclave"
 readonly ENTER='mount --bind "$0" "$0" && cd "$0" && mount -t proc proc proc && mount --rbind /dev dev && mount --rbind /sys sys &&
   pivot_root . mnt && umount -l /mnt && "$@"'
 unshare --mount --pid --fork --kill-child bash -c "$ENTER; exit" "$root" \
-  env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt /conclave/dev "$what" 2>&1 |
+  env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt \
+  bash -ec 'for verb; do SECONDS=0; /conclave/dev "$verb"; echo "./dev $verb took $SECONDS s"; done' - "${verbs[@]}" 2>&1 |
   parts packages='^installing' preparing='^(preparing|Preset)' compiling='^(step|\[)' starting='^starting [0-9]' testing='^Test project'
