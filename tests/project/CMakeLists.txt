@@ -42,6 +42,9 @@ target_compile_options(example_recipes_awaited PRIVATE -Wno-mismatched-new-delet
 # Every command of the documentation, as it stands there.
 file(GLOB pages CONFIGURE_DEPENDS RELATIVE "${tree}" "${tree}/docs/*/*.md" "${tree}/examples/*/*.md")
 list(FILTER pages EXCLUDE REGEX "^docs/decisions/")
+if(CONCLAVE_SANITIZE)  # Python cannot load a library that needs a sanitizer's
+  list(REMOVE_ITEM pages docs/start/first-lock.md)
+endif()
 foreach(page README.md CONTRIBUTING.md ${pages})
   string(REGEX REPLACE "^docs/|\\.md$" "" name "${page}")
   string(REPLACE "/" "_" name "docs_${name}")
@@ -64,7 +67,9 @@ if(CONCLAVE_SANITIZE)
   return()
 endif()
 
-conclave_script_test(dev_debian_alone dev/debian_alone.py ARGS "${bin}")
+if(NOT CONCLAVE_SANITIZE)  # its scripts load the library into Python
+  conclave_script_test(dev_debian_alone dev/debian_alone.py ARGS "${bin}")
+endif()
 
 # Headers compile alone: those that are installed, and in a build without batches those of every layer.
 if(CONCLAVE_UNITY)

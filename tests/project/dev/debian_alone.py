@@ -38,6 +38,7 @@ class DebianAlone(TestCase):
         system = [file for folder in ("/usr/sbin", "/usr/bin") for file in pathlib.Path(folder).iterdir() if not NOT_IN_DEBIAN.fullmatch(file.name)]
         # The tests keep what they have installed beside the programs' folder and in the user's cache.
         programs = self.link("bin", self.programs.iterdir())
+        (self.folder / "lib").symlink_to(self.programs.resolve().parent / "lib")
         environment = {**os.environ, "PATH": str(self.link("path", system)), "XDG_CACHE_HOME": str(self.folder / "cache"), "CI": ""}
         for script, (words, code) in SCRIPTS.items():
             with self.subTest(script):

@@ -66,7 +66,8 @@ TEST_CASE("every variable that the help or the manual page names may stand in th
   const std::string page{std::istreambuf_iterator<char>(file), {}};
   const std::size_t of_runs = page.find("\n.SH \"JOB ENVIRONMENT\"\n");  // what runs get is no setting
   REQUIRE(of_runs != std::string::npos);
-  const std::set<std::string> names = variables_in(run({program("conclave-scheduler"), "--help"}).out + page.substr(0, of_runs));
+  const std::string section = page.substr(0, of_runs).substr(page.find("\n.SH ENVIRONMENT\n"));
+  const std::set<std::string> names = variables_in(run({program("conclave-scheduler"), "--help"}).out + section);
   CHECK(names.size() >= 4);
   const ScratchDir directory;
   const std::string path = (directory.path() / "settings").string();
