@@ -27,7 +27,7 @@ std::string shrink_refusal(const Values& wanted, const Observation& seen) {
   if (members.count >= installed(members, seen).count && spares.count >= installed(spares, seen).count) return {};
   if (seen.members.empty())
     return "members and spares can be removed only while the cluster responds (" + seen.members_error +
-           "); keep their numbers for now";
+           "); repair the cluster first, with members and spares unchanged";
   const auto stays = [&](const MemberHealth& member) {
     return std::ranges::any_of(wanted.sets, [&](const PodSet& set) { return has_pod(set, member.name); });
   };
