@@ -18,6 +18,7 @@ constexpr Duration last_frames_pause = milliseconds(1);
 constexpr Duration cleanup_timeout = seconds(3);        ///< until the first request succeeds
 constexpr Duration cleanup_stall_timeout = seconds(15);  ///< between two that do
 constexpr Duration cleanup_timeout_max = seconds(60);
+constexpr Duration revocation_timeout = seconds(3);
 
 ClientNews::Kind kind_of(const client::OutageTold& outage) {
   if (outage.lasting) return outage.lasting == Errc::wrong_cluster ? ClientNews::Kind::replaced : ClientNews::Kind::login_refused;
@@ -122,18 +123,21 @@ void Client::Impl::stop() {
     for (const Work& closer : closers) closer();
     pump();
   });
-  // What was asked last, the end of leases for example, is behind other frames perhaps.
+  // What was asked last is behind other frames perhaps.
   for (int rounds = 0; rounds < last_frames_rounds && !runner.is_this_thread() && !has_sent_all(); ++rounds)
     std::this_thread::sleep_for(last_frames_pause);
   {
     const std::lock_guard lock(inbox_mutex);
     refusing = true;
   }
-  const auto close = [this] { close_core(); };
-  if (runner.is_this_thread())
-    close();
-  else
-    begin(close).wait();
+  if (runner.is_this_thread()) {
+    end_calls();
+    close_core();
+  } else {
+    begin([this] { end_calls(); }).wait();
+    await_revocations();
+    begin([this] { close_core(); }).wait();
+  }
   io_thread.reset();
   const std::lock_guard turn(ended_mutex);
   std::vector<Work> left;  // goes without the lock of the inbox
@@ -142,19 +146,33 @@ void Client::Impl::stop() {
   left.swap(refused);
 }
 
-void Client::Impl::close_core() {
+/// Sending is not enough: a member that fails to write to a closed socket drops the requests that it has not read yet.
+void Client::Impl::await_revocations() {
+  for (const Instant until = now() + revocation_timeout; now() < until; std::this_thread::sleep_for(last_frames_pause)) {
+    bool awaits = false;
+    begin([&] { awaits = core->awaits_revocations(); }).wait();
+    if (!awaits) return;
+  }
+}
+
+void Client::Impl::end_calls() {
   drain_inbox();
-  core->close(now());
+  core->begin_close(now());
   closed = true;
   pump();
-  timer.reset();
-  for (auto& [link, channel] : channels) channel->close();
-  channels.clear();
   while (!loss_waits.empty()) end_loss_waits(loss_waits.begin()->first.first, fail(why_closed()));
   // What handlers hold may hold this.
   std::exchange(kept, {}).clear();
   std::exchange(leases, {}).clear();
   std::exchange(watches, {}).clear();
+}
+
+void Client::Impl::close_core() {
+  core->close(now());
+  pump();
+  timer.reset();
+  for (auto& [link, channel] : channels) channel->close();
+  channels.clear();
 }
 
 std::future<void> Client::Impl::begin(const std::function<void()>& work) {

@@ -35,6 +35,8 @@ struct Client::Impl final : ClientLoop, std::enable_shared_from_this<Client::Imp
   bool run_and_wait(const std::function<void()>& work);
   /// Begins to run it there; it lives until that is done.
   [[nodiscard]] std::future<void> begin(const std::function<void()>& work);
+  void end_calls();
+  void await_revocations();
   void close_core();
 
   /// Pumps soon: what is done until then shares one pass.

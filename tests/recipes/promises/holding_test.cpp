@@ -110,6 +110,22 @@ TEST_CASE("one client holds more places than one lease has room for, and gives t
   CHECK(await(30s, [&] { return members.count("/conclave/semaphore/a//") == 0; }));
 }
 
+TEST_CASE("a client that closes with many requests under way gives back what it holds") {
+  Members members;
+  std::optional<Client> client = members.another();
+  const Hold hold = must(Semaphore(*client, "a", {.slots = 1, .ttl = 1h}).acquire());
+  must(members.cluster.pause(0));
+  const int requests = 2000;  // more than a client sends without a response
+  for (int i = 1; i < requests; ++i) client->execute(Write{PutOp{"key", "value"}, {}}, 30s, [](const Result<Reply>&) {});
+  Later<Reply> last;
+  client->execute(Write{PutOp{"key", "last"}, {}}, 30s, last.callback());
+  std::jthread closing([&] { client.reset(); });
+  CHECK_FALSE(last.get());
+  must(members.cluster.resume(0));
+  closing.join();
+  CHECK(await(30s, [&] { return members.count("/conclave/semaphore/a//") == 0; }));
+}
+
 TEST_CASE("a semaphore warns of another number of slots, and can be removed when it is not in use") {
   Members members;
   std::atomic<int> warnings = 0;

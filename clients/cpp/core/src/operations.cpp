@@ -332,12 +332,22 @@ void Operations::cancel(OperationId id) {
   complete(id, fail(may_have_changed(it->second) ? Errc::unknown_outcome : Errc::cancelled, "the caller cancelled the request"));
 }
 
+void Operations::fail_one(OperationId id, const Error& error) {
+  const auto it = operations_.find(id);
+  if (it == operations_.end()) return;
+  const bool sent = it->second.in_flight || it->second.may_have_happened;
+  const bool unknown = error.code == Errc::wrong_cluster ? may_have_changed(it->second) : sent;
+  complete(id, fail(unknown ? Error{Errc::unknown_outcome, error.message()} : error));
+}
+
 void Operations::fail_all(const Error& error) {
+  for (const OperationId id : all()) fail_one(id, error);
+}
+
+void Operations::fail_all_but_revocations(const Error& error) {
   for (const OperationId id : all()) {
-    const Operation& operation = operations_.at(id);
-    const bool sent = operation.in_flight || operation.may_have_happened;
-    const bool unknown = error.code == Errc::wrong_cluster ? may_have_changed(operation) : sent;
-    complete(id, fail(unknown ? Error{Errc::unknown_outcome, error.message()} : error));
+    const auto* write = std::get_if<Write>(&operations_.at(id).request);
+    if (write == nullptr || !std::holds_alternative<Write::LeaseRevoke>(write->body)) fail_one(id, error);
   }
 }
 

@@ -22,7 +22,9 @@ class Operations {
 
   OperationId submit(Request&& request, Instant deadline);
   void cancel(OperationId operation);
+  void fail_one(OperationId id, const Error& error);
   void fail_all(const Error& error);
+  void fail_all_but_revocations(const Error& error);
   /// Fails the requests that may have changed something; the others stay.
   void fail_sent(const Error& error);
   void on_time();

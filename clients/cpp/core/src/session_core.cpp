@@ -16,7 +16,7 @@ SessionCore::~SessionCore() = default;
 OperationId SessionCore::submit(Request&& request, Instant deadline, Instant now) {
   parts_->shared.now = std::max(parts_->shared.now, now);
   const OperationId id = parts_->operations.submit(std::move(request), deadline);
-  if (parts_->closed) parts_->operations.fail_all({Errc::shutting_down, "the client is closed"});
+  if (parts_->closing) parts_->operations.fail_one(id, {Errc::shutting_down, "the client is closed"});
   parts_->unsettled = true;
   return id;
 }
@@ -26,7 +26,7 @@ void SessionCore::cancel(OperationId operation) { parts_->operations.cancel(oper
 LocalWatchId SessionCore::watch(WatchOptions options, Instant now) {
   parts_->shared.now = std::max(parts_->shared.now, now);
   const LocalWatchId id = parts_->watches.add(std::move(options));
-  if (parts_->closed) parts_->watches.end_all({Errc::shutting_down, "the client is closed"});
+  if (parts_->closing) parts_->watches.end_all({Errc::shutting_down, "the client is closed"});
   parts_->unsettled = true;
   return id;
 }
@@ -34,7 +34,7 @@ LocalWatchId SessionCore::watch(WatchOptions options, Instant now) {
 LocalWatchId SessionCore::watch_turn(TurnOptions options, Instant now) {
   parts_->shared.now = std::max(parts_->shared.now, now);
   const LocalWatchId id = parts_->watches.add_turn(std::move(options), OperationId());
-  if (parts_->closed) parts_->watches.end_all({Errc::shutting_down, "the client is closed"});
+  if (parts_->closing) parts_->watches.end_all({Errc::shutting_down, "the client is closed"});
   parts_->unsettled = true;
   return id;
 }
@@ -55,17 +55,30 @@ void SessionCore::keep_alive(LeaseId lease, std::chrono::milliseconds ttl, Insta
 
 void SessionCore::forget_lease(LeaseId lease) { parts_->leases.remove(lease); }
 
-void SessionCore::close(Instant now) {
+void SessionCore::begin_close(Instant now) {
   Parts& parts = *parts_;
   parts.shared.now = std::max(parts.shared.now, now);
-  if (parts.closed) return;
+  if (parts.closing) return;
   parts.settle();
+  parts.closing = true;
+  parts.operations.fail_all_but_revocations({Errc::shutting_down, "the client is closed"});
+  parts.watches.end_all({Errc::shutting_down, "the client is closed"});
+  parts.unsettled = true;
+}
+
+bool SessionCore::awaits_revocations() const {
+  return parts_->closing && parts_->operations.size() > 0 && !parts_->links.is_in_outage();
+}
+
+void SessionCore::close(Instant now) {
+  Parts& parts = *parts_;
+  begin_close(now);
+  if (parts.closed) return;
   parts.closed = true;
   const auto link = parts.links.serving();
   if (link && !parts.session.is_zero())
     parts.shared.act(Send{*link, parts.shared.encoder.session_close(parts.shared.next_wire_id(), parts.session)});
   parts.operations.fail_all({Errc::shutting_down, "the client is closed"});
-  parts.watches.end_all({Errc::shutting_down, "the client is closed"});
   parts.links.close_all();
 }
 

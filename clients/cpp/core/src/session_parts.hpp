@@ -75,6 +75,7 @@ struct SessionCore::Parts {
   Instant members_requested_at{};
   bool replacement_reported = false;
   bool refusal_reported = false;  ///< of a login
+  bool closing = false;           ///< new requests and watches are refused
   bool closed = false;
   bool unsettled = true;  ///< something was put in since the last work(): one pass follows from all of it
 };

@@ -197,7 +197,8 @@ class Client {
   [[nodiscard]] static Result<Client> open(ClientOptions options = {});
   Client(Client&&) noexcept;
   Client& operator=(Client&&) noexcept;
-  /// Closes the session; calls that still wait get shutting_down or an unknown outcome.
+  /// Closes the session; calls that still wait get shutting_down or an unknown outcome. Waits up to 3 s until the leases of its
+  /// recipes are revoked, except in a callback or while the cluster cannot be reached; they may then last until they expire.
   ~Client();
 
   // --- Keys -------------------------------------------------------------------------------------------------------------------

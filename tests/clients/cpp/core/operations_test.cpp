@@ -262,3 +262,21 @@ TEST_CASE("closing fails what waits and closes the session") {
   REQUIRE(bench.outcome(put) != nullptr);
   CHECK(bench.outcome(put)->error().certainty() == Certainty::unknown);
 }
+
+TEST_CASE("a closing client waits for its revocations alone, and only while it reaches the cluster") {
+  Bench bench;
+  open(bench);
+  const OperationId before = bench.put("a");
+  bench.core.submit(Write{Write::LeaseRevoke{LeaseId(7)}, {}}, bench.now + seconds(5), bench.now);
+  bench.core.begin_close(bench.now);
+  const OperationId after = bench.put("b");
+  for (const OperationId put : {before, after}) CHECK(bench.outcome(put) != nullptr);
+  CHECK(bench.count("put b") == 0);
+  CHECK(bench.count("close") == 0);
+  CHECK(bench.core.awaits_revocations());
+  if (GENERATE(true, false))
+    bench.answer_refused(bench.sent.back().id, Errc::lease_not_found);
+  else
+    bench.lose_link();
+  CHECK_FALSE(bench.core.awaits_revocations());
+}

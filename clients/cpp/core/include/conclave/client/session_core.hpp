@@ -107,6 +107,10 @@ class SessionCore {
   /// A TTL that is less than the granted one counts instead: the lease is lost here so much before the servers end it.
   void keep_alive(LeaseId lease, std::chrono::milliseconds ttl, Instant granted_at);
   void forget_lease(LeaseId lease);
+  /// Fails everything that waits or comes later, except the revocations of leases that are under way.
+  void begin_close(Instant now);
+  /// After begin_close(): whether one of those has no response yet, while the cluster can be reached.
+  [[nodiscard]] bool awaits_revocations() const;
   /// Closes the session and fails everything that waits; the glue closes links after the next take_actions().
   void close(Instant now);
 
