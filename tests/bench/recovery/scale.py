@@ -1,5 +1,6 @@
 """The same recoveries at two sizes. It uses one member and one that joins, so that two copies of 8 GiB fit into memory."""
 import argparse
+import contextlib
 import os
 import pathlib
 import shutil
@@ -13,15 +14,25 @@ from .timing import PHASE_SECONDS, Figures, run, seconds_of
 
 
 def mebibytes_read() -> int:
-    """By the whole machine. The small state may be in the page cache where the large one is not."""
+    """By the whole machine."""
     return int(pathlib.Path("/proc/vmstat").read_text().partition("pgpgin ")[2].split()[0]) // 1024
+
+
+def drop_from_cache(directory: pathlib.Path) -> None:
+    """Else the small state would be read from memory, and the large one from the disk."""
+    os.sync()
+    for path in directory.rglob("*"):
+        with contextlib.suppress(FileNotFoundError):  # a member runs
+            if path.is_file():
+                with path.open("rb") as file:
+                    os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 def measure(options: argparse.Namespace, objects: int) -> Figures:
     found: Figures = {}
 
     def note(what: str, work: Callable[[], object]) -> None:
-        os.sync()
+        drop_from_cache(group.directory)
         before = mebibytes_read()
         found[f"{what}, s"] = seconds_of(work)
         print(f"  {objects} values: {what}: {found[f'{what}, s']:.1f} s, {mebibytes_read() - before} MiB read from disk", file=sys.stderr, flush=True)
@@ -39,20 +50,20 @@ def measure(options: argparse.Namespace, objects: int) -> Figures:
         run(options.load, "--endpoints", address, "--objects", objects, "--value-size", options.size, "--phase", "fill")
         group.kill(first)
         note("kill -9 to the first read", lambda: start_and_read("n1"))
-        file, target = group.directory / "snapshot", group.directory / "restored"
+        target = group.directory / "restored"
+        files = {name: group.directory / f"{name}.snapshot" for name in ("conclavectl", "etcdctl")}
         for tool, endpoint in ((pathlib.Path(group.program("conclavectl")), first.endpoint), (options.tools / "etcdctl", address)):
-            note(f"{tool.name} snapshot save", lambda: run(tool, "--endpoints", endpoint, "snapshot", "save", file))
-            quota = ["--quota-bytes", "16GiB"] if tool.name == "etcdctl" else []
-            note(f"restore of {tool.name}'s file", lambda: run(group.program("conclave-restore"), "--from", file, "--data-dir", target, *quota))
-            shutil.rmtree(target)
-            if not quota:
-                note("copy and flush as many bytes", lambda: run("dd", f"if={file}", f"of={target}", "bs=4M", "conv=fsync"))
-                target.unlink()
-            file.unlink()
+            note(f"{tool.name} snapshot save", lambda: run(tool, "--endpoints", endpoint, "snapshot", "save", files[tool.name]))
         group.add("n2", "--join", first.endpoint)
         note("an empty member's catch-up", lambda: start_and_read("n2"))
         found["peak memory of the larger member, MiB"] = max(processes.resident(pid, peak=True) for pid in group.pids()) / 2**20
         group.kill()
+        shutil.rmtree(group.directory / "n2")
+        for name, file in files.items():
+            quota = ["--quota-bytes", "16GiB"] if name == "etcdctl" else []
+            note(f"restore of {name}'s file", lambda: run(group.program("conclave-restore"), "--from", file, "--data-dir", target, *quota))
+            shutil.rmtree(target)
+        note("copy and flush as many bytes", lambda: run("dd", f"if={files['conclavectl']}", f"of={target}", "bs=4M", "conv=fsync"))
     return found
 
 
