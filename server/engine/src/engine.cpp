@@ -181,6 +181,7 @@ void Engine::Parts::carry_out(raft::Ready& ready) {
   }
   if (ready.snapshot_received) context.ports.snapshots.store(std::move(*ready.snapshot_received));
   log_durable = ready.durable;
+  proposals.on_log_durable(log_durable);
   queue_to_apply(ready.apply);
   if (!applying_can_wait()) apply_queued();
 }

@@ -120,6 +120,7 @@ void Proposals::retry_or_finish(std::uint64_t number, Errc code) {
 }
 
 void Proposals::on_leader_changed() {
+  disk_.forget_proposed();
   if (!context_.core.is_leader()) return_pending();
   std::vector<std::uint64_t> numbers;
   for (const auto& [number, waiting] : waiting_) numbers.push_back(number);
@@ -276,12 +277,7 @@ Duration Proposals::company_wait() const {
 
 void Proposals::on_writes_done(std::uint64_t count, Duration flush) {
   last_flush_ = flush;
-  const auto done = static_cast<std::ptrdiff_t>(count);
-  writes_in_flight_.erase(writes_in_flight_.begin(), writes_in_flight_.begin() + done);
-}
-
-bool Proposals::disk_stalled() const {
-  return !writes_in_flight_.empty() && context_.now - writes_in_flight_.front() >= context_.config.election_timeout / 2;
+  disk_.on_writes_done(count);
 }
 
 /// Group commit without a timer: a batch is cut when no log write is in flight, or when it is full; one write is at the disk and at
@@ -291,10 +287,13 @@ bool Proposals::cut_batch(ClusterTime stamp) {
   if (pending_.empty() || !context_.core.is_leader()) return false;
   const bool full = pending_bytes_ >= context_.config.batch_bytes_max || pending_.size() >= context_.config.batch_commands_max;
   if (waits_for_company() && !full) return false;
-  if (writes_in_flight_.size() > 1 || (writes_in_flight_.size() == 1 && !full)) return false;
+  const bool is_disk_busy = disk_.writes_in_flight() > (full ? 1U : 0U);
+  const bool others_keep_up = proposed_.empty();  // every batch is committed
+  if (is_disk_busy && !(others_keep_up && disk_.may_run_ahead(context_.now))) return false;
 
   std::size_t count = 0;
-  for (std::size_t bytes = 0; count < pending_.size() && count < context_.config.batch_commands_max; ++count) {
+  std::size_t bytes = 0;
+  for (; count < pending_.size() && count < context_.config.batch_commands_max; ++count) {
     const std::size_t next = pending_[count].command.size() + command_overhead;
     if (count > 0 && bytes + next > context_.config.batch_bytes_max) break;
     bytes += next;
@@ -303,6 +302,7 @@ bool Proposals::cut_batch(ClusterTime stamp) {
   const auto id = propose(stamp, cut);
   if (!id) return false;  // leadership is being handed over, or too much is uncommitted: they wait
 
+  disk_.on_proposed(id->index, bytes, context_.now);
   Proposed& proposed = proposed_[id->index];
   proposed = {id->term, {}};
   for (const PendingCommand& command : cut) {

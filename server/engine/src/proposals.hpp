@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -11,6 +10,7 @@
 
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
+#include "disk_lag.hpp"
 
 namespace conclave::engine {
 
@@ -55,11 +55,12 @@ class Proposals {
   void on_entry_applied(Index index);
   void on_lost(const raft::EntryId& id);
   void on_unknown(const raft::EntryId& id);
-  void on_write_submitted() { writes_in_flight_.push_back(context_.now); }
+  void on_write_submitted() { disk_.on_write_submitted(context_.now); }
   /// `flush`: what the disk took for the last of them; zero if nobody knows.
   void on_writes_done(std::uint64_t count, Duration flush);
-  /// A log write has been under way for half an election timeout.
-  [[nodiscard]] bool disk_stalled() const;
+  void on_log_durable(Index index) { disk_.on_durable(index); }
+  [[nodiscard]] bool disk_stalled() const { return disk_.is_stalled(context_.now); }
+  [[nodiscard]] bool disk_too_far_behind() const { return disk_.is_too_far_behind(context_.now); }
   /// Refuses everything that waits for a leader and everything new.
   void shut_down();
 
@@ -122,7 +123,7 @@ class Proposals {
   bool is_unhurried_ = false;  ///< all that is pending is
   Instant company_until_{};    ///< for how long that may wait
   std::map<Index, Proposed> proposed_;
-  std::deque<Instant> writes_in_flight_;  ///< when each was submitted
+  DiskLag disk_{context_.config};
   Duration last_flush_{};
   bool shut_down_ = false;
 };

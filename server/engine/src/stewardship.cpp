@@ -213,9 +213,9 @@ bool Stewardship::stalls_alone() {
   return context_.now - others_stalled_ >= context_.config.election_timeout * 2 / 5;
 }
 
-/// A leader that goes, or whose disk is nearly full or stalls, hands over to the most caught-up voter with room.
+/// A leader that goes, or whose disk is nearly full or stalls for long, hands over to the most caught-up voter with room.
 void Stewardship::hand_over() {
-  const bool wanted = stalls_alone() || shutdown_since_ || context_.disk_low || context_.scrub.needs_rejoin;
+  const bool wanted = (stalls_alone() && proposals_.disk_too_far_behind()) || shutdown_since_ || context_.disk_low || context_.scrub.needs_rejoin;
   if (!context_.core.is_leader() || !wanted || context_.now < next_hand_over_) return;
   next_hand_over_ = context_.now + context_.config.election_timeout;
   const auto to = best_successor();

@@ -41,22 +41,56 @@ void finish_checkpoint(Bench& bench) {
 
 }  // namespace
 
-TEST_CASE("a leader whose disk stalls for half an election timeout hands over, and its write is answered by the next one") {
+TEST_CASE("a leader whose disk stalls commits on the others' disks, and hands over only after ten election timeouts") {
   Bench bench(3);
   const std::size_t leader = bench.elect();
   bench.run(milliseconds(500));
+  const Term term = bench[leader].engine->core().term();
   bench[leader].disk_stopped = true;
-  const RequestId put = bench.write(leader, "put a 1");
-  bench.settle();
-  CHECK(bench.response(leader, put) != nullptr);  // the others' disks are a majority
-  bench.run(milliseconds(400));
-  CHECK(bench[leader].engine->core().is_leader());
-  bench.run(milliseconds(600));
-  CHECK_FALSE(bench[leader].engine->core().is_leader());
-  CHECK(bench[bench.leader()].engine->core().is_leader());
+  for (int i = 0; i < 450; ++i) {
+    const Revision before = bench[leader].engine->machine().revision();
+    const RequestId put = bench.write(leader, "put a 1");
+    bench.run(milliseconds(20));
+    REQUIRE(bench.response(leader, put) != nullptr);
+    REQUIRE(bench[leader].engine->machine().revision() == before.next());
+  }
+  CHECK(bench[leader].engine->status().alarms == std::vector<std::string>{"disk-stalled"});
+  const bool stays_stalled = GENERATE(false, true);
+  bench[leader].disk_stopped = stays_stalled;
+  bench.run(milliseconds(1100));
+  CHECK(bench[leader].engine->core().is_leader() == !stays_stalled);
+  CHECK((bench[bench.leader()].engine->core().term() == term) == !stays_stalled);
   bench[leader].disk_stopped = false;
   bench.run(seconds(1));
   CHECK(bench[leader].engine->status().alarms.empty());
+}
+
+TEST_CASE("a leader keeps only so many bytes for its stalled disk, and then hands over") {
+  Bench bench(3, [](Config& config) { config.unflushed_bytes_max = 10'000; });
+  const std::size_t leader = bench.elect();
+  bench.run(milliseconds(500));
+  const Revision before = bench[leader].engine->machine().revision();
+  bench[leader].disk_stopped = true;
+  for (int i = 0; i < 20; ++i) {
+    bench.write(leader, "put a " + std::string(3000, 'v'));
+    bench.run(milliseconds(20));
+  }
+  CHECK(bench[leader].engine->machine().revision() == before.plus(4));
+  bench.run(milliseconds(600));
+  CHECK(bench.leader() != leader);
+}
+
+TEST_CASE("a write that a leader with a stalled disk needs its own disk for is not acknowledged") {
+  Bench bench(3);
+  const std::size_t leader = bench.elect();
+  bench.run(milliseconds(500));
+  bench[leader].disk_stopped = bench[(leader + 1) % 3].cut_off = true;
+  const RequestId put = bench.write(leader, "put a 1");
+  bench.run(seconds(3));
+  CHECK(bench.response(leader, put) == nullptr);
+  bench[leader].disk_stopped = false;
+  bench.run(milliseconds(20));
+  CHECK(bench.response(leader, put) != nullptr);
 }
 
 TEST_CASE("a leader stays when the disks of all members stall together") {
@@ -66,7 +100,7 @@ TEST_CASE("a leader stays when the disks of all members stall together") {
   const Term term = bench[leader].engine->core().term();
   for (std::size_t member = 0; member < 3; ++member) bench[member].disk_stopped = true;
   const RequestId put = bench.write(leader, "put a 1");
-  bench.run(milliseconds(900));
+  bench.run(milliseconds(GENERATE(900, 12'000)));
   for (std::size_t member = 0; member < 3; ++member) bench[member].disk_stopped = member == leader;
   bench.run(milliseconds(200));
   bench[leader].disk_stopped = false;

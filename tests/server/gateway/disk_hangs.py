@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""The disk of a leader hangs, again and again, in the middle of its writes: another member leads soon, the one whose disk hangs goes on
-serving what needs no disk, and when the disk comes back it takes part as before, whichever of its threads had hung.
+"""The disk of a leader hangs, again and again, in the middle of its writes: it commits on the others' disks, hands over only if
+the hang lasts, goes on serving what needs no disk, and when the disk comes back it takes part as before,
+whichever of its threads had hung.
 
     disk_hangs.py CONCLAVED HANGING_DISK_LIBRARY
 """
@@ -61,8 +62,9 @@ def another_leads(cluster):
         return False  # asked once more
 
 
-def hang_once(cluster, puts, hangs):
+def hang_once(cluster, puts, hangs, lasts):
     cluster.move_leader(0)
+    term = cluster.status(0)["raftTerm"]
     for _ in range(20):
         puts.put(0)
     pid = cluster[0].pid
@@ -73,8 +75,13 @@ def hang_once(cluster, puts, hangs):
     stuck.start()
     try:
         wait_for("a flush", lambda: os.path.getsize(flag) > 0)
-        wait_for("another leader", lambda: another_leads(cluster))
-        cluster[0].await_output("handing over leadership")
+        until = time.monotonic() + 1.5
+        while time.monotonic() < until:
+            assert puts.put(0) and puts.put(1), "a write failed while the leader's disk hung"
+        assert cluster.status(1)["raftTerm"] == term, "a short hang caused an election"
+        if lasts:
+            wait_for("another leader", lambda: another_leads(cluster))
+            cluster[0].await_output("handing over leadership")
         wait_for("a write while the disk hangs", lambda: puts.put(1))
         began = time.monotonic()
         for _ in range(20):
@@ -95,7 +102,7 @@ def main(arguments):
         with Cluster(arguments[0], environment=environment) as cluster:
             puts = Puts(cluster)
             while len(hung) < HANGS or (set(hung) == {"log"} and len(hung) < HANGS_MAX):
-                hung.append(hang_once(cluster, puts, hangs))
+                hung.append(hang_once(cluster, puts, hangs, lasts=len(hung) == 1))
                 wait_for("a write after the disk came back", lambda: puts.put(0))
             cluster.settle()
             for i in range(3):

@@ -41,6 +41,7 @@ struct Config {
   /// What current data may take while this member leads: it goes with every entry, so members may differ.
   std::uint64_t quota_bytes = 2ULL << 30;
   std::size_t pending_bytes_max = 64 << 20;  ///< waiting commands; beyond: overloaded
+  std::size_t unflushed_bytes_max = 64 << 20;  ///< that a leader commits ahead of its own disk
   std::size_t watches_max = 100'000;
   std::size_t watch_queue_bytes_max = 1 << 20;  ///< pushed and not written, for each connection
   std::size_t history_read_bytes = 1 << 20;
