@@ -1,6 +1,8 @@
 #include "conclave/program/atomic_file.hpp"
 
 #include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -17,14 +19,39 @@ Unexpected file_error(const char* action, const std::filesystem::path& path, int
               std::string("cannot ") + action + " " + path.string() + ": " + std::generic_category().message(number));
 }
 
+/// Opens and empties a file under a lock, so that what a dead writer left is used again and a living writer is not disturbed.
+Result<int> open_alone(const std::string& name, ::mode_t mode) {
+  const int descriptor = ::open(name.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, mode);
+  if (const int number = errno; descriptor < 0) return file_error("create", name, number);
+  struct ::stat opened {};
+  struct ::stat named {};
+  // Other errors mean that the file system has no locks. The lock is also free if its holder has just renamed the file.
+  const bool is_busy = (::flock(descriptor, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) || ::fstat(descriptor, &opened) != 0 ||
+                       ::stat(name.c_str(), &named) != 0 || opened.st_ino != named.st_ino;
+  if (!is_busy && (opened.st_size == 0 || ::ftruncate(descriptor, 0) == 0)) return descriptor;
+  const int number = errno;
+  ::close(descriptor);
+  return is_busy ? fail(Errc::io_error, "cannot create " + name + ": another process is writing it")
+                 : file_error("truncate", name, number);
+}
+
+Result<int> open_unique(std::string& name, std::size_t suffix_bytes) {
+  const int descriptor = ::mkostemps(name.data(), static_cast<int>(suffix_bytes), O_CLOEXEC);
+  if (const int number = errno; descriptor < 0) return file_error("create", name, number);
+  return descriptor;
+}
+
 }  // namespace
 
 Result<AtomicFile> AtomicFile::create(const std::filesystem::path& path, const FileOptions& options) {
-  std::string name = path.string() + std::string(options.suffix.empty() ? ".XXXXXX" : options.suffix);
+  constexpr std::string_view unique = ".XXXXXX";
+  const std::string_view suffix = options.suffix.empty() ? unique : options.suffix;
+  std::string name = path.string() + std::string(suffix);
+  const auto descriptor =
+      suffix.starts_with(unique) ? open_unique(name, suffix.size() - unique.size()) : open_alone(name, options.mode);
+  if (!descriptor) return fail(descriptor.error());
   AtomicFile file;
-  file.descriptor_ = options.suffix.empty() ? ::mkostemp(name.data(), O_CLOEXEC)
-                                            : ::open(name.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, options.mode);
-  if (const int number = errno; file.descriptor_ < 0) return file_error("create", name, number);
+  file.descriptor_ = *descriptor;
   file.path_ = path;
   file.temporary_ = name;
   file.durable_ = options.durable;
@@ -43,8 +70,8 @@ AtomicFile& AtomicFile::operator=(AtomicFile&& other) noexcept {
 
 AtomicFile::~AtomicFile() {
   if (descriptor_ < 0) return;
+  ::unlink(temporary_.c_str());  // while it has the lock
   ::close(descriptor_);
-  ::unlink(temporary_.c_str());
 }
 
 Result<void> AtomicFile::append(std::string_view bytes) {

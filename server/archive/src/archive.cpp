@@ -56,7 +56,8 @@ class DirectoryArchive final : public Archive {
     std::error_code code;
     std::filesystem::create_directories(path_, code);
     if (code) return directory_error("create the directory", path_, code.value());
-    return program::write_atomically(path_of(name), bytes, {.suffix = ".part", .mode = 0600});
+    // An old and a new leader may write one name, and on NFS a lock can outlive its machine.
+    return program::write_atomically(path_of(name), bytes, {.suffix = ".XXXXXX.part", .mode = 0600});
   }
   Result<std::string> get(const std::string& name) override {
     const std::filesystem::path path = path_of(name);

@@ -74,7 +74,7 @@ TEST_CASE("a child inherits only what its options say") {
 TEST_CASE("a file is replaced only by commit, and no temporary file remains") {
   const test::ScratchDir directory;
   const auto path = directory.path() / "file";
-  const program::FileOptions options{.suffix = GENERATE(".new", ""), .durable = GENERATE(true, false)};
+  const program::FileOptions options{.suffix = GENERATE(".new", "", ".XXXXXX.part"), .durable = GENERATE(true, false)};
   REQUIRE(program::write_atomically(path, "old", options));
   const bool commits = GENERATE(true, false);
   {
@@ -87,4 +87,19 @@ TEST_CASE("a file is replaced only by commit, and no temporary file remains") {
   CHECK(content_of(path) == (commits ? "new" : "old"));
   CHECK(std::distance(std::filesystem::directory_iterator(directory.path()), {}) == 1);
   CHECK_THAT(program::write_atomically(path / "below", "").error().context, Catch::StartsWith("cannot create " + path.string()));
+}
+
+TEST_CASE("a second writer of a file does not disturb the first, and what a dead one left is replaced") {
+  const test::ScratchDir directory;
+  const auto path = directory.path() / "file";
+  REQUIRE(program::write_atomically(directory.path() / "file.new", "left by a dead writer"));
+  const bool is_unique = GENERATE(false, true);
+  const program::FileOptions options{.suffix = is_unique ? ".XXXXXX.new" : ".new"};
+  auto first = program::AtomicFile::create(path, options);
+  REQUIRE((first && first->append("fir")));
+  const auto second = program::write_atomically(path, "second", options);
+  REQUIRE(second.has_value() == is_unique);
+  if (!second) CHECK_THAT(second.error().context, Catch::EndsWith("another process is writing it"));
+  REQUIRE((first->append("st") && first->commit()));
+  CHECK(content_of(path) == "first");
 }

@@ -17,9 +17,11 @@
 namespace conclave::program {
 
 struct FileOptions {
-  std::string_view suffix = ".new";  ///< of the temporary name; empty: a unique one, with mode 0600, for concurrent writers
-  ::mode_t mode = 0644;              ///< before the umask
-  bool durable = true;               ///< flush the file before the rename, and the directory after it
+  /// Of the temporary name, which a second writer is refused. Empty or beginning with ".XXXXXX": a unique name, with mode 0600, for
+  /// concurrent writers.
+  std::string_view suffix = ".new";
+  ::mode_t mode = 0644;  ///< before the umask
+  bool durable = true;   ///< flush the file before the rename, and the directory after it
 };
 
 /// The temporary file is removed unless commit() has renamed it. All errors are io_error, and name the path and the cause.
