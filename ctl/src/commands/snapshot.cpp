@@ -52,7 +52,7 @@ class SnapshotDownload {
   }
 
   Result<Response<SnapshotChunk>> next_chunk() {
-    const auto began = steady_clock::now();
+    std::optional<steady_clock::time_point> failing_since;  // not since the request: this process may have been suspended
     for (;;) {
       if (!ahead_.valid()) ahead_ = request_chunk(offset_);
       auto chunk = response_as<SnapshotChunk>(ahead_.get());
@@ -60,7 +60,8 @@ class SnapshotDownload {
       const Errc code = chunk.error().code;
       const bool preparing = code == Errc::timeout;
       const bool retryable = preparing || code == Errc::connection_lost || code == Errc::unknown_outcome || code == Errc::not_sent;
-      if (!retryable || steady_clock::now() - began > (preparing ? steady_clock::duration(prepare_max) : unreachable_max))
+      if (!failing_since) failing_since = steady_clock::now();
+      if (!retryable || steady_clock::now() - *failing_since > (preparing ? steady_clock::duration(prepare_max) : unreachable_max))
         return chunk;
       if (!preparing) std::this_thread::sleep_for(retry_pause);
     }
