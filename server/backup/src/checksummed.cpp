@@ -53,7 +53,9 @@ struct Block {
 /// Parses the first block. Returns nothing if more bytes are needed.
 Result<std::optional<Block>> block_at(ByteView bytes, std::uint64_t offset) {
   if (bytes.size() < checksummed_header_bytes) return std::nullopt;
-  if (get_little_endian<std::uint32_t>(bytes, 0) != block_magic) return wrong("invalid block header");
+  if (get_little_endian<std::uint32_t>(bytes, 0) != block_magic)
+    return wrong(offset == 0 ? "invalid block header; this is no snapshot or backup file, or it is damaged"
+                             : "invalid block header");
   const std::size_t size = get_little_endian<std::uint32_t>(bytes, 12);
   if (size > checksummed_block_bytes) return wrong("block length exceeds the limit");
   if (bytes.size() - checksummed_header_bytes < size) return std::nullopt;

@@ -133,7 +133,9 @@ Result<void> check_destination(const Flags& flags, const Source& source, const s
                                             " must not be modified; choose another directory, or move the source aside first");
   std::error_code ignored;
   if (!std::filesystem::exists(directory / "IDENTITY", ignored)) return {};
-  return fail(Errc::already_exists, directory.string() + " is already a data directory; move it aside or choose another directory");
+  return fail(Errc::already_exists,
+              directory.string() + " is already a data directory; move it aside or choose another directory" +
+                  (flags.data_dir.empty() ? ". To finish an interrupted restore, name the other members with --only" : ""));
 }
 
 std::string start_command(const Flags& flags, const NewCluster& cluster, const Destination& destination) {
@@ -161,12 +163,13 @@ int write_directories(const Flags& flags, const Source& source, LogSink& log) {
   if (source.state.settings && source.state.settings->members != cluster->membership.settings.members)
     print_note(
         "the settings members, spare-members and replica-members are not restored, because the new cluster has other voters");
-  command_line::write_output("The new cluster " + to_string(cluster->id) + " begins at revision " +
-                             to_string(cluster->state.meta.revision) + ". Start its members with:\n");
   for (std::size_t i = 0; i < destinations->size(); ++i) {
     const Destination& destination = (*destinations)[i];
     if (auto written = write_member(*cluster, destination.name, destination.directory, log); !written)
       return report_error(written.error());
+    if (i == 0)
+      command_line::write_output("The new cluster " + to_string(cluster->id) + " begins at revision " +
+                                 to_string(cluster->state.meta.revision) + ". Start its members with:\n");
     command_line::write_output(start_command(flags, *cluster, destination) + "\n");
     if (const auto advice = owners[i].hand_over()) print_note(*advice);
   }

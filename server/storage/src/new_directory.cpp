@@ -116,6 +116,12 @@ Result<void> fill_directory(const std::filesystem::path& root,
 Result<Incarnation> reserve_incarnation(const std::filesystem::path& directory) {
   const auto lock = lock_directory(directory);
   if (!lock) return fail(lock.error());
+  // A member reserves an incarnation before a restore of its own, which it then repeats by itself.
+  const auto has = [&](const char* name) { return is_there(directory / name).value_or(true); };
+  if (has(staging_name) && !has("IDENTITY") && !has("INCARNATION"))
+    return fail(Errc::invalid_argument,
+                "a restore into " + directory.string() +
+                    " was interrupted; run conclave-restore again, or empty the directory to start without that data");
   if (auto cleared = clear_interrupted_restore(directory); !cleared) return fail(cleared.error());
   const auto interrupted = interrupted_creation(directory);
   if (!interrupted) return interrupted;

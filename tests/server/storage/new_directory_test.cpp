@@ -58,3 +58,13 @@ TEST_CASE("a directory is filled in place, whole or not at all") {
   CHECK(names_in(root) == std::set<std::string>{"IDENTITY", "LOCK", "db", "lost+found"});
   CHECK(fill_directory(root, write_files).error().code == Errc::already_exists);
 }
+
+TEST_CASE("a member clears its own interrupted restore, and refuses to start on an operator's") {
+  const conclave::test::ScratchDir scratch;
+  const auto root = scratch.path() / "data";
+  const bool is_own = GENERATE(true, false);
+  if (is_own) REQUIRE(reserve_incarnation(root).has_value());
+  std::filesystem::create_directories(root / "restoring.part");
+  for (int start = 0; start < 2; ++start) CHECK(reserve_incarnation(root).has_value() == is_own);
+  CHECK(std::filesystem::exists(root / "restoring.part") != is_own);
+}

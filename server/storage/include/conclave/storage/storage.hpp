@@ -17,8 +17,9 @@ struct Opened;
 [[nodiscard]] Result<std::optional<Owner>> owner_of(const std::filesystem::path& directory);
 
 /// For a directory that owner_of() finds empty: the incarnation that it will have. The file INCARNATION keeps it until the data
-/// directory is created, so it survives a restart and is lost with the disk. Clears what an interrupted creation or restore left.
-/// Errors: corruption (something else lies there), already_exists (another process has the directory open), io_error.
+/// directory is created, so it survives a restart and is lost with the disk. Clears what an interrupted creation left, or a restore
+/// that followed this call. Errors: invalid_argument (another restore was interrupted), corruption (something else lies there),
+/// already_exists (another process has the directory open), io_error.
 [[nodiscard]] Result<Incarnation> reserve_incarnation(const std::filesystem::path& directory);
 
 /// The stores of one member on one data directory, which no other process has open (docs/internals/storage.md). Three threads: one writes the
