@@ -90,6 +90,7 @@ Result<storage::Opened> open_storage(const Options& options, const FirstStart& f
   // That the log's thread may was found out on another one, just before.
   settings.on_log_thread = [&options] { static_cast<void>(come_first(options)); };
   settings.on_background_thread = give_way;
+  settings.release_free_memory = release_free_memory;
   settings.incarnation = first.incarnation;
   settings.log_on_request = true;
   settings.batches = &batches;
@@ -181,7 +182,7 @@ class Member {
   void on_signal(int signal);
   void leave(const Error& outcome);
   [[nodiscard]] std::unique_ptr<ExclusionWatch> watch_for_exclusion();
-  Result<void> open_http();
+  Result<void> open_http(std::uint64_t memory_max);
   Result<void> open_backup();
   [[nodiscard]] engine::ClientLinks& client_links();
   [[nodiscard]] monitoring::Sources page_sources();
@@ -246,7 +247,7 @@ Result<void> Member::open(const FirstStart& first) {
   auto transport = transport::Transport::open(links, log_);
   if (!transport.has_value()) return fail(transport.error());
   transport_ = std::move(*transport);
-  if (auto http = open_http(); !http.has_value()) return http;
+  if (auto http = open_http(config.memory_max); !http.has_value()) return http;
   engine::ClientLinks* measured = &meter_.around(client_links());
   if (!options_.audit_log.empty()) {
     auto audit = AuditLog::open(audit_settings(options_), log_);
@@ -296,11 +297,12 @@ Result<void> Member::open_backup() {
   return {};
 }
 
-Result<void> Member::open_http() {
+Result<void> Member::open_http(std::uint64_t memory_max) {
   if (options_.listen_http.empty()) return {};
+  gateway::Config config = http_settings(options_, version_, descriptors_);
+  if (memory_max != 0) config.memory_share = [memory_max] { return static_cast<double>(own_memory()) / static_cast<double>(memory_max); };
   auto opened = gateway::Gateway::open(
-      transport_->io(), http_settings(options_, version_, descriptors_),
-      [this](std::vector<engine::Event> events) { transport_->post(std::move(events)); }, log_);
+      transport_->io(), std::move(config), [this](std::vector<engine::Event> events) { transport_->post(std::move(events)); }, log_);
   if (!opened.has_value()) return fail(opened.error());
   gateway_ = std::move(*opened);
   return {};

@@ -82,6 +82,10 @@ void give_memory_back() {
   if (mallctl != nullptr) static_cast<void>(mallctl("arena.4096.decay", nullptr, nullptr, nullptr, 0));
 }
 
+void release_free_memory() {
+  if (mallctl != nullptr) static_cast<void>(mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0));
+}
+
 std::optional<engine::MemorySpace> MemoryGuard::poll(Instant now) {
   if (bytes_max_ == 0 || now < next_poll_) return std::nullopt;
   next_poll_ = now + milliseconds(100);

@@ -19,6 +19,8 @@ namespace conclave::app {
 
 /// Makes the allocator return freed memory to the system. By itself it does so only during a later allocation or free.
 void give_memory_back();
+/// The same for memory that was freed just now, which only some threads could use again.
+void release_free_memory();
 
 /// Reports low memory at seven eighths of the limit, so that requests in flight still fit, and clears it a sixteenth below that.
 /// One thread at a time.

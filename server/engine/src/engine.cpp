@@ -179,7 +179,7 @@ void Engine::Parts::carry_out(raft::Ready& ready) {
     checkpoints.on_transfer_released(peer);
     context.ports.snapshots.release(peer);
   }
-  if (ready.snapshot_received) context.ports.snapshots.store(std::move(*ready.snapshot_received));
+  if (ready.snapshot_received) context.ports.snapshots.store(std::move(*ready.snapshot_received), when_to_load_keys());
   log_durable = ready.durable;
   proposals.on_log_durable(log_durable);
   queue_to_apply(ready.apply);
@@ -319,6 +319,7 @@ Revision Engine::revision_with_log() const {
   const Context& context = parts_->context;
   Revision revision = context.machine->revision();
   if (context.core.leader()) return revision;
+  if (parts_->installing) return {};  // unknown, as in a StateCopy: the disk has a later state than the machine
   for (const raft::EntryPtr& entry : context.core.unapplied()) {
     Arena arena;
     const auto batch = batch_of(*entry, *context.machine, context.ports.batches, arena);

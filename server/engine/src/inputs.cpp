@@ -292,6 +292,7 @@ void Engine::Parts::handle_durable(const LogDurable& done) {
 void Engine::Parts::load_if_installed() {
   if (!installing || install_loading || last_durable < installing->id || long_apply) return;
   install_loading = true;
+  if (when_to_load_keys() == LoadKeys::after_install) begin_long_load();
   context.ports.snapshots.load_installed(*installing->install_snapshot);
 }
 

@@ -13,6 +13,10 @@ std::unique_ptr<mvcc::Machine> stand_in_for(const mvcc::Machine& machine) {
   return stand_in;
 }
 
+LongApply::Sizes sizes_of(const mvcc::Machine& machine) {
+  return {machine.key_count(), machine.data_bytes(), machine.lease_count(), machine.short_of_room()};
+}
+
 /// Whether handling the event needs nothing of the machine but its meta row, and changes no watch.
 bool concerns_only_raft(const Event& event) {
   if (const auto* said = std::get_if<PeerSaid>(&event))
@@ -33,16 +37,34 @@ void LongApply::run() {
 
 void Engine::Parts::begin_long_apply(raft::EntryPtr entry, const mvcc::Batch& batch) {
   const mvcc::Machine& machine = *context.machine;
-  const LongApply::Sizes sizes{machine.key_count(), machine.data_bytes(), machine.lease_count(), machine.short_of_room()};
+  const LongApply::Sizes sizes = sizes_of(machine);
   auto stand_in = stand_in_for(machine);
   long_apply = std::make_shared<LongApply>(LongApply{std::move(entry), std::exchange(arena, {}), batch,
                                                      std::exchange(context.machine, std::move(stand_in)), watches.index(), sizes});
   context.ports.worker->run([work = long_apply] { work->run(); });
 }
 
+LoadKeys Engine::Parts::when_to_load_keys() const {
+  constexpr std::uint64_t key_overhead_bytes = 100;
+  const LongApply::Sizes old = long_apply ? long_apply->before : sizes_of(*context.machine);
+  const std::uint64_t bytes = old.data_bytes + old.keys * key_overhead_bytes;
+  const Config& config = context.config;
+  const bool fits = bytes <= config.replaced_state_bytes_max && (config.memory_max == 0 || bytes <= config.memory_max / 16);
+  return fits ? LoadKeys::from_stream : LoadKeys::after_install;
+}
+
+/// The snapshot is durable, so nothing can need the old state again.
+void Engine::Parts::begin_long_load() {
+  long_apply = std::make_shared<LongApply>();
+  long_apply->before = sizes_of(*context.machine);
+  context.machine = stand_in_for(*context.machine);
+}
+
 void Engine::Parts::handle_or_defer(Event& event) {
   if (long_apply && std::holds_alternative<WorkDone>(event)) {
     end_long_apply();
+  } else if (long_apply && !long_apply->entry && std::holds_alternative<MachineLoaded>(event)) {
+    end_long_load(std::get<MachineLoaded>(event));
   } else if (long_apply && !concerns_only_raft(event)) {
     deferred.push_back(std::move(event));
   } else {
@@ -56,6 +78,18 @@ void Engine::Parts::end_long_apply() {
   on_applied(*done->entry, done->batch, std::move(done->result), done.get());
   load_if_installed();
   apply_queued();
+  handle_deferred();
+}
+
+void Engine::Parts::end_long_load(MachineLoaded& loaded) {
+  // No other install can have begun, because SnapshotStored was deferred.
+  CONCLAVE_ASSERT(installing && loaded.meta.last == installing->install_snapshot->last);
+  long_apply.reset();
+  handle_machine(loaded);
+  handle_deferred();
+}
+
+void Engine::Parts::handle_deferred() {
   if (!long_apply) reads.answer();  // before a tick finds that they have waited too long
   // One of them may begin the next long apply, which defers the rest again.
   for (Event& event : std::exchange(deferred, {})) handle_or_defer(event);

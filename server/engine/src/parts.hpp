@@ -73,8 +73,12 @@ struct Engine::Parts {
 
   // long_apply.cpp
   void begin_long_apply(raft::EntryPtr entry, const mvcc::Batch& batch);
+  [[nodiscard]] LoadKeys when_to_load_keys() const;
+  void begin_long_load();
   void handle_or_defer(Event& event);
   void end_long_apply();
+  void end_long_load(MachineLoaded& loaded);
+  void handle_deferred();
 
   raft::Membership applied_membership;  ///< of the start
   Context context;

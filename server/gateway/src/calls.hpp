@@ -35,6 +35,7 @@ struct CallSettings {
   JsonLimits json;
   std::size_t command_bytes_max = 0;
   std::size_t json_events_bytes_max = 0;  ///< of one message of a watch
+  std::function<double()> memory_share{};
 };
 
 /// A whole reply of HTTP.

@@ -52,6 +52,7 @@ HttpThread::HttpThread(Common& common, std::size_t number)
       services(io, {}, common.log),
       drain(io, services, link),
       config_(common.config) {
+  settings.memory_share = common.config.memory_share;
   add_routes();
   add_methods(services, context, streams);
   grpc::add_health(services);

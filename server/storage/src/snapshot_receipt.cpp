@@ -12,8 +12,8 @@ constexpr std::uint64_t row_bytes_max = 64 << 20;  // of key and value; a histor
 
 }  // namespace
 
-SnapshotReceipt::SnapshotReceipt(raft::SnapshotMeta meta, StateTable table, const mvcc::MachineConfig& config)
-    : meta_(std::move(meta)), table_(std::move(table)), reader_(row_bytes_max), loader_(config) {
+SnapshotReceipt::SnapshotReceipt(raft::SnapshotMeta meta, StateTable table, const mvcc::MachineConfig& config, engine::LoadKeys keys)
+    : meta_(std::move(meta)), table_(std::move(table)), reader_(row_bytes_max), loader_(config), keys_(keys) {
   reader_.accept_references();
 }
 
@@ -24,6 +24,7 @@ void SnapshotReceipt::append(ByteView bytes) {
     rows_.emplace_back(state_key(kind, key), value);
     if (rows_.back().first <= last_key_) return fail(Errc::corruption, "the snapshot's rows are out of order");
     last_key_ = rows_.back().first;
+    if (kind == codec::Table::keys && !has_keys()) return codec::view_key_row(value).map([](const codec::KeyRowView&) {});
     if (kind != codec::Table::history) return loader_.add(kind, key, value);
     const auto row = reader_.has_references() ? codec::decode_stored_row(kind, key, value) : codec::decode_row(kind, key, value);
     return row.has_value() ? Result<void>() : fail(row.error());

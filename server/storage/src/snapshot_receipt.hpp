@@ -6,6 +6,7 @@
 #include <string>
 
 #include "conclave/codec/snapshot_codec.hpp"
+#include "conclave/engine/ports.hpp"
 #include "conclave/raft/ready.hpp"
 #include "machine_loader.hpp"
 
@@ -16,7 +17,7 @@ namespace conclave::storage {
 class SnapshotReceipt {
  public:
   /// The table is empty.
-  SnapshotReceipt(raft::SnapshotMeta meta, StateTable table, const mvcc::MachineConfig& config);
+  SnapshotReceipt(raft::SnapshotMeta meta, StateTable table, const mvcc::MachineConfig& config, engine::LoadKeys keys);
 
   [[nodiscard]] const raft::SnapshotMeta& meta() const { return meta_; }
   [[nodiscard]] std::uint64_t size() const { return size_; }
@@ -27,6 +28,8 @@ class SnapshotReceipt {
   [[nodiscard]] Result<void> write(std::size_t piece_bytes);
   /// Why the snapshot is refused; nothing may be appended then.
   [[nodiscard]] const std::optional<Error>& bad() const { return bad_; }
+  /// Whether the machine gets the keys too. Otherwise each is only verified by itself.
+  [[nodiscard]] bool has_keys() const { return keys_ == engine::LoadKeys::from_stream; }
   /// Once it has all and is not bad.
   [[nodiscard]] std::unique_ptr<mvcc::Machine> take_machine() { return std::move(machine_); }
   [[nodiscard]] StateTable& table() { return table_; }
@@ -39,6 +42,7 @@ class SnapshotReceipt {
   StateTable table_;
   codec::SnapshotReader reader_;
   MachineLoader loader_;
+  engine::LoadKeys keys_;
   std::uint64_t size_ = 0;
   std::string last_key_;  // of the rows so far
   Rows rows_;             // not written yet

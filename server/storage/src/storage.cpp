@@ -277,7 +277,11 @@ Result<void> write_first_state(const Options& options, const raft::SnapshotMeta&
   return fill_directory(options.directory, [&](const std::filesystem::path& staging) -> Result<void> {
     Options staged = options;
     staged.directory = staging;
-    if (staged.incarnation.is_zero()) staged.incarnation = draw_incarnation();
+    if (staged.incarnation.is_zero()) {
+      staged.incarnation = draw_incarnation();
+      std::error_code ignored;  // reserve_incarnation() would take this for a member's own restore
+      std::filesystem::remove(options.directory / "INCARNATION", ignored);
+    }
     // A later directory of this member may receive this snapshot, and must not take the vote in it for its own.
     raft::SnapshotMeta recorded = meta;
     for (raft::Member& member : recorded.membership.members)
@@ -329,7 +333,8 @@ Result<void> Storage::Parts::build(const Options& options, Found& found, LogSink
                                     [this](MachineVersion version) { return raise_format(ground.directory, version); }},
                 progress, ground.disk, thread, completions);
   snapshots.emplace(WtSnapshotStore::Parts{ground.directory.root, options.machine, options.chunk_bytes,
-                                           found.next_generation, std::move(memberships), [this] { return scrubber->lacks_history(); }},
+                                           found.next_generation, std::move(memberships), [this] { return scrubber->lacks_history(); },
+                                           options.release_free_memory},
                     connection, *state, slot, thread, completions, log_sink);
   index = std::move(found.index);
   auto writer = LogWriter::open({*ground.segments, *index, ground.mark, slot, progress}, found.log);

@@ -30,8 +30,8 @@ void WtSnapshotStore::release(MemberId peer) {
   });
 }
 
-void WtSnapshotStore::store(raft::SnapshotReceived chunk) {
-  thread_.post([this, chunk = std::move(chunk)] { return take_chunk(chunk); });
+void WtSnapshotStore::store(raft::SnapshotReceived chunk, engine::LoadKeys keys) {
+  thread_.post([this, chunk = std::move(chunk), keys] { return take_chunk(chunk, keys); });
 }
 
 void WtSnapshotStore::load_installed(const raft::SnapshotMeta& meta) {
@@ -177,6 +177,7 @@ class WtSnapshotStore::LoadJob final : public Job {
     const auto version = receipt.table().values().empty() ? machine->meta().machine_version : mvcc::large_changes;
     if (auto done = store_.state_.write_checkpoint(version); !done.has_value()) return fail(done.error());
     if (store_.loaded_) store_.superseded_.push_back(store_.loaded_->table.generation());
+    if (!receipt.has_keys()) machine.reset();
     const auto& meta = receipt.meta();
     store_.loaded_ = std::make_unique<Loaded>(Loaded{meta, std::move(receipt.table()), std::move(machine)});
     store_.slot_.put({meta.last, store_.loaded_->table.generation()});
@@ -206,7 +207,7 @@ Result<void> WtSnapshotStore::refuse(raft::EntryId last, const Error& why) {
   return drop_receipt();
 }
 
-Result<void> WtSnapshotStore::take_chunk(const raft::SnapshotReceived& chunk) {
+Result<void> WtSnapshotStore::take_chunk(const raft::SnapshotReceived& chunk, engine::LoadKeys keys) {
   const auto size = chunk.bytes.size();
   if (chunk.meta.total_bytes == 0 || chunk.offset > chunk.meta.total_bytes || size > chunk.meta.total_bytes - chunk.offset ||
       chunk.done != (chunk.offset + size == chunk.meta.total_bytes)) {
@@ -225,14 +226,14 @@ Result<void> WtSnapshotStore::take_chunk(const raft::SnapshotReceived& chunk) {
     return refuse(chunk.meta.last, Error{Errc::no_space, "the snapshot needs " + std::to_string(needed - room) +
                                                              " bytes more disk space than this member can spare"});
   }
-  return append(chunk);
+  return append(chunk, keys);
 }
 
-Result<void> WtSnapshotStore::append(const raft::SnapshotReceived& chunk) {
+Result<void> WtSnapshotStore::append(const raft::SnapshotReceived& chunk, engine::LoadKeys keys) {
   if (!receipt_) {
     auto table = StateTable::open(connection_, parts_.next_generation++);
     if (!table.has_value()) return fail(table.error());
-    receipt_ = std::make_unique<SnapshotReceipt>(chunk.meta, std::move(*table), parts_.machine);
+    receipt_ = std::make_unique<SnapshotReceipt>(chunk.meta, std::move(*table), parts_.machine, keys);
   }
   idle_seconds_ = 0;
   receipt_->append(chunk.bytes.view());
@@ -249,6 +250,12 @@ Result<void> WtSnapshotStore::append(const raft::SnapshotReceived& chunk) {
 Result<void> WtSnapshotStore::install(const raft::SnapshotMeta& meta) {
   if (!loaded_ || loaded_->meta.last != meta.last) {
     return fail(Errc::internal, "no installed snapshot at index " + to_string(meta.last.index) + " to load");
+  }
+  if (!loaded_->machine) {
+    parts_.release_free_memory();
+    auto machine = load_machine(loaded_->table, parts_.machine);
+    if (!machine.has_value()) return fail(machine.error());
+    loaded_->machine = std::move(*machine);
   }
   CONCLAVE_ASSERT(loaded_->machine->applied() == meta.last.index);
   const auto old = state_.writer().table().generation();

@@ -28,6 +28,7 @@ class WtSnapshotStore final : public engine::SnapshotStore {
     std::uint64_t next_generation = 0;  ///< no state table of this or a higher number exists
     Memberships memberships;            ///< at and after the applied index of the state
     std::function<bool()> lacks_history;
+    std::function<void()> release_free_memory;
   };
   /// All references outlive it; the thread is stopped before it goes.
   WtSnapshotStore(Parts parts, WtConnection& connection, WtStateStore& state, InstallSlot& slot, StateThread& thread,
@@ -35,7 +36,7 @@ class WtSnapshotStore final : public engine::SnapshotStore {
 
   void read(const raft::SnapshotRead& request, engine::SnapshotContent content) override;
   void release(MemberId peer) override;
-  void store(raft::SnapshotReceived chunk) override;
+  void store(raft::SnapshotReceived chunk, engine::LoadKeys keys) override;
   void load_installed(const raft::SnapshotMeta& meta) override;
   void set_membership(Index from, const raft::Membership& membership) override;
 
@@ -52,7 +53,7 @@ class WtSnapshotStore final : public engine::SnapshotStore {
   struct Loaded {
     raft::SnapshotMeta meta;
     StateTable table;
-    std::unique_ptr<mvcc::Machine> machine;
+    std::unique_ptr<mvcc::Machine> machine;  ///< null: it is read from the table after the install
   };
 
   // On the state thread.
@@ -60,8 +61,8 @@ class WtSnapshotStore final : public engine::SnapshotStore {
   [[nodiscard]] std::shared_ptr<SnapshotImage> image_for(const Request& request) const;
   [[nodiscard]] std::size_t chunk_bytes_for(const Request& request);
   [[nodiscard]] Result<void> send_chunk(const std::shared_ptr<SnapshotImage>& image, const Request& request);
-  [[nodiscard]] Result<void> take_chunk(const raft::SnapshotReceived& chunk);
-  [[nodiscard]] Result<void> append(const raft::SnapshotReceived& chunk);
+  [[nodiscard]] Result<void> take_chunk(const raft::SnapshotReceived& chunk, engine::LoadKeys keys);
+  [[nodiscard]] Result<void> append(const raft::SnapshotReceived& chunk, engine::LoadKeys keys);
   [[nodiscard]] Result<void> drop_receipt();
   [[nodiscard]] Result<void> refuse(raft::EntryId last, const Error& why);
   [[nodiscard]] Result<void> install(const raft::SnapshotMeta& meta);

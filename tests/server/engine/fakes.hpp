@@ -97,7 +97,7 @@ class FakeSnapshots final : public SnapshotStore {
  public:
   void read(const raft::SnapshotRead& request, SnapshotContent) override { reads.push_back(request); }
   void release(MemberId peer) override { released.push_back(peer); }
-  void store(raft::SnapshotReceived) override {}
+  void store(raft::SnapshotReceived, LoadKeys) override {}
   void load_installed(const raft::SnapshotMeta&) override {}
   void set_membership(Index, const raft::Membership&) override {}
   std::vector<raft::SnapshotRead> reads;

@@ -32,7 +32,11 @@ std::unique_ptr<mvcc::Machine> machine_after(const std::vector<std::string>& wri
 /// A follower with a watch that waits for history from revision 5 on, and is then alone with its store.
 class Behind {
  public:
-  Behind() {
+  explicit Behind(std::uint64_t replaced_state_bytes_max = Config().replaced_state_bytes_max)
+      : bench_(3, [=](Config& config) {
+          config.machine = little_window();
+          config.replaced_state_bytes_max = replaced_state_bytes_max;
+        }) {
     const std::size_t leader = bench_.elect();
     const std::size_t node = (leader + 1) % 3;
     leader_ = MemberId(leader + 1);
@@ -63,12 +67,14 @@ class Behind {
     self_->engine->run_once(bench_.now);
     bench_.settle();
   }
+  void run(Duration time) { bench_.run(time); }
+  [[nodiscard]] const Engine& engine() const { return *self_->engine; }
   void answer_history(bool compacted) { deliver(HistoryRead{asked().front().token, Revision(5), {}, compacted}); }
   [[nodiscard]] const std::vector<FakeState::HistoryAsk>& asked() const { return self_->state.history_reads; }
   [[nodiscard]] const std::vector<std::pair<WatchId, WatchEnded>>& ended() const { return self_->clients.ended; }
 
  private:
-  Bench bench_{3, [](Config& config) { config.machine = little_window(); }};
+  Bench bench_;
   MemberId leader_;
   Bench::Node* self_ = nullptr;
 };
@@ -100,4 +106,19 @@ TEST_CASE("what the store said of the state before a snapshot moves no watch ove
   REQUIRE(behind.asked().size() == 2);
   CHECK(behind.asked().back().from == Revision(5));
   CHECK(behind.ended().empty());
+}
+
+TEST_CASE("a large state is dropped before a snapshot is loaded, and the member claims no revision meanwhile") {
+  const bool is_large = GENERATE(true, false);
+  Behind behind(is_large ? 10 : 1000);
+  auto machine = machine_after(std::vector<std::string>(100, "put a x"));
+  const Revision revision = machine->revision();
+  const auto meta = behind.begin_install(machine->applied());
+  CHECK(behind.engine().machine().key_count() == (is_large ? 0 : 1));
+  CHECK(behind.engine().status().key_count == 1);
+  behind.run(seconds(3));
+  CHECK(behind.engine().revision_with_log().is_zero());
+  behind.deliver(MachineLoaded{meta, std::move(machine)});
+  CHECK(behind.engine().machine().key_count() == 1);
+  CHECK(behind.engine().revision_with_log() == revision);
 }

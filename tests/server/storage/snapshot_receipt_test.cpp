@@ -18,7 +18,7 @@ namespace {
 using Rows = std::vector<std::pair<std::string, std::string>>;  // of leases
 
 /// Why a snapshot of these rows is refused.
-Error refusal_of(const Rows& rows) {
+Error refusal_of(const Rows& rows, engine::LoadKeys keys) {
   const test::ScratchDir scratch;
   NullLogSink log;
   auto connection = WtConnection::open(scratch.path(), "create,cache_size=16MB", log);
@@ -30,7 +30,7 @@ Error refusal_of(const Rows& rows) {
   writer.start(bytes);
   for (const auto& [key, value] : rows) writer.add(codec::Table::leases, key, value, bytes);
   writer.finish(bytes);
-  SnapshotReceipt receipt({{Term(1), Index(9)}, {}, bytes.size()}, std::move(*table), {});
+  SnapshotReceipt receipt({{Term(1), Index(9)}, {}, bytes.size()}, std::move(*table), {}, keys);
   while (!receipt.has_all() && !receipt.bad()) receipt.append(ByteView(bytes).substr(receipt.size(), 50));
   if (!receipt.bad()) REQUIRE(receipt.write(1 << 20).has_value());
   REQUIRE(receipt.bad().has_value());
@@ -48,8 +48,9 @@ std::pair<std::string, std::string> lease(std::uint64_t id) {
 }  // namespace
 
 TEST_CASE("a snapshot whose rows are not in order, or come twice, is refused") {
+  const auto keys = GENERATE(engine::LoadKeys::from_stream, engine::LoadKeys::after_install);
   for (const auto& rows : {Rows{lease(2), lease(1)}, Rows{lease(1), lease(3), lease(3)}}) {
-    const auto error = refusal_of(rows);
+    const auto error = refusal_of(rows, keys);
     INFO(error.message());
     CHECK(error.code == Errc::corruption);
     CHECK(error.context.find("order") != std::string::npos);
@@ -57,5 +58,6 @@ TEST_CASE("a snapshot whose rows are not in order, or come twice, is refused") {
 }
 
 TEST_CASE("a snapshot without the row that says what it is of is refused") {
-  CHECK(refusal_of({lease(1), lease(2)}).context.find("order") == std::string::npos);
+  const auto keys = GENERATE(engine::LoadKeys::from_stream, engine::LoadKeys::after_install);
+  CHECK(refusal_of({lease(1), lease(2)}, keys).context.find("order") == std::string::npos);
 }

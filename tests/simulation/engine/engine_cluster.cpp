@@ -49,6 +49,7 @@ engine::Config draw_config(const Swarm& swarm, MemberId self, Prng& prng) {
   config.slice_keys = prng.between(1, 4);
   config.memory_max = 256 * prng.between(256, 8192);  // readers get a sixteenth
   config.long_apply_keys = prng.between(0, 4);
+  if (config.long_apply_keys % 2 == 0) config.replaced_state_bytes_max = 0;
   config.state_backlog_bytes = prng.between(400, 1200);
   config.throttled_bytes_per_second = 100'000;
   return config;

@@ -104,7 +104,7 @@ engine::SnapshotStored SimSnapshotStore::take(const raft::SnapshotReceived& chun
   return stored;
 }
 
-void SimSnapshotStore::store(raft::SnapshotReceived chunk) {
+void SimSnapshotStore::store(raft::SnapshotReceived chunk, engine::LoadKeys) {
   shared_.answer(microseconds(20), milliseconds(40), "snapshot store",
                  [this, received = std::move(chunk)] { shared_.owner.deliver(take(received)); });
 }

@@ -81,7 +81,7 @@ class SimSnapshotStore final : public engine::SnapshotStore {
   SimSnapshotStore(StorageShared& shared, SimStateStore& state) : shared_(shared), state_(state) {}
   void read(const raft::SnapshotRead& request, engine::SnapshotContent content) override;
   void release(MemberId peer) override { pins_.erase(peer); }
-  void store(raft::SnapshotReceived chunk) override;
+  void store(raft::SnapshotReceived chunk, engine::LoadKeys keys) override;
   void load_installed(const raft::SnapshotMeta& meta) override;
   void set_membership(Index from, const raft::Membership& membership) override;
 

@@ -43,7 +43,7 @@ void FoundingOracle::saw_member(ClusterLife& life, const engine::Config& config,
   life.raft.saw_core(MemberId(config.incarnation.value()), engine.core());
   check_commit(life, engine.core().status().committed);
   check_timeline(life, config.name, engine.timeline().id);
-  if (machine.applied().is_zero()) return;
+  if (machine.applied().is_zero() || engine.is_applying_long()) return;
   const auto known = life.state_hashes.emplace(machine.applied(), machine.state_hash()).first;
   require(known->second == machine.state_hash(), [&] { return where() + " holds another state than another member did"; });
   for (; progress.restored < life.restored.size(); ++progress.restored) {

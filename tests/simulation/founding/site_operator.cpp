@@ -71,7 +71,7 @@ void SiteOperator::look() {
   site_.world.after(prng_.between(milliseconds(200), milliseconds(800)), "operator", [this] {
     if (site_.world.now() >= until_) return;
     const ListedMachine& source = any_machine();
-    if (source.engine() != nullptr && !source.engine()->machine().revision().is_zero())
+    if (source.engine() != nullptr && !source.engine()->is_applying_long() && !source.engine()->machine().revision().is_zero())
       backups_.push_back(std::make_shared<SavedState>(save_state(source.config().cluster, source.engine()->machine())));
     hopeless_looks_ = can_recover() ? 0 : hopeless_looks_ + 1;
     if (hopeless_looks_ >= 5 && !settle_on_one_history()) restore(prng_.chance(1, 4) ? &any_machine() : nullptr);

@@ -111,10 +111,15 @@ void SnapshotTask::read_keys(const std::shared_ptr<StateReader>& reader) {
   reader->next([self = shared_from_this(), reader](const tl::expected<StateReader::Page, ApiError>& page) {
     constexpr int attempts_max = 5;
     if (self->out_ == nullptr) return;
-    if (!page && page.error().text == api_error(Errc::compacted, {}).text && self->attempts_ < attempts_max) return self->begin();
+    if (!page && page.error().text == api_error(Errc::compacted, {}).text) {
+      if (self->attempts_ < attempts_max) return self->begin();
+      return self->fail({page.error().code,
+                         "conclave: the history was compacted again and again while the snapshot was read; "
+                         "use conclavectl snapshot save, or raise --history-bytes"});
+    }
     if (!page) return self->fail(page.error());
     for (const mvcc::KeyValuePtr& kv : page->rows.kvs) self->keys_.emplace_back(kv->mod_revision(), kv);
-    if (!page->last) return self->pace([task = self.get(), reader] { task->read_keys(reader); });
+    if (!page->last) return self->read_keys(reader);  // without a pause, to be done before the next compaction
     if (!self->keys_.empty()) self->last_key_ = self->keys_.back().second->key();
     std::ranges::stable_sort(self->keys_, {}, [](const auto& key) { return key.first; });
     self->begin_file();
@@ -197,7 +202,25 @@ void SnapshotTask::begin_file() {
       bucket_of_items("meta", {{"conclaveIndex", codec::sortable(index_.value())}, {"finishedCompactRev", compacted}}));
   std::ranges::sort(buckets, {}, &BoltBucket::name);
   file_.emplace(std::move(buckets));
+  watch_memory(context_.settings.memory_share());
   send_next();
+}
+
+/// Values that are overwritten stay in memory until they are sent. A slow client must not stop the cluster's writes that way, which
+/// happens at seven eighths of the limit. But a member that is that full and does not grow can still be saved.
+void SnapshotTask::watch_memory(double lowest_share) {
+  memory_timer_.expires_after(milliseconds(50));
+  memory_timer_.async_wait([weak = weak_from_this(), lowest_share](const std::error_code& failed) {
+    const auto self = weak.lock();
+    if (failed || self == nullptr || self->out_ == nullptr) return;
+    const double share = self->context_.settings.memory_share();
+    if (share < 13.0 / 16 || share - lowest_share < 1.0 / 32) return self->watch_memory(std::min(share, lowest_share));
+    self->file_.reset();
+    self->keys_.clear();
+    self->fail({Code::resource_exhausted,
+                "conclave: the member has no memory for the values that were overwritten during this snapshot; "
+                "use conclavectl snapshot save, or give the member more memory"});
+  });
 }
 
 /// Only one chunk is in flight, which limits the memory that a slow client holds.

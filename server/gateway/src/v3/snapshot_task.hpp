@@ -45,6 +45,7 @@ class SnapshotTask final : public StreamTask, public std::enable_shared_from_thi
   [[nodiscard]] BoltBucket keys_bucket();
   [[nodiscard]] BoltBucket leases_bucket() const;
   void pace(std::function<void()> step);
+  void watch_memory(double lowest_share);
   void send_next();
   void send(std::string_view bytes, std::uint64_t remaining);
   void send_sum();
@@ -69,6 +70,7 @@ class SnapshotTask final : public StreamTask, public std::enable_shared_from_thi
   std::uint64_t sent_bytes_ = 0;
   std::size_t owed_ = 0;  // bytes that are still queued for the client
   asio::steady_timer pause_;
+  asio::steady_timer memory_timer_{context_.link.io()};
   Revision revision_seen_;
   std::chrono::steady_clock::time_point quiet_from_;
 };

@@ -12,6 +12,7 @@ TEST_CASE("a snapshot takes no disk space, survives the deletion of its data, an
   constexpr std::uint64_t mib = 1 << 20, keys = 40;
   const auto [content, copies] = GENERATE(std::pair(SnapshotContent::current, 1U), std::pair(SnapshotContent::history, 4U),
                                           std::pair(SnapshotContent::history_with_references, 2U));
+  const auto load = GENERATE(engine::LoadKeys::from_stream, engine::LoadKeys::after_install);
   Member source(make_wired_tiger_medium), target(make_wired_tiger_medium);
   Driver sender(source), receiver(target);
   sender.raise_version();
@@ -31,7 +32,7 @@ TEST_CASE("a snapshot takes no disk space, survives the deletion of its data, an
     source.snapshots().read(request, content);
     const raft::SnapshotChunk chunk = source.wait<engine::SnapshotChunkRead>().chunk.value();
     if (request.offset == 0) CHECK(delete_all(sender) < full + 2 * mib);
-    target.snapshots().store({chunk.meta, chunk.offset, chunk.bytes, chunk.done});
+    target.snapshots().store({chunk.meta, chunk.offset, chunk.bytes, chunk.done}, load);
     REQUIRE(target.wait<engine::SnapshotStored>().ok);
     request.meta = chunk.meta;
     request.offset += chunk.bytes.size();

@@ -47,7 +47,7 @@ std::vector<raft::SnapshotChunk> read_all(Member& from, std::uint64_t peer = 2) 
 }
 
 engine::SnapshotStored store(Member& to, const raft::SnapshotChunk& chunk) {
-  to.snapshots().store({chunk.meta, chunk.offset, chunk.bytes, chunk.done});
+  to.snapshots().store({chunk.meta, chunk.offset, chunk.bytes, chunk.done}, engine::LoadKeys::from_stream);
   auto answer = to.wait<engine::SnapshotStored>();
   CHECK(answer.last == chunk.meta.last);
   return answer;

@@ -49,6 +49,7 @@ struct Config {
   std::size_t reads_waiting_max = 65'536;
   std::size_t slice_keys = 4096;             ///< that a long read looks at in one step
   std::uint64_t memory_max = 0;              ///< of the process; zero: no limit
+  std::uint64_t replaced_state_bytes_max = 64 << 20;  ///< a larger state leaves the memory before a snapshot is loaded
   std::uint64_t long_apply_keys = 50'000;    ///< an entry that may visit more keys is applied by Ports::worker
   /// While StateStore::backlog_bytes() exceeds this, entries are applied at `throttled_bytes_per_second`; beyond twice as much, not at all.
   std::size_t state_backlog_bytes = 128 << 20;

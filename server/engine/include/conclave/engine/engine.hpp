@@ -55,7 +55,7 @@ class Engine {
   [[nodiscard]] const mvcc::Machine& machine() const;
   [[nodiscard]] bool is_applying_long() const;
   /// The revision of this member's copy of the state. Without a leader it cannot tell which entries of its log were acknowledged,
-  /// so every command there that may change a key counts.
+  /// so every command there that may change a key counts. It is zero then while a snapshot is being loaded.
   [[nodiscard]] Revision revision_with_log() const;
   /// As applied, and so committed.
   [[nodiscard]] const raft::Timeline& timeline() const;

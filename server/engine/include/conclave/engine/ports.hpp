@@ -75,6 +75,12 @@ enum class SnapshotContent : std::uint8_t {
   history_with_references,  ///< the same, with each large value once
 };
 
+/// When the keys of a received snapshot come into memory.
+enum class LoadKeys : std::uint8_t {
+  from_stream,    ///< as they arrive, beside the old state
+  after_install,  ///< from the disk, in load_installed()
+};
+
 /// Snapshots: images of the state at an applied index, read in chunks. Sending reads from a pinned checkpoint; receiving writes a
 /// second set of tables that becomes the state only by a log write with install_snapshot.
 class SnapshotStore {
@@ -85,7 +91,8 @@ class SnapshotStore {
   virtual void read(const raft::SnapshotRead& request, SnapshotContent content) = 0;
   virtual void release(MemberId peer) = 0;
   /// Stores a received chunk. Answered by SnapshotStored. The last chunk verifies the whole and makes it durable.
-  virtual void store(raft::SnapshotReceived chunk) = 0;
+  /// `keys` counts for the first chunk only.
+  virtual void store(raft::SnapshotReceived chunk, LoadKeys keys) = 0;
   /// After a write with install_snapshot is durable: builds the machine from the installed rows. Answered by MachineLoaded.
   virtual void load_installed(const raft::SnapshotMeta& meta) = 0;
   /// The membership in force at and after an applied index; checkpoints record it so that snapshots can name theirs.

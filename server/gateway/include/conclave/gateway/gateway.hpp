@@ -31,6 +31,7 @@ struct Config {
   bool peer_tls = false;          ///< members reach each other with TLS: how their URLs begin
   std::vector<std::string> cors;  ///< origins of pages that may ask; "*": all
   std::size_t threads = 1;              ///< that share the connections; at most 128
+  std::function<double()> memory_share = [] { return 0.0; };  ///< how much of its limit the process uses; any thread
 };
 
 /// What a member serves over HTTP: the interface of etcd v3 as gRPC and as JSON, the v2 keys API and /version (docs/use/etcd-api.md). To

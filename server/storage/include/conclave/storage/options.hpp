@@ -66,6 +66,8 @@ struct Options {
   std::function<void()> on_log_thread;
   /// The same of the threads that write state and history: WiredTiger's are children of one that called it.
   std::function<void()> on_background_thread;
+  /// Called between the end of a large state in memory and the loading of the snapshot that replaces it.
+  std::function<void()> release_free_memory = [] {};
 };
 
 }  // namespace conclave::storage
