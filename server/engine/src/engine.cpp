@@ -34,6 +34,12 @@ std::span<const LeaseId> leases_ended_by(const mvcc::CommandBody& command) {
   return {};
 }
 
+bool attaches_lease(const mvcc::Op& op) {
+  if (const auto* put = std::get_if<mvcc::PutOp>(&op.body)) return !put->lease.is_zero();
+  const auto* txn = std::get_if<mvcc::TxnOp>(&op.body);
+  return txn != nullptr && (std::ranges::any_of(txn->success, attaches_lease) || std::ranges::any_of(txn->failure, attaches_lease));
+}
+
 }  // namespace
 
 Engine::Parts::Parts(const Config& config, Recovered recovered, const Ports& ports, LogSink& log, Prng prng, Instant now)
@@ -320,15 +326,19 @@ Revision Engine::revision_with_log() const {
   Revision revision = context.machine->revision();
   if (context.core.leader()) return revision;
   if (parts_->installing) return {};  // unknown, as in a StateCopy: the disk has a later state than the machine
+  bool has_leased_put = false;
   for (const raft::EntryPtr& entry : context.core.unapplied()) {
     Arena arena;
     const auto batch = batch_of(*entry, *context.machine, context.ports.batches, arena);
     if (!batch) return revision.next();
     for (const mvcc::Command& command : batch->commands) {
-      if (std::holds_alternative<mvcc::Op>(command.body)) revision = revision.next();
+      if (const auto* op = std::get_if<mvcc::Op>(&command.body)) {
+        revision = revision.next();
+        has_leased_put = has_leased_put || attaches_lease(*op);
+      }
       for (const LeaseId id : leases_ended_by(command.body)) {
         const auto lease = context.machine->lease(id, false);
-        if ((lease && lease->key_count != 0) || revision != context.machine->revision()) revision = revision.next();
+        if ((lease && lease->key_count != 0) || has_leased_put) revision = revision.next();
       }
     }
   }

@@ -116,10 +116,12 @@ TEST_CASE("a member without a leader counts the writes in its log, which others 
   const Engine& engine = *bench[leader].engine;
   const Revision before = engine.machine().revision();
   bench[leader].cut_off = true;
-  bench.write(leader, "put a 1");
+  const bool is_leased = GENERATE(true, false);
+  bench.write(leader, is_leased ? "put a 1 7" : "put a 1");
+  bench.write(leader, "expire 7");
   bench.run(seconds(3));
   CHECK(engine.machine().revision() == before);
-  CHECK(engine.revision_with_log() == before.next());
+  CHECK(engine.revision_with_log() == before.plus(is_leased ? 2 : 1));
 }
 
 TEST_CASE("checkpoints that are due together are made one after the other") {
