@@ -32,8 +32,11 @@ Stewardship::Stewardship(Context& context, Proposals& proposals, CheckpointKeepe
 
 void Stewardship::on_peer_connected(MemberId peer, Incarnation incarnation) {
   Peer& known = peers_[peer];
-  // News may come before this: its link need not be the one that is told of.
-  if (!known.incarnation.is_zero() && known.incarnation != incarnation && !known.news_since_closed) known.news = {};
+  if (!known.incarnation.is_zero() && known.incarnation != incarnation) {
+    context_.core.on_new_directory(peer);
+    // News may come before this: its link need not be the one that is told of.
+    if (!known.news_since_closed) known.news = {};
+  }
   known.connected = true;
   known.incarnation = incarnation;
   context_.core.set_patient(peer, !known.news.serves_clients);

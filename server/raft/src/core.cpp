@@ -173,6 +173,13 @@ void Core::on_unreachable(MemberId peer) {
   if (found != parts_->lead->peers.end()) found->second.on_unreachable();
 }
 
+void Core::on_new_directory(MemberId peer) {
+  if (!parts_->lead || is_voter(parts_->membership(), peer)) return;
+  const auto forgotten = parts_->lead->peers.extract(peer);
+  if (forgotten && forgotten.mapped().transfer) parts_->out.snapshot_released.push_back(peer);
+  sync_peers(*parts_);
+}
+
 void Core::set_patient(MemberId peer, bool patient) {
   if (patient) {
     parts_->patient.insert(peer);

@@ -56,6 +56,27 @@ TEST_CASE_METHOD(ChangeBench, "a member that was added by its address keeps its 
   CHECK(bench->refusal(follower, change(follower, {ChangeVerb::promote, id})) == Errc::invalid_argument);  // it never ran
 }
 
+TEST_CASE_METHOD(ChangeBench, "a learner that loses its disk before that is recorded starts again from nothing") {
+  (*bench)[follower].disk_stopped = (*bench)[third].disk_stopped = true;
+  static_cast<void>(change(leader, {ChangeVerb::add_learner, {}, "10.0.0.4:7401"}, milliseconds(150)));
+  Engine& engine = *(*bench)[leader].engine;
+  const MemberId id = engine.core().membership().learners.at(0);
+  const Index committed = engine.core().status().committed;
+  engine.deliver(PeerConnected{id, Incarnation(1)});
+  engine.deliver(PeerSaid{id, raft::Message(raft::AppendReply{engine.core().term(), true, committed, {}})});
+  bench->settle();
+  const bool is_lost = GENERATE(true, false);
+  engine.deliver(PeerClosed{id, true});
+  engine.deliver(PeerConnected{id, Incarnation(is_lost ? 2 : 1)});
+  for (int tick = 0; tick < 15; ++tick) engine.run_once(bench->now += milliseconds(10));
+  std::optional<Index> expected_there;
+  for (const auto& [to, message] : (*bench)[leader].peers.sent) {
+    const auto* heartbeat = std::get_if<raft::Heartbeat>(std::get_if<raft::Message>(&message));
+    if (to == id && heartbeat != nullptr) expected_there = heartbeat->commit;
+  }
+  CHECK(expected_there == (is_lost ? Index() : committed));
+}
+
 TEST_CASE_METHOD(ChangeBench, "both APIs refuse the same changes, each with its own error") {
   const auto native = [&](ClientBody body) {
     const RequestId request = bench->ask(leader, std::move(body));

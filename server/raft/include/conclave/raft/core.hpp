@@ -94,6 +94,8 @@ class Core {
   void on_link_closed(MemberId peer);
   /// A message to `peer` was dropped by its full or missing link: stop streaming, probe.
   void on_unreachable(MemberId peer);
+  /// `peer` has come back with another data directory. A leader forgets what a learner had acknowledged.
+  void on_new_directory(MemberId peer);
   /// A patient peer, while this member leads, is told of a commit with the next entries or the next heartbeat, not by a message of
   /// its own. Kept whoever leads; nobody is patient at first.
   void set_patient(MemberId peer, bool patient);
