@@ -71,7 +71,7 @@ conclave_test(backup_core backup IDLE FILES checksummed_test.cpp segment_test.cp
 conclave_test(backup backup LAYERS backup)
 conclave_test(archive archive IDLE LAYERS archive INTERNALS archive)
 conclave_test_program(archive_probe archive/probe/main.cpp LIBS conclave_archive)
-conclave_test(restore restore LAYERS restore)
+conclave_test(restore restore LAYERS restore gateway_core)
 conclave_man_test(restore_man server/restore/man)
 file(GLOB scripts CONFIGURE_DEPENDS backup/*_test.py)
 list(FILTER scripts EXCLUDE REGEX "/continuous_test.py$")

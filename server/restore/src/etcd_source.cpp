@@ -129,7 +129,12 @@ Result<RestoredState> state_of_etcd(const fs::path& path, const backup::Key* key
   state.meta = source->database.meta;
   state.warnings = source->database.warnings;
   state.imported_bytes = source->database.data_bytes;
-  state.rows = [source](const OnEtcdRow& on_row) { return give_rows(source->database, WithHistory::yes, on_row); };
+  state.rows = [source, path](const OnEtcdRow& on_row) -> Result<void> {
+    Result<void> given;
+    if (!source->file->has_changed()) given = give_rows(source->database, WithHistory::yes, on_row);
+    if (!source->file->has_changed()) return given;
+    return fail(Errc::io_error, path.string() + " changed during the restore; restore from a copy of it");
+  };
   state.totals = source->totals;
   return state;
 }

@@ -24,12 +24,19 @@ Result<std::unique_ptr<MappedFile>> MappedFile::open(const std::filesystem::path
   struct ::stat status {};
   if (::fstat(descriptor, &status) != 0) return failed();
   if (!S_ISREG(status.st_mode)) return fail(Errc::io_error, path.string() + " is not a regular file");
+  file->modified_ = status.st_mtim;
   const auto size = static_cast<std::size_t>(status.st_size);
   if (size == 0) return file;
   void* const start = ::mmap(nullptr, size, PROT_READ, MAP_SHARED, descriptor, 0);
   if (start == MAP_FAILED) return failed();
   file->bytes_ = {static_cast<const char*>(start), size};
   return file;
+}
+
+bool MappedFile::has_changed() const {
+  struct ::stat status {};
+  return ::fstat(descriptor_, &status) != 0 || status.st_mtim.tv_sec != modified_.tv_sec ||
+         status.st_mtim.tv_nsec != modified_.tv_nsec;
 }
 
 MappedFile::~MappedFile() {

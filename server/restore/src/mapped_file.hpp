@@ -1,5 +1,6 @@
 #pragma once
 
+#include <ctime>
 #include <filesystem>
 #include <memory>
 
@@ -18,12 +19,15 @@ class MappedFile {
   MappedFile& operator=(const MappedFile&) = delete;
 
   [[nodiscard]] ByteView bytes() const { return bytes_; }
+  /// Whether a program that ignores the lock, such as cp, has written to it since it was opened.
+  [[nodiscard]] bool has_changed() const;
 
  private:
   explicit MappedFile(int descriptor) : descriptor_(descriptor) {}
 
   int descriptor_;
   ByteView bytes_;
+  std::timespec modified_{};
 };
 
 }  // namespace conclave::restore

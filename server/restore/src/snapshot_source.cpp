@@ -55,9 +55,10 @@ Result<RestoredState> state_of_snapshot(const std::filesystem::path& file, const
   state.settings = origin.settings;
   state.millis = static_cast<std::int64_t>(backup::number_in(*labels, "made"));
   state.totals = totals;
-  state.rows = [file, key, allow_unencrypted](const codec::SnapshotReader::OnRow& on_row) -> Result<void> {
+  state.rows = [file, key, allow_unencrypted, checked = *labels](const codec::SnapshotReader::OnRow& on_row) -> Result<void> {
     const auto read = read_snapshot(file, key, allow_unencrypted, on_row);
     if (!read) return fail(read.error());
+    if (*read != checked) return fail(Errc::io_error, file.string() + " changed during the restore; restore from a copy of it");
     return {};
   };
   return state;
