@@ -119,7 +119,9 @@ void SnapshotTask::read_keys(const std::shared_ptr<StateReader>& reader) {
     }
     if (!page) return self->fail(page.error());
     for (const mvcc::KeyValuePtr& kv : page->rows.kvs) self->keys_.emplace_back(kv->mod_revision(), kv);
-    if (!page->last) return self->read_keys(reader);  // without a pause, to be done before the next compaction
+    // Later attempts do not pause, to be done before the next compaction.
+    if (!page->last && self->attempts_ > 1) return self->read_keys(reader);
+    if (!page->last) return self->pace([task = self.get(), reader] { task->read_keys(reader); });
     if (!self->keys_.empty()) self->last_key_ = self->keys_.back().second->key();
     std::ranges::stable_sort(self->keys_, {}, [](const auto& key) { return key.first; });
     self->begin_file();
