@@ -10,8 +10,8 @@
 /// Sources of a state. Each is verified completely before it is returned; errors name the file and the offset.
 namespace conclave::restore {
 
-/// Reads a file from `conclavectl snapshot save`. The file is read again for each use of the rows. With a key, a file that is not
-/// encrypted is refused unless `allow_unencrypted`.
+/// Reads a file from `conclavectl snapshot save`. The file is read again for each use of the rows, which ends with io_error, after
+/// the last row, if it is another snapshot by then. With a key, a file that is not encrypted is refused unless `allow_unencrypted`.
 [[nodiscard]] Result<RestoredState> state_of_snapshot(const std::filesystem::path& file, const backup::Key* key = nullptr,
                                                       bool allow_unencrypted = false);
 /// The machine's state without its history.
