@@ -42,19 +42,4 @@ conclave_script_test(room_transfers quota/transfers_test.py MEMORY ARGS "${bin}"
 conclave_script_test(room_readers quota/slow_readers_test.py MEMORY ARGS "${bin}")
 conclave_script_test(cluster_damage quota/damage_test.py TIMEOUT 900 DISK ARGS "${bin}")
 
-# Directories that a release has written open whole.
-file(GLOB released CONFIGURE_DEPENDS upgrade/testdata/*.tar.xz)
-conclave_script_test(upgrade_directory upgrade/directory.py DISK ARGS check "${conclaved}" ${released})
-# The programs of the last release, built from git once for all presets. The idle test begins early; the fixture waits for it, or builds them.
-set(release d3e0663)
-set(release_dir "${conclave_SOURCE_DIR}/build/releases/${release}")
-set(release_arguments "${conclave_SOURCE_DIR}" ${release} "${release_dir}")
-conclave_script_test(upgrade_programs_early upgrade/build_release.sh IDLE COST 200 ARGS ${release_arguments})
-set_tests_properties(upgrade_programs_early PROPERTIES RESOURCE_LOCK ninja)
-conclave_script_test(upgrade_programs upgrade/build_release.sh TIMEOUT 3600 ALONE ARGS ${release_arguments})
-set_tests_properties(upgrade_programs PROPERTIES FIXTURES_SETUP release)
-foreach(part rolling released)
-  conclave_script_test(upgrade_${part} upgrade/${part}.py TIMEOUT 600 DISK ARGS "${release_dir}/bin" "${bin}")
-  set_tests_properties(upgrade_${part} PROPERTIES FIXTURES_REQUIRED release)
-endforeach()
-set_property(TEST upgrade_released PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_append:${CMAKE_CURRENT_SOURCE_DIR}/disaster")
+add_subdirectory(upgrade)

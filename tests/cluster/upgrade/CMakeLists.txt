@@ -1,0 +1,16 @@
+# Directories that a release has written open whole.
+file(GLOB released CONFIGURE_DEPENDS testdata/*.tar.xz)
+conclave_script_test(upgrade_directory directory.py DISK ARGS check "${conclaved}" ${released})
+# The programs of the last release, built from git once for all presets. The idle test begins early; the fixture waits for it, or builds them.
+set(release d3e0663)
+set(release_dir "${conclave_SOURCE_DIR}/build/releases/${release}")
+set(release_arguments "${conclave_SOURCE_DIR}" ${release} "${release_dir}")
+conclave_script_test(upgrade_programs_early build_release.sh IDLE COST 200 ARGS ${release_arguments})
+set_tests_properties(upgrade_programs_early PROPERTIES RESOURCE_LOCK ninja)
+conclave_script_test(upgrade_programs build_release.sh TIMEOUT 3600 ALONE ARGS ${release_arguments})
+set_tests_properties(upgrade_programs PROPERTIES FIXTURES_SETUP release)
+foreach(part rolling released)
+  conclave_script_test(upgrade_${part} ${part}.py TIMEOUT 600 DISK ARGS "${release_dir}/bin" "${bin}")
+  set_tests_properties(upgrade_${part} PROPERTIES FIXTURES_REQUIRED release)
+endforeach()
+set_property(TEST upgrade_released PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_append:${CMAKE_CURRENT_SOURCE_DIR}/../disaster")
