@@ -1,11 +1,15 @@
 # The ways to add a test. None of them drops a test: missing sources stop the configuration, and a missing program fails the test.
 #
-# Tests run three at a time (./dev test). All functions take these options:
-#   TIMEOUT SECONDS   300 unless given
+# Tests run three at a time. A plain ./dev test runs those with one of these two options. They bound no time, and need no server, no
+# privileges and no git history:
+#   UNIT              tests one layer, without members
+#   SMOKE             is a short test on three real members
+# tests/needs.txt lists the packages and programs that a test needs. All functions also take these options:
+#   TIMEOUT SECONDS   300 unless given, and 900 for UNIT
 #   COST SECONDS      for long tests, which then begin first
 #   ALONE             runs with no other beside it, because it bounds time or memory or uses short leases
 #   MEMORY            bounds a program's memory or processor time, which a sanitizer multiplies: ./dev asan and tsan leave it out
-#   IDLE              has no clock, so it runs at idle priority beside the others (idle.cmake)
+#   IDLE              has no clock, so it runs at idle priority while the tests with members wait
 #   DISK              is about files or flushes, so it keeps its files on a real disk, as ALONE and IDLE tests do
 
 # The other tests keep their files in memory if there is room. On a shared disk one test's writes hold up another's flushes, and a leader
@@ -18,14 +22,38 @@ if(shm_bytes GREATER 10000000000 AND NOT shm MATCHES "noexec")  # each member re
   set(files_in_memory ON)
 endif()
 
+set(when_idle chrt --idle 0)
+set(idle_properties LABELS idle TIMEOUT 3600)
+if(CONCLAVE_SANITIZE)
+  set(idle_properties LABELS idle TIMEOUT 14400)  # each half of the simulation takes nearly an hour of a processor there
+endif()
+
+# conclave_test_needs(NAME TARGET...): ./dev builds the targets before it runs the test (dev.d/needs.py).
+file(WRITE "${conclave_BINARY_DIR}/needs.txt" "[targets]\n")
+function(conclave_test_needs name)
+  list(JOIN ARGN " " targets)
+  file(APPEND "${conclave_BINARY_DIR}/needs.txt" "${targets}: ${name}\n")
+endfunction()
+
 # conclave_command_test(NAME [OPTION...] COMMAND WORD...). Exit status 77 shows as skipped: it is only for what the system forbids
 # or Debian lacks. A line of output that begins with "skipped: " gives the reason, which ./dev test lists at its end.
 function(conclave_command_test name)
-  cmake_parse_arguments(T "ALONE;MEMORY;IDLE;DISK" "TIMEOUT;COST" "COMMAND" ${ARGN})
+  cmake_parse_arguments(T "UNIT;SMOKE;ALONE;MEMORY;IDLE;DISK" "TIMEOUT;COST" "COMMAND" ${ARGN})
+  if((T_UNIT OR T_SMOKE) AND (T_ALONE OR T_MEMORY OR T_IDLE))
+    message(FATAL_ERROR "test '${name}' cannot be UNIT or SMOKE: ALONE, MEMORY and IDLE tests need a quiet machine")
+  endif()
+  string(REGEX MATCHALL "TARGET_FILE:[^>]+" targets "${T_COMMAND}")
+  list(TRANSFORM targets REPLACE "TARGET_FILE:" "")
+  if("${bin}" IN_LIST T_COMMAND OR "${conclaved}" IN_LIST T_COMMAND)
+    list(APPEND targets conclaved conclavectl)
+  endif()
+  conclave_test_needs(${name} ${targets})
   if(T_IDLE)
     list(PREPEND T_COMMAND ${when_idle})
   endif()
-  if(NOT T_TIMEOUT)
+  if(NOT T_TIMEOUT AND T_UNIT)
+    set(T_TIMEOUT 900)  # they compute, perhaps on a slow and busy machine
+  elseif(NOT T_TIMEOUT)
     set(T_TIMEOUT 300)
   endif()
   if(CONCLAVE_SANITIZE)
@@ -40,11 +68,14 @@ function(conclave_command_test name)
   if(T_COST)
     set_tests_properties(${name} PROPERTIES COST ${T_COST})
   endif()
-  if(T_MEMORY)
-    set_tests_properties(${name} PROPERTIES LABELS memory)
-  endif()
+  foreach(label unit smoke memory)
+    string(TOUPPER ${label} option)
+    if(T_${option})
+      set_tests_properties(${name} PROPERTIES LABELS ${label})
+    endif()
+  endforeach()
   if(T_IDLE)
-    set_tests_properties(${name} PROPERTIES ${idle_properties} DEPENDS build)
+    set_tests_properties(${name} PROPERTIES ${idle_properties})
   endif()
 endfunction()
 
@@ -112,7 +143,7 @@ function(conclave_test name folder)
   endif()
   if(T_RUNS)
     target_link_libraries(${target} PRIVATE conclave_test_cluster)
-    add_dependencies(${target} ${T_RUNS})
+    add_dependencies(${target} ${T_RUNS} conclavectl)
   endif()
   conclave_paths_for(${sources})
   conclave_warnings(${target})
@@ -120,9 +151,6 @@ function(conclave_test name folder)
   set(command $<TARGET_FILE:${target}> --order rand --rng-seed time)
   if(T_FORKS AND CONCLAVE_SANITIZE STREQUAL "thread")  # which cannot follow a process that forks when it has had threads
     set(command "${conclave_SOURCE_DIR}/tests/support/one_by_one.sh" $<TARGET_FILE:${target}>)
-  endif()
-  if("IDLE" IN_LIST T_UNPARSED_ARGUMENTS)
-    set_target_properties(${target} PROPERTIES CONCLAVE_IDLE ON)
   endif()
   if(T_UNTIMED)
     conclave_command_test(${name}_untimed COST 50 COMMAND ${command} "[untimed]")

@@ -13,9 +13,8 @@ set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 
 set(bin "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 set(conclaved "${bin}/conclaved")
-include(../cmake/idle.cmake)
 include(../cmake/tests.cmake)
 
-foreach(folder support common server clients ctl recipes examples cluster kubernetes simulation fuzz bench project)
+foreach(folder support common server clients ctl recipes examples smoke cluster kubernetes simulation fuzz bench project)
   add_subdirectory(${folder})
 endforeach()

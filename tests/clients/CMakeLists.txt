@@ -1,5 +1,5 @@
-conclave_test(session_core cpp/core IDLE LAYERS session_core INTERNALS session_core)
-conclave_test(client cpp FORKS LAYERS client)
+conclave_test(session_core cpp/core UNIT LAYERS session_core INTERNALS session_core)
+conclave_test(client cpp UNIT FORKS LAYERS client)
 
 # The C library: programs compiled as C11 against its header and shared library alone, and run against real members.
 conclave_test(client_c c TIMEOUT 600 COST 40 RUNS conclaved)
@@ -27,6 +27,7 @@ conclave_script_test(doxygen "${conclave_SOURCE_DIR}/docs/doxygen/check.sh" ARGS
 # The Python package, as it is in the tree. Python loads an instrumented library only if the sanitizer's runtime is preloaded, so under
 # the thread sanitizer only tests run that start no other Python.
 function(conclave_uses_python_package name)
+  conclave_test_needs(${name} conclave_shared)
   set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT "CONCLAVE_LIBRARY=$<TARGET_FILE:conclave_shared>")
   set_property(TEST ${name} PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_prepend:${conclave_SOURCE_DIR}/clients/python/src")
 endfunction()

@@ -6,4 +6,4 @@ if(NOT CONCLAVE_SANITIZE)
 endif()
 
 # The decisions of the hooks and the updater, in a simulated release.
-conclave_test(rollout rollout IDLE LAYERS rollout)
+conclave_test(rollout rollout UNIT LAYERS rollout)

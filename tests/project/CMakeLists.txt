@@ -17,7 +17,7 @@ target_include_directories(command_lines_test PRIVATE "${tree}")
 conclave_script_test(program_flags program_flags.py ARGS "${bin}")
 
 # The sample programs of the clients and the recipes, compiled as their users compile them.
-conclave_test(examples samples RUNS conclaved)
+conclave_test(examples samples SMOKE RUNS conclaved)
 target_compile_definitions(examples_test PRIVATE CONCLAVE_BIN_DIR="${bin}")
 function(conclave_samples prefix pattern library)
   file(GLOB sources CONFIGURE_DEPENDS "${tree}/${pattern}")
@@ -56,9 +56,10 @@ conclave_script_test(docs_generated docs/generate.py ARGS --check "${bin}")
 conclave_script_test(docs_site docs/site_test.py TIMEOUT 300 ARGS "${bin}")
 conclave_script_test(docs_changing_steps docs/changing.py ARGS "${bin}")
 
+conclave_script_test(dev_install dev/install_test.py ARGS "${tree}")
 conclave_script_test(deploy_units packaging/units.py ARGS "${tree}")
 conclave_script_test(deploy_maintainer_scripts packaging/maintainer_scripts.py ARGS "${tree}")
-foreach(part progress one_build first_run skipped)
+foreach(part progress one_build selection skipped)
   conclave_script_test(dev_${part} dev/${part}.sh TIMEOUT 60 ARGS "${tree}")
 endforeach()
 
@@ -70,6 +71,8 @@ endif()
 if(NOT CONCLAVE_SANITIZE)  # its scripts load the library into Python
   conclave_script_test(dev_debian_alone dev/debian_alone.py ARGS "${bin}")
 endif()
+
+conclave_script_test(dev_needs dev/needs_test.py ARGS "${conclave_BINARY_DIR}")
 
 # Headers compile alone: those that are installed, and in a build without batches those of every layer.
 if(CONCLAVE_UNITY)

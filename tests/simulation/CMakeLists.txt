@@ -22,11 +22,11 @@ target_include_directories(simulation_test PRIVATE "${CMAKE_SOURCE_DIR}/tests/se
 target_link_libraries(simulation_test PRIVATE conclave_simulation conclave_test_main conclave_test_support)
 conclave_warnings(simulation_test)
 conclave_use_precompiled(simulation_test tests)
-# In two halves, so that two processors can share the longest test.
-add_test(NAME simulation COMMAND ${when_idle} $<TARGET_FILE:simulation_test> "~[later]~[year]" WORKING_DIRECTORY "${CMAKE_BINARY_DIR}")
-add_test(NAME simulation_later COMMAND ${when_idle} $<TARGET_FILE:simulation_test> "[later]")
-set_tests_properties(simulation simulation_later PROPERTIES ${idle_properties} COST 100)
-set_property(TEST simulation simulation_later APPEND PROPERTY LABELS one_thread)  # ./dev tsan has nothing to find in them
+conclave_command_test(simulation_short UNIT COST 100 COMMAND $<TARGET_FILE:simulation_test> "~[long]~[later]~[year]")
+# The many seeds are in two halves, so that two processors can share them.
+conclave_command_test(simulation IDLE COST 100 COMMAND $<TARGET_FILE:simulation_test> "[long]")
+conclave_command_test(simulation_later IDLE COST 100 COMMAND $<TARGET_FILE:simulation_test> "[later]")
+set_property(TEST simulation_short simulation simulation_later APPEND PROPERTY LABELS one_thread)  # ./dev tsan has nothing to find in them
 
 # The simulator with the layers that have planted bugs compiled once more, so that it can switch each bug on (find_mutants.sh).
 # The switch is part of every build, because clang-tidy checks only what was compiled.

@@ -42,7 +42,18 @@ void check_every_world(std::uint64_t first_seed, std::uint64_t last_seed) {
 
 }  // namespace
 
-TEST_CASE("every world keeps its rules under faults, recovers from them, and runs the same way twice") { check_every_world(1, 28); }
+TEST_CASE("a few seeds of every world keep its rules") {
+  RunOptions options;
+  options.duration = seconds(10);
+  for (const auto& scenario : scenarios()) {
+    for (std::uint64_t seed = 61; seed <= 63; ++seed) {
+      CAPTURE(scenario.name, seed);
+      REQUIRE(check_seed(scenario.run, seed, options).value_or("") == "");
+    }
+  }
+}
+
+TEST_CASE("every world keeps its rules under faults, recovers from them, and runs the same way twice", "[long]") { check_every_world(1, 28); }
 
 TEST_CASE("every world keeps its rules with later seeds", "[later]") { check_every_world(29, 60); }
 
@@ -65,7 +76,7 @@ TEST_CASE("the founding world really founds, loses directories, rejoins and rest
   CHECK(report.self_repairs >= 20);
 }
 
-TEST_CASE("the schedules world keeps its rules, and really replaces, pauses, resumes and misses") {
+TEST_CASE("the schedules world keeps its rules, and really replaces, pauses, resumes and misses", "[long]") {
   ScheduleReport report;
   const Scenario counted = [&](World& world, const RunOptions& options) { run_schedules(world, options, report); };
   RunOptions options;
@@ -78,7 +89,7 @@ TEST_CASE("the schedules world keeps its rules, and really replaces, pauses, res
   check_schedules_were_changed(report);
 }
 
-TEST_CASE("in the reboots world voters go down one at a time, and a member that does not start stops the rollout") {
+TEST_CASE("in the reboots world voters go down one at a time, and a member that does not start stops the rollout", "[long]") {
   LocksmithWorld report;
   const Scenario counted = [&](World& world, const RunOptions& options) { run_reboots(world, options, report); };
   for (std::uint64_t seed = 1; seed <= 30; ++seed) {
@@ -103,7 +114,7 @@ TEST_CASE("in a simulated year each due time has a run or a true reason", "[.yea
   check_schedules_were_changed(report);
 }
 
-TEST_CASE("the zones world keeps its rules, and really removes, replaces, rejoins and raises the alarm") {
+TEST_CASE("the zones world keeps its rules, and really removes, replaces, rejoins and raises the alarm", "[long]") {
   ZonesReport report;
   const Scenario counted = [&](World& world, const RunOptions& options) { run_zones(world, options, report); };
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
@@ -121,7 +132,7 @@ TEST_CASE("the zones world keeps its rules, and really removes, replaces, rejoin
   CHECK(report.alarms_quiet >= 500);
 }
 
-TEST_CASE("the disasters world keeps its rules, and really recovers, refuses, yields and evicts") {
+TEST_CASE("the disasters world keeps its rules, and really recovers, refuses, yields and evicts", "[long]") {
   DisastersReport report;
   const Scenario counted = [&](World& world, const RunOptions& options) { run_disasters(world, options, report); };
   for (std::uint64_t seed = 1; seed <= 2000; ++seed) {
@@ -133,7 +144,7 @@ TEST_CASE("the disasters world keeps its rules, and really recovers, refuses, yi
     CHECK(count >= 20);
 }
 
-TEST_CASE("the rollbacks world keeps its rules, and members really find their loss") {
+TEST_CASE("the rollbacks world keeps its rules, and members really find their loss", "[long]") {
   std::uint64_t losses = 0;
   const Scenario counted = [&](World& world, const RunOptions&) { losses += run_rollback(world) ? 1U : 0U; };
   for (std::uint64_t seed = 1; seed <= 40; ++seed) {
@@ -143,7 +154,7 @@ TEST_CASE("the rollbacks world keeps its rules, and members really find their lo
   CHECK(losses >= 30);
 }
 
-TEST_CASE("seeds that found bugs stay good") {
+TEST_CASE("seeds that found bugs stay good", "[long]") {
   struct Found {
     std::string_view world;
     std::uint64_t seed;

@@ -28,4 +28,4 @@ target_include_directories(conclave_test_http PUBLIC processes)
 target_link_libraries(conclave_test_http PUBLIC conclave_test_support OpenSSL::SSL OpenSSL::Crypto)
 conclave_warnings(conclave_test_http)
 
-conclave_test(support_test self_test IDLE LAYERS base)
+conclave_test(support_test self_test UNIT LAYERS base)

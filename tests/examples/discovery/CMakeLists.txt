@@ -1,5 +1,5 @@
-conclave_test(discovery_core core IDLE LAYERS discovery_core)
-conclave_test(discovery program LAYERS discovery_program)
+conclave_test(discovery_core core UNIT LAYERS discovery_core)
+conclave_test(discovery program UNIT LAYERS discovery_program)
 # Services found over DNS and behind HAProxy, with real members, agents and web servers.
 conclave_script_test(discovery_live program/live.py ALONE ARGS "${bin}")
 conclave_script_test(discovery_files program/files.py ARGS "${bin}")

@@ -3,8 +3,6 @@
 set -euo pipefail
 # shellcheck source=/dev/null
 . "$1/tests/project/dev/fakes.sh"
-rm bin/ctest
-fake ninja true
 
 cat >cases.py <<'PYTHON'
 from harness import TestCase, main, report_skipped, skip
@@ -43,6 +41,10 @@ set_tests_properties(InCase InClass InPart script silent PROPERTIES SKIP_RETURN_
 set_tests_properties(script whole PROPERTIES LABELS idle)
 CMAKE
 
-dev_test || fail "a skip made it fail"
-tail -n 6 said | diff - <(printf '%s\n' 'Skipped, wholly or in part:' '  InCase: install one' '  InClass: install two' '  InPart: install three' \
-  '  script: install four' '  silent: no reason given (SKIP_RETURN_CODE=77)') || fail "it does not end with the reasons"
+dev_test --rest || fail "a skip made it fail"
+tail -n 7 said | diff - <(printf '%s\n' 'Skipped, wholly or in part:' '  InCase: install one' '  InClass: install two' '  InPart: install three' \
+  '  script: install four' '  silent: no reason given' '2 passed, 0 failed, 4 skipped') || fail "it does not end with the reasons"
+
+echo 'add_test(absent /no/such/program)' >>build/CTestTestfile.cmake
+if dev_test absent; then fail "a test without its program passed"; fi
+[ "$(tail -n 1 said)" = '0 passed, 1 failed, 0 skipped' ] || fail "a test without its program does not count as failed"

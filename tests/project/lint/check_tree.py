@@ -20,7 +20,7 @@ import re
 import sys
 from typing import NamedTuple
 
-FOLDERS = {"server", "recipes", "clients", "examples", "tests", "ctl", "common", "deploy", "docs", "cmake"}
+FOLDERS = {"server", "recipes", "clients", "examples", "tests", "ctl", "common", "deploy", "docs", "cmake", "dev.d"}
 OWNER = {"client": "session_core", "locksmith": "locksmith_groups"}  # the layer of a folder below include/conclave, where the names differ
 MAY_USE_SERVER = {("ctl", "backup"), ("kubernetes", "archive")}
 EXAMPLES = "examples/"  # stands for every layer below that folder

@@ -23,7 +23,7 @@ def _reserve(directory: pathlib.Path, port: int) -> bool:
     """The lock file stays open, so the lock lasts as long as this process."""
     lock = None
     try:
-        lock = os.open(directory / str(port), os.O_RDWR | os.O_CREAT, 0o666)
+        lock = os.open(directory / str(port), os.O_RDONLY | os.O_CREAT, 0o666)  # the file may be another user's
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         with socket.socket() as probe:  # without SO_REUSEADDR, as some servers bind: closed connections still block those
             probe.bind(("127.0.0.1", port))

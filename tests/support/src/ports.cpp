@@ -40,7 +40,7 @@ std::filesystem::path lock_directory() {
 
 /// The lock is held by an open file until the process ends.
 bool lock(const std::filesystem::path& directory, int port) {
-  const int fd = ::open((directory / std::to_string(port)).c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0666);
+  const int fd = ::open((directory / std::to_string(port)).c_str(), O_RDONLY | O_CREAT | O_CLOEXEC, 0666);  // it may be another user's
   if (fd < 0) return false;
   if (::flock(fd, LOCK_EX | LOCK_NB) == 0) return true;
   ::close(fd);

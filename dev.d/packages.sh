@@ -1,0 +1,22 @@
+# Finds the Debian packages that a verb lacks, and has install.sh install them.
+
+as_root() { if [ "$(id -u)" = 0 ]; then "$@"; else sudo -- "$@"; fi; }
+
+missing_packages() {
+  local package installed
+  installed=$(dpkg-query -W -f='${db:Status-Status} ${Package}\n' "$@" 2>/dev/null || true)
+  for package in "$@"; do
+    [[ $'\n'$installed$'\n' == *$'\n'"installed $package"$'\n'* ]] || printf '%s\n' "$package"
+  done
+}
+
+install_packages() {
+  local missing
+  [ $# -gt 0 ] || return 0
+  mapfile -t missing < <(missing_packages "$@")
+  [ ${#missing[@]} -gt 0 ] || return 0
+  command -v apt-get >/dev/null || die "these packages are missing and there is no apt-get to install them: ${missing[*]}"
+  [ "$(id -u)" = 0 ] || command -v sudo >/dev/null || die "these packages are missing; install them as root: ${missing[*]}"
+  say "installing with apt: ${missing[*]}"
+  as_root dev.d/install.sh "${missing[@]}" || die "the packages could not be installed"
+}

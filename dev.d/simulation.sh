@@ -1,0 +1,10 @@
+# ./dev sim: seeds of the simulated worlds, and the search for the planted bugs.
+
+verb_sim() {
+  if [ "${1:-}" = --mutants ]; then
+    build_quietly conclave-sim-mutants
+    exec tests/simulation/find_mutants.sh build/bin/conclave-sim-mutants 200 "${@:2}"
+  fi
+  build_quietly conclave-sim
+  exec build/bin/conclave-sim "$@"
+}
