@@ -9,9 +9,19 @@ readers do not see, says otherwise:
 
     <!-- test: background -->   the last command goes on beside what follows
     <!-- test: options -->      nothing is run, for it needs other machines or hours: programs, verbs and options must exist
+    <!-- test: first -->        only the first command is run; the others are looked up as with `options`
+    <!-- test: part of FILE --> the block, of any language, must be consecutive lines of FILE, which another test compiles and runs
 
-The same is looked up for commands in the text. A block without a language is refused, for nobody could tell whether it is to be run.
+Lines that begin with "#>" show what the command above them prints, on standard output and standard error together. They are comments,
+so that a reader can paste the whole block. In a block with such a line, every command must print exactly what is shown, or nothing
+if nothing is shown. "..." stands for any text within a line.
+
+    conclavectl put greeting hello
+    #> OK
+
+Commands in the text are looked up as with `options`. A block without a language is refused, for nobody could tell whether it is to be run.
 """
+import dataclasses
 import functools
 import os
 import pathlib
@@ -21,30 +31,44 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import textwrap
 
 TREE = pathlib.Path(__file__).resolve().parents[3]
 SECONDS = 120  # for a page
-MARK = re.compile(r"\s*<!-- test: (background|options) -->$")
+MARK = re.compile(r"\s*<!-- test: (background|options|first|part of \S+) -->$")
 FENCE = re.compile(r"( *)```(\w*)$")
 ALONE = ["unshare", "--user", "--map-root-user", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
 BEFORE = """ip link set lo up || exit 1
 ended() {
   local status=$?
+  [ -z "${3:-}" ] || cat "$3"
   [ "$status" = "$1" ] || { echo "$2: exit code $status instead of $1" >&2; exit 1; }
 }
 """
 
 
-def blocks(text):
-    """(line, mark, commands) of every block that is for the shell."""
+@dataclasses.dataclass
+class Step:
+    """A command that is run. `shown` has the lines that it must print, or is None if its output is not compared."""
+
+    line: int
+    command: str
+    shown: list[str] | None
+    background: bool = False
+
+    def output_file(self, scratch):
+        return scratch / f"page-{self.line}.out"
+
+
+def all_blocks(text):
+    """(line, mark, language, lines) of every block."""
     mark, inside, before = "", None, ""
     indent, language, start = 0, "", 0
     for number, line in enumerate(text.splitlines(), 1):
         fence = FENCE.match(line)
         if inside is not None:
             if fence:
-                if language == "sh":
-                    yield start, mark, inside
+                yield start, mark, language, inside
                 mark, inside = "", None
             else:
                 inside.append(line[indent:])
@@ -60,6 +84,11 @@ def blocks(text):
         before = line
 
 
+def blocks(text):
+    """(line, mark, commands) of every block that is for the shell."""
+    return [(start, mark, lines) for start, mark, language, lines in all_blocks(text) if language == "sh"]
+
+
 def commands(start, lines):
     """(line, text) of each command, which may have several lines."""
     text = ""
@@ -72,19 +101,51 @@ def commands(start, lines):
     assert not text.strip(), f"line {start}: this does not end: {text}"
 
 
-def script(page, text):
-    for start, mark, lines in blocks(text):
-        if mark == "options":
-            continue
-        found = [(number, command) for number, command in commands(start, lines) if command.strip()]
-        for number, command in found:
-            where = f"{page}:{number}"
-            code = re.search(r"#.*exit code (\d+)", command)
-            yield f"printf '%s\\n' {shlex.quote(where + ': ' + command.strip())}\n"
-            if mark == "background" and number == found[-1][0]:
-                yield f"{{ {command}}} &\n"
-            else:
-                yield f"{command}ended {code[1] if code else 0} {where}\n"
+def steps_of(start, mark, lines):
+    found = [] if mark == "options" else [(number, command) for number, command in commands(start, lines) if command.strip()]
+    shows_output = any(line.startswith("#>") for line in lines)
+    assert not (shows_output and mark), f"line {start}: output cannot be compared in a block with the mark '{mark}'"
+    steps = []
+    for number, command in found:
+        if command.startswith("#>"):
+            assert steps, f"line {number}: output without a command"
+            steps[-1].shown.append(command[2:].removeprefix(" ").rstrip())
+        elif not command.lstrip().startswith("#"):
+            steps.append(Step(number, command, [] if shows_output else None))
+    if mark == "background":
+        steps[-1].background = True
+    return steps[:1] if mark == "first" else steps
+
+
+def script(page, steps, scratch):
+    for step in steps:
+        where = f"{page}:{step.line}"
+        code = re.search(r"#.*exit code (\d+)", step.command)
+        ended = f"ended {code[1] if code else 0} {where}"
+        yield f"printf '%s\\n' {shlex.quote(where + ': ' + step.command.strip())}\n"
+        if step.background:
+            yield f"{{ {step.command}}} &\n"
+        elif step.shown is None:
+            yield f"{step.command}{ended}\n"
+        else:
+            # A pipe would run the command in a subshell, and lose the variables that it sets.
+            file = shlex.quote(str(step.output_file(scratch)))
+            yield f"{{ {step.command}}} >{file} 2>&1\n{ended} {file}\n"
+
+
+def check_output(page, step, scratch):
+    printed = [line.rstrip() for line in step.output_file(scratch).read_text(encoding="utf-8", errors="replace").splitlines()]
+    patterns = [".*".join(map(re.escape, line.split("..."))) for line in step.shown]
+    if len(printed) != len(patterns) or not all(map(re.fullmatch, patterns, printed)):
+        sys.exit(f"{page}:{step.line}: the page shows {step.shown}, but the command printed {printed}")
+
+
+def check_excerpts(page, text):
+    for start, mark, _, lines in all_blocks(text):
+        if mark.startswith("part of "):
+            source = (TREE / mark.removeprefix("part of ")).read_text(encoding="utf-8").splitlines()
+            excerpts = (textwrap.dedent("\n".join(source[at:at + len(lines)])) for at in range(len(source)))
+            assert "\n".join(lines) in excerpts, f"{page}:{start}: this block is not {mark}"
 
 
 class Programs:
@@ -121,7 +182,7 @@ class Programs:
 
 def check_options(programs, page, text):
     for start, mark, lines in blocks(text):
-        for number, command in commands(start, lines) if mark == "options" else ():
+        for number, command in commands(start, lines) if mark in ("options", "first") else ():
             programs.check(f"{page}:{number}", command)
     prose = re.sub(r"^ *```.*?^ *```$", "", text, flags=re.M | re.S)
     for command in re.findall(r"`([^`]+)`", prose):
@@ -152,19 +213,26 @@ def main(directory, page):
     programs, text = pathlib.Path(directory).resolve(), pathlib.Path(page).read_text(encoding="utf-8")
     name = os.path.relpath(page, TREE)
     check_options(Programs(programs), name, text)
-    run = "".join(script(name, text))
-    if not run:
+    check_excerpts(name, text)
+    steps = [step for block in blocks(text) for step in steps_of(*block)]
+    if not steps:
         return 0
     check_namespaces()
-    with tempfile.TemporaryDirectory(prefix="conclave-page-") as scratch:
-        lay_out(pathlib.Path(scratch), programs)
-        (pathlib.Path(scratch) / "page.sh").write_text(BEFORE + run, encoding="utf-8")
+    with tempfile.TemporaryDirectory(prefix="conclave-page-") as folder:
+        scratch = pathlib.Path(folder)
+        lay_out(scratch, programs)
+        run = "".join(script(name, steps, scratch))
+        (scratch / "page.sh").write_text(BEFORE + run, encoding="utf-8")
         installed = "" if "./dev " in run else f"{programs}:"
         environment = {**os.environ, "PATH": installed + os.environ["PATH"], "HOSTNAME": "here"}
         try:
-            return subprocess.run([*ALONE, "bash", "page.sh"], cwd=scratch, env=environment, stdin=subprocess.DEVNULL, timeout=SECONDS, check=False).returncode
+            code = subprocess.run([*ALONE, "bash", "page.sh"], cwd=scratch, env=environment, stdin=subprocess.DEVNULL, timeout=SECONDS, check=False).returncode
         except subprocess.TimeoutExpired:
             sys.exit(f"the last command did not end; the page had {SECONDS} s")
+        for step in steps:
+            if code == 0 and step.shown is not None:
+                check_output(name, step, scratch)
+        return code
 
 
 if __name__ == "__main__":

@@ -60,6 +60,10 @@ TEST_CASE("the C examples print what they should") {
   c_prints("view", "quotas/ann: - -> 10\nquotas/ann: 10 -> 20\n1 key; ann has 20\n");
 }
 
+TEST_CASE("the README's C++ example writes its key under the lock") {
+  recipe_prints("guarded_write", "written under the lock\n");
+}
+
 TEST_CASE("the examples of recipes print what they should") {
   recipe_prints(
       "mutex",
