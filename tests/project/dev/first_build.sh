@@ -1,7 +1,7 @@
 #!/bin/bash
 # first_build.sh up|test|both: how long a newcomer waits, with the parts: a clone of the last commit in a minimal Debian tree (needs root and mmdebstrap).
 #   up    until three members are healthy
-#   test  until all tests have run
+#   test  until the quick suite has run
 #   both  one after the other, as in the README
 # Anything else that the machine does meanwhile counts, too. docs/internals/testing.md has the figures.
 set -euo pipefail
@@ -42,4 +42,4 @@ readonly ENTER='mount --bind "$0" "$0" && cd "$0" && mount -t proc proc proc && 
 unshare --mount --pid --fork --kill-child bash -c "$ENTER; exit" "$root" \
   env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt \
   bash -ec 'for verb; do SECONDS=0; /conclave/dev "$verb"; echo "./dev $verb took $SECONDS s"; done' - "${verbs[@]}" 2>&1 |
-  parts packages='^installing' preparing='^(preparing|Preset)' compiling='^(step|\[)' starting='^starting [0-9]' testing='^Test project'
+  parts packages='^installing' preparing='^(preparing|Preset)' compiling='^(step|\[)' starting='^starting [0-9]' testing='^== '
