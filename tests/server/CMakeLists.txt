@@ -2,7 +2,7 @@ conclave_test(raft raft UNIT LAYERS raft)
 conclave_test(mvcc mvcc UNIT LAYERS mvcc)
 conclave_test(engine engine UNIT LAYERS engine INTERNALS engine)
 conclave_test(codec codec UNIT LAYERS codec INTERNALS codec)
-conclave_test(contract storage/contract UNIT DISK LAYERS storage)
+conclave_test(contract storage/contract UNIT COST 30 DISK LAYERS storage)
 conclave_test(storage storage UNIT COST 40 DISK FORKS LAYERS storage INTERNALS storage)
 # These use names that mean something else in the files beside them.
 set_source_files_properties(storage/revision_times_test.cpp storage/snapshot_receipt_test.cpp storage/write_early_test.cpp
@@ -71,7 +71,7 @@ conclave_test(backup_core backup UNIT FILES checksummed_test.cpp segment_test.cp
 conclave_test(backup backup UNIT LAYERS backup)
 conclave_test(archive archive UNIT LAYERS archive INTERNALS archive)
 conclave_test_program(archive_probe archive/probe/main.cpp LIBS conclave_archive)
-conclave_test(restore restore UNIT LAYERS restore gateway_core)
+conclave_test(restore restore UNIT COST 30 LAYERS restore gateway_core)
 conclave_man_test(restore_man server/restore/man)
 file(GLOB scripts CONFIGURE_DEPENDS backup/*_test.py)
 list(FILTER scripts EXCLUDE REGEX "/continuous_test.py$")
