@@ -2,7 +2,7 @@
 """Three members of one build become members of another, one at a time and under load: once with the leader first, once with it last.
 Programs of both builds are served all the time, nothing that was acknowledged is lost, and all members hold the same state.
 
-    rolling.py OLD_BIN NEW_BIN
+    rolling.py OLD_BIN NEW_BIN --members|--initial-cluster
 """
 import pathlib
 import sys
@@ -10,7 +10,8 @@ import threading
 import time
 import urllib.error
 
-from harness import Cluster, encode, wait_for
+from harness import Cluster, decode, encode, wait_for
+from state import await_equal_hashes
 
 STEP_WRITES = 100  # acknowledged by each member between two steps
 
@@ -43,6 +44,16 @@ class Writer:
         self.goes_on = False
         self.thread.join()
 
+    def stored(self) -> dict[str, str]:
+        """This writer's keys, as its member has them."""
+        found: dict[str, str] = {}
+        while True:
+            after = max(found, default=f"load/{self.member}/") + "\0"
+            page = self.cluster.call(self.member, "/v3/kv/range", {"key": encode(after), "range_end": encode(f"load/{self.member}0"), "limit": 500})
+            found |= {decode(kv["key"]): decode(kv["value"]) for kv in page.get("kvs", [])}
+            if not page.get("more"):
+                return found
+
 
 def use(build: str, cluster: Cluster, mark: str) -> None:
     """A program of this build finds everything as it should be, whoever serves it."""
@@ -60,12 +71,6 @@ def use(build: str, cluster: Cluster, mark: str) -> None:
     ctl("counter", "add", "use", "1")
 
 
-def states(cluster: Cluster) -> set[tuple[int, int]]:
-    """What the members hold, and as of which entry."""
-    rows = [cluster.json("hash", endpoints=member.endpoint)[0] for member in cluster.members]
-    return {(row["applied"], row["hash"]) for row in rows}
-
-
 def replace(cluster: Cluster, member: int, build: str) -> None:
     assert cluster[member].stop() == 0
     cluster[member].programs = pathlib.Path(build)
@@ -73,8 +78,8 @@ def replace(cluster: Cluster, member: int, build: str) -> None:
     cluster.await_ready()
 
 
-def upgrade(old: str, new: str, leader_first: bool) -> None:
-    with Cluster(old, flags=["--snapshot-entries", "500"], list_option="--initial-cluster") as cluster:  # 0.1.0 has no --members
+def upgrade(old: str, new: str, list_option: str, leader_first: bool) -> None:
+    with Cluster(old, flags=["--snapshot-entries", "500"], list_option=list_option) as cluster:
         writers = [Writer(cluster, member) for member in range(3)]
         try:
             leader = cluster.await_leader()
@@ -94,19 +99,19 @@ def upgrade(old: str, new: str, leader_first: bool) -> None:
         finally:
             for writer in writers:
                 writer.stop()
-        wait_for("all members hold the same state", lambda: len(states(cluster)) == 1)
+        await_equal_hashes(cluster)
         for writer in writers:
+            stored = writer.stored()
             for key, value in writer.acknowledged.items():
-                kvs = cluster.call(writer.member, "/v3/kv/range", {"key": encode(key)}).get("kvs", [])
-                assert [kv["value"] for kv in kvs] == [encode(value)], f"{key} was acknowledged and is not there"
+                assert stored.get(key) == value, f"{key} was acknowledged and is not there"
             print(f"  through n{writer.member + 1}: {len(writer.acknowledged)} writes, {len(writer.refused)} refused {writer.refused[:3]}")
 
 
 def main(arguments: list[str]) -> None:
-    old, new = arguments
+    old, new, list_option = arguments
     for leader_first in (True, False):
         print("the leader first:" if leader_first else "the leader last:", flush=True)
-        upgrade(old, new, leader_first)
+        upgrade(old, new, list_option, leader_first)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,54 @@
+#!/usr/bin/env python3
+"""backup.py BIN: the snapshot files and continuous backups of each release, plain and encrypted, restore whole.
+
+conclave-restore restores both snapshot files, and the plain backup to an earlier revision. `conclaved --restore-from` restores the
+encrypted backup to its end. It gets only one source, because it first listens for running members for some seconds.
+"""
+import pathlib
+import subprocess
+import sys
+import tempfile
+
+import archives
+from harness import TIMEOUT
+from state import LoginCluster, Reading, compare, put, read_state
+
+REVISION_MARGIN = 1_000_000_000
+
+
+def check_restored(cluster: LoginCluster, state: Reading, what: str) -> None:
+    revision = int(state["revision"]) + REVISION_MARGIN
+    with cluster:
+        cluster.log_in()
+        compare(read_state(cluster), {**state, "revision": str(revision)}, what)
+        assert put(cluster, "new", "1") == revision + 1
+
+
+def restore_at_start(programs: str, folder: pathlib.Path, recorded: Reading) -> None:
+    key = ["--backup-key-file", folder / recorded["key"]] if recorded["key"] else []
+    cluster = LoginCluster(programs, members=1, flags=["--restore-from", folder / recorded["source"], *key], parent=folder)
+    check_restored(cluster, recorded["state"], "after --restore-from")
+
+
+def restore_with_tool(programs: str, folder: pathlib.Path, recorded: Reading) -> None:
+    key = ["--key-file", folder / recorded["key"]] if recorded["key"] else []
+    moment = ["--to-revision", recorded["earlier"]["revision"]] if "earlier" in recorded else []
+    cluster = LoginCluster(programs, members=1, parent=folder)
+    ran = subprocess.run([cluster.program("conclave-restore"), "--from", folder / recorded["source"], *key, *moment,
+                          "--to", cluster.directory, "--members", cluster.member_list()], capture_output=True, text=True, timeout=TIMEOUT)
+    assert ran.returncode == 0, f"conclave-restore exited with {ran.returncode}: {ran.stderr}"
+    check_restored(cluster, recorded.get("earlier", recorded["state"]), "after conclave-restore")
+
+
+def main(programs: str) -> None:
+    for archive in archives.all_of("backup"):
+        with tempfile.TemporaryDirectory(prefix="conclave-") as name:
+            folder = pathlib.Path(name)
+            for recorded in archives.unpack(archive, folder):
+                print(f"{recorded['source']} of {archive.name}", flush=True)
+                restore = restore_at_start if recorded["source"] == "encrypted-backup" else restore_with_tool
+                restore(programs, folder, recorded)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

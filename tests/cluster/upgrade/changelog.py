@@ -1,0 +1,35 @@
+#!/usr/bin/env python3
+"""changelog.py CHANGELOG VERSION: every release in the changelog has upgrade tests.
+
+Each release needs a recorded directory and backup. The newest must also be VERSION, whose members run beside new ones.
+"""
+import pathlib
+import re
+import sys
+
+import archives
+
+# The two releases that came before record.py. released.py makes the directories and backups of the second build anew in each run.
+EXCEPTIONS = {"0.1.0": ("directory",), "0.1.0, second build": ()}
+
+
+def missing_tests(changelog: str, running: str) -> list[str]:
+    releases = [heading for heading in re.findall(r"^## +(.*\S)", changelog, re.M) if heading != "Unreleased"]
+    if not releases:
+        return ["the changelog has no heading of the form '## VERSION'"]
+    missing = [f"{release} has no recorded {kind}: run tests/cluster/upgrade/record.py with its programs"
+               for release in releases for kind in EXCEPTIONS.get(release, ("directory", "backup")) if not archives.path_of(kind, release).exists()]
+    if releases[0] != running:
+        missing.append(f"no test runs members of {releases[0]} beside new ones: name it in tests/cluster/upgrade/CMakeLists.txt")
+    return missing
+
+
+def main(path: str, running: str) -> None:
+    changelog = pathlib.Path(path).read_text(encoding="utf-8")
+    if missing := missing_tests(changelog, running):
+        sys.exit("\n".join(missing))
+    assert len(missing_tests(f"## 99.0.0\n{changelog}", running)) == 3, "this test does not notice a release without tests"
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

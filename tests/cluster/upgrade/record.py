@@ -1,0 +1,69 @@
+#!/usr/bin/env python3
+"""record.py BIN: records a data directory and the backups of a release in testdata. Run it once for each release.
+
+BIN has the release's conclaved, conclavectl and conclave-restore.
+"""
+import re
+import secrets
+import subprocess
+import sys
+
+import archives
+from harness import TIMEOUT, wait_for
+from state import LoginCluster, change, fill, read_history, read_state
+
+KEY = "backup.key"
+
+
+def output_of(cluster: LoginCluster, program: str, *words: str) -> str:
+    return subprocess.run([cluster.program(program), *words], cwd=cluster.directory, capture_output=True, text=True, timeout=TIMEOUT).stdout
+
+
+def record_backups(cluster: LoginCluster, step: int, encrypted: bool) -> list[dict[str, object]]:
+    """Makes a continuous backup over two steps, and a snapshot file between them. Returns what each must restore.
+
+    The restart puts every kind of state into a checkpoint and into the backup's snapshot. The steps put every kind into both logs.
+    """
+    name = "encrypted" if encrypted else "plain"
+    backup, snapshot, key = f"{name}-backup", f"{name}.snapshot", KEY if encrypted else None
+    key_flags = ["--key-file", KEY] if encrypted else []
+
+    def backed_up_state() -> dict[str, object]:
+        state = read_state(cluster)
+        wait_for(f"{backup} is up to date",
+                 lambda: f"that of revision {state['revision']}." in output_of(cluster, "conclave-restore", "--from", backup, *key_flags))
+        return state
+
+    assert cluster[0].stop() == 0
+    # The log stores the location, which must be absolute. This form keeps the temporary folder's name out of the archives.
+    cluster.start_options = {"cwd": cluster.directory}
+    cluster.flags = ["--backup-to", f"/proc/self/cwd/{backup}", *(["--backup-key-file", f"/proc/self/cwd/{KEY}"] if encrypted else [])]
+    cluster.start()
+    cluster.await_ready()
+    backed_up_state()
+    change(cluster, step)
+    cluster.ctl("snapshot", "save", snapshot, *key_flags, cwd=cluster.directory)
+    saved = backed_up_state()
+    change(cluster, step + 1)
+    return [{"source": snapshot, "key": key, "state": saved}, {"source": backup, "key": key, "state": backed_up_state(), "earlier": saved}]
+
+
+def main(programs: str) -> None:
+    # One member, because a member of several would connect to the recorded ports of the others.
+    with LoginCluster(programs, members=1) as cluster:
+        version = re.findall(r"\d+\.\d+\.\d+", output_of(cluster, "conclaved", "--version"))[0]
+        directory, backup = archives.path_of("directory", version), archives.path_of("backup", version)
+        assert not directory.exists() and not backup.exists(), f"{version} is already recorded in {archives.TESTDATA}"
+        (cluster.directory / KEY).write_text(secrets.token_hex(32) + "\n")
+        oldest = fill(cluster)
+        sources = record_backups(cluster, 2, encrypted=False) + record_backups(cluster, 4, encrypted=True)
+        expected = read_state(cluster) | read_history(cluster, oldest)
+        assert cluster[0].metrics()["conclave_checkpoints_total"] == 0, "a checkpoint has left too little log to replay; record on an idle machine"
+        cluster.kill()  # a graceful stop would leave no log after the last checkpoint
+        archives.pack(directory, cluster.directory, cluster.names, expected)
+        archives.pack(backup, cluster.directory, [KEY, *(str(one["source"]) for one in sources)], sources)
+        print(directory, backup, sep="\n")
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
