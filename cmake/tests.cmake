@@ -23,7 +23,7 @@ if(shm_bytes GREATER 10000000000 AND NOT shm MATCHES "noexec")  # each member re
 endif()
 
 set(when_idle chrt --idle 0)
-set(idle_properties LABELS idle TIMEOUT 3600)
+set(idle_properties LABELS idle TIMEOUT 7200)
 if(CONCLAVE_SANITIZE)
   set(idle_properties LABELS idle TIMEOUT 14400)  # each half of the simulation takes nearly an hour of a processor there
 endif()

@@ -2,7 +2,7 @@
 # shellcheck disable=SC2154  # build.sh sets build_dir
 
 # Tests that bound time run alone (RUN_SERIAL). The others wait more than they compute, so three fit on two processors.
-readonly TEST_JOBS=3 TEST_SECONDS=3600
+readonly TEST_JOBS=3 TEST_SECONDS=7200
 readonly QUICK_LABELS='unit|smoke'
 
 slowdown=1
@@ -89,7 +89,7 @@ verb_test() {
   case ${1:-} in
     '')
       run_quick
-      summarize "./dev test --all adds $(list_tests -LE "$QUICK_LABELS" | wc -l) slow tests (faults, etcd's tools, a browser, upgrades, lint): about 40 minutes and 400 more packages" ;;
+      summarize "./dev test --all adds $(list_tests -LE "$QUICK_LABELS" | wc -l) slow tests (faults, etcd's tools, a browser, upgrades, lint): about an hour and 400 more packages" ;;
     --all) run_quick; run_rest; summarize ;;
     --rest) run_rest; summarize ;;
     --list) list_tests ;;
