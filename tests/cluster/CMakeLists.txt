@@ -42,4 +42,10 @@ conclave_script_test(room_transfers quota/transfers_test.py MEMORY ARGS "${bin}"
 conclave_script_test(room_readers quota/slow_readers_test.py MEMORY ARGS "${bin}")
 conclave_script_test(cluster_damage quota/damage_test.py TIMEOUT 900 DISK ARGS "${bin}")
 
+# A sample of the moments at which the power can fail; by hand with more (docs/internals/testing.md).
+add_library(report_flushes MODULE power_cuts/report_flushes.c)
+foreach(story writes new_directory snapshot repair rejoin recovery restore backup)
+  conclave_script_test(power_cuts_${story} power_cuts/power_cuts.py ARGS "${bin}" $<TARGET_FILE:report_flushes> ${story} --cuts 8)
+endforeach()
+
 add_subdirectory(upgrade)

@@ -1,7 +1,9 @@
 #include "conclave/archive/archive.hpp"
 
 #include <dirent.h>
+#include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -53,9 +55,7 @@ class DirectoryArchive final : public Archive {
     return files;
   }
   Result<void> put(const std::string& name, ByteView bytes) override {
-    std::error_code code;
-    std::filesystem::create_directories(path_, code);
-    if (code) return directory_error("create the directory", path_, code.value());
+    if (auto created = create_durably(path_); !created) return created;
     // An old and a new leader may write one name, and on NFS a lock can outlive its machine.
     return program::write_atomically(path_of(name), bytes, {.suffix = ".XXXXXX.part", .mode = 0600});
   }
@@ -80,6 +80,22 @@ class DirectoryArchive final : public Archive {
   const std::string& location() const override { return path_; }
 
  private:
+  /// Also creates the parents. A power cut can take a new directory with all its files until its parent is flushed.
+  static Result<void> create_durably(const std::filesystem::path& path) {
+    std::error_code code;
+    if (std::filesystem::is_directory(path, code)) return {};
+    const std::filesystem::path parent = path.has_parent_path() ? path.parent_path() : ".";
+    if (auto created = parent == path ? Result<void>() : create_durably(parent); !created) return created;
+    std::filesystem::create_directory(path, code);
+    if (code) return directory_error("create the directory", path, code.value());
+    const int descriptor = ::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (descriptor < 0) return {};  // a drop box may be unreadable
+    const int failure = ::fsync(descriptor) == 0 ? 0 : errno;
+    ::close(descriptor);
+    if (failure != 0) return directory_error("flush", parent, failure);
+    return {};
+  }
+
   [[nodiscard]] std::filesystem::path path_of(std::string_view name) const { return std::filesystem::path(path_) / name; }
 
   std::string path_;

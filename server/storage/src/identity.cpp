@@ -165,6 +165,12 @@ Result<Identity> decode_identity(ByteView text, const std::filesystem::path& pat
 Result<File> lock_directory(const std::filesystem::path& root) {
   if (auto own = check_not_of_etcd(root); !own.has_value()) return fail(own.error());
   if (auto done = make_directory(root); !done.has_value()) return fail(done.error());
+  // A power cut must not take the name of a new directory. A parent that is unreadable or read-only cannot be flushed.
+  if (!is_there(root / "IDENTITY").value_or(true)) {
+    std::error_code ignored;
+    for (auto path = std::filesystem::canonical(root, ignored); path.has_relative_path(); path = path.parent_path())
+      static_cast<void>(sync_directory(path.parent_path()));
+  }
   auto lock = File::open(root / "LOCK", File::Mode::write);
   if (!lock.has_value()) return fail(lock.error());
   const auto locked = lock->try_lock();

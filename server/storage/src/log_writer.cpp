@@ -224,10 +224,17 @@ Result<void> LogWriter::cut_some() {
   if (!cutting()) return {};
   const auto gone = std::move(tail_.segments.front());
   tail_.segments.pop_front();
-  publish_extent();
+  const bool is_damaged = gone->number == abandoned_;
+  if (!is_damaged) publish_extent();
   around_.index.forget(*gone);
   memberships_.forget_before(segments().front()->after.index);
-  return around_.directory.retire(gone->number, gone.use_count() == 1 && gone->number > abandoned_);
+  auto retired = around_.directory.retire(gone->number, gone.use_count() == 1 && gone->number > abandoned_);
+  if (!retired.has_value() || !is_damaged) return retired;
+  // A sound segment that a power cut brings back is cut again, but a damaged one would stop the start. The scrub reports its repair
+  // as soon as it sees the new extent.
+  if (auto synced = around_.directory.sync(); !synced.has_value()) return synced;
+  publish_extent();
+  return {};
 }
 
 }  // namespace conclave::storage
