@@ -237,8 +237,9 @@ Operations::After Operations::on_refused(OperationId id, Operation& operation, c
     retry_later(id, operation);
     return After::retry;
   }
-  if (code == Errc::no_space && operation.may_have_happened) {
-    // Refused at the door, where the session's memory is not asked, and so would be every repeat until there is room.
+  // no_space is refused at the door, where the session's memory is not asked, and so would be every repeat until there is room. No
+  // session remembers a change of the cluster, so its repeat may be refused just because the first attempt succeeded.
+  if ((code == Errc::no_space && operation.may_have_happened) || (ask != nullptr && may_have_changed(operation))) {
     complete(id, fail(Errc::unknown_outcome, refused.error.message() + "; an earlier attempt may have been applied"));
     return After::done;
   }

@@ -118,6 +118,21 @@ TEST_CASE("a cancelled change of the cluster that was already sent has an unknow
   CHECK(bench.outcome(removal)->error().code == Errc::unknown_outcome);
 }
 
+TEST_CASE("the refusal of a change of the cluster is definite only if no earlier attempt may have succeeded") {
+  const bool is_repeated = GENERATE(false, true);
+  Bench bench;
+  bench.hello();
+  const OperationId removal = bench.core.submit(Ask{Ask::MemberRemove{"n2"}}, Instant::max(), bench.now);
+  bench.pump();
+  if (is_repeated) {
+    bench.answer_refused(bench.last("remove").id, Errc::timeout);
+    bench.run(milliseconds(100));
+    REQUIRE(bench.count("remove") == 2);
+  }
+  bench.answer_refused(bench.last("remove").id, Errc::invalid_argument);
+  CHECK(bench.outcome(removal)->error().code == (is_repeated ? Errc::unknown_outcome : Errc::invalid_argument));
+}
+
 TEST_CASE("the counters have requests, retries, reconnects, latency and the member") {
   Bench bench;
   bench.hello();
