@@ -374,7 +374,7 @@ Error Member::run() {
   });
   const auto complete = [this](PeerReport& report) {
     report.copies = {copy_of(options_, *engine_)};
-    if (engine_->scrub().damaged != 0) report.obstacle = damage_obstacle;
+    report.obstacle = obstacle_of(*engine_);
     doctor_.complete(report);
   };
   transport_->set_examiner({complete, [this](transport::OperatorCall call) {

@@ -145,6 +145,15 @@ void list_stored_copies(const OwnView& view, engine::Survey& survey) {
 
 }  // namespace
 
+std::string obstacle_of(const engine::Engine& engine) {
+  if (engine.scrub().damaged != 0) return "its data is damaged; run `conclavectl scrub`";
+  for (const std::string& alarm : engine.status().alarms) {
+    if (alarm == "disk-full") return "its disk is full; free some space";
+    if (alarm == "disk-stalled") return "a write to its disk has stalled; check the disk";
+  }
+  return {};
+}
+
 StateCopy copy_of(const Options& options, const engine::Engine& engine) {
   const raft::Core& core = engine.core();
   const raft::Timeline& timeline = core.membership().timeline;
@@ -169,7 +178,7 @@ OwnView view_of(const Options& options, Incarnation incarnation, const engine::E
   view.report.copies = {copy_of(options, engine)};
   view.status = engine.status();
   view.scrub = engine.scrub();
-  if (view.scrub.damaged != 0) view.report.obstacle = damage_obstacle;
+  view.report.obstacle = obstacle_of(engine);
   // Nobody is known as root during a long apply, or before the member has the cluster's users.
   view.administrators.emplace().access_control = engine.is_applying_long() || engine.timeline().id.is_zero();
   if (!engine.is_applying_long())

@@ -34,8 +34,8 @@ struct OwnView {
   std::optional<engine::StatusReply> status{};     ///< nothing: it does not run
   engine::ScrubStatus scrub{};
 };
-/// The PeerReport::obstacle of a running member with damage that it could not mend.
-inline constexpr std::string_view damage_obstacle = "its data is damaged; run `conclavectl scrub`";
+/// The PeerReport::obstacle of a running member: why its peers must not rely on its disk, or empty. On the loop thread.
+[[nodiscard]] std::string obstacle_of(const engine::Engine& engine);
 /// On the loop thread.
 [[nodiscard]] StateCopy copy_of(const Options& options, const engine::Engine& engine);
 [[nodiscard]] OwnView view_of(const Options& options, Incarnation incarnation, const engine::Engine& engine);

@@ -53,7 +53,7 @@ Engine::Parts::Parts(const Config& config, Recovered recovered, const Ports& por
       history(context, proposals, watches),
       hashes(context),
       stewardship(context, proposals, checkpoints),
-      members(context, stewardship),
+      members(context, proposals, stewardship),
       member_changes(context, members),
       reconciler(context, members, stewardship),
       client_snapshots(context),

@@ -45,6 +45,13 @@ raft::Member in_declared_role(const raft::ClusterSettings& settings, raft::Membe
   return learner;
 }
 
+std::string unsound_voters(const raft::Membership& membership, MemberId leaving, const RollCall& roll_call) {
+  std::string names;
+  for (const raft::Member& voter : roles_of(membership).voters)
+    if (voter.id != leaving && !roll_call.has_answered(voter.id)) names += (names.empty() ? "" : ", ") + voter.name;
+  return names;
+}
+
 Result<void> declared_only() {
   return fail(Errc::invalid_argument, "the members of this cluster are declared; change them with `conclavectl cluster apply`");
 }
@@ -100,7 +107,7 @@ MembershipKeeper::Done MembershipKeeper::reply_to(ConnectionId connection, Reque
 }
 
 void MembershipKeeper::submit(Change change, Done done) {
-  if (context_.core.is_leader() && (change.verb == Verb::remove || change.verb == Verb::promote)) change.roll_call.emplace(context_);
+  if (context_.core.is_leader() && (change.verb == Verb::remove || change.verb == Verb::promote)) change.roll_call = call_roll();
   calling_.emplace_back(std::move(change), std::move(done));
   end_roll_calls();
 }
@@ -148,6 +155,8 @@ Result<void> MembershipKeeper::propose_change(const Change& change) {
   if (change.verb == Verb::add) return propose_addition(change);
   const raft::Member* member = member_of(change);
   if (member == nullptr) {
+    // A repeat of a removal that is not committed yet has the outcome of the first request.
+    if (change.verb == Verb::remove && std::ranges::count(context_.core.departing_members(), wanted.name, &raft::Member::name) != 0) return {};
     const std::string which = change.api.by_name ? "named " + wanted.name : "with id " + to_string(wanted.id);
     return fail(change.api.unknown_member, "there is no member " + which + "; see `conclavectl member list`");
   }
@@ -229,7 +238,8 @@ Result<void> MembershipKeeper::propose_removal(const Change& change, MemberId id
   if (now.voters == std::vector{id}) return fail(Errc::invalid_argument, "cannot remove the last voter");
   if (is_self && !api.hands_over) return fail(Errc::invalid_argument, "cannot remove the leader; run `conclavectl move-leader` first");
   if (!has_answers_for(change))
-    return fail(api.loses_quorum, "removing this member would lose quorum; start or remove the unreachable members first");
+    return fail(api.loses_quorum, "removing this member would lose quorum: " + unsound_voters(now, id, *change.roll_call) +
+                                      " did not store a new log entry; repair or remove members that are down or have a full or hung disk first");
   if (is_self) {
     if (const auto successor = stewardship_.best_successor()) static_cast<void>(context_.core.transfer_leadership(*successor));
     return fail(Errc::membership_busy, "the leader could not hand over to another member");

@@ -26,7 +26,8 @@ class MembershipKeeper {
   /// Called once: with the refusal, when the change is committed, or when its outcome cannot be known.
   using Done = std::function<void(const Result<void>&)>;
 
-  MembershipKeeper(Context& context, const Stewardship& stewardship) : context_(context), stewardship_(stewardship) {}
+  MembershipKeeper(Context& context, Proposals& proposals, const Stewardship& stewardship)
+      : context_(context), proposals_(proposals), stewardship_(stewardship) {}
 
   /// The native API, which names members. The reply comes when the change is committed.
   void add(ConnectionId connection, RequestId request, const MemberAddRequest& wanted);
@@ -37,6 +38,8 @@ class MembershipKeeper {
   void change(const MemberChange& wanted, Done done);
   /// Starts the change to these members; declared learners get their declared roles. Errors: not_leader, membership_busy, invalid_argument.
   [[nodiscard]] Result<void> propose(Roles roles);
+  /// The member leads.
+  [[nodiscard]] RollCall call_roll() { return {context_, proposals_}; }
   /// On the leader: brings the records of learners in line with the declaration.
   void record_declared_roles();
   void on_leader_changed();
@@ -90,6 +93,7 @@ class MembershipKeeper {
   void promote_learners();
 
   Context& context_;
+  Proposals& proposals_;
   const Stewardship& stewardship_;
   std::vector<std::pair<Change, Done>> calling_;  ///< changes that wait for their roll call
   std::vector<Waiting> waiting_;

@@ -16,6 +16,8 @@ constexpr Duration check_interval = milliseconds(100);
 constexpr Duration passed_max = seconds(1);
 /// A hand-over that fails holds writes up for one election timeout, so the next one waits for this many.
 constexpr int hand_over_pause_timeouts = 10;
+/// In election timeouts. A leader hands over when its own disk is that far behind (DiskLag).
+constexpr int stalled_timeouts = 10;
 
 raft::Member take(std::vector<raft::Member>& from, MemberId id) {
   const auto found = std::ranges::find(from, id, &raft::Member::id);
@@ -82,12 +84,27 @@ void MembershipReconciler::tick() {
   execute(next_step(cluster));
 }
 
-/// A leader counts a member as alive only if it also responds: a connection may work in one direction only.
+bool MembershipReconciler::is_stalled(const Liveness& peer) const {
+  return peer.connected && peer.stalled >= stalled_timeouts * context_.config.election_timeout;
+}
+
+/// A leader counts a member as alive only if it also responds and stores entries: a connection may work in one direction only, and
+/// heartbeats need no disk.
 void MembershipReconciler::update_liveness(Duration passed) {
   std::set<MemberId> inactive;
   if (context_.core.is_leader()) {
-    for (const raft::PeerStatus& peer : context_.core.status().peers)
-      if (!peer.active) inactive.insert(peer.id);
+    const raft::Status status = context_.core.status();
+    for (const raft::PeerStatus& peer : status.peers) {
+      Liveness& peer_state = liveness_[peer.id];
+      if (std::exchange(peer_state.stored, peer.match) != peer.match || peer.match >= status.last || !peer_state.connected) {
+        peer_state.stalled = {};
+      } else if (peer.active && !peer.snapshotting) {  // a snapshot is acknowledged only at its end
+        peer_state.stalled += passed;
+      }
+      if (!peer.active || is_stalled(peer_state)) inactive.insert(peer.id);
+    }
+  } else {
+    for (auto& [id, peer_state] : liveness_) peer_state.stalled = {};
   }
   const raft::Membership& membership = context_.core.membership();
   std::erase_if(liveness_, [&](const auto& each) { return !each.second.connected && !is_member(membership, each.first); });
@@ -124,6 +141,7 @@ ClusterSeen MembershipReconciler::seen() const {
       one.steady = Duration::max();
     } else {
       one.answers = peer_state->second.silent == Duration{};
+      one.stalled = is_stalled(peer_state->second);
       one.was_heard = peer_state->second.ever;
       one.restarted = peer_state->second.restarted;
       one.silent = peer_state->second.silent;
@@ -158,7 +176,7 @@ void MembershipReconciler::execute(const NextStep& step) {
   const Index membership = context_.core.membership_index();
   const bool is_current = std::exchange(roll_call_membership_, membership) == membership && roll_call_;
   if ((!is_current || !roll_call_->has_quorum_of(changed.roles.voters)) && !mutants::remove_before_quorum) {
-    if (!is_current || roll_call_->is_over()) roll_call_.emplace(context_);
+    if (!is_current || roll_call_->is_over()) roll_call_ = members_.call_roll();
     return;
   }
   roll_call_.reset();

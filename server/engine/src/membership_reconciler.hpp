@@ -35,9 +35,12 @@ class MembershipReconciler {
     bool restarted = false;  ///< it responded until it closed the connection itself
     Duration silent{};
     Duration steady{};
+    Index stored{};      ///< the last entry that it has acknowledged to this member
+    Duration stalled{};  ///< how long it has responded without storing any of the entries that it lacks
   };
 
   void update_liveness(Duration passed);
+  [[nodiscard]] bool is_stalled(const Liveness& peer) const;
   [[nodiscard]] ClusterSeen seen() const;
   void note_alarms(const ClusterSeen& cluster);
   void execute(const NextStep& step);

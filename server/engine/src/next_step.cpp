@@ -63,7 +63,9 @@ const MemberSeen* best_learner(const ClusterSeen& seen, Candidates candidates, c
 
 /// The step for one unreachable voter.
 NextStep about_silent(const ClusterSeen& seen, const MemberSeen& silent) {
-  const std::string since = silent.name + " has been unreachable for " + rounded_text(silent.silent);
+  const std::string since =
+      silent.name + (silent.stalled ? " responds, but its disk has been stalled or full for " : " has been unreachable for ") +
+      rounded_text(silent.silent);
   const std::string by_hand = "`conclavectl member replace " + silent.name + "`";
   if (seen.wanted.replace_after_millis == 0) return {{}, since + "; automatic replacement is off, run " + by_hand};
   const Duration timeout = millis_of(silent.was_heard ? seen.wanted.replace_after_millis : seen.wanted.replace_after_start_millis);

@@ -5,26 +5,32 @@
 
 #include "context.hpp"
 #include "mutants.hpp"
+#include "proposals.hpp"
 
 namespace conclave::engine {
 
-/// Which members have answered the leader since a certain moment. One that has just died counts as active for an election timeout,
-/// and a change of the voters that relies on it would stop the cluster.
+/// Which members are sound: they have stored an entry that the leader appended after the question. A member that has just died
+/// counts as active for an election timeout, and one whose disk is full or hangs answers heartbeats for ever. A change of the
+/// voters that relied on either would stop the cluster.
 class RollCall {
  public:
   /// The member leads.
-  explicit RollCall(Context& context)
+  RollCall(Context& context, Proposals& proposals)
       : context_(&context),
         term_(context.core.term()),
-        round_(context.core.request_heartbeats()),
-        deadline_(context.now + context.config.election_timeout) {}
+        asked_at_(context.core.status().last),
+        deadline_(context.now + context.config.election_timeout) {
+    // This command changes nothing in any version. If the log refuses it now, any other entry serves as well.
+    static_cast<void>(proposals.propose_ahead({context.ports.batches.expire_leases({})}));
+  }
 
   [[nodiscard]] bool has_answered(MemberId member) const {
-    if (member == context_->config.self) return true;
     const raft::Status status = context_->core.status();
+    if (status.term != term_) return false;
+    if (member == context_->config.self) return status.durable > asked_at_ || mutants::skip_roll_call;
     const auto peer = std::ranges::find(status.peers, member, &raft::PeerStatus::id);
-    if (status.term != term_ || peer == status.peers.end()) return false;
-    return mutants::skip_roll_call ? peer->active : peer->round >= round_;
+    if (peer == status.peers.end()) return false;
+    return mutants::skip_roll_call ? peer->active : peer->match > asked_at_;
   }
   [[nodiscard]] bool has_quorum_of(std::span<const raft::Member> voters) const {
     return std::ranges::count_if(voters, [&](const raft::Member& voter) { return has_answered(voter.id); }) >
@@ -38,7 +44,7 @@ class RollCall {
  private:
   const Context* context_;
   Term term_;
-  std::uint64_t round_;
+  Index asked_at_;
   Instant deadline_;
 };
 

@@ -197,3 +197,23 @@ TEST_CASE("a declaration decides who is added, in which role, and who is removed
   CHECK(acknowledged(bench, kept, declared));
   CHECK(std::ranges::count(membership(bench, kept).members, true, &raft::Member::replica) == 1);
 }
+
+TEST_CASE("a removal does not rely on a member that answers heartbeats but cannot store") {
+  Bench bench(3);
+  const std::size_t leader = bench.elect();
+  const std::size_t broken = (leader + 1) % 3;
+  bench.run(seconds(1));
+  SECTION("its disk hangs") { bench[broken].disk_stopped = true; }
+  SECTION("its disk is full") { bench[broken].engine->deliver(DiskSpace{true, true}); }
+  const RequestId wrong = bench.ask(leader, MemberRemoveRequest{name_of((leader + 2) % 3)});
+  bench.run(3 * bench[leader].config.election_timeout);
+  CHECK(bench.refusal(leader, wrong) == Errc::invalid_argument);
+  REQUIRE(membership(bench, leader).voters.size() == 3);
+
+  CHECK(bench[leader].engine->status().step.empty());
+  bench.run(10 * bench[leader].config.election_timeout);
+  CHECK(bench[leader].engine->status().step.starts_with(name_of(broken) + " responds, but its disk has been stalled or full"));
+  const RequestId right = bench.ask(leader, MemberRemoveRequest{name_of(broken)});
+  bench.run(milliseconds(100));
+  CHECK(acknowledged(bench, leader, right));
+}

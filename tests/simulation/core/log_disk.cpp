@@ -37,7 +37,7 @@ void LogDisk::start_flush() {
 }
 
 void LogDisk::finish_flush(std::uint64_t flush, std::size_t count) {
-  if (flush != flushes_) return;
+  if (flush != flushes_ || hangs_) return;
   flushing_ = false;
   if (fails_) {
     fails_ = false;
@@ -104,6 +104,7 @@ void LogDisk::finish() {
 }
 
 void LogDisk::heal() {
+  hangs_ = false;
   settings_.stall_permille = 0;
   slow_until_ = Instant{};
   fails_ = false;

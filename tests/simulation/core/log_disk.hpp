@@ -54,6 +54,8 @@ class LogDisk {
   /// Completes everything at once, without telling.
   void finish();
   void slow_until(Instant until) { slow_until_ = until; }
+  /// No flush ends until heal().
+  void hang() { hangs_ = true; }
   void fail_next() { fails_ = true; }
   /// Nothing is slow or fails any more, not even the flush that is under way.
   void heal();
@@ -75,6 +77,7 @@ class LogDisk {
   raft::WriteId last_id_;
   bool flushing_ = false;
   bool fails_ = false;
+  bool hangs_ = false;
   Instant slow_until_{};
   std::uint64_t flushes_ = 0;  ///< an earlier one than the last that began never ends
 };

@@ -86,24 +86,27 @@ class RemovalsWorld {
     }
   }
 
+  void disable(MemberId id) {
+    switch (draws_.below(4)) {
+      case 0: return node(id).crash();
+      case 1: return isolate(id);
+      case 2: return node(id).storage().log_disk().hang();
+      default: return node(id).deliver(engine::DiskSpace{true, true});
+    }
+  }
+
   void change_after_deaths() {
     std::vector<MemberId> followers = core(leader_).membership().voters;
     std::vector<MemberId> voters = followers;
     std::erase(followers, leader_);
-    std::vector<MemberId> dead((voters.size() - 1) / 2);
-    for (MemberId& id : dead) {
-      id = take_any(followers);
-      draws_.chance(1, 2) ? node(id).crash() : isolate(id);
-    }
+    for (std::size_t count = (voters.size() - 1) / 2; count > 0; --count) disable(take_any(followers));
     const std::string name = "added" + std::to_string(requests_);
     if (draws_.chance(1, 4)) ask_leader(engine::MemberAddRequest{name, name + ":7401"});
     if (draws_.chance(1, 4)) ask_leader(engine::MemberChange{engine::MemberChange::Verb::add, {}, name + ":2380"});
     for (std::uint64_t count = 1 + draws_.below(2); count > 0; --count) ask_to_remove(take_any(voters));
     world_.run_until(world_.now() + 8 * node(leader_).config().election_timeout);
     await("a change of the members has cost the quorum", [&] { return has_settled_leader(); });
-    network_.heal();
-    for (const MemberId id : dead)
-      if (!node(id).is_up()) node(id).boot();
+    cluster_.heal();
   }
 
   /// The removal stays in the old leader's log alone, and the member that it removes is made the leader.

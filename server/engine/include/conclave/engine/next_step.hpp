@@ -29,6 +29,7 @@ struct MemberSeen {
   bool disk_low = false;
   bool unconfirmed = false;  ///< it has acknowledged no entry to this leader, so `answers` may only mean that it is connected
   std::string zone{};        ///< empty: unknown
+  bool stalled = false;      ///< it is connected, but counts as silent because it stores no entries
 };
 
 struct ClusterSeen {
