@@ -33,12 +33,13 @@ if(JEMALLOC AND NOT CONCLAVE_SANITIZE)
   target_compile_definitions(conclaved PRIVATE CONCLAVE_JEMALLOC)
 endif()
 
-# Consensus; the key-value state machine; the engine that joins them; their encodings; the disk; the network.
+# Consensus; the key-value state machine; the engine that joins them; their encodings; the disk; the handshake; the network.
 conclave_layer(raft ONE_BATCH)
 conclave_layer(mvcc PRIVATE_LIBS absl::btree absl::flat_hash_set)  # most changes begin here, so it keeps small batches
 conclave_layer(engine ONE_BATCH)
 conclave_layer(codec ONE_BATCH)
 conclave_layer(storage ONE_BATCH PRIVATE_LIBS ${WIREDTIGER} Threads::Threads absl::btree absl::flat_hash_map)
+conclave_layer(peering OPTIMISE -O1)
 conclave_layer(transport PUBLIC_LIBS OpenSSL::SSL OpenSSL::Crypto Threads::Threads
   PRIVATE_LIBS conclave_asio absl::flat_hash_map absl::flat_hash_set)
 

@@ -7,6 +7,7 @@ conclave_test(storage storage UNIT COST 40 DISK FORKS LAYERS storage INTERNALS s
 # These use names that mean something else in the files beside them.
 set_source_files_properties(storage/revision_times_test.cpp storage/snapshot_receipt_test.cpp storage/write_early_test.cpp
   storage/runs_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+conclave_test(peering peering UNIT LAYERS peering)
 conclave_test(transport transport UNIT LAYERS transport)
 conclave_test(app app UNIT LAYERS app INTERNALS app)
 conclave_script_test(conclaved_service app/service_test.py ARGS "${bin}")

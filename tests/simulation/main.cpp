@@ -1,9 +1,11 @@
 #include <unistd.h>
 #include <algorithm>
+#include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <random>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,18 +21,20 @@ using namespace conclave::sim;
 
 struct Options {
   std::uint64_t seeds = 20;
-  std::uint64_t first = 1;
+  std::optional<std::uint64_t> first;
   std::string world = "all";
   bool verbose = false;
   bool until_failure = false;
   std::uint64_t tail = 0;
+  std::optional<seconds> campaign;
   RunOptions run;
 };
 
 constexpr std::string_view usage =
-    "usage: conclave-sim [--seeds N] [--first S] [--duration SECONDS] [--members M] [--world NAME|all] [--verbose] [--tail NOTES] "
+    "usage: conclave-sim [--seeds N | --for SECONDS] [--first S] [--duration SECONDS] [--members M] [--world NAME|all] [--verbose] [--tail NOTES] "
     "[--until-failure]\n"
     "Runs N seeds from S on, each twice, in every simulated world; prints what fails and exits with 1.\n"
+    "--for runs one seed after another for that long, from a new first seed unless --first names one.\n"
     "--until-failure ends with the first seed that fails.\n"
     "--tail prints that many notes of the trace before a failure; --verbose says what each world is like.\n";
 
@@ -49,6 +53,8 @@ std::optional<Options> parse(int argc, char** argv) {
       options.seeds = number;
     else if (word == "--first")
       options.first = number;
+    else if (word == "--for" && number > 0)
+      options.campaign = seconds(number);
     else if (word == "--duration")
       options.run.duration = seconds(number);
     else if (word == "--members" && number >= 1 && number <= 5)
@@ -116,14 +122,17 @@ int main(int argc, char** argv) {
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
   std::signal(SIGABRT, on_abort);
   std::uint64_t failed = 0;
-  for (std::uint64_t seed = options->first; seed < options->first + options->seeds; ++seed) {
+  const std::uint64_t first = options->first.value_or(options->campaign ? std::random_device()() : 1);
+  const auto began = std::chrono::steady_clock::now();
+  std::uint64_t seed = first;
+  for (; options->campaign ? std::chrono::steady_clock::now() - began < *options->campaign : seed < first + options->seeds; ++seed) {
     for (const auto& scenario : scenarios()) {
       if (options->world != "all" && options->world != scenario.name) continue;
       if (!run(*options, scenario, seed)) ++failed;
       if (failed > 0 && options->until_failure) return 1;
     }
   }
-  std::printf("%llu seeds from %llu: %llu failures\n", static_cast<unsigned long long>(options->seeds),
-              static_cast<unsigned long long>(options->first), static_cast<unsigned long long>(failed));
+  std::printf("%llu seeds from %llu: %llu failures\n", static_cast<unsigned long long>(seed - first),
+              static_cast<unsigned long long>(first), static_cast<unsigned long long>(failed));
   return failed == 0 ? 0 : 1;
 }

@@ -10,6 +10,7 @@
 #include "members/members_world.hpp"
 #include "members/removals_world.hpp"
 #include "members/replacements_world.hpp"
+#include "members/returns_world.hpp"
 #include "raft/raft_cluster.hpp"
 #include "recipes/cancel_program.hpp"
 #include "recipes/gate_world.hpp"
@@ -34,7 +35,7 @@ const std::vector<NamedScenario>& scenarios() {
                                               {"zones", run_zones_world},         {"reboots", run_reboots_world},
                                               {"disasters", run_disasters_world}, {"rollbacks", run_rollbacks_world},
                                               {"damage", run_damage_world},       {"served", run_served_world},
-                                              {"removals", run_removals_world}};
+                                              {"removals", run_removals_world},   {"returns", run_returns_world}};
   return all;
 }
 

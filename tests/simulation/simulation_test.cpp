@@ -168,7 +168,8 @@ TEST_CASE("seeds that found bugs stay good", "[long]") {
   // gates: a disk was still slow after all was healed. recipes: a lock was not waited for any longer when a leader changed while
   // its place was taken. scheduler: a job that ran began to run once more, because the answer to its first progress was lost;
   // an agent took what it had accepted in another life, on another machine, for an earlier try of its own.
-  // members: one that was paused heard of a new link before the end of the old one.
+  // members: one that was paused heard of a new link before the end of the old one; a learner dialled the old address of a leader
+  // that had moved.
   // founding: a member that rejoined elected itself with the vote of its lost directory; one that had not applied the timeline yet
   // refused a leader whose directory had been replaced.
   // zones: a new leader took a voter's vote before it had heard from the others, of which some had failed with the last leader;
@@ -179,7 +180,7 @@ TEST_CASE("seeds that found bugs stay good", "[long]") {
         Found{"queue", 11036}, Found{"queue", 10115}, Found{"recipes", 100642}, Found{"gates", 165}, Found{"locksmith", 114},
         Found{"scheduler", 3}, Found{"scheduler", 1012}, Found{"members", 69}, Found{"founding", 61},
         Found{"founding", 224}, Found{"founding", 782}, Found{"founding", 936}, Found{"founding", 946}, Found{"founding", 1097},
-        Found{"zones", 15}, Found{"zones", 109}}) {
+        Found{"zones", 15}, Found{"zones", 109}, Found{"members", 1011}, Found{"members", 700177}}) {
     for (const auto& scenario : scenarios()) {
       if (scenario.name != found.world) continue;
       const auto failure = check_seed(scenario.run, found.seed, RunOptions{});

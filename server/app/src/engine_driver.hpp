@@ -67,25 +67,7 @@ class EngineDriver final : public transport::Driven {
   [[nodiscard]] bool finished() const override {
     return stopped_.has_value() || (engine_.finished().has_value() && (backup_ == nullptr || !backup_->is_draining()));
   }
-  [[nodiscard]] transport::MemberNow now() const override {
-    const auto& core = engine_.core();
-    raft::EntryId last;
-    if (!core.leader()) {  // status() is too costly for every pass of a busy member
-      last.index = core.status().last;
-      last.term = core.term_at(last.index).value_or(Term());
-    }
-    return {core.leader().value_or(MemberId()),
-            core.term(),
-            engine_.machine().revision(),
-            !core.term().is_zero(),
-            engine_.machine().meta().machine_version,
-            core.membership_index(),
-            core.membership_committed(),
-            engine_.timeline().id,
-            engine_.timeline().restored_from,
-            engine::RequestLimits::set_in(core.membership().settings),
-            last};
-  }
+  [[nodiscard]] transport::MemberNow now() const override { return peering::member_now(engine_); }
 
   /// Ends the loop for a reason of ours.
   void stop(const Error& why) { stopped_ = why; }

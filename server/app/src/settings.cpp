@@ -104,6 +104,7 @@ transport::Config transport_settings(const Options& options, Incarnation incarna
   config.name = options.name;
   config.address = options.advertise_peer;
   config.let_in_at = options.let_in_at;
+  if (options.mode == StartMode::members) config.listed = options.initial_cluster;
   config.listen_client = options.listen_client;
   config.listen_peer = options.listen_peer;
   config.more_listen_peer = options.more_peer;

@@ -20,17 +20,11 @@ class PeerInLink final : public Link {
   void on_closed(bool by_other_side, const std::string& why) override;
 
   void greet(const protocol::Frame& frame);
-  void answer_inquiry(const protocol::PeerHello& hello);
-  void turn_away(const protocol::PeerHello& hello);
-  [[nodiscard]] Result<void> check_certificate(const std::string& name, const std::string& peer_address) const;
-  [[nodiscard]] Result<void> judge(const protocol::PeerHello& hello) const;
-  [[nodiscard]] bool was_removed(const protocol::PeerHello& hello) const;
-  void welcome(const protocol::PeerHello& hello);
+  [[nodiscard]] bool is_certified_for(const std::string& peer_address) const;
 
   PeerTable& table_;
   MemberId member_;
   Incarnation incarnation_;
-  bool called_by_name_ = false;  // a probe expects Config::id_of_name
 };
 
 }  // namespace conclave::transport

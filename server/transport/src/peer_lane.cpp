@@ -30,6 +30,7 @@ void PeerLane::renew(const raft::Member& peer) {
   peer_ = peer;
   if (moves && state_ != State::up) {  // a link that is up lasts until the peer has moved
     failure_logged_ = false;
+    failures_ = 0;
     stop();
     return start();
   }
@@ -74,6 +75,7 @@ void PeerLane::drop_waiting() {
 // --- Dialling ---
 
 void PeerLane::hurry() {
+  failures_ = 0;
   pause_ = hub_.config.limits.reconnect_min;
   // A peer that is back may have another address, while the old one swallows the attempt until its deadline.
   if (state_ == State::pausing || (state_ == State::dialling && !connecting_.expired())) dial();
@@ -92,14 +94,15 @@ void PeerLane::dial() {
     self->hub_.lookups.forget(self->lookup_);
     self->failed("connection timed out");
   });
-  const auto address = parse_address(peer_.peer_address);
-  if (!address.has_value()) return failed("invalid peer address " + peer_.peer_address + ": " + address.error().context);
+  address_ = table_.rules().address_to_dial(peer_.id, failures_);
+  const auto address = parse_address(address_);
+  if (!address.has_value()) return failed("invalid peer address " + address_ + ": " + address.error().context);
   host_ = address->host;
   lookup_ = hub_.lookups.find(
       address->host, address->port, [weak = weak_from_this(), attempt = attempt_](const Result<net::Lookups::Endpoints>& found) {
         const auto self = weak.lock();
         if (self == nullptr || self->attempt_ != attempt) return;
-        if (!found) return self->failed("cannot resolve " + self->peer_.peer_address + ": " + found.error().context);
+        if (!found) return self->failed("cannot resolve " + self->address_ + ": " + found.error().context);
         self->connect(*found);
       });
 }
@@ -134,9 +137,10 @@ void PeerLane::link_up(Incarnation incarnation) {
   incarnation_ = incarnation;
   pause_ = hub_.config.limits.reconnect_min;
   failure_logged_ = false;
+  failures_ = 0;
   ++hub_.counters.peer_links_opened;
   if (kind_ == Kind::main) {
-    hub_.log.info("connected to peer", {{"peer", peer_.name}, {"address", peer_.peer_address}});
+    hub_.log.info("connected to peer", {{"peer", peer_.name}, {"address", address_}});
     return table_.lane_up(peer_.id, incarnation);
   }
   sent_ = Hub::now();
@@ -170,8 +174,9 @@ void PeerLane::link_down(const PeerOutLink* link, bool was_up, bool by_other_sid
 void PeerLane::failed(const std::string& why) {
   // A peer that is down would fill the log with the same line.
   if (!std::exchange(failure_logged_, true)) {
-    hub_.log.warning("cannot connect to peer, trying on", {{"peer", peer_.name}, {"address", peer_.peer_address}, {"why", why}});
+    hub_.log.warning("cannot connect to peer, trying on", {{"peer", peer_.name}, {"address", address_}, {"why", why}});
   }
+  ++failures_;
   drop_waiting();
   pause();
 }

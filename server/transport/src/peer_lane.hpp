@@ -34,6 +34,7 @@ class PeerLane : public std::enable_shared_from_this<PeerLane> {
   // --- For the link
   // -----------------------------------------------------------------------------------------------------------------
   [[nodiscard]] const raft::Member& peer() const { return peer_; }
+  [[nodiscard]] const std::string& address() const { return address_; }
   [[nodiscard]] Kind kind() const { return kind_; }
   void link_up(Incarnation incarnation);
   void link_down(const PeerOutLink* link, bool was_up, bool by_other_side, const std::string& why);
@@ -52,6 +53,8 @@ class PeerLane : public std::enable_shared_from_this<PeerLane> {
   Hub& hub_;
   PeerTable& table_;
   raft::Member peer_;
+  std::string address_;       // of the last attempt
+  std::size_t failures_ = 0;  // since the peer was last heard of
   std::string host_;  // of the peer, as its certificate must name it
   Kind kind_;
   State state_ = State::idle;

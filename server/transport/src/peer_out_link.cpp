@@ -25,26 +25,7 @@ void PeerOutLink::on_secured() {
     SSL_get0_alpn_selected(ssl(), &name, &size);
     if (size == 0) return refuse(Refusal::version_mismatch, "the peer did not negotiate conclave/1 (TLS ALPN); check the peer address");
   }
-  const Config& config = hub_.config;
-  sent_.cluster = config.cluster;
-  sent_.token_hash = config.token_hash;
-  sent_.member = config.self;
-  sent_.incarnation = config.incarnation;
-  sent_.expected_member = lane_->peer().id;
-  sent_.known_incarnation = lane_->peer().incarnation;
-  sent_.machine_version_max = mvcc::machine_version_max;
-  sent_.has_entries = hub_.member.has_entries;
-  sent_.timeline = hub_.member.timeline;
-  sent_.restored_from = hub_.member.restored_from;
-  if (const raft::Member* self = table_.own_record()) {
-    sent_.name = self->name;
-    sent_.address = self->peer_address;
-    sent_.membership_index = hub_.member.membership;
-  } else if (config.let_in_at > hub_.member.membership) {
-    sent_.name = config.name;
-    sent_.address = config.address;
-    sent_.membership_index = config.let_in_at;
-  }
+  sent_ = table_.rules().hello_to(lane_->peer().id, hub_.member);
   send(protocol::encode(sent_));
 }
 
@@ -61,18 +42,10 @@ void PeerOutLink::on_frame(protocol::Frame frame) {
 void PeerOutLink::welcomed(const protocol::Frame& frame) {
   const auto welcome = protocol::decode_peer_welcome(frame.payload);
   if (!welcome.has_value()) return rejected(welcome.error());
-  const auto verdict = protocol::judge(*welcome, sent_);
-  const bool of_us =
-      welcome->cluster == sent_.cluster && welcome->token_hash == sent_.token_hash && welcome->member == sent_.expected_member;
-  if (of_us && welcome->removed && !table_.is_other_timeline(welcome->timeline)) {
-    const Error why{Errc::wrong_member, "this member was removed from the cluster or replaced"};
-    table_.disowned(Disowned::removed, why);
-    return rejected(why);
-  }
-  if (!verdict.has_value()) {
-    if (of_us) table_.check_own_directory(*welcome, verdict.error());
-    return rejected(verdict.error());
-  }
+  if (lane_ == nullptr) return;
+  const peering::Welcomed verdict = table_.rules().welcomed(lane_->address(), sent_, *welcome, hub_.member);
+  table_.stop_member_if(verdict.rejection);
+  if (!verdict.link) return rejected(verdict.link.error());
   established(protocol::hello_bytes_max);
   count_for(sent_.expected_member);
   if (lane_ != nullptr) lane_->link_up(welcome->incarnation);

@@ -2,9 +2,6 @@
 
 #include <algorithm>
 
-#include "conclave/engine/member_id.hpp"
-#include "conclave/engine/start_plan.hpp"
-
 namespace conclave::transport {
 namespace {
 
@@ -34,6 +31,12 @@ bool is_bulk(const engine::PeerMessage& message) {
 }
 
 }  // namespace
+
+PeerTable::PeerTable(Hub& hub, net::TlsContext* tls, net::TlsContext* client_tls) : hub_(hub), tls_(tls), client_tls_(client_tls) {
+  const Config& config = hub.config;
+  self_ = {config.cluster, config.token_hash, config.self,      config.id_of_name, config.incarnation,
+           config.name,    config.address,    config.let_in_at, config.listed};
+}
 
 void PeerTable::accept(asio::ip::tcp::socket socket) {
   ++hub_.counters.accepted;
@@ -73,34 +76,26 @@ void PeerTable::send(MemberId to, engine::PeerMessage message) {
 }
 
 void PeerTable::set_members(const raft::Membership& membership) {
-  if (membership == membership_) return;
-  membership_ = membership;
+  if (membership == rules_.membership()) return;
+  rules_.set_members(membership);
   log_members();
   link_to_members();
 }
 
+void PeerTable::pass_ended() {
+  if (rules_.expire_announcements(hub_.member.membership)) link_to_members();
+}
+
 void PeerTable::link_to_members() {
-  std::vector<raft::Member> members = membership_.members;
-  std::erase_if(newcomers_, [&](const Newcomer& newcomer) {
-    const auto record = std::ranges::find(members, newcomer.record.id, &raft::Member::id);
-    const bool known = record != members.end() && (record->incarnation.is_zero() || record->incarnation == newcomer.record.incarnation);
-    return known || newcomer.since <= hub_.member.membership;
-  });
-  for (const Newcomer& newcomer : newcomers_) {
-    std::erase_if(members, [&](const raft::Member& member) { return member.id == newcomer.record.id; });
-    members.push_back(newcomer.record);
-  }
   std::map<MemberId, Peer> before = std::exchange(peers_, {});
-  for (const raft::Member& member : members) {
-    if (member.id == hub_.config.self) continue;
+  for (const auto& [id, member] : rules_.records()) {
     const auto known = before.find(member.id);
     if (known != before.end() && known->second.record == member) {
       peers_.insert(before.extract(known));
       continue;
     }
     // One whose directory is known by now, or that is to move, is the same peer on the same link.
-    if (known != before.end() &&
-        (known->second.record.incarnation.is_zero() || known->second.record.incarnation == member.incarnation)) {
+    if (known != before.end() && peering::names_directory(known->second.record, member.incarnation)) {
       auto node = before.extract(known);
       node.mapped().record = member;
       node.mapped().main->renew(member);
@@ -128,7 +123,7 @@ void PeerTable::link_to_members() {
 void PeerTable::log_members() const {
   std::string names;
   std::uint64_t known = 0;
-  for (const raft::Member& member : membership_.members) {
+  for (const raft::Member& member : rules_.membership().members) {
     names += (names.empty() ? "" : ",") + member.name;
     known += member.incarnation.is_zero() ? 0U : 1U;
   }
@@ -139,22 +134,13 @@ void PeerTable::remove_strangers() {
   const auto accepted = accepted_;
   for (const auto& link : accepted) {
     if (!link->is_established() || link->member().is_zero()) continue;
-    const auto record = record_of(link->member());
-    const bool other = record && !record->incarnation.is_zero() && record->incarnation != link->incarnation();
-    if (record && !other) continue;
-    const Error why{Errc::wrong_member, record ? "the member is registered with another data directory" : "the member was removed"};
-    link->refuse(Refusal::wrong_member, why.context, why);
+    if (const auto stays = rules_.check_link(link->member(), link->incarnation()); !stays)
+      link->refuse(Refusal::wrong_member, stays.error().context, stays.error());
   }
 }
 
 // --- The links' side
 // ------------------------------------------------------------------------------------------------------------------
-
-std::optional<raft::Member> PeerTable::record_of(MemberId member) const {
-  const auto found = peers_.find(member);
-  if (found == peers_.end()) return std::nullopt;
-  return found->second.record;
-}
 
 void PeerTable::lane_up(MemberId peer, Incarnation incarnation) { hub_.emit(engine::PeerConnected{peer, incarnation}); }
 
@@ -171,46 +157,20 @@ void PeerTable::dropped(MemberId peer) {
   hub_.emit(engine::PeerUnreachable{peer});
 }
 
-void PeerTable::disowned(Disowned how, const Error& why) {
-  if (disowned_) disowned_(how, why);
+void PeerTable::stop_member_if(const std::optional<peering::Rejection>& rejection) {
+  if (rejection && disowned_) disowned_(rejection->how, rejection->why);
 }
 
-MemberId PeerTable::id_of_inquirer(const protocol::PeerHello& hello) const {
-  const auto& members = membership_.members;
-  const auto named = std::ranges::find(members, hello.name, &raft::Member::name);
-  if (named != members.end()) return named->id;
-  const auto addressed = std::ranges::find(members, hello.address, &raft::Member::peer_address);
-  const bool expected = addressed != members.end() && engine::is_nameless(*addressed);
-  return expected && hub_.member.machine_version >= engine::stable_ids_since ? addressed->id : hello.member;
-}
-
-PeerReport PeerTable::report_to(MemberId asker) const {
-  const bool leads = hub_.member.leader == hub_.config.self && hub_.member.membership_committed;
-  const bool connected = std::ranges::any_of(accepted_, [asker](const auto& link) { return link->member() == asker; });
-  return engine::report_to(asker, membership_, leads, connected);
-}
-
-const raft::Member* PeerTable::own_record() const {
-  const auto found = std::ranges::find(membership_.members, hub_.config.self, &raft::Member::id);
-  return found == membership_.members.end() ? nullptr : &*found;
-}
-
-void PeerTable::meet(const protocol::PeerHello& hello) {
-  const Config& config = hub_.config;
-  const bool of_us = hello.cluster == config.cluster && hello.token_hash == config.token_hash && hello.member != config.self;
-  const bool later = hello.membership_index > hub_.member.membership && !hello.address.empty();
-  if (hello.probe || !of_us || !later || is_other_timeline(hello.timeline) || newcomers_.size() >= protocol::members_max) return;
-  if (const auto record = record_of(hello.member)) {
-    // It was replaced while this member was away. Its later index proves that only within one history: it has the timeline that
-    // this member has applied or has in its log, or it has recorded this member's directory.
-    const bool replaced = !record->incarnation.is_zero() && record->incarnation != hello.incarnation;
-    const bool same_history = hello.timeline == hub_.member.timeline || hello.timeline == membership_.timeline.id ||
-                              hello.known_incarnation == config.incarnation;
-    if (!replaced || hello.timeline.is_zero() || !same_history) return;
-  }
-  std::erase_if(newcomers_, [&](const Newcomer& newcomer) { return newcomer.record.id == hello.member; });
-  newcomers_.push_back({{hello.member, hello.incarnation, hello.name, hello.address, ""}, hello.membership_index});
+peering::Greeting PeerTable::greet(const protocol::PeerHello& hello, std::function<bool(const std::string&)> is_certified_for) {
+  const auto is_connected = [this](MemberId peer) {
+    return std::ranges::any_of(accepted_, [peer](const auto& link) { return link->member() == peer; });
+  };
+  peering::Greeting greeting =
+      rules_.greet(hello, {std::move(is_certified_for), is_connected, hub_.waiting ? &hub_.waiting->report : nullptr}, hub_.member);
+  stop_member_if(greeting.rejection);
   link_to_members();
+  if (greeting.welcome && greeting.welcome->report && hub_.examiner) hub_.examiner->complete(*greeting.welcome->report);
+  return greeting;
 }
 
 void PeerTable::heard_from(MemberId peer, const std::shared_ptr<PeerInLink>& link) {

@@ -229,6 +229,7 @@ bool Transport::run(Driven& driven) {
     driven.run_once(clock());
     const MemberNow before = std::exchange(parts_->hub.member, driven.now());
     const MemberNow& now = parts_->hub.member;
+    parts_->peers->pass_ended();
     if (before.timeline != now.timeline || before.requests != now.requests) parts_->clients->repeat_hellos();
     parts_->hub.flush_dirty();
     if (driven.finished()) break;

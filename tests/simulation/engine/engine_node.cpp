@@ -123,6 +123,8 @@ void EngineNode::boot() {
   log_watch_ = std::make_unique<WatchedLog>(
       storage().log(), shared_.raft, [this](Index index) { return engine_->core().term_at(index); },
       [this](const raft::Write& write) { shared_.on_log_write(*this, write); });
+  self_ = {config_.cluster, 0, id(), id(), config_.incarnation, config_.name, address_, self_.let_in_at};
+  peers_.emplace(self_);
   const engine::Ports ports{*log_watch_, *state_watch_, storage().snapshots(), *this, door_, shared_.batches, shared_.events,
                             passwords_, this};
   engine_ = std::make_unique<engine::Engine>(config_, std::move(*recovered), ports, log_, prng_.split(life_),
@@ -168,19 +170,13 @@ void EngineNode::reinstall(const raft::Membership& bootstrap, std::string zone) 
   add_disk(bootstrap);
   config_.incarnation = config_.incarnation.next();
   config_.zone = std::move(zone);
-  known_.clear();
-  let_in_ = {};
+  self_.let_in_at = {};
   gone_ = false;
 }
 
-bool EngineNode::knows(const EngineNode& other) const {
-  const auto known = known_.find(other.id());
-  return known != known_.end() && (known->second.incarnation.is_zero() || known->second.incarnation == other.config_.incarnation);
-}
-
 bool EngineNode::finds(const EngineNode& other) const {
-  const auto known = known_.find(other.id());
-  return known == known_.end() || known->second.peer_address == other.address();
+  const auto known = peers_->records().find(other.id());
+  return known == peers_->records().end() || known->second.peer_address == other.address();
 }
 
 std::optional<Instant> EngineNode::heard(MemberId other) const {
@@ -266,6 +262,7 @@ void EngineNode::wake(Instant when) {
 void EngineNode::run() {
   const raft::Stamp before = std::max(engine_->core().stamp(), heard_);
   engine_->run_once(clock_.local(shared_.world.now()));
+  peers_->expire_announcements(engine_->core().membership_index());
   door_.pass_ended();
   observe(before);
   shared_.on_pass(*this);
@@ -291,8 +288,7 @@ void EngineNode::observe(raft::Stamp before) {
 void EngineNode::send(MemberId to, engine::PeerMessage message) {
   if (const auto* raft = std::get_if<raft::Message>(&message))
     shared_.raft.saw_message(id(), engine_->core(), storage().log_disk().image(), to, *raft);
-  if (mesh_.linked(id(), to) && finds(*shared_.nodes.at(to))) found_on_[to] = mesh_.link(id(), to);
-  if (!mesh_.linked(id(), to) || found_on_[to] != mesh_.link(id(), to)) {
+  if (mesh_.link(id(), to) == 0) {
     shared_.world.after(Duration(0), "unreachable", [this, to, life = life_] {
       if (life == life_) deliver(engine::PeerUnreachable{to});
     });
@@ -307,23 +303,21 @@ void EngineNode::send(MemberId to, engine::PeerMessage message) {
   EngineNode& peer = *shared_.nodes.at(to);
   const std::pair directories(config_.incarnation, peer.config_.incarnation);
   shared_.network.send(id().value(), to.value(), [this, &peer, to, link, directories, arrived, bytes = std::move(frame)] {
-    if (!peer.is_up() || !mesh_.linked(id(), to) || directories != std::pair(config_.incarnation, peer.config_.incarnation)) return;
+    if (!peer.is_up() || mesh_.link(id(), to) == 0 || directories != std::pair(config_.incarnation, peer.config_.incarnation)) return;
     if (link != 0 && (*arrived || mesh_.link(id(), to) != link)) return;
     *arrived = true;
-    peer.receive(id(), bytes);
+    peer.receive(*this, bytes);
   });
 }
 
-void EngineNode::receive(MemberId from, const std::string& bytes) {
+void EngineNode::receive(const EngineNode& from, const std::string& bytes) {
   auto message = codec::decode_peer(frame_of(bytes));
   require(message.has_value(), [&] { return "a member's message does not decode: " + message.error().message(); });
-  heard_from_[from] = shared_.world.now();
-  deliver(engine::PeerSaid{from, std::move(*message)});
+  if (!accepts(from) || !peers_->admits(from.id(), from.config_.incarnation, *message)) return;
+  heard_from_[from.id()] = shared_.world.now();
+  deliver(engine::PeerSaid{from.id(), std::move(*message)});
 }
 
-void EngineNode::set_members(const raft::Membership& membership) {
-  known_.clear();
-  for (const auto& member : membership.members) known_[member.id] = member;
-}
+void EngineNode::set_members(const raft::Membership& membership) { peers_->set_members(membership); }
 
 }  // namespace conclave::sim

@@ -9,6 +9,7 @@
 
 #include "conclave/codec/peer_codec.hpp"
 #include "conclave/engine/engine.hpp"
+#include "conclave/peering/peers.hpp"
 #include "core/clock.hpp"
 #include "engine/client_door.hpp"
 #include "engine/engine_world.hpp"
@@ -36,8 +37,9 @@ class EngineNode final : public engine::PeerLinks, public engine::Worker, public
   [[nodiscard]] SimStorage& storage() { return *disks_.back(); }
   [[nodiscard]] ClientDoor& door() { return door_; }
   [[nodiscard]] const engine::Config& config() const override { return config_; }
-  /// Whether this member's membership names `other`, and no other data directory of it.
-  [[nodiscard]] bool knows(const EngineNode& other) const;
+  /// These three are for a member that is up.
+  [[nodiscard]] peering::Peers& peers() { return *peers_; }
+  [[nodiscard]] bool accepts(const EngineNode& other) const { return peers_->check_link(other.id(), other.config_.incarnation).has_value(); }
   /// Whether it would find `other` where its membership says. Who is not in there comes by itself.
   [[nodiscard]] bool finds(const EngineNode& other) const;
   /// Where others reach it.
@@ -55,9 +57,9 @@ class EngineNode final : public engine::PeerLinks, public engine::Worker, public
   /// From its next start on.
   void move_to(std::string address) { address_ = std::move(address); }
   /// The cluster had let it in at this index of the log, as it learned when it asked.
-  void let_in_at(Index index) { let_in_ = index; }
+  void let_in_at(Index index) { self_.let_in_at = index; }
   /// As of which index it knows who the members are; zero: it does not.
-  [[nodiscard]] Index knows_members_since() const { return std::max(let_in_, engine_->core().membership_index()); }
+  [[nodiscard]] Index knows_members_since() const { return std::max(self_.let_in_at, engine_->core().membership_index()); }
   void install(MachineVersion newest_rules) { config_.machine_version_max = newest_rules; }
   void pause(Duration span, bool clock_stops);
   void resume();
@@ -77,7 +79,7 @@ class EngineNode final : public engine::PeerLinks, public engine::Worker, public
 
  private:
   void add_disk(const raft::Membership& bootstrap);
-  void receive(MemberId from, const std::string& frame);
+  void receive(const EngineNode& from, const std::string& frame);
   void wake(Instant when);
   void run();
   void observe(raft::Stamp before);
@@ -101,10 +103,9 @@ class EngineNode final : public engine::PeerLinks, public engine::Worker, public
   Instant history_mended_at_{};
   PlainPasswords passwords_{[this](engine::Event event) { deliver(std::move(event)); }};
   std::string address_;
-  std::map<MemberId, raft::Member> known_;
+  peering::Self self_;
+  std::optional<peering::Peers> peers_;
   std::map<MemberId, Instant> heard_from_;
-  std::map<MemberId, std::uint64_t> found_on_;  // this link, which lasts when a new address is announced
-  Index let_in_;
   bool gone_ = false;
   bool paused_ = false;
   std::uint64_t pauses_ = 0;

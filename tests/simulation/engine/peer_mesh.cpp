@@ -8,44 +8,41 @@ bool PeerMesh::reachable(MemberId one, MemberId other) const {
   return !shared_.network.is_cut(one.value(), other.value()) && !shared_.network.is_cut(other.value(), one.value());
 }
 
-/// As the transport has it: of two members the one with the older membership learns from the other that it joined since, or that it
-/// was removed.
-static bool lets_in(const EngineNode& one, const EngineNode& other) {
-  return one.knows(other) || other.knows_members_since() > one.knows_members_since();
-}
-
-void PeerMesh::tell_removed(EngineNode& one, const EngineNode& other) {
-  const raft::Core& core = other.engine()->core();
-  const Index known = one.knows_members_since();
-  const bool was_member = one.knows(one) || !known.is_zero();
-  const bool newer = core.membership_committed() && core.membership_index() > known;
-  if (was_member && newer && !other.knows(one) && one.finds(other)) one.leave();
-}
-
 void PeerMesh::look() {
-  for (auto one = shared_.nodes.begin(); one != shared_.nodes.end(); ++one)
-    for (auto other = std::next(one); other != shared_.nodes.end(); ++other) look_at({one->first, other->first});
+  for (auto one = shared_.nodes.begin(); one != shared_.nodes.end(); ++one) {
+    for (auto other = std::next(one); other != shared_.nodes.end(); ++other) {
+      look_at(*one->second, *other->second);
+      look_at(*other->second, *one->second);
+    }
+  }
   shared_.world.after(milliseconds(100), "links", [this] { look(); });
 }
 
-void PeerMesh::look_at(const Pair& pair) {
-  EngineNode& one = *shared_.nodes.at(pair.first);
-  EngineNode& other = *shared_.nodes.at(pair.second);
-  if (one.is_up() && other.is_up() && !one.is_paused() && !other.is_paused() && reachable(pair.first, pair.second)) {
-    tell_removed(one, other);
-    if (one.is_up()) tell_removed(other, one);
-  }
-  const bool wanted = one.is_up() && other.is_up() && (one.knows(other) || other.knows(one)) && lets_in(one, other) &&
-                      lets_in(other, one);
-  const bool works = wanted && reachable(pair.first, pair.second) && (one.finds(other) || other.finds(one));
+bool PeerMesh::dial(EngineNode& from, EngineNode& to) {
+  if (!from.peers().records().contains(to.id())) return false;
+  const std::string address = from.peers().address_to_dial(to.id(), failures_[{from.id(), to.id()}]++);
+  if (address != to.address() || !reachable(from.id(), to.id())) return false;
+  const peering::MemberNow now = peering::member_now(*from.engine());
+  const protocol::PeerHello hello = from.peers().hello_to(to.id(), now);
+  const peering::Greeting greeting = to.peers().greet(hello, {}, peering::member_now(*to.engine()));
+  require(!greeting.rejection, [&] { return "there is only one history, but " + greeting.rejection->why.context; });
+  if (!greeting.welcome) return false;
+  const peering::Welcomed verdict = from.peers().welcomed(address, hello, *greeting.welcome, now);
+  if (verdict.rejection && !from.is_paused() && !to.is_paused()) from.leave();
+  return verdict.link && greeting.kind == peering::Greeting::Kind::link;
+}
+
+void PeerMesh::look_at(EngineNode& from, EngineNode& to) {
+  if (!from.is_up() || !to.is_up()) return;
+  const Pair pair(from.id(), to.id());
   if (!links_.contains(pair)) {
-    if (!works || closing_.contains(pair)) return;
+    if (closing_.contains(pair) || closing_.contains({to.id(), from.id()}) || !dial(from, to)) return;
     links_[pair] = ++made_;
-    one.deliver(engine::PeerConnected{pair.second, other.config().incarnation});
-    other.deliver(engine::PeerConnected{pair.first, one.config().incarnation});
-    return;
+    failures_.erase(pair);
+    return from.deliver(engine::PeerConnected{to.id(), to.config().incarnation});
   }
-  if (works) {
+  const bool wanted = from.accepts(to) && to.accepts(from);
+  if (wanted && reachable(from.id(), to.id())) {
     silent_since_.erase(pair);
     return;
   }
@@ -53,28 +50,27 @@ void PeerMesh::look_at(const Pair& pair) {
   if (wanted && (fresh || shared_.world.now() - since->second < seconds(2))) return;
   links_.erase(pair);
   silent_since_.erase(pair);
-  one.deliver(engine::PeerClosed{pair.second, false});
-  other.deliver(engine::PeerClosed{pair.first, false});
+  from.deliver(engine::PeerClosed{to.id(), false});
 }
 
 void PeerMesh::ended(MemberId member) {
+  std::erase_if(links_, [&](const auto& link) { return link.first.first == member; });
+  std::erase_if(silent_since_, [&](const auto& link) { return link.first.first == member || link.first.second == member; });
   for (const auto& [other, node] : shared_.nodes) {
-    if (other == member || links_.erase(pair_of(member, other)) == 0) continue;
-    silent_since_.erase(pair_of(member, other));
+    if (links_.erase({other, member}) == 0) continue;
     const bool heard = !shared_.network.is_cut(member.value(), other.value());
     const Duration after = heard ? prng_.between(microseconds(50), milliseconds(2)) : Duration(seconds(2));
-    closing_.insert(pair_of(member, other));
+    closing_.insert({other, member});
     shared_.world.after(after, "reset", [this, it = node.get(), member, heard] {
-      closing_.erase(pair_of(member, it->id()));
+      closing_.erase({it->id(), member});
       it->deliver(engine::PeerClosed{member, heard});
     });
   }
 }
 
 void PeerMesh::close(MemberId one, MemberId other) {
-  if (links_.erase(pair_of(one, other)) == 0) return;
-  shared_.nodes.at(one)->deliver(engine::PeerClosed{other, true});
-  shared_.nodes.at(other)->deliver(engine::PeerClosed{one, true});
+  for (const auto& [from, to] : {Pair(one, other), Pair(other, one)})
+    if (links_.erase({from, to}) != 0) shared_.nodes.at(from)->deliver(engine::PeerClosed{to, true});
 }
 
 }  // namespace conclave::sim

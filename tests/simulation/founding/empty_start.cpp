@@ -83,7 +83,7 @@ engine::PeerAnswer EmptyStart::answer_to(MemberId asker) const {
   protocol::PeerHello hello;
   hello.member = asker;
   hello.probe = hello.inquiry = true;
-  const protocol::PeerWelcome said = machine_.peers().welcome(hello);
+  const protocol::PeerWelcome said = machine_.peers().answer(hello).welcome.value();
   return {name, {}, said.cluster, said.timeline, said.incarnation, said.known_incarnation, said.membership_index, said.report};
 }
 

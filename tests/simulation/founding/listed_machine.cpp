@@ -120,8 +120,8 @@ void ListedMachine::run_engine(Index let_in_at) {
   progress_ = {};
   const engine::Ports ports{storage.log(), storage.state(), storage.snapshots(), peers_,
                             door_,         site_.batches,   site_.events,        passwords_};
-  engine_ = std::make_unique<engine::Engine>(config_, std::move(*recovered), ports, log_, Prng(prng_.next()), site_.world.now());
   peers_.open(let_in_at);
+  engine_ = std::make_unique<engine::Engine>(config_, std::move(*recovered), ports, log_, Prng(prng_.next()), site_.world.now());
   wake(site_.world.now());
 }
 
@@ -164,6 +164,7 @@ void ListedMachine::run() {
   engine_->run_once(site_.world.now());
   require(!engine_->finished(), [&] { return listed().name + " ends: " + engine_->finished()->message(); });
   door_.pass_ended();
+  peers_.pass_ended();
   site_.oracle.saw_member(*directory_->life, config_, *engine_, progress_);
   const raft::Membership& now = engine_->core().membership();
   if (directory_->rejoining && raft::is_voter(now, config_.self) &&

@@ -6,24 +6,25 @@
 #include <vector>
 
 #include "conclave/codec/peer_codec.hpp"
-#include "conclave/protocol/handshake.hpp"
+#include "conclave/peering/peers.hpp"
 #include "founding/site.hpp"
 
 namespace conclave::sim {
 
-/// The peer links of a member with data. It follows transport::PeerTable and its links step by step, with the real hellos and the
-/// real protocol::judge: each member dials every peer, and a link carries messages in one direction, in order, until it breaks.
+/// The connections of a member with data, for the product's peering::Peers. Hellos and welcomes take time on the network, and a
+/// link carries messages in one direction, in order, until it breaks.
 class PeerPort final : public engine::PeerLinks {
  public:
   PeerPort(Site& site, ListedMachine& machine);
 
-  /// `let_in_at` as in start::Join.
+  /// Called before the engine is made. `let_in_at` as in start::Join.
   void open(Index let_in_at);
   /// The process has ended.
   void close();
   /// Resets one link.
   void drop_link();
-  [[nodiscard]] protocol::PeerWelcome welcome(const protocol::PeerHello& hello) const;
+  void pass_ended();
+  [[nodiscard]] peering::Greeting answer(const protocol::PeerHello& hello);
 
   // engine::PeerLinks
   void send(MemberId to, engine::PeerMessage message) override;
@@ -45,39 +46,26 @@ class PeerPort final : public engine::PeerLinks {
     Instant next_dial{};
     Duration pause = milliseconds(20);
   };
-  struct Newcomer {
-    raft::Member record;
-    Index since;
-  };
 
   void look();
   void link_to_members();
   void dial(Peer& peer);
   void greet(const LinkPtr& link);
-  void meet(const protocol::PeerHello& hello);
-  void check_for_older_history(const protocol::PeerHello& hello);
   void welcomed(const LinkPtr& link, const std::optional<protocol::PeerWelcome>& welcome, bool accepted);
-  void check_own_directory(const protocol::PeerWelcome& welcome);
   void hang_up(const LinkPtr& link, bool by_other_side);
   /// Each side learns of the end of a link by itself; across a cut, only from the silence.
   void end_link(const LinkPtr& link);
 
-  [[nodiscard]] const raft::Member* record_of(MemberId member) const;
-  [[nodiscard]] const raft::Member* own_record() const;
-  [[nodiscard]] protocol::OwnIdentity identity() const;
-  [[nodiscard]] Index membership_index() const;
-  [[nodiscard]] bool is_other_timeline(TimelineId timeline) const;
+  [[nodiscard]] peering::MemberNow now() const;
   [[nodiscard]] bool is_cut(const Link& link) const;
-  [[nodiscard]] bool was_removed(const protocol::PeerHello& hello) const;
 
   Site& site_;
   ListedMachine& machine_;
   Prng prng_;
   codec::PeerEncoder encoder_;
-  Index let_in_at_;
-  raft::Membership membership_;
+  peering::Self self_;
+  std::optional<peering::Peers> rules_;
   std::map<MemberId, Peer> peers_;
-  std::vector<Newcomer> newcomers_;
   std::vector<LinkPtr> accepted_;
 };
 

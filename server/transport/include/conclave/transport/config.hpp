@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "conclave/base/ids.hpp"
+#include "conclave/base/member_list.hpp"
 #include "conclave/base/time.hpp"
 #include "conclave/base/tls_rules.hpp"
 #include "conclave/engine/request_limits.hpp"
@@ -61,6 +62,7 @@ struct Config {
   /// The membership had this member in it by that index of the log, as it was told when it joined; zero: it was told nothing. Until
   /// the log says more, others learn from it that they are to let it in, or that it was removed since.
   Index let_in_at;
+  std::vector<ListedMember> listed;  ///< --members: where to look for a peer that is not at its recorded address
   std::string listen_client;  ///< HOST:PORT; port 0: the system chooses
   std::string listen_peer;
   std::vector<std::string> more_listen_peer;  ///< further addresses for members

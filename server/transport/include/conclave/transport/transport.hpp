@@ -14,6 +14,7 @@
 #include "conclave/base/result.hpp"
 #include "conclave/engine/event.hpp"
 #include "conclave/engine/ports.hpp"
+#include "conclave/peering/member_now.hpp"
 #include "conclave/protocol/operator.hpp"
 #include "conclave/transport/certificate_expiry.hpp"
 #include "conclave/transport/config.hpp"
@@ -25,20 +26,8 @@ class io_context;
 
 namespace conclave::transport {
 
-/// What handshakes tell about this member at the moment.
-struct MemberNow {
-  MemberId leader;  ///< zero: none known
-  Term term;
-  Revision revision;
-  bool has_entries = false;  ///< its log or state is not empty
-  MachineVersion machine_version{1};  ///< in force
-  Index membership{};                 ///< an index as of which its membership holds
-  bool membership_committed = false;
-  TimelineId timeline{};     ///< as applied; zero: none yet
-  Revision restored_from{};  ///< zero: the cluster began empty
-  engine::RequestLimits requests{0, 0};  ///< as RequestLimits::set_in() gives them
-  raft::EntryId last{};                  ///< of its log; zero while it has a leader
-};
+using peering::Disowned;
+using peering::MemberNow;
 
 /// What a member without a data directory tells those who connect to it.
 struct Waiting {
@@ -59,13 +48,6 @@ struct OperatorCall {
 struct Examiner {
   std::function<void(PeerReport&)> complete;  ///< adds what only the program knows to a report for a peer
   std::function<void(OperatorCall)> take;
-};
-
-/// Why a member may not go on.
-enum class Disowned : std::uint8_t {
-  other_directory,  ///< the cluster knows it with another data directory
-  removed,          ///< the cluster went on without it
-  older_history,    ///< its cluster was founded in the place of one that still has a member
 };
 
 /// What the loop drives: an engine, or a recorder in tests. Called on the thread that runs the loop only.

@@ -1,0 +1,27 @@
+#include "conclave/peering/member_now.hpp"
+
+#include "conclave/engine/engine.hpp"
+
+namespace conclave::peering {
+
+MemberNow member_now(const engine::Engine& engine) {
+  const raft::Core& core = engine.core();
+  raft::EntryId last;
+  if (!core.leader()) {  // status() is too costly for every pass of a busy member
+    last.index = core.status().last;
+    last.term = core.term_at(last.index).value_or(Term());
+  }
+  return {.leader = core.leader().value_or(MemberId()),
+          .term = core.term(),
+          .revision = engine.machine().revision(),
+          .has_entries = !core.term().is_zero(),
+          .machine_version = engine.machine().meta().machine_version,
+          .membership = core.membership_index(),
+          .membership_committed = core.membership_committed(),
+          .timeline = engine.timeline().id,
+          .restored_from = engine.timeline().restored_from,
+          .requests = engine::RequestLimits::set_in(core.membership().settings),
+          .last = last};
+}
+
+}  // namespace conclave::peering

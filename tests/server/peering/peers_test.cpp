@@ -1,0 +1,104 @@
+#include "conclave/peering/peers.hpp"
+
+#include "conclave/test/catch.hpp"
+
+namespace conclave::peering {
+namespace {
+
+constexpr MemberId other(2);
+
+/// n1, whose log has n2 as of index 10, and a hello of n2 from index 20.
+struct Laggard {
+  Laggard() {
+    now.membership = Index(10);
+    now.membership_committed = true;
+    now.timeline = hello.timeline = TimelineId(6);
+    membership.voters = {self.id, other};
+    membership.members = {{self.id, self.incarnation, "n1", "n1:1", ""}, {other, Incarnation(22), "n2", "n2:1", ""}};
+    peers.set_members(membership);
+    hello.cluster = self.cluster;
+    hello.member = other;
+    hello.incarnation = Incarnation(22);
+    hello.name = "n2";
+    hello.address = "n2:1";
+    hello.membership_index = Index(20);
+  }
+
+  bool links(const Reception& reception = {}) { return peers.greet(hello, reception, now).kind == Greeting::Kind::link; }
+  [[nodiscard]] bool admits(raft::Message message) const { return peers.admits(other, hello.incarnation, std::move(message)); }
+
+  Self self{.cluster = ClusterId(5), .id = MemberId(1), .incarnation = Incarnation(11), .name = "n1", .address = "n1:1"};
+  MemberNow now;
+  raft::Membership membership;
+  Peers peers{self};
+  protocol::PeerHello hello;
+};
+
+Reception with_certificate_for(const std::string& valid) {
+  return {.is_certified_for = [valid](const std::string& address) { return address == valid; }};
+}
+
+}  // namespace
+
+TEST_CASE_METHOD(Laggard, "a new directory may lead a member that lags, but does not vote in the place of the old one") {
+  hello.incarnation = Incarnation(23);
+  REQUIRE(links());
+  CHECK(admits(raft::VoteRequest{}));
+  CHECK(admits(raft::AppendRequest{}));
+  CHECK_FALSE(admits(raft::VoteReply{}));
+  CHECK_FALSE(admits(raft::AppendReply{}));
+  CHECK_FALSE(admits(raft::HeartbeatReply{}));
+  CHECK_FALSE(admits(raft::SnapshotReply{}));
+  membership.members[1].incarnation = hello.incarnation;
+  peers.set_members(membership);
+  CHECK(admits(raft::VoteReply{}));
+}
+
+TEST_CASE_METHOD(Laggard, "an address from a later membership is dialled first, until the log has reached that membership") {
+  hello.address = "moved:1";
+  REQUIRE(links(with_certificate_for("moved:1")));
+  CHECK_FALSE(peers.expire_announcements(Index(19)));
+  CHECK(peers.address_to_dial(other, 0) == "moved:1");
+  CHECK(peers.address_to_dial(other, 1) == "n2:1");
+  CHECK(peers.expire_announcements(Index(20)));
+  CHECK(peers.address_to_dial(other, 0) == "n2:1");
+}
+
+TEST_CASE_METHOD(Laggard, "a hello that proves no move changes no address") {
+  hello.address = "moved:1";
+  std::string certified = "moved:1";
+  SECTION("its membership is not later") { hello.membership_index = now.membership; }
+  SECTION("its timeline is another") { hello.timeline = TimelineId(7); }
+  SECTION("its certificate is for another host") { certified = "elsewhere:1"; }
+  CHECK_FALSE(links(with_certificate_for(certified)));
+  CHECK(peers.address_to_dial(other, 0) == "n2:1");
+  CHECK(peers.address_to_dial(other, 1) == "n2:1");
+}
+
+TEST_CASE_METHOD(Laggard, "a listed address is tried second, and first once the same directory has answered there") {
+  self.listed = {{"n2", "listed:1"}};
+  CHECK(links(with_certificate_for("listed:1")));
+  CHECK(peers.address_to_dial(other, 1) == "listed:1");
+  protocol::PeerWelcome welcome;
+  welcome.cluster = self.cluster;
+  welcome.member = other;
+  welcome.incarnation = Incarnation(23);
+  CHECK_FALSE(peers.welcomed("listed:1", peers.hello_to(other, now), welcome, now).link.has_value());
+  CHECK(peers.address_to_dial(other, 0) == "n2:1");
+  welcome.incarnation = Incarnation(22);
+  CHECK(peers.welcomed("listed:1", peers.hello_to(other, now), welcome, now).link.has_value());
+  CHECK(peers.address_to_dial(other, 0) == "listed:1");
+  membership.members[1].peer_address = "moved:1";
+  peers.set_members(membership);
+  CHECK(peers.address_to_dial(other, 0) == "moved:1");
+}
+
+TEST_CASE_METHOD(Laggard, "an earlier hello does not keep a removed member linked") {
+  REQUIRE(links());
+  membership.voters.pop_back();
+  membership.members.pop_back();
+  peers.set_members(membership);
+  CHECK_FALSE(peers.check_link(other, hello.incarnation).has_value());
+}
+
+}  // namespace conclave::peering
