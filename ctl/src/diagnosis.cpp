@@ -4,6 +4,9 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <future>
+#include <map>
+#include <set>
 
 #include "conclave/base/assert.hpp"
 #include "conclave/command_line/output.hpp"
@@ -75,6 +78,56 @@ Json with_feasible_step(const Session& session, Json diagnosis) {
   return diagnosis;
 }
 
+/// The reports of the members that respond at the session's endpoints or at the addresses of their voters, by advertised address.
+std::map<std::string, PeerReport> reports_of_all(const Session& session) {
+  std::map<std::string, PeerReport> reports;
+  std::set<std::string> asked;
+  std::vector<std::string> endpoints = session.endpoints();
+  for (int round = 0; round < 2; ++round) {
+    std::vector<std::future<Result<protocol::OperatorReply>>> calls;  // together, because each dead machine costs a timeout
+    for (const std::string& endpoint : std::exchange(endpoints, {})) {
+      if (endpoint.empty() || reports.contains(endpoint) || !asked.insert(endpoint).second) continue;
+      calls.push_back(std::async(std::launch::async,
+                                 [&session, endpoint] { return call_endpoint(session, endpoint, MemberAction::describe); }));
+    }
+    for (auto& call : calls) {
+      const auto reply = call.get();
+      if (!reply || !reply->report) continue;
+      for (const PeerReport::Voter& voter : reply->report->voters) endpoints.push_back(voter.client_address);
+      reports.emplace(reply->report->client_address, *reply->report);
+    }
+  }
+  return reports;
+}
+
+/// A member cannot tell a dead peer from a broken link, but this command may reach both ends. It must not advise starting a member
+/// that runs, and never a recovery beside a quorum or without a member's data.
+Json with_broken_links(const Session& session, Json diagnosis) {
+  if (diagnosis["step"] != "recover" && diagnosis["step"] != "start") return diagnosis;
+  std::vector<std::string> hidden;
+  bool has_quorum = diagnosis["leader"] != "";
+  for (const auto& [address, report] : reports_of_all(session)) {
+    const auto own = std::ranges::find(report.voters, address, &PeerReport::Voter::client_address);
+    const std::string name = own == report.voters.end() ? "the member at " + address : own->name;
+    const bool serves = std::ranges::any_of(report.copies, &StateCopy::serves);
+    if (lists_member(diagnosis, "name", name) && member_in(diagnosis, name)["state"] == "unreachable") {
+      hidden.push_back(name + " (" + member_in(diagnosis, name)["detail"].get<std::string>() + ")");
+    } else if (serves && diagnosis["step"] == "recover") {
+      hidden.push_back(name);
+    }
+    has_quorum = has_quorum || serves;
+  }
+  if (hidden.empty()) return diagnosis;
+  diagnosis["problem"] = (has_quorum ? "a quorum serves, but " : "") + diagnosis["seen_by"].get<std::string>() + " cannot reach " +
+                         absl::StrJoin(hidden, " and ") +
+                         ", which this command does reach; check the network and the peer certificates between these members, and "
+                         "that --endpoints names only one cluster";
+  diagnosis["step"] = "wait";
+  diagnosis["targets"] = Json::array();
+  diagnosis["loses"] = diagnosis["plan"] = "";
+  return diagnosis;
+}
+
 std::string cell_of(const Json& value) {
   return value.is_null() ? "-" : value.is_string() ? value.get<std::string>() : value.dump();
 }
@@ -125,7 +178,7 @@ Result<Json> get_diagnosis(const Session& session) {
     if (!better || ((*diagnosis)["step"] != "recover" && !lists_member(*better, "name", (*diagnosis)["seen_by"]))) break;
     diagnosis = std::move(better);
   }
-  return diagnosis ? with_feasible_step(session, std::move(*diagnosis)) : diagnosis;
+  return diagnosis ? with_broken_links(session, with_feasible_step(session, std::move(*diagnosis))) : diagnosis;
 }
 
 Result<Json> get_settled_diagnosis(const Session& session, milliseconds timeout) {

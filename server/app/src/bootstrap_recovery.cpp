@@ -86,8 +86,10 @@ Result<Verdict> Recovery::await_decision() {
     doctor_.complete(view.report);
     auto findings = doctor_.surveyor().run(view);
     if (!findings) return fail(findings.error());
-    findings_ = std::move(*findings);
+    const std::vector<StateCopy> earlier = std::exchange(findings_, std::move(*findings)).survey.stored;
     Verdict verdict = engine::judge_recovery(findings_.survey, findings_.diagnosis, options.name, order_.recovery);
+    if (std::string growth = engine::growth_of_backup(verdict.source, earlier, findings_.survey.stored); !growth.empty())
+      return Verdict{Verdict::Kind::refuse, std::move(growth)};
     if (verdict.kind == Verdict::Kind::refuse) return verdict;
     const Instant now = transport::Transport::clock();
     if (verdict.kind == Verdict::Kind::wait) {

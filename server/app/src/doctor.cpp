@@ -265,8 +265,15 @@ void Doctor::check_deadline(const OwnView& view) {
   const Instant now = transport::Transport::clock();
   const std::scoped_lock lock(mutex_);
   if (!is_due) return certain_since_.reset();
+  const std::vector<StateCopy> earlier = std::exchange(stored_, findings->survey.stored);
+  if (const std::string growth = engine::growth_of_backup(*findings->diagnosis.newest, earlier, stored_);
+      certain_since_ && !growth.empty()) {
+    certain_since_ = now;
+    if (!std::exchange(growth_logged_, true)) log_.warning("the recovery is postponed", {{"why", growth}});
+  }
   if (!certain_since_) {
     certain_since_ = now;
+    growth_logged_ = false;
     log_.warning("no quorum can return; recovering unless that changes",
                  {{"after", duration_text(view.options.recover_after)}, {"from", engine::describe(*findings->diagnosis.newest)}});
   }

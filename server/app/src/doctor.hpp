@@ -69,6 +69,8 @@ class Doctor {
   std::deque<Task> tasks_;
   std::optional<OwnView> observed_;
   std::optional<Instant> certain_since_;  // that --recover-after may act
+  std::vector<StateCopy> stored_;         // at the last check for --recover-after
+  bool growth_logged_ = false;
   std::function<void(engine::Event)> post_;
   std::optional<Order> order_;
   std::string refusal_;

@@ -299,6 +299,16 @@ Diagnosis Examination::run() && {
 
 Diagnosis diagnose(const Survey& survey) { return Examination(survey).run(); }
 
+std::string growth_of_backup(const StateCopy& history, std::span<const StateCopy> earlier, std::span<const StateCopy> later) {
+  for (const StateCopy& copy : later) {
+    const auto before = std::ranges::find(earlier, copy.place, &StateCopy::place);
+    if (copy.kind == StateCopy::Kind::backup && is_same_history(copy, history) && before != earlier.end() &&
+        copy.index > before->index)
+      return name_of(copy) + " is still growing, so its cluster has a quorum; check --members, --backup-to and the network";
+  }
+  return {};
+}
+
 RecoveryVerdict judge_recovery(const Survey& survey, const Diagnosis& diagnosis, const std::string& self,
                                const RecoveryOrder& order) {
   using Kind = RecoveryVerdict::Kind;

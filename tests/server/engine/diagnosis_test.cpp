@@ -66,6 +66,15 @@ bool is_newer(const StateCopy& one, const StateCopy& other) {
 
 }  // namespace
 
+TEST_CASE("a backup that grows shows a quorum of its own history") {
+  const std::vector earlier{log_ending_at(5, 50, StateCopy::Kind::backup)};
+  const std::vector later{log_ending_at(5, 51, StateCopy::Kind::backup)};
+  CHECK_FALSE(growth_of_backup(earlier[0], earlier, later).empty());
+  CHECK(growth_of_backup(earlier[0], earlier, earlier).empty());
+  CHECK(growth_of_backup(earlier[0], {}, later).empty());
+  CHECK(growth_of_backup(restored_from(earlier[0], 50), earlier, later).empty());
+}
+
 TEST_CASE("logs compare by their last term first, and by the index alone if a term is not known") {
   CHECK(is_newer(log_ending_at(6, 13), log_ending_at(5, 37)));
   CHECK(is_newer(log_ending_at(0, 37), log_ending_at(6, 13)));

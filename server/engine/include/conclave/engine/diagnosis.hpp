@@ -52,6 +52,11 @@ struct Diagnosis {
 };
 [[nodiscard]] Diagnosis diagnose(const Survey& survey);
 
+/// Why a recovery of `history` is forbidden, or empty: its backup has grown between two values of Survey::stored. Only a leader
+/// with a quorum adds entries to a backup, whether or not its members can be reached.
+[[nodiscard]] std::string growth_of_backup(const StateCopy& history, std::span<const StateCopy> earlier,
+                                           std::span<const StateCopy> later);
+
 /// Who wants a recovery, which decides what it may give up.
 struct RecoveryOrder {
   enum class Origin : std::uint8_t {

@@ -1,0 +1,140 @@
+#!/usr/bin/env python3
+"""partial_failures_test.py BIN_DIR [TEST...]: members that have moved, that only the operator reaches, or that respond but cannot store."""
+import json
+import time
+
+from harness import Certificates, MemberGroup, TestCase, free_ports, main, wait_for
+
+
+class ThreeMembers(TestCase):
+    def setUp(self):
+        super().setUp()
+        self.group = self.own(MemberGroup(self.programs, http_host=None))
+        self.members = self.n1, self.n2, self.n3 = [self.group.add(name) for name in ("n1", "n2", "n3")]
+        self.group.flags = ["--preallocate-bytes", "1MiB", "--heartbeat-interval", "50ms", "--election-timeout", "500ms"]
+        self.trusted = self.peer_tls("trusted")
+        self.list_members(*self.members)
+
+    def peer_tls(self, authority):
+        (self.folder / authority).mkdir()
+        return [flag for flag in Certificates(self.folder / authority, "member").member_flags("member") if flag.startswith("--peer-")]
+
+    def list_members(self, *members):
+        for member in members:
+            member.flags = ["--members", self.group.member_list(self.members), *self.trusted]
+
+    def found(self):
+        self.group.start(*self.members)
+        self.await_write("first", *self.members)
+        self.group.ctl("health")
+
+    def await_write(self, value, *members):
+        self.group.ctl("put", "k", value)
+        for member in members:
+            wait_for(f"{member.name} has the write", lambda: self.group.ctl("get", "k", endpoints=member.endpoint, code=None).stdout == f"k\n{value}\n")
+
+
+class Moves(ThreeMembers):
+    def test_a_member_that_missed_a_move_finds_the_peer_without_a_new_list(self):
+        self.found()
+        self.group.kill(self.n3)
+        self.n1.move()
+        self.group.ctl("member", "update", "n1", "--peer", f"127.0.0.1:{self.n1.peer}")
+        self.group.kill(self.n1)
+        self.list_members(self.n1)
+        self.n1.start()
+        self.await_write("moved", self.n1)
+        self.group.kill(self.n2)
+        self.n3.start()
+        self.await_write("returned", self.n1, self.n3)
+
+    def test_all_members_move_at_once(self):
+        self.found()
+        self.group.kill()
+        for member in self.members:
+            member.move()
+        self.list_members(*self.members)
+        self.group.start()
+        self.assertEqual(self.group.ctl("get", "k").stdout, "k\nfirst\n")
+        for member in self.members:
+            self.group.ctl("member", "update", member.name, "--peer", f"127.0.0.1:{member.peer}")
+        self.await_write("moved", *self.members)
+
+
+class LiveQuorum(ThreeMembers):
+    def check_advice(self, endpoints):
+        def doctor():
+            return json.loads(self.group.ctl("--timeout", "2s", "-w", "json", "doctor", endpoints=endpoints, code=1).stdout or "{}")
+
+        report = wait_for("the doctor names the link", lambda: "a quorum serves, but" in str(found := doctor()) and "cannot reach" in str(found) and found, details=doctor)
+        self.assertIsNone(report["next"])
+
+    def test_no_recovery_beside_a_quorum_that_only_the_operator_reaches(self):
+        self.found()
+        # Each side gets peer ports that the other does not know. The client addresses stay.
+        self.group.kill()
+        old = self.n1.peer
+        self.n1.peer, = free_ports(1)
+        self.list_members(self.n1)
+        self.n1.start()
+        self.n1.peer, self.n2.peer, self.n3.peer = old, *free_ports(2)
+        self.list_members(self.n2, self.n3)
+        self.group.start(self.n2, self.n3)
+        self.await_write("majority", self.n2, self.n3)
+        for endpoints in (self.group.endpoints(), self.n1.endpoint):
+            self.check_advice(endpoints)
+            self.assertIn("a quorum serves", self.group.ctl("--timeout", "2s", "recover", "--yes", endpoints=endpoints, code=1).stderr)
+        self.assertFalse((self.n1.directory / "set-aside").exists())
+
+    def test_the_doctor_does_not_advise_starting_a_member_with_a_wrong_certificate(self):
+        self.found()
+        self.group.kill(self.n3)
+        self.n3.flags[2:] = self.peer_tls("foreign")
+        self.n3.start()
+        self.check_advice(self.group.endpoints())
+
+    def test_copied_options_recover_nothing_while_the_backup_grows(self):
+        self.group.flags += ["--backup-to", self.folder / "backup", "--recover-after", "5s"]
+        self.found()
+        wait_for("the backup has begun", lambda: list(self.folder.glob("backup/log-*")))
+        copy = self.group.add("d4")
+        copy.flags = ["--members", self.group.member_list([copy])]
+        copy.start()
+
+        def write():
+            self.assertNotIn("recovered the cluster", copy.output())
+            return self.group.ctl("put", "k", "live", endpoints=self.n1.endpoint)
+
+        wait_for("d4 says why it waits", lambda: write() and "is still growing" in copy.output())
+        overdue = time.monotonic() + 12
+        wait_for("--recover-after has passed twice", lambda: write() and time.monotonic() > overdue)
+        recover = self.group.spawn("recover", [self.group.program("conclavectl"), "--endpoints", copy.endpoint, "recover", "--yes"])
+        wait_for("the command ends", lambda: write() and not recover.runs())
+        self.assertEqual(recover.process.returncode, 1)
+
+
+class HungDisk(ThreeMembers):
+    def setUp(self):
+        super().setUp()
+        self.group.environment = {"LD_PRELOAD": str(self.programs.parent / "tests/server/libhanging_disk.so"), "CONCLAVE_TEST_HANG": str(self.folder)}
+        self.found()
+        self.group.hand_over("n1")
+
+    def test_no_removal_relies_on_it(self):
+        (self.folder / str(self.n2.pid)).touch()
+        self.assertRegex(self.group.ctl("member", "remove", "n3", endpoints=self.n1.endpoint, code=2).stderr, "n2 did not store a new log entry")
+        self.assertEqual(set(self.group.roles(endpoints=self.n1.endpoint)), {"n1", "n2", "n3"})
+        self.group.ctl("put", "k", "still served", endpoints=self.n1.endpoint)
+
+    def test_a_spare_replaces_it(self):
+        self.group.add("s4", "--members", self.group.member_list(self.members), "--standby", *self.trusted).start()
+        wait_for("the spare has joined", self.group["s4"].is_healthy)
+        (self.folder / "cluster.toml").write_text('replace-after = "10s"\n')
+        self.group.ctl("cluster", "apply", self.folder / "cluster.toml")
+        (self.folder / str(self.n2.pid)).touch()
+        self.group.ctl("put", "k", "not on n2", endpoints=self.n1.endpoint)
+        wait_for("s4 votes instead of n2", lambda: self.group.roles(endpoints=self.n1.endpoint) == dict.fromkeys(("n1", "n3", "s4"), "voter"))
+
+
+if __name__ == "__main__":
+    main()
