@@ -56,5 +56,5 @@ install=(apt-get install -y -qq --no-install-recommends --no-remove -o "DPkg::Pa
 
 timeout --foreground "$INSTALL_SECONDS" apt-get update -qq
 count=$("${install[@]}" --simulate "$@" | awk '/^Inst / { count++ } END { print count + 0 }')
-echo "with their dependencies, these are $count packages"
+echo "packages to install, with all dependencies: $count"
 timeout --foreground "$INSTALL_SECONDS" "${install[@]}" "$@" >/dev/null
