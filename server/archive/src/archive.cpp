@@ -83,7 +83,7 @@ class DirectoryArchive final : public Archive {
   /// Also creates the parents. A power cut can take a new directory with all its files until its parent is flushed.
   static Result<void> create_durably(const std::filesystem::path& path) {
     std::error_code code;
-    if (std::filesystem::is_directory(path, code)) return {};
+    if (std::filesystem::exists(path, code)) return {};  // a file in the way fails the next step
     const std::filesystem::path parent = path.has_parent_path() ? path.parent_path() : ".";
     if (auto created = parent == path ? Result<void>() : create_durably(parent); !created) return created;
     std::filesystem::create_directory(path, code);
