@@ -32,6 +32,7 @@ class Keys(Story):
             self.cluster.ctl("put", "count", number, "--if-value", number - 1)
             self.cluster.ctl("put", "count", "stale", "--if-value", number - 1, code=3)
             killed.start()
+            self.cluster.await_ready()
             self.assertEqual(self.cluster.ctl("get", "count", endpoints=killed.endpoint).stdout.split(), ["count", str(number)])
         watch.await_output("count\n3\n")
         self.assertEqual([line for line in watch.output().splitlines() if line.isdigit() or line == "stale"], ["0", "1", "2", "3"])

@@ -29,6 +29,8 @@ class ThreeMembers(TestCase):
         self.group.ctl("health")
 
     def await_write(self, value, *members):
+        for member in members:
+            wait_for(f"{member.name} serves", member.is_healthy)
         self.group.ctl("put", "k", value)
         for member in members:
             wait_for(f"{member.name} has the write", lambda: self.group.ctl("get", "k", endpoints=member.endpoint, code=None).stdout == f"k\n{value}\n")
@@ -55,6 +57,7 @@ class Moves(ThreeMembers):
             member.move()
         self.list_members(*self.members)
         self.group.start()
+        self.group.await_ready()
         self.assertEqual(self.group.ctl("get", "k").stdout, "k\nfirst\n")
         for member in self.members:
             self.group.ctl("member", "update", member.name, "--peer", f"127.0.0.1:{member.peer}")
