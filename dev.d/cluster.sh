@@ -71,7 +71,7 @@ verb_up() {
   say "the dashboard: http://127.0.0.1:${HTTP_PORTS[0]}/ui"
   say
   say "first commands:"
-  say "  export CONCLAVECTL_ENDPOINTS=$(endpoints)"
+  say "  export CONCLAVE_ENDPOINTS=$(endpoints)"
   say "  build/bin/conclavectl status"
   say "  build/bin/conclavectl put greeting hello"
   say "  build/bin/conclavectl get greeting"

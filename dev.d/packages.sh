@@ -16,7 +16,7 @@ install_packages() {
   mapfile -t missing < <(missing_packages "$@")
   [ ${#missing[@]} -gt 0 ] || return 0
   command -v apt-get >/dev/null || die "these packages are missing and there is no apt-get to install them: ${missing[*]}"
-  [ "$(id -u)" = 0 ] || command -v sudo >/dev/null || die "these packages are missing; install them as root: ${missing[*]}"
+  [ "$(id -u)" = 0 ] || command -v sudo >/dev/null || die "these packages are missing; run as root: $PWD/dev.d/install.sh ${missing[*]}"
   say "installing with apt: ${missing[*]}"
   as_root dev.d/install.sh "${missing[@]}" || die "the packages could not be installed"
 }

@@ -19,7 +19,7 @@ list_tests() {
 prepare_tests() {
   local names packages targets installer
   names=$(list_tests "$@")
-  [ -n "$names" ] || die "no test has a matching name; ./dev test --list prints the names"
+  [ -n "$names" ] || die "no test has a matching name, or the pattern is no valid regular expression; ./dev test --list prints the names"
   packages=$(dev.d/needs.py packages "$build_dir" <<<"$names")
   targets=$(dev.d/needs.py targets "$build_dir" <<<"$names")
   # shellcheck disable=SC2086  # lists of words
