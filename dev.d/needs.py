@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """needs.py packages|targets BUILD_DIR: prints what the tests need whose names are on standard input.
 
 The answer comes from tests/needs.txt, and from the file of the same format in which CMake lists the targets in each test's command.

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """summary.py RESULTS...: lists the skipped and failed tests in these JUnit files of ctest, and counts all. Fails unless all passed or were skipped.
 
 A test gives each reason for a skip in a line of output that begins with "skipped: ", also if it skips only a part and passes.

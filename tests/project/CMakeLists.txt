@@ -61,7 +61,7 @@ conclave_script_test(dev_install dev/install_test.py ARGS "${tree}")
 conclave_script_test(deploy_units packaging/units.py ARGS "${tree}")
 conclave_script_test(deploy_maintainer_scripts packaging/maintainer_scripts.py ARGS "${tree}")
 foreach(part progress one_build selection skipped)
-  conclave_script_test(dev_${part} dev/${part}.sh TIMEOUT 60 ARGS "${tree}")
+  conclave_script_test(dev_${part} dev/${part}.sh ARGS "${tree}")
 endforeach()
 
 # The rest compiles or installs, and runs nothing that a sanitizer could watch.
