@@ -81,6 +81,9 @@ Result<void> make_missing(const std::filesystem::path& root, const DurableMark& 
 
 /// WiredTiger's threads take over what the system knows of the thread that opens the connection.
 Result<std::unique_ptr<WtConnection>> open_database(const std::filesystem::path& path, const Options& options, LogSink& log) {
+  // At the low priority of the thread below, the calibration would take ten times as long on a busy machine.
+  static std::once_flag calibrated;
+  std::call_once(calibrated, [] { prepare_database_library().wait(); });
   AsyncWork<Result<std::unique_ptr<WtConnection>>> opened([&] {
     if (options.on_background_thread) options.on_background_thread();
     return WtConnection::open(path, config_of(options), log);
