@@ -357,7 +357,10 @@ class ListedTest(TestCase):
         n1.start()
         wait_for("the histories have met", lambda: all("link refused" in node.log() for node in nodes))
         self.assertEqual([self.value(n2), self.value(n3)], ["new", "new"])
-        self.assertIn("no leader", self.at(n1, "get", "k", timeout="3s").stderr)
+        # The client also tries the members that n1 names, so the last error may be their refusal.
+        stale = self.at(n1, "get", "k", timeout="3s")
+        self.assertEqual((stale.returncode, stale.stdout), (1, ""))
+        self.assertRegex(stale.stderr, "no leader|recreated or restored")
 
     def test_a_member_is_added_only_with_a_valid_name_and_a_free_address(self):
         node, = self.cluster(count=1)

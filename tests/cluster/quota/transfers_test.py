@@ -21,10 +21,11 @@ class Transfers(TestCase):
         self.write_all()
 
     def write_all(self):
-        value = base64.b64encode(os.urandom(MIB)).decode()
+        """Not as JSON: on a slow machine that takes longer than a member keeps a connection that is not read."""
+        value = base64.b64encode(os.urandom(MIB * 3 // 4))
         for number in range(VALUES):
-            self.cluster.call(0, "/v3/kv/put", {"key": base64.b64encode(b"%d" % number).decode(), "value": value}, TIMEOUT)
-        return value
+            self.cluster.ctl("--timeout", f"{TIMEOUT}s", "put", number, input=value.decode(), endpoints=self.cluster[0].endpoint)
+        return base64.b64encode(value).decode()
 
     def test_a_member_that_fell_behind_needs_no_memory_for_two_states(self):
         self.start(3)
@@ -35,7 +36,7 @@ class Transfers(TestCase):
         value = self.write_all()
         cluster.ctl("compact", cluster.status(0)["header"]["revision"])
         cluster.start(behind)
-        wait_for("the catch-up", lambda: behind.check_runs() and behind.is_healthy(), 3 * TIMEOUT, OSError)
+        wait_for("the catch-up", lambda: behind.check_runs() and behind.get("/readyz")[0] == 200, 3 * TIMEOUT, OSError)
         self.assertIn("snapshot installed", behind.log())
         self.assertTrue(cluster.call(2, "/v3/kv/range", {"key": "MA==", "serializable": True})["kvs"][0]["value"] == value)
         print(f"peak: {resident(behind.pid, peak=True) // MIB} MiB", flush=True)
