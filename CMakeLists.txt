@@ -78,6 +78,7 @@ if(NOT CONCLAVE_PROGRAMS)
   return()
 endif()
 
+add_subdirectory(recipes/reboot)
 add_subdirectory(ctl)
 add_subdirectory(server)
 foreach(example locksmith scheduler discovery)

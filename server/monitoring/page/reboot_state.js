@@ -1,5 +1,5 @@
 // What the keys of a reboot group say about it and its machines (examples/locksmith/internals.md). The rules are those of machine_status.cpp and
-// group_view.cpp in examples/locksmith/core, so that the page shows the same causes as locksmithctl and the metrics.
+// group_view.cpp in recipes/reboot/core, so that the page shows the same causes as locksmithctl and the metrics.
 
 import { readable } from "./bytes.js";
 import { isTime } from "./format.js";
