@@ -12,7 +12,7 @@ conclave_script_test(lint lint/lint.sh IDLE)
 
 # The options of all programs, in one program.
 conclave_test(command_lines command_lines IDLE
-  LAYERS command_line app restore ctl load scheduler_program discovery_program locksmithctl locksmith_daemon locksmith_fleetlock)
+  LAYERS command_line options restore ctl load scheduler_program discovery_program locksmithctl locksmith_daemon locksmith_fleetlock)
 target_include_directories(command_lines_test PRIVATE "${tree}")
 conclave_script_test(program_flags program_flags.py ARGS "${bin}")
 

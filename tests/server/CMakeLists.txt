@@ -9,6 +9,7 @@ set_source_files_properties(storage/revision_times_test.cpp storage/snapshot_rec
   storage/runs_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 conclave_test(peering peering UNIT LAYERS peering)
 conclave_test(transport transport UNIT LAYERS transport)
+conclave_test(options options UNIT LAYERS options INTERNALS options)
 conclave_test(app app UNIT LAYERS app INTERNALS app)
 conclave_script_test(conclaved_service app/service_test.py ARGS "${bin}")
 conclave_man_test(conclaved_man server/app/man)

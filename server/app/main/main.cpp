@@ -9,7 +9,7 @@
 
 #include "conclave/app/conclaved.hpp"
 #include "conclave/app/log.hpp"
-#include "conclave/app/options.hpp"
+#include "conclave/app/option_types.hpp"
 
 int main(int argc, char** argv) {
   using namespace conclave;
@@ -23,7 +23,7 @@ int main(int argc, char** argv) {
   if (std::filesystem::path(argv[0]).filename() == "etcd") arguments.insert(arguments.begin(), "--as-etcd");
   std::vector<std::string> environment;
   for (char** variable = environ; *variable != nullptr; ++variable) environment.emplace_back(*variable);
-  const auto parse = [&] { return app::parse_options(arguments, version, environment); };
+  const auto parse = [&] { return options::parse_options(arguments, version, environment); };
   const app::Parsed parsed = parse();
   if (!parsed.options) {
     std::fputs(parsed.output.c_str(), parsed.exit_code == 0 ? stdout : stderr);

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "conclave/app/options.hpp"
+#include "conclave/app/option_types.hpp"
 #include "conclave/base/log_sink.hpp"
 #include "conclave/base/result.hpp"
 #include "conclave/client.hpp"

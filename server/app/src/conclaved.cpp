@@ -26,7 +26,6 @@
 #include "engine_driver.hpp"
 #include "event_relay.hpp"
 #include "metrics_port.hpp"
-#include "option_table.hpp"
 #include "rejoin.hpp"
 #include "reloader.hpp"
 #include "scheduling.hpp"
@@ -488,7 +487,7 @@ int run(const Options& given, const std::string& version, const ParseAgain& pars
   if (auto password = root_password(options); !password.has_value()) return refuse_to_start(log, password.error());
   for (const TlsPaths* const paths : {&options.client_tls, &options.peer_tls})
     if (auto made = make_self_signed(*paths, options.data_dir); !made.has_value()) return refuse_to_start(log, made.error());
-  if (auto fits = check_peer_tls(options, is_first_start(options.data_dir), log); !fits.has_value()) return refuse_to_start(log, fits.error());
+  if (auto fits = check_peer_tls(options, options::is_first_start(options.data_dir), log); !fits.has_value()) return refuse_to_start(log, fits.error());
   warn_of_client_tls(options, log);
   std::unique_ptr<MetricsPort> metrics_port;
   if (!options.listen_metrics.empty()) {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "conclave/app/options.hpp"
+#include "conclave/app/option_types.hpp"
 #include "doctor.hpp"
 #include "metrics_port.hpp"
 

@@ -10,7 +10,7 @@
 #include <thread>
 #include <vector>
 
-#include "conclave/app/options.hpp"
+#include "conclave/app/option_types.hpp"
 #include "conclave/engine/engine.hpp"
 #include "conclave/engine/rejoin_plan.hpp"
 #include "conclave/transport/transport.hpp"

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "conclave/app/options.hpp"
+#include "conclave/app/option_types.hpp"
 
 namespace conclave::app {
 

@@ -3,7 +3,7 @@
 #include <string>
 #include <thread>
 
-#include "conclave/app/options.hpp"
+#include "conclave/app/option_types.hpp"
 #include "conclave/base/log_sink.hpp"
 #include "conclave/base/result.hpp"
 

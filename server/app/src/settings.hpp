@@ -4,7 +4,7 @@
 
 #include "audit_log.hpp"
 #include "conclave/app/descriptors.hpp"
-#include "conclave/app/options.hpp"
+#include "conclave/app/option_types.hpp"
 #include "conclave/engine/config.hpp"
 #include "conclave/gateway/gateway.hpp"
 #include "conclave/storage/options.hpp"

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "conclave/app/options.hpp"
+#include "conclave/app/option_types.hpp"
 #include "conclave/raft/core.hpp"
 
 /// Mistakes with which a member would report that it is ready, and serve nobody.

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "conclave/app/options.hpp"
+#include "conclave/app/option_types.hpp"
 #include "conclave/archive/uploader.hpp"
 #include "conclave/backup/key.hpp"
 #include "conclave/engine/diagnosis.hpp"

@@ -5,7 +5,7 @@
 #include <string>
 #include <thread>
 
-#include "conclave/app/options.hpp"
+#include "conclave/app/option_types.hpp"
 #include "conclave/http/server.hpp"
 #include "conclave/transport/transport.hpp"
 #include "doctor.hpp"

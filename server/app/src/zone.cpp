@@ -1,12 +1,10 @@
 #include "zone.hpp"
 
-#include <absl/strings/ascii.h>
-
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <thread>
 
-#include "conclave/base/member_list.hpp"
+#include "conclave/options/kubernetes_names.hpp"
 #include "conclave/kubernetes_api/api_client.hpp"
 
 namespace conclave::app {
@@ -34,7 +32,7 @@ Result<std::string> zone_in(const kubernetes::ApiResponse& response) {
   const nlohmann::json& metadata = node["metadata"];
   if (!metadata.contains("labels") || !metadata["labels"].contains(zone_label)) return std::string();
   const auto* const zone = metadata["labels"][zone_label].get_ptr<const std::string*>();
-  if (zone == nullptr || (!zone->empty() && !is_zone_name(*zone)))
+  if (zone == nullptr || (!zone->empty() && !options::is_zone_name(*zone)))
     return fail(Errc::malformed, std::string("the label ") + zone_label + " has an invalid value");
   return *zone;
 }
@@ -52,19 +50,7 @@ Result<std::string> zone_of_node(const Options& options) {
   }
 }
 
-bool has_alphanumeric_ends(std::string_view text) {
-  return !text.empty() && absl::ascii_isalnum(static_cast<unsigned char>(text.front())) &&
-         absl::ascii_isalnum(static_cast<unsigned char>(text.back()));
-}
-
 }  // namespace
-
-bool is_zone_name(std::string_view text) { return text.size() <= 63 && is_name(text) && has_alphanumeric_ends(text); }
-
-bool is_node_name(std::string_view text) {
-  return text.size() <= 253 && has_alphanumeric_ends(text) &&
-         text.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-.") == std::string_view::npos;
-}
 
 void find_zone(Options& options, LogSink& log) {
   if (!options.zone.empty() || options.kubernetes_node.empty()) return;

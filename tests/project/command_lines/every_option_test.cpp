@@ -10,7 +10,7 @@
 #include "examples/locksmith/daemon/src/command_line.hpp"
 #include "examples/locksmith/fleetlock/src/command_line.hpp"
 #include "examples/scheduler/program/src/command_line.hpp"
-#include "server/app/src/command_line.hpp"
+#include "server/options/src/command_line.hpp"
 #include "server/restore/src/flags.hpp"
 #include "tests/bench/load/src/options.hpp"
 
@@ -145,7 +145,7 @@ struct BenchLine {
 TEST_CASE("every option of every program gets its words as they were given, or refuses them") {
   using namespace conclave;
   CHECK(check_program(maker<ctl::CommandLine>()) > 500);
-  CHECK(check_program(maker<app::CommandLine>(std::string("9.9"))) > 100);
+  CHECK(check_program(maker<options::CommandLine>(std::string("9.9"))) > 100);
   CHECK(check_program(maker<scheduler::CommandLine>()) > 100);
   CHECK(check_program(maker<discovery::CommandLine>()) > 100);
   CHECK(check_program(maker<locksmith::daemon::CommandLine>()) > 100);
@@ -158,7 +158,7 @@ TEST_CASE("every option of every program gets its words as they were given, or r
 TEST_CASE("every option and verb has a description, and every help line fits 100 columns") {
   using namespace conclave;
   check_help_of<ctl::CommandLine>();
-  check_help_of<app::CommandLine>(std::string("9.9"));
+  check_help_of<options::CommandLine>(std::string("9.9"));
   check_help_of<restore::CommandLine>();
   check_help_of<scheduler::CommandLine>();
   check_help_of<discovery::CommandLine>();

@@ -9,7 +9,7 @@ using namespace conclave::app;
 namespace {
 
 Options options_of(const std::vector<std::string>& arguments) {
-  const Parsed parsed = parse_options(arguments, "9.9");
+  const Parsed parsed = options::parse_options(arguments, "9.9");
   REQUIRE(parsed.options.has_value());
   return *parsed.options;
 }

@@ -3,7 +3,7 @@
 #include <functional>
 #include <string>
 
-#include "conclave/app/options.hpp"
+#include "conclave/app/option_types.hpp"
 #include "conclave/base/log_sink.hpp"
 
 namespace conclave::app {

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <string>
 
-#include "conclave/app/options.hpp"
+#include "conclave/app/option_types.hpp"
 #include "conclave/base/ids.hpp"
 #include "conclave/raft/types.hpp"
 

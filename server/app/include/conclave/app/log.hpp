@@ -5,7 +5,7 @@
 #include <mutex>
 #include <string>
 
-#include "conclave/app/options.hpp"
+#include "conclave/app/option_types.hpp"
 #include "conclave/base/log_sink.hpp"
 
 namespace conclave::app {

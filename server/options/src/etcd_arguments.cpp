@@ -10,7 +10,7 @@
 #include "etcd_flags.hpp"
 #include "option_table.hpp"
 
-namespace conclave::app {
+namespace conclave::options {
 namespace {
 
 constexpr std::string_view etcd_prefix = "ETCD_";
@@ -180,4 +180,4 @@ std::vector<std::string> unused_etcd_variables(std::span<const std::string> envi
   return warnings;
 }
 
-}  // namespace conclave::app
+}  // namespace conclave::options

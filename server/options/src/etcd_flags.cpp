@@ -4,7 +4,7 @@
 #include <initializer_list>
 #include <vector>
 
-namespace conclave::app {
+namespace conclave::options {
 namespace {
 
 using Treatment = EtcdFlag::Treatment;
@@ -155,4 +155,4 @@ const EtcdFlag* find_etcd_flag(std::string_view name) {
   return found == flags.end() ? nullptr : &*found;
 }
 
-}  // namespace conclave::app
+}  // namespace conclave::options

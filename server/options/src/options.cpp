@@ -1,4 +1,4 @@
-#include "conclave/app/options.hpp"
+#include "conclave/options/options.hpp"
 
 #include "command_line.hpp"
 #include "conclave/base/limits.hpp"
@@ -8,7 +8,7 @@
 #include "option_table.hpp"
 #include "variables.hpp"
 
-namespace conclave::app {
+namespace conclave::options {
 namespace {
 
 Parsed usage_error(const std::string& text) { return {std::nullopt, "conclaved: " + text + "\n", exit_usage}; }
@@ -162,4 +162,4 @@ Parsed parse_options(std::span<const std::string> arguments, const std::string& 
   return {std::move(*options), {}, 0, std::move(warnings)};
 }
 
-}  // namespace conclave::app
+}  // namespace conclave::options

@@ -6,7 +6,7 @@
 #include "conclave/command_line/quantity.hpp"
 #include "option_table.hpp"
 
-namespace conclave::app {
+namespace conclave::options {
 
 namespace {
 
@@ -207,4 +207,4 @@ Result<void> complete(Options& options, const std::map<std::string, std::string>
   return check_tls(options);
 }
 
-}  // namespace conclave::app
+}  // namespace conclave::options

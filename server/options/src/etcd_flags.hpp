@@ -4,7 +4,7 @@
 #include <span>
 #include <string_view>
 
-namespace conclave::app {
+namespace conclave::options {
 
 /// One option of the server of etcd 3.4, 3.5 or 3.6, and what `conclaved --as-etcd` does with it.
 struct EtcdFlag {
@@ -27,4 +27,4 @@ struct EtcdFlag {
 /// Also finds "experimental-NAME", as options are called before they become stable. Null if etcd has no such option.
 [[nodiscard]] const EtcdFlag* find_etcd_flag(std::string_view name);
 
-}  // namespace conclave::app
+}  // namespace conclave::options

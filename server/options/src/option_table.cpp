@@ -11,9 +11,9 @@
 #include "conclave/command_line/quantity.hpp"
 #include "conclave/net/cipher_suites.hpp"
 #include "option_limits.hpp"
-#include "zone.hpp"
+#include "conclave/options/kubernetes_names.hpp"
 
-namespace conclave::app {
+namespace conclave::options {
 
 using command_line::bytes_text;
 using command_line::parse_bytes;
@@ -488,4 +488,4 @@ Unexpected invalid_value(const std::string& name, std::string_view value, const 
   return fail(Errc::invalid_argument, "--" + name + ": '" + std::string(value) + "' is invalid; expected " + allowed);
 }
 
-}  // namespace conclave::app
+}  // namespace conclave::options

@@ -6,10 +6,10 @@
 #include <string_view>
 #include <vector>
 
-#include "conclave/app/options.hpp"
+#include "conclave/options/options.hpp"
 #include "conclave/base/result.hpp"
 
-namespace conclave::app {
+namespace conclave::options {
 
 /// One flag and, under the same name, one key of the TOML file.
 struct OptionSpec {
@@ -31,11 +31,8 @@ inline constexpr const char* general_group = "General";
 /// The error names the flag, the value and what is allowed.
 [[nodiscard]] Unexpected invalid_value(const std::string& name, std::string_view value, const std::string& allowed);
 
-/// True unless `data_dir` belongs to a member already.
-[[nodiscard]] bool is_first_start(const std::string& data_dir);
-
 /// Sets the start mode, fills in what was left out and checks what belongs together. `given` has the values that `options` was
 /// made from, by their flags.
 [[nodiscard]] Result<void> complete(Options& options, const std::map<std::string, std::string>& given);
 
-}  // namespace conclave::app
+}  // namespace conclave::options

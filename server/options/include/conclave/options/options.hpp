@@ -15,7 +15,7 @@
 #include "conclave/engine/start_mode.hpp"
 #include "conclave/mvcc/limits.hpp"
 
-namespace conclave::app {
+namespace conclave::options {
 
 using engine::StartMode;
 
@@ -121,10 +121,13 @@ struct Parsed {
 
 inline constexpr int exit_usage = 2;
 
+/// True unless `data_dir` belongs to a member already.
+[[nodiscard]] bool is_first_start(const std::string& data_dir);
+
 /// Reads flags (without the program's name), the CONCLAVED_* variables among the NAME=VALUE entries of `environment`, and the file
 /// named by --config, in this order of precedence. A wrong value names the flag, its origin, the value and what is allowed, with
 /// exit code 2. With --as-etcd it also reads etcd's flags and the ETCD_* variables.
 [[nodiscard]] Parsed parse_options(std::span<const std::string> arguments, const std::string& version,
                                    std::span<const std::string> environment = {});
 
-}  // namespace conclave::app
+}  // namespace conclave::options

@@ -9,7 +9,7 @@
 #include "conclave/base/result.hpp"
 
 /// Reads a command line and an environment as etcd does. An environment is a list of NAME=VALUE.
-namespace conclave::app {
+namespace conclave::options {
 
 struct EtcdValue {
   std::string text;    ///< never empty; a valid switch is "true" or "false"
@@ -35,4 +35,4 @@ struct EtcdArguments {
 /// For a start without --as-etcd: a warning for each variable that configures etcd's server.
 [[nodiscard]] std::vector<std::string> unused_etcd_variables(std::span<const std::string> environment);
 
-}  // namespace conclave::app
+}  // namespace conclave::options

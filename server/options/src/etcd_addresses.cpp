@@ -11,7 +11,7 @@
 #include "option_table.hpp"
 
 // The part of EtcdTranslation for URLs, their TLS, and the initial cluster.
-namespace conclave::app {
+namespace conclave::options {
 namespace {
 
 std::vector<std::string> comma_separated(const std::string& list) { return absl::StrSplit(list, ',', absl::SkipWhitespace()); }
@@ -268,4 +268,4 @@ Result<void> EtcdTranslation::translate_cluster(Members members) {
   return {};
 }
 
-}  // namespace conclave::app
+}  // namespace conclave::options

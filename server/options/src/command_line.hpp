@@ -5,7 +5,7 @@
 
 #include "conclave/command_line/parse.hpp"
 
-namespace conclave::app {
+namespace conclave::options {
 
 /// The flags of conclaved, and the values that they were given.
 struct CommandLine {
@@ -19,4 +19,4 @@ struct CommandLine {
   bool lists_options = false;
 };
 
-}  // namespace conclave::app
+}  // namespace conclave::options

@@ -5,7 +5,7 @@
 #include "conclave/base/time.hpp"
 
 /// The ranges of the options that etcd has too. Those of cluster settings are in conclave/base/limits.hpp.
-namespace conclave::app::option_limits {
+namespace conclave::options::option_limits {
 
 inline constexpr Duration heartbeat_min = milliseconds(10);
 inline constexpr Duration heartbeat_max = seconds(10);
@@ -17,4 +17,4 @@ inline constexpr std::uint64_t snapshot_entries_min = 100;
 inline constexpr std::uint64_t snapshot_entries_max = 1'000'000'000;
 inline constexpr std::uint64_t streams_max = 1'000'000;
 
-}  // namespace conclave::app::option_limits
+}  // namespace conclave::options::option_limits

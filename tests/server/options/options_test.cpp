@@ -1,4 +1,4 @@
-#include "conclave/app/options.hpp"
+#include "conclave/options/options.hpp"
 
 #include <fstream>
 #include <sstream>
@@ -7,7 +7,7 @@
 #include "conclave/test/scratch_dir.hpp"
 
 using namespace conclave;
-using namespace conclave::app;
+using namespace conclave::options;
 
 namespace {
 

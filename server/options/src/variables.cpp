@@ -12,7 +12,7 @@
 #include "etcd_flags.hpp"
 #include "option_table.hpp"
 
-namespace conclave::app {
+namespace conclave::options {
 namespace {
 
 /// These end the program instead of running a member. Left in an environment, one would make every start look like a success.
@@ -140,4 +140,4 @@ std::string with_origins(const command_line::Settings& origins, const std::strin
   return (variables.empty() ? "" : absl::StrJoin(variables, ", ") + ": ") + command_line::with_place(of_file, message);
 }
 
-}  // namespace conclave::app
+}  // namespace conclave::options

@@ -6,10 +6,10 @@
 
 #include "etcd_arguments.hpp"
 
-namespace conclave::app {
+namespace conclave::options {
 
 /// Reads etcd's YAML or JSON file, and gives its settings in order, with the names and values that the flags would have.
 /// Errors: invalid_argument, with the file and the line.
 [[nodiscard]] Result<std::vector<std::pair<std::string, EtcdValue>>> read_etcd_config_file(const std::string& path);
 
-}  // namespace conclave::app
+}  // namespace conclave::options

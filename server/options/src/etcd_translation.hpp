@@ -5,10 +5,10 @@
 #include <string_view>
 #include <vector>
 
-#include "conclave/app/options.hpp"
+#include "conclave/options/options.hpp"
 #include "etcd_arguments.hpp"
 
-namespace conclave::app {
+namespace conclave::options {
 
 /// Turns the options of etcd into those of conclaved. docs/decisions/0161-etcds-options.md gives the reasons for its rules.
 class EtcdTranslation {
@@ -81,4 +81,4 @@ class EtcdTranslation {
   bool cluster_exists_ = false;
 };
 
-}  // namespace conclave::app
+}  // namespace conclave::options

@@ -3,13 +3,13 @@
 
 #include <fstream>
 
-#include "conclave/app/options.hpp"
+#include "conclave/options/options.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
 #include "etcd_flags.hpp"
 
 using namespace conclave;
-using namespace conclave::app;
+using namespace conclave::options;
 
 namespace {
 

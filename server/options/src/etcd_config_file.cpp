@@ -8,7 +8,7 @@
 
 #include "etcd_flags.hpp"
 
-namespace conclave::app {
+namespace conclave::options {
 namespace {
 
 using FileSettings = std::vector<std::pair<std::string, EtcdValue>>;
@@ -90,4 +90,4 @@ Result<FileSettings> read_etcd_config_file(const std::string& path) {
   return settings;
 }
 
-}  // namespace conclave::app
+}  // namespace conclave::options

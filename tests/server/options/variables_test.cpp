@@ -2,13 +2,13 @@
 #include <fstream>
 #include <sstream>
 
-#include "conclave/app/options.hpp"
+#include "conclave/options/options.hpp"
 #include "conclave/command_line/settings.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
 
 using namespace conclave;
-using namespace conclave::app;
+using namespace conclave::options;
 using Catch::Matchers::StartsWith;
 
 namespace {

@@ -10,7 +10,7 @@
 #include "conclave/command_line/settings.hpp"
 #include "etcd_arguments.hpp"
 
-namespace conclave::app {
+namespace conclave::options {
 
 inline constexpr const char* variable_prefix = "CONCLAVED_";
 
@@ -39,4 +39,4 @@ class Variables {
 /// Puts before `message` the variables, and a line of a file, that have set the flags which it names.
 [[nodiscard]] std::string with_origins(const command_line::Settings& origins, const std::string& message);
 
-}  // namespace conclave::app
+}  // namespace conclave::options

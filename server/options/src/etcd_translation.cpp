@@ -13,7 +13,7 @@
 #include "etcd_flags.hpp"
 #include "option_limits.hpp"
 
-namespace conclave::app {
+namespace conclave::options {
 namespace {
 
 /// Go's flag package reads 0x10 and 010 as C does.
@@ -231,4 +231,4 @@ Result<void> EtcdTranslation::translate_log() {
   return {};
 }
 
-}  // namespace conclave::app
+}  // namespace conclave::options
