@@ -41,6 +41,7 @@ conclave_layer(engine ONE_BATCH)
 conclave_layer(codec ONE_BATCH)
 conclave_layer(storage ONE_BATCH PRIVATE_LIBS ${WIREDTIGER} Threads::Threads absl::btree absl::flat_hash_map)
 conclave_layer(peering OPTIMISE -O1)
+conclave_layer(lifecycle_core ONE_BATCH OPTIMISE -O1)
 conclave_layer(transport PUBLIC_LIBS OpenSSL::SSL OpenSSL::Crypto Threads::Threads
   PRIVATE_LIBS conclave_asio absl::flat_hash_map absl::flat_hash_set)
 

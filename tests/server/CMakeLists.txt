@@ -8,6 +8,7 @@ conclave_test(storage storage UNIT COST 40 DISK FORKS LAYERS storage INTERNALS s
 set_source_files_properties(storage/revision_times_test.cpp storage/snapshot_receipt_test.cpp storage/write_early_test.cpp
   storage/runs_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 conclave_test(peering peering UNIT LAYERS peering)
+conclave_test(lifecycle lifecycle UNIT LAYERS lifecycle_core)
 conclave_test(transport transport UNIT LAYERS transport)
 conclave_test(options options UNIT LAYERS options INTERNALS options)
 conclave_test(app app UNIT LAYERS app INTERNALS app)

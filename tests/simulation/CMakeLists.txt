@@ -4,7 +4,7 @@ file(GLOB later_sources CONFIGURE_DEPENDS founding/*.cpp zones/*.cpp disasters/*
 add_library(conclave_simulation STATIC ${simulation_sources} ${later_sources})
 target_include_directories(conclave_simulation PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}")
 target_link_libraries(conclave_simulation PUBLIC conclave_base conclave_raft conclave_mvcc conclave_engine
-  conclave_codec conclave_peering conclave_session_core conclave_recipes_core conclave_locksmith_fleet conclave_scheduler_core conclave_scheduler conclave_test_support)
+  conclave_codec conclave_peering conclave_lifecycle_core conclave_session_core conclave_recipes_core conclave_locksmith_fleet conclave_scheduler_core conclave_scheduler conclave_test_support)
 conclave_warnings(conclave_simulation)
 conclave_optimise(conclave_simulation -O2)
 set_target_properties(conclave_simulation PROPERTIES UNITY_BUILD_BATCH_SIZE 16)  # it is built last, and by both processors

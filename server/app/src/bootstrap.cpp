@@ -219,26 +219,26 @@ Result<void> discover(Options& options, LogSink& log) {
   return {};
 }
 
-namespace start = engine::start;
+namespace start = lifecycle::start;
 
 /// A follower may not have heard yet that this member was added.
 constexpr Duration addition_timeout = seconds(10);
 constexpr Duration addition_retry = milliseconds(200);
 
-Result<start::DirectStep> decide(const Options& options, std::span<const engine::PeerAnswer> answers, ClusterId only_cluster) {
-  const engine::StartPlan plan({.token = options.cluster_token,
-                                .name = options.name,
-                                .incarnation = {},
-                                .members = options.initial_cluster,
-                                .mode = options.mode,
-                                .peer_address = options.advertise_peer,
-                                .data_dir = options.data_dir,
-                                .only_cluster = only_cluster});
+Result<start::DirectStep> decide(const Options& options, std::span<const peering::PeerAnswer> answers, ClusterId only_cluster) {
+  const lifecycle::StartPlan plan({.token = options.cluster_token,
+                                   .name = options.name,
+                                   .incarnation = {},
+                                   .members = options.initial_cluster,
+                                   .mode = options.mode,
+                                   .peer_address = options.advertise_peer,
+                                   .data_dir = options.data_dir,
+                                   .only_cluster = only_cluster});
   return plan.decide(answers);
 }
 
 /// Returns the member list as the response to a probe, which members of 0.1.0 do not give. Sets the cluster token.
-Result<engine::PeerAnswer> read_member_list(Client& client, Options& options) {
+Result<peering::PeerAnswer> read_member_list(Client& client, Options& options) {
   const auto cluster = client.members();
   if (!cluster.has_value()) return fail(cluster.error());
   const auto status = client.status();
@@ -246,7 +246,7 @@ Result<engine::PeerAnswer> read_member_list(Client& client, Options& options) {
   if (cluster->cluster_token.empty())
     return fail(Errc::unsupported, "cannot join: the cluster runs an older version, or --join-user lacks the root role");
   options.cluster_token = cluster->cluster_token;
-  engine::PeerAnswer answer{.name = status->name, .cluster = status->cluster, .membership_index = status->committed};
+  peering::PeerAnswer answer{.name = status->name, .cluster = status->cluster, .membership_index = status->committed};
   PeerReport& report = answer.report.emplace();
   for (const conclave::Member& member : cluster->members) {
     if (member.voter) report.voters.push_back({Incarnation(), member.name, member.peer_address, member.client_address, member.id});

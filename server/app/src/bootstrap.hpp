@@ -8,7 +8,7 @@
 #include "conclave/base/log_sink.hpp"
 #include "conclave/base/result.hpp"
 #include "conclave/client.hpp"
-#include "conclave/engine/start_plan.hpp"
+#include "conclave/lifecycle_core/start_plan.hpp"
 #include "doctor.hpp"
 #include "metrics_port.hpp"
 
@@ -38,9 +38,9 @@ struct FirstStart {
 /// Asks the cluster to add this member as a learner, in the role that the options give it.
 [[nodiscard]] Result<void> add_self(Client& client, const Options& options);
 /// Executes a start::Join: sets the ids of the cluster and of this member in `options`.
-[[nodiscard]] FirstStart join_cluster(Options& options, const engine::start::Join& step, Incarnation incarnation, LogSink& log);
+[[nodiscard]] FirstStart join_cluster(Options& options, const lifecycle::start::Join& step, Incarnation incarnation, LogSink& log);
 
-/// Starts a member with --members and an empty data directory: executes engine::StartPlan until the member has bootstrapped a
+/// Starts a member with --members and an empty data directory: executes lifecycle::StartPlan until the member has bootstrapped a
 /// cluster or may join one, however long that takes. Meanwhile its ports say why it waits. Fails only where waiting does not help:
 /// the directory, an address in use, certificate files; and with `cancelled` if `doctor` has an order for the next start.
 [[nodiscard]] Result<FirstStart> start_as_listed(Options& options, MetricsPort* metrics_port, Doctor& doctor, LogSink& log);
@@ -59,6 +59,6 @@ struct BackupCheck {
 
 /// Writes this member's data directory from --restore-from, as the first of the cluster that `step` creates. Errors: those of the
 /// backup; invalid_argument if another member sees a newer one.
-[[nodiscard]] Result<void> bootstrap_from_backup(const Options& options, const engine::start::Found& step, LogSink& log);
+[[nodiscard]] Result<void> bootstrap_from_backup(const Options& options, const lifecycle::start::Found& step, LogSink& log);
 
 }  // namespace conclave::app

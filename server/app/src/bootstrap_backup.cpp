@@ -130,7 +130,7 @@ BackupCheck check_backups(const Options& options) {
   return check;
 }
 
-Result<void> bootstrap_from_backup(const Options& options, const engine::start::Found& step, LogSink& log) {
+Result<void> bootstrap_from_backup(const Options& options, const lifecycle::start::Found& step, LogSink& log) {
   std::unique_ptr<backup::Key> key;
   if (!options.backup_key_file.empty()) {
     auto read = backup::read_key_file(options.backup_key_file);

@@ -17,7 +17,7 @@
 namespace conclave::app {
 namespace {
 
-using Verdict = engine::RecoveryVerdict;
+using Verdict = lifecycle::RecoveryVerdict;
 
 Incarnation random_incarnation() {
   std::random_device device;
@@ -87,8 +87,8 @@ Result<Verdict> Recovery::await_decision() {
     auto findings = doctor_.surveyor().run(view);
     if (!findings) return fail(findings.error());
     const std::vector<StateCopy> earlier = std::exchange(findings_, std::move(*findings)).survey.stored;
-    Verdict verdict = engine::judge_recovery(findings_.survey, findings_.diagnosis, options.name, order_.recovery);
-    if (std::string growth = engine::growth_of_backup(verdict.source, earlier, findings_.survey.stored); !growth.empty())
+    Verdict verdict = lifecycle::judge_recovery(findings_.survey, findings_.diagnosis, options.name, order_.recovery);
+    if (std::string growth = lifecycle::growth_of_backup(verdict.source, earlier, findings_.survey.stored); !growth.empty())
       return Verdict{Verdict::Kind::refuse, std::move(growth)};
     if (verdict.kind == Verdict::Kind::refuse) return verdict;
     const Instant now = transport::Transport::clock();
@@ -100,7 +100,7 @@ Result<Verdict> Recovery::await_decision() {
     } else {
       const Duration needed = options.election_timeout * findings_.diagnosis.election_timeouts;
       if (now - since >= needed) return verdict;
-      ports_->announce(view_.report, verdict.reason + "; recovering it from " + engine::describe(verdict.source) +
+      ports_->announce(view_.report, verdict.reason + "; recovering it from " + lifecycle::describe(verdict.source) +
                                          " unless one forms within " + duration_text(needed));
     }
     std::this_thread::sleep_for(options.election_timeout / 2);
@@ -132,14 +132,15 @@ std::vector<raft::Member> Recovery::waiting_members() const {
 
 Result<std::string> Recovery::found_successor(const StateCopy& source) {
   const Options& options = view_.options;
-  ports_->update(view_.report, "recovering the cluster from " + engine::describe(source));
+  ports_->update(view_.report, "recovering the cluster from " + lifecycle::describe(source));
   const auto key = key_of(backup_of(view_));
   const bool is_own = source.kind == StateCopy::Kind::member;
   auto own = std::exchange(survivor_, std::nullopt);
   if (!is_own) own.reset();  // its memory is needed
   auto state = is_own ? std::move(own->state) : key ? read_copy(view_, source, key->get(), log_) : fail(key.error());
-  if (!state) return "cannot read " + engine::name_of(source) + ": " + state.error().context;
-  if (engine::lacks_writes_of(restore::with_position_of(*state, source), source)) return engine::name_of(source) + " has changed";
+  if (!state) return "cannot read " + lifecycle::name_of(source) + ": " + state.error().context;
+  if (lifecycle::lacks_writes_of(restore::with_position_of(*state, source), source))
+    return lifecycle::name_of(source) + " has changed";
   const auto& members = view_.membership.members;
   if (is_own && std::ranges::count(members, options.name, &raft::Member::name) == 0)
     log_.warning("restore", {{"warning", "this member was removed from its cluster, and lacks all writes since then"}});
@@ -151,7 +152,7 @@ Result<std::string> Recovery::found_successor(const StateCopy& source) {
                                  view_.membership.settings,
                                  backup_of(view_).to};
   const std::string& loses = findings_.diagnosis.loses;
-  if (order_.recovery.origin == engine::RecoveryOrder::Origin::deadline)
+  if (order_.recovery.origin == lifecycle::RecoveryOrder::Origin::deadline)
     succession.loss = "the recovery at " + backup::text_of_time(std::chrono::floor<seconds>(backup::time_now())) + " lost " + loses;
   auto cluster = restore::plan_recovery(std::move(*state), succession);
   if (!cluster) return fail(cluster.error());
@@ -159,7 +160,7 @@ Result<std::string> Recovery::found_successor(const StateCopy& source) {
   if (auto written = write(std::move(*cluster)); !written) return fail(written.error());
   log_.warning("recovered the cluster from this member; writes after its last revision are lost",
                {{"revision", source.revision.value()},
-                {"from", engine::describe(source)},
+                {"from", lifecycle::describe(source)},
                 {"loses", loses},
                 {"why", order_.reason},
                 {"old_cluster", to_string(source.cluster)},
@@ -173,7 +174,7 @@ Result<std::string> Recovery::found_successor(const StateCopy& source) {
 void Recovery::revoke_successors_of(const StateCopy& source) const {
   const auto& stored = findings_.survey.stored;
   const auto own = std::find_if(stored.rbegin(), stored.rend(), [&](const StateCopy& copy) {
-    return copy.kind == StateCopy::Kind::backup && engine::is_same_history(copy, source);
+    return copy.kind == StateCopy::Kind::backup && lifecycle::is_same_history(copy, source);
   });
   const uploader::Plan plan = backup_of(view_);
   if (own == stored.rend() || plan.to.empty()) return;
@@ -223,7 +224,7 @@ Result<void> recover_if_due(const Options& options, MetricsPort* metrics_port, D
   doctor.begin(**order);
   const auto refusal = Recovery(own, *owner, **order, doctor, log).run(metrics_port);
   doctor.finish(refusal.value_or(""));
-  const bool by_flag = (*order)->recovery.origin == engine::RecoveryOrder::Origin::flag;
+  const bool by_flag = (*order)->recovery.origin == lifecycle::RecoveryOrder::Origin::flag;
   if (!refusal) return fail(refusal.error().code, (by_flag ? "--recover-from: " : "recovery: ") + refusal.error().context);
   if (refusal->empty()) return {};
   log.error("recovery refused; starting as usual",

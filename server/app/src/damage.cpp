@@ -3,7 +3,7 @@
 #include <thread>
 
 #include "bootstrap.hpp"
-#include "conclave/engine/damage_plan.hpp"
+#include "conclave/lifecycle_core/damage_plan.hpp"
 #include "conclave/storage/damage.hpp"
 #include "conclave/storage/storage.hpp"
 #include "settings.hpp"
@@ -15,26 +15,26 @@ namespace {
 /// Election timeouts for which it waits without a good copy in sight: after a power cut the others are starting too.
 constexpr int damage_patience = 10;
 
-Result<engine::rejoin::Step> await_damage_verdict(const Options& options, ClusterId cluster, const std::string& damage,
-                                                  MetricsPort* metrics_port, Doctor& doctor, LogSink& log) {
+Result<lifecycle::rejoin::Step> await_damage_verdict(const Options& options, ClusterId cluster, const std::string& damage,
+                                                     MetricsPort* metrics_port, Doctor& doctor, LogSink& log) {
   const Incarnation stranger(1);
   const PeerReport report{.empty = true, .obstacle = "its data is damaged; run `conclavectl doctor`"};
   const auto ports = WaitingPorts::open({.options = options, .incarnation = stranger, .report = report}, metrics_port, doctor, log);
   if (!ports) return fail(ports.error());
-  std::vector<engine::PeerAnswer> answers;
+  std::vector<peering::PeerAnswer> answers;
   for (int hopeless = 0; hopeless < 2 * damage_patience;) {
-    const auto peers = engine::peers_to_ask({options.name, {}, {}, {}}, known_members(options), answers);
+    const auto peers = lifecycle::peers_to_ask({options.name, {}, {}, {}}, known_members(options), answers);
     auto probed = transport::probe_peers(inquiry_settings(options, stranger), other_members(options, peers), probe_timeout);
     if (!probed) return fail(probed.error());
     answers = std::move(*probed);
-    engine::rejoin::Step step =
-        engine::judge_damage({options.name, cluster, storage::ScrubRecord::read(options.data_dir).rejoins.size(),
-                              storage::has_room_for_second_copy(options.data_dir)},
-                             answers);
-    if (const auto* wait = std::get_if<engine::rejoin::Wait>(&step)) {
+    lifecycle::rejoin::Step step =
+        lifecycle::judge_damage({options.name, cluster, storage::ScrubRecord::read(options.data_dir).rejoins.size(),
+                                 storage::has_room_for_second_copy(options.data_dir)},
+                                answers);
+    if (const auto* wait = std::get_if<lifecycle::rejoin::Wait>(&step)) {
       hopeless = 0;
       (*ports)->announce(report, "its data is damaged (" + damage + "); " + wait->reason);
-    } else if (std::holds_alternative<engine::rejoin::Exit>(step)) {
+    } else if (std::holds_alternative<lifecycle::rejoin::Exit>(step)) {
       ++hopeless;
       (*ports)->update(report, "its data is damaged (" + damage + "), and no sound majority responds");
     } else {
@@ -57,10 +57,10 @@ bool give_up_if_damaged(Options options, const Error& why, MetricsPort* metrics_
   log.warning("damage found", {{"what", why.context}});
   const auto done =
       await_damage_verdict(options, owner ? owner->cluster : ClusterId(), why.context, metrics_port, doctor, log)
-          .and_then([&](const engine::rejoin::Step& step) {
-            const auto* aside = std::get_if<engine::rejoin::SetAside>(&step);
+          .and_then([&](const lifecycle::rejoin::Step& step) {
+            const auto* aside = std::get_if<lifecycle::rejoin::SetAside>(&step);
             const std::string reason =
-                "it is damaged, and " + (aside != nullptr ? aside->reason : std::get<engine::rejoin::Discard>(step).reason);
+                "it is damaged, and " + (aside != nullptr ? aside->reason : std::get<lifecycle::rejoin::Discard>(step).reason);
             if (aside != nullptr)
               log.warning("setting the data aside to join again", {{"why", reason}, {"to", options.data_dir + "/set-aside"}});
             if (aside == nullptr) log.warning("discarding the data to join again", {{"why", reason}, {"data", options.data_dir}});

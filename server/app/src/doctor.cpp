@@ -19,7 +19,7 @@ namespace conclave::app {
 namespace {
 
 using OperatorAction = protocol::OperatorRequest::Action;
-using DiagnosedStep = engine::Diagnosis::Step;
+using DiagnosedStep = lifecycle::Diagnosis::Step;
 
 constexpr std::size_t operator_calls_max = 8;
 
@@ -228,7 +228,7 @@ Result<std::string> Doctor::accept_plan(const Task& task) {
   const Options& options = view.options;
   const auto findings = surveyor_.run(view);
   if (!findings) return fail(findings.error());
-  const engine::Diagnosis& diagnosis = findings->diagnosis;
+  const lifecycle::Diagnosis& diagnosis = findings->diagnosis;
   const bool is_target = std::ranges::count(diagnosis.targets, options.name) != 0;
   const bool is_asked = diagnosis.step == DiagnosedStep::recover || diagnosis.step == DiagnosedStep::evict ||
                         diagnosis.step == DiagnosedStep::reclaim;
@@ -251,22 +251,22 @@ Result<std::string> Doctor::accept_plan(const Task& task) {
   }
   if (diagnosis.step == DiagnosedStep::evict) settle_succession(view, *diagnosis.newest, log_);
   begin({diagnosis.step == DiagnosedStep::recover ? Order::Kind::recover : Order::Kind::set_aside,
-         {engine::RecoveryOrder::Origin::command, diagnosis.unseen},
+         {lifecycle::RecoveryOrder::Origin::command, diagnosis.unseen},
          reason});
   return "{}";
 }
 
 void Doctor::check_deadline(const OwnView& view) {
   const auto findings = surveyor_.run(view);
-  const engine::RecoveryOrder order{engine::RecoveryOrder::Origin::deadline};
+  const lifecycle::RecoveryOrder order{lifecycle::RecoveryOrder::Origin::deadline};
   const bool is_due = findings && findings->diagnosis.targets == std::vector{view.options.name} &&
-                      engine::judge_recovery(findings->survey, findings->diagnosis, view.options.name, order).kind ==
-                          engine::RecoveryVerdict::Kind::proceed;
+                      lifecycle::judge_recovery(findings->survey, findings->diagnosis, view.options.name, order).kind ==
+                          lifecycle::RecoveryVerdict::Kind::proceed;
   const Instant now = transport::Transport::clock();
   const std::scoped_lock lock(mutex_);
   if (!is_due) return certain_since_.reset();
   const std::vector<StateCopy> earlier = std::exchange(stored_, findings->survey.stored);
-  if (const std::string growth = engine::growth_of_backup(*findings->diagnosis.newest, earlier, stored_);
+  if (const std::string growth = lifecycle::growth_of_backup(*findings->diagnosis.newest, earlier, stored_);
       certain_since_ && !growth.empty()) {
     certain_since_ = now;
     if (!std::exchange(growth_logged_, true)) log_.warning("the recovery is postponed", {{"why", growth}});
@@ -274,8 +274,9 @@ void Doctor::check_deadline(const OwnView& view) {
   if (!certain_since_) {
     certain_since_ = now;
     growth_logged_ = false;
-    log_.warning("no quorum can return; recovering unless that changes",
-                 {{"after", duration_text(view.options.recover_after)}, {"from", engine::describe(*findings->diagnosis.newest)}});
+    log_.warning(
+        "no quorum can return; recovering unless that changes",
+        {{"after", duration_text(view.options.recover_after)}, {"from", lifecycle::describe(*findings->diagnosis.newest)}});
   }
   if (now - *certain_since_ >= view.options.recover_after && !order_)
     order_ = Order{Order::Kind::recover, order, "--recover-after has passed"};

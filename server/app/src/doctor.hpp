@@ -21,7 +21,7 @@ class Doctor {
   struct Order {
     enum class Kind : std::uint8_t { recover, set_aside };
     Kind kind = Kind::recover;
-    engine::RecoveryOrder recovery{};
+    lifecycle::RecoveryOrder recovery{};
     std::string reason{};  ///< for the log
   };
 
@@ -84,7 +84,7 @@ class Doctor {
 /// empty.
 [[nodiscard]] std::string diagnosis_json(const OwnView& view, const Surveyor::Findings& findings, const std::string& refusal = {});
 /// Identifies what an operator accepts. It is the same in the surveys of all members that agree.
-[[nodiscard]] std::string plan_of(const engine::Diagnosis& diagnosis);
+[[nodiscard]] std::string plan_of(const lifecycle::Diagnosis& diagnosis);
 
 /// What would fail at this running member on a bad day, one sentence for each; empty: nothing. Blocks.
 [[nodiscard]] std::vector<std::string> rehearse(const OwnView& view);

@@ -20,10 +20,10 @@ std::string dump_report(const ReportJson& json) { return json.dump(-1, ' ', fals
 
 /// What a recovery from `copy` would lose that one from `newest` would not.
 std::string loss_by_choosing(const StateCopy& copy, const StateCopy& newest) {
-  if (!engine::lacks_writes_of(copy, newest)) return {};
-  const bool is_known = engine::is_same_history(copy, newest) && !copy.revision.is_zero() && copy.revision < newest.revision;
+  if (!lifecycle::lacks_writes_of(copy, newest)) return {};
+  const bool is_known = lifecycle::is_same_history(copy, newest) && !copy.revision.is_zero() && copy.revision < newest.revision;
   if (is_known) return "revisions " + to_string(copy.revision.next()) + " to " + to_string(newest.revision);
-  return (engine::is_same_history(copy, newest) ? "the later log entries of " : "the writes of ") + engine::name_of(newest);
+  return (lifecycle::is_same_history(copy, newest) ? "the later log entries of " : "the writes of ") + lifecycle::name_of(newest);
 }
 
 ReportJson copy_json(const StateCopy& copy, const StateCopy& newest) {
@@ -43,7 +43,7 @@ ReportJson copy_json(const StateCopy& copy, const StateCopy& newest) {
           {"lacks", loss_by_choosing(copy, newest)}};
 }
 
-ReportJson member_json(const OwnView& view, const Surveyor::Findings& findings, const engine::PeerAnswer& answer) {
+ReportJson member_json(const OwnView& view, const Surveyor::Findings& findings, const peering::PeerAnswer& answer) {
   const auto peer = std::ranges::find(findings.peers, answer.name, &InitialMember::name);
   const char* const state = !answer.failure.empty()                      ? "unreachable"
                             : answer.report && answer.report->recovering ? "recovering"
@@ -59,22 +59,22 @@ ReportJson member_json(const OwnView& view, const Surveyor::Findings& findings, 
 
 }  // namespace
 
-std::string plan_of(const engine::Diagnosis& diagnosis) {
+std::string plan_of(const lifecycle::Diagnosis& diagnosis) {
   if (!diagnosis.newest) return {};
   const StateCopy& newest = *diagnosis.newest;
   const std::string history = to_string(newest.cluster) + " " + to_string(newest.timeline);
-  if (diagnosis.step == engine::Diagnosis::Step::reclaim) return "reclaim for " + history;
-  if (diagnosis.step != engine::Diagnosis::Step::recover) return "keep " + history;
+  if (diagnosis.step == lifecycle::Diagnosis::Step::reclaim) return "reclaim for " + history;
+  if (diagnosis.step != lifecycle::Diagnosis::Step::recover) return "keep " + history;
   return "recover " + history + " " + to_string(newest.index) + " without " + absl::StrJoin(diagnosis.unseen, ",");
 }
 
 std::string diagnosis_json(const OwnView& view, const Surveyor::Findings& findings, const std::string& refusal) {
   constexpr std::array steps = {"none", "wait", "wait", "start", "admit", "recover", "evict", "reclaim"};
-  const engine::Diagnosis& diagnosis = findings.diagnosis;
+  const lifecycle::Diagnosis& diagnosis = findings.diagnosis;
   ReportJson copies = ReportJson::array();
   for (const StateCopy& copy : diagnosis.copies) copies.push_back(copy_json(copy, *diagnosis.newest));
   std::map<std::string, ReportJson> by_name;
-  for (const engine::PeerAnswer& answer : findings.survey.answers)
+  for (const peering::PeerAnswer& answer : findings.survey.answers)
     if (answer.failure.empty() || !by_name.contains(answer.name)) by_name[answer.name] = member_json(view, findings, answer);
   for (const std::string& name : diagnosis.targets)
     by_name.try_emplace(name, member_json(view, findings, {name, "it was not probed"}));

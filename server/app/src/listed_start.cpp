@@ -20,9 +20,9 @@ bool is_listed(const Options& options, const std::string& name) {
   return std::ranges::count(options.initial_cluster, name, &InitialMember::name) != 0;
 }
 
-engine::StartPlan::Options plan_options(const Options& options, Incarnation incarnation) {
-  engine::StartPlan::Options plan{options.cluster_token, options.name, incarnation, options.initial_cluster,
-                                  !options.restore_from.empty()};
+lifecycle::StartPlan::Options plan_options(const Options& options, Incarnation incarnation) {
+  lifecycle::StartPlan::Options plan{options.cluster_token, options.name, incarnation, options.initial_cluster,
+                                     !options.restore_from.empty()};
   if (!options.recover_from.name.empty()) plan.contacts.push_back(options.recover_from);
   plan.standbys = options.standby_members;
   return plan;
@@ -38,14 +38,14 @@ class ListedStart {
  private:
   using Outcome = std::optional<FirstStart>;  // nothing: probe again
 
-  [[nodiscard]] Result<std::vector<engine::PeerAnswer>> probe() const;
+  [[nodiscard]] Result<std::vector<peering::PeerAnswer>> probe() const;
   [[nodiscard]] std::string obstacle() const;
   void check_backups_if_due();
-  Outcome execute(const engine::start::Wait& step);
-  Outcome execute(const engine::start::Found& step);
-  Outcome execute(const engine::start::Join& step);
-  Outcome execute(const engine::start::RequestAdmission& step);
-  [[nodiscard]] Result<void> request_admission(const engine::start::RequestAdmission& step);
+  Outcome execute(const lifecycle::start::Wait& step);
+  Outcome execute(const lifecycle::start::Found& step);
+  Outcome execute(const lifecycle::start::Join& step);
+  Outcome execute(const lifecycle::start::RequestAdmission& step);
+  [[nodiscard]] Result<void> request_admission(const lifecycle::start::RequestAdmission& step);
   void announce(const std::string& reason);
   Outcome retry_later(const std::string& reason);
 
@@ -54,7 +54,7 @@ class ListedStart {
   const Instant began_ = transport::Transport::clock();
   Doctor& doctor_;
   LogSink& log_;
-  engine::StartPlan plan_;
+  lifecycle::StartPlan plan_;
   std::unique_ptr<WaitingPorts> ports_;
   BackupCheck backups_{"its backup location has not been checked yet"};
   std::optional<Instant> backups_checked_;
@@ -71,15 +71,15 @@ Result<FirstStart> ListedStart::run(MetricsPort* metrics_port) {
     const auto answers = probe();
     if (!answers) return fail(answers.error());
     // Joining must not depend on the backup, which may be unreachable on the same bad day.
-    if (std::ranges::all_of(*answers, [](const engine::PeerAnswer& answer) { return answer.cluster.is_zero(); }))
+    if (std::ranges::all_of(*answers, [](const peering::PeerAnswer& answer) { return answer.cluster.is_zero(); }))
       check_backups_if_due();
-    const engine::start::Step step = plan_.next(*answers, obstacle());
+    const lifecycle::start::Step step = plan_.next(*answers, obstacle());
     if (auto first = std::visit([this](const auto& one) { return execute(one); }, step)) return std::move(*first);
   }
 }
 
 /// A spare that has recovered the cluster leads it, and only its calls tell the listed members of it.
-Result<std::vector<engine::PeerAnswer>> ListedStart::probe() const {
+Result<std::vector<peering::PeerAnswer>> ListedStart::probe() const {
   std::vector<InitialMember> peers = plan_.peers();
   const auto is_planned = [this](const std::string& name) {
     return std::ranges::count(plan_.peers(), name, &InitialMember::name) != 0;
@@ -88,7 +88,7 @@ Result<std::vector<engine::PeerAnswer>> ListedStart::probe() const {
     if (!is_planned(caller.name)) peers.push_back(caller);
   auto answers = transport::probe_peers(inquiry_settings(options_, incarnation_), other_members(options_, peers), probe_timeout);
   if (answers) {
-    std::erase_if(*answers, [&](const engine::PeerAnswer& answer) {
+    std::erase_if(*answers, [&](const peering::PeerAnswer& answer) {
       return !is_planned(answer.name) && !(answer.report && answer.report->leads);
     });
   }
@@ -127,7 +127,7 @@ ListedStart::Outcome ListedStart::retry_later(const std::string& reason) {
   return std::nullopt;
 }
 
-ListedStart::Outcome ListedStart::execute(const engine::start::Wait& step) {
+ListedStart::Outcome ListedStart::execute(const lifecycle::start::Wait& step) {
   // It grows slowly, so that members which start together join soon after the first has opened its directory.
   pause_ = step.reason == reason_ ? std::min(pause_ + pause_ / 8, round_pause_max) : round_pause_min;
   announce(step.reason);
@@ -135,7 +135,7 @@ ListedStart::Outcome ListedStart::execute(const engine::start::Wait& step) {
   return std::nullopt;
 }
 
-ListedStart::Outcome ListedStart::execute(const engine::start::Found& step) {
+ListedStart::Outcome ListedStart::execute(const lifecycle::start::Found& step) {
   if (options_.restore_from.empty()) {
     log_.info("founding a new cluster", {{"cluster", to_string(step.cluster)}});
   } else {
@@ -149,17 +149,17 @@ ListedStart::Outcome ListedStart::execute(const engine::start::Found& step) {
   return FirstStart{incarnation_, step.membership};
 }
 
-ListedStart::Outcome ListedStart::execute(const engine::start::Join& step) {
+ListedStart::Outcome ListedStart::execute(const lifecycle::start::Join& step) {
   return join_cluster(options_, step, incarnation_, log_);
 }
 
-ListedStart::Outcome ListedStart::execute(const engine::start::RequestAdmission& step) {
+ListedStart::Outcome ListedStart::execute(const lifecycle::start::RequestAdmission& step) {
   // The role is kept in case the removal succeeds and the addition does not.
   if (!options_.standby && !options_.replica) {
     options_.replica = step.replica;
     options_.standby = step.standby && !step.replica;
   }
-  if (!reason_.starts_with(engine::not_admitted))  // the last failure says more than the next attempt
+  if (!reason_.starts_with(lifecycle::not_admitted))  // the last failure says more than the next attempt
     announce("requesting cluster " + to_string(step.cluster) +
              (step.replace ? " to replace the lost data directory of " : " to add ") + options_.name);
   const auto done = request_admission(step);
@@ -168,7 +168,7 @@ ListedStart::Outcome ListedStart::execute(const engine::start::RequestAdmission&
     return std::nullopt;
   }
   const Errc code = done.error().code;
-  const std::string reason = std::string(engine::not_admitted) + done.error().message();
+  const std::string reason = std::string(lifecycle::not_admitted) + done.error().message();
   if (code == Errc::membership_busy || code == Errc::not_leader || code == Errc::no_leader || code == Errc::unknown_outcome) {
     announce("the cluster cannot admit this member yet: " + done.error().message());
     std::this_thread::sleep_for(round_pause_max);
@@ -182,7 +182,7 @@ ListedStart::Outcome ListedStart::execute(const engine::start::RequestAdmission&
                      ", or run `conclavectl member " + by_hand + "`");
 }
 
-Result<void> ListedStart::request_admission(const engine::start::RequestAdmission& step) {
+Result<void> ListedStart::request_admission(const lifecycle::start::RequestAdmission& step) {
   auto client = join_client(options_, step.endpoints);
   if (!client) return fail(client.error());
   const auto status = client->status({admission_status_timeout});  // from here on the client stays with the cluster that answered

@@ -42,12 +42,13 @@ Result<void> await_backup(const OwnView& view, const uploader::Plan& plan, const
   for (;;) {
     const auto copies = restore::copies_in_backup(plan.to, plan.endpoint, key);
     if (!copies) return fail(copies.error());
-    const bool is_own = !copies->empty() && engine::is_same_history(copies->back(), view.report.copies.front());
+    const bool is_own = !copies->empty() && lifecycle::is_same_history(copies->back(), view.report.copies.front());
     if (is_own && copies->back().index >= view.status->applied) return {};
     if (transport::Transport::clock() >= until) {
       return fail(Errc::timeout, copies->empty() ? plan.to + " holds no backup; check that all members share it"
-                                 : is_own ? engine::describe(copies->back()) + " lacks revision " + to_string(view.status->revision)
-                                          : engine::describe(copies->back()) + " is that of another cluster");
+                                 : is_own
+                                     ? lifecycle::describe(copies->back()) + " lacks revision " + to_string(view.status->revision)
+                                     : lifecycle::describe(copies->back()) + " is that of another cluster");
     }
     std::this_thread::sleep_for(milliseconds(200));
   }

@@ -8,8 +8,8 @@
 
 #include "bootstrap.hpp"
 #include "conclave/app/identity.hpp"
-#include "conclave/engine/damage_plan.hpp"
 #include "conclave/engine/declaration.hpp"
+#include "conclave/lifecycle_core/damage_plan.hpp"
 #include "conclave/raft/log_loss.hpp"
 #include "conclave/raft/membership_change.hpp"
 #include "conclave/storage/damage.hpp"
@@ -20,12 +20,13 @@
 namespace conclave::app {
 namespace {
 
-namespace rejoin = engine::rejoin;
+namespace rejoin = lifecycle::rejoin;
 
-Result<std::vector<engine::PeerAnswer>> probe_for_leader(const Options& options, const engine::OwnDirectory& own,
-                                                         const std::vector<engine::PeerAnswer>& previous) {
+Result<std::vector<peering::PeerAnswer>> probe_for_leader(const Options& options, const lifecycle::OwnDirectory& own,
+                                                          const std::vector<peering::PeerAnswer>& previous) {
   return transport::probe_peers(inquiry_settings(options, own.incarnation),
-                                other_members(options, engine::peers_to_ask(own, known_members(options), previous)), probe_timeout);
+                                other_members(options, lifecycle::peers_to_ask(own, known_members(options), previous)),
+                                probe_timeout);
 }
 
 /// What the doctor has ordered. A recovery begins with the next start.
@@ -46,7 +47,7 @@ Result<void> set_aside(const Options& options, const std::string& reason, const 
 
 Result<rejoin::Step> await_verdict(const Options& options, const Exclusion& exclusion, MetricsPort* metrics_port, Doctor& doctor,
                                    LogSink& log) {
-  engine::OwnDirectory own = exclusion.own;
+  lifecycle::OwnDirectory own = exclusion.own;
   own.has_leader = false;
   OwnView view = exclusion.view;
   PeerReport report = report_with_data(own.cluster);
@@ -57,12 +58,12 @@ Result<rejoin::Step> await_verdict(const Options& options, const Exclusion& excl
   view.status.reset();
   const auto ports = WaitingPorts::open(std::move(view), metrics_port, doctor, log);
   if (!ports) return fail(ports.error());
-  for (std::vector<engine::PeerAnswer> answers;;) {
+  for (std::vector<peering::PeerAnswer> answers;;) {
     if (auto ordered = ordered_step(doctor)) return std::move(*ordered);
     auto probed = probe_for_leader(options, own, answers);
     if (!probed) return fail(probed.error());
     answers = std::move(*probed);
-    rejoin::Step step = engine::judge_directory(own, answers);
+    rejoin::Step step = lifecycle::judge_directory(own, answers);
     const auto* wait = std::get_if<rejoin::Wait>(&step);
     if (wait != nullptr) (*ports)->announce(report, wait->reason);
     // Also before a restart, since a peer that lags may reject the member again.
@@ -73,9 +74,9 @@ Result<rejoin::Step> await_verdict(const Options& options, const Exclusion& excl
 
 }  // namespace
 
-engine::OwnDirectory own_directory(const Options& options, Incarnation incarnation, const engine::Engine& engine) {
+lifecycle::OwnDirectory own_directory(const Options& options, Incarnation incarnation, const engine::Engine& engine) {
   const raft::Core& core = engine.core();
-  engine::OwnDirectory own{options.name, own_id(options), incarnation, cluster_id(options), engine.timeline().id, core.term()};
+  lifecycle::OwnDirectory own{options.name, own_id(options), incarnation, cluster_id(options), engine.timeline().id, core.term()};
   own.membership_index = std::max(core.membership_index(), options.let_in_at);
   own.has_declaration = engine::has_declaration(core.membership().settings);
   for (const raft::Member& member : core.membership().members) {
@@ -108,10 +109,10 @@ Result<void> set_aside_if_replaced(const Options& options, LogSink& log) {
   if (options.mode != StartMode::members || !*owner || (*owner)->name != options.name) return {};
   Options asking = options;
   if (!options.token_given) asking.cluster_token = (*owner)->cluster_token;
-  const engine::OwnDirectory own{options.name, (*owner)->member, Incarnation(), (*owner)->cluster};
+  const lifecycle::OwnDirectory own{options.name, (*owner)->member, Incarnation(), (*owner)->cluster};
   const auto answers = probe_for_leader(asking, own, {});
   if (!answers) return {};  // the start reports the certificate error
-  auto step = engine::judge_succession(own, *answers);
+  auto step = lifecycle::judge_succession(own, *answers);
   if (!step || !std::holds_alternative<rejoin::SetAside>(*step)) return {};
   return set_aside(options, std::get<rejoin::SetAside>(*step).reason, {}, log);
 }
@@ -130,7 +131,7 @@ ExclusionWatch::~ExclusionWatch() {
 
 void ExclusionWatch::run() {
   ::pthread_setname_np(::pthread_self(), "exclusion");
-  for (std::vector<engine::PeerAnswer> answers;;) {
+  for (std::vector<peering::PeerAnswer> answers;;) {
     asio::post(member_.transport.io(), [this, closed = closed_, answers] {
       if (!*closed) judge(answers);
     });
@@ -147,10 +148,10 @@ void ExclusionWatch::run() {
 }
 
 /// Judges by what the member knows now, which may be more than when the probes were sent.
-void ExclusionWatch::judge(const std::vector<engine::PeerAnswer>& answers) {
-  const engine::OwnDirectory own = own_directory(member_.options, member_.incarnation, member_.engine);
+void ExclusionWatch::judge(const std::vector<peering::PeerAnswer>& answers) {
+  const lifecycle::OwnDirectory own = own_directory(member_.options, member_.incarnation, member_.engine);
   if (auto ordered = ordered_step(member_.doctor)) return excluded_({own, std::move(ordered)});
-  auto replaced = engine::judge_succession(own, answers);
+  auto replaced = lifecycle::judge_succession(own, answers);
   const auto* contest = replaced ? std::get_if<rejoin::Contest>(&*replaced) : nullptr;
   if (replaced && contest == nullptr)
     return excluded_({own, std::holds_alternative<rejoin::Wait>(*replaced) ? std::nullopt : std::move(replaced)});
@@ -162,18 +163,18 @@ void ExclusionWatch::judge(const std::vector<engine::PeerAnswer>& answers) {
     return excluded_({own, rejoin::SetAside{"this member lacks log entries that it had acknowledged"}});
   std::vector<InitialMember> targets = unheard_members();
   if (!member_.engine.core().leader()) {
-    rejoin::Step step = engine::judge_directory(own, answers);
+    rejoin::Step step = lifecycle::judge_directory(own, answers);
     if (std::holds_alternative<rejoin::Discard>(step) || std::holds_alternative<rejoin::SetAside>(step))
       return excluded_({own, std::move(step)});
-    targets = engine::peers_to_ask(own, known_members(member_.options), answers);
+    targets = lifecycle::peers_to_ask(own, known_members(member_.options), answers);
   }
   if (const engine::ScrubStatus& scrub = member_.engine.scrub(); scrub.needs_rejoin) {
-    const engine::DamagedDirectory damaged{own.name, own.cluster,
-                                           storage::ScrubRecord::read(member_.options.data_dir).rejoins.size()};
+    const lifecycle::DamagedDirectory damaged{own.name, own.cluster,
+                                              storage::ScrubRecord::read(member_.options.data_dir).rejoins.size()};
     // Only by answers to probes that were sent while its own reports showed the damage.
-    if (std::exchange(shows_damage_, true) && std::holds_alternative<rejoin::SetAside>(engine::judge_damage(damaged, answers)))
+    if (std::exchange(shows_damage_, true) && std::holds_alternative<rejoin::SetAside>(lifecycle::judge_damage(damaged, answers)))
       return excluded_({.own = own, .damage = scrub.problem.substr(0, scrub.problem.rfind(';'))});
-    targets = engine::peers_to_ask(own, known_members(member_.options), answers);
+    targets = lifecycle::peers_to_ask(own, known_members(member_.options), answers);
   } else {
     shows_damage_ = false;
   }

@@ -12,7 +12,7 @@
 
 #include "conclave/app/option_types.hpp"
 #include "conclave/engine/engine.hpp"
-#include "conclave/engine/rejoin_plan.hpp"
+#include "conclave/lifecycle_core/rejoin_plan.hpp"
 #include "conclave/transport/transport.hpp"
 #include "doctor.hpp"
 #include "metrics_port.hpp"
@@ -22,14 +22,14 @@ namespace conclave::app {
 
 /// Why such a member has stopped.
 struct Exclusion {
-  engine::OwnDirectory own;
-  std::optional<engine::rejoin::Step> verdict{};  ///< nothing: a peer has rejected it, and the leader has not been asked yet
-  OwnView view{};                                 ///< as it stopped
-  std::string damage{};                           ///< not empty: it leaves because it cannot mend that
+  lifecycle::OwnDirectory own;
+  std::optional<lifecycle::rejoin::Step> verdict{};  ///< nothing: a peer has rejected it, and the leader has not been asked yet
+  OwnView view{};                                    ///< as it stopped
+  std::string damage{};                              ///< not empty: it leaves because it cannot mend that
 };
 
 /// On the loop thread, or after the loop has ended.
-[[nodiscard]] engine::OwnDirectory own_directory(const Options& options, Incarnation incarnation, const engine::Engine& engine);
+[[nodiscard]] lifecycle::OwnDirectory own_directory(const Options& options, Incarnation incarnation, const engine::Engine& engine);
 
 /// Blocks until the member may start again, with its data or with an empty directory. Meanwhile its ports say why it waits. False:
 /// it is to exit. The data directory is closed; `metrics_port` may be null.
@@ -61,8 +61,8 @@ class ExclusionWatch {
 
  private:
   void run();
-  void note_rival(const engine::rejoin::Contest* contest);
-  void judge(const std::vector<engine::PeerAnswer>& answers);
+  void note_rival(const lifecycle::rejoin::Contest* contest);
+  void judge(const std::vector<peering::PeerAnswer>& answers);
   [[nodiscard]] std::vector<InitialMember> unheard_members();
 
   struct Traffic {

@@ -8,7 +8,7 @@
 #include "bootstrap.hpp"
 #include "conclave/app/identity.hpp"
 #include "conclave/archive/succession.hpp"
-#include "conclave/engine/rejoin_plan.hpp"
+#include "conclave/lifecycle_core/rejoin_plan.hpp"
 #include "conclave/restore/archive_source.hpp"
 #include "conclave/restore/etcd_source.hpp"
 #include "conclave/restore/sources.hpp"
@@ -78,13 +78,13 @@ std::optional<StateCopy> read_summary(const std::filesystem::path& file) {
 /// Asks again while the answers name members that have not been asked.
 Result<void> probe_all(const OwnView& view, Surveyor::Findings& findings) {
   const Options& options = view.options;
-  engine::OwnDirectory own{options.name, {}, {}, {}};
+  lifecycle::OwnDirectory own{options.name, {}, {}, {}};
   own.members = options.standby_members;
   own.members.insert(own.members.end(), view.callers.begin(), view.callers.end());
   for (const raft::Member& member : view.membership.members) own.members.push_back({member.name, member.peer_address});
   auto& answers = findings.survey.answers;
   for (int round = 0; round < 3; ++round) {
-    auto peers = engine::peers_to_ask(own, known_members(options), answers);
+    auto peers = lifecycle::peers_to_ask(own, known_members(options), answers);
     std::erase_if(peers, [&](const InitialMember& peer) { return std::ranges::count(findings.peers, peer) != 0; });
     if (peers.empty()) break;
     const auto probed =
@@ -106,7 +106,7 @@ Result<std::string> later_writes_beside(const StateCopy& newest, const uploader:
   return restore::discontinuation_of(**archive);
 }
 
-void list_stored_copies(const OwnView& view, engine::Survey& survey) {
+void list_stored_copies(const OwnView& view, lifecycle::Survey& survey) {
   const uploader::Plan plan = backup_of(view);
   const std::string& restore_from = view.options.restore_from;
   const auto key = key_of(plan);
@@ -174,7 +174,8 @@ StateCopy copy_of(const Options& options, const engine::Engine& engine) {
 OwnView view_of(const Options& options, Incarnation incarnation, const engine::Engine& engine) {
   const raft::Core& core = engine.core();
   OwnView view{options, incarnation,
-               engine::report_to({}, core.membership(), core.is_leader() && core.membership_committed(), false), core.membership()};
+               peering::report_to({}, core.membership(), core.is_leader() && core.membership_committed(), false),
+               core.membership()};
   view.report.copies = {copy_of(options, engine)};
   view.status = engine.status();
   view.scrub = engine.scrub();
@@ -248,10 +249,10 @@ Result<restore::RestoredState> read_copy(const OwnView& view, const StateCopy& c
 
 /// A listing cannot show that the files are intact, nor the revision at the end of the log.
 void Surveyor::read_if_chosen(const OwnView& view, Findings& findings) {
-  engine::Survey& survey = findings.survey;
+  lifecycle::Survey& survey = findings.survey;
   for (std::vector<Content> read;;) {
-    findings.diagnosis = engine::diagnose(survey);
-    if (findings.diagnosis.step != engine::Diagnosis::Step::recover) return;
+    findings.diagnosis = lifecycle::diagnose(survey);
+    if (findings.diagnosis.step != lifecycle::Diagnosis::Step::recover) return;
     const auto stored = std::ranges::find(survey.stored, *findings.diagnosis.newest);
     if (stored == survey.stored.end()) return;
     if (const auto known = std::ranges::find(read, *stored, &Content::copy); known != read.end()) {
@@ -263,7 +264,7 @@ void Surveyor::read_if_chosen(const OwnView& view, Findings& findings) {
       if (!content->damage.empty()) survey.backup_problem = content->damage;
       if (!content->damage.empty() && stored->index > content->copy.index)
         survey.backup_problem = "the last " + std::to_string(stored->index.minus(content->copy.index)) + " log entries of " +
-                                engine::describe(*stored) + " cannot be used: " + content->damage;
+                                lifecycle::describe(*stored) + " cannot be used: " + content->damage;
       *stored = read.emplace_back(*content).copy;
     } else {
       survey.backup_problem = content.error().context;
@@ -286,7 +287,7 @@ Result<Surveyor::Content> Surveyor::content_of(const OwnView& view, const StateC
 
 Result<Surveyor::Findings> Surveyor::run(const OwnView& view) {
   Findings findings;
-  engine::Survey& survey = findings.survey;
+  lifecycle::Survey& survey = findings.survey;
   // The members come last, so that the least time passes between their answers and what is done about them.
   list_stored_copies(view, survey);
   if (auto probed = probe_all(view, findings); !probed) return fail(probed.error());
@@ -300,7 +301,7 @@ Result<Surveyor::Findings> Surveyor::run(const OwnView& view) {
   read_if_chosen(view, findings);
   // Only the leader's uploader compares the log with the backup's, which shows a quorum whose disks were rolled back.
   if (view.status && view.status->backup && view.status->backup->failing &&
-      findings.diagnosis.step != engine::Diagnosis::Step::none && findings.diagnosis.step < engine::Diagnosis::Step::evict)
+      findings.diagnosis.step != lifecycle::Diagnosis::Step::none && findings.diagnosis.step < lifecycle::Diagnosis::Step::evict)
     findings.diagnosis.problem += "; also, the backup fails: " + view.status->backup->error;
   return findings;
 }

@@ -10,11 +10,11 @@
 #include "conclave/app/option_types.hpp"
 #include "conclave/archive/uploader.hpp"
 #include "conclave/backup/key.hpp"
-#include "conclave/engine/diagnosis.hpp"
 #include "conclave/engine/engine.hpp"
+#include "conclave/lifecycle_core/diagnosis.hpp"
 #include "conclave/restore/survivor.hpp"
 
-/// Gathers what engine::diagnose() decides on.
+/// Gathers what lifecycle::diagnose() decides on.
 namespace conclave::app {
 
 /// Who may act as root in a state.
@@ -63,8 +63,8 @@ struct OwnView {
 class Surveyor {
  public:
   struct Findings {
-    engine::Survey survey;
-    engine::Diagnosis diagnosis;
+    lifecycle::Survey survey;
+    lifecycle::Diagnosis diagnosis;
     std::vector<InitialMember> peers;  ///< whom it has probed
     /// Of the newest copy, if that is a backup or a snapshot and no member serves.
     std::optional<Administrators> administrators{};

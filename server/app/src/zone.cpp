@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
-#include "conclave/options/kubernetes_names.hpp"
 #include "conclave/kubernetes_api/api_client.hpp"
+#include "conclave/options/kubernetes_names.hpp"
 
 namespace conclave::app {
 namespace {

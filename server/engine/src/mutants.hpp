@@ -23,9 +23,6 @@ CONCLAVE_PLANTED_BUG(share_address);
 /// Newer rules come into force although a member has not said that it knows them.
 CONCLAVE_PLANTED_BUG(raise_unheard);
 
-/// A majority of empty members founds a cluster although others have not answered.
-CONCLAVE_PLANTED_BUG(found_on_silence);
-
 /// Spares are chosen, and voters left where they are, without regard to zones.
 CONCLAVE_PLANTED_BUG(ignore_zones);
 
@@ -43,17 +40,5 @@ CONCLAVE_PLANTED_BUG(skip_roll_call);
 
 /// A member refuses a peer as soon as the removal of that peer is in its log.
 CONCLAVE_PLANTED_BUG(unlink_before_commit);
-
-/// Members leave their cluster for any that was restored from it.
-CONCLAVE_PLANTED_BUG(yield_to_any_restore);
-
-/// A recovery looks at the backup only if no member has data.
-CONCLAVE_PLANTED_BUG(ignore_backup);
-
-/// A recovery trusts a backup that another cluster has written to.
-CONCLAVE_PLANTED_BUG(trust_spoilt_backup);
-
-/// The longer log counts as the newer one.
-CONCLAVE_PLANTED_BUG(compare_index_alone);
 
 }  // namespace conclave::engine::mutants

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "conclave/engine/member_id.hpp"
-#include "conclave/engine/start_plan.hpp"
+#include "conclave/peering/inquiry.hpp"
 #include "conclave/peering/peers.hpp"
 
 namespace conclave::peering {
@@ -35,9 +35,8 @@ Greeting Peers::answer_inquiry(protocol::PeerHello hello, const Reception& recep
   if (!reception.is_certified_for(hello.address)) return {.refusal = wrong_certificate(hello.name, hello.address)};
   protocol::PeerWelcome welcome = welcome_for(hello, now);
   const bool leads = now.leader == self_.id && now.membership_committed;
-  welcome.report = reception.waiting != nullptr
-                       ? *reception.waiting
-                       : engine::report_to(hello.member, membership_, leads, reception.is_connected(hello.member));
+  welcome.report = reception.waiting != nullptr ? *reception.waiting
+                                                : report_to(hello.member, membership_, leads, reception.is_connected(hello.member));
   welcome.term = now.term;
   welcome.parent_cluster = membership_.timeline.parent_cluster;
   welcome.parent_timeline = membership_.timeline.parent;

@@ -64,9 +64,9 @@ PeerReport report_from_status(const Status& status) {
   return {.leads = status.leader == status.member, .copies = {copy}};
 }
 
-Result<engine::PeerAnswer> ask_member(const raft::Member& member, const std::optional<TlsOptions>& tls,
-                                      std::chrono::milliseconds timeout) {
-  engine::PeerAnswer answer{member.name};
+Result<peering::PeerAnswer> ask_member(const raft::Member& member, const std::optional<TlsOptions>& tls,
+                                       std::chrono::milliseconds timeout) {
+  peering::PeerAnswer answer{member.name};
   // A member that let the system choose its port has recorded port 0.
   if (!member.client_address.empty() && !member.client_address.ends_with(":0")) {
     auto link = open_probe(member.client_address, tls, timeout);
@@ -138,12 +138,12 @@ StateCopy copy_of(const Survivor& survivor) {
 }
 
 PeerReport report_of(const Survivor& survivor) {
-  return {.empty = true, .voters = engine::report_to({}, survivor.membership, false, false).voters, .copies = {copy_of(survivor)}};
+  return {.empty = true, .voters = peering::report_to({}, survivor.membership, false, false).voters, .copies = {copy_of(survivor)}};
 }
 
-Result<std::vector<engine::PeerAnswer>> ask_members(const Survivor& survivor, const std::optional<TlsOptions>& tls,
-                                                    std::chrono::milliseconds timeout) {
-  std::vector<engine::PeerAnswer> answers;
+Result<std::vector<peering::PeerAnswer>> ask_members(const Survivor& survivor, const std::optional<TlsOptions>& tls,
+                                                     std::chrono::milliseconds timeout) {
+  std::vector<peering::PeerAnswer> answers;
   for (const raft::Member& member : survivor.membership.members) {
     if (member.name == survivor.name) continue;
     auto answer = ask_member(member, tls, timeout);

@@ -17,7 +17,7 @@ class PeerProbe : public std::enable_shared_from_this<PeerProbe> {
 
   void start();
   void stop();
-  [[nodiscard]] const engine::PeerAnswer& answer() const { return answer_; }
+  [[nodiscard]] const peering::PeerAnswer& answer() const { return answer_; }
   [[nodiscard]] const ProbeTarget& target() const { return target_; }
   void answered(const protocol::PeerWelcome& welcome);
   /// Only the first answer or failure counts.
@@ -32,7 +32,7 @@ class PeerProbe : public std::enable_shared_from_this<PeerProbe> {
   net::Lookups::Ticket lookup_ = 0;
   asio::ip::tcp::socket socket_;
   std::shared_ptr<Link> link_;
-  engine::PeerAnswer answer_;
+  peering::PeerAnswer answer_;
   bool ended_ = false;
 };
 

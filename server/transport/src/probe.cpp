@@ -10,7 +10,7 @@
 
 namespace conclave::transport {
 
-Result<std::vector<engine::PeerAnswer>> probe_peers(const Config& config, std::span<const ProbeTarget> peers, Duration patience) {
+Result<std::vector<peering::PeerAnswer>> probe_peers(const Config& config, std::span<const ProbeTarget> peers, Duration patience) {
   NullLogSink log;  // the answers say what failed
   Counters counters;
   std::unique_ptr<net::TlsContext> tls;
@@ -27,7 +27,7 @@ Result<std::vector<engine::PeerAnswer>> probe_peers(const Config& config, std::s
   }
   const Instant until = Hub::now() + patience;
   while (Hub::now() < until && hub.io.run_one_for(until - Hub::now()) != 0) hub.flush_dirty();
-  std::vector<engine::PeerAnswer> answers;
+  std::vector<peering::PeerAnswer> answers;
   for (const auto& probe : probes) {
     answers.push_back(probe->answer());
     probe->stop();
@@ -39,7 +39,7 @@ Result<std::vector<engine::PeerAnswer>> probe_peers(const Config& config, std::s
 Result<void> ask_peers(const Config& config, std::span<const ProbeTarget> peers, Duration patience, LogSink& log) {
   const auto answers = probe_peers(config, peers, patience);
   if (!answers.has_value()) return fail(answers.error());
-  for (const engine::PeerAnswer& answer : *answers) {
+  for (const peering::PeerAnswer& answer : *answers) {
     if (!answer.failure.empty()) log.debug("asked a peer", {{"peer", answer.name}, {"end", answer.failure}});
     if (answer.known_incarnation.is_zero() || answer.known_incarnation == config.incarnation) continue;
     return fail(Errc::wrong_member,

@@ -2,8 +2,8 @@
 #include <fstream>
 #include <sstream>
 
-#include "conclave/options/options.hpp"
 #include "conclave/command_line/settings.hpp"
+#include "conclave/options/options.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "conclave/engine/damage_plan.hpp"
 #include "conclave/engine/member_id.hpp"
+#include "conclave/lifecycle_core/damage_plan.hpp"
 #include "conclave/raft/membership_change.hpp"
 #include "engine/engine_cluster.hpp"
 #include "engine/workload.hpp"
@@ -70,8 +70,8 @@ class DamageWorld {
     });
   }
 
-  [[nodiscard]] std::vector<engine::PeerAnswer> probe(const raft::Membership& members, MemberId asker) {
-    std::vector<engine::PeerAnswer> answers;
+  [[nodiscard]] std::vector<peering::PeerAnswer> probe(const raft::Membership& members, MemberId asker) {
+    std::vector<peering::PeerAnswer> answers;
     for (const raft::Member& member : members.members) {
       const EngineNode& peer = node(member.id);
       if (!peer.is_up() || peer.is_paused()) continue;
@@ -81,7 +81,7 @@ class DamageWorld {
            .cluster = peer.config().cluster,
            .timeline = peer.engine()->timeline().id,
            .incarnation = peer.config().incarnation,
-           .report = engine::report_to(asker, core.membership(), core.is_leader() && core.membership_committed(), false),
+           .report = peering::report_to(asker, core.membership(), core.is_leader() && core.membership_committed(), false),
            .term = core.term()});
     }
     return answers;
@@ -101,8 +101,8 @@ class DamageWorld {
     const Index acknowledged = raft_.committed_max();
     node(victim.id).leave();
     await("the damaged member never rejoins", [&] {
-      const engine::DamagedDirectory own{victim.name, node(victim.id).config().cluster};
-      return std::holds_alternative<engine::rejoin::SetAside>(engine::judge_damage(own, probe(before, victim.id)));
+      const lifecycle::DamagedDirectory own{victim.name, node(victim.id).config().cluster};
+      return std::holds_alternative<lifecycle::rejoin::SetAside>(lifecycle::judge_damage(own, probe(before, victim.id)));
     });
     const auto has_all = [&](MemberId id) { return node(id).is_up() && node(id).engine()->core().status().last >= acknowledged; };
     require(std::ranges::any_of(before.voters, has_all),

@@ -22,8 +22,8 @@ class DisastersWorld {
 
  private:
   using Host = model::Host;
-  using Origin = engine::RecoveryOrder::Origin;
-  using Step = engine::Diagnosis::Step;
+  using Origin = lifecycle::RecoveryOrder::Origin;
+  using Step = lifecycle::Diagnosis::Step;
 
   Host& any_host() { return site_.hosts[prng_.below(site_.hosts.size())]; }
   Host& host_named(const std::string& name) { return *std::ranges::find(site_.hosts, name, &Host::name); }
@@ -72,10 +72,10 @@ class DisastersWorld {
 
   void meet_successor(Host& host) {
     auto answers = site_.survey_by(host).answers;
-    std::erase_if(answers, [&](const engine::PeerAnswer& answer) { return answer.name == host.name; });
-    const auto step = engine::judge_succession(site_.directory_of(host), answers);
+    std::erase_if(answers, [&](const peering::PeerAnswer& answer) { return answer.name == host.name; });
+    const auto step = lifecycle::judge_succession(site_.directory_of(host), answers);
     if (!step) return;
-    if (!std::holds_alternative<engine::rejoin::SetAside>(*step)) return static_cast<void>(++report_.contests);
+    if (!std::holds_alternative<lifecycle::rejoin::SetAside>(*step)) return static_cast<void>(++report_.contests);
     require(!host.has_leader, [&] { return host.name + " is part of a quorum that serves, and gives up its data"; });
     const auto is_successor = [&](const Host& other) { return other.leads && other.data->parent == host.data->history; };
     const auto keeps = [&](const Host& other) { return is_successor(other) && endangered(*host.data, *other.data).empty(); };
@@ -106,7 +106,7 @@ class DisastersWorld {
 
   /// An empty member joins the cluster that the judge prefers, and a removed one its own.
   void rejoin(Host& host) {
-    const engine::Diagnosis diagnosis = engine::diagnose(site_.survey_by(host));
+    const lifecycle::Diagnosis diagnosis = lifecycle::diagnose(site_.survey_by(host));
     if (diagnosis.leader.empty()) return;
     Host& leader = host_named(diagnosis.leader);
     if (host.data && host.data->history != leader.data->history) return;
@@ -173,13 +173,13 @@ class DisastersWorld {
     } else if (pick < 5 && host.up && !host.recovering) {
       begin_recovery(host, {pick == 3 ? Origin::flag : Origin::deadline});
     } else if (pick < 9 && host.up) {
-      obey(engine::diagnose(site_.survey_by(host)));
+      obey(lifecycle::diagnose(site_.survey_by(host)));
     }
     for (Host& one : site_.hosts)
       if (one.recovering && prng_.chance(2, 3)) finish_recovery(one);
   }
 
-  void begin_recovery(Host& host, engine::RecoveryOrder order) {
+  void begin_recovery(Host& host, lifecycle::RecoveryOrder order) {
     host.recovering = std::move(order);
     host.leads = host.has_leader = false;
     site_.elect();
@@ -187,12 +187,12 @@ class DisastersWorld {
   }
 
   void finish_recovery(Host& host) {
-    const engine::Survey survey = site_.survey_by(host);
-    const engine::Diagnosis diagnosis = engine::diagnose(survey);
-    const engine::RecoveryVerdict verdict = engine::judge_recovery(survey, diagnosis, host.name, *host.recovering);
+    const lifecycle::Survey survey = site_.survey_by(host);
+    const lifecycle::Diagnosis diagnosis = lifecycle::diagnose(survey);
+    const lifecycle::RecoveryVerdict verdict = lifecycle::judge_recovery(survey, diagnosis, host.name, *host.recovering);
     const Origin origin = std::exchange(host.recovering, std::nullopt)->origin;
-    if (verdict.kind != engine::RecoveryVerdict::Kind::proceed) return static_cast<void>(++report_.refusals);
-    note(host.name + " recovers from " + engine::describe(verdict.source));
+    if (verdict.kind != lifecycle::RecoveryVerdict::Kind::proceed) return static_cast<void>(++report_.refusals);
+    note(host.name + " recovers from " + lifecycle::describe(verdict.source));
     const model::Data source = site_.data_of(verdict.source);
     check_recovery(source, diagnosis, origin);
     ++(verdict.source.kind == StateCopy::Kind::backup ? report_.from_backups : report_.from_members);
@@ -202,7 +202,7 @@ class DisastersWorld {
     site_.elect();
   }
 
-  void check_recovery(const model::Data& source, const engine::Diagnosis& diagnosis, Origin origin) {
+  void check_recovery(const model::Data& source, const lifecycle::Diagnosis& diagnosis, Origin origin) {
     const auto check_copy = [&](const model::Data& data, const std::string& name, bool is_named) {
       require(endangered(data, source).empty() || (is_named && origin != Origin::deadline), [&] {
         return "a recovery drops acknowledged writes of " + name + ", and does not say so; it says: " + diagnosis.loses;
@@ -236,7 +236,7 @@ class DisastersWorld {
       if (!kept.contains(id)) given_up_.insert(id);
   }
 
-  void obey(const engine::Diagnosis& diagnosis) {
+  void obey(const lifecycle::Diagnosis& diagnosis) {
     for (const std::string& name : diagnosis.targets) {
       Host& host = host_named(name);
       if (diagnosis.step == Step::start) host.up = true;
@@ -258,7 +258,7 @@ class DisastersWorld {
     }
     for (int commands = 0;; ++commands) {
       for (int i = 0; i < 3; ++i) settle();
-      const engine::Diagnosis diagnosis = engine::diagnose(site_.survey_by(any_host()));
+      const lifecycle::Diagnosis diagnosis = lifecycle::diagnose(site_.survey_by(any_host()));
       if (diagnosis.step == Step::none) break;
       require(commands < 2, [&] { return "liveness: two commands of the doctor are not enough: " + diagnosis.problem; });
       obey(diagnosis);

@@ -17,7 +17,7 @@ struct DisastersReport {
 };
 
 /// Disks are lost, rolled back and unmounted, and an operator restores and recovers at the wrong times and places. The real
-/// engine::diagnose(), judge_recovery() and judge_succession() decide; Raft and the backup are a model (site_model.hpp).
+/// lifecycle::diagnose(), judge_recovery() and judge_succession() decide; Raft and the backup are a model (site_model.hpp).
 void run_disasters(World& world, const RunOptions& options, DisastersReport& report);
 void run_disasters_world(World& world, const RunOptions& options);
 

@@ -113,9 +113,9 @@ Data Site::successor_of(const Data& source, const std::string& name, bool recove
   return data;
 }
 
-engine::PeerAnswer Site::answer_of(const Host& host) const {
+peering::PeerAnswer Site::answer_of(const Host& host) const {
   if (!host.up) return {host.name, "timed out"};
-  engine::PeerAnswer answer{.name = host.name, .report = PeerReport{.empty = !host.runs(), .leads = host.leads}};
+  peering::PeerAnswer answer{.name = host.name, .report = PeerReport{.empty = !host.runs(), .leads = host.leads}};
   PeerReport& report = *answer.report;
   report.client_address = host.name;
   report.recovering = host.recovering.has_value();
@@ -136,8 +136,8 @@ engine::PeerAnswer Site::answer_of(const Host& host) const {
   return answer;
 }
 
-engine::Survey Site::survey_by(const Host& host) const {
-  engine::Survey survey;
+lifecycle::Survey Site::survey_by(const Host& host) const {
+  lifecycle::Survey survey;
   for (const Host& other : hosts) {
     survey.answers.push_back(answer_of(other));
     survey.listed.push_back(other.name);
@@ -149,9 +149,9 @@ engine::Survey Site::survey_by(const Host& host) const {
   return survey;
 }
 
-engine::OwnDirectory Site::directory_of(const Host& host) const {
+lifecycle::OwnDirectory Site::directory_of(const Host& host) const {
   const Data& data = *host.data;
-  engine::OwnDirectory own{host.name, MemberId(), data.incarnation, ClusterId(data.history), TimelineId(data.history)};
+  lifecycle::OwnDirectory own{host.name, MemberId(), data.incarnation, ClusterId(data.history), TimelineId(data.history)};
   for (const auto& [name, incarnation] : data.log.back().voters) own.voters.push_back(name);
   own.revision = data.log.back().revision;
   own.has_leader = host.has_leader;

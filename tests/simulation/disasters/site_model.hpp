@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "conclave/engine/diagnosis.hpp"
-#include "conclave/engine/rejoin_plan.hpp"
+#include "conclave/lifecycle_core/diagnosis.hpp"
+#include "conclave/lifecycle_core/rejoin_plan.hpp"
 
 /// Machines, logs and a backup as plain values. Elections and replication happen in one step among the machines that are up.
 namespace conclave::sim::model {
@@ -46,8 +46,8 @@ struct Host {
   bool has_leader = false;
   std::optional<Data> data{};
   std::optional<Data> set_aside{};
-  std::optional<Data> image{};                        ///< an earlier state of its disk
-  std::optional<engine::RecoveryOrder> recovering{};  ///< it has closed its data for that
+  std::optional<Data> image{};                           ///< an earlier state of its disk
+  std::optional<lifecycle::RecoveryOrder> recovering{};  ///< it has closed its data for that
 
   [[nodiscard]] bool runs() const { return up && data && !recovering; }
 };
@@ -72,9 +72,9 @@ struct Site {
   /// The first directory of a cluster of one that begins with `source`.
   [[nodiscard]] Data successor_of(const Data& source, const std::string& name, bool recovered);
 
-  [[nodiscard]] engine::PeerAnswer answer_of(const Host& host) const;
-  [[nodiscard]] engine::Survey survey_by(const Host& host) const;
-  [[nodiscard]] engine::OwnDirectory directory_of(const Host& host) const;
+  [[nodiscard]] peering::PeerAnswer answer_of(const Host& host) const;
+  [[nodiscard]] lifecycle::Survey survey_by(const Host& host) const;
+  [[nodiscard]] lifecycle::OwnDirectory directory_of(const Host& host) const;
   [[nodiscard]] const Data& data_of(const StateCopy& copy) const;
 };
 

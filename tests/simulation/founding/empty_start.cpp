@@ -29,7 +29,7 @@ void EmptyStart::begin(Incarnation incarnation) {
   incarnation_ = incarnation;
   restore_from_ = site_.restore_from;
   plan_.emplace(
-      engine::StartPlan::Options{site_token, machine_.listed().name, incarnation, site_.members, restore_from_ != nullptr});
+      lifecycle::StartPlan::Options{site_token, machine_.listed().name, incarnation, site_.members, restore_from_ != nullptr});
   ask_peers();
 }
 
@@ -66,7 +66,7 @@ void EmptyStart::ask_peer(std::size_t slot) {
   ListedMachine& peer = site_.machine_at(plan_->peers()[slot].peer_address);
   site_.network.send(machine_.endpoint(), peer.endpoint(), [this, &peer, slot, round = round_] {
     ClusterLife* const life = peer.engine() != nullptr ? peer.directory()->life : nullptr;
-    const engine::PeerAnswer answer = peer.start().answer_to(machine_.config().self);
+    const peering::PeerAnswer answer = peer.start().answer_to(machine_.config().self);
     site_.network.send(peer.endpoint(), machine_.endpoint(), [this, slot, round, life, answer] {
       if (round != round_ || answers_[slot].failure != "timed out") return;
       answers_[slot] = answer;
@@ -76,7 +76,7 @@ void EmptyStart::ask_peer(std::size_t slot) {
   });
 }
 
-engine::PeerAnswer EmptyStart::answer_to(MemberId asker) const {
+peering::PeerAnswer EmptyStart::answer_to(MemberId asker) const {
   const std::string& name = machine_.listed().name;
   if (plan_) return {name, {}, {}, {}, incarnation_, {}, {}, plan_->report(obstacle(), {})};
   if (machine_.engine() == nullptr) return {name, "connection refused"};
@@ -92,7 +92,7 @@ void EmptyStart::decide() {
   std::visit([this](const auto& step) { carry_out(step); }, plan_->next(answers_, obstacle()));
 }
 
-void EmptyStart::carry_out(const engine::start::Wait& step) {
+void EmptyStart::carry_out(const lifecycle::start::Wait& step) {
   pause_ = step.reason == reason_ ? std::min(2 * pause_, round_pause_max) : round_pause_min;
   if (std::exchange(reason_, step.reason) != step.reason) machine_.note("waits: " + reason_);
   machine_.after(pause_, "ask again", [this] { ask_peers(); });
@@ -106,7 +106,7 @@ void EmptyStart::create_directory(std::function<void()> create) {
   });
 }
 
-void EmptyStart::carry_out(const engine::start::Found& step) {
+void EmptyStart::carry_out(const lifecycle::start::Found& step) {
   // A late answer can still lead a member into a cluster that is gone. Such a directory is younger than this round.
   for (const auto& other : site_.machines) {
     require(other->directory() == nullptr || other->directory()->created >= round_began_,
@@ -130,11 +130,11 @@ void EmptyStart::carry_out(const engine::start::Found& step) {
   });
 }
 
-void EmptyStart::carry_out(const engine::start::Join& step) {
+void EmptyStart::carry_out(const lifecycle::start::Join& step) {
   // Of two histories with one cluster id the directory may get the wrong one here; ListedMachine::receive corrects that.
-  const auto peer = std::ranges::find(answers_, step.cluster, &engine::PeerAnswer::cluster);
+  const auto peer = std::ranges::find(answers_, step.cluster, &peering::PeerAnswer::cluster);
   ClusterLife* const life = lives_[static_cast<std::size_t>(peer - answers_.begin())];
-  const bool is_founder = std::ranges::count(answers_, incarnation_, &engine::PeerAnswer::known_incarnation) != 0;
+  const bool is_founder = std::ranges::count(answers_, incarnation_, &peering::PeerAnswer::known_incarnation) != 0;
   machine_.note(reason_ = "joins");
   in_step_ = true;
   site_.on_step(machine_);
@@ -144,7 +144,7 @@ void EmptyStart::carry_out(const engine::start::Join& step) {
   });
 }
 
-void EmptyStart::carry_out(const engine::start::RequestAdmission& step) {
+void EmptyStart::carry_out(const lifecycle::start::RequestAdmission& step) {
   machine_.note(reason_ = step.replace ? "requests its lost place" : "requests a place");
   in_step_ = true;
   site_.on_step(machine_);

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "conclave/engine/start_plan.hpp"
+#include "conclave/lifecycle_core/start_plan.hpp"
 #include "founding/site.hpp"
 
 namespace conclave::sim {
@@ -26,12 +26,12 @@ class EmptyStart {
  private:
   void ask_peers();
   void ask_peer(std::size_t slot);
-  [[nodiscard]] engine::PeerAnswer answer_to(MemberId asker) const;
+  [[nodiscard]] peering::PeerAnswer answer_to(MemberId asker) const;
   void decide();
-  void carry_out(const engine::start::Wait& step);
-  void carry_out(const engine::start::Found& step);
-  void carry_out(const engine::start::Join& step);
-  void carry_out(const engine::start::RequestAdmission& step);
+  void carry_out(const lifecycle::start::Wait& step);
+  void carry_out(const lifecycle::start::Found& step);
+  void carry_out(const lifecycle::start::Join& step);
+  void carry_out(const lifecycle::start::RequestAdmission& step);
   void add_self(bool standby);
   void request_ended(Duration pause);
   /// Closes the ports, and runs `create` a little later.
@@ -44,10 +44,10 @@ class EmptyStart {
   Prng prng_;
   Incarnation incarnation_;
   std::shared_ptr<const SavedState> restore_from_;
-  std::optional<engine::StartPlan> plan_;  // nothing: the ports are closed
+  std::optional<lifecycle::StartPlan> plan_;  // nothing: the ports are closed
   std::uint64_t round_ = 0;
   Instant round_began_{};
-  std::vector<engine::PeerAnswer> answers_;
+  std::vector<peering::PeerAnswer> answers_;
   std::vector<ClusterLife*> lives_;  // of those that answered
   std::size_t open_answers_ = 0;
   std::optional<Instant> called_;

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "conclave/engine/member_id.hpp"
-#include "conclave/engine/rejoin_plan.hpp"
+#include "conclave/lifecycle_core/rejoin_plan.hpp"
 #include "conclave/raft/membership_change.hpp"
 
 namespace conclave::sim::zones {
@@ -147,18 +147,18 @@ void Fleet::check_directory(Host& host, const EngineNode& leader) {
     if (record == nullptr && core.term() >= own_core.term()) host.node->leave();
     return;
   }
-  engine::OwnDirectory own{host.name, node.id(), node.config().incarnation, node.config().cluster, node.engine()->timeline().id};
+  lifecycle::OwnDirectory own{host.name, node.id(), node.config().incarnation, node.config().cluster, node.engine()->timeline().id};
   own.term = own_core.term();
   own.membership_index = node.knows_members_since();
   own.has_declaration = !own_core.membership().settings.members.empty();
-  engine::PeerAnswer answer{leader.config().name, {}, leader.config().cluster, leader.engine()->timeline().id};
+  peering::PeerAnswer answer{leader.config().name, {}, leader.config().cluster, leader.engine()->timeline().id};
   answer.incarnation = leader.config().incarnation;
   answer.known_incarnation = record == nullptr ? Incarnation() : record->incarnation;
   answer.membership_index = core.membership_index();
-  answer.report = engine::report_to(node.id(), core.membership(), true, false);
+  answer.report = peering::report_to(node.id(), core.membership(), true, false);
   answer.term = core.term();
-  const engine::rejoin::Step step = engine::judge_directory(own, std::span(&answer, 1));
-  if (std::holds_alternative<engine::rejoin::Discard>(step) || std::holds_alternative<engine::rejoin::SetAside>(step))
+  const lifecycle::rejoin::Step step = lifecycle::judge_directory(own, std::span(&answer, 1));
+  if (std::holds_alternative<lifecycle::rejoin::Discard>(step) || std::holds_alternative<lifecycle::rejoin::SetAside>(step))
     host.node->leave();
 }
 

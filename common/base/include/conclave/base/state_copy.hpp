@@ -7,7 +7,7 @@
 
 namespace conclave {
 
-/// One copy of a cluster's state, as far as it must be known to tell which copy is newest (engine/newest_copy.hpp).
+/// One copy of a cluster's state, as far as it must be known to tell which copy is newest (lifecycle_core/newest_copy.hpp).
 struct StateCopy {
   /// In the order of preference among equal copies. Numbers are never reused.
   enum class Kind : std::uint8_t { member = 0, set_aside = 1, backup = 2, snapshot = 3 };

@@ -12,12 +12,12 @@
 #include "conclave/base/result.hpp"
 #include "conclave/base/time.hpp"
 #include "conclave/base/tls_rules.hpp"
-#include "conclave/engine/start_mode.hpp"
+#include "conclave/lifecycle_core/start_mode.hpp"
 #include "conclave/mvcc/limits.hpp"
 
 namespace conclave::options {
 
-using engine::StartMode;
+using lifecycle::StartMode;
 
 enum class LogFormat : std::uint8_t { text, json };
 

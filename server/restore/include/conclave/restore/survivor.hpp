@@ -9,7 +9,7 @@
 
 #include "conclave/base/log_sink.hpp"
 #include "conclave/client.hpp"
-#include "conclave/engine/start_plan.hpp"
+#include "conclave/lifecycle_core/start_plan.hpp"
 #include "conclave/restore/state_rows.hpp"
 
 /// Restoring from the data directory of a stopped member after the cluster has lost quorum.
@@ -33,7 +33,7 @@ struct Survivor {
 
 /// Asks each other member at its client address, and tries its peer address if that gives nothing. For a tool that lacks the
 /// members' own certificates. Errors: those of the TLS files.
-[[nodiscard]] Result<std::vector<engine::PeerAnswer>> ask_members(const Survivor& survivor, const std::optional<TlsOptions>& tls,
-                                                                  std::chrono::milliseconds timeout);
+[[nodiscard]] Result<std::vector<peering::PeerAnswer>> ask_members(const Survivor& survivor, const std::optional<TlsOptions>& tls,
+                                                                   std::chrono::milliseconds timeout);
 
 }  // namespace conclave::restore

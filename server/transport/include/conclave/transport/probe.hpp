@@ -6,7 +6,7 @@
 
 #include "conclave/base/log_sink.hpp"
 #include "conclave/base/result.hpp"
-#include "conclave/engine/start_plan.hpp"
+#include "conclave/peering/inquiry.hpp"
 #include "conclave/transport/config.hpp"
 
 namespace conclave::transport {
@@ -21,7 +21,7 @@ struct ProbeTarget {
 /// Asks each of `peers` at once what it knows of this member, and gives one answer for each, in order. With a zero `config.cluster`
 /// it is an inquiry, which members of any cluster with the same token answer with a report. Blocks for at most `patience`. Errors:
 /// those of the certificate files.
-[[nodiscard]] Result<std::vector<engine::PeerAnswer>> probe_peers(const Config& config, std::span<const ProbeTarget> peers,
+[[nodiscard]] Result<std::vector<peering::PeerAnswer>> probe_peers(const Config& config, std::span<const ProbeTarget> peers,
                                                                   Duration patience);
 
 /// Asks the other members, before a member with an empty data directory starts for the first time, whether they know it: a member

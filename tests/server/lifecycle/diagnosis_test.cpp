@@ -1,11 +1,11 @@
 /// Which copy is newest, what the doctor advises, and who may recover.
-#include "conclave/engine/diagnosis.hpp"
+#include "conclave/lifecycle_core/diagnosis.hpp"
 
 #include <algorithm>
 
 #include "conclave/test/catch.hpp"
 
-namespace conclave::engine {
+namespace conclave::lifecycle {
 namespace {
 
 using DoctorStep = Diagnosis::Step;
@@ -186,4 +186,4 @@ TEST_CASE("a forked backup is reclaimed from a drill and from a replaced cluster
   CHECK(seen_in(second).loses == "the writes after revision 20 of " + describe(first));
 }
 
-}  // namespace conclave::engine
+}  // namespace conclave::lifecycle

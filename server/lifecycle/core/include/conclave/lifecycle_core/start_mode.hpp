@@ -2,7 +2,7 @@
 
 #include <cstdint>
 
-namespace conclave::engine {
+namespace conclave::lifecycle {
 
 /// How a member with an empty data directory finds its cluster. Only `members` waits for every listed member before it bootstraps
 /// a cluster, and rejoins by itself.
@@ -17,4 +17,4 @@ enum class StartMode : std::uint8_t {
   discovery_srv,    ///< --discovery-srv: becomes `initial_cluster` when the records are read
 };
 
-}  // namespace conclave::engine
+}  // namespace conclave::lifecycle

@@ -7,41 +7,22 @@
 #include <variant>
 #include <vector>
 
-#include "conclave/base/peer_report.hpp"
 #include "conclave/engine/initial_members.hpp"
-#include "conclave/engine/start_mode.hpp"
+#include "conclave/lifecycle_core/start_mode.hpp"
+#include "conclave/peering/inquiry.hpp"
 
 /// How a member with an empty data directory decides to bootstrap a cluster, to join one, or to wait. Pure: the caller probes
 /// the peers and executes the steps. docs/decisions/0120-timelines-and-one-way-to-start.md gives the reasons.
-namespace conclave::engine {
+namespace conclave::lifecycle {
 
-/// The result of probing one peer.
-struct PeerAnswer {
-  std::string name;
-  std::string failure{};  ///< why there is no response; empty: there is one, and the other fields are valid
-  ClusterId cluster{};
-  TimelineId timeline{};
-  Incarnation incarnation{};        ///< the peer's
-  Incarnation known_incarnation{};  ///< the prober's, as the peer's membership records it; zero: none
-  Index membership_index{};
-  std::optional<PeerReport> report{};  ///< nothing: the peer has an older program
-  Term term{};
-  ClusterId parent_cluster{};  ///< the cluster that the peer's was restored from and replaces; zero: none
-  TimelineId parent_timeline{};
-  raft::EntryId last{};         ///< of the peer's log; zero while it has a leader
-  bool may_run = false;         ///< with `failure`: a process took the connection, or the name servers did not respond
-  std::string known_address{};  ///< the prober's peer address in a member list; a probe does not return it
-};
+using engine::InitialMember;
+using peering::PeerAnswer;
 
 /// Whether the peer belongs to a cluster that was restored from this cluster and timeline, to replace it. A zero `timeline` is that
 /// of a member that has applied none.
 [[nodiscard]] bool succeeds(const PeerAnswer& answer, ClusterId cluster, TimelineId timeline);
 /// Why the declaration in `report` keeps `name` out of the cluster; empty: it has the name, or there is none.
 [[nodiscard]] std::string exclusion_of(const std::string& name, const PeerReport& report);
-
-/// The response of a member with data to a probe by `asker`. `leads`: the member leads and `membership` is committed. `connected`:
-/// it has a connection from `asker`.
-[[nodiscard]] PeerReport report_to(MemberId asker, const raft::Membership& membership, bool leads, bool connected);
 
 namespace start {
 
@@ -130,4 +111,4 @@ class StartPlan {
   std::vector<Incarnation> empty_before_;  // of all peers, if all were empty in the previous round
 };
 
-}  // namespace conclave::engine
+}  // namespace conclave::lifecycle

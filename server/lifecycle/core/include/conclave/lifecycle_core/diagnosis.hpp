@@ -5,10 +5,10 @@
 #include <string_view>
 #include <vector>
 
-#include "conclave/engine/newest_copy.hpp"
+#include "conclave/lifecycle_core/newest_copy.hpp"
 
 /// What is wrong with a cluster, and the one step that comes next. Pure: the caller probes the members and reads the backup.
-namespace conclave::engine {
+namespace conclave::lifecycle {
 
 /// Everything that one member or tool can see.
 struct Survey {
@@ -81,4 +81,4 @@ struct RecoveryVerdict {
 [[nodiscard]] RecoveryVerdict judge_recovery(const Survey& survey, const Diagnosis& diagnosis, const std::string& self,
                                              const RecoveryOrder& order);
 
-}  // namespace conclave::engine
+}  // namespace conclave::lifecycle

@@ -1,5 +1,5 @@
 /// How a member with an empty directory decides to found a cluster, to join one, or to wait.
-#include "conclave/engine/start_plan.hpp"
+#include "conclave/lifecycle_core/start_plan.hpp"
 
 #include <algorithm>
 
@@ -7,7 +7,7 @@
 #include "conclave/raft/membership_change.hpp"
 #include "conclave/test/catch.hpp"
 
-namespace conclave::engine {
+namespace conclave::lifecycle {
 namespace {
 
 constexpr ClusterId running_cluster{500};
@@ -16,7 +16,7 @@ constexpr TimelineId running_timeline{600};
 constexpr std::uint64_t empty_base = 10;
 
 std::string listed_name(std::uint64_t number) { return "n" + std::to_string(number); }
-MemberId listed_id(std::uint64_t number) { return member_id("t", listed_name(number)); }
+MemberId listed_id(std::uint64_t number) { return engine::member_id("t", listed_name(number)); }
 
 std::vector<InitialMember> listed(std::uint64_t count = 3) {
   std::vector<InitialMember> members;
@@ -39,7 +39,7 @@ raft::Member& record_of(raft::Membership& membership, std::uint64_t number) {
 }
 
 raft::Membership running_membership(std::uint64_t count = 3) {
-  raft::Membership membership = *founding_membership("t", listed(count));
+  raft::Membership membership = *engine::founding_membership("t", listed(count));
   membership.timeline = {.id = running_timeline};
   for (std::uint64_t number = 1; number <= count; ++number) {
     record_of(membership, number).incarnation = Incarnation(number);
@@ -54,7 +54,7 @@ PeerAnswer peer_with_data(std::uint64_t number, const raft::Membership& membersh
   return {listed_name(number), {},
           running_cluster,     membership.timeline.id,
           Incarnation(number), asker == membership.members.end() ? Incarnation() : asker->incarnation,
-          Index(40),           report_to(listed_id(3), membership, leads, false)};
+          Index(40),           peering::report_to(listed_id(3), membership, leads, false)};
 }
 
 start::Step step_after(StartPlan& plan, const std::vector<PeerAnswer>& answers, const std::string& obstacle = {}) {
@@ -92,7 +92,7 @@ bool mentions(const std::string& text, std::string_view part) { return text.find
 
 TEST_CASE("the first listed member founds the cluster after two rounds in which all are empty, and records every directory") {
   start::Found found = founding_by_n1({empty_peer(2), empty_peer(3)});
-  CHECK(found.cluster == drawn_cluster_id("t", Incarnation(empty_base + 1)));
+  CHECK(found.cluster == engine::drawn_cluster_id("t", Incarnation(empty_base + 1)));
   CHECK(found.membership.voters.size() == 3);
   CHECK(found.membership.timeline == raft::Timeline{.founding = true});
   for (std::uint64_t number = 1; number <= 3; ++number)
@@ -340,4 +340,4 @@ TEST_CASE("with --join ENDPOINT a member requests its entry, corrects its addres
   CHECK_FALSE(step_for(list).has_value());
 }
 
-}  // namespace conclave::engine
+}  // namespace conclave::lifecycle

@@ -1,9 +1,9 @@
 /// What becomes of the data directory of a member whose cluster may have gone on without it.
-#include "conclave/engine/rejoin_plan.hpp"
+#include "conclave/lifecycle_core/rejoin_plan.hpp"
 
 #include "conclave/test/catch.hpp"
 
-namespace conclave::engine {
+namespace conclave::lifecycle {
 namespace {
 
 OwnDirectory removed_member() {
@@ -155,4 +155,4 @@ TEST_CASE("a removed member asks the listed members, those that it knew, and the
         std::vector<InitialMember>{{"n1", "n1:1"}, {"n5", "n5:1"}, {"s1", "s1:1"}});
 }
 
-}  // namespace conclave::engine
+}  // namespace conclave::lifecycle

@@ -1,9 +1,9 @@
 /// When a member gives up a damaged data directory.
-#include "conclave/engine/damage_plan.hpp"
+#include "conclave/lifecycle_core/damage_plan.hpp"
 
 #include "conclave/test/catch.hpp"
 
-namespace conclave::engine {
+namespace conclave::lifecycle {
 namespace {
 
 /// n1 is damaged, n2 leads, and n3 follows.
@@ -51,4 +51,4 @@ TEST_CASE_METHOD(DamagedCluster, "damaged data is deleted only for want of room,
   CHECK(ends_in<rejoin::SetAside>());
 }
 
-}  // namespace conclave::engine
+}  // namespace conclave::lifecycle

@@ -1,13 +1,13 @@
-#include "conclave/engine/rejoin_plan.hpp"
+#include "conclave/lifecycle_core/rejoin_plan.hpp"
 
 #include <algorithm>
 #include <functional>
 
-#include "conclave/engine/newest_copy.hpp"
+#include "conclave/lifecycle_core/newest_copy.hpp"
 #include "conclave/raft/membership_change.hpp"
 #include "mutants.hpp"
 
-namespace conclave::engine {
+namespace conclave::lifecycle {
 namespace {
 
 bool shares_history(const OwnDirectory& own, const PeerAnswer& answer) {
@@ -130,4 +130,4 @@ std::vector<InitialMember> peers_to_ask(const OwnDirectory& own, std::span<const
   return peers;
 }
 
-}  // namespace conclave::engine
+}  // namespace conclave::lifecycle

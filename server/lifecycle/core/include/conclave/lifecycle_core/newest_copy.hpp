@@ -5,11 +5,11 @@
 #include <vector>
 
 #include "conclave/base/state_copy.hpp"
-#include "conclave/engine/start_plan.hpp"
+#include "conclave/lifecycle_core/start_plan.hpp"
 
 /// The only comparison of two copies of the state. Every recovery, restore and rejoin uses it. Pure.
 /// docs/decisions/0230-one-judge-of-copies.md gives the reasons.
-namespace conclave::engine {
+namespace conclave::lifecycle {
 
 /// Whether the two have one log, up to the end of the older one.
 [[nodiscard]] bool is_same_history(const StateCopy& one, const StateCopy& other);
@@ -29,4 +29,4 @@ namespace conclave::engine {
 /// The copies that the members report. That of an older program is pieced together from its answer.
 [[nodiscard]] std::vector<StateCopy> copies_in(std::span<const PeerAnswer> answers);
 
-}  // namespace conclave::engine
+}  // namespace conclave::lifecycle

@@ -1,4 +1,4 @@
-#include "conclave/engine/diagnosis.hpp"
+#include "conclave/lifecycle_core/diagnosis.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -6,7 +6,7 @@
 #include "conclave/base/assert.hpp"
 #include "mutants.hpp"
 
-namespace conclave::engine {
+namespace conclave::lifecycle {
 namespace {
 
 using Names = std::vector<std::string>;
@@ -341,4 +341,4 @@ RecoveryVerdict judge_recovery(const Survey& survey, const Diagnosis& diagnosis,
   return {Kind::proceed, "the cluster has no quorum", *source};
 }
 
-}  // namespace conclave::engine
+}  // namespace conclave::lifecycle

@@ -1,4 +1,4 @@
-#include "conclave/engine/start_plan.hpp"
+#include "conclave/lifecycle_core/start_plan.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -8,11 +8,11 @@
 #include "conclave/base/name_hash.hpp"
 #include "conclave/engine/declaration.hpp"
 #include "conclave/engine/member_id.hpp"
-#include "conclave/engine/newest_copy.hpp"
+#include "conclave/lifecycle_core/newest_copy.hpp"
 #include "conclave/raft/membership_change.hpp"
 #include "mutants.hpp"
 
-namespace conclave::engine {
+namespace conclave::lifecycle {
 namespace {
 
 bool has_data(const PeerAnswer& answer) { return answer.failure.empty() && (!answer.report || !answer.report->empty); }
@@ -43,7 +43,7 @@ std::vector<InitialMember> voters_without(const PeerReport& report, std::string_
 Result<raft::Membership> joining_membership(std::string_view token, const PeerReport& report, std::string_view self) {
   const std::vector<InitialMember> voters = voters_without(report, self);
   if (voters.empty()) return fail(Errc::wrong_member, "the cluster has no other voter");
-  auto membership = founding_membership(token, voters);
+  auto membership = engine::founding_membership(token, voters);
   if (membership) membership->timeline = {};
   return membership;
 }
@@ -59,27 +59,6 @@ std::string exclusion_of(const std::string& name, const PeerReport& report) {
   if (report.declared.empty() || report.declares(name)) return {};
   return name + " is not declared in the cluster settings; add it to members, spare-members or replica-members with " +
          "`conclavectl cluster apply`, or stop it";
-}
-
-PeerReport report_to(MemberId asker, const raft::Membership& membership, bool leads, bool connected) {
-  PeerReport report;
-  report.leads = leads;
-  report.founding = membership.timeline.founding && membership.timeline.restored_from.is_zero();
-  report.asker_connected = connected;
-  if (has_declaration(membership.settings)) {
-    for (const std::string& name : declared_names(membership.settings)) report.declared.push_back(PeerReport::hash_of(name));
-  }
-  for (const raft::Member& member : membership.members) {
-    if (member.id == asker) {
-      report.asker_listed = true;
-      report.asker_id = asker;
-      report.asker_standby = member.standby;
-      report.asker_replica = member.replica;
-    }
-    if (raft::is_voter(membership, member.id))
-      report.voters.push_back({member.incarnation, member.name, member.peer_address, member.client_address, member.id});
-  }
-  return report;
 }
 
 StartPlan::StartPlan(Options options) : options_(std::move(options)) {
@@ -188,7 +167,7 @@ start::Step StartPlan::join_or_wait(const PeerAnswer& answer) const {
 Result<start::Join> StartPlan::join(const PeerAnswer& answer) const {
   const PeerReport& report = *answer.report;
   // Initial members of a restored cluster must not campaign: two empty ones would elect each other and discard the restored state.
-  auto bootstrap = report.founding ? founding_membership(options_.token, voters_without(report, {}))
+  auto bootstrap = report.founding ? engine::founding_membership(options_.token, voters_without(report, {}))
                                    : joining_membership(options_.token, report, options_.name);
   if (!bootstrap) return fail(bootstrap.error());
   if (report.founding)
@@ -289,9 +268,9 @@ start::Step StartPlan::among_empty(std::span<const PeerAnswer> answers, const st
 }
 
 start::Step StartPlan::found(std::span<const PeerAnswer> answers) const {
-  auto membership = founding_membership(options_.token, options_.members);
+  auto membership = engine::founding_membership(options_.token, options_.members);
   if (!membership) return start::Wait{membership.error().context};
-  start::Found step{drawn_cluster_id(options_.token, options_.incarnation), std::move(*membership)};
+  start::Found step{engine::drawn_cluster_id(options_.token, options_.incarnation), std::move(*membership)};
   set_incarnation(step.membership, options_.name, options_.incarnation);
   for (const PeerAnswer& answer : answers) {
     set_incarnation(step.membership, answer.name, answer.incarnation);
@@ -302,4 +281,4 @@ start::Step StartPlan::found(std::span<const PeerAnswer> answers) const {
   return step;
 }
 
-}  // namespace conclave::engine
+}  // namespace conclave::lifecycle

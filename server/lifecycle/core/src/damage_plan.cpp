@@ -1,10 +1,10 @@
-#include "conclave/engine/damage_plan.hpp"
+#include "conclave/lifecycle_core/damage_plan.hpp"
 
 #include <algorithm>
 
 #include "conclave/engine/scrub_status.hpp"
 
-namespace conclave::engine {
+namespace conclave::lifecycle {
 namespace {
 
 /// Whether the voters that `witness` names have a sound majority without the damaged member.
@@ -31,7 +31,7 @@ rejoin::Step judge_damage(const DamagedDirectory& own, std::span<const PeerAnswe
     if (!is_own) continue;
     step = rejoin::Wait{"it rejoins once the others have a leader"};
     if (!answer.report->leads) continue;
-    if (own.recent_rejoins >= damage_per_day_max)
+    if (own.recent_rejoins >= engine::damage_per_day_max)
       return rejoin::Wait{"its disk is failing: damage has made it rejoin " + std::to_string(own.recent_rejoins) +
                           " times within a day; replace the disk, or delete the file SCRUB in the data directory to try again"};
     const std::string reason = answer.name + " leads a majority that has all the data";
@@ -41,4 +41,4 @@ rejoin::Step judge_damage(const DamagedDirectory& own, std::span<const PeerAnswe
   return step;
 }
 
-}  // namespace conclave::engine
+}  // namespace conclave::lifecycle

@@ -1,4 +1,4 @@
-#include "conclave/engine/newest_copy.hpp"
+#include "conclave/lifecycle_core/newest_copy.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -6,7 +6,7 @@
 
 #include "mutants.hpp"
 
-namespace conclave::engine {
+namespace conclave::lifecycle {
 namespace {
 
 /// Logs compare as in an election: the long tail of a deposed leader lacks what later leaders have acknowledged.
@@ -138,4 +138,4 @@ std::vector<StateCopy> copies_in(std::span<const PeerAnswer> answers) {
   return copies;
 }
 
-}  // namespace conclave::engine
+}  // namespace conclave::lifecycle

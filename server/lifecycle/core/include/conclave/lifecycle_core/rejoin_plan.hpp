@@ -6,11 +6,11 @@
 #include <variant>
 #include <vector>
 
-#include "conclave/engine/start_plan.hpp"
+#include "conclave/lifecycle_core/start_plan.hpp"
 
 /// How a member with --members decides what becomes of its data directory when its cluster may have gone on without it. Pure: the
 /// caller probes the peers and executes the step. docs/decisions/0171-rejoining-and-recovery.md gives the reasons.
-namespace conclave::engine {
+namespace conclave::lifecycle {
 
 /// What a member knows from its own data.
 struct OwnDirectory {
@@ -66,4 +66,4 @@ using Step = std::variant<Wait, Resume, Exit, Discard, SetAside, Contest>;
 [[nodiscard]] std::vector<InitialMember> peers_to_ask(const OwnDirectory& own, std::span<const InitialMember> listed,
                                                       std::span<const PeerAnswer> answers);
 
-}  // namespace conclave::engine
+}  // namespace conclave::lifecycle

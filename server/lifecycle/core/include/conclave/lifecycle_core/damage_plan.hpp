@@ -3,10 +3,10 @@
 #include <span>
 #include <string>
 
-#include "conclave/engine/rejoin_plan.hpp"
+#include "conclave/lifecycle_core/rejoin_plan.hpp"
 
 /// Whether a member with --members gives up a data directory that it cannot mend. Pure: the caller probes the peers.
-namespace conclave::engine {
+namespace conclave::lifecycle {
 
 struct DamagedDirectory {
   std::string name;
@@ -20,4 +20,4 @@ struct DamagedDirectory {
 /// probes.
 [[nodiscard]] rejoin::Step judge_damage(const DamagedDirectory& own, std::span<const PeerAnswer> answers);
 
-}  // namespace conclave::engine
+}  // namespace conclave::lifecycle

@@ -1,0 +1,34 @@
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "conclave/base/peer_report.hpp"
+#include "conclave/raft/types.hpp"
+
+/// An inquiry is a probe that members of any cluster with the same token answer with a report.
+namespace conclave::peering {
+
+/// The result of probing one peer.
+struct PeerAnswer {
+  std::string name;
+  std::string failure{};  ///< why there is no response; empty: there is one, and the other fields are valid
+  ClusterId cluster{};
+  TimelineId timeline{};
+  Incarnation incarnation{};        ///< the peer's
+  Incarnation known_incarnation{};  ///< the prober's, as the peer's membership records it; zero: none
+  Index membership_index{};
+  std::optional<PeerReport> report{};  ///< nothing: the peer has an older program
+  Term term{};
+  ClusterId parent_cluster{};  ///< the cluster that the peer's was restored from and replaces; zero: none
+  TimelineId parent_timeline{};
+  raft::EntryId last{};         ///< of the peer's log; zero while it has a leader
+  bool may_run = false;         ///< with `failure`: a process took the connection, or the name servers did not respond
+  std::string known_address{};  ///< the prober's peer address in a member list; a probe does not return it
+};
+
+/// The response of a member with data to a probe by `asker`. `leads`: the member leads and `membership` is committed. `connected`:
+/// it has a connection from `asker`.
+[[nodiscard]] PeerReport report_to(MemberId asker, const raft::Membership& membership, bool leads, bool connected);
+
+}  // namespace conclave::peering

@@ -1,0 +1,30 @@
+#include "conclave/peering/inquiry.hpp"
+
+#include "conclave/engine/declaration.hpp"
+#include "conclave/raft/membership_change.hpp"
+
+namespace conclave::peering {
+
+PeerReport report_to(MemberId asker, const raft::Membership& membership, bool leads, bool connected) {
+  PeerReport report;
+  report.leads = leads;
+  report.founding = membership.timeline.founding && membership.timeline.restored_from.is_zero();
+  report.asker_connected = connected;
+  if (engine::has_declaration(membership.settings)) {
+    for (const std::string& name : engine::declared_names(membership.settings))
+      report.declared.push_back(PeerReport::hash_of(name));
+  }
+  for (const raft::Member& member : membership.members) {
+    if (member.id == asker) {
+      report.asker_listed = true;
+      report.asker_id = asker;
+      report.asker_standby = member.standby;
+      report.asker_replica = member.replica;
+    }
+    if (raft::is_voter(membership, member.id))
+      report.voters.push_back({member.incarnation, member.name, member.peer_address, member.client_address, member.id});
+  }
+  return report;
+}
+
+}  // namespace conclave::peering
