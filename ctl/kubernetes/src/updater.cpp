@@ -22,8 +22,7 @@ Result<void> probe_cluster(rollout::Observation& seen, const program::Connection
   const auto status = client->status({login.timeout});
   for (const Member& member : list->members)
     if (status && member.id == status->leader) seen.leader = member.name;
-  for (const auto& probed : program::probe_members(*options, list->members, login.timeout))
-    seen.members.push_back(program::health_for_downtime(probed));
+  for (const auto& probed : program::probe_for_downtime(*options, list->members, login.timeout)) seen.members.push_back(probed);
   return {};
 }
 

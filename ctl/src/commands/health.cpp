@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "commands.hpp"
+#include "conclave/base/alarms.hpp"
 #include "conclave/program/member_probe.hpp"
 #include "deadline.hpp"
 #include "members.hpp"
@@ -16,10 +17,6 @@ namespace {
 
 using program::ProbedMember;
 
-bool blocks_writes(const std::string& alarm) {
-  return alarm == "disk-full" || alarm == "disk-low" || alarm == "memory-low" || alarm == "quota";
-}
-
 Result<std::vector<ProbedMember>> check_members(const Session& session, const Deadline& deadline) {
   auto client = session.another_client();
   if (!client) return fail(client.error());
@@ -27,7 +24,8 @@ Result<std::vector<ProbedMember>> check_members(const Session& session, const De
   if (!list) return fail(list.error());
   std::vector<ProbedMember> all = program::probe_members(session.options(), list->members, deadline.for_request());
   for (ProbedMember& one : all)
-    if (one.problem.empty() && std::ranges::any_of(one.alarms, blocks_writes)) one.problem = "an alarm blocks writes";
+    if (one.problem.empty() && alarm_that(Alarm::blocks_writes | Alarm::stores_nothing, one.alarms) != nullptr)
+      one.problem = "an alarm blocks writes";
   for (const std::string& name : missing_members(*list)) all.push_back({{name, false, "it is declared but has not joined"}});
   std::ranges::sort(all, {}, &ProbedMember::name);
   return all;

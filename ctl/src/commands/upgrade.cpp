@@ -41,13 +41,10 @@ std::string upgrade_obstacle(const std::vector<program::ProbedMember>& all, std:
            std::to_string(supported) + " and cannot read the cluster's Raft log; use a newer binary";
   }
   const std::vector<MemberHealth> members(all.begin(), all.end());
-  if (const MemberHealth* const down = other_member_down(members, {}))
-    return down->name + " is unreachable or does not serve; repair that before you stop another member (" + down->problem + ")";
-  for (const program::ProbedMember& member : all) {
-    for (const std::string& alarm : member.alarms)
-      if (alarm.starts_with("disk") || alarm == "memory-low" || alarm == "member-down")
-        return member.name + " has the alarm " + alarm + "; resolve it first";
-  }
+  DowntimeVerdict verdict = may_stop(members, {});
+  for (const MemberHealth& member : members)
+    if (verdict) verdict = may_stop(members, {member.name});
+  if (!verdict) return verdict.objection + "; resolve that before you stop a member";
   return {};
 }
 
@@ -56,7 +53,7 @@ int run_upgrade_check(Session& session, const std::string& program) {
   if (!supported) return usage_error(supported.error().context);
   const auto list = session.client().members(session.call());
   if (!list) return report(list.error());
-  const auto all = program::probe_members(session.options(), list->members, session.timeout());
+  const auto all = program::probe_for_downtime(session.options(), list->members, session.timeout());
   std::uint64_t current = 0;
   for (const program::ProbedMember& member : all) current = std::max(current, member.machine_version);
   const std::string why = upgrade_obstacle(all, current, *supported);

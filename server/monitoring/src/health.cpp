@@ -1,3 +1,4 @@
+#include "conclave/base/alarms.hpp"
 #include "health.hpp"
 
 #include <algorithm>
@@ -84,7 +85,7 @@ void ready(const Sources& sources, const ExchangePtr& exchange) {
 
 std::optional<std::string> first_trouble(const Sources& sources, const http::Parameters& parameters) {
   const engine::StatusReply status = sources.engine.status();
-  const bool no_space = has_alarm(status, "quota") || has_alarm(status, "disk-full");
+  const bool no_space = alarm_that(Alarm::blocks_writes, status.alarms) != nullptr;
   if (no_space && !is_named(parameters, "exclude", "NOSPACE")) return "ALARM NOSPACE";
   const auto finished = sources.engine.finished();
   if (finished && finished->code == Errc::corruption && !is_named(parameters, "exclude", "CORRUPT")) return "ALARM CORRUPT";

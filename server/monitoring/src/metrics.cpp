@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "conclave/base/alarms.hpp"
 #include "conclave/engine/declaration.hpp"
 #include "conclave/grpc/counters.hpp"
 #include "etcd_metrics.hpp"
@@ -146,9 +147,9 @@ void add_state(MetricsPage& page, const engine::StatusReply& status, const engin
   }
   const bool backup_warns = status.backup && !status.backup->warning.empty();
   page.gauge("conclave_backup_warning", "1 while conclavectl backup status shows a warning, else 0", backup_warns ? 1 : 0);
-  for (const std::string_view alarm : engine::alarms_known) {
-    page.gauge("conclave_alarm", "1 while the alarm is active, else 0", has_alarm(status, alarm) ? 1 : 0,
-               {{"alarm", std::string(alarm)}});
+  for (const Alarm& alarm : all_alarms) {
+    page.gauge("conclave_alarm", "1 while the alarm is active, else 0", has_alarm(status, alarm.name) ? 1 : 0,
+               {{"alarm", std::string(alarm.name)}});
   }
   page.gauge("conclave_info", "Always 1; the labels identify this member and its version", 1,
              {{"name", status.name},

@@ -35,12 +35,7 @@ std::string obstacle_to_downtime(const Observation& seen, const Pod& stopping, c
   }
   if (context.allow_downtime) return {};
   if (seen.members.empty()) return "the cluster does not respond: " + seen.members_error;
-  if (const MemberHealth* const down = other_member_down(seen.members, {stopping.name}))
-    return down->name + " is down: " + down->problem;
-  // The only voter has to restart at some time. Two are a cluster that is growing or shrinking.
-  if (!can_spare(seen.members, {stopping.name}) && std::ranges::count_if(seen.members, &MemberHealth::voter) > 1)
-    return "the other voters are no quorum";
-  return {};
+  return may_stop(seen.members, {stopping.name}).objection;
 }
 
 }  // namespace

@@ -31,8 +31,8 @@ std::string cluster_objection(const Conditions& conditions, const OwnSlot& own) 
       return subject + ", and " + (slot.claim.host.empty() ? slot.claim.machine : slot.claim.host) + " (member " +
              absl::StrJoin(slot.claim.members, ", ") + ") holds a reboot slot";
   }
-  if (const MemberHealth* const down = other_member_down(cluster.members, cluster.local))
-    return subject + ", and member " + down->name + " is down: " + down->problem;
+  if (const DowntimeVerdict verdict = may_stop(cluster.members, cluster.local); !verdict)
+    return subject + ", and member " + verdict.objection;
   const auto is_claimed = [&](const std::string& name) { return std::ranges::count(own.members, name) > 0; };
   if (!own.token.is_zero() && !std::ranges::all_of(cluster.local, is_claimed))
     return subject + ", which its slot does not name; it needs a new slot";

@@ -61,8 +61,8 @@ MemberChecks check_members(Client& client, const ClientOptions& options, const M
   ClientOptions probing = options;
   probing.on_news = {};
   checks.members.clear();
-  for (const program::ProbedMember& probed : program::probe_members(probing, members, options.request_timeout, query.stop))
-    checks.members.push_back(program::health_for_downtime(probed));
+  for (const program::ProbedMember& probed : program::probe_for_downtime(probing, members, options.request_timeout, query.stop))
+    checks.members.push_back(probed);
   return checks;
 }
 

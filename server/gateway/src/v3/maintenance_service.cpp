@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "conclave/base/alarms.hpp"
 #include "conclave/base/crc32c.hpp"
 #include "services.hpp"
 #include "state_reader.hpp"
@@ -8,9 +9,7 @@ namespace conclave::gateway {
 namespace {
 
 /// True for the alarms that etcd calls NOSPACE.
-bool is_space_alarm(const std::string& alarm) {
-  return alarm == "disk-low" || alarm == "disk-full" || alarm == "memory-low" || alarm == "quota";
-}
+bool is_space_alarm(const std::string& alarm) { return alarm_that(Alarm::blocks_writes, {&alarm, 1}) != nullptr; }
 
 /// The size of the data, rounded up to whole pages. Free space is reused automatically, so dbSize equals dbSizeInUse and no tool
 /// sees a reason to defragment.

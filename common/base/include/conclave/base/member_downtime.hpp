@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "conclave/base/alarms.hpp"
+
 /// Which members may be stopped on purpose. Every planned downtime, be it a reboot or an upgrade, is decided by these rules.
 namespace conclave {
 
@@ -12,7 +14,8 @@ namespace conclave {
 struct MemberHealth {
   std::string name;
   bool voter = true;
-  std::string problem{};  ///< empty: it has caught up with a leader that has a quorum
+  std::string problem{};  ///< why it counts as down; empty: it does not
+  std::vector<std::string> alarms{};
   bool operator==(const MemberHealth&) const = default;
 };
 
@@ -37,6 +40,24 @@ struct MemberHealth {
     return !member.problem.empty() && std::ranges::count(stopping, member.name) == 0;
   });
   return found == members.end() ? nullptr : &*found;
+}
+
+struct DowntimeVerdict {
+  std::string objection{};  ///< begins with the name of a member; empty: there is none
+  explicit operator bool() const { return objection.empty(); }
+};
+
+/// Whether these members may be stopped now. The only voter may, because it has to restart at some time.
+[[nodiscard]] inline DowntimeVerdict may_stop(const std::vector<MemberHealth>& members, const std::vector<std::string>& stopping) {
+  if (const MemberHealth* const down = other_member_down(members, stopping)) return {down->name + " is down: " + down->problem};
+  for (const MemberHealth& member : members) {
+    const Alarm* const alarm = alarm_that(Alarm::forbids_downtime, member.alarms);
+    if (alarm != nullptr && std::ranges::count(stopping, member.name) == 0)
+      return {member.name + " has the alarm " + std::string(alarm->name)};
+  }
+  if (!can_spare(members, stopping) && std::ranges::count_if(members, &MemberHealth::voter) > 1)
+    return {stopping.front() + " is needed: the other voters are no quorum"};
+  return {};
 }
 
 }  // namespace conclave

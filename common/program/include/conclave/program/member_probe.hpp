@@ -19,14 +19,15 @@ namespace conclave::program {
 
 struct ProbedMember : MemberHealth {
   std::string endpoint{};
-  std::vector<std::string> alarms{};
   std::uint64_t machine_version = 0;  ///< zero: unknown
 };
 /// Makes a linearizable read at each member, which succeeds only if that member has caught up with a leader that has a quorum. Any
 /// user may. Members that are down hold up the call for one `timeout` in all. The result has the order of `members`.
 [[nodiscard]] std::vector<ProbedMember> probe_members(const ClientOptions& options, const std::vector<Member>& members,
                                                       std::chrono::milliseconds timeout, const std::stop_token& stop = {});
-/// For the rules of downtime, a member that serves reads but cannot help a write to its quorum is down too.
-[[nodiscard]] MemberHealth health_for_downtime(const ProbedMember& probed);
+/// The same for may_stop(), where a member also counts as down unless it stores a log entry that is appended after the question. A
+/// member whose disk is full or hangs still serves reads. The entry is an empty transaction, which changes no revision.
+[[nodiscard]] std::vector<ProbedMember> probe_for_downtime(const ClientOptions& options, const std::vector<Member>& members,
+                                                           std::chrono::milliseconds timeout, const std::stop_token& stop = {});
 
 }  // namespace conclave::program

@@ -220,7 +220,7 @@ struct StatusReply {
   std::int64_t cluster_time_millis = 0;
   std::string version;
   MachineVersion machine_version;
-  std::vector<std::string> alarms;  ///< of alarms_known
+  std::vector<std::string> alarms;  ///< of all_alarms (base/alarms.hpp)
   std::string step;                 ///< a leader's: what it does to make the cluster as it should be, or waits for; empty: nothing
   std::optional<Duration> backup_behind{};  ///< of the backup that this member keeps, if it does
   TimelineId timeline{};
@@ -229,10 +229,6 @@ struct StatusReply {
 };
 /// Begins the text of a refusal for want of memory, whose figures every API passes on.
 inline constexpr std::string_view read_lacks_memory = "this read of the past needs at least ";
-/// Every alarm there is. Each is raised and cleared by the member that has it; those of the cluster are its leader's.
-inline constexpr std::array<std::string_view, 15> alarms_known = {
-    "disk-low", "disk-full", "disk-stalled", "memory-low", "quota", "member-down", "spare-missing", "backup-behind", "zone-at-risk",
-    "backup-missing", "log-lost", "split-cluster", "data-lost", "disk-damaged", "disk-failing"};
 struct MemberListReply {
   raft::Membership membership;
   std::string cluster_token{};
