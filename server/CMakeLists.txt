@@ -24,9 +24,10 @@ conclave_protoc(NAME grpc_messages DIR server/grpc/messages)
 conclave_optimise(conclave_grpc_messages -O1)
 conclave_layer(grpc OPTIMISE -O2 PUBLIC_LIBS conclave_asio conclave_grpc_messages)
 
-# The options; and the wiring of a member.
+# The options; the driver of a member's life; and the wiring of a member.
 conclave_layer(options ONE_BATCH OPTIMISE -O1 PRIVATE_LIBS ${YAML-CPP} absl::strings absl::time)
-conclave_program(conclaved app ONE_BATCH OPTIMISE -O1 PRIVATE_LIBS crypt resolv ${SYSTEMD} absl::strings absl::time nlohmann_json::nlohmann_json)
+conclave_layer(lifecycle ONE_BATCH OPTIMISE -O1 PRIVATE_LIBS resolv absl::strings nlohmann_json::nlohmann_json)
+conclave_program(conclaved app ONE_BATCH OPTIMISE -O1 PRIVATE_LIBS crypt ${SYSTEMD} absl::strings absl::time nlohmann_json::nlohmann_json)
 # Versions of keys are allocated on the loop and freed on the state thread; decision 0021 says why that needs this allocator.
 find_library(JEMALLOC jemalloc)
 if(JEMALLOC AND NOT CONCLAVE_SANITIZE)

@@ -35,11 +35,11 @@ Result<Json> diagnosis_in(const Result<protocol::OperatorReply>& reply) {
   return reply ? parse_diagnosis(reply->json) : fail(reply.error());
 }
 
-Result<Json> first_diagnosis(const Session& session) {
+Result<Json> first_diagnosis(const Session& session, const std::string& choice) {
   std::vector<std::string> failures;
   Errc code = Errc::not_sent;
   for (const std::string& endpoint : session.endpoints()) {
-    auto diagnosis = diagnosis_in(call_endpoint(session, endpoint, MemberAction::diagnose));
+    auto diagnosis = diagnosis_in(call_endpoint(session, endpoint, MemberAction::diagnose, choice));
     if (diagnosis) return diagnosis;
     if (diagnosis.error().code != Errc::not_sent) code = diagnosis.error().code;
     failures.push_back(diagnosis.error().context);
@@ -54,22 +54,22 @@ bool lists_member(const Json& diagnosis, const char* field, const std::string& v
 }
 
 /// A member that was restored alone knows nobody else, and finds all well. Its former peers know it.
-Json widest_diagnosis(const Session& session, Json diagnosis) {
+Json widest_diagnosis(const Session& session, const std::string& choice, Json diagnosis) {
   for (const std::string& endpoint : session.endpoints()) {
     if (diagnosis["step"] != "none" || lists_member(diagnosis, "client_address", endpoint)) continue;
     const auto reply = call_endpoint(session, endpoint, MemberAction::describe);
     if (!reply || !reply->report || lists_member(diagnosis, "client_address", reply->report->client_address)) continue;
-    auto other = diagnosis_in(call_endpoint(session, endpoint, MemberAction::diagnose));
+    auto other = diagnosis_in(call_endpoint(session, endpoint, MemberAction::diagnose, choice));
     if (other && lists_member(*other, "name", diagnosis["seen_by"])) diagnosis = std::move(*other);
   }
   return diagnosis;
 }
 
 /// A member gives up its data only for a leader that it sees itself.
-Json with_feasible_step(const Session& session, Json diagnosis) {
+Json with_feasible_step(const Session& session, const std::string& choice, Json diagnosis) {
   for (const Json& target : diagnosis["step"] == "evict" ? diagnosis["targets"] : Json::array()) {
-    const auto own = diagnosis_in(call_diagnosed(session, member_in(diagnosis, target), MemberAction::diagnose));
-    if (!own || lists_member(*own, "name", diagnosis["leader"])) continue;
+    const auto own = diagnosis_in(call_diagnosed(session, member_in(diagnosis, target), MemberAction::diagnose, choice));
+    if (!own || diagnosis["leader"] == "" || lists_member(*own, "name", diagnosis["leader"])) continue;
     diagnosis["problem"] =
         diagnosis["problem"].get<std::string>() + "; the --members of " + target.get<std::string>() +
         " lack the others: restart it with their --members and without --restore-from, then run the doctor again";
@@ -123,7 +123,7 @@ Json with_broken_links(const Session& session, Json diagnosis) {
                          ", which this command does reach; check the network and the peer certificates between these members, and "
                          "that --endpoints names only one cluster";
   diagnosis["step"] = "wait";
-  diagnosis["targets"] = Json::array();
+  diagnosis["targets"] = diagnosis["choices"] = Json::array();
   diagnosis["loses"] = diagnosis["plan"] = "";
   return diagnosis;
 }
@@ -168,23 +168,24 @@ Result<Json> parse_diagnosis(const std::string& text) {
   return diagnosis;
 }
 
-Result<Json> get_diagnosis(const Session& session) {
-  auto diagnosis = first_diagnosis(session).map([&](Json first) { return widest_diagnosis(session, std::move(first)); });
+Result<Json> get_diagnosis(const Session& session, const std::string& choice) {
+  auto diagnosis =
+      first_diagnosis(session, choice).map([&](Json first) { return widest_diagnosis(session, choice, std::move(first)); });
   for (int hops = 0; diagnosis && hops < 3; ++hops) {
     const std::string best = (*diagnosis)["step"] == "recover" ? (*diagnosis)["targets"][0] : (*diagnosis)["leader"];
     if (best.empty() || (*diagnosis)["seen_by"] == best) break;
-    auto better = diagnosis_in(call_diagnosed(session, member_in(*diagnosis, best), MemberAction::diagnose));
+    auto better = diagnosis_in(call_diagnosed(session, member_in(*diagnosis, best), MemberAction::diagnose, choice));
     if (!better && better.error().code == Errc::permission_denied) return better;
     if (!better || ((*diagnosis)["step"] != "recover" && !lists_member(*better, "name", (*diagnosis)["seen_by"]))) break;
     diagnosis = std::move(better);
   }
-  return diagnosis ? with_broken_links(session, with_feasible_step(session, std::move(*diagnosis))) : diagnosis;
+  return diagnosis ? with_broken_links(session, with_feasible_step(session, choice, std::move(*diagnosis))) : diagnosis;
 }
 
-Result<Json> get_settled_diagnosis(const Session& session, milliseconds timeout) {
+Result<Json> get_settled_diagnosis(const Session& session, milliseconds timeout, const std::string& choice) {
   const Deadline deadline(timeout);
-  auto diagnosis = get_diagnosis(session);
-  while (diagnosis && (*diagnosis)["step"] == "wait" && deadline.pause_for_next_round()) diagnosis = get_diagnosis(session);
+  auto diagnosis = get_diagnosis(session, choice);
+  while (diagnosis && (*diagnosis)["step"] == "wait" && deadline.pause_for_next_round()) diagnosis = get_diagnosis(session, choice);
   return diagnosis;
 }
 
@@ -225,6 +226,22 @@ std::string next_command(const Session& session, const Json& diagnosis) {
   return absl::StrJoin(commands, " && ");
 }
 
+Json choices_in(const Session& session, const Json& diagnosis) {
+  Json choices = Json::array();
+  for (const Json& choice : diagnosis.value("choices", Json::array())) {
+    const std::string words =
+        "recover --keep " + command_line::shell_word(choice["keep"].get<std::string>()) + (session.json() ? " --yes" : "");
+    choices.push_back({{"keep", choice["keep"]}, {"command", command_like(session, words)}, {"loses", choice["loses"]}});
+  }
+  return choices;
+}
+
+std::string choice_text(const Json& choice) {
+  const std::string loses = choice["loses"];
+  return "Or, to keep the history of " + choice["keep"].get<std::string>() + ": " + choice["command"].get<std::string>() +
+         "\nThat loses " + (loses.empty() ? "nothing" : loses) + ".";
+}
+
 void print_copies(const Json& diagnosis) {
   std::vector<std::vector<std::string>> rows{{"COPY", "TERM", "INDEX", "REVISION", "LAST WRITE", ""}};
   for (const Json& copy : diagnosis["copies"]) {
@@ -242,9 +259,11 @@ void print_copies(const Json& diagnosis) {
   for (const Json& member : diagnosis["members"]) {
     const auto is_its_data = [&](const Json& copy) { return copy["kind"] == "member" && copy["member"] == member["name"]; };
     if (std::ranges::any_of(diagnosis["copies"], is_its_data)) continue;
-    rows.push_back(
-        {member["name"], "-", "-", "-", "-",
-         member["state"] == "unreachable" || member["state"] == "recovering" ? cell_of(member["detail"]) : "has no data"});
+    rows.push_back({member["name"], "-", "-", "-", "-",
+                    member["state"] == "unreachable" || member["state"] == "recovering" ||
+                            (member["state"] == "waiting" && member.value("has_data", false))
+                        ? cell_of(member["detail"])
+                        : "has no data"});
   }
   print_table(rows);
   std::puts("");

@@ -19,15 +19,19 @@ namespace conclave::ctl {
 
 /// malformed unless `text` has the fields of a diagnosis.
 [[nodiscard]] Result<Json> parse_diagnosis(const std::string& text);
-/// The diagnosis of the member that knows most: the leader, or the one that would recover the cluster.
-[[nodiscard]] Result<Json> get_diagnosis(const Session& session);
+/// The diagnosis of the member that knows most: the leader, or the one that would recover the cluster. `choice` is the
+/// plan by which an operator chooses a history, or empty.
+[[nodiscard]] Result<Json> get_diagnosis(const Session& session, const std::string& choice = {});
 /// The same, repeated for up to `timeout` while the members are still finding each other.
-[[nodiscard]] Result<Json> get_settled_diagnosis(const Session& session, milliseconds timeout);
+[[nodiscard]] Result<Json> get_settled_diagnosis(const Session& session, milliseconds timeout, const std::string& choice = {});
 
 /// "conclavectl" with the session's connection flags, and then `words`.
 [[nodiscard]] std::string command_like(const Session& session, const std::string& words);
 /// The command for the diagnosis's step; empty: there is none.
 [[nodiscard]] std::string next_command(const Session& session, const Json& diagnosis);
+/// The other histories that the operator may keep, each with "keep", "command" and "loses".
+[[nodiscard]] Json choices_in(const Session& session, const Json& diagnosis);
+[[nodiscard]] std::string choice_text(const Json& choice);
 void print_copies(const Json& diagnosis);
 /// Whether `conclavectl recover` carries out the next step.
 [[nodiscard]] bool is_for_recover(const Json& diagnosis);

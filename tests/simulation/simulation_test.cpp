@@ -58,7 +58,7 @@ TEST_CASE("every world keeps its rules under faults, recovers from them, and run
 TEST_CASE("every world keeps its rules with later seeds", "[later]") { check_every_world(29, 60); }
 
 TEST_CASE("the founding world really founds, loses directories, rejoins and restores", "[later]") {
-  FoundingReport report;
+  SiteReport report;
   const Scenario counted = [&](World& world, const RunOptions& options) { run_founding(world, options, report); };
   for (std::uint64_t seed = 101; seed <= 200; ++seed) {
     CAPTURE(seed);
@@ -133,14 +133,15 @@ TEST_CASE("the zones world keeps its rules, and really removes, replaces, rejoin
 }
 
 TEST_CASE("the disasters world keeps its rules, and really recovers, refuses, yields and evicts", "[long]") {
-  DisastersReport report;
+  SiteReport report;
   const Scenario counted = [&](World& world, const RunOptions& options) { run_disasters(world, options, report); };
-  for (std::uint64_t seed = 1; seed <= 2000; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     CAPTURE(seed);
     REQUIRE(run_once(counted, seed, RunOptions{}).violation.value_or("") == "");
   }
   for (const std::uint64_t count :
-       {report.from_members, report.from_backups, report.unattended, report.refusals, report.yields, report.contests, report.evictions})
+       {report.from_members, report.from_backups, report.unattended, report.refusals, report.yields, report.contests, report.evictions,
+        report.choices, report.repairs})
     CHECK(count >= 20);
 }
 

@@ -18,6 +18,8 @@ namespace {
 
 /// Of a reason for people in a farewell or report.
 constexpr std::size_t text_bytes_max = 1024;
+constexpr std::size_t copies_max = 4;
+constexpr flatbuffers::uoffset_t numbers_per_lineage = 5;
 
 Bytes finish(flatbuffers::FlatBufferBuilder& builder, FrameKind kind) {
   return make_frame(kind, 0, ByteView(reinterpret_cast<const char*>(builder.GetBufferPointer()), builder.GetSize()));
@@ -55,7 +57,6 @@ Result<std::string> text(const flatbuffers::String* string, std::size_t bytes_ma
 
 flatbuffers::Offset<flatbuffers::Vector<const wire::StateCopy*>> write_copies(flatbuffers::FlatBufferBuilder& builder,
                                                                               const std::vector<StateCopy>& copies) {
-  constexpr std::size_t copies_max = 4;
   std::vector<wire::StateCopy> written;
   for (const StateCopy& copy : copies) {
     if (written.size() == copies_max) break;
@@ -64,6 +65,26 @@ flatbuffers::Offset<flatbuffers::Vector<const wire::StateCopy*>> write_copies(fl
                          copy.open, copy.serves);
   }
   return written.empty() ? 0 : builder.CreateVectorOfStructs(written);
+}
+
+std::vector<std::uint64_t> lineages_of(const std::vector<StateCopy>& copies) {
+  std::vector<std::uint64_t> numbers;
+  for (std::size_t i = 0; i < std::min(copies.size(), copies_max); ++i) {
+    const BranchPoint& branch = copies[i].branch;
+    numbers.insert(numbers.end(), {copies[i].parent_cluster.value(), branch.term.value(), branch.index.value(), branch.first_revision.value(),
+                                   copies[i].successor_revision.value()});
+  }
+  return numbers;
+}
+
+/// Before version 0.4 a member's state showed only in its sentences.
+MemberState state_in(const wire::PeerReport& report) {
+  if (report.state() != 0 && report.state() <= static_cast<std::uint8_t>(MemberState::damaged)) return static_cast<MemberState>(report.state());
+  const bool objects = !flatbuffers::GetString(report.obstacle()).empty();
+  if (!report.empty()) return objects ? MemberState::impaired : MemberState::running;
+  if (flatbuffers::GetString(report.waits_for()).starts_with(not_admitted_text)) return MemberState::not_admitted;
+  if (!objects) return MemberState::empty;
+  return report.plan() == 0 ? MemberState::closed : MemberState::blocked;
 }
 
 std::vector<StateCopy> read_copies(const wire::PeerReport& report) {
@@ -75,6 +96,11 @@ std::vector<StateCopy> read_copies(const wire::PeerReport& report) {
     copies.push_back({static_cast<StateCopy::Kind>(copy.kind()), {}, {}, ClusterId(copy.cluster()), TimelineId(copy.timeline()),
                       TimelineId(copy.parent()), Revision(copy.restored_from()), copy.recovered(), Term(copy.term()), Index(copy.index()),
                       Revision(copy.revision()), copy.millis(), copy.open(), copy.serves()});
+    if (report.lineages() == nullptr || report.lineages()->size() / numbers_per_lineage <= i) continue;
+    const auto number = [&](flatbuffers::uoffset_t place) { return number_at(*report.lineages(), i * numbers_per_lineage + place); };
+    copies.back().parent_cluster = ClusterId(number(0));
+    copies.back().branch = {Term(number(1)), Index(number(2)), Revision(number(3))};
+    copies.back().successor_revision = Revision(number(4));
   }
   return copies;
 }
@@ -88,6 +114,7 @@ flatbuffers::Offset<wire::PeerReport> write_report(flatbuffers::FlatBufferBuilde
   const auto declared = report.declared.empty() ? 0 : builder.CreateVector(report.declared);
   const auto client_address = report.client_address.empty() ? 0 : builder.CreateString(report.client_address);
   const auto copies = write_copies(builder, report.copies);
+  const auto lineages = report.copies.empty() ? 0 : builder.CreateVector(lineages_of(report.copies));
   const auto waits_for = report.waits_for.empty() ? 0 : builder.CreateString(report.waits_for.substr(0, text_bytes_max / 2));
   std::vector<flatbuffers::Offset<wire::Member>> voters;
   for (const PeerReport::Voter& voter : report.voters) {
@@ -97,14 +124,16 @@ flatbuffers::Offset<wire::PeerReport> write_report(flatbuffers::FlatBufferBuilde
                                               voter.client_address.c_str()));
   }
   const bool founding = report.founding && voters.size() == report.voters.size();
-  return wire::CreatePeerReport(builder, report.empty, report.plan, obstacle, report.backup_index.value(), report.leads, founding,
+  return wire::CreatePeerReport(builder, !runs_engine(report.state), report.plan, obstacle, report.backup_index.value(), report.leads, founding,
                                 report.asker_listed, report.asker_connected, report.asker_standby, builder.CreateVector(voters),
-                                report.asker_id.value(), report.asker_replica, declared, client_address, copies, waits_for, report.recovering);
+                                report.asker_id.value(), report.asker_replica, declared, client_address, copies, waits_for, report.recovering,
+                                static_cast<std::uint8_t>(report.state),
+                                report.stored ? flatbuffers::Optional<std::uint64_t>(report.stored->value()) : flatbuffers::nullopt, lineages);
 }
 
 PeerReport read_report(const wire::PeerReport& wire) {
   using flatbuffers::GetString;
-  PeerReport report{wire.empty(),    wire.plan(),         GetString(wire.obstacle()), Index(wire.backup_index()), wire.leads(),
+  PeerReport report{state_in(wire),  wire.plan(),         GetString(wire.obstacle()), Index(wire.backup_index()), wire.leads(),
                     wire.founding(), wire.asker_listed(), wire.asker_connected(),     wire.asker_standby()};
   report.asker_id = MemberId(wire.asker_id());
   report.asker_replica = wire.asker_replica();
@@ -114,6 +143,7 @@ PeerReport read_report(const wire::PeerReport& wire) {
   report.copies = read_copies(wire);
   report.waits_for = GetString(wire.waits_for());
   report.recovering = wire.recovering();
+  if (wire.stored()) report.stored = Index(*wire.stored());
   if (wire.voters() == nullptr) return report;
   for (const wire::Member* voter : *wire.voters()) {
     report.voters.push_back({Incarnation(voter->incarnation()), GetString(voter->name()), GetString(voter->peer_address()),
@@ -149,7 +179,7 @@ Bytes encode(const PeerHello& hello) {
       builder, peer_magic, hello.version_min, hello.version_max, hello.features, hello.cluster.value(), hello.token_hash,
       hello.member.value(), hello.incarnation.value(), hello.expected_member.value(), hello.known_incarnation.value(),
       hello.machine_version_max.value(), hello.has_entries, hello.probe, name, address, hello.membership_index.value(),
-      hello.timeline.value(), hello.restored_from.value(), hello.inquiry));
+      hello.timeline.value(), hello.restored_from.value(), hello.inquiry, hello.roll_call));
   return finish(builder, FrameKind::peer_hello);
 }
 
@@ -276,6 +306,7 @@ Result<PeerHello> decode_peer_hello(const Bytes& payload) {
   hello.timeline = TimelineId(wire.timeline());
   hello.restored_from = Revision(wire.restored_from());
   hello.inquiry = wire.inquiry();
+  hello.roll_call = wire.roll_call();
   return hello;
 }
 

@@ -94,7 +94,8 @@ int report_diagnosis(const Session& session, const Json& diagnosis, const std::v
                 {"accepted", risks},
                 {"next", next.empty() ? Json() : Json(next)},
                 {"next_on", machines},
-                {"loses", loses}});
+                {"loses", loses},
+                {"choices", choices_in(session, diagnosis)}});
   } else {
     print_copies(diagnosis);
     for (const auto& [name, scrub] : scrubs.items())
@@ -103,6 +104,7 @@ int report_diagnosis(const Session& session, const Json& diagnosis, const std::v
     if (!next.empty())
       std::printf("Next%s: %s\n", machines.empty() ? "" : (", on " + absl::StrJoin(machines, ", ")).c_str(), next.c_str());
     if (!next.empty()) std::printf("That loses %s.\n", loses.empty() || !machines.empty() ? "nothing" : loses.c_str());
+    for (const Json& choice : choices_in(session, diagnosis)) std::puts(choice_text(choice).c_str());
     if (problems.empty() && !risks.empty())
       std::printf("Healthy, apart from the accepted risks: %s.\n", absl::StrJoin(risks, ", ").c_str());
     if (problems.empty() && risks.empty())

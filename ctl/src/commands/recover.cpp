@@ -22,6 +22,7 @@ constexpr milliseconds joins_wait_max = std::chrono::minutes(1);
 struct RecoverFlags {
   bool yes = false;
   bool clear_alarm = false;
+  std::string keep;
 };
 
 void print_progress(const Session& session, const std::string& line) {
@@ -94,6 +95,7 @@ int report_recovery(const Session& session, const Json& diagnosis, const char* o
   const bool is_done = !leader.empty() && !is_for_recover(diagnosis) && diagnosis["step"] != "configure";
   if (session.json()) print_json({{"leader", leader}, {"problem", problem}, {"next", next.empty() ? Json() : Json(next)}});
   if (!is_done) {
+    for (const Json& choice : choices_in(session, diagnosis)) print_progress(session, choice_text(choice));
     const std::string refusal = diagnosis["refusal"];
     program::print_error("conclavectl", "the cluster was not recovered: " + (refusal.empty() ? problem : refusal));
     return exit_error;
@@ -119,6 +121,55 @@ int clear_loss_alarm(const Session& session, Result<Json> diagnosis) {
   return report(diagnosis.error());
 }
 
+/// Shows the plan, and asks.
+bool is_accepted(const Session& session, const RecoverFlags& flags, const Json& diagnosis) {
+  if (!session.json()) print_copies(diagnosis);
+  const std::string loses = diagnosis["loses"];
+  print_progress(session, "Problem: " + diagnosis["problem"].get<std::string>());
+  print_progress(session,
+                 std::string(diagnosis["step"] == "recover" ? "A recovery from the newest copy" : "Setting that history aside") +
+                     " loses " + (loses.empty() ? "nothing" : loses) + ".");
+  for (const Json& choice : choices_in(session, diagnosis)) print_progress(session, choice_text(choice));
+  return flags.yes || is_confirmed_at_terminal();
+}
+
+/// The cluster id of the data that the member has.
+Result<std::string> history_of_member(const Json& diagnosis, const std::string& name) {
+  for (const Json& copy : diagnosis["copies"])
+    if (copy["kind"] == "member" && copy["member"] == name) return copy["cluster"].get<std::string>();
+  return fail(Errc::invalid_argument,
+              "--keep: no member named " + name + " responds with data; `conclavectl doctor` lists the copies");
+}
+
+/// A timeline that was replaced goes on as a new one. So the other side may have to step aside, then a recovery follows, and then
+/// what is left of the other side joins.
+int keep_history(const Session& session, const RecoverFlags& flags, const Json& first) {
+  constexpr int steps_max = 5;
+  auto history = history_of_member(first, flags.keep);
+  for (int steps = 0; history && steps < steps_max; ++steps) {
+    const std::string choice = "choose " + *history + " ";
+    const auto diagnosis = get_settled_diagnosis(session, steps == 0 ? session.timeout() : joins_wait_max, choice);
+    if (!diagnosis) return report(diagnosis.error());
+    if (!diagnosis->contains("choices")) return report({Errc::unsupported, "--keep needs members of version 0.4 or later"});
+    if (!is_for_recover(*diagnosis) && steps == 0)
+      return report_recovery(session, *diagnosis, "Nothing was changed, because that history serves: ");
+    if (!is_for_recover(*diagnosis)) break;
+    if (!is_accepted(session, flags, *diagnosis)) return exit_condition;
+    if (const auto done = carry_out_plan(session, *diagnosis); !done) return report(done.error());
+    if ((*diagnosis)["leader"] == "" && (*diagnosis)["step"] == "evict") continue;
+    const auto after = await_joins(session);
+    if (!after) return report(after.error());
+    if ((*after)["leader"] == "" || !is_for_recover(*after)) return report_recovery(session, *after, "Done: ");
+    if ((*diagnosis)["step"] != "recover") continue;
+    const std::string founder = (*diagnosis)["targets"][0];
+    const auto founded = history_of_member(*after, founder);
+    if (founded.value_or("") == history_of_member(*diagnosis, founder).value_or("")) break;  // it has refused
+    history = founded;
+  }
+  const auto after = history ? await_joins(session) : fail(history.error());
+  return after ? report_recovery(session, *after, "Done: ") : report(after.error());
+}
+
 int run_recover(const Session& session, const RecoverFlags& flags) {
   auto diagnosis = get_settled_diagnosis(session, session.timeout());
   if (!diagnosis) return report(diagnosis.error());
@@ -130,15 +181,12 @@ int run_recover(const Session& session, const RecoverFlags& flags) {
   Result<void> done;
   if (busy != members.end() && !(has_plan && targets[0] == (*busy)["name"])) {
     print_progress(session, (*busy)["name"].get<std::string>() + " is recovering the cluster already.");
+    if (!flags.keep.empty()) return report({Errc::membership_busy, "run the command again when that recovery has ended"});
     done = follow_member(session, *busy);
+  } else if (!flags.keep.empty()) {
+    return keep_history(session, flags, *diagnosis);
   } else if (has_plan) {
-    if (!session.json()) print_copies(*diagnosis);
-    const std::string loses = (*diagnosis)["loses"];
-    print_progress(session, "Problem: " + (*diagnosis)["problem"].get<std::string>());
-    print_progress(
-        session, std::string((*diagnosis)["step"] == "recover" ? "A recovery from the newest copy" : "Setting that history aside") +
-                     " loses " + (loses.empty() ? "nothing" : loses) + ".");
-    if (!flags.yes && !is_confirmed_at_terminal()) return exit_condition;
+    if (!is_accepted(session, flags, *diagnosis)) return exit_condition;
     done = carry_out_plan(session, *diagnosis);
   } else {
     return report_recovery(session, *diagnosis, "Nothing was changed, because a quorum serves: ");
@@ -153,8 +201,11 @@ void add_recover(CLI::App& app, Run& run) {
   auto flags = std::make_shared<RecoverFlags>();
   CLI::App* recover = app.add_subcommand("recover", "Go on from the newest copy after a lost majority or a total loss");
   CLI::Option* yes = recover->add_flag("--yes", flags->yes, "Accept the loss that it names, without asking");
+  CLI::Option* keep =
+      recover->add_option("--keep", flags->keep, "After a split, go on with the history that this member has")->type_name("NAME");
   recover->add_flag("--clear-alarm", flags->clear_alarm, "Only clear the alarm data-lost, which --recover-after leaves")
-      ->excludes(yes);
+      ->excludes(yes)
+      ->excludes(keep);
   recover->footer("The members must be running with --members, with or without data. If it is interrupted, run it again.");
   recover->callback([flags, &run] { run = [flags](Session& session) { return run_recover(session, *flags); }; });
 }

@@ -3,6 +3,7 @@
 #include <thread>
 #include <utility>
 
+#include "conclave/backup/origin.hpp"
 #include "conclave/backup/times.hpp"
 #include "conclave/base/duration_text.hpp"
 #include "conclave/base/name_hash.hpp"
@@ -22,15 +23,6 @@ constexpr Duration report_timeout = seconds(5);
 const MemberId backup_reader(NameHash().add("backup").value());
 
 }  // namespace
-
-uploader::Plan plan_with(const raft::ClusterSettings& settings, uploader::Plan own) {
-  if (!settings.backup_to.empty()) own.to = settings.backup_to == "off" ? "" : settings.backup_to;
-  if (!settings.backup_endpoint.empty()) own.endpoint = settings.backup_endpoint;
-  if (!settings.backup_key_file.empty()) own.key_file = settings.backup_key_file;
-  if (settings.backup_copy_every_millis != 0) own.copy_every = milliseconds(settings.backup_copy_every_millis);
-  if (settings.backup_keep_millis != 0) own.keep = milliseconds(settings.backup_keep_millis);
-  return own;
-}
 
 BackupFeed::BackupFeed(const engine::Engine& engine, engine::LogStore& log, engine::SnapshotStore& snapshots, uploader::Plan own,
                        LogSink& sink, std::function<void(engine::Event)> wake)
@@ -152,6 +144,8 @@ uploader::Member::Now BackupFeed::current_state() const {
   now.adopted = engine_.timeline().adopted;
   now.parent_cluster = engine_.timeline().parent_cluster;
   now.recovered = engine_.timeline().recovered;
+  now.restored_from = engine_.timeline().restored_from;
+  now.branch = engine_.timeline().branch;
   now.parent = engine_.timeline().parent;
   for (const raft::Member& member : engine_.core().membership().members) now.incarnations.push_back(member.incarnation);
   now.first_use = status.term == first_use_term_;
@@ -205,7 +199,8 @@ Result<std::optional<uploader::Member::Piece>> BackupFeed::read_snapshot(std::ui
   }
   if (!*chunk_) return std::optional<Piece>();
   copying_ = (*chunk_)->meta;
-  return std::optional<Piece>(Piece{copying_->last, copying_->total_bytes, (*chunk_)->bytes, copying_->membership.settings});
+  return std::optional<Piece>(Piece{copying_->last, copying_->total_bytes, (*chunk_)->bytes, copying_->membership.settings,
+                                    backup::members_of(copying_->membership)});
 }
 
 void BackupFeed::end_snapshot() {

@@ -80,7 +80,4 @@ class BackupFeed final : public uploader::Member {
   std::optional<raft::SnapshotMeta> copying_;  // of the snapshot thread: the image that is being read
 };
 
-/// A member's own plan, overridden by the cluster settings.
-[[nodiscard]] uploader::Plan plan_with(const raft::ClusterSettings& settings, uploader::Plan own);
-
 }  // namespace conclave::app

@@ -9,24 +9,20 @@
 #include <random>
 
 #include "apply_worker.hpp"
-#include "bootstrap.hpp"
-#include "conclave/app/identity.hpp"
 #include "conclave/app/password_worker.hpp"
 #include "conclave/codec/batch_codec.hpp"
 #include "conclave/codec/event_codec.hpp"
 #include "conclave/credentials.hpp"
-#include "conclave/engine/member_id.hpp"
 #include "conclave/gateway/gateway.hpp"
+#include "conclave/lifecycle/driver.hpp"
 #include "conclave/protocol/version.hpp"
 #include "conclave/storage/check.hpp"
 #include "conclave/storage/storage.hpp"
 #include "conclave/monitoring/pages.hpp"
 #include "conclave/monitoring/read_probe.hpp"
-#include "damage.hpp"
 #include "engine_driver.hpp"
 #include "event_relay.hpp"
 #include "metrics_port.hpp"
-#include "rejoin.hpp"
 #include "reloader.hpp"
 #include "scheduling.hpp"
 #include "self_signed.hpp"
@@ -66,10 +62,7 @@ std::uint64_t random_seed() {
 }
 
 int refuse_to_start(LogSink& log, const Error& why) {
-  const char* const remedy = why.code != Errc::corruption ? ""
-                                                          : "; if this is the data directory, replace the member with "
-                                                            "`conclavectl member replace`, or restore a backup if no quorum is left";
-  log.error("cannot start", {{"why", why.message() + remedy}});
+  log.error("cannot start", {{"why", why.message()}});
   return exit_failed;
 }
 
@@ -81,52 +74,30 @@ Result<void> come_first(const Options& options) {
   return {};
 }
 
-Result<storage::Opened> open_storage(const Options& options, const FirstStart& first, const codec::BatchCodec& batches, EventRelay& relay,
-                                     LogSink& log) {
-  auto membership = first.bootstrap ? *first.bootstrap : bootstrap_membership(options);
-  if (!membership.has_value()) return fail(membership.error());
-  auto settings = storage_settings(options, std::move(*membership));
+Result<storage::Opened> open_storage(const Options& options, const lifecycle::Identity& self, const raft::Membership& bootstrap,
+                                     const codec::BatchCodec& batches, EventRelay& relay, LogSink& log) {
+  auto settings = storage_settings(options, self, bootstrap);
   // That the log's thread may was found out on another one, just before.
   settings.on_log_thread = [&options] { static_cast<void>(come_first(options)); };
   settings.on_background_thread = give_way;
   settings.release_free_memory = release_free_memory;
-  settings.incarnation = first.incarnation;
+  settings.incarnation = self.incarnation;
   settings.log_on_request = true;
   settings.batches = &batches;
   return storage::Storage::open(std::move(settings), log, [&relay](engine::Event event) { relay.post(std::move(event)); });
 }
 
-/// What helps a member whose data directory is not the one its cluster knows.
-std::string way_back(const Options& options) {
-  const std::string& name = options.name;
-  if (options.mode == StartMode::members) return "Restore the original data directory. If it is lost, start " + name + " with an empty directory";
-  return "Restore the original data directory. If it is lost, run `conclavectl member replace " + name +
-         "` against the other members and start " + name + " with an empty directory";
-}
-
-std::string way_to_one_history(const Options& options) {
-  return "Each history lacks the writes that the other acknowledged. To continue the older one, move " + options.data_dir +
-         " away and restore from its surviving member (conclave-restore --from DATA_DIR). To keep this one, stop that member and "
-         "empty its data directory. Use --members to prevent this";
-}
-
-/// What helps a member whose cluster went on without it. Its directory may serve again: it has kept its votes.
-std::string way_in(const Options& options) {
-  // An id that was drawn for the member is not given again, so its directory fits no new entry.
-  const bool is_drawn = own_id(options) != engine::member_id(options.cluster_token, options.name);
-  return "To add it again, " + (is_drawn ? "empty " + options.data_dir + ", " : "") + "run `conclavectl member add " + options.name + "=" +
-         options.advertise_peer + "` (with --standby for a spare) and start it";
-}
-
 /// A member that the cluster knows and whose directory is empty has forgotten its votes: it must not come back as if nothing
 /// happened.
-Result<void> ask_whether_known(const Options& options, Incarnation incarnation, LogSink& log) {
-  const auto others = other_members(options, options.initial_cluster);
-  if (others.empty() || options.mode == StartMode::members || !options.let_in_at.is_zero()) return {};
-  auto verdict = transport::ask_peers(transport_settings(options, incarnation, random_seed()), others, probe_timeout, log);
+Result<void> ask_whether_known(const Options& options, const lifecycle::Identity& self, LogSink& log) {
+  const auto others = other_members(self, self.members);
+  if (others.empty() || options.mode == StartMode::members || !self.let_in_at.is_zero()) return {};
+  auto verdict = transport::ask_peers(transport_settings(options, self, random_seed()), others, lifecycle::probe_timeout, log);
   if (verdict.has_value()) return {};
   return fail(verdict.error().code, verdict.error().context + ", and the data directory " + options.data_dir +
-                                        " is empty: its votes and acknowledgements are lost. " + way_back(options));
+                                        " is empty: its votes and acknowledgements are lost. Restore the original data directory. " +
+                                        "If it is lost, run `conclavectl member replace " + self.name +
+                                        "` against the other members and start " + self.name + " with an empty directory");
 }
 
 /// Verifies the data directory of a stopped member, and returns the exit code.
@@ -152,35 +123,36 @@ int print_formats() {
 }
 
 /// The parts of a running member, in the order in which they need each other.
-class Member {
+class Member final : public lifecycle::RunningMember {
  public:
-  /// `metrics_port` is null without --listen-metrics; it, `reloader` and `doctor` outlive the member.
-  Member(const Options& options, const std::string& version, MetricsPort* metrics_port, Reloader& reloader, Doctor& doctor, LogSink& log)
+  /// `metrics_port` is null without --listen-metrics; it and `reloader` outlive the member.
+  Member(const Options& options, lifecycle::Identity self, const std::string& version, MetricsPort* metrics_port, Reloader& reloader,
+         LogSink& log)
       : options_(options),
+        self_(std::move(self)),
         version_(version),
         metrics_port_(metrics_port),
         reloader_(reloader),
-        doctor_(doctor),
         log_(log),
         descriptors_(take_descriptors(log)) {}
-  ~Member() {
-    doctor_.withdraw();
+  ~Member() override {
     leave_metrics_port();
     relay_.detach();
   }
   Member(const Member&) = delete;
   Member& operator=(const Member&) = delete;
 
-  Result<void> open(const FirstStart& first);
-  Error run();
-  /// After run(): set if the member has --members and its cluster has gone on without it, unless it was told to stop.
-  [[nodiscard]] std::optional<Exclusion> exclusion() const { return signalled_ ? std::nullopt : exclusion_; }
-  [[nodiscard]] bool was_signalled() const { return signalled_; }
+  /// `zone` as find_zone() gives it.
+  Result<void> open(const raft::Membership& bootstrap, const std::optional<std::string>& zone);
+
+  [[nodiscard]] const lifecycle::Identity& identity() const override { return self_; }
+  [[nodiscard]] const engine::Engine& engine() const override { return *engine_; }
+  [[nodiscard]] transport::Transport& transport() override { return *transport_; }
+  lifecycle::action::Stop::Outcome run() override;
+  void leave(const Error& outcome) override;
 
  private:
   void on_signal(int signal);
-  void leave(const Error& outcome);
-  [[nodiscard]] std::unique_ptr<ExclusionWatch> watch_for_exclusion();
   Result<void> open_http(std::uint64_t memory_max);
   Result<void> open_backup();
   [[nodiscard]] engine::ClientLinks& client_links();
@@ -191,16 +163,15 @@ class Member {
   void tell_ready() const;
 
   const Options& options_;
+  lifecycle::Identity self_;
   std::string version_;
   MetricsPort* metrics_port_;
   Reloader& reloader_;
-  Doctor& doctor_;
   LogSink& log_;
   Descriptors descriptors_;
   EventRelay relay_;
   codec::BatchCodec batches_;
   codec::EventEncoder events_;
-  Incarnation incarnation_;
   monitoring::Meter meter_{transport::Transport::clock};
   std::unique_ptr<storage::Storage> storage_;
   std::unique_ptr<transport::Transport> transport_;
@@ -217,31 +188,31 @@ class Member {
   std::unique_ptr<uploader::Uploader> backup_;
   bool shutting_down_ = false;
   bool signalled_ = false;
-  std::optional<Exclusion> exclusion_;
+  std::optional<transport::Disowned> disowned_;
 };
 
-Result<void> Member::open(const FirstStart& first) {
+Result<void> Member::open(const raft::Membership& bootstrap, const std::optional<std::string>& zone) {
   if (metrics_port_ != nullptr) metrics_port_->not_running("this member is starting: it loads its data");
   notify_status("starting: loading the data");
-  auto opened = open_storage(options_, first, batches_, relay_, log_);
+  auto opened = open_storage(options_, self_, bootstrap, batches_, relay_, log_);
   if (!opened.has_value()) return fail(opened.error());
   storage_ = std::move(opened->storage);
+  self_.incarnation = opened->incarnation;
   if (opened->fresh) {
-    if (auto unknown = ask_whether_known(options_, opened->incarnation, log_); !unknown.has_value()) return unknown;
+    if (auto unknown = ask_whether_known(options_, self_, log_); !unknown.has_value()) return unknown;
   }
   if (is_freshly_restored(opened->recovered.raft)) {
-    if (auto fits = check_restored_members(options_, opened->recovered.raft.membership); !fits.has_value()) return fits;
+    if (auto fits = check_restored_members(options_, self_, opened->recovered.raft.membership); !fits.has_value()) return fits;
     if (auto fits = check_peer_tls(options_, true, log_); !fits.has_value()) return fits;
   }
-  incarnation_ = opened->incarnation;
-  auto config = engine_settings(options_, version_, incarnation_);
-  if (options_.keeps_recorded_zone) config.zone = recorded_zone(opened->recovered.raft, config.self);
+  auto config = engine_settings(options_, self_, version_);
+  config.zone = zone ? *zone : recorded_zone(opened->recovered.raft, config.self);
   auto password = root_password(options_);
   if (!password.has_value()) return fail(password.error());
   config.memory_max = options_.memory_max == 0 ? memory_limit() : options_.memory_max;
   config.root_password = std::move(*password);
   if (auto valid = config.validate(); !valid.has_value()) return valid;
-  transport::Config links = transport_settings(options_, incarnation_, random_seed());
+  transport::Config links = transport_settings(options_, self_, random_seed());
   links.limits.connections_max = descriptors_.clients;
   auto transport = transport::Transport::open(links, log_);
   if (!transport.has_value()) return fail(transport.error());
@@ -292,13 +263,14 @@ Result<void> Member::open_backup() {
   feed_ = std::make_unique<BackupFeed>(*engine_, storage_->log(), storage_->snapshots(), own, log_,
                                        [this](engine::Event event) { transport_->post(std::move(event)); });
   driver_->feed(*feed_);
-  backup_ = std::make_unique<uploader::Uploader>(cluster_id(options_), *feed_, log_);
+  backup_ = std::make_unique<uploader::Uploader>(self_.cluster, *feed_, log_);
   return {};
 }
 
 Result<void> Member::open_http(std::uint64_t memory_max) {
   if (options_.listen_http.empty()) return {};
   gateway::Config config = http_settings(options_, version_, descriptors_);
+  config.cluster = self_.cluster;
   if (memory_max != 0) config.memory_share = [memory_max] { return static_cast<double>(own_memory()) / static_cast<double>(memory_max); };
   auto opened = gateway::Gateway::open(
       transport_->io(), std::move(config), [this](std::vector<engine::Event> events) { transport_->post(std::move(events)); }, log_);
@@ -363,47 +335,23 @@ void Member::leave_metrics_port() {
   if (metrics_port_ != nullptr) metrics_port_->not_running("this member is stopping");
 }
 
-Error Member::run() {
+lifecycle::action::Stop::Outcome Member::run() {
   transport_->on_signals({SIGTERM, SIGINT, SIGHUP}, [this](int signal) { on_signal(signal); });
   transport_->on_disowned([this](transport::Disowned how, const Error& why) {
-    const auto advice = how == transport::Disowned::removed ? way_in : how == transport::Disowned::older_history ? way_to_one_history : way_back;
-    const Error outcome{why.code, why.context + ". " + advice(options_)};
-    if (options_.mode == StartMode::members && how != transport::Disowned::older_history) exclusion_.emplace();
-    how == transport::Disowned::removed ? leave(outcome) : driver_->stop(outcome);
+    if (how == transport::Disowned::removed && shutting_down_) return;
+    disowned_ = how;
+    how == transport::Disowned::removed ? leave(why) : driver_->stop(why);
   });
-  const auto complete = [this](PeerReport& report) {
-    report.copies = {copy_of(options_, *engine_)};
-    report.obstacle = obstacle_of(*engine_);
-    doctor_.complete(report);
-  };
-  transport_->set_examiner({complete, [this](transport::OperatorCall call) {
-                              doctor_.take(std::move(call), view_of(options_, incarnation_, *engine_),
-                                           [this](engine::Event event) { transport_->post(std::move(event)); });
-                            }});
-  const auto watch = watch_for_exclusion();
   threads_.run([this] { return transport_->run(*driver_); }, [this] { static_cast<void>(come_first(options_)); });
   exit_on_signals_during_stop(*transport_);
-  if (exclusion_) exclusion_->own = own_directory(options_, incarnation_, *engine_);
-  if (exclusion_) exclusion_->view = view_of(options_, incarnation_, *engine_);
   leave_metrics_port();
   feed_->close();
-  return driver_->outcome();
-}
-
-std::unique_ptr<ExclusionWatch> Member::watch_for_exclusion() {
-  if (options_.mode != StartMode::members) return nullptr;
-  const auto excluded = [this](Exclusion exclusion) {
-    if (shutting_down_ || driver_->finished()) return;
-    if (!exclusion.damage.empty()) return leave({Errc::corruption, exclusion.damage});
-    exclusion_ = std::move(exclusion);
-    leave({Errc::wrong_member, "the cluster has gone on without this member"});
-  };
-  return std::make_unique<ExclusionWatch>(ExclusionWatch::Watched{options_, incarnation_, *engine_, *transport_, doctor_, log_}, excluded);
+  return {driver_->outcome(), signalled_, disowned_};
 }
 
 /// The client that has removed this member may still wait for the response.
 void Member::leave(const Error& outcome) {
-  if (std::exchange(shutting_down_, true)) return;
+  if (driver_->finished() || std::exchange(shutting_down_, true)) return;
   if (gateway_ == nullptr) return driver_->stop(outcome);
   transport_->post(engine::MemberRemoved{});
   gateway_->retire([this, outcome] { asio::post(transport_->io(), [this, outcome] { driver_->stop(outcome); }); });
@@ -431,56 +379,65 @@ void Member::tell_ready() const {
   };
   std::string http = gateway_ == nullptr ? "" : " http " + with_port(options_.listen_http, gateway_->port());
   if (metrics_port_ != nullptr) http += " metrics " + with_port(options_.listen_metrics, metrics_port_->port());
-  std::printf("conclaved ready: %s clients %s peers %s%s data %s\n", options_.name.c_str(),
+  std::printf("conclaved ready: %s clients %s peers %s%s data %s\n", self_.name.c_str(),
               with_port(options_.listen_client, transport_->client_port()).c_str(),
               with_port(options_.listen_peer, transport_->peer_port()).c_str(), http.c_str(), options_.data_dir.c_str());
   std::fflush(stdout);
   notify_ready(running_status);
 }
 
-/// One life of the member, from finding its cluster to its end. Returns the exit code; nothing: it is to start again.
-std::optional<int> run_member(Options options, const std::string& version, MetricsPort* metrics_port, Reloader& reloader, Doctor& doctor,
-                              LogSink& log) {
-  std::unique_ptr<Member> member;
-  const auto rejoins = [&](const Error& why) {
-    if (why.code != Errc::corruption || (member != nullptr && member->was_signalled())) return false;
-    member.reset();
-    exit_on_signals_during_start();
-    return give_up_if_damaged(options, why, metrics_port, doctor, log);
-  };
-  const auto first = find_cluster(options, metrics_port, doctor, log);
-  if (!first.has_value() && first.error().code == Errc::cancelled && doctor.order()) return std::nullopt;
-  if (!first.has_value()) return rejoins(first.error()) ? exit_to_restart : refuse_to_start(log, first.error());
-  log.info("starting",
-           {{"version", version}, {"name", options.name}, {"data", options.data_dir}, {"cluster", to_string(cluster_id(options))}});
-  member = std::make_unique<Member>(options, version, metrics_port, reloader, doctor, log);
-  if (auto opened = member->open(*first); !opened.has_value())
-    return rejoins(opened.error()) ? exit_to_restart : refuse_to_start(log, opened.error());
-  const Error outcome = member->run();
-  if (outcome.code == Errc::shutting_down) {
-    log.info("stopped", {{"why", outcome.context}});
-    return exit_ok;
+/// What lasts from one start of the member to the next.
+class Process final : public lifecycle::Program {
+ public:
+  Process(const Options& options, const std::string& version, const ParseAgain& parse_again, MetricsPort* metrics_port, LogSink& log)
+      : options_(options),
+        version_(version),
+        metrics_port_(metrics_port),
+        log_(log),
+        reloader_(options, parse_again, log),
+        zone_(find_zone(options, log)) {}
+
+  Result<std::unique_ptr<lifecycle::RunningMember>> open(const lifecycle::Identity& self, const raft::Membership& bootstrap) override {
+    log_.info("starting", {{"version", version_}, {"name", self.name}, {"data", options_.data_dir}, {"cluster", to_string(self.cluster)}});
+    auto member = std::make_unique<Member>(options_, self, version_, metrics_port_, reloader_, log_);
+    if (auto opened = member->open(bootstrap, zone_); !opened.has_value()) return fail(opened.error());
+    return member;
   }
-  const auto exclusion = member->exclusion();
-  if (exclusion && outcome.code == Errc::wrong_member) {
-    exit_on_signals_during_start();
-    member.reset();
-    const auto again = await_rejoin(options, *exclusion, metrics_port, doctor, log);
-    if (!again.has_value()) return refuse_to_start(log, again.error());
-    if (*again) return std::nullopt;
+  void start_again() override { exit_on_signals_during_start(); }
+  void show_waiting(const std::string& reason, bool may_last) override {
+    if (metrics_port_ != nullptr) metrics_port_->not_running("waiting to start: " + reason);
+    // An operator who starts the members one after the other must get past the first.
+    if (may_last) notify_ready("waiting to start: " + reason);
   }
-  if (rejoins(outcome)) return exit_to_restart;
-  log.error("stopped, cannot go on", {{"why", outcome.message()}});
-  return exit_failed;
+  [[nodiscard]] std::optional<http::Options> http_port() const override {
+    if (options_.listen_http.empty()) return std::nullopt;
+    return http_settings(options_, {}, divide(1024)).http;
+  }
+  [[nodiscard]] bool is_password_of(const std::string& verifier, const std::string& password) const override {
+    return app::is_password_of(verifier, password);
+  }
+
+ private:
+  const Options& options_;
+  const std::string& version_;
+  MetricsPort* metrics_port_;
+  LogSink& log_;
+  Reloader reloader_;
+  std::optional<std::string> zone_;
+};
+
+int print_diagnosis(const Options& options, LogSink& log) {
+  const auto json = lifecycle::diagnose_stopped_member(options, log);
+  json.has_value() ? std::puts(json->c_str()) : std::fprintf(stderr, "conclaved: %s\n", json.error().message().c_str());
+  return json.has_value() ? exit_ok : exit_failed;
 }
 
 }  // namespace
 
-int run(const Options& given, const std::string& version, const ParseAgain& parse_again, LogSink& log) {
-  if (given.formats) return print_formats();
-  if (given.check) return check_data(given, log);
-  if (given.doctor) return diagnose_stopped_member(given, log);
-  Options options = given;
+int run(const Options& options, const std::string& version, const ParseAgain& parse_again, LogSink& log) {
+  if (options.formats) return print_formats();
+  if (options.check) return check_data(options, log);
+  if (options.doctor) return print_diagnosis(options, log);
   exit_on_signals_during_start();
   if (auto may = come_first(options); !may.has_value()) return refuse_to_start(log, may.error());
   // Before a directory is made, or other members wait for this one.
@@ -497,12 +454,10 @@ int run(const Options& given, const std::string& version, const ParseAgain& pars
   }
   const auto slow_start_timer = notify_ready_if_slow(options, log);
   if (!slow_start_timer.has_value()) return refuse_to_start(log, slow_start_timer.error());
-  Reloader reloader(given, parse_again, log);
-  find_zone(options, log);
-  Doctor doctor(log);
-  for (;;) {
-    if (const auto exit_code = run_member(options, version, metrics_port.get(), reloader, doctor, log)) return *exit_code;
-  }
+  Process process(options, version, parse_again, metrics_port.get(), log);
+  using Exit = lifecycle::action::Exit::Kind;
+  const Exit exit = lifecycle::run_member(options, process, log).kind;
+  return exit == Exit::ok ? exit_ok : exit == Exit::restart ? exit_to_restart : exit_failed;
 }
 
 }  // namespace conclave::app

@@ -30,7 +30,7 @@ void send_to_service_manager(const std::string& assignments) { static_cast<void>
 
 /// Opens them and closes them again. No connection is accepted, because no loop runs.
 Result<void> check_ports_and_files(const Options& options, LogSink& log) {
-  const auto transport = transport::Transport::open(inquiry_settings(options, Incarnation(1)), log);
+  const auto transport = transport::Transport::open(lifecycle::inquiry_settings(options), log);
   if (!transport) return fail(transport.error());
   if (!options.listen_http.empty()) {
     const auto server = http::Server::open((*transport)->io(), http_settings(options, {}, divide(1024)).http, {}, log);

@@ -6,11 +6,9 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "conclave/app/identity.hpp"
 #include "conclave/base/address.hpp"
 #include "conclave/base/assert.hpp"
 #include "conclave/base/limits.hpp"
-#include "conclave/engine/member_id.hpp"
 #include "conclave/http/unix_socket.hpp"
 #include "scheduling.hpp"
 
@@ -40,10 +38,6 @@ std::string random_secret() {
   return secret;
 }
 
-transport::TlsFiles files(const TlsPaths& paths) {
-  return {paths.cert_file, paths.key_file, paths.trusted_ca_file, paths.rules, paths.client_cert_file, paths.client_key_file};
-}
-
 }  // namespace
 
 std::vector<http::ListenAddress> http_addresses(const std::vector<std::string>& addresses, bool plain) {
@@ -56,14 +50,14 @@ std::vector<http::ListenAddress> http_addresses(const std::vector<std::string>& 
   return parsed;
 }
 
-engine::Config engine_settings(const Options& options, const std::string& version, Incarnation incarnation) {
+engine::Config engine_settings(const Options& options, const lifecycle::Identity& self, const std::string& version) {
   engine::Config config;
-  config.name = options.name;
+  config.name = self.name;
   config.version = version;
-  config.self = own_id(options);
-  config.incarnation = incarnation;
-  config.cluster = cluster_id(options);
-  config.cluster_token = options.cluster_token;
+  config.self = self.id();
+  config.incarnation = self.incarnation;
+  config.cluster = self.cluster;
+  config.cluster_token = self.token;
   config.login_secret = random_secret();
   config.heartbeat_interval = options.heartbeat_interval;
   config.election_timeout = options.election_timeout;
@@ -72,7 +66,6 @@ engine::Config engine_settings(const Options& options, const std::string& versio
   config.quota_bytes = options.quota_bytes;
   config.client_address = options.advertise_client;
   config.http_address = options.advertise_http;
-  config.zone = options.zone;
   config.never_lead = options.never_lead;
   config.snapshot_entries = options.snapshot_entries;
   config.bookmark_interval = options.watch_progress_interval;
@@ -81,39 +74,17 @@ engine::Config engine_settings(const Options& options, const std::string& versio
   return config;
 }
 
-storage::Options storage_settings(const Options& options, raft::Membership bootstrap) {
+storage::Options storage_settings(const Options& options, const lifecycle::Identity& self, raft::Membership bootstrap) {
   storage::Options settings;
   settings.directory = full_path(options.data_dir);
-  settings.owner = {own_id(options), options.name, cluster_id(options),
-                    options.cluster_token};
+  settings.owner = {self.id(), self.name, self.cluster,
+                    self.token};
   settings.bootstrap = std::move(bootstrap);
   settings.scrub_interval = options.scrub_interval;
   settings.cache_bytes = cache_bytes;
   settings.log_file_bytes = options.preallocate_bytes;
   settings.disk.hard_bytes = 2 * options.preallocate_bytes;
   return settings;
-}
-
-transport::Config transport_settings(const Options& options, Incarnation incarnation, std::uint64_t seed) {
-  transport::Config config;
-  config.self = own_id(options);
-  config.incarnation = incarnation;
-  config.cluster = cluster_id(options);
-  config.id_of_name = engine::member_id(options.cluster_token, options.name);
-  config.token_hash = token_hash(options.cluster_token);
-  config.name = options.name;
-  config.address = options.advertise_peer;
-  config.let_in_at = options.let_in_at;
-  if (options.mode == StartMode::members) config.listed = options.initial_cluster;
-  config.listen_client = options.listen_client;
-  config.listen_peer = options.listen_peer;
-  config.more_listen_peer = options.more_peer;
-  config.client_tls = files(options.client_tls);
-  config.client_cert_auth = options.client_cert_auth;
-  config.peer_tls = files(options.peer_tls);
-  config.requests = {options.max_request_bytes, options.max_txn_ops};
-  config.seed = seed;
-  return config;
 }
 
 gateway::Config http_settings(const Options& options, const std::string& version, const Descriptors& descriptors) {
@@ -128,7 +99,6 @@ gateway::Config http_settings(const Options& options, const std::string& version
   config.http.tls = {options.client_tls.cert_file, options.client_tls.key_file, options.client_tls.trusted_ca_file,
                      options.client_cert_auth, options.client_tls.rules};
   config.http.tls.rules.strict_as_etcd = options.as_etcd;
-  config.cluster = cluster_id(options);
   config.version = version;
   config.peer_tls = !options.peer_tls.cert_file.empty();
   config.cors = options.cors;
@@ -146,21 +116,6 @@ AuditLog::Options audit_settings(const Options& options) {
   audit.file = options.audit_log;
   audit.left_out = absl::StrSplit(options.audit_leave_out, ',', absl::SkipEmpty());
   return audit;
-}
-
-transport::Config inquiry_settings(const Options& options, Incarnation incarnation) {
-  transport::Config config = transport_settings(options, incarnation, incarnation.value());
-  config.cluster = {};
-  return config;
-}
-
-std::vector<transport::ProbeTarget> other_members(const Options& options, const std::vector<InitialMember>& members) {
-  std::vector<transport::ProbeTarget> others;
-  for (const InitialMember& member : members) {
-    if (member.name != options.name)
-      others.push_back({engine::member_id(options.cluster_token, member.name), member.name, member.peer_address});
-  }
-  return others;
 }
 
 }  // namespace conclave::app

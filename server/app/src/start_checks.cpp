@@ -24,7 +24,7 @@ Result<void> check_peer_tls(const Options& options, bool is_first, LogSink& log)
   std::error_code ignored;
   for (const std::string& file : {options.peer_tls.cert_file, options.peer_tls.key_file, options.peer_tls.trusted_ca_file})
     if (std::filesystem::is_fifo(file, ignored)) return {};  // it can be read only once
-  auto checked = transport::check_peer_certificates(inquiry_settings(options, Incarnation(1)));
+  auto checked = transport::check_peer_certificates(lifecycle::inquiry_settings(options));
   if (checked || checked.error().code == Errc::io_error) return checked;
   const bool is_alone = options.initial_cluster.size() == 1 && options.initial_cluster.front().name == options.name;
   if (!is_alone && (is_first || checked.error().code == Errc::unsupported))
@@ -52,22 +52,22 @@ bool is_freshly_restored(const raft::Recovered& recovered) {
   return timeline.founding && !timeline.recovered && !timeline.restored_from.is_zero() && recovered.entries.empty();
 }
 
-Result<void> check_restored_members(const Options& options, const raft::Membership& restored) {
+Result<void> check_restored_members(const Options& options, const lifecycle::Identity& self, const raft::Membership& restored) {
   if (!options.as_etcd) return {};
   std::string list;
   for (const InitialMember& member : options.initial_cluster)
     list.append(list.empty() ? "" : ",").append(member.name).append("=").append(member.peer_address);
   const auto mismatch = [&](const std::string& what) {
-    const bool is_whole = std::ranges::count(options.initial_cluster, options.name, &InitialMember::name) != 0 &&
+    const bool is_whole = std::ranges::count(options.initial_cluster, self.name, &InitialMember::name) != 0 &&
                           options.initial_cluster.size() >= restored.members.size();
     return fail(Errc::wrong_cluster, options.data_dir + " was restored " + what +
                                          "; empty it, and run conclave-restore again with --members " +
                                          (is_whole ? list : "and the whole list"));
   };
-  if (restored.members.size() == 1 && !other_members(options, options.initial_cluster).empty())
+  if (restored.members.size() == 1 && !lifecycle::other_members(self, options.initial_cluster).empty())
     return mismatch("for a cluster of one member, but --initial-cluster lists others");
   std::vector<InitialMember> expected = options.initial_cluster;
-  expected.push_back({options.name, options.advertise_peer});
+  expected.push_back({self.name, options.advertise_peer});
   for (const InitialMember& member : expected) {
     const auto record = std::ranges::find(restored.members, member.name, &raft::Member::name);
     if (record == restored.members.end() || member.peer_address.ends_with(":0")) continue;

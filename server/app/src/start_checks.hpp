@@ -1,6 +1,7 @@
 #pragma once
 
 #include "conclave/app/option_types.hpp"
+#include "conclave/lifecycle_core/identity.hpp"
 #include "conclave/raft/core.hpp"
 
 /// Mistakes with which a member would report that it is ready, and serve nobody.
@@ -13,6 +14,7 @@ void warn_of_client_tls(const Options& options, LogSink& log);
 /// Whether conclave-restore has made the directory, and no leader has written to it since.
 [[nodiscard]] bool is_freshly_restored(const raft::Recovered& recovered);
 /// The list of members in the options counts only for an empty directory, so that of the restore must agree with it.
-[[nodiscard]] Result<void> check_restored_members(const Options& options, const raft::Membership& restored);
+[[nodiscard]] Result<void> check_restored_members(const Options& options, const lifecycle::Identity& self,
+                                                  const raft::Membership& restored);
 
 }  // namespace conclave::app

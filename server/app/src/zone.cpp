@@ -52,11 +52,9 @@ Result<std::string> zone_of_node(const Options& options) {
 
 }  // namespace
 
-void find_zone(Options& options, LogSink& log) {
-  if (!options.zone.empty() || options.kubernetes_node.empty()) return;
+std::optional<std::string> find_zone(const Options& options, LogSink& log) {
+  if (!options.zone.empty() || options.kubernetes_node.empty()) return options.zone;
   const auto zone = zone_of_node(options);
-  options.keeps_recorded_zone = !zone.has_value();
-  options.zone = zone.value_or("");
   if (!zone) {
     log.warning("cannot read the zone from Kubernetes; keeping the zone that the cluster has recorded for this member, if any",
                 {{"node", options.kubernetes_node}, {"why", zone.error().context}});
@@ -65,6 +63,7 @@ void find_zone(Options& options, LogSink& log) {
   } else {
     log.info("zone read from Kubernetes", {{"node", options.kubernetes_node}, {"zone", *zone}});
   }
+  return zone ? std::optional(*zone) : std::nullopt;
 }
 
 std::string recorded_zone(const raft::Recovered& recovered, MemberId self) {

@@ -1,7 +1,7 @@
 #pragma once
 
+#include <optional>
 #include <string>
-#include <string_view>
 
 #include "conclave/app/option_types.hpp"
 #include "conclave/base/log_sink.hpp"
@@ -10,9 +10,9 @@
 /// Where a member's zone comes from.
 namespace conclave::app {
 
-/// With --kubernetes-node and without --zone, sets `options.zone` from the Node's label. If the Node cannot be read, it warns and
-/// sets `options.keeps_recorded_zone`. Blocks for about ten seconds at most.
-void find_zone(Options& options, LogSink& log);
+/// --zone, or else the label of --kubernetes-node. If the Node cannot be read, it warns and gives nothing: then the recorded zone
+/// counts. Blocks for about ten seconds at most.
+[[nodiscard]] std::optional<std::string> find_zone(const Options& options, LogSink& log);
 
 /// The zone in the newest record of `self` that the data directory holds; empty: none.
 [[nodiscard]] std::string recorded_zone(const raft::Recovered& recovered, MemberId self);

@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "conclave/archive/share_call.hpp"
 #include "conclave/backup/read_file.hpp"
 #include "conclave/program/atomic_file.hpp"
 
@@ -24,16 +25,18 @@ Unexpected directory_error(const char* action, const std::filesystem::path& path
   return fail(Errc::io_error, std::string("cannot ") + action + " " + path.string() + ": " + std::generic_category().message(code));
 }
 
-class DirectoryArchive final : public Archive {
+/// The calls of an Archive, which block for as long as the file system does.
+class Directory {
  public:
-  explicit DirectoryArchive(std::string path) : path_(std::move(path)) {}
+  explicit Directory(std::string path) : path_(std::move(path)) {}
 
-  Result<std::vector<FileInfo>> list_files(std::string_view prefix, std::string_view after) override {
+  Result<std::vector<FileInfo>> list_files(std::string_view prefix, std::string_view after, ShareProgress& progress) const {
     std::vector<FileInfo> files;
     const std::unique_ptr<DIR, CloseDirectory> directory(::opendir(path_.c_str()));
     if (!directory && errno == ENOENT) return files;
     if (!directory) return directory_error("list", path_, errno);
     for (;;) {
+      progress = true;
       errno = 0;
       const ::dirent* const entry = ::readdir(directory.get());
       if (entry == nullptr && errno != 0) return directory_error("list", path_, errno);
@@ -54,15 +57,16 @@ class DirectoryArchive final : public Archive {
     std::ranges::sort(files, {}, &FileInfo::name);
     return files;
   }
-  Result<void> put(const std::string& name, ByteView bytes) override {
+  Result<void> put(const std::string& name, ByteView bytes) const {
     if (auto created = create_durably(path_); !created) return created;
     // An old and a new leader may write one name, and on NFS a lock can outlive its machine.
     return program::write_atomically(path_of(name), bytes, {.suffix = ".XXXXXX.part", .mode = 0600});
   }
-  Result<std::string> get(const std::string& name) override {
+  Result<std::string> get(const std::string& name, ShareProgress& progress) const {
     const std::filesystem::path path = path_of(name);
     std::string bytes;
     const auto read = backup::read_pieces(path, [&](ByteView piece) -> Result<void> {
+      progress = true;
       bytes += piece;
       return {};
     });
@@ -71,13 +75,12 @@ class DirectoryArchive final : public Archive {
     if (::stat(path.c_str(), &status) != 0 && errno == ENOENT) return fail(Errc::key_not_found, path.string() + " does not exist");
     return fail(read.error());
   }
-  Result<void> remove(const std::string& name) override {
+  Result<void> remove(const std::string& name) const {
     std::error_code code;
     std::filesystem::remove(path_of(name), code);
     if (code) return directory_error("remove", path_of(name), code.value());
     return {};
   }
-  const std::string& location() const override { return path_; }
 
  private:
   /// Also creates the parents. A power cut can take a new directory with all its files until its parent is flushed.
@@ -101,9 +104,40 @@ class DirectoryArchive final : public Archive {
   std::string path_;
 };
 
+class DirectoryArchive final : public Archive {
+ public:
+  DirectoryArchive(const std::string& path, const std::atomic<bool>* over)
+      : listing_{.path = path, .over = over}, transfer_{path, transfer_stall_max, over} {}
+
+  Result<std::vector<FileInfo>> list_files(std::string_view prefix, std::string_view after) override {
+    return call_share(listing_, [directory = Directory(location()), prefix = std::string(prefix), after = std::string(after)](
+                                    ShareProgress& progress) { return directory.list_files(prefix, after, progress); });
+  }
+  Result<void> put(const std::string& name, ByteView bytes) override {
+    return call_share(transfer_, [directory = Directory(location()), name, bytes = std::string(bytes)](ShareProgress&) {
+      return directory.put(name, bytes);
+    });
+  }
+  Result<std::string> get(const std::string& name) override {
+    return call_share(transfer_,
+                      [directory = Directory(location()), name](ShareProgress& progress) { return directory.get(name, progress); });
+  }
+  Result<void> remove(const std::string& name) override {
+    return call_share(transfer_, [directory = Directory(location()), name](ShareProgress&) { return directory.remove(name); });
+  }
+  const std::string& location() const override { return listing_.path; }
+
+ private:
+  /// Every use of a backup begins with a listing, which gives up sooner. A restore that is under way outlasts a short stall.
+  static constexpr Duration transfer_stall_max = seconds(30);
+
+  ShareCall listing_;
+  ShareCall transfer_;
+};
+
 }  // namespace
 
-std::unique_ptr<Archive> in_directory(const std::string& path) { return std::make_unique<DirectoryArchive>(path); }
+std::unique_ptr<Archive> in_directory(const std::string& path) { return std::make_unique<DirectoryArchive>(path, nullptr); }
 
 Result<std::vector<std::string>> Archive::list() {
   auto files = list_files();
@@ -119,7 +153,7 @@ Result<std::unique_ptr<Archive>> open_archive(const std::string& location, const
   if (location.starts_with("s3://")) return in_bucket(location, endpoint, over);
   if (location.empty() || location.find("://") != std::string::npos)
     return fail(Errc::invalid_argument, "invalid backup location '" + location + "': expected a directory or s3://BUCKET/PREFIX");
-  return in_directory(location);
+  return std::unique_ptr<Archive>(std::make_unique<DirectoryArchive>(location, over));
 }
 
 }  // namespace conclave::archive

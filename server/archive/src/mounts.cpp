@@ -1,4 +1,5 @@
 #include "conclave/archive/mounts.hpp"
+#include "conclave/archive/share_call.hpp"
 
 #include <mntent.h>
 
@@ -58,12 +59,15 @@ std::string unmounted_share_of(const std::string& location, const MountTables& t
 
 std::string why_unmounted(const std::string& location) {
   if (location.find("://") != std::string::npos) return {};
-  if (const std::string share = unmounted_share_of(location); !share.empty())
-    return share + " is in /etc/fstab but not mounted; mount it, or correct --backup-to";
-  std::error_code failed;
-  const auto directory = std::filesystem::absolute(location.substr(0, location.find_last_not_of('/') + 1), failed);
-  if (std::filesystem::exists(directory.parent_path(), failed) || failed) return {};
-  return "its parent directory is missing; mount or create it, or correct --backup-to";
+  const auto why = call_share({location}, [location](ShareProgress&) -> Result<std::string> {
+    if (const std::string share = unmounted_share_of(location); !share.empty())
+      return share + " is in /etc/fstab but not mounted; mount it, or correct --backup-to";
+    std::error_code failed;
+    const auto directory = std::filesystem::absolute(location.substr(0, location.find_last_not_of('/') + 1), failed);
+    if (std::filesystem::exists(directory.parent_path(), failed) || failed) return std::string();
+    return std::string("its parent directory is missing; mount or create it, or correct --backup-to");
+  });
+  return why ? *why : why.error().context;
 }
 
 }  // namespace conclave::archive

@@ -96,6 +96,24 @@ Result<std::vector<std::string>> places_of_timelines(const std::string& location
   return places;
 }
 
+Result<std::vector<StateCopy>> announced_successors(const std::string& location, const std::string& endpoint,
+                                                    const std::atomic<bool>* over) {
+  const auto root = open_archive(location, endpoint, over);
+  const auto successors = root ? successors_in(**root) : fail(root.error());
+  if (!successors) return fail(successors.error());
+  std::vector<StateCopy> lineages;
+  for (const Successor& successor : *successors) {
+    const auto text = (*root)->get(successor.file());
+    if (!text && text.error().code != Errc::key_not_found) return fail(text.error());
+    auto lineage = text ? decode_copy(text->substr(text->find('\n') + 1)) : std::nullopt;
+    if (!lineage || lineage->timeline != successor.timeline) continue;
+    lineage->kind = StateCopy::Kind::backup;
+    lineage->place = successor.place_in(location);
+    lineages.push_back(std::move(*lineage));
+  }
+  return lineages;
+}
+
 SuccessorFiles successor_files_of(TimelineId timeline, std::span<const FileInfo> files) {
   const std::vector<Successor> successors = successors_among(files);
   const auto own = std::ranges::find(successors, timeline, &Successor::timeline);
@@ -152,7 +170,9 @@ Result<void> confirm_succession(const std::string& location, const std::string& 
     // The parent's leader may still be uploading, so its end is not known.
     const Successor confirmed{old.number, successor, Index(UINT64_MAX)};
     if (old.timeline != successor || old.predecessor_end == confirmed.predecessor_end) continue;
-    if (auto put = (*root)->put(confirmed.file(), "The backup continues in " + old.place_in(location) + "\n"); !put) return put;
+    const auto text = (*root)->get(old.file());
+    if (!text && text.error().code == Errc::key_not_found) continue;  // another member has just confirmed it
+    if (auto put = text ? (*root)->put(confirmed.file(), *text) : fail(text.error()); !put) return put;
     if (auto removed = (*root)->remove(old.file()); !removed) return removed;
   }
   return {};
@@ -178,8 +198,10 @@ Result<void> reclaim(const std::string& location, const std::string& endpoint, c
   return {};
 }
 
-Result<std::string> continue_at(const std::string& location, const std::string& endpoint, const backup::History& self,
-                                const backup::History& parent, const std::atomic<bool>* over) {
+Result<std::string> continue_at(const std::string& location, const std::string& endpoint, const StateCopy& lineage,
+                                const std::atomic<bool>* over) {
+  const backup::History self{lineage.cluster, lineage.timeline};
+  const backup::History parent{lineage.parent_cluster, lineage.parent};
   const auto root = open_archive(location, endpoint, over);
   if (!root) return fail(root.error());
   const auto successors = successors_in(**root);
@@ -199,7 +221,8 @@ Result<std::string> continue_at(const std::string& location, const std::string& 
   if (!end) return fail(end.error());
   const Successor own{successors->empty() ? 1 : successors->back().number + 1, self.timeline, *end};
   const std::string place = own.place_in(location);
-  if (auto put = (*root)->put(own.file(), "The backup continues in " + place + "\n"); !put) return fail(put.error());
+  if (auto put = (*root)->put(own.file(), "The backup continues in " + place + "\n" + encode_copy(lineage)); !put)
+    return fail(put.error());
   return place;
 }
 

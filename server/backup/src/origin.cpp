@@ -1,13 +1,27 @@
 #include "conclave/backup/origin.hpp"
 
+#include <absl/strings/str_split.h>
+
 #include "conclave/backup/checksummed.hpp"
 #include "conclave/base/hex.hpp"
 #include "conclave/codec/settings_codec.hpp"
 
 namespace conclave::backup {
 
+std::vector<ListedMember> members_of(const raft::Membership& membership) {
+  std::vector<ListedMember> members;
+  for (const raft::Member& member : membership.members) members.push_back({member.name, member.peer_address});
+  return members;
+}
+
 Labels labels_of(const Origin& origin) {
-  return origin_labels(origin.timeline, origin.settings ? codec::encode_restorable_settings(*origin.settings) : std::string());
+  Labels labels =
+      origin_labels(origin.timeline, origin.settings ? codec::encode_restorable_settings(*origin.settings) : std::string());
+  for (const ListedMember& member : origin.members) {
+    std::string& list = labels["members"];
+    list.append(list.empty() ? "" : ",").append(member.name).append("=").append(member.peer_address);
+  }
+  return labels;
 }
 
 Labels origin_labels(TimelineId timeline, ByteView encoded_settings) {
@@ -21,6 +35,12 @@ Origin origin_in(const Labels& labels) {
   Origin origin{TimelineId(number_in(labels, "timeline"))};
   if (const auto found = labels.find("settings"); found != labels.end()) {
     if (const auto bytes = from_hex(found->second)) origin.settings = codec::decode_settings(*bytes);
+  }
+  if (const auto found = labels.find("members"); found != labels.end()) {
+    for (const auto item : absl::StrSplit(found->second, ',')) {
+      const std::pair<std::string, std::string> member = absl::StrSplit(item, '=');
+      origin.members.push_back({member.first, member.second});
+    }
   }
   return origin;
 }

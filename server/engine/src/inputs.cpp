@@ -76,6 +76,9 @@ void Engine::Parts::handle(Event& event) {
                  [&](StorageFailed& failed) { context.finished = std::move(failed.error); },
                  [&](MemberRemoved&) { member_changes.on_removed(); },
                  [&](RivalCluster& rival) { context.has_rival = rival.seen; },
+                 [&](RollCallAsked&) {
+                   if (context.core.is_leader()) static_cast<void>(members.call_roll());
+                 },
                  [&](LossAcknowledged&) { context.loss_acknowledged = context.core.is_leader(); },
                  [&](ScrubAsked& asked) { context.ports.scrub->begin(asked.since_millis); },
                  [&](ScrubNews& news) {

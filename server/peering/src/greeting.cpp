@@ -57,7 +57,7 @@ MemberId Peers::id_of_inquirer(const protocol::PeerHello& hello, const MemberNow
 
 Greeting Peers::turn_away(const protocol::PeerHello& hello) const {
   return {.kind = Greeting::Kind::wait,
-          .refusal = {Errc::no_leader, self_.name + " has no data and is waiting to start"},
+          .refusal = {Errc::no_leader, self_.name + " is waiting to start"},
           .shows_cluster = !hello.probe && hello.token_hash == self_.token_hash && hello.expected_member == self_.id};
 }
 

@@ -5,6 +5,21 @@
 
 namespace conclave::peering {
 
+PeerAnswer answer_in(const std::string& name, const protocol::PeerWelcome& welcome) {
+  return {name,
+          {},
+          welcome.cluster,
+          welcome.timeline,
+          welcome.incarnation,
+          welcome.known_incarnation,
+          welcome.membership_index,
+          welcome.report,
+          welcome.term,
+          welcome.parent_cluster,
+          welcome.parent_timeline,
+          {welcome.last_term, welcome.last_index}};
+}
+
 PeerReport report_to(MemberId asker, const raft::Membership& membership, bool leads, bool connected) {
   PeerReport report;
   report.leads = leads;

@@ -39,6 +39,7 @@ Result<void> Replay::load_snapshot(const backup::SnapshotPartName& last) {
   if (auto finished = machine_->finish_restore(); !finished) return reader_.bad_file(text_of(last), finished.error());
   witness_ = {text_of(last), backup::history_in(*checksummed.head())};
   settings_ = backup::origin_in(*checksummed.end()).settings;
+  members_ = backup::origin_in(*checksummed.end()).members;
   millis_ = last.end->made;
   return check_snapshot_name(last, *checksummed.end());
 }
@@ -147,8 +148,10 @@ Result<void> Replay::apply(const raft::Entry& entry, const backup::Segment& segm
   over_ = has_revision() || (is_batch && !in_time);
   if (over_) return {};
   if (auto one = check_origins(entry, *batch); !one) return one;
-  if (const auto* membership = std::get_if<raft::Membership>(&entry.body))
+  if (const auto* membership = std::get_if<raft::Membership>(&entry.body)) {
+    members_ = backup::members_of(*membership);
     undated_settings_ = backup::origin_in(backup::labels_of(backup::Origin{{}, membership->settings})).settings;
+  }
   if (in_time && undated_settings_) settings_ = std::exchange(undated_settings_, std::nullopt);
   if (is_batch) millis_ = committed;
   if (stop_ && stop_->index == entry.id.index) {
@@ -169,6 +172,7 @@ RestoredState Replay::take_state() {
   RestoredState state = state_of_machine(std::move(machine_), witness_.history.cluster);
   state.timeline = witness_.history.timeline;
   state.settings = settings_ ? settings_ : undated_settings_;
+  state.members = members_;
   state.millis = millis_;
   if (settings_ && undated_settings_ && settings_ != undated_settings_)
     state.warnings.emplace_back(

@@ -51,6 +51,7 @@ class Replay {
   const std::optional<StopWithin> stop_;
   std::unique_ptr<mvcc::Machine> machine_;
   ArchiveReader::Witness witness_;  // the newest file that went into the state
+  std::vector<ListedMember> members_;
   std::optional<raft::ClusterSettings> settings_;
   std::optional<raft::ClusterSettings> undated_settings_;  // changed at a time that only a later batch will print_note
   std::int64_t millis_ = 0;

@@ -71,6 +71,8 @@ Result<std::vector<StateCopy>> copies_in_backup(const std::string& location, con
                                                 std::string* damage) {
   const auto places = archive::places_of_timelines(location, endpoint);
   if (!places) return fail(places.error());
+  const auto lineages = places->size() == 1 ? std::vector<StateCopy>() : archive::announced_successors(location, endpoint);
+  if (!lineages) return fail(lineages.error());
   std::vector<StateCopy> copies;
   for (const std::string& place : *places) {
     const auto archive = archive::open_archive(place, endpoint);
@@ -80,6 +82,10 @@ Result<std::vector<StateCopy>> copies_in_backup(const std::string& location, con
     if (auto listed = reader.list(); !listed) return fail(listed.error());
     if (reader.files().snapshots().empty()) continue;
     auto copy = copy_in_timeline(reader, &place == &places->back() ? damage : nullptr);
+    if (const auto lineage = std::ranges::find(*lineages, place, &StateCopy::place); copy && lineage != lineages->end()) {
+      std::tie(copy->parent, copy->restored_from, copy->recovered, copy->parent_cluster, copy->branch) =
+          std::tie(lineage->parent, lineage->restored_from, lineage->recovered, lineage->parent_cluster, lineage->branch);
+    }
     if (copy) copies.push_back(std::move(*copy));
     // An earlier timeline may have an earlier key.
     if (!copy && &place == &places->back()) return fail(copy.error());

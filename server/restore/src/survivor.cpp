@@ -77,7 +77,7 @@ Result<peering::PeerAnswer> ask_member(const raft::Member& member, const std::op
       const auto described = call_member(member.client_address, tls, {}, timeout);
       answer.report = described && described->report ? *described->report
                       : state                        ? report_from_status(*state)
-                                                     : PeerReport{.empty = true};
+                                                     : PeerReport{.state = MemberState::empty};
       return answer;
     }
     answer.failure = "could not be queried at " + member.client_address + ": " + state.error().context;
@@ -134,11 +134,15 @@ StateCopy copy_of(const Survivor& survivor) {
   return with_position_of(survivor.state, {.holder = survivor.name,
                                            .parent = timeline.parent,
                                            .restored_from = timeline.restored_from,
-                                           .recovered = timeline.recovered});
+                                           .recovered = timeline.recovered,
+                                           .parent_cluster = timeline.parent_cluster,
+                                           .branch = timeline.branch});
 }
 
 PeerReport report_of(const Survivor& survivor) {
-  return {.empty = true, .voters = peering::report_to({}, survivor.membership, false, false).voters, .copies = {copy_of(survivor)}};
+  return {.state = MemberState::closed,
+          .voters = peering::report_to({}, survivor.membership, false, false).voters,
+          .copies = {copy_of(survivor)}};
 }
 
 Result<std::vector<peering::PeerAnswer>> ask_members(const Survivor& survivor, const std::optional<TlsOptions>& tls,

@@ -17,10 +17,11 @@ constexpr const char* setting_aside_name = "setting-aside.part";
 
 constexpr const char* replacement_name = "replacement.part";
 constexpr const char* scratch_name = "scratch.part";
+constexpr const char* rival_note_name = "RIVAL";
 
 bool is_members_file(const std::filesystem::path& name) {
-  constexpr std::array<std::string_view, 8> stems = {"IDENTITY", "INCARNATION", "MARK", "TIMES",
-                                                     "BALLAST",  "log",         "db",   "snapshots"};
+  constexpr std::array<std::string_view, 9> stems = {"IDENTITY", rival_note_name, "INCARNATION", "MARK",     "TIMES",
+                                                     "BALLAST",  "log",           "db",          "snapshots"};
   const bool is_whole_or_new = !name.has_extension() || name.extension() == ".new";
   return outlives_data(name) || (is_whole_or_new && std::ranges::count(stems, name.stem().string()) != 0);
 }
@@ -137,6 +138,18 @@ Result<void> mark_recovery_used(const std::filesystem::path& directory, const st
   const auto used = is_recovery_used(directory, recovery_id);
   if (!used) return fail(used.error());
   return *used ? Result<void>() : write_recoveries(directory, recovery_id, directory);
+}
+
+Result<std::string> read_rival_note(const std::filesystem::path& directory) {
+  const auto there = is_there(directory / rival_note_name);
+  if (!there) return fail(there.error());
+  return *there ? read_file(directory / rival_note_name) : Result<std::string>();
+}
+
+Result<void> write_rival_note(const std::filesystem::path& directory, const std::string& note) {
+  if (!note.empty()) return write_file_atomically(directory / rival_note_name, note);
+  if (auto removed = remove_file(directory / rival_note_name); !removed) return removed;
+  return sync_directory(directory);
 }
 
 Result<std::filesystem::path> make_scratch_directory(const std::filesystem::path& directory) {

@@ -35,6 +35,7 @@ class ProbeLink final : public Link {
     if (hello.inquiry) {
       hello.name = config.name;
       hello.address = config.address;
+      hello.roll_call = probe->target().roll_call;
     }
     send(protocol::encode(hello));
   }
@@ -67,8 +68,7 @@ PeerProbe::PeerProbe(Hub& hub, net::TlsContext* tls, ProbeTarget target)
 
 void PeerProbe::answered(const protocol::PeerWelcome& welcome) {
   if (std::exchange(ended_, true)) return;
-  answer_ = {target_.name, {}, welcome.cluster, welcome.timeline, welcome.incarnation, welcome.known_incarnation, welcome.membership_index,
-             welcome.report, welcome.term, welcome.parent_cluster, welcome.parent_timeline, {welcome.last_term, welcome.last_index}};
+  answer_ = peering::answer_in(target_.name, welcome);
 }
 
 void PeerProbe::failed(const std::string& why) {

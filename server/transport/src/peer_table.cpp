@@ -170,6 +170,7 @@ peering::Greeting PeerTable::greet(const protocol::PeerHello& hello, std::functi
   stop_member_if(greeting.rejection);
   link_to_members();
   if (greeting.welcome && greeting.welcome->report && hub_.examiner) hub_.examiner->complete(*greeting.welcome->report);
+  if (greeting.welcome && greeting.welcome->report && hello.roll_call) hub_.emit(engine::RollCallAsked{});
   return greeting;
 }
 

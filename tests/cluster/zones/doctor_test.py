@@ -141,7 +141,7 @@ class LostQuorum(Disasters):
         self.assertEqual(start["next_on"], ["n2", "n3"])
         self.assertTrue((self.n3.directory / "set-aside/IDENTITY").exists())
 
-    def serve_beside_a_recovery(self):
+    def recover_alone_and_stop(self):
         self.found()
         self.group.kill(self.n2, self.n3)
         self.await_problem("the cluster has no quorum")
@@ -149,23 +149,29 @@ class LostQuorum(Disasters):
         self.write("after")
         self.await_backup()
         self.assertEqual(self.n1.stop(), 0)
-        self.group.start(self.n2, self.n3)
-        self.await_problem("as its successor")
-        self.n1.start()
-        self.await_problem("n1 leads the cluster, but another history is on")
 
-    def test_two_silent_machines_return_as_a_quorum_and_write_to_the_backup(self):
-        self.serve_beside_a_recovery()
+    def test_the_backup_keeps_a_replaced_quorum_from_serving(self):
+        self.recover_alone_and_stop()
+        self.group.start(self.n2, self.n3)
+        for member in (self.n2, self.n3):
+            member.await_output("a recovery has replaced the timeline")
+        self.await_problem("if you can start n1, do that first")
+        self.n1.start()
         self.follow_the_doctor()
 
-    def test_a_replaced_quorum_writes_to_the_backup_and_falls_apart(self):
-        self.serve_beside_a_recovery()
-        self.group.kill(self.n3)
-        self.n2.await_output("setting the data aside")
-        self.n3.start()
-        self.n3.await_output("setting the data aside")
-        report, = self.follow_the_doctor()
-        self.assertRegex(report["loses"], "the writes after revision .* of the backup")
+    def test_a_replaced_quorum_starts_without_the_backup_and_later_writes_to_it(self):
+        self.recover_alone_and_stop()
+        self.backup.parent.rename(self.folder / "away")
+        self.backup.parent.touch()
+        self.group.start(self.n2, self.n3)
+        self.ctl("put", "k/given-up", "x")
+        self.backup.parent.unlink()
+        (self.folder / "away").rename(self.backup.parent)
+        self.await_problem("as its successor")
+        self.n1.start()
+        for member in (self.n2, self.n3):
+            member.await_output("a recovery has replaced the timeline")
+        self.assertRegex(self.follow_the_doctor()[0]["loses"], "the writes after revision .* of n2")
 
     def test_all_disks_and_a_file_of_the_backup(self):
         self.found()

@@ -65,11 +65,11 @@ class Moves(ThreeMembers):
 
 
 class LiveQuorum(ThreeMembers):
-    def check_advice(self, endpoints):
+    def check_advice(self, endpoints, cause="cannot reach"):
         def doctor():
             return json.loads(self.group.ctl("--timeout", "2s", "-w", "json", "doctor", endpoints=endpoints, code=1).stdout or "{}")
 
-        report = wait_for("the doctor names the link", lambda: "a quorum serves, but" in str(found := doctor()) and "cannot reach" in str(found) and found, details=doctor)
+        report = wait_for("the doctor names the link", lambda: "a quorum serves, but" in str(found := doctor()) and cause in str(found) and found, details=doctor)
         self.assertIsNone(report["next"])
 
     def test_no_recovery_beside_a_quorum_that_only_the_operator_reaches(self):
@@ -94,7 +94,7 @@ class LiveQuorum(ThreeMembers):
         self.group.kill(self.n3)
         self.n3.flags[2:] = self.peer_tls("foreign")
         self.n3.start()
-        self.check_advice(self.group.endpoints())
+        self.check_advice(self.group.endpoints(), "peer certificate")
 
     def test_copied_options_recover_nothing_while_the_backup_grows(self):
         self.group.flags += ["--backup-to", self.folder / "backup", "--recover-after", "5s"]
@@ -108,7 +108,7 @@ class LiveQuorum(ThreeMembers):
             self.assertNotIn("recovered the cluster", copy.output())
             return self.group.ctl("put", "k", "live", endpoints=self.n1.endpoint)
 
-        wait_for("d4 says why it waits", lambda: write() and "is still growing" in copy.output())
+        wait_for("d4 says why it waits", lambda: write() and "the recovery is postponed" in copy.output())
         overdue = time.monotonic() + 12
         wait_for("--recover-after has passed twice", lambda: write() and time.monotonic() > overdue)
         recover = self.group.spawn("recover", [self.group.program("conclavectl"), "--endpoints", copy.endpoint, "recover", "--yes"])
@@ -126,8 +126,16 @@ class HungDisk(ThreeMembers):
     def test_no_removal_relies_on_it(self):
         (self.folder / str(self.n2.pid)).touch()
         self.assertRegex(self.group.ctl("member", "remove", "n3", endpoints=self.n1.endpoint, code=2).stderr, "n2 did not store a new log entry")
+        self.assertRegex(self.group.ctl("--timeout", "3s", "upgrade", "check", endpoints=self.n1.endpoint, code=3).stdout, "^no: n2 is down")
         self.assertEqual(set(self.group.roles(endpoints=self.n1.endpoint)), {"n1", "n2", "n3"})
         self.group.ctl("put", "k", "still served", endpoints=self.n1.endpoint)
+
+    def test_no_upgrade_relies_on_it_even_before_it_has_an_alarm(self):
+        before = self.group.ctl("-w", "json", "get", "k").stdout
+        self.group.ctl("upgrade", "check")
+        self.assertEqual(*(json.loads(text)["header"]["revision"] for text in (before, self.group.ctl("-w", "json", "get", "k").stdout)))
+        (self.folder / str(self.n2.pid)).touch()
+        self.assertRegex(self.group.ctl("--timeout", "3s", "upgrade", "check", endpoints=self.n1.endpoint, code=3).stdout, "^no: n2 is down")
 
     def test_a_spare_replaces_it(self):
         self.group.add("s4", "--members", self.group.member_list(self.members), "--standby", *self.trusted).start()

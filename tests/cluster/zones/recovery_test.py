@@ -177,8 +177,9 @@ class RecoveryTest(TestCase):
         self.group.start(n2, n3)
         self.await_serving("old", n2, n3)
         n1.start()
-        wait_for("the alarm", lambda: "split-cluster" in self.group.ctl("status", endpoints=n2.endpoint, code=None).stdout)
-        self.await_serving("old", n2, n3)
+        wait_for("the alarm", lambda: "split-cluster" in self.group.ctl("status", endpoints=n1.endpoint, code=None).stdout)
+        for member in (n2, n3):
+            self.await_waiting(member, "a recovery has replaced the timeline")
         self.assertIn("Done: n1 leads", self.group.ctl("recover", "--yes").stdout)
         for member in (n2, n3):
             member.await_output("setting the data aside")

@@ -20,8 +20,16 @@ PeerReport report_with_copies() {
                       .revision = Revision(7),
                       .millis = 8,
                       .open = true,
-                      .serves = true};
-  return {.client_address = "h:1", .copies = {own, {.kind = StateCopy::Kind::set_aside}}, .waits_for = "n2", .recovering = true};
+                      .serves = true,
+                      .parent_cluster = ClusterId(9),
+                      .branch = {Term(10), Index(11), Revision(12)},
+                      .successor_revision = Revision(13)};
+  return {.state = MemberState::closed,
+          .client_address = "h:1",
+          .copies = {own, {.kind = StateCopy::Kind::set_aside}},
+          .waits_for = "n2",
+          .recovering = true,
+          .stored = Index()};
 }
 
 }  // namespace
@@ -31,6 +39,25 @@ TEST_CASE("an operator's request and its reply survive their encoding") {
   CHECK(decode_operator_request(payload_of_frame(encode(request))) == request);
   for (const OperatorReply& reply : {OperatorReply{"{}"}, OperatorReply{{}, report_with_copies()}})
     CHECK(decode_operator_reply(payload_of_frame(encode(reply))) == reply);
+}
+
+TEST_CASE("the state of a member that sends none follows from its sentences") {
+  const auto state_of = [](PeerReport report) {
+    report.state = MemberState();
+    return decode_operator_reply(payload_of_frame(encode(OperatorReply{{}, report})))->report->state;
+  };
+  CHECK(state_of({.plan = 1}) == MemberState::empty);
+  CHECK(state_of({.plan = 1, .obstacle = "a backup exists"}) == MemberState::blocked);
+  CHECK(state_of({.obstacle = "it has data of cluster 5"}) == MemberState::closed);
+  CHECK(state_of({.plan = 1, .waits_for = "the cluster did not admit this member: no login"}) == MemberState::not_admitted);
+}
+
+TEST_CASE("a copy survives its line in a file, whose shorter form of version 0.3 is still read") {
+  StateCopy copy = report_with_copies().copies.front();
+  copy.open = copy.serves = false;
+  CHECK(decode_copy(encode_copy(copy)) == copy);
+  CHECK(decode_copy("1 2 3 4 1 5 6 7 8 end\n").value().millis == 8);
+  for (const char* line : {"", "end", "1 2 3 4 1 5 6 7 8", "1 2 3 4 1 5 6 7 8 end 9"}) CHECK_FALSE(decode_copy(line).has_value());
 }
 
 TEST_CASE("an action of a newer version is refused as unsupported") {

@@ -27,17 +27,17 @@ EXAMPLES = "examples/"  # stands for every layer below that folder
 
 # Pattern of an include -> layers that may have it.
 OUTSIDE = [
-    (r"asio(\.hpp|/.*)", {"net", "transport", "http", "grpc", "gateway", "client", "recipes", "ctl", "app", EXAMPLES}),
+    (r"asio(\.hpp|/.*)", {"net", "transport", "http", "grpc", "gateway", "client", "recipes", "ctl", "app", "lifecycle", EXAMPLES}),
     (r"boost/asio/.*", {"client"}),  # for programs that have it instead of Asio
     (r"boost/(?!asio/).*", set()),
     (r"curl/.*", {"archive", "kubernetes_api", "discovery_program"}),
     (r"pugixml\.hpp", {"archive"}),
-    (r"openssl/.*", {"archive", "backup", "gateway", "net", "transport", "http", "client", "app", "ctl", "kubernetes"}),
+    (r"openssl/.*", {"archive", "backup", "gateway", "net", "transport", "http", "client", "app", "lifecycle", "ctl", "kubernetes"}),
     (r"nghttp2/.*", {"http_core"}),
     (r"wiredtiger(_ext)?\.h", {"storage"}),
     (r"flatbuffers/.*|.*_generated\.h", {"protocol", "codec", "client", "session_core"}),
     (r"catch2/.*", set()),
-    (r"(CLI|toml\+\+)/.*", {"app", "restore", "command_line", "program", "ctl", EXAMPLES}),
+    (r"(CLI|toml\+\+)/.*", {"options", "restore", "command_line", "program", "ctl", EXAMPLES}),
 ]
 IMPURE_HEADERS = {
     "thread", "mutex", "shared_mutex", "condition_variable", "atomic", "stdatomic.h", "future", "stop_token", "semaphore", "latch", "barrier",

@@ -1,18 +1,24 @@
-#include "conclave/app/identity.hpp"
+#include "conclave/lifecycle/settings.hpp"
 
 #include "conclave/engine/member_id.hpp"
 #include "conclave/test/catch.hpp"
 
 using namespace conclave;
-using namespace conclave::app;
+using lifecycle::config_of;
+using lifecycle::Options;
+using lifecycle::token_hash;
 
 namespace {
 
 Options options_of(const std::vector<std::string>& arguments) {
-  const Parsed parsed = options::parse_options(arguments, "9.9");
+  const options::Parsed parsed = options::parse_options(arguments, "9.9");
   REQUIRE(parsed.options.has_value());
   return *parsed.options;
 }
+
+ClusterId cluster_id(const Options& options) { return cluster_id(config_of(options), identity_of(config_of(options))); }
+
+auto bootstrap_membership(const Options& options) { return bootstrap_membership(config_of(options), identity_of(config_of(options))); }
 
 constexpr const char* three = "n1=127.0.0.1:8401,n2=127.0.0.1:8411,n3=127.0.0.1:8421";
 

@@ -57,7 +57,7 @@ def check_threads(conclaved, flags, first):
                 "backup": {ORDINARY},
                 "backup copies": {ORDINARY},
                 "passwords": {ORDINARY},
-                "exclusion": {ORDINARY},
+                "lifecycle": {ORDINARY},
                 "doctor": {ORDINARY},
                 "state": {GIVES_WAY},
                 os.path.basename(conclaved)[:15]: {GIVES_WAY},  # WiredTiger's

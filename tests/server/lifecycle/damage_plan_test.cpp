@@ -18,10 +18,11 @@ struct DamagedCluster {
     answers[0].report->leads = true;
   }
   template <class Step>
-  [[nodiscard]] bool ends_in() const {
-    return std::holds_alternative<Step>(judge_damage(own, answers));
+  [[nodiscard]] bool ends_in() {
+    return std::holds_alternative<Step>(plan.next(own, answers));
   }
 
+  DamagePlan plan;
   DamagedDirectory own{"n1", ClusterId(5)};
   std::vector<PeerAnswer> answers;
 };
@@ -31,10 +32,20 @@ struct DamagedCluster {
 TEST_CASE_METHOD(DamagedCluster, "damaged data is given up only beside a sound majority of its own cluster") {
   CHECK(ends_in<rejoin::SetAside>());
   SECTION("a silent voter") { answers[1] = {"n3", "timed out"}; }
-  SECTION("a damaged voter") { answers[1].report->obstacle = "its data is damaged"; }
+  SECTION("a damaged voter") { answers[1].report->state = MemberState::impaired; }
   SECTION("a voter with another directory") { answers[1].incarnation = Incarnation(9); }
   SECTION("another cluster") { own.cluster = ClusterId(6); }
   CHECK(ends_in<rejoin::Exit>());
+}
+
+TEST_CASE_METHOD(DamagedCluster, "a voter is sound only once it has stored an entry that was appended after the question") {
+  answers[0].report->copies = {{.index = Index(10)}};
+  answers[0].report->stored = answers[1].report->stored = Index(10);
+  CHECK(ends_in<rejoin::Wait>());
+  answers[0].report->stored = answers[0].report->copies[0].index = Index(11);
+  CHECK(ends_in<rejoin::Wait>());
+  answers[1].report->stored = Index(11);
+  CHECK(ends_in<rejoin::SetAside>());
 }
 
 TEST_CASE_METHOD(DamagedCluster, "a damaged member waits for a leader, and does not rejoin again and again") {

@@ -42,12 +42,13 @@ struct Outage {
   }
   PeerAnswer& is_empty(const std::string& name) {
     std::erase_if(survey.answers, [&](const PeerAnswer& answer) { return answer.name == name; });
-    return survey.answers.emplace_back(PeerAnswer{.name = name, .report = PeerReport{.empty = true, .client_address = name}});
+    return survey.answers.emplace_back(
+        PeerAnswer{.name = name, .report = PeerReport{.state = MemberState::empty, .client_address = name}});
   }
   PeerReport& has(const std::string& name, StateCopy copy, bool runs = true) {
     PeerReport& report = *is_empty(name).report;
     copy.open = runs;
-    report.empty = !runs;
+    report.state = runs ? MemberState::running : MemberState::closed;
     report.copies = {copy};
     return report;
   }
@@ -82,7 +83,7 @@ TEST_CASE("logs compare by their last term first, and by the index alone if a te
   CHECK(describe(log_ending_at(5, 37)) == "n1 (revision 37, 2026-03-01T12:30:05Z)");
 }
 
-TEST_CASE("a cluster that serves outranks one that was restored from it, and yields only to a recovery that serves") {
+TEST_CASE("a cluster that serves outranks one that was restored from it, and yields only to a recovery that a member has") {
   StateCopy parent = log_ending_at(5, 50), child = restored_from(parent, 50);
   CHECK(is_newer(child, parent));
   CHECK_FALSE(lacks_writes_of(child, parent));
@@ -92,6 +93,8 @@ TEST_CASE("a cluster that serves outranks one that was restored from it, and yie
   child.recovered = true;
   CHECK(is_newer(child, parent));
   child.serves = false;
+  CHECK(is_newer(child, parent));
+  child.kind = StateCopy::Kind::backup;
   CHECK(is_newer(parent, child));
 }
 
@@ -156,7 +159,7 @@ TEST_CASE("beside a leader the doctor evicts other histories, admits refused mem
   CHECK(diagnose(outage.survey).step == DoctorStep::start);
   outage.is_empty("n3");
   CHECK(diagnose(outage.survey).step == DoctorStep::wait);
-  outage.is_empty("n3").report->waits_for = std::string(not_admitted) + "no login";
+  outage.is_empty("n3").report->state = MemberState::not_admitted;
   CHECK(diagnose(outage.survey).step == DoctorStep::admit);
   outage.has("n3", restored_from(serving, 20));
   CHECK(diagnose(outage.survey).step == DoctorStep::evict);
@@ -183,7 +186,57 @@ TEST_CASE("a forked backup is reclaimed from a drill and from a replaced cluster
   CHECK(seen_in(first).loses == "the writes of " + describe(second));
   CHECK(seen_in(second).step == DoctorStep::none);
   second.recovered = true;
-  CHECK(seen_in(second).loses == "the writes after revision 20 of " + describe(first));
+  CHECK(seen_in(second).loses == "the writes after revision 20 of " + describe(first) + ", 30 in all");
+}
+
+TEST_CASE("nobody recovers unattended from a backup unless every member that it names has answered at its own address") {
+  Outage outage;
+  for (const char* name : {"n2", "n3", "n1"}) outage.is_empty(name);
+  outage.survey.stored = {log_ending_at(5, 50, StateCopy::Kind::backup)};
+  outage.survey.reached = outage.survey.recorded = {{"n1", "a:1"}, {"n2", "b:1"}, {"n3", "c:1"}};
+  CHECK(outage.verdict({OrderOrigin::deadline}).kind == VerdictKind::proceed);
+  SECTION("it names nobody") { outage.survey.recorded.clear(); }
+  SECTION("a member that is in no list") { outage.survey.recorded.push_back({"s4", "d:1"}); }
+  SECTION("namesakes at another site") { outage.survey.reached = {{"n1", "x:1"}, {"n2", "y:1"}, {"n3", "z:1"}}; }
+  SECTION("damaged data") { outage.survey.answers.front().report->state = MemberState::damaged; }
+  CHECK(outage.verdict({OrderOrigin::deadline}).kind == VerdictKind::refuse);
+}
+
+TEST_CASE("after a split the operator is told what each side loses, and the replaced side goes on only through a recovery") {
+  Outage outage;
+  StateCopy successor = restored_from(log_ending_at(5, 50), 20);
+  successor.recovered = successor.serves = true;
+  successor.branch = {Term(5), Index(20), Revision(1000)};
+  successor.revision = Revision(1008);
+  outage.has("n2", log_ending_at(5, 50), false);
+  outage.has("n3", successor).leads = true;
+  const Diagnosis advised = diagnose(outage.survey);
+  CHECK(advised.targets == std::vector<std::string>{"n1", "n2"});
+  CHECK(advised.loses.ends_with("30 in all"));
+  REQUIRE(advised.choices.size() == 1);
+  CHECK(advised.choices[0].loses.ends_with("8 in all"));
+
+  outage.survey.keep = ClusterId(5);
+  const Diagnosis chosen = diagnose(outage.survey);
+  CHECK((chosen.step == DoctorStep::evict && chosen.targets == std::vector<std::string>{"n3"}));
+  CHECK(kept_by(plan_of(outage.survey, chosen)) == ClusterId(5));
+  successor.kind = StateCopy::Kind::set_aside;
+  successor.serves = false;
+  outage.is_empty("n3").report->copies = {successor};
+  CHECK(outage.verdict().kind == VerdictKind::proceed);
+  CHECK(outage.verdict({OrderOrigin::deadline}).kind == VerdictKind::refuse);
+}
+
+TEST_CASE("the doctor does not advise starting a member that runs, or one that was removed") {
+  Outage outage;
+  StateCopy serving = log_ending_at(5, 50);
+  serving.serves = true;
+  outage.has("n2", serving);
+  outage.has("n1", serving).leads = true;
+  outage.survey.members = {"n1", "n2"};
+  CHECK(diagnose(outage.survey).step == DoctorStep::admit);
+  outage.survey.answers.front().may_run = true;
+  CHECK(diagnose(outage.survey).step == DoctorStep::wait);
 }
 
 }  // namespace conclave::lifecycle

@@ -7,7 +7,13 @@ namespace conclave::lifecycle {
 namespace {
 
 OwnDirectory removed_member() {
-  return {"n4", MemberId(4), Incarnation(44), ClusterId(500), TimelineId(600), Term(7), Index(90), true};
+  return {"n4",
+          MemberId(4),
+          Incarnation(44),
+          {.cluster = ClusterId(500), .timeline = TimelineId(600), .term = Term(7), .index = Index(95), .revision = Revision(50)},
+          Term(7),
+          Index(90),
+          true};
 }
 
 /// It declares n4, which is no member.
@@ -65,7 +71,7 @@ TEST_CASE("neither an uncommitted membership nor a term of its own keeps a remov
 
 TEST_CASE("a member that was just admitted does not believe a leader with an older membership") {
   OwnDirectory own = removed_member();
-  own.timeline = {};
+  own.copy.timeline = {};
   own.term = {};
   CHECK(is_judged<rejoin::Discard>(own, {declaring_leader()}));
   own.membership_index = Index(101);
@@ -100,15 +106,17 @@ TEST_CASE("without a declaration a removed member exits") {
 
 TEST_CASE("data that the running cluster may lack is set aside, not discarded") {
   OwnDirectory own = removed_member();
+  own.copy.successor_revision = Revision(1000);
   PeerAnswer successor = successors_leader();
   CHECK(is_judged<rejoin::SetAside>(own, {successor}));
   successor.report->declared.pop_back();
   CHECK(is_judged<rejoin::Wait>(own, {successor}));
   successor.report->declared.clear();
   CHECK(is_judged<rejoin::SetAside>(own, {successor}));
-  successor.parent_timeline = TimelineId(599);
+  successor.report->copies[0].parent = TimelineId(599);
   CHECK(is_judged<rejoin::Wait>(own, {successor}));
-  own.timeline = {};
+  own.copy.successor_revision = {};
+  own.copy.timeline = {};
   CHECK(is_judged<rejoin::SetAside>(own, {declaring_leader()}));
 }
 
@@ -117,7 +125,7 @@ TEST_CASE("a quorum that serves does not give up its data, even to a recovery") 
   std::vector answers{successors_leader()};
   PeerAnswer peer = declaring_leader();
   peer.name = "n2";
-  SECTION("the member has a leader") { own.has_leader = true; }
+  SECTION("the member has a leader") { own.copy.serves = true; }
   SECTION("a peer leads") { answers.push_back(peer); }
   SECTION("it has lost its leader since it chose whom to probe") { own.voters = {"n1", "n2", "n4"}; }
   SECTION("a peer is too slow to respond") {
@@ -129,17 +137,34 @@ TEST_CASE("a quorum that serves does not give up its data, even to a recovery") 
     peer.report->voters = {{{}, "n1", {}, {}}, {{}, "n2", {}, {}}, {{}, "n4", {}, {}}};
     answers.push_back(peer);
   }
-  CHECK(std::holds_alternative<rejoin::Contest>(judge_succession(own, answers).value()));
+  CHECK_FALSE(judge_succession(own, answers).has_value());
+}
+
+TEST_CASE("a member of a replaced timeline keeps its data if the successor may lack any of its writes") {
+  OwnDirectory own = removed_member();
+  own.copy.successor_revision = Revision(1000);
+  PeerAnswer successor = successors_leader();
+  successor.report->copies[0].branch = {Term(7), Index(95), Revision(1000)};
+  CHECK(is_judged<rejoin::SetAside>(own, {successor}));
+  SECTION("a later entry that changed no key") { own.copy.index = Index(96); }
+  SECTION("the successor began with the tail of a deposed leader") {
+    successor.report->copies[0].branch = {Term(6), Index(200), Revision(1000)};
+  }
+  SECTION("a successor of version 0.3, and a later revision") {
+    successor.report->copies[0].branch = {};
+    own.copy.revision = Revision(51);
+  }
+  CHECK(is_judged<rejoin::Wait>(own, {successor, declaring_leader()}));
 }
 
 TEST_CASE("a member joins a restored cluster only if its own has lost the quorum for good, and it has nothing newer") {
   OwnDirectory own = removed_member();
   own.voters = {"n1", "n2", "n4"};
-  own.revision = Revision(50);
-  std::vector answers{successors_leader(), PeerAnswer{.name = "n2", .report = PeerReport{.empty = true}}};
+  own.copy.revision = Revision(50);
+  std::vector answers{successors_leader(), PeerAnswer{.name = "n2", .report = PeerReport{.state = MemberState::empty}}};
   answers[0].report->copies[0].recovered = false;
   CHECK(is_judged<rejoin::SetAside>(own, answers));
-  SECTION("a newer revision") { own.revision = Revision(51); }
+  SECTION("a newer revision") { own.copy.revision = Revision(51); }
   SECTION("a silent voter") { answers[1] = {"n2", "timed out"}; }
   SECTION("a directory that has not been read") { own.voters.clear(); }
   CHECK(is_judged<rejoin::Wait>(own, answers));

@@ -247,7 +247,7 @@ TEST_CASE("an empty member joins a recovered cluster although a member of the ol
 
 TEST_CASE("nothing is founded while a waiting member has data, or an unlisted survivor is silent") {
   PeerAnswer keeper = empty_peer(3);
-  keeper.report = PeerReport{.empty = true, .obstacle = "it has data"};
+  keeper.report = PeerReport{.state = MemberState::closed, .obstacle = "it has data"};
   CHECK(mentions(lasting_wait(plan_of(1), {empty_peer(2), keeper}), "it has data"));
   const StartPlan plan({"t", "n1", Incarnation(11), listed(), false, {{"n4", "n4:7401"}}});
   CHECK(mentions(lasting_wait(plan, {empty_peer(2), empty_peer(3), silent_peer(4)}), "no response from n4"));

@@ -11,9 +11,9 @@ namespace conclave::restore {
 TEST_CASE("a recovered cluster has the members that wait as learners, unless they are not declared") {
   RestoredState state{{}, ClusterId(5), [](const auto&) { return Result<void>(); }, TimelineId(6), raft::ClusterSettings{}};
   state.settings->members = {"n1", "n2"};
-  Succession succession{"t", ClusterId(7), {"n1", "n1:1"}, {{"n1", "n1:1"}, {"n2", "n2:1"}}};
+  lifecycle::Succession succession{"t", ClusterId(7), {"n1", "n1:1"}, {{"n1", "n1:1"}, {"n2", "n2:1"}}};
   succession.learners = {{MemberId(2), {}, "n2", "n2:1", {}}, {MemberId(3), {}, "n3", "n3:1", {}}};
-  const raft::Membership membership = plan_recovery(state, succession).value().membership;
+  const raft::Membership membership = plan_recovery(state, succession, 0).value().membership;
   CHECK(membership.learners == std::vector{MemberId(2)});
   CHECK(membership.voters.size() == 1);
   CHECK(membership.timeline.recovered);
@@ -44,7 +44,11 @@ TEST_CASE("a backup location leads to its newest timeline, unless two have writt
     REQUIRE(archive::in_directory(place)->put(text_of(name), "log").has_value());
   };
   const auto place_of = [&](std::uint64_t timeline, std::uint64_t parent) {
-    return archive::continue_at(root, {}, {ClusterId(timeline), TimelineId(timeline)}, {ClusterId(parent), TimelineId(parent)},
+    return archive::continue_at(root, {},
+                                {.cluster = ClusterId(timeline),
+                                 .timeline = TimelineId(timeline),
+                                 .parent = TimelineId(parent),
+                                 .parent_cluster = ClusterId(parent)},
                                 nullptr)
         .value();
   };

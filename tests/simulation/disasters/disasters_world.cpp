@@ -1,302 +1,263 @@
 #include "disasters/disasters_world.hpp"
-
 #include <algorithm>
-
-#include "disasters/site_model.hpp"
+#include <array>
+#include "conclave/restore/recovery.hpp"
+#include "disasters/obedient_operator.hpp"
+#include "site/site_world.hpp"
 
 namespace conclave::sim {
 namespace {
 
-class DisastersWorld {
+class DisastersWorld final : public SiteWorld {
  public:
-  DisastersWorld(World& world, DisastersReport& report)
-      : world_(world), report_(report), prng_(world.stream(1)), site_(prng_.chance(3, 5) ? 3 : 5) {}
+  DisastersWorld(World& world, const RunOptions& options, SiteReport& report)
+      : SiteWorld(world, options, report, seconds(1)), operator_(site_) {
+    site_.oracle.allow_overlaps();
+    if (draws_.chance(2, 3)) site_.backup.emplace();
+    if (draws_.chance(1, 2)) site_.recover_after = seconds(draws_.between(1, 4));
+    constexpr std::array<std::int64_t, 4> wrong_days{-20'000, -30, 30, 90'000};
+    for (const auto& machine : site_.machines)
+      if (draws_.chance(1, 6)) machine->clock_error = std::chrono::days(wrong_days.at(draws_.below(wrong_days.size())));
+  }
 
-  void run() {
-    for (std::uint64_t round = prng_.between(10, 120); round > 0; --round) {
-      settle();
-      prng_.chance(1, 2) ? work() : prng_.chance(2, 3) ? strike() : operate();
+  void run(Duration duration) {
+    for (const auto& machine : site_.machines) machine->boot();
+    await([&] { return trouble(); });
+    pass(seconds(2));
+    Nemesis nemesis(world_, network_, *this, swarm_);
+    const Instant end = world_.now() + duration;
+    if (draws_.chance(1, 3)) nemesis.start(end);
+    constexpr std::array scenes{&DisastersWorld::lose_disks,     &DisastersWorld::unmount_disks,
+                                &DisastersWorld::unmount_disks,  &DisastersWorld::recover_behind_cut,
+                                &DisastersWorld::depose_leader,  &DisastersWorld::damage_beside_dead_disks,
+                                &DisastersWorld::move_all,       &DisastersWorld::start_clone,
+                                &DisastersWorld::start_stranger, &DisastersWorld::restore_one};
+    while (world_.now() < end) {
+      for (const auto& machine : site_.machines) machine->reaches_backup = draws_.chance(7, 8);
+      const std::uint64_t scene = draws_.below(scenes.size());
+      world_.trace().note("scene", {scene});
+      (this->*scenes.at(scene))();
+      pass(seconds(3));
     }
+    world_.run_until(std::max(world_.now(), end + swarm_.fault_lasts_max));
     follow_the_doctor();
+    await_last_writes();
   }
 
  private:
-  using Host = model::Host;
-  using Origin = lifecycle::RecoveryOrder::Origin;
-  using Step = lifecycle::Diagnosis::Step;
+  using Machines = std::vector<ListedMachine*>;
 
-  Host& any_host() { return site_.hosts[prng_.below(site_.hosts.size())]; }
-  Host& host_named(const std::string& name) { return *std::ranges::find(site_.hosts, name, &Host::name); }
-  void note(const std::string& what) { world_.trace().note(what); }
+  void pass(Duration longest) { world_.run_until(world_.now() + draws_.between(longest / 2, longest)); }
+  [[nodiscard]] std::size_t majority() const { return site_.machines.size() / 2 + 1; }
 
-  Host* any_leader() {
-    std::vector<Host*> leaders;
-    for (Host& host : site_.hosts)
-      if (host.leads) leaders.push_back(&host);
-    return leaders.empty() ? nullptr : leaders[prng_.below(leaders.size())];
+  Machines pick(std::size_t count) {
+    Machines machines;
+    for (const auto& machine : site_.machines) machines.push_back(machine.get());
+    draws_.shuffle(machines);
+    machines.resize(std::min(count, machines.size()));
+    return machines;
   }
+  ListedMachine& any_machine() { return *pick(1).front(); }
 
-  static void crash(Host& host) {
-    host.up = host.leads = host.has_leader = false;
-    host.recovering.reset();
-  }
-
-  /// The acknowledged writes of `other` that `kept` lacks, and that nobody has given up yet.
-  std::set<model::WriteId> endangered(const model::Data& other, const model::Data& kept) const {
-    std::set<model::WriteId> writes = other.writes();
-    const auto safe = kept.writes();
-    std::erase_if(
-        writes, [&](model::WriteId id) { return safe.contains(id) || !site_.acknowledged.contains(id) || given_up_.contains(id); });
-    return writes;
-  }
-
-  /// Raft promises nothing to a history in which a disk has gone back in time.
-  void excuse_rolled_back() {
-    for (const Host& leader : site_.hosts) {
-      if (!leader.leads || !rolled_back_.contains(leader.data->history)) continue;
-      const auto held = leader.data->writes();
-      for (const model::WriteId id : site_.acknowledged)
-        if (!held.contains(id)) given_up_.insert(id);
+  void set_cut(const ListedMachine& machine, bool is_cut) {
+    const bool is_one_way = is_cut && draws_.chance(1, 4);
+    for (const Endpoint other : nodes()) {
+      if (other == machine.endpoint()) continue;
+      is_cut ? network_.cut(other, machine.endpoint()) : network_.mend(other, machine.endpoint());
+      is_cut && !is_one_way ? network_.cut(machine.endpoint(), other) : network_.mend(machine.endpoint(), other);
     }
   }
 
-  /// What the members do by themselves.
-  void settle() {
-    site_.elect();
-    excuse_rolled_back();
-    for (Host& host : site_.hosts) {
-      if (host.runs()) meet_successor(host);
-      if (host.up && !host.recovering && !host.has_leader) rejoin(host);
+  /// Until a new history has had the time to take writes, or none comes. With --recover-after the operator may be asleep.
+  void await_recovery(ListedMachine& asked, bool needs_operator) {
+    const std::size_t before = site_.oracle.lives().size();
+    const bool acts = needs_operator || site_.recover_after == Duration(0) || draws_.chance(1, 3);
+    const Instant until = world_.now() + seconds(10) + swarm_.election_timeout() * (needs_operator ? 50 : 6);
+    for (pass(seconds(2)); site_.oracle.lives().size() == before && world_.now() < until; pass(seconds(2)))
+      if (acts && operator_.consult(asked).empty()) return;
+    pass(seconds(8));
+  }
+
+  /// Without any copy there is nothing to check.
+  [[nodiscard]] std::size_t losses_max() const {
+    return site_.machines.size() - (site_.backup && !site_.backup->timelines().empty() ? 0 : 1);
+  }
+
+  void lose_disks() {
+    ListedMachine& stale = any_machine();
+    stale.crash();
+    pass(seconds(4));
+    for (ListedMachine* machine : pick(draws_.between(std::min<std::size_t>(1, losses_max()), losses_max()))) {
+      machine->lose_disk();
+      machine->boot();
+    }
+    stale.boot();
+    await_recovery(any_machine(), false);
+  }
+
+  /// The disks return after a recovery: beside the successor, while it is down, or when its own disks are gone too.
+  void unmount_disks() {
+    std::vector<std::pair<ListedMachine*, Volume>> shelf;
+    for (ListedMachine* machine : pick(majority())) {
+      shelf.emplace_back(machine, machine->mount({}));
+      machine->boot();
+    }
+    await_recovery(any_machine(), false);
+    const std::uint64_t fate = draws_.below(3);
+    for (const auto& machine : site_.machines) {
+      if (fate != 0) machine->crash();
+      if (fate == 2) machine->lose_disk();
+    }
+    if (fate == 2) shelf.resize(1);
+    for (auto& [machine, volume] : shelf) machine->mount(volume);
+    pass(seconds(3));
+    for (auto& [machine, volume] : shelf) machine->boot();
+    pass(seconds(4));
+    for (const auto& machine : site_.machines) machine->boot();
+  }
+
+  /// Afterwards members restart, which must not decide between the two histories.
+  void recover_behind_cut() {
+    ListedMachine& alone = any_machine();
+    alone.reaches_backup = draws_.chance(1, 4);
+    set_cut(alone, true);
+    await_recovery(alone, true);
+    set_cut(alone, false);
+    pass(seconds(5));
+    const Machines restarted = pick(draws_.between(1, site_.machines.size()));
+    for (ListedMachine* machine : restarted) machine->crash();
+    for (ListedMachine* machine : restarted) {
+      pass(seconds(2));
+      machine->boot();
     }
   }
 
-  void meet_successor(Host& host) {
-    auto answers = site_.survey_by(host).answers;
-    std::erase_if(answers, [&](const peering::PeerAnswer& answer) { return answer.name == host.name; });
-    const auto step = lifecycle::judge_succession(site_.directory_of(host), answers);
-    if (!step) return;
-    if (!std::holds_alternative<lifecycle::rejoin::SetAside>(*step)) return static_cast<void>(++report_.contests);
-    require(!host.has_leader, [&] { return host.name + " is part of a quorum that serves, and gives up its data"; });
-    const auto is_successor = [&](const Host& other) { return other.leads && other.data->parent == host.data->history; };
-    const auto keeps = [&](const Host& other) { return is_successor(other) && endangered(*host.data, *other.data).empty(); };
-    require(named_silent_[host.data->history].contains(host.name) || std::ranges::any_of(site_.hosts, keeps),
-            [&] { return host.name + " sets acknowledged writes aside, and nobody was told"; });
-    ++report_.yields;
-    set_aside(host);
-  }
-
-  void set_aside(Host& host) {
-    note(host.name + " sets its data aside");
-    leave_writes_of(*host.data);
-    host.set_aside = std::exchange(host.data, std::nullopt);
-    host.leads = host.has_leader = false;
-    site_.elect();
-    excuse_rolled_back();
-  }
-
-  void leave_writes_of(const model::Data& data) {
-    std::set<model::WriteId> writes = data.writes();
-    for (const Host& other : site_.hosts) {
-      if (!other.leads || other.data->history == data.history) continue;
-      const auto held = other.data->writes();
-      for (const model::WriteId id : writes)
-        if (!held.contains(id)) given_up_.insert(id);
+  /// It has the longest log, but not the newest.
+  void depose_leader() {
+    if (!leader()) return;
+    ListedMachine& deposed = at(*leader());
+    set_cut(deposed, true);
+    for (int entry = 0; entry < 150; ++entry) {
+      deposed.deliver(engine::RollCallAsked{});
+      pass(milliseconds(3));
     }
-  }
-
-  /// An empty member joins the cluster that the judge prefers, and a removed one its own.
-  void rejoin(Host& host) {
-    const lifecycle::Diagnosis diagnosis = lifecycle::diagnose(site_.survey_by(host));
-    if (diagnosis.leader.empty()) return;
-    Host& leader = host_named(diagnosis.leader);
-    if (host.data && host.data->history != leader.data->history) return;
-    host.data = *leader.data;
-    host.data->incarnation = Incarnation(site_.next_id++);
-    model::Voters voters = leader.data->log.back().voters;
-    voters[host.name] = host.data->incarnation;
-    site_.append(leader, false, std::move(voters));
-    site_.commit(leader);
-  }
-
-  void work() {
-    Host* leader = any_leader();
-    if (leader == nullptr || prng_.chance(1, 4)) return static_cast<void>(any_host().up = true);
-    for (std::uint64_t count = prng_.between(1, 3); count > 0; --count) site_.append(*leader, true);
-    site_.commit(*leader);
-    if (prng_.chance(3, 4)) site_.upload(*leader);
-    if (prng_.chance(1, 5)) snapshots_.push_back(*leader->data);
-    if (Host& host = any_host(); prng_.chance(1, 4) && host.data) host.image = host.data;
-  }
-
-  void strike() {
-    Host& host = any_host();
-    Host* leader = any_leader();
-    const std::uint64_t pick = prng_.below(12);
-    note("disaster " + std::to_string(pick) + " at " + host.name);
-    if (pick < 4) return crash(host);
-    if (pick == 4) return static_cast<void>(site_.backup_readable = prng_.chance(2, 3));
-    if (pick == 5 && leader != nullptr) {  // it is deposed with a long tail
-      for (std::uint64_t count = prng_.between(3, 20); count > 0; --count) site_.append(*leader, true);
-      return crash(*leader);
+    pass(seconds(5));
+    std::size_t lost = 0;
+    for (ListedMachine* machine : pick(site_.machines.size())) {
+      machine != &deposed&& lost++ < majority() ? machine->lose_disk() : machine->crash();
+      machine->boot();
     }
-    if (pick == 6 && host.image) {  // the disk is rolled back, or mounted again
-      crash(host);
-      host.data = host.image;
-      rolled_back_.insert(host.data->history);
-    } else {
-      for (Host& victim : site_.hosts) {
-        if (&victim != &host && !prng_.chance(pick < 10 ? 0 : 2, 3)) continue;
-        crash(victim);
-        if (pick % 2 == 0 && victim.data) victim.image = victim.data;  // only unmounted
-        victim.data = victim.set_aside = std::nullopt;
-        victim.up = prng_.chance(2, 3);
-      }
-    }
+    set_cut(deposed, false);
+    await_recovery(any_machine(), false);
   }
 
-  void operate() {
-    Host& host = any_host();
-    Host* leader = any_leader();
-    const std::uint64_t pick = prng_.below(14);
-    note("operator " + std::to_string(pick) + " at " + host.name);
-    if (pick == 0 && !snapshots_.empty()) {
-      crash(host);
-      host.data = site_.successor_of(snapshots_[prng_.below(snapshots_.size())], host.name, false);
-      host.up = true;
-    } else if (pick == 1 && site_.backup_readable) {  // a drill with production's options
-      site_.backup.push_back(site_.successor_of(site_.backup.back(), "drill", false));
-    } else if (pick == 2 && leader != nullptr && !host.up) {
-      model::Voters voters = leader->data->log.back().voters;
-      voters.erase(host.name);
-      site_.append(*leader, false, std::move(voters));
-      site_.commit(*leader);
-    } else if (pick < 5 && host.up && !host.recovering) {
-      begin_recovery(host, {pick == 3 ? Origin::flag : Origin::deadline});
-    } else if (pick < 9 && host.up) {
-      obey(lifecycle::diagnose(site_.survey_by(host)));
-    }
-    for (Host& one : site_.hosts)
-      if (one.recovering && prng_.chance(2, 3)) finish_recovery(one);
+  void damage_beside_dead_disks() {
+    if (!trouble().empty() || site_.machines.size() < 3) return;
+    Machines dead = pick(site_.machines.size() - majority() + 1);
+    ListedMachine& damaged = *dead.back();
+    dead.pop_back();
+    for (ListedMachine* machine : dead)
+      draws_.chance(1, 2) ? machine->set_disk_full(true) : machine->directory()->storage->log_disk().hang();
+    const DataDirectory* data = damaged.directory();
+    damaged.damage_data();
+    pass(seconds(8));
+    require(damaged.directory() == data,
+            [&] { return damaged.listed().name + " gives up its data, although the others cannot store a write"; });
+    for (ListedMachine* machine : dead) machine->set_disk_full(false);
+    for (DataDirectory& directory : site_.directories) directory.storage->log_disk().heal();
   }
 
-  void begin_recovery(Host& host, lifecycle::RecoveryOrder order) {
-    host.recovering = std::move(order);
-    host.leads = host.has_leader = false;
-    site_.elect();
-    excuse_rolled_back();
+  void move_all() {
+    for (ListedMember& member : site_.members) {
+      site_.machine_named(member.name).crash();
+      site_.machine_named(member.name).move_to(member.peer_address.insert(0, "new."));
+    }
+    for (const auto& machine : site_.machines) machine->boot();
   }
 
-  void finish_recovery(Host& host) {
-    const lifecycle::Survey survey = site_.survey_by(host);
-    const lifecycle::Diagnosis diagnosis = lifecycle::diagnose(survey);
-    const lifecycle::RecoveryVerdict verdict = lifecycle::judge_recovery(survey, diagnosis, host.name, *host.recovering);
-    const Origin origin = std::exchange(host.recovering, std::nullopt)->origin;
-    if (verdict.kind != lifecycle::RecoveryVerdict::Kind::proceed) return static_cast<void>(++report_.refusals);
-    note(host.name + " recovers from " + lifecycle::describe(verdict.source));
-    const model::Data source = site_.data_of(verdict.source);
-    check_recovery(source, diagnosis, origin);
-    ++(verdict.source.kind == StateCopy::Kind::backup ? report_.from_backups : report_.from_members);
-    report_.unattended += origin == Origin::deadline ? 1U : 0U;
-    if (host.data) host.set_aside = host.data;
-    host.data = site_.successor_of(source, host.name, true);
-    site_.elect();
+  ListedMachine& add_visitor(const std::string& name) {
+    const Endpoint endpoint = 100 + visitors_.size();
+    return *site_.visitors.emplace_back(
+        &visitors_.emplace_back(site_, endpoint, ListedMember{name, "visitor" + std::to_string(endpoint) + ":7401"}));
   }
 
-  void check_recovery(const model::Data& source, const lifecycle::Diagnosis& diagnosis, Origin origin) {
-    const auto check_copy = [&](const model::Data& data, const std::string& name, bool is_named) {
-      require(endangered(data, source).empty() || (is_named && origin != Origin::deadline), [&] {
-        return "a recovery drops acknowledged writes of " + name + ", and does not say so; it says: " + diagnosis.loses;
-      });
-    };
-    for (const Host& host : site_.hosts) {
-      require(!host.leads, [&] { return "a recovery takes place although " + host.name + " leads"; });
-      require(!host.recovering, [&] { return "a recovery takes place beside that of " + host.name; });
-      const bool is_unseen = std::ranges::count(diagnosis.unseen, host.name) != 0;
-      require(host.up || (is_unseen && origin != Origin::deadline),
-              [&] { return "silent " + host.name + " is given up in silence"; });
-      if (!host.up) named_silent_[source.history].insert(host.name);
-      if (host.up && host.data) {
-        const bool is_named =
-            diagnosis.loses.find("of " + host.name + " (") != std::string::npos && host.data->history != source.history;
-        check_copy(*host.data, host.name, is_named);
-      }
-    }
-    const bool names_backup = diagnosis.loses.find("in the backup") != std::string::npos;
-    require(site_.backup_readable || names_backup, [] { return "a recovery ignores a backup that it cannot read"; });
-    for (const model::Data& timeline : site_.backup) {
-      const std::string name = "b/" + std::to_string(timeline.history);
-      const bool is_named = names_backup || diagnosis.loses.find(name + " (") != std::string::npos;
-      if (site_.backup_readable && !source.has_manual_restore)
-        check_copy(timeline, name, is_named && timeline.history != source.history);
-      if (site_.backup_readable && timeline.history != source.history && source.has_manual_restore && site_.backup_is_spoilt)
-        check_copy(timeline, name, is_named);
-    }
-    const auto kept = source.writes();
-    for (const model::WriteId id : site_.acknowledged)
-      if (!kept.contains(id)) given_up_.insert(id);
+  void start_clone() {
+    const ListedMachine& original = any_machine();
+    if (!trouble().empty() || original.directory()->newest_membership().voters.size() < 3) return;
+    ListedMachine& clone = add_visitor(original.listed().name);
+    clone.clone(*original.directory());
+    clone.boot();
+    pass(seconds(8));
+    clone.boot();  // calls off a restart by its service manager
+    clone.lose_disk();
   }
 
-  void obey(const lifecycle::Diagnosis& diagnosis) {
-    for (const std::string& name : diagnosis.targets) {
-      Host& host = host_named(name);
-      if (diagnosis.step == Step::start) host.up = true;
-      if (diagnosis.step == Step::recover) begin_recovery(host, {Origin::command, diagnosis.unseen});
-      if (diagnosis.step != Step::evict || host.recovering) continue;
-      require(endangered(*host.data, site_.data_of(*diagnosis.newest)).empty() ||
-                  diagnosis.loses.find("of " + name + " (") != std::string::npos,
-              [&] { return name + " is to give up acknowledged writes, and the doctor does not say so"; });
-      ++report_.evictions;
-      set_aside(host);
-    }
+  /// It has copied the options, but has a list of its own. The backup does not grow meanwhile, as that of an idle cluster.
+  void start_stranger() {
+    if (!trouble().empty() || losses_max() < site_.machines.size() || site_.recover_after == Duration(0)) return;
+    for (const auto& machine : site_.machines) machine->reaches_backup = false;
+    ListedMachine& stranger = add_visitor("d1");
+    set_cut(stranger, draws_.chance(1, 2));
+    stranger.boot();
+    pass(seconds(20));
+    require(stranger.directory() == nullptr,
+            [] { return "a machine with copied options has forked a cluster that has all its disks"; });
+    stranger.crash();
+  }
+
+  /// One member comes back with a list of its own and --restore-from, and then gets the usual list again.
+  void restore_one() {
+    ListedMachine& machine = any_machine();
+    if (!trouble().empty()) return;
+    const SavedState snapshot = read_state(*machine.directory(), site_.batches);
+    pass(seconds(3));
+    machine.lose_disk();
+    const std::vector alone{machine.listed()};
+    const lifecycle::start::Found found{ClusterId(draws_.next() | 1U), engine::founding_membership(site_token, alone).value()};
+    machine.restore(restore::plan_restore(snapshot.data.state, site_token, alone, found, machine.wall_clock()).value(), snapshot);
+    machine.boot();
+  }
+
+  [[nodiscard]] bool has_any_copy() const {
+    return losses_max() == site_.machines.size() || std::ranges::any_of(site_.machines, [](const auto& machine) {
+             const DataDirectory* data = machine->directory();
+             const auto& summary = machine->volume().summary;
+             return (summary && !summary->index.is_zero()) ||
+                    (data != nullptr && !data->damaged && !data->storage->log_disk().image().last().index.is_zero());
+           });
   }
 
   void follow_the_doctor() {
-    site_.backup_readable = true;
-    for (Host& host : site_.hosts) {
-      host.up = true;
-      host.recovering.reset();
+    constexpr int commands_max = 6;
+    for (const auto& machine : site_.machines) machine->reaches_backup = true;
+    if (!has_any_copy())
+      for (const auto& machine : site_.machines) machine->lose_disk();
+    heal();
+    const int before = operator_.commands();
+    std::string problem;
+    for (const Instant bound = world_.now() + seconds(200); world_.now() < bound; pass(seconds(2))) {
+      problem = operator_.consult(any_machine());
+      if (problem.empty() && trouble().empty()) return;
+      require(operator_.commands() - before <= commands_max, [&] { return "the doctor's commands lead nowhere: " + problem; });
+      // The last line of a member that exits says to start it with an empty directory.
+      for (const auto& machine : site_.machines)
+        if (!machine->is_up() && machine->driver().failures() >= 3 && leader()) machine->lose_disk();
     }
-    for (int commands = 0;; ++commands) {
-      for (int i = 0; i < 3; ++i) settle();
-      const lifecycle::Diagnosis diagnosis = lifecycle::diagnose(site_.survey_by(any_host()));
-      if (diagnosis.step == Step::none) break;
-      require(commands < 2, [&] { return "liveness: two commands of the doctor are not enough: " + diagnosis.problem; });
-      obey(diagnosis);
-      for (Host& host : site_.hosts)
-        if (host.recovering) finish_recovery(host);
-    }
-    const model::Data& last = *any_leader()->data;
-    for (const Host& host : site_.hosts)
-      require(host.has_leader && host.data->history == last.history, [&] { return "the doctor is content, but not " + host.name; });
-    const auto held = last.writes();
-    for (const model::WriteId id : site_.acknowledged) {
-      require(held.contains(id) || given_up_.contains(id) || last.has_manual_restore || is_on_no_disk(id),
-              [&] { return "the acknowledged write " + std::to_string(id) + " is lost, and no step has named that"; });
-    }
+    await([&] { return "the doctor says: " + problem + "; " + trouble(); });
   }
 
-  /// A history that lost all its disks beside one that went on was given up by nobody.
-  [[nodiscard]] bool is_on_no_disk(model::WriteId id) const {
-    return std::ranges::none_of(site_.hosts,
-                                [&](const Host& host) { return host.set_aside && host.set_aside->writes().contains(id); });
-  }
-
-  World& world_;
-  DisastersReport& report_;
-  Prng prng_;
-  model::Site site_;
-  std::vector<model::Data> snapshots_;
-  std::set<model::WriteId> given_up_;
-  std::set<std::uint64_t> rolled_back_;                          // histories
-  std::map<std::uint64_t, std::set<std::string>> named_silent_;  // by the history that was recovered
+  ObedientOperator operator_;
+  std::deque<ListedMachine> visitors_;
 };
 
 }  // namespace
 
-void run_disasters(World& world, const RunOptions&, DisastersReport& report) { DisastersWorld(world, report).run(); }
+void run_disasters(World& world, const RunOptions& options, SiteReport& report) {
+  DisastersWorld(world, options, report).run(options.duration);
+}
 
 void run_disasters_world(World& world, const RunOptions& options) {
-  DisastersReport report;
+  SiteReport report;
   run_disasters(world, options, report);
 }
 

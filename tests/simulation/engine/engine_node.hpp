@@ -47,6 +47,11 @@ class EngineNode final : public engine::PeerLinks, public engine::Worker, public
   /// When `other` was heard last, in this life.
   [[nodiscard]] std::optional<Instant> heard(MemberId other) const;
 
+  /// A peer has shown that it must stop.
+  std::function<void(const peering::Rejection&)> on_rejected = [this](const peering::Rejection&) { leave(); };
+  /// How often its process has ended.
+  [[nodiscard]] std::uint64_t crashes() const { return life_; }
+
   void boot();
   void crash();
   /// It ends, and its data directory is never used again: it was removed, or its disk is lost.
@@ -58,8 +63,6 @@ class EngineNode final : public engine::PeerLinks, public engine::Worker, public
   void move_to(std::string address) { address_ = std::move(address); }
   /// The cluster had let it in at this index of the log, as it learned when it asked.
   void let_in_at(Index index) { self_.let_in_at = index; }
-  /// As of which index it knows who the members are; zero: it does not.
-  [[nodiscard]] Index knows_members_since() const { return std::max(self_.let_in_at, engine_->core().membership_index()); }
   void install(MachineVersion newest_rules) { config_.machine_version_max = newest_rules; }
   void pause(Duration span, bool clock_stops);
   void resume();

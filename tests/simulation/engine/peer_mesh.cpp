@@ -28,7 +28,7 @@ bool PeerMesh::dial(EngineNode& from, EngineNode& to) {
   require(!greeting.rejection, [&] { return "there is only one history, but " + greeting.rejection->why.context; });
   if (!greeting.welcome) return false;
   const peering::Welcomed verdict = from.peers().welcomed(address, hello, *greeting.welcome, now);
-  if (verdict.rejection && !from.is_paused() && !to.is_paused()) from.leave();
+  if (verdict.rejection && !from.is_paused() && !to.is_paused()) from.on_rejected(*verdict.rejection);
   return verdict.link && greeting.kind == peering::Greeting::Kind::link;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "conclave/codec/log_codec.hpp"
+#include "conclave/engine/entry_batch.hpp"
 #include "engine/storage_parts.hpp"
 
 namespace conclave::sim {
@@ -69,6 +70,21 @@ void SimStorage::restore(decltype(StateImage::rows) rows, raft::EntryId last) {
   shared.image.memberships = {{last.index, log.base_membership}};
   log.base = last;
   log.hard_state.term = last.term;
+}
+
+void SimStorage::copy_from(const SimStorage& other) {
+  parts_->shared.image = other.image();
+  log_disk().mutable_image() = other.log_disk().image();
+}
+
+std::unique_ptr<mvcc::Machine> SimStorage::read_all(const engine::BatchCodec& batches) const {
+  std::unique_ptr<mvcc::Machine> machine = machine_of(image(), {}).value();
+  for (const raft::EntryPtr& entry : log_disk().image().entries) {
+    if (entry->id.index <= machine->applied()) continue;
+    Arena arena;
+    static_cast<void>(machine->apply(entry->id.index, entry->id.term, engine::batch_of(*entry, *machine, batches, arena).value()));
+  }
+  return machine;
 }
 
 Result<engine::Recovered> SimStorage::open(const mvcc::MachineConfig& config, const engine::BatchCodec& batches) {

@@ -9,12 +9,6 @@ namespace {
 
 const LogImage& log_of(const ListedMachine& machine) { return machine.directory()->storage->log_disk().image(); }
 
-const raft::Membership& newest_membership(const LogImage& log) {
-  for (auto entry = log.entries.rbegin(); entry != log.entries.rend(); ++entry)
-    if (const auto* membership = std::get_if<raft::Membership>(&(*entry)->body)) return *membership;
-  return log.base_membership;
-}
-
 }  // namespace
 
 void SiteOperator::start(Instant until) {
@@ -72,7 +66,8 @@ void SiteOperator::look() {
     if (site_.world.now() >= until_) return;
     const ListedMachine& source = any_machine();
     if (source.engine() != nullptr && !source.engine()->is_applying_long() && !source.engine()->machine().revision().is_zero())
-      backups_.push_back(std::make_shared<SavedState>(save_state(source.config().cluster, source.engine()->machine())));
+      backups_.push_back(std::make_shared<SavedState>(
+          save_state(*source.directory(), source.engine()->machine(), source.engine()->core().membership())));
     hopeless_looks_ = can_recover() ? 0 : hopeless_looks_ + 1;
     if (hopeless_looks_ >= 5 && !settle_on_one_history()) restore(prng_.chance(1, 4) ? &any_machine() : nullptr);
     look();
@@ -101,8 +96,8 @@ void SiteOperator::restore(ListedMachine* forgotten) {
 /// As with conclave-restore, the cluster id follows from the state and the founder's name.
 void SiteOperator::restore_alone(ListedMachine& target, const SavedState& saved) {
   ++site_.report.lone_restores;
-  const ClusterId cluster(mix(mix(saved.cluster.value(), saved.meta.applied.value()), target.listed().name) | 1);
-  target.restore(cluster, *engine::founding_membership(site_token, std::span(&target.listed(), 1)), saved);
+  target.restore(restore::plan_cluster(site_token, {target.listed()}, saved.data.state, restore::default_revision_margin).value(),
+                 saved);
 }
 
 bool SiteOperator::settle_on_one_history() {
@@ -128,11 +123,12 @@ bool SiteOperator::can_recover() const {
     if (best != nullptr && best->directory()->life != machine->directory()->life) return false;
     if (best == nullptr || log_of(*best).last() < log_of(*machine).last()) best = machine.get();
   }
-  if (best == nullptr) return true;
-  const raft::Membership& membership = newest_membership(log_of(*best));
+  if (best == nullptr)
+    return std::ranges::none_of(site_.machines, [](const auto& machine) { return machine->volume().summary.has_value(); });
+  const raft::Membership& membership = best->directory()->newest_membership();
   const auto survives = [&](MemberId voter) {
     const raft::Member& record = *std::ranges::find(membership.members, voter, &raft::Member::id);
-    const ListedMachine& machine = site_.machine_at(record.peer_address);
+    const ListedMachine& machine = site_.machine_named(record.name);
     return record.incarnation.is_zero() ? machine.directory() != nullptr : record.incarnation == machine.incarnation();
   };
   const auto has_majority = [&](const std::vector<MemberId>& voters) {
@@ -141,23 +137,6 @@ bool SiteOperator::can_recover() const {
   // The founders of a restored cluster that have not received the state are no voters in their own memberships.
   const bool can_lead = raft::is_voter(membership, best->config().self) && survives(best->config().self);
   return can_lead && has_majority(membership.voters) && has_majority(membership.outgoing);
-}
-
-std::string SiteOperator::trouble() const {
-  for (const auto& machine : site_.machines) {
-    const std::string& name = machine->listed().name;
-    if (machine->engine() == nullptr) return name + " does not serve";
-    if (machine->directory()->life != site_.oracle.serving()) return name + " is not in the history that commits";
-    const raft::Core& core = machine->engine()->core();
-    if (!core.leader() || machine->engine()->timeline().id.is_zero()) return name + " has no leader or no timeline";
-    for (const auto& other : site_.machines) {
-      const auto record = std::ranges::find(core.membership().members, other->incarnation(), &raft::Member::incarnation);
-      if (record == core.membership().members.end() || !raft::is_voter(core.membership(), record->id))
-        return other->listed().name + " is no voter at " + name;
-    }
-    if (!machine->has_all_keys()) return name + " lacks keys";
-  }
-  return "";
 }
 
 }  // namespace conclave::sim

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "founding/listed_machine.hpp"
+#include "site/listed_machine.hpp"
 
 namespace conclave::sim {
 
@@ -22,8 +22,6 @@ class SiteOperator {
 
   /// The cluster must become whole without help: all machines are empty, or a majority of one history's voters is left.
   [[nodiscard]] bool can_recover() const;
-  /// Why the machines are not one cluster in which all vote and hold all keys; empty: they are.
-  [[nodiscard]] std::string trouble() const;
 
  private:
   void schedule_disaster();

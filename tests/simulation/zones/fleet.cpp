@@ -4,8 +4,7 @@
 #include <utility>
 
 #include "conclave/engine/member_id.hpp"
-#include "conclave/lifecycle_core/rejoin_plan.hpp"
-#include "conclave/raft/membership_change.hpp"
+#include "zones/host_driver.hpp"
 
 namespace conclave::sim::zones {
 namespace {
@@ -56,7 +55,10 @@ Fleet::Fleet(EngineCluster& cluster, std::size_t zone_count, ZonesReport& report
     host.node->leave();
     hosts_.push_back(std::move(host));
   }
+  for (Host& host : hosts_) drivers_.push_back(std::make_unique<HostDriver>(cluster, *this, host, report));
 }
+
+Fleet::~Fleet() = default;
 
 Host& Fleet::host(const std::string& name) { return *std::ranges::find(hosts_, name, &Host::name); }
 
@@ -105,75 +107,22 @@ const EngineNode* Fleet::settled_leader() const {
 }
 
 void Fleet::poll() {
-  const Network& network = cluster_.shared().network;
-  if (const EngineNode* leader = settled_leader()) {
-    for (Host& host : hosts_) {
-      const Endpoint from = host.node->id().value();
-      const bool reaches = !network.is_cut(from, leader->id().value()) && !network.is_cut(leader->id().value(), from);
-      if (!host.deployed || !host.powered || !reaches || prng_.chance(1, 2)) continue;
-      if (host.node->is_gone())
-        seek_place(host, *leader);
-      else if (host.node->is_up() && !host.node->is_paused() && !host.node->engine()->core().leader())
-        check_directory(host, *leader);
-    }
-  }
+  for (const auto& driver : drivers_) driver->poll();
+  if (const EngineNode* leader = settled_leader()) add_undeclared(*leader);
   cluster_.shared().world.after(prng_.between(milliseconds(50), milliseconds(400)), "hosts", [this] { poll(); });
 }
 
-/// A host also asks while it is not declared, because refusing it is the leader's job.
-void Fleet::seek_place(Host& host, const EngineNode& leader) {
-  const raft::Core& core = leader.engine()->core();
-  const raft::Membership& now = core.membership();
-  const raft::Member* record = find_member(now, host.node->id());
-  if (record == nullptr) {
-    if (!now.settings.members.empty() && declared_role(now.settings, host.name) == Role::none) ++report_.undeclared_requests;
-    engine::MemberAddRequest request{host.name, host.node->address(), host.flags != Role::voter};
-    request.replica = host.flags == Role::replica;
-    cluster_.ask(leader.id().value(), std::move(request));
-  } else if (!record->incarnation.is_zero()) {
-    cluster_.ask(leader.id().value(), engine::MemberRemoveRequest{host.name});
-  } else if (!host.broken && !raft::is_voter(now, record->id)) {
-    join(host, core);
+/// A member that is not declared does not ask to be added. An operator may, and the leader must refuse.
+void Fleet::add_undeclared(const EngineNode& leader) {
+  const raft::ClusterSettings& settings = leader.engine()->core().membership().settings;
+  for (const Host& host : hosts_) {
+    if (!host.deployed || host.node->is_up() || settings.members.empty() || declared_role(settings, host.name) != Role::none ||
+        prng_.chance(1, 2))
+      continue;
+    ++report_.undeclared_requests;
+    cluster_.ask(leader.id().value(),
+                 engine::MemberAddRequest{host.name, host.node->address(), host.flags != Role::voter, host.flags == Role::replica});
   }
-}
-
-/// A removed member whose log ends with a membership that was never committed takes that for the newest, so no peer can tell it.
-void Fleet::check_directory(Host& host, const EngineNode& leader) {
-  const EngineNode& node = *host.node;
-  const raft::Core& own_core = node.engine()->core();
-  const raft::Core& core = leader.engine()->core();
-  const raft::Member* record = find_member(core.membership(), node.id());
-  if (core.membership().settings.members.empty()) {  // then it is the operator who starts it anew
-    if (record == nullptr && core.term() >= own_core.term()) host.node->leave();
-    return;
-  }
-  lifecycle::OwnDirectory own{host.name, node.id(), node.config().incarnation, node.config().cluster, node.engine()->timeline().id};
-  own.term = own_core.term();
-  own.membership_index = node.knows_members_since();
-  own.has_declaration = !own_core.membership().settings.members.empty();
-  peering::PeerAnswer answer{leader.config().name, {}, leader.config().cluster, leader.engine()->timeline().id};
-  answer.incarnation = leader.config().incarnation;
-  answer.known_incarnation = record == nullptr ? Incarnation() : record->incarnation;
-  answer.membership_index = core.membership_index();
-  answer.report = peering::report_to(node.id(), core.membership(), true, false);
-  answer.term = core.term();
-  const lifecycle::rejoin::Step step = lifecycle::judge_directory(own, std::span(&answer, 1));
-  if (std::holds_alternative<lifecycle::rejoin::Discard>(step) || std::holds_alternative<lifecycle::rejoin::SetAside>(step))
-    host.node->leave();
-}
-
-void Fleet::join(Host& host, const raft::Core& leader) {
-  cluster_.shared().world.trace().note(host.name + " joins");
-  raft::Membership known;
-  for (const MemberId voter : leader.membership().voters) {
-    known.voters.push_back(voter);
-    known.members.push_back(*find_member(leader.membership(), voter));
-    known.members.back().incarnation = {};
-  }
-  host.node->reinstall(known, host.zone);
-  host.node->let_in_at(leader.membership_index());
-  host.node->boot();
-  if (std::exchange(host.has_joined, true)) ++report_.rejoins;
 }
 
 }  // namespace conclave::sim::zones

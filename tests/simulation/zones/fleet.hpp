@@ -27,8 +27,9 @@ struct Host {
   bool has_joined = false;
 };
 
-/// The hosts of a cluster. One that has no data directory, or was removed, keeps asking the leader for a place and joins with an
-/// empty directory, as conclaved does with --members.
+class HostDriver;
+
+/// The hosts of a cluster. Each runs the life cycle of conclaved with --members.
 class Fleet {
  public:
   /// The client addresses of all hosts.
@@ -36,6 +37,7 @@ class Fleet {
 
   /// Spreads the hosts, not always evenly, over `zone_count` zones; zero: they have none.
   Fleet(EngineCluster& cluster, std::size_t zone_count, ZonesReport& report);
+  ~Fleet();
 
   /// Gives these hosts the directories of a new cluster. Before the cluster starts.
   void found(const std::vector<std::string>& founders);
@@ -53,15 +55,14 @@ class Fleet {
 
  private:
   void poll();
-  void seek_place(Host& host, const EngineNode& leader);
-  void check_directory(Host& host, const EngineNode& leader);
-  void join(Host& host, const raft::Core& leader);
+  void add_undeclared(const EngineNode& leader);
 
   EngineCluster& cluster_;
   std::size_t zone_count_;
   ZonesReport& report_;
   Prng prng_;
   std::vector<Host> hosts_;  // never resized
+  std::vector<std::unique_ptr<HostDriver>> drivers_;
 };
 
 }  // namespace conclave::sim::zones

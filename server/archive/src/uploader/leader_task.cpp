@@ -97,7 +97,14 @@ Result<void> LeaderTask::begin(const Member::Now& now) {
   if (const std::string why = first_.recovered ? archive::why_unmounted(plan_.to) : ""; !why.empty())
     return fail(Errc::io_error, plan_.to + ": " + why);
   if (!first_.parent.is_zero()) {
-    auto place = archive::continue_at(plan_.to, plan_.endpoint, self_, {first_.parent_cluster, first_.parent}, &context_.over);
+    const StateCopy lineage{.cluster = self_.cluster,
+                            .timeline = self_.timeline,
+                            .parent = first_.parent,
+                            .restored_from = first_.restored_from,
+                            .recovered = first_.recovered,
+                            .parent_cluster = first_.parent_cluster,
+                            .branch = first_.branch};
+    auto place = archive::continue_at(plan_.to, plan_.endpoint, lineage, &context_.over);
     if (!place) return fail(place.error());
     status_.place = plan_.to = std::move(*place);
   }

@@ -19,6 +19,15 @@ Result<Target> open_target(const Plan& plan, const std::atomic<bool>* over) {
   return target;
 }
 
+Plan plan_with(const raft::ClusterSettings& settings, Plan own) {
+  if (!settings.backup_to.empty()) own.to = settings.backup_to == "off" ? "" : settings.backup_to;
+  if (!settings.backup_endpoint.empty()) own.endpoint = settings.backup_endpoint;
+  if (!settings.backup_key_file.empty()) own.key_file = settings.backup_key_file;
+  if (settings.backup_copy_every_millis != 0) own.copy_every = milliseconds(settings.backup_copy_every_millis);
+  if (settings.backup_keep_millis != 0) own.keep = milliseconds(settings.backup_keep_millis);
+  return own;
+}
+
 Result<void> check(const Plan& plan) {
   const auto target = open_target(plan, nullptr);
   if (!target) return fail(target.error());

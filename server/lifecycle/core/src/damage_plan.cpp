@@ -3,17 +3,20 @@
 #include <algorithm>
 
 #include "conclave/engine/scrub_status.hpp"
+#include "conclave/lifecycle_core/newest_copy.hpp"
 
 namespace conclave::lifecycle {
 namespace {
 
-/// Whether the voters that `witness` names have a sound majority without the damaged member.
-bool has_sound_majority(const PeerAnswer& witness, const std::string& damaged, std::span<const PeerAnswer> answers) {
+/// Whether the voters that `witness` names have a sound majority without the damaged member. With `asked_at`, a voter is sound
+/// only if it has stored a later entry. Members before version 0.4 do not say that, and count as sound without an alarm.
+bool has_sound_majority(const PeerAnswer& witness, const std::string& damaged, std::span<const PeerAnswer> answers,
+                        std::optional<Index> asked_at = {}) {
   const auto is_sound = [&](const PeerReport::Voter& voter) {
     return voter.name != damaged && std::ranges::any_of(answers, [&](const PeerAnswer& peer) {
-             return peer.name == voter.name && peer.report && !peer.report->empty && peer.report->obstacle.empty() &&
-                    peer.cluster == witness.cluster && peer.timeline == witness.timeline && peer.term <= witness.term &&
-                    peer.incarnation == voter.incarnation;
+             return peer.name == voter.name && peer.report && peer.report->state == MemberState::running &&
+                    (!peer.report->stored || peer.report->stored > asked_at) && peer.cluster == witness.cluster &&
+                    peer.timeline == witness.timeline && peer.term <= witness.term && peer.incarnation == voter.incarnation;
            });
   };
   const auto& voters = witness.report->voters;
@@ -22,18 +25,33 @@ bool has_sound_majority(const PeerAnswer& witness, const std::string& damaged, s
 
 }  // namespace
 
-rejoin::Step judge_damage(const DamagedDirectory& own, std::span<const PeerAnswer> answers) {
+std::optional<Index> DamagePlan::question_to(const PeerAnswer& leader) {
+  constexpr int rounds_max = 5;
+  const StateCopy* const data = data_in(leader);
+  if (!leader.report->stored || data == nullptr) return std::nullopt;
+  if (!question_ || question_->cluster != leader.cluster || question_->term != leader.term || ++question_->rounds > rounds_max)
+    question_ = {leader.cluster, leader.term, data->index};
+  return question_->last;
+}
+
+rejoin::Step DamagePlan::next(const DamagedDirectory& own, std::span<const PeerAnswer> answers) {
   rejoin::Step step = rejoin::Exit{};
   for (const PeerAnswer& answer : answers) {
     if (!answer.report || !has_sound_majority(answer, own.name, answers)) continue;
     const bool is_own =
         own.cluster.is_zero() ? answer.report->asker_listed && !answer.report->asker_connected : answer.cluster == own.cluster;
-    if (!is_own) continue;
+    // A recovery has named the damaged and the silent members in what it loses.
+    const bool has_replaced_own = succeeds(answer, own.cluster, {}) && data_in(answer) != nullptr && data_in(answer)->recovered;
+    if (!is_own && !has_replaced_own) continue;
     step = rejoin::Wait{"it rejoins once the others have a leader"};
     if (!answer.report->leads) continue;
     if (own.recent_rejoins >= engine::damage_per_day_max)
       return rejoin::Wait{"its disk is failing: damage has made it rejoin " + std::to_string(own.recent_rejoins) +
                           " times within a day; replace the disk, or delete the file SCRUB in the data directory to try again"};
+    if (!has_sound_majority(answer, own.name, answers, question_to(answer)))
+      return rejoin::Wait{"it rejoins once a majority of the others has stored a new log entry"};
+    if (has_replaced_own)
+      return rejoin::SetAside{answer.name + " leads the cluster that a recovery has put in the place of its own"};
     const std::string reason = answer.name + " leads a majority that has all the data";
     if (own.has_room || own.cluster.is_zero()) return rejoin::SetAside{reason};
     return rejoin::Discard{reason + ", and the disk has no room for two copies"};

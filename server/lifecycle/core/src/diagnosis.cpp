@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <tuple>
 
-#include "conclave/base/assert.hpp"
 #include "mutants.hpp"
 
 namespace conclave::lifecycle {
@@ -46,14 +45,20 @@ class Examination {
   [[nodiscard]] bool has_newest_history(const std::string& name) const;
   [[nodiscard]] std::vector<PeerReport::Voter> voters() const;
   [[nodiscard]] VoterCensus count_voters() const;
-  [[nodiscard]] Names writes_given_up() const;
+  [[nodiscard]] Names writes_given_up(const StateCopy& kept) const;
+  [[nodiscard]] Names silent_members() const;
+  [[nodiscard]] bool is_replaced() const;
+  [[nodiscard]] const StateCopy* newest_of(ClusterId cluster) const;
+  [[nodiscard]] std::string why_not_serving(const PeerAnswer& answer) const;
   [[nodiscard]] std::string executor() const;
   void conclude(Step step, std::string problem, Names targets = {});
   void without_copy();
   void with_leader();
+  void advise_start(const Names& silent);
   void advise_reclaim();
   void without_leader();
   void advise_recovery(const VoterCensus& voters);
+  void offer_choices();
 
   const Survey& survey_;
   Diagnosis result_;
@@ -111,16 +116,35 @@ VoterCensus Examination::count_voters() const {
 }
 
 /// What members and the backup hold of other histories. Set-aside data and earlier timelines of the backup were given up before.
-Names Examination::writes_given_up() const {
+Names Examination::writes_given_up(const StateCopy& kept) const {
   Names losses;
   for (const StateCopy& copy : result_.copies) {
     const bool is_current_backup = result_.leader.empty() && copy.kind == StateCopy::Kind::backup && copy == survey_.stored.back();
-    if ((copy.kind != StateCopy::Kind::member && !is_current_backup) || !lacks_writes_of(*result_.newest, copy)) continue;
-    const bool is_parent = !copy.timeline.is_zero() && result_.newest->parent == copy.timeline;
-    losses.push_back("the writes " + (is_parent ? "after revision " + to_string(result_.newest->restored_from) + " " : "") + "of " +
-                     describe(copy));
+    if ((copy.kind == StateCopy::Kind::member || is_current_backup) && lacks_writes_of(kept, copy))
+      losses.push_back(describe_loss(kept, copy));
   }
   return losses;
+}
+
+Names Examination::silent_members() const {
+  Names silent;
+  for (const PeerAnswer& answer : survey_.answers)
+    if (!answer_of(answer.name)->failure.empty() && !has_name(silent, answer.name)) silent.push_back(answer.name);
+  return silent;
+}
+
+/// Then the newest copy can go on only through another recovery.
+bool Examination::is_replaced() const {
+  return std::ranges::any_of(result_.copies, [&](const StateCopy& copy) {
+    return shows_replaced(copy, *result_.newest) && (copy.kind != StateCopy::Kind::backup || result_.leader.empty());
+  });
+}
+
+const StateCopy* Examination::newest_of(ClusterId cluster) const {
+  std::vector<StateCopy> copies = result_.copies;
+  std::erase_if(copies, [&](const StateCopy& copy) { return copy.cluster != cluster; });
+  const StateCopy* const newest = newest_copy(copies);
+  return newest == nullptr ? nullptr : &*std::ranges::find(result_.copies, *newest);
 }
 
 /// Any member can read a backup. All surveys must name the same one, and one with data also knows the settings and the spares.
@@ -133,7 +157,7 @@ std::string Examination::executor() const {
   };
   const PeerAnswer* best = nullptr;
   for (const PeerAnswer& answer : survey_.answers) {
-    if (!answer.report || answer.report->client_address.empty()) continue;
+    if (!answer.report || answer.report->client_address.empty() || answer.report->state == MemberState::damaged) continue;
     if (best == nullptr || rank(answer) < rank(*best)) best = &answer;
   }
   return best == nullptr ? newest.holder : best->name;
@@ -146,9 +170,8 @@ void Examination::conclude(Step step, std::string problem, Names targets) {
 }
 
 void Examination::without_copy() {
-  Names silent;
-  for (const PeerAnswer& answer : survey_.answers)
-    if (!answer_of(answer.name)->failure.empty() && !has_name(silent, answer.name)) silent.push_back(answer.name);
+  if (!survey_.keep.is_zero()) return conclude(Step::wait, "no copy of the chosen history was found");
+  const Names silent = silent_members();
   const std::string backup = survey_.backup_problem.empty() ? "" : "; " + survey_.backup_problem;
   if (!silent.empty())
     return conclude(Step::start, "no copy of the state was found, but no response from " + listing(silent) + backup, silent);
@@ -159,28 +182,37 @@ void Examination::without_copy() {
           "; if you have a backup or a snapshot elsewhere, start the members with --restore-from");
 }
 
+/// For a member that responds beside a leader, and has no other history. Empty: it serves.
+std::string Examination::why_not_serving(const PeerAnswer& answer) const {
+  const MemberState state = answer.report ? answer.report->state : MemberState::running;
+  const StateCopy* data = data_of(answer.name);
+  if (state == MemberState::not_admitted && has_name(survey_.vacant, answer.name))
+    return " was admitted, and joins within a minute";
+  if (!runs_engine(state)) return " is waiting to start: " + answer.report->waits_for;
+  if (data == nullptr) return " has joined, but has not received the state from the leader " + result_.leader + " yet";
+  return data->serves ? "" : " runs, but does not hear from the leader " + result_.leader;
+}
+
 void Examination::with_leader() {
+  if (is_replaced())
+    return conclude(Step::wait,
+                    result_.leader +
+                        " still leads a timeline that a recovery has replaced; it stops when it reaches the other members, "
+                        "unless it runs version 0.3 or older");
   const auto known = voters();
   Names rivals, silent, refused, waiting;
   for (const PeerAnswer& answer : survey_.answers) {
     if (&answer != answer_of(answer.name)) continue;
-    const StateCopy* data = data_of(answer.name);
     if (!answer.failure.empty()) {
       const bool is_expected = has_name(survey_.listed, answer.name) || has_name(survey_.members, answer.name) ||
                                std::ranges::count(known, answer.name, &PeerReport::Voter::name) != 0;
       if (is_expected) silent.push_back(answer.name);
-    } else if (data != nullptr && !has_newest_history(answer.name)) {
+    } else if (data_of(answer.name) != nullptr && !has_newest_history(answer.name)) {
       rivals.push_back(answer.name);
-    } else if (answer.report && answer.report->empty) {
-      const std::string& reason = answer.report->waits_for;
-      const bool is_outdated = reason.starts_with(not_admitted) && has_name(survey_.vacant, answer.name);
-      if (reason.starts_with(not_admitted) && !is_outdated) refused.push_back(answer.name);
-      waiting.push_back(answer.name +
-                        (is_outdated ? " was admitted, and joins within a minute" : " is waiting to start: " + reason));
-    } else if (data == nullptr) {
-      waiting.push_back(answer.name + " has joined, but has not received the state from the leader " + result_.leader + " yet");
-    } else if (!data->serves) {
-      waiting.push_back(answer.name + " runs, but does not hear from the leader " + result_.leader);
+    } else if (const std::string why = why_not_serving(answer); !why.empty()) {
+      waiting.push_back(answer.name + why);
+      if (answer.report && answer.report->state == MemberState::not_admitted && !has_name(survey_.vacant, answer.name))
+        refused.push_back(answer.name);
     }
   }
   // A restore has looked at no member. With the silent ones, the cluster that it came from may have a quorum and prevail.
@@ -196,13 +228,38 @@ void Examination::with_leader() {
                         " first, or if they are lost, stop the members whose state you do not want",
                     silent);
   if (!rivals.empty()) {
-    result_.loses = listing(writes_given_up(), "; ");
+    result_.loses = listing(writes_given_up(*result_.newest), "; ");
     return conclude(Step::evict, result_.leader + " leads the cluster, but another history is on " + listing(rivals), rivals);
   }
   if (!refused.empty()) return conclude(Step::admit, listing(waiting, "; "), refused);
   if (!waiting.empty()) return conclude(Step::wait, listing(waiting, "; "));
-  if (!silent.empty()) return conclude(Step::start, "a quorum serves, but no response from " + listing(silent), silent);
+  if (!silent.empty()) return advise_start(silent);
   if (survey_.backup_is_forked) advise_reclaim();
+}
+
+/// Starting helps neither a member that runs already, nor one that was removed and still has its data.
+void Examination::advise_start(const Names& silent) {
+  Names stopped, removed, notes;
+  const bool knows_members = !survey_.members.empty() && has_newest_history(survey_.answers.back().name);
+  for (const std::string& name : silent) {
+    const PeerAnswer& answer = *answer_of(name);
+    if (answer.may_run) {
+      notes.push_back("a process is at the address of " + name + " but cannot be queried (" + answer.failure +
+                      "); check its log and its peer certificate");
+    } else if (knows_members && !has_name(survey_.members, name)) {
+      notes.push_back(name + " is in --members but not in the cluster; if it was removed on purpose, take it out of --members");
+      // The members that a recovery has left behind join by themselves, and so do declared ones.
+      const bool joins = result_.newest->recovered || !answer_of(result_.leader)->report->declared.empty();
+      (joins ? stopped : removed).push_back(name);
+    } else {
+      stopped.push_back(name);
+    }
+  }
+  notes.insert(notes.begin(), "a quorum serves, but no response from " + listing(silent));
+  conclude(!stopped.empty()   ? Step::start
+           : !removed.empty() ? Step::admit
+                              : Step::wait,
+           listing(notes, "; "), stopped.empty() ? removed : stopped);
 }
 
 /// Every member serves the newest history, so a later timeline is that of a restore elsewhere. Over an earlier one only a recovered
@@ -214,13 +271,13 @@ void Examination::advise_reclaim() {
       stored, [&](const StateCopy& copy) { return copy.kind == StateCopy::Kind::backup && is_same_history(copy, newest); });
   if (own == stored.end()) return;
   Names losses;
-  for (auto later = own + 1; later != stored.end(); ++later) losses.push_back("the writes of " + describe(*later));
+  for (auto later = own + 1; later != stored.end(); ++later) losses.push_back(describe_loss(newest, *later));
   std::string problem =
       "another cluster has written to the backup as this one's successor, so a restore would refuse; if that one " +
       std::string("has replaced this one, stop this one instead of going on");
   if (losses.empty()) {
     if (!newest.recovered || own == stored.begin() || own[-1].timeline != newest.parent) return;
-    losses.push_back("the writes after revision " + to_string(newest.restored_from) + " of " + describe(own[-1]));
+    losses.push_back(describe_loss(newest, own[-1]));
     problem = "the cluster that this one has replaced went on writing to the backup, so a restore would refuse";
   }
   result_.loses = listing(losses, "; ");
@@ -232,8 +289,12 @@ void Examination::without_leader() {
     if (copy.serves && is_same_history(copy, *result_.newest))
       return conclude(Step::wait, copy.holder + " has a leader that does not respond here; check the network between the members");
   }
+  for (const PeerAnswer& answer : survey_.answers) {
+    if (answer.report && answer.report->state == MemberState::closed && data_in(answer) == nullptr)
+      return conclude(Step::wait, answer.name + " has data that it has not read yet");
+  }
   const VoterCensus voters = count_voters();
-  const std::size_t present = voters.running.size() + voters.stopped.size();
+  const std::size_t present = voters.running.size() + (is_replaced() ? 0 : voters.stopped.size());
   if (voters.running.size() > voters.half)
     return conclude(Step::wait,
                     "the running members form a quorum, but have elected no leader yet; check the network between them");
@@ -243,35 +304,75 @@ void Examination::without_leader() {
     return conclude(Step::query,
                     "the cluster may still have a quorum, because a process that cannot be queried is at the address of " +
                         listing(voters.unknown) + "; correct the TLS settings, or stop that process");
-  advise_recovery(voters);
+  if (const Names silent = silent_members(); is_replaced() && !silent.empty() && survey_.keep.is_zero())
+    return conclude(
+        Step::start,
+        "a recovery has replaced the timeline of " + describe(*result_.newest) + ", and its successor may be on " + listing(silent),
+        silent);
+  // No recovery takes place beside a cluster that serves.
+  const auto serving = std::ranges::find_if(result_.copies, &StateCopy::serves);
+  if (serving == result_.copies.end()) return advise_recovery(voters);
+  Names rivals;
+  for (const StateCopy& copy : result_.copies)
+    if (copy.kind == StateCopy::Kind::member && is_same_history(copy, *serving)) rivals.push_back(copy.holder);
+  result_.loses = listing(writes_given_up(*result_.newest), "; ");
+  conclude(Step::evict, "another history than that of " + describe(*result_.newest) + " serves on " + listing(rivals), rivals);
 }
 
 void Examination::advise_recovery(const VoterCensus& voters) {
   const StateCopy& newest = *result_.newest;
-  Names losses = writes_given_up();
-  const bool gives_up_copy = !losses.empty();
-  losses.insert(losses.begin(), "any write after that of " + describe(newest) + " which only lost disks had");
-  for (const PeerAnswer& answer : survey_.answers)
-    if (!answer_of(answer.name)->failure.empty() && !has_name(result_.unseen, answer.name)) result_.unseen.push_back(answer.name);
+  Names losses = writes_given_up(newest);
+  Names& unseen = result_.unseen = silent_members();
   for (const std::string& name : voters.silent)
-    if (!has_name(result_.unseen, name)) result_.unseen.push_back(name);
-  std::ranges::sort(result_.unseen);
-  std::string problem = "the cluster has no quorum: " + std::to_string(voters.running.size() + voters.stopped.size()) +
-                        " of its voters respond with its data, and it needs " + std::to_string(voters.half + 1);
-  if (!result_.unseen.empty()) {
-    losses.push_back("any later write on " + listing(result_.unseen) + ", which did not respond");
-    problem += "; if you can start " + listing(result_.unseen) + ", do that first";
+    if (!has_name(unseen, name)) unseen.push_back(name);
+  bool could_split = voters.running.size() + voters.unknown.size() + voters.silent.size() > voters.half;
+  for (const ListedMember& member : survey_.recorded) {
+    // The caller may be a clone of the member at its recorded address.
+    const bool has_moved = has_newest_history(member.name) && member.name != survey_.answers.back().name;
+    if (std::ranges::count(survey_.reached, member) != 0 || has_moved) continue;
+    // A namesake at another address says nothing of the member, and a backup does not say who votes.
+    could_split = could_split || !has_name(unseen, member.name) ||
+                  (newest.kind == StateCopy::Kind::backup && !has_name(voters.silent, member.name));
+    if (!has_name(unseen, member.name)) unseen.push_back(member.name + " at " + member.peer_address);
   }
+  std::ranges::sort(unseen);
+  std::string problem = is_replaced()
+                            ? "a recovery has replaced the timeline of " + describe(newest) + ", so it can go on only as a new one"
+                            : "the cluster has no quorum: " + std::to_string(voters.running.size() + voters.stopped.size()) +
+                                  " of its voters respond with its data, and it needs " + std::to_string(voters.half + 1);
+  if (is_replaced()) losses.emplace_back("any write of the timeline that had replaced it");
+  if (!unseen.empty()) {
+    losses.push_back("any later write on " + listing(unseen) + ", which did not respond");
+    problem += "; if you can start " + listing(unseen) + ", do that first";
+  }
+  for (const PeerAnswer& answer : survey_.answers)
+    if (answer.report && answer.report->state == MemberState::damaged)
+      losses.push_back("any later write on " + answer.name + ", whose data is damaged");
   if (!survey_.backup_problem.empty() && !mutants::trust_spoilt_backup) {
     losses.push_back("any later write in the backup: " + survey_.backup_problem);
-    result_.unseen.emplace_back(the_backup);
+    unseen.emplace_back(the_backup);
     problem += "; the backup may hold later writes, so look at it first, and mend it if you can";
   }
-  const bool could_split = voters.running.size() + voters.unknown.size() + voters.silent.size() > voters.half;
+  if (newest.kind != StateCopy::Kind::member && survey_.recorded.empty() && !mutants::ask_only_listed)
+    result_.doubt = name_of(newest) + " does not name the members of its cluster, which may still have a quorum";
+  if (!losses.empty()) result_.doubt = "it would give up " + listing(losses, "; ");
+  losses.insert(losses.begin(), "any write after that of " + describe(newest) + " which only lost disks had");
   result_.election_timeouts = could_split ? silence_long : silence_short;
-  result_.is_certain = result_.unseen.empty() && !gives_up_copy;
   result_.loses = listing(losses, "; ");
   conclude(Step::recover, std::move(problem), {executor()});
+}
+
+void Examination::offer_choices() {
+  std::vector<ClusterId> offered;
+  for (const StateCopy& copy : result_.copies) {
+    if (copy.kind != StateCopy::Kind::member || std::ranges::count(offered, copy.cluster) != 0) continue;
+    const bool is_newest = copy.cluster == result_.newest->cluster;
+    if (is_newest ? result_.step != Step::start || !is_replaced() : !lacks_writes_of(*result_.newest, copy)) continue;
+    offered.push_back(copy.cluster);
+    Names losses = writes_given_up(*newest_of(copy.cluster));
+    if (is_newest) losses.emplace_back("any write of the timeline that has replaced it");
+    result_.choices.push_back({copy.holder, listing(losses, "; ")});
+  }
 }
 
 Diagnosis Examination::run() && {
@@ -279,7 +380,7 @@ Diagnosis Examination::run() && {
     if (std::ranges::count(result_.copies, copy) == 0) result_.copies.push_back(std::move(copy));
   if (result_.copies.empty() || !mutants::ignore_backup)
     result_.copies.insert(result_.copies.end(), survey_.stored.begin(), survey_.stored.end());
-  const StateCopy* newest = newest_copy(result_.copies);
+  const StateCopy* newest = survey_.keep.is_zero() ? newest_copy(result_.copies) : newest_of(survey_.keep);
   if (newest == nullptr) {
     without_copy();
     return std::move(result_);
@@ -288,8 +389,9 @@ Diagnosis Examination::run() && {
   for (const PeerAnswer& answer : survey_.answers)
     if (answer.report && answer.report->leads && has_newest_history(answer.name)) result_.leader = answer.name;
   result_.leader.empty() ? without_leader() : with_leader();
+  if (survey_.keep.is_zero()) offer_choices();
   for (const PeerAnswer& answer : survey_.answers) {
-    if (result_.step != Step::none && answer.report && !answer.report->empty && !answer.report->obstacle.empty())
+    if (result_.step != Step::none && answer.report && answer.report->state == MemberState::impaired)
       result_.problem += "; also, " + answer.name + " says: " + answer.report->obstacle;
   }
   return std::move(result_);
@@ -298,47 +400,5 @@ Diagnosis Examination::run() && {
 }  // namespace
 
 Diagnosis diagnose(const Survey& survey) { return Examination(survey).run(); }
-
-std::string growth_of_backup(const StateCopy& history, std::span<const StateCopy> earlier, std::span<const StateCopy> later) {
-  for (const StateCopy& copy : later) {
-    const auto before = std::ranges::find(earlier, copy.place, &StateCopy::place);
-    if (copy.kind == StateCopy::Kind::backup && is_same_history(copy, history) && before != earlier.end() &&
-        copy.index > before->index)
-      return name_of(copy) + " is still growing, so its cluster has a quorum; check --members, --backup-to and the network";
-  }
-  return {};
-}
-
-RecoveryVerdict judge_recovery(const Survey& survey, const Diagnosis& diagnosis, const std::string& self,
-                               const RecoveryOrder& order) {
-  using Kind = RecoveryVerdict::Kind;
-  using Origin = RecoveryOrder::Origin;
-  // Each announces its recovery before it surveys, so of two that reach each other at least one sees the other.
-  for (const PeerAnswer& answer : survey.answers)
-    if (answer.name != self && answer.report && answer.report->recovering)
-      return {Kind::refuse, answer.name + " is recovering or restoring the cluster already"};
-  if (!diagnosis.leader.empty()) return {Kind::refuse, diagnosis.leader + " leads the cluster"};
-  if (diagnosis.step == Diagnosis::Step::query && order.origin == Origin::flag) return {Kind::wait, diagnosis.problem};
-  if (diagnosis.step != Diagnosis::Step::recover) return {Kind::refuse, diagnosis.problem};
-  CONCLAVE_ASSERT(diagnosis.newest.has_value());
-  const StateCopy& newest = *diagnosis.newest;
-  const StateCopy* source = nullptr;
-  for (const StateCopy& copy : diagnosis.copies) {
-    const bool will_do = copy.holder == self && is_same_history(copy, newest) && !lacks_writes_of(copy, newest);
-    if (will_do && (source == nullptr || copy.kind < source->kind)) source = &copy;
-  }
-  if (source == nullptr) {
-    const auto own = std::ranges::find(diagnosis.copies, self, &StateCopy::holder);
-    return {Kind::refuse, describe(newest) + " has a newer log" + (own == diagnosis.copies.end() ? "" : " than " + describe(*own)) +
-                              "; recover from " + newest.holder + " instead"};
-  }
-  if (order.origin == Origin::flag && has_name(diagnosis.unseen, the_backup))
-    return {Kind::wait, "the backup may be newer than " + describe(*source) + ": " + survey.backup_problem +
-                            "; `conclavectl recover` can go on without it"};
-  if (order.origin == Origin::deadline && !diagnosis.is_certain) return {Kind::refuse, "it would give up " + diagnosis.loses};
-  for (const std::string& name : diagnosis.unseen)
-    if (order.origin == Origin::command && !has_name(order.accepted, name)) return {Kind::refuse, name + " no longer responds"};
-  return {Kind::proceed, "the cluster has no quorum", *source};
-}
 
 }  // namespace conclave::lifecycle

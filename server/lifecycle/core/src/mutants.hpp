@@ -19,4 +19,22 @@ CONCLAVE_PLANTED_BUG(trust_spoilt_backup);
 /// The longer log counts as the newer one.
 CONCLAVE_PLANTED_BUG(compare_index_alone);
 
+/// A member that answers counts as sound, whatever its disk does.
+CONCLAVE_PLANTED_BUG(trust_dead_disk);
+
+/// A member sets its data aside for a recovered cluster that lacks some of its writes.
+CONCLAVE_PLANTED_BUG(yield_later_writes);
+
+/// A restart makes a member forget that its timeline was replaced.
+CONCLAVE_PLANTED_BUG(forget_successor);
+
+/// A recovered successor counts only while it leads.
+CONCLAVE_PLANTED_BUG(heed_only_leaders);
+
+/// Every recovery adds the same margin to the revision of its source.
+CONCLAVE_PLANTED_BUG(fixed_revision_margin);
+
+/// A recovery from the backup asks only the members of its own list.
+CONCLAVE_PLANTED_BUG(ask_only_listed);
+
 }  // namespace conclave::lifecycle::mutants

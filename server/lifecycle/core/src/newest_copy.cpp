@@ -22,6 +22,8 @@ struct History {
   std::size_t serving = 0;
   std::int64_t millis = 0;  // the latest of any copy
   bool is_given_up = true;  // it exists only in set-aside directories
+  bool has_member = false;
+  bool is_replaced = false;
 };
 
 std::vector<History> histories_of(std::span<const StateCopy> copies) {
@@ -36,7 +38,9 @@ std::vector<History> histories_of(std::span<const StateCopy> copies) {
     auto history = std::ranges::find_if(histories, [&](const History& one) { return is_same_history(*one.origin, *copy); });
     if (history == histories.end()) history = histories.insert(history, {copy, copy});
     if (has_later_log(*copy, *history->newest)) history->newest = copy;
-    if (!copy->parent.is_zero()) history->origin = copy;
+    if (!copy->parent.is_zero() && history->origin->parent.is_zero()) history->origin = copy;
+    history->has_member = history->has_member || copy->kind == StateCopy::Kind::member;
+    history->is_replaced = history->is_replaced || !copy->successor_revision.is_zero();
     history->millis = std::max(history->millis, copy->millis);
     history->serving += copy->serves ? 1U : 0U;
     history->is_given_up = history->is_given_up && copy->kind == StateCopy::Kind::set_aside;
@@ -44,25 +48,23 @@ std::vector<History> histories_of(std::span<const StateCopy> copies) {
   return histories;
 }
 
-bool is_child_of(const StateCopy& child, const StateCopy& parent) {
-  return !child.parent.is_zero() && child.parent == parent.timeline;
-}
-
 /// Whether the origin of the two settles the choice. Only a recovery has made sure that the parent had no quorum; a restore may be
 /// a drill or a mistake.
 bool outranks_by_origin(const History& one, const History& other) {
-  if (one.is_given_up) return false;
+  if (one.is_given_up || &one == &other) return false;
+  // A successor that only the backup shows may be a test elsewhere.
+  if (shows_replaced(*one.origin, *other.origin)) return other.serving == 0 || one.has_member;
   if (is_child_of(*other.origin, *one.origin))
     return one.serving != 0 && !other.origin->recovered && !mutants::yield_to_any_restore;
   if (!is_child_of(*one.origin, *other.origin)) return false;
   if (mutants::yield_to_any_restore) return true;
-  if (other.serving != 0) return one.serving != 0 && one.origin->recovered;
-  return one.origin->recovered || !lacks_writes_of(*one.origin, *other.newest);
+  return other.serving == 0 && !lacks_writes_of(*one.origin, *other.newest);
 }
 
 bool is_preferred(const History& one, const History& other) {
   if (one.serving != other.serving) return one.serving > other.serving;
   if (one.is_given_up != other.is_given_up) return other.is_given_up;
+  if (one.is_replaced != other.is_replaced) return other.is_replaced;
   if (one.millis != 0 && other.millis != 0) return one.millis > other.millis;
   return one.newest->revision > other.newest->revision;  // each restore raises the revision by a margin
 }
@@ -93,6 +95,25 @@ bool is_same_history(const StateCopy& one, const StateCopy& other) {
   return one.cluster == other.cluster && (one.timeline.is_zero() || other.timeline.is_zero() || one.timeline == other.timeline);
 }
 
+bool is_child_of(const StateCopy& child, const StateCopy& parent) {
+  if (child.parent_cluster.is_zero()) return !child.parent.is_zero() && child.parent == parent.timeline;
+  return is_same_history({.cluster = child.parent_cluster, .timeline = child.parent}, parent);
+}
+
+bool shows_replaced(const StateCopy& copy, const StateCopy& other) {
+  if (is_same_history(copy, other)) return !copy.successor_revision.is_zero();
+  if (!copy.recovered) return false;
+  // Version 0.3, which records no branch point, could set a successor aside and go on with its parent.
+  if (is_child_of(copy, other)) return copy.kind != StateCopy::Kind::set_aside || !copy.branch.index.is_zero();
+  // Of two recoveries the later one counts, even if it knew nothing of the other.
+  const Revision first = other.branch.first_revision;
+  return copy.kind == StateCopy::Kind::member && other.recovered && !first.is_zero() && copy.branch.first_revision > first;
+}
+
+Revision highest_revision(const StateCopy& copy) {
+  return std::max({copy.revision, copy.branch.first_revision, copy.successor_revision});
+}
+
 const StateCopy* newest_copy(std::span<const StateCopy> copies) {
   const std::vector<History> histories = histories_of(copies);
   const History* best = nullptr;
@@ -105,7 +126,10 @@ const StateCopy* newest_copy(std::span<const StateCopy> copies) {
 
 bool lacks_writes_of(const StateCopy& chosen, const StateCopy& other) {
   if (is_same_history(chosen, other)) return has_later_log(other, chosen);
-  return !is_child_of(chosen, other) || other.revision.is_zero() || other.revision > chosen.restored_from;
+  if (!is_child_of(chosen, other)) return true;
+  // Leases and users change no revision, and the tail of a deposed leader has revisions that nobody acknowledged.
+  if (!chosen.branch.index.is_zero()) return has_later_log(other, {.term = chosen.branch.term, .index = chosen.branch.index});
+  return other.revision.is_zero() || other.revision > chosen.restored_from;
 }
 
 std::string name_of(const StateCopy& copy) {
@@ -124,6 +148,22 @@ std::string describe(const StateCopy& copy) {
          (copy.millis == 0 ? "" : ", " + utc_text(copy.millis)) + ")";
 }
 
+std::string describe_loss(const StateCopy& chosen, const StateCopy& other) {
+  const bool is_parent = is_child_of(chosen, other);
+  const Revision shared = is_parent ? chosen.restored_from : other.branch.first_revision;
+  std::string text = "the writes " + (is_parent ? "after revision " + to_string(shared) + " " : "") + "of " + describe(other);
+  if (shared.is_zero() || other.revision.is_zero()) return text;
+  if (other.revision <= shared) return text + ", which has later log entries but no later revision";
+  return text + ", " + std::to_string(other.revision.minus(shared)) +
+         (is_parent || is_child_of(other, chosen) ? " in all" : " since it was restored");
+}
+
+const StateCopy* data_in(const PeerAnswer& answer) {
+  if (!answer.report) return nullptr;
+  const auto found = std::ranges::find(answer.report->copies, StateCopy::Kind::member, &StateCopy::kind);
+  return found == answer.report->copies.end() ? nullptr : &*found;
+}
+
 std::vector<StateCopy> copies_in(std::span<const PeerAnswer> answers) {
   std::vector<StateCopy> copies;
   for (const PeerAnswer& answer : answers) {
@@ -132,6 +172,7 @@ std::vector<StateCopy> copies_in(std::span<const PeerAnswer> answers) {
     if (held.empty() && !answer.cluster.is_zero()) held.push_back(copy_of_older_program(answer));
     for (StateCopy& copy : held) {
       copy.holder = answer.name;
+      if (copy.cluster == answer.cluster && copy.parent_cluster.is_zero()) copy.parent_cluster = answer.parent_cluster;
       if (!copy.index.is_zero()) copies.push_back(std::move(copy));  // else it has joined, but received nothing yet
     }
   }

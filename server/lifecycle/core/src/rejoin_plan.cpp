@@ -11,8 +11,8 @@ namespace conclave::lifecycle {
 namespace {
 
 bool shares_history(const OwnDirectory& own, const PeerAnswer& answer) {
-  return answer.report && answer.cluster == own.cluster && !answer.timeline.is_zero() &&
-         (own.timeline.is_zero() || answer.timeline == own.timeline);
+  return answer.report && answer.cluster == own.copy.cluster && !answer.timeline.is_zero() &&
+         (own.copy.timeline.is_zero() || answer.timeline == own.copy.timeline);
 }
 
 /// A deposed leader may not have noticed yet, and its membership may be older than this member's admission. Either test rules that
@@ -44,7 +44,7 @@ rejoin::Step judge_by_leader(const OwnDirectory& own, const PeerAnswer& leader) 
   std::string reason = "the leader " + leader.name + " reports that " + own.name + " is declared, and that " +
                        (report.asker_listed ? "the name belongs to another data directory" : "it is no longer a member");
   // Without a timeline nothing proves that the data is of the leader's history.
-  if (own.timeline.is_zero() && !own.term.is_zero()) return rejoin::SetAside{std::move(reason)};
+  if (own.copy.timeline.is_zero() && !own.term.is_zero()) return rejoin::SetAside{std::move(reason)};
   return rejoin::Discard{std::move(reason)};
 }
 
@@ -60,7 +60,7 @@ bool may_have_quorum(const OwnDirectory& own, std::span<const PeerAnswer> answer
   const auto is_majority = [&](const auto& voters, auto name_of) {
     return static_cast<std::size_t>(std::ranges::count_if(voters, may_run, name_of)) > voters.size() / 2;
   };
-  return own.has_leader || is_majority(own.voters, std::identity()) || std::ranges::any_of(answers, [&](const PeerAnswer& peer) {
+  return own.copy.serves || is_majority(own.voters, std::identity()) || std::ranges::any_of(answers, [&](const PeerAnswer& peer) {
            return shares_history(own, peer) && (peer.report->leads || is_majority(peer.report->voters, &PeerReport::Voter::name));
          });
 }
@@ -69,8 +69,8 @@ bool may_have_quorum(const OwnDirectory& own, std::span<const PeerAnswer> answer
 bool has_lost_quorum(const OwnDirectory& own, std::span<const PeerAnswer> answers) {
   const auto may_have_data = [&](const std::string& name) {
     return std::ranges::none_of(answers, [&](const PeerAnswer& peer) {
-      return peer.name == name && peer.report && peer.cluster != own.cluster &&
-             (!peer.report->empty || peer.report->obstacle.empty());
+      return peer.name == name && peer.report && peer.cluster != own.copy.cluster &&
+             (runs_engine(peer.report->state) || lacks_data(peer.report->state));
     });
   };
   return !own.voters.empty() && static_cast<std::size_t>(std::ranges::count_if(own.voters, may_have_data)) <= own.voters.size() / 2;
@@ -80,19 +80,18 @@ bool has_lost_quorum(const OwnDirectory& own, std::span<const PeerAnswer> answer
 
 std::optional<rejoin::Step> judge_succession(const OwnDirectory& own, std::span<const PeerAnswer> answers) {
   for (const PeerAnswer& answer : answers) {
-    if (!succeeds(answer, own.cluster, own.timeline) || !answer.report->leads) continue;
     const auto copies = copies_in(std::span(&answer, 1));
-    if (copies.empty()) continue;
+    if (!answer.report || !answer.report->leads || copies.empty() || is_same_history(copies.front(), own.copy)) continue;
     const StateCopy& successor = copies.front();
-    const StateCopy kept{.holder = own.name, .cluster = own.cluster, .timeline = answer.parent_timeline, .revision = own.revision};
-    // A recovery has told its operator what the silent members would lose. A restore has looked at none of them.
-    const bool is_meant = successor.recovered || (has_lost_quorum(own, answers) && !lacks_writes_of(successor, kept));
-    if ((may_have_quorum(own, answers) || !is_meant) && !mutants::yield_to_any_restore) {
-      return rejoin::Contest{describe(successor) + " leads a cluster that was restored from revision " +
-                             to_string(successor.restored_from) + " of this one, and " + describe(kept) +
-                             " does not give up its data for it; run `conclavectl doctor`"};
-    }
-    const std::string replaced = "this member's cluster " + to_string(own.cluster) + " was replaced by cluster " +
+    const bool is_child = is_child_of(successor, own.copy);
+    const bool loses_nothing =
+        own.copy.index.is_zero() || !lacks_writes_of(successor, own.copy) || (is_child && mutants::yield_later_writes);
+    // A restore has not looked at the members, so it may be a test or a mistake.
+    const bool has_ended =
+        !own.copy.successor_revision.is_zero() || (has_lost_quorum(own, answers) && !may_have_quorum(own, answers));
+    if (!(loses_nothing && has_ended && (is_child || successor.recovered)) && !(is_child && mutants::yield_to_any_restore))
+      continue;
+    const std::string replaced = "this member's cluster " + to_string(own.copy.cluster) + " was replaced by cluster " +
                                  to_string(answer.cluster) + ", which " + answer.name + " leads";
     const std::string excluded = exclusion_of(own.name, *answer.report);
     if (excluded.empty()) return rejoin::SetAside{replaced};
@@ -102,17 +101,17 @@ std::optional<rejoin::Step> judge_succession(const OwnDirectory& own, std::span<
 }
 
 rejoin::Step judge_directory(const OwnDirectory& own, std::span<const PeerAnswer> answers) {
-  auto replaced = judge_succession(own, answers);
-  const auto* contest = replaced ? std::get_if<rejoin::Contest>(&*replaced) : nullptr;
-  if (replaced && contest == nullptr) return std::move(*replaced);
+  if (auto replaced = judge_succession(own, answers)) return std::move(*replaced);
+  if (!own.copy.successor_revision.is_zero())
+    return rejoin::Wait{"split-cluster: a recovery has replaced the timeline of " + describe(own.copy) +
+                        ", which keeps its data but does not serve it; run `conclavectl doctor`"};
   if (const PeerAnswer* leader = current_leader(own, answers)) return judge_by_leader(own, *leader);
-  if (contest != nullptr) return rejoin::Wait{contest->reason};
   const bool has_declaration = own.has_declaration || std::ranges::any_of(answers, [&](const PeerAnswer& answer) {
                                  return shares_history(own, answer) && !answer.report->declared.empty();
                                });
   if (!has_declaration) return rejoin::Exit{};
   return rejoin::Wait{"this member was removed or replaced; it keeps its data until it hears from the leader of cluster " +
-                      to_string(own.cluster)};
+                      to_string(own.copy.cluster)};
 }
 
 std::vector<InitialMember> peers_to_ask(const OwnDirectory& own, std::span<const InitialMember> listed,

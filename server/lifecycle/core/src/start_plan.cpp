@@ -6,7 +6,6 @@
 
 #include "conclave/base/assert.hpp"
 #include "conclave/base/name_hash.hpp"
-#include "conclave/engine/declaration.hpp"
 #include "conclave/engine/member_id.hpp"
 #include "conclave/lifecycle_core/newest_copy.hpp"
 #include "conclave/raft/membership_change.hpp"
@@ -15,7 +14,7 @@
 namespace conclave::lifecycle {
 namespace {
 
-bool has_data(const PeerAnswer& answer) { return answer.failure.empty() && (!answer.report || !answer.report->empty); }
+bool has_data(const PeerAnswer& answer) { return answer.failure.empty() && (!answer.report || runs_engine(answer.report->state)); }
 
 std::string history_of(const PeerAnswer& answer) {
   return answer.name + " belongs to cluster " + to_string(answer.cluster) +
@@ -23,7 +22,8 @@ std::string history_of(const PeerAnswer& answer) {
 }
 
 bool are_of_one_history(const PeerAnswer& one, const PeerAnswer& other) {
-  return one.cluster == other.cluster && (one.timeline.is_zero() || other.timeline.is_zero() || one.timeline == other.timeline);
+  return is_same_history({.cluster = one.cluster, .timeline = one.timeline},
+                         {.cluster = other.cluster, .timeline = other.timeline});
 }
 
 void set_incarnation(raft::Membership& membership, const std::string& name, Incarnation incarnation) {
@@ -70,7 +70,8 @@ StartPlan::StartPlan(Options options) : options_(std::move(options)) {
 }
 
 PeerReport StartPlan::report(std::string obstacle, Index backup_index) const {
-  return {.empty = true, .plan = plan_, .obstacle = std::move(obstacle), .backup_index = backup_index};
+  const MemberState state = obstacle.empty() ? MemberState::empty : MemberState::blocked;
+  return {.state = state, .plan = plan_, .obstacle = std::move(obstacle), .backup_index = backup_index};
 }
 
 /// The leader may be a member that joined later and is not listed.
@@ -190,7 +191,7 @@ Result<start::DirectStep> StartPlan::decide(std::span<const PeerAnswer> answers)
   for (const PeerAnswer& answer : answers) {
     reasons += (reasons.empty() ? "" : "; ") + answer.name + ": " +
                (answer.failure.empty() ? "expects no such new member" : answer.failure);
-    if (!answer.report || answer.report->empty) continue;
+    if (!answer.report || !runs_engine(answer.report->state)) continue;
     // Beside a member that has imported etcd's data, this one would bootstrap a second, empty cluster.
     if (!options_.only_cluster.is_zero() && answer.cluster != options_.only_cluster && is_voter_in(*answer.report))
       return fail(Errc::wrong_cluster, options_.data_dir + " is empty, but " + answer.name +
@@ -224,13 +225,12 @@ Result<start::DirectStep> StartPlan::decide_at_endpoint(const PeerAnswer& answer
   return join(answer).map([](start::Join step) { return start::DirectStep(std::move(step)); });
 }
 
-/// A spare or replica that has closed its data directory reports an obstacle.
 bool StartPlan::has_say(const PeerAnswer& answer) const {
   const auto is_in = [&](const std::vector<InitialMember>& list) {
     return std::ranges::count(list, answer.name, &InitialMember::name) != 0;
   };
   return !is_in(options_.standbys) || is_in(options_.members) || is_in(options_.contacts) ||
-         (answer.report && !answer.report->obstacle.empty());
+         (answer.report && answer.report->state != MemberState::empty);
 }
 
 start::Step StartPlan::among_empty(std::span<const PeerAnswer> answers, const std::string& obstacle) {
@@ -252,11 +252,10 @@ start::Step StartPlan::among_empty(std::span<const PeerAnswer> answers, const st
   for (const PeerAnswer& answer : answers) {
     now.push_back(answer.incarnation);
     if (!answer.report) continue;
-    // A member that keeps the data of a cluster has an obstacle and no plan.
-    if (answer.report->plan != plan_ && (answer.report->plan != 0 || answer.report->obstacle.empty()))
+    if (answer.report->plan != plan_ && lacks_data(answer.report->state) && !answer.report->recovering)
       return start::Wait{answer.name +
                          " was started with different --members or --restore-from; use the same values on every member"};
-    if (!answer.report->obstacle.empty())
+    if (answer.report->state != MemberState::empty)
       return start::Wait{answer.name + " refuses to bootstrap a cluster: " + answer.report->obstacle};
   }
   const std::string& first = options_.members.front().name;

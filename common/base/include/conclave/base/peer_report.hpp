@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -11,7 +12,27 @@
 
 namespace conclave {
 
-/// What a member tells one that has no data, so that the latter can decide whether to found a cluster, join one, or wait.
+/// A member's state as its peers see it. Numbers are never reused.
+enum class MemberState : std::uint8_t {
+  running = 1,
+  impaired = 2,      ///< it runs, but its disk is damaged, full or stalled
+  empty = 3,         ///< it has no data, and agrees to found a cluster
+  blocked = 4,       ///< it has no data, and does not agree
+  not_admitted = 5,  ///< it has no data, and only an operator can add it to the cluster
+  closed = 6,        ///< it has data, but does not run on it
+  damaged = 7,       ///< it has data that it cannot read
+};
+[[nodiscard]] constexpr bool runs_engine(MemberState state) {
+  return state == MemberState::running || state == MemberState::impaired;
+}
+[[nodiscard]] constexpr bool lacks_data(MemberState state) {
+  return state == MemberState::empty || state == MemberState::blocked || state == MemberState::not_admitted;
+}
+
+/// Begins PeerReport::waits_for in MemberState::not_admitted. Version 0.3 has no other sign of that state.
+inline constexpr const char* not_admitted_text = "the cluster did not admit this member: ";
+
+/// What a member tells a peer that inquires. Its sentences are for operators, and no decision reads them.
 struct PeerReport {
   struct Voter {
     Incarnation incarnation;
@@ -22,10 +43,9 @@ struct PeerReport {
     bool operator==(const Voter&) const = default;
   };
 
-  // Of a member that has no data either.
-  bool empty = false;
+  MemberState state = MemberState::running;
   std::uint64_t plan = 0;  ///< hash of the options that founders must share
-  std::string obstacle{};  ///< why it does not agree to found a cluster; empty: it agrees
+  std::string obstacle{};  ///< why it is impaired, or does not agree to found a cluster
   Index backup_index{};    ///< how far the backup to restore from reaches, as this member sees it
 
   // Of a member with data.
@@ -45,6 +65,9 @@ struct PeerReport {
   std::vector<StateCopy> copies{};  ///< in its data directory; without `holder` and `place`
   std::string waits_for{};          ///< why it does not run; empty: it does
   bool recovering = false;          ///< it is about to found the successor of its cluster
+
+  // From version 0.4 on.
+  std::optional<Index> stored{};  ///< the last committed entry that it has flushed; nothing: it does not run, or does not say
 
   [[nodiscard]] static std::uint64_t hash_of(const std::string& name) { return NameHash().add(name).value(); }
   [[nodiscard]] bool declares(const std::string& name) const { return std::ranges::count(declared, hash_of(name)) != 0; }

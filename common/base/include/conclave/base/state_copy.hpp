@@ -1,9 +1,11 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
 
-#include "conclave/base/ids.hpp"
+#include "conclave/base/branch_point.hpp"
 
 namespace conclave {
 
@@ -29,7 +31,17 @@ struct StateCopy {
 
   bool open = false;    ///< a member runs on it, and can vote
   bool serves = false;  ///< that member has a leader
+
+  ClusterId parent_cluster{};  ///< this and the next as in raft::Timeline
+  BranchPoint branch{};
+  /// Not zero: the holder knows that a recovery has replaced this timeline, and that the successor has reached this revision.
+  Revision successor_revision{};
   bool operator==(const StateCopy&) const = default;
 };
+
+/// One line with the history and the position, as files keep them. `kind`, `holder`, `place`, `open` and `serves` are left out.
+[[nodiscard]] std::string encode_copy(const StateCopy& copy);
+/// Nothing if the line is cut off or malformed.
+[[nodiscard]] std::optional<StateCopy> decode_copy(std::string_view line);
 
 }  // namespace conclave

@@ -60,6 +60,7 @@ struct PeerHello {
   TimelineId timeline{};     ///< zero: none yet
   Revision restored_from{};  ///< of the sender's cluster; zero: it began empty
   bool inquiry = false;      ///< a probe of a member without data, which asks for a PeerReport
+  bool roll_call = false;    ///< with `inquiry`: a leader is to append an entry
   bool operator==(const PeerHello&) const = default;
 };
 struct PeerWelcome {

@@ -21,7 +21,8 @@ struct FileInfo {
 
 /// The storage of a continuous backup: a flat set of named files, none larger than some mebibytes. Calls block, and one thread at a
 /// time makes them. Errors name the file and say what the system or the server said. A bucket has already retried what is
-/// transient, so a failing call can take about 6 s, and 20 s if the server hangs.
+/// transient, so a failing call can take about 6 s, and 20 s if the server hangs. A directory that hangs fails a listing after 5 s
+/// and other calls after 30 s, unless the archive was opened with `over`.
 class Archive {
  public:
   virtual ~Archive() = default;

@@ -8,11 +8,14 @@
 
 #include "conclave/archive/archive.hpp"
 #include "conclave/backup/history.hpp"
+#include "conclave/base/state_copy.hpp"
 
 /// One backup location through several timelines. A cluster that replaces the one whose backup a location holds writes to
 /// LOCATION/timeline-ID, and announces that with a file in LOCATION:
 ///
 ///     successor-NUMBER-TIMELINE-INDEX   NUMBER counts from 1; the backup before it then ended at log entry INDEX
+///
+/// From version 0.4 on, the second line of that file is the successor's lineage (encode_copy()).
 namespace conclave::archive {
 
 inline constexpr std::string_view successor_prefix = "successor-";
@@ -25,6 +28,10 @@ inline constexpr std::string_view restored_prefix = "restored-as-cluster-";
 
 /// The places of all timelines' backups at `location`, oldest first. The first is `location` itself.
 [[nodiscard]] Result<std::vector<std::string>> places_of_timelines(const std::string& location, const std::string& endpoint);
+
+/// The lineages that the successor files have, with their places. Needs no key. `over` as in open_archive().
+[[nodiscard]] Result<std::vector<StateCopy>> announced_successors(const std::string& location, const std::string& endpoint,
+                                                                  const std::atomic<bool>* over = nullptr);
 
 /// The place of the newest timeline's backup: `location` itself, or a place below it. Errors beside the archive's: wrong_cluster if
 /// an earlier timeline went on writing beside its successor, so that only an operator can tell which one counts.
@@ -52,10 +59,10 @@ struct SuccessorFiles {
 /// confirms its own. The other timelines' backups stay.
 [[nodiscard]] Result<void> reclaim(const std::string& location, const std::string& endpoint, const backup::History& self);
 
-/// Where the cluster `self`, which replaces `parent`, keeps its backup. It becomes the successor if the newest
+/// Where the cluster with this lineage keeps its backup. It becomes the successor if the newest
 /// backup at `location` is the parent's. Otherwise the result is `location`, and another's backup there is marked as restored: it
 /// may be that of an earlier ancestor. `over` as in open_archive().
-[[nodiscard]] Result<std::string> continue_at(const std::string& location, const std::string& endpoint, const backup::History& self,
-                                              const backup::History& parent, const std::atomic<bool>* over);
+[[nodiscard]] Result<std::string> continue_at(const std::string& location, const std::string& endpoint, const StateCopy& lineage,
+                                              const std::atomic<bool>* over);
 
 }  // namespace conclave::archive

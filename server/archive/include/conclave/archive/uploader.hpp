@@ -10,6 +10,7 @@
 #include "conclave/base/backup_status.hpp"
 #include "conclave/base/bytes.hpp"
 #include "conclave/base/log_sink.hpp"
+#include "conclave/base/member_list.hpp"
 #include "conclave/base/result.hpp"
 #include "conclave/base/time.hpp"
 #include "conclave/raft/types.hpp"
@@ -25,6 +26,8 @@ struct Plan {
   Duration keep = std::chrono::hours(24 * 7);    ///< how far back every revision can be restored
   bool operator==(const Plan&) const = default;
 };
+/// The member's `own` plan, overridden by the cluster settings.
+[[nodiscard]] Plan plan_with(const raft::ClusterSettings& settings, Plan own);
 /// Validates the location and the key file. Sends no request.
 [[nodiscard]] Result<void> check(const Plan& plan);
 
@@ -59,7 +62,9 @@ class Member {
     ClusterId parent_cluster{};               ///< as in raft::Timeline
     TimelineId parent{};
     Index durable{};         ///< a member applies what a quorum has flushed, so its own log may end before `applied`
-    bool recovered = false;  ///< as in raft::Timeline
+    bool recovered = false;  ///< this and the rest as in raft::Timeline
+    Revision restored_from{};
+    BranchPoint branch{};
   };
   [[nodiscard]] virtual Result<Now> now() = 0;
   /// Blocks until a backup location may be configured.
@@ -82,7 +87,8 @@ class Member {
     raft::EntryId last;  ///< what the snapshot holds
     std::uint64_t total = 0;
     Bytes bytes;
-    raft::ClusterSettings settings{};  ///< as of `last`
+    raft::ClusterSettings settings{};     ///< as of `last`
+    std::vector<ListedMember> members{};  ///< likewise
   };
   /// Returns a chunk of a snapshot that includes all entries applied so far. Offset zero starts a new snapshot. Returns nothing if
   /// the snapshot cannot be created or is gone.

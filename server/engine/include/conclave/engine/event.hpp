@@ -146,10 +146,12 @@ struct StorageFailed {
 struct ShutdownAsked {};
 /// A peer has reported that the removal of this member is committed.
 struct MemberRemoved {};
-/// Whether a listed member belongs to a cluster that claims to replace this one, to which this member does not yield.
+/// Whether a peer has another history of this cluster, so that an operator must choose.
 struct RivalCluster {
   bool seen = false;
 };
+/// A peer wants to see which members can store an entry. Only a leader acts on it.
+struct RollCallAsked {};
 /// An operator has seen what an unattended recovery lost. Only a leader acts on it.
 struct LossAcknowledged {};
 /// An operator wants a scrub that begins at this time or later, in milliseconds since 1970.
@@ -177,6 +179,6 @@ using Event =
                  LogDurable, LogEntries, CheckpointDone, HistoryRead, OverlayRead, TimesRead, SnapshotChunkRead, SnapshotStored,
                  MachineLoaded, DiskSpace, MemorySpace, BackupNews, PasswordDone, WorkDone, StorageFailed, ShutdownAsked,
                  MemberRemoved, RivalCluster, LossAcknowledged, HistoryMeasured, ScrubAsked, ScrubNews, MemoryWanted, CopiesWanted,
-                 CopiesRead>;
+                 CopiesRead, RollCallAsked>;
 
 }  // namespace conclave::engine

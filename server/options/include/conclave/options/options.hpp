@@ -36,7 +36,8 @@ struct TlsPaths {
   bool operator==(const TlsPaths&) const = default;
 };
 
-/// What conclaved was asked to do, complete and checked: addresses that were left out are filled in.
+/// What conclaved was asked to do, complete and checked: addresses that were left out are filled in. It does not change after
+/// parsing; what a member learns later is its lifecycle::Identity.
 struct Options {
   std::string name = "default";
   std::string data_dir = "conclave.data";
@@ -71,7 +72,6 @@ struct Options {
   std::string root_password_file;  ///< a new cluster gets the user root with this password, and access control; empty: neither
   std::string kubernetes_node;     ///< its label gives `zone`, if that is empty
   std::string kubernetes_account_dir = "/var/run/secrets/kubernetes.io/serviceaccount";
-  bool keeps_recorded_zone = false;  ///< the Node could not be read, so the zone is the one in this member's own record
   std::string cluster_token = "conclave";
   bool token_given = false;
   bool name_given = false;
@@ -80,9 +80,6 @@ struct Options {
   bool formats = false;       ///< only print which formats and versions this program knows
   bool check = false;         ///< only verify the data directory
   bool doctor = false;        ///< only describe the copies of the state
-  Index let_in_at;            ///< not zero: the cluster has let this member in by that index of its log, and it has heard no more yet
-  ClusterId cluster;          ///< zero: what follows from the token and `initial_cluster`
-  MemberId member;            ///< zero: what follows from the token and the name
   TlsPaths client_tls;
   bool client_cert_auth = false;
   TlsPaths peer_tls;

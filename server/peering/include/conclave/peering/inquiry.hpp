@@ -3,7 +3,7 @@
 #include <optional>
 #include <string>
 
-#include "conclave/base/peer_report.hpp"
+#include "conclave/protocol/handshake.hpp"
 #include "conclave/raft/types.hpp"
 
 /// An inquiry is a probe that members of any cluster with the same token answer with a report.
@@ -26,6 +26,8 @@ struct PeerAnswer {
   bool may_run = false;         ///< with `failure`: a process took the connection, or the name servers did not respond
   std::string known_address{};  ///< the prober's peer address in a member list; a probe does not return it
 };
+
+[[nodiscard]] PeerAnswer answer_in(const std::string& name, const protocol::PeerWelcome& welcome);
 
 /// The response of a member with data to a probe by `asker`. `leads`: the member leads and `membership` is committed. `connected`:
 /// it has a connection from `asker`.

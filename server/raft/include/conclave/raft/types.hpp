@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "conclave/base/branch_point.hpp"
 #include "conclave/base/bytes.hpp"
 #include "conclave/base/ids.hpp"
 #include "conclave/base/strong_id.hpp"
@@ -77,6 +78,7 @@ struct Timeline {
   bool recovered = false;      ///< a recovery found the parent without a quorum, and gave its silent members up
   std::string backup_place{};  ///< where the cluster has had a continuous backup; empty: nowhere, or it was turned off
   std::string loss{};          ///< what an unattended recovery lost, until an operator clears it
+  BranchPoint branch{};        ///< programs before version 0.4 drop it; then only revisions are compared
   bool operator==(const Timeline&) const = default;
 };
 

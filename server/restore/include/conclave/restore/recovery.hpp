@@ -1,26 +1,22 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
+#include "conclave/lifecycle_core/succession.hpp"
 #include "conclave/restore/new_cluster.hpp"
 
+/// The clusters that a member founds by itself from an earlier state. `millis` is its wall clock, since 1970.
 namespace conclave::restore {
-
-/// What a recovery takes over beside the state.
-struct Succession {
-  std::string token;
-  ClusterId id;                               ///< of the new cluster
-  engine::InitialMember self;                 ///< its only voter
-  std::vector<engine::InitialMember> listed;  ///< --members
-  std::vector<raft::Member> learners{};       ///< members that wait to join, and then need no login for it
-  raft::ClusterSettings backup_settings{};    ///< those of the old cluster, for `backup_to` and `backup_endpoint`
-  std::string backup_place{};                 ///< this and the next as in raft::Timeline
-  std::string loss{};
-};
 
 /// The cluster that replaces that of `state`. It has the old settings, but declared members only as far as settings_for() allows
 /// for `listed`.
-[[nodiscard]] Result<NewCluster> plan_recovery(RestoredState state, const Succession& succession);
+[[nodiscard]] Result<NewCluster> plan_recovery(RestoredState state, const lifecycle::Succession& succession, std::int64_t millis);
+
+/// The cluster of --restore-from. The other members get the state from this one, so the id need not follow from it.
+[[nodiscard]] Result<NewCluster> plan_restore(RestoredState state, const std::string& token,
+                                              const std::vector<ListedMember>& members, const lifecycle::start::Found& found,
+                                              std::int64_t millis);
 
 }  // namespace conclave::restore

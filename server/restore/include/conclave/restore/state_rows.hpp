@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "conclave/base/member_list.hpp"
 #include "conclave/codec/snapshot_codec.hpp"
 #include "conclave/mvcc/state_row.hpp"
 #include "conclave/raft/types.hpp"
@@ -43,7 +44,8 @@ struct RestoredState {
   std::vector<std::string> warnings{};              ///< for the operator: why this may not be the state that was asked for
   std::optional<StateTotals> totals{};              ///< of `rows`, where the source has found them on the way
   std::optional<std::uint64_t> imported_bytes{};    ///< only if it comes from etcd's format: what it counts for in the quota
-  std::string damage{};  ///< with Reading::salvage: the damaged file, beyond which the backup may have later writes
+  std::string damage{};                 ///< with Reading::salvage: the damaged file, beyond which the backup may have later writes
+  std::vector<ListedMember> members{};  ///< the last that a continuous backup has recorded; empty: not known
 
   [[nodiscard]] bool is_imported() const { return imported_bytes.has_value(); }
 };

@@ -16,6 +16,7 @@ struct ProbeTarget {
   MemberId id;
   std::string name;
   std::string peer_address;
+  bool roll_call = false;  ///< if it leads, it is to append an entry
 };
 
 /// Asks each of `peers` at once what it knows of this member, and gives one answer for each, in order. With a zero `config.cluster`

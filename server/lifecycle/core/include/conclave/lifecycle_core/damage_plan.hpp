@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <span>
 #include <string>
 
@@ -15,9 +16,24 @@ struct DamagedDirectory {
   bool has_room = true;              ///< for a second copy beside the damaged one
 };
 
-/// SetAside or Discard: the others have all that was acknowledged, and can admit the member again as a new one. Wait: they may,
-/// later. Exit: no good copy is in sight. A running member that is damaged itself must have a PeerReport::obstacle before it
-/// probes.
-[[nodiscard]] rejoin::Step judge_damage(const DamagedDirectory& own, std::span<const PeerAnswer> answers);
+class DamagePlan {
+ public:
+  /// SetAside or Discard: the others have all that was acknowledged, and can admit the member again as a new one. Wait: they may,
+  /// later. Exit: no good copy is in sight. `answers` are those of a roll call that began while the member reported its damage. It
+  /// takes two calls to see who stores the leader's new entry.
+  [[nodiscard]] rejoin::Step next(const DamagedDirectory& own, std::span<const PeerAnswer> answers);
+
+ private:
+  /// The end of a leader's log, before it appended an entry for the roll call.
+  struct Question {
+    ClusterId cluster;
+    Term term;
+    Index last;
+    int rounds = 0;  // an old answer proves little, so the question is put again
+  };
+  [[nodiscard]] std::optional<Index> question_to(const PeerAnswer& leader);
+
+  std::optional<Question> question_;
+};
 
 }  // namespace conclave::lifecycle

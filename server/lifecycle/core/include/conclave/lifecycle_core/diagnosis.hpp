@@ -12,17 +12,18 @@ namespace conclave::lifecycle {
 
 /// Everything that one member or tool can see.
 struct Survey {
-  std::vector<PeerAnswer> answers;     ///< one for each member that is known, the caller included
-  std::vector<std::string> listed{};   ///< the names in --members: the voters, if no member with data says otherwise
-  std::vector<std::string> members{};  ///< the names in the caller's membership
-  std::vector<StateCopy> stored{};     ///< snapshot files and backups; the newest timeline of --backup-to comes last
-  std::string backup_problem{};        ///< why a backup may hold writes that `stored` does not show; empty: none can
-  std::vector<std::string> vacant{};   ///< those of `members` that were added or replaced, and have not joined yet
-  bool backup_is_forked = false;       ///< two of its timelines were written side by side, so that a restore refuses
+  std::vector<PeerAnswer> answers;       ///< one for each member that is known, the caller last
+  std::vector<std::string> listed{};     ///< the names in --members: the voters, if no member with data says otherwise
+  std::vector<std::string> members{};    ///< the names in the caller's membership
+  std::vector<StateCopy> stored{};       ///< snapshot files and backups; the newest timeline of --backup-to comes last
+  std::string backup_problem{};          ///< why a backup may hold writes that `stored` does not show; empty: none can
+  std::vector<std::string> vacant{};     ///< those of `members` that were added or replaced, and have not joined yet
+  bool backup_is_forked = false;         ///< two of its timelines were written side by side, so that a restore refuses
+  std::vector<ListedMember> recorded{};  ///< the members that the newest copy names; empty: not known
+  std::vector<ListedMember> reached{};   ///< the names and addresses that have responded, the caller's included
+  ClusterId keep{};                      ///< the history that an operator has chosen; zero: none
 };
 
-/// Begins PeerReport::waits_for of a member that only an operator can add.
-inline constexpr std::string_view not_admitted = "the cluster did not admit this member: ";
 /// Stands among the names of members in Diagnosis::unseen.
 inline constexpr std::string_view the_backup = "the backup";
 
@@ -32,7 +33,7 @@ struct Diagnosis {
     wait,     ///< no command helps; `problem` says what to wait for or to check
     query,    ///< likewise, because a process that cannot be queried may complete a quorum
     start,    ///< start `targets`
-    admit,    ///< add or replace `targets`, which wait empty
+    admit,    ///< add or replace `targets`
     recover,  ///< the first of `targets` founds a successor from the newest copy
     evict,    ///< `targets` set their data of another history aside, and join
     reclaim,  ///< the leader, in `targets`, makes the backup lead a restore to its own history again
@@ -45,12 +46,24 @@ struct Diagnosis {
   std::vector<std::string> targets{};
   std::string loses{};  ///< what the step gives up; empty: nothing
 
+  /// A history that the operator may keep instead.
+  struct Choice {
+    std::string member;  ///< that has it
+    std::string loses;
+  };
+  std::vector<Choice> choices{};
+
   // Only for `recover`.
   std::vector<std::string> unseen{};  ///< what may hold a newer copy: silent members, and `the_backup`
   int election_timeouts = 0;          ///< how long this diagnosis must last before anybody acts on it
-  bool is_certain = false;            ///< no old quorum can exist, and no copy is unseen or given up
+  std::string doubt{};  ///< why only an operator may decide; empty: no old quorum can exist, and no copy is unseen or given up
 };
 [[nodiscard]] Diagnosis diagnose(const Survey& survey);
+
+/// Identifies what an operator accepts. It is the same in the surveys of all members that agree.
+[[nodiscard]] std::string plan_of(const Survey& survey, const Diagnosis& diagnosis);
+/// The Survey::keep of a plan.
+[[nodiscard]] ClusterId kept_by(std::string_view plan);
 
 /// Why a recovery of `history` is forbidden, or empty: its backup has grown between two values of Survey::stored. Only a leader
 /// with a quorum adds entries to a backup, whether or not its members can be reached.
@@ -66,6 +79,8 @@ struct RecoveryOrder {
   };
   Origin origin = Origin::flag;
   std::vector<std::string> accepted{};  ///< of Diagnosis::unseen
+  ClusterId history{};                  ///< of the newest copy that the operator has seen; zero: any
+  ClusterId keep{};                     ///< as in Survey
 };
 struct RecoveryVerdict {
   enum class Kind : std::uint8_t {

@@ -14,8 +14,16 @@ namespace conclave::lifecycle {
 /// Whether the two have one log, up to the end of the older one.
 [[nodiscard]] bool is_same_history(const StateCopy& one, const StateCopy& other);
 
-/// The copy to go on with; null: there is none. Within a history that is the newest log. Among histories it is the one that serves,
-/// else the successor that was meant to replace its parent, else the one written to last. The order of `copies` does not matter.
+/// Whether the history of `child` was restored or recovered from that of `parent`.
+[[nodiscard]] bool is_child_of(const StateCopy& child, const StateCopy& parent);
+/// Whether the existence of `copy` shows that a recovery has replaced the history of `other`.
+[[nodiscard]] bool shows_replaced(const StateCopy& copy, const StateCopy& other);
+/// The highest revision that `copy` knows to have been in use.
+[[nodiscard]] Revision highest_revision(const StateCopy& copy);
+
+/// The copy to go on with; null: there is none. Within a history that is the newest log. Among histories it is the one that a
+/// recovery has put in the place of the others, else the one that serves, else the one written to last. The order of `copies` does
+/// not matter.
 [[nodiscard]] const StateCopy* newest_copy(std::span<const StateCopy> copies);
 
 /// Whether `other` may hold an acknowledged write that `chosen` lacks.
@@ -26,6 +34,11 @@ namespace conclave::lifecycle {
 /// Its first part: "n2", or "the backup /mnt/b".
 [[nodiscard]] std::string name_of(const StateCopy& copy);
 
+/// Such as "the writes after revision 5 of n2 (revision 57), 52 in all".
+[[nodiscard]] std::string describe_loss(const StateCopy& chosen, const StateCopy& other);
+
+/// The copy in the peer's data directory, even one without entries; null: it reports none.
+[[nodiscard]] const StateCopy* data_in(const PeerAnswer& answer);
 /// The copies that the members report. That of an older program is pieced together from its answer.
 [[nodiscard]] std::vector<StateCopy> copies_in(std::span<const PeerAnswer> answers);
 

@@ -17,15 +17,12 @@ struct OwnDirectory {
   std::string name;
   MemberId id;
   Incarnation incarnation;
-  ClusterId cluster;
-  TimelineId timeline{};     ///< as applied; zero: none yet
+  StateCopy copy{};
   Term term{};               ///< zero: it has never heard of an election or a leader
   Index membership_index{};  ///< of its newest membership, or the index by which it was admitted if that is higher
   bool has_declaration = false;
   std::vector<InitialMember> members{};  ///< of its newest membership
-  std::vector<std::string> voters{};     ///< likewise; empty: the directory has not been read
-  Revision revision{};                   ///< as applied; zero: not known
-  bool has_leader = false;
+  std::vector<std::string> voters{};     ///< likewise
 };
 
 namespace rejoin {
@@ -46,20 +43,15 @@ struct Discard {
 struct SetAside {
   std::string reason;
 };
-/// Another cluster claims to replace this one, and only an operator can choose. Go on, and raise an alarm.
-struct Contest {
-  std::string reason;
-};
-using Step = std::variant<Wait, Resume, Exit, Discard, SetAside, Contest>;
+using Step = std::variant<Wait, Resume, Exit, Discard, SetAside>;
 
 }  // namespace rejoin
 
 /// `answers` are responses to inquiries that were sent after the directory was created. Discard and SetAside are safe whenever they
-/// are returned; the other steps assume that a peer has rejected this member. Never Contest.
+/// are returned; the other steps assume that a peer has rejected this member.
 [[nodiscard]] rejoin::Step judge_directory(const OwnDirectory& own, std::span<const PeerAnswer> answers);
 
-/// The part of judge_directory() that also applies to a member with a leader: SetAside, Wait or Contest if a peer leads a
-/// cluster that was restored from this member's, else nothing.
+/// SetAside or Wait if a peer leads a successor that has all the writes of this directory, and its own cluster has ended.
 [[nodiscard]] std::optional<rejoin::Step> judge_succession(const OwnDirectory& own, std::span<const PeerAnswer> answers);
 
 /// The peers to probe: `listed`, the members that the directory knows, and the voters named in the previous `answers`.

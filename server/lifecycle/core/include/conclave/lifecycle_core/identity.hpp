@@ -1,0 +1,69 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+#include "conclave/base/time.hpp"
+#include "conclave/engine/initial_members.hpp"
+#include "conclave/lifecycle_core/start_mode.hpp"
+
+namespace conclave::lifecycle {
+
+/// The options that a member's life depends on.
+struct Config {
+  StartMode mode = StartMode::members;
+  std::string name;
+  std::string token;
+  bool name_given = true;  ///< false: a data directory's own name counts
+  bool token_given = true;
+  std::string data_dir{};  ///< for messages
+  std::string peer_address{};
+  std::string client_address{};
+  std::vector<ListedMember> members{};   ///< the list of `mode`, sorted by name
+  std::vector<ListedMember> standbys{};  ///< spares and replicas, whose data prevents a new cluster
+  bool standby = false;                  ///< it joins as a spare
+  bool replica = false;                  ///< it joins as a read replica
+  std::string restore_from{};
+  ListedMember recover_from{};
+  std::string recovery_id{};
+  Duration recover_after{};  ///< zero: never
+  Duration election_timeout = seconds(1);
+  std::string import_token{};  ///< with etcd's flags: the token that an imported cluster has by default; else empty
+};
+
+/// Who a member is. It begins as the options say, and the data directory, discovery or the cluster completes it.
+struct Identity {
+  std::string name;
+  std::string token;
+  std::vector<ListedMember> members{};  ///< Config::members, or those that were discovered
+  ClusterId cluster{};                  ///< zero: not known yet
+  MemberId member{};                    ///< zero: the id that follows from the name
+  Incarnation incarnation{};            ///< of its data directory, or reserved for it
+  Index let_in_at{};                    ///< not zero: the cluster has admitted it by this index
+
+  [[nodiscard]] MemberId id() const;
+};
+
+/// Stands in for the incarnation of a directory that has not been opened.
+inline constexpr Incarnation unknown_incarnation{1};
+
+/// Whose data a directory holds.
+struct Owner {
+  std::string name;
+  std::string token;
+  ClusterId cluster;
+  MemberId member;
+};
+
+/// `owner` is null for an empty directory. Its ids are left out where the options contradict it, which opening it then reports.
+[[nodiscard]] Identity identity_of(const Config& config, const Owner* owner = nullptr);
+/// What a member that is not sure of its cluster can still compare. The same in every version.
+[[nodiscard]] std::uint64_t token_hash(const std::string& token);
+/// The known id, else the one that follows from the token and the list. Never zero.
+[[nodiscard]] ClusterId cluster_id(const Config& config, const Identity& self);
+/// The membership in which all of the list vote. Two names with the same id are invalid_argument.
+[[nodiscard]] Result<raft::Membership> bootstrap_membership(const Config& config, const Identity& self);
+/// The list, and the survivor of --recover-from.
+[[nodiscard]] std::vector<ListedMember> known_members(const Config& config, const Identity& self);
+
+}  // namespace conclave::lifecycle

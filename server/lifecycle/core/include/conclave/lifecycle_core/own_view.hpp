@@ -1,0 +1,40 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+#include "conclave/engine/engine.hpp"
+#include "conclave/lifecycle_core/identity.hpp"
+#include "conclave/lifecycle_core/rejoin_plan.hpp"
+
+namespace conclave::lifecycle {
+
+/// Who may act as root in a state.
+struct Administrators {
+  bool access_control = false;
+  std::map<std::string, std::string> verifiers{};  ///< of the users with the role root, by name
+};
+
+/// What a member knows of itself at one moment.
+struct OwnView {
+  Identity self{};
+  PeerReport report{};                             ///< the copy in its data directory comes first, if it has one
+  raft::Membership membership{};                   ///< empty without data
+  std::optional<Administrators> administrators{};  ///< nothing: no state says, or it was not asked
+  std::vector<ListedMember> callers{};             ///< members with data that try to reach it while it waits
+
+  // Of a member that runs.
+  std::optional<engine::StatusReply> status{};
+  engine::ScrubStatus scrub{};
+  Index membership_index{};
+  bool must_replace_log = false;  ///< it lacks entries that it had acknowledged, and the others go on without it
+};
+
+/// Adds the state, the copy and what is stored. The copy has no time.
+void describe_engine(const engine::Engine& engine, PeerReport& report);
+[[nodiscard]] OwnView view_of(const Identity& self, const engine::Engine& engine);
+/// Requires a view with data.
+[[nodiscard]] OwnDirectory directory_in(const OwnView& view);
+
+}  // namespace conclave::lifecycle

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+#include "conclave/lifecycle_core/newest_copy.hpp"
+
+/// How one timeline takes the place of another. docs/decisions/0303-a-replaced-timeline-never-serves.md gives the reasons.
+namespace conclave::lifecycle {
+
+/// Another history of a member's cluster. The member keeps this on its disk.
+struct Rival {
+  std::string witness;  ///< the member or the backup that has shown it
+  /// Not zero: a recovery has replaced the member's own timeline for good, and has reached this revision.
+  Revision successor_revision{};
+
+  [[nodiscard]] bool replaces() const { return !successor_revision.is_zero(); }
+  bool operator==(const Rival&) const = default;
+};
+/// The empty text stands for nothing.
+[[nodiscard]] std::string encode_rival(const std::optional<Rival>& rival);
+/// Errors: corruption.
+[[nodiscard]] Result<std::optional<Rival>> decode_rival(const std::string& note);
+
+/// A history among `others` that replaces `own`, or else one that has writes which `own` lacks.
+[[nodiscard]] std::optional<Rival> find_rival(const StateCopy& own, std::span<const StateCopy> others);
+
+/// How far revisions jump ahead in a restore or a recovery, at least.
+inline constexpr std::uint64_t revision_margin = 1'000'000'000;
+
+/// Where a successor's revisions begin: above `highest_seen` by the margin, and no lower than the microseconds since 2026. No
+/// cluster writes that fast, so this also lies above timelines of which nobody knows. `millis` is the wall clock, since 1970.
+[[nodiscard]] Revision first_revision_after(Revision highest_seen, std::int64_t millis);
+
+/// What a recovery takes over beside the state.
+struct Succession {
+  std::string token;
+  ClusterId id;                             ///< of the new cluster
+  ListedMember self;                        ///< its only voter
+  std::vector<ListedMember> listed;         ///< --members
+  std::vector<raft::Member> learners{};     ///< members that wait to join, and then need no login for it
+  raft::ClusterSettings backup_settings{};  ///< those of the old cluster, for `backup_to` and `backup_endpoint`
+  Incarnation incarnation{};                ///< of the new directory
+  Revision highest_seen{};                  ///< in any copy
+  std::string loss{};                       ///< what it loses, unless an operator has accepted that
+  std::string backup_place{};               ///< as in raft::Timeline
+};
+
+}  // namespace conclave::lifecycle

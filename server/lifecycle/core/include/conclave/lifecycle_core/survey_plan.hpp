@@ -1,0 +1,58 @@
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <variant>
+#include <vector>
+#include "conclave/lifecycle_core/diagnosis.hpp"
+#include "conclave/lifecycle_core/own_view.hpp"
+
+namespace conclave::lifecycle {
+
+struct Findings {
+  Survey survey;
+  Diagnosis diagnosis{};
+  std::vector<ListedMember> peers{};               ///< whom it has probed, in the order of Survey::answers
+  std::optional<Administrators> administrators{};  ///< of the newest copy, if that was read from a backup or a snapshot
+};
+
+/// What only reading all of a backup or a snapshot shows.
+struct StoredContent {
+  StateCopy copy;
+  std::vector<ListedMember> members{};
+  Administrators administrators{};
+  std::string damage{};  ///< why it may end too early
+};
+
+/// Gathers what diagnose() decides on: it probes every member that any member or the chosen backup names. Pure: the caller lists
+/// the stored copies first, and then carries out each step.
+class SurveyPlan {
+ public:
+  struct Probe {
+    std::vector<ListedMember> peers;
+  };
+  struct Read {
+    StateCopy copy;
+  };
+  using Step = std::variant<Probe, Read, Findings>;
+
+  /// `listing` has `stored`, `backup_problem`, `backup_is_forked` and `keep`.
+  SurveyPlan(const Config& config, OwnView view, Survey listing);
+
+  [[nodiscard]] Step next();
+  /// The outcomes of the steps, with one answer for each peer.
+  void probed(std::span<const PeerAnswer> answers);
+  void read(const Result<StoredContent>& content);
+
+ private:
+  [[nodiscard]] std::vector<ListedMember> unasked_peers() const;
+
+  OwnView view_;
+  std::vector<ListedMember> known_;
+  Findings findings_;
+  std::vector<StoredContent> contents_;
+  int rounds_ = 0;
+};
+
+}  // namespace conclave::lifecycle

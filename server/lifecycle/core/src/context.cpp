@@ -1,0 +1,117 @@
+#include "context.hpp"
+#include <utility>
+#include "conclave/base/assert.hpp"
+#include "mutants.hpp"
+
+namespace conclave::lifecycle {
+
+void Context::wait_as(OwnView view, const std::string& reason) {
+  CONCLAVE_ASSERT(!runs_engine(view.report.state) && !self.incarnation.is_zero());
+  waiting = std::move(view);
+  waiting->self = self;
+  waiting->report.waits_for = reason;
+}
+
+void Context::announce(const std::string& reason) {
+  constexpr Duration reminder_interval = seconds(60);
+  waiting.value().report.waits_for = reason;
+  if (reason == announced && now - announced_at < reminder_interval) return;
+  log.warning("waiting to start", {{"why", reason}});
+  announced = reason;
+  announced_at = now;
+}
+
+void Context::stop_waiting() {
+  waiting.reset();
+  announced.clear();
+}
+
+OwnView Context::unread_view() const {
+  return {.self = self,
+          .report = {.state = MemberState::closed,
+                     .obstacle = "it has data of cluster " + to_string(self.cluster) + "; run `conclavectl doctor`"},
+          .administrators = Administrators{true}};
+}
+
+OwnView Context::closed_view(const std::optional<OwnView>& data) const {
+  OwnView view = unread_view();
+  view.report.copies = {{.cluster = self.cluster}};
+  if (!data) return view;
+  view.report.voters = data->report.voters;
+  view.report.copies = {data->report.copies.at(0)};
+  view.report.copies[0].open = view.report.copies[0].serves = false;
+  view.membership = data->membership;
+  view.administrators = data->administrators;
+  return view;
+}
+
+void Context::complete(PeerReport& report) const {
+  report.client_address = config.client_address;
+  for (StateCopy& copy : report.copies)
+    if (rival && copy.cluster == self.cluster) copy.successor_revision = rival->successor_revision;
+  if (set_aside) report.copies.push_back(*set_aside);
+  report.recovering = report.recovering || (order && order->kind == Order::Kind::recover);
+  if (!report.recovering || report.state != MemberState::empty) return;
+  report.state = MemberState::blocked;
+  report.obstacle = "it is recovering the cluster";
+}
+
+std::vector<ListedMember> Context::caller_addresses() const {
+  std::vector<ListedMember> members;
+  for (const auto& [name, caller] : callers)
+    if (!caller.member.peer_address.empty()) members.push_back(caller.member);
+  return members;
+}
+
+action::TakeSurvey Context::survey(OwnView view) const {
+  view.callers = caller_addresses();
+  complete(view.report);
+  return {std::move(view), order ? order->recovery.keep : ClusterId()};
+}
+
+action::Probe Context::probe(std::vector<ListedMember> peers, bool roll_call) const {
+  std::erase_if(peers, [&](const ListedMember& peer) { return peer.name == self.name; });
+  return {std::move(peers), roll_call};
+}
+
+bool Context::learn(const StateCopy& own, std::span<const StateCopy> others) {
+  const std::optional<Rival> found = find_rival(own, others);
+  // The next recovery adds the margin, so the successor's ordinary writes need no new note.
+  const Revision known = is_replaced() ? rival->successor_revision.plus(revision_margin / 2) : Revision();
+  if (!found || (rival && found->successor_revision <= known)) return false;
+  if (found->replaces()) {
+    log.warning("a recovery has replaced this member's timeline", {{"shown_by", found->witness}});
+  } else {
+    log.error("another cluster claims to replace this one",
+              {{"why", found->witness + " has another history; run `conclavectl doctor`"}});
+  }
+  rival = found;
+  return true;
+}
+
+action::Remember Context::remember() const { return {mutants::forget_successor ? "" : encode_rival(rival)}; }
+
+void Context::remembered(const Result<void>& written) const {
+  if (!written) log.error("cannot record the other history", {{"why", written.error().message()}});
+}
+
+bool Context::has_order() {
+  if (order && order->kind == Order::Kind::set_aside && order->given_up != self.cluster) order.reset();
+  return order.has_value();
+}
+
+action::Exit Context::cannot_start(const Error& why) const {
+  const char* const remedy = why.code != Errc::corruption
+                                 ? ""
+                                 : "; if this is the data directory, replace the member with "
+                                   "`conclavectl member replace`, or restore a backup if no quorum is left";
+  log.error("cannot start", {{"why", why.message() + remedy}});
+  return {action::Exit::Kind::failed};
+}
+
+action::Exit Context::cannot_go_on(const Error& why) const {
+  log.error("stopped, cannot go on", {{"why", why.message()}});
+  return {action::Exit::Kind::failed};
+}
+
+}  // namespace conclave::lifecycle

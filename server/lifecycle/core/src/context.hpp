@@ -1,0 +1,68 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+#include "conclave/lifecycle_core/lifecycle.hpp"
+
+namespace conclave::lifecycle {
+
+/// A member dials its peers at least once a second.
+inline constexpr Duration callers_remembered = seconds(3);
+
+/// What all states of one member share.
+struct Context {
+  struct Caller {
+    ListedMember member;
+    ClusterId cluster;
+    Instant called;
+  };
+
+  const Config config;
+  LogSink& log;
+  Instant now{};
+  Identity self{};
+  bool has_inspected = false;
+  std::optional<Owner> owner{};
+  std::optional<StateCopy> set_aside{};
+  std::optional<Rival> rival{};
+  std::optional<Order> order{};
+  std::string refusal{};
+  std::map<std::string, Caller> callers{};  ///< recent ones, by name
+
+  std::optional<OwnView> waiting{};
+  std::string announced{};
+  Instant announced_at{};
+
+  /// Opens the waiting ports, or changes what they say.
+  void wait_as(OwnView view, const std::string& reason);
+  /// Changes only the reason, and logs it when it is new and once a minute.
+  void announce(const std::string& reason);
+  void stop_waiting();
+  /// The view of a member that has read its directory; `data` is nothing if that has no entries.
+  [[nodiscard]] OwnView closed_view(const std::optional<OwnView>& data) const;
+  /// The same before it has read it.
+  [[nodiscard]] OwnView unread_view() const;
+
+  void complete(PeerReport& report) const;
+  [[nodiscard]] std::vector<ListedMember> caller_addresses() const;
+  [[nodiscard]] action::TakeSurvey survey(OwnView view) const;
+  /// Leaves this member out.
+  [[nodiscard]] action::Probe probe(std::vector<ListedMember> peers, bool roll_call = false) const;
+
+  [[nodiscard]] bool is_replaced() const { return rival && rival->replaces(); }
+  /// Takes note of a rival among `others`. True: that is news, and remember() is due.
+  [[nodiscard]] bool learn(const StateCopy& own, std::span<const StateCopy> others);
+  [[nodiscard]] action::Remember remember() const;
+  /// A member that cannot write the note still acts on it while it runs.
+  void remembered(const Result<void>& written) const;
+
+  /// Drops an order to set aside data that the member no longer has.
+  [[nodiscard]] bool has_order();
+  [[nodiscard]] action::Exit cannot_start(const Error& why) const;
+  [[nodiscard]] action::Exit cannot_go_on(const Error& why) const;
+};
+
+}  // namespace conclave::lifecycle

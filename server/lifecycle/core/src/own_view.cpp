@@ -1,0 +1,62 @@
+#include "conclave/lifecycle_core/own_view.hpp"
+#include "conclave/base/alarms.hpp"
+#include "conclave/base/assert.hpp"
+#include "conclave/engine/declaration.hpp"
+#include "conclave/raft/log_loss.hpp"
+#include "conclave/raft/membership_change.hpp"
+#include "mutants.hpp"
+
+namespace conclave::lifecycle {
+
+void describe_engine(const engine::Engine& engine, PeerReport& report) {
+  const raft::Core& core = engine.core();
+  const raft::Timeline& timeline = core.membership().timeline;
+  const engine::StatusReply status = engine.status();
+  const Index last = core.status().last;
+  report.copies = {{.cluster = status.cluster,
+                    .timeline = engine.timeline().id,
+                    .parent = timeline.parent,
+                    .restored_from = timeline.restored_from,
+                    .recovered = timeline.recovered,
+                    .term = core.term_at(last).value_or(Term()),
+                    .index = last,
+                    .revision = engine.revision_with_log(),
+                    .open = true,
+                    .serves = core.leader().has_value(),
+                    .parent_cluster = timeline.parent_cluster,
+                    .branch = timeline.branch}};
+  const Alarm* const alarm = mutants::trust_dead_disk ? nullptr : alarm_that(Alarm::stores_nothing, status.alarms);
+  if (!mutants::trust_dead_disk) report.stored = std::min(status.durable, status.committed);
+  if (alarm == nullptr && engine.scrub().damaged == 0) return;
+  report.state = MemberState::impaired;
+  report.obstacle = engine.scrub().damaged != 0 ? "its data is damaged; run `conclavectl scrub`" : alarm->remedy;
+}
+
+OwnView view_of(const Identity& self, const engine::Engine& engine) {
+  const raft::Core& core = engine.core();
+  OwnView view{self, peering::report_to({}, core.membership(), core.is_leader() && core.membership_committed(), false),
+               core.membership()};
+  describe_engine(engine, view.report);
+  view.status = engine.status();
+  view.scrub = engine.scrub();
+  view.membership_index = core.membership_index();
+  const auto loss = raft::log_loss(core);
+  view.must_replace_log = loss && loss->replaceable;
+  return view;
+}
+
+OwnDirectory directory_in(const OwnView& view) {
+  CONCLAVE_ASSERT(!view.report.copies.empty() && view.report.copies.front().kind == StateCopy::Kind::member);
+  OwnDirectory own{view.self.name, view.self.id(), view.self.incarnation, view.report.copies.front()};
+  own.copy.holder = own.name;
+  own.term = view.status ? view.status->term : own.copy.term;
+  own.membership_index = std::max(view.membership_index, view.self.let_in_at);
+  own.has_declaration = engine::has_declaration(view.membership.settings);
+  for (const raft::Member& member : view.membership.members) {
+    own.members.push_back({member.name, member.peer_address});
+    if (raft::is_voter(view.membership, member.id)) own.voters.push_back(member.name);
+  }
+  return own;
+}
+
+}  // namespace conclave::lifecycle

@@ -1,0 +1,168 @@
+#include <algorithm>
+#include "states.hpp"
+
+namespace conclave::lifecycle {
+namespace {
+
+constexpr Duration round_pause_min = milliseconds(20);
+constexpr Duration round_pause_max = milliseconds(500);
+/// The pause between expensive attempts: listing or reading a backup, logging in.
+constexpr Duration costly_retry = seconds(5);
+
+bool lists(const std::vector<ListedMember>& members, const std::string& name) {
+  return std::ranges::count(members, name, &ListedMember::name) != 0;
+}
+
+}  // namespace
+
+Step Empty::on(Context&, const Begin&) { return action::ReserveIncarnation{}; }
+
+Step Empty::on(Context& member, const Done<action::ReserveIncarnation>& event) {
+  if (!event.outcome) return after_failure(member, event.outcome.error());
+  const Config& config = member.config;
+  member.self.incarnation = *event.outcome;
+  StartPlan::Options options{config.token, config.name, *event.outcome, config.members, !config.restore_from.empty()};
+  if (!config.recover_from.name.empty()) options.contacts.push_back(config.recover_from);
+  options.standbys = config.standbys;
+  plan_.emplace(std::move(options));
+  began_ = member.now;
+  change_.standby = config.standby;
+  change_.replica = config.replica;
+  if (!lists(config.members, config.name)) backup_.emplace();
+  member.wait_as({.report = plan_->report(obstacle(member), {})}, "contacting the other members");
+  if (config.recovery_id.empty()) return probe(member);
+  // The data that this directory is about to get is not what the operator meant to recover from.
+  if (config.recover_from.name == config.name) member.log.warning("--recover-from is not used: this member has no data");
+  return action::UseRecoveryId{};
+}
+
+Step Empty::on(Context& member, const Done<action::UseRecoveryId>& event) {
+  return event.outcome ? probe(member) : member.cannot_start(event.outcome.error());
+}
+
+/// A spare that has recovered the cluster leads it, and only its calls tell the listed members of it.
+Step Empty::probe(Context& member) const {
+  if (member.has_order()) return Inspecting();
+  std::vector<ListedMember> peers = plan_->peers();
+  for (const ListedMember& caller : member.caller_addresses())
+    if (!lists(peers, caller.name)) peers.push_back(caller);
+  return member.probe(std::move(peers));
+}
+
+Step Empty::on(Context& member, const Done<action::Probe>& event) {
+  if (!event.outcome) return member.cannot_start(event.outcome.error());
+  answers_ = *event.outcome;
+  std::erase_if(answers_, [&](const PeerAnswer& answer) {
+    return !lists(plan_->peers(), answer.name) && !(answer.report && answer.report->leads);
+  });
+  // Joining must not depend on the backup, which may be unreachable on the same bad day.
+  const bool may_found =
+      lists(member.config.members, member.self.name) && std::ranges::all_of(answers_, &ClusterId::is_zero, &PeerAnswer::cluster);
+  if (may_found && (!backup_ || member.now - backup_checked_ >= costly_retry)) return action::CheckBackup{};
+  return decide(member);
+}
+
+Step Empty::on(Context& member, const Done<action::CheckBackup>& event) {
+  backup_ = event.outcome;
+  backup_checked_ = member.now;
+  return decide(member);
+}
+
+std::string Empty::obstacle(const Context& member) const {
+  if (!member.callers.empty()) {
+    const auto& [name, caller] = *member.callers.begin();
+    return "member " + name + " of cluster " + to_string(caller.cluster) + " is running and connects to " + member.self.name +
+           ": run `conclavectl doctor`, add it to --members, or stop it";
+  }
+  if (member.set_aside)
+    return member.config.data_dir + "/set-aside holds data of a cluster: run `conclavectl doctor`, or move it away";
+  if (!backup_) return "its backup location has not been checked yet";
+  // With a short --members, only their calls show that other members have newer data.
+  const bool has_listened = member.now - began_ >= callers_remembered || member.config.restore_from.empty();
+  return backup_->obstacle.empty() && !has_listened ? "listening for running members before it restores" : backup_->obstacle;
+}
+
+void Empty::announce(Context& member, const std::string& reason) const {
+  member.waiting.value().report = plan_->report(obstacle(member), backup_ ? backup_->restorable : Index());
+  member.announce(reason);
+}
+
+Step Empty::decide(Context& member) {
+  if (member.has_order()) return Inspecting();
+  const start::Step step = plan_->next(answers_, obstacle(member));
+  if (const auto* founding = std::get_if<start::Found>(&step)) return found(member, *founding);
+  if (const auto* expected = std::get_if<start::Join>(&step)) return join(member, *expected, change_.standby);
+  if (const auto* admission = std::get_if<start::RequestAdmission>(&step)) return request(member, *admission);
+  const std::string& reason = std::get<start::Wait>(step).reason;
+  // It grows slowly, so that members which start together join soon after the first has opened its directory.
+  pause_ = reason == member.announced ? std::clamp(pause_ + pause_ / 8, round_pause_min, round_pause_max) : round_pause_min;
+  announce(member, reason);
+  return action::Pause{pause_};
+}
+
+Step Empty::found(Context& member, const start::Found& step) {
+  founding_ = step;
+  if (member.config.restore_from.empty()) {
+    member.log.info("founding a new cluster", {{"cluster", to_string(step.cluster)}});
+    member.self.cluster = step.cluster;
+    return Serving(step.membership);
+  }
+  member.waiting->report.recovering = true;
+  member.waiting->report.waits_for = "restoring from " + member.config.restore_from;
+  return action::Restore{step};
+}
+
+Step Empty::on(Context& member, const Done<action::Restore>& event) {
+  if (!event.outcome) {
+    announce(member, "cannot restore from " + member.config.restore_from + ": " + event.outcome.error().context);
+    return action::Pause{costly_retry};
+  }
+  member.self.cluster = founding_.cluster;
+  return Serving(founding_.membership);
+}
+
+Step Empty::request(Context& member, const start::RequestAdmission& step) {
+  using Verb = action::ChangeMembers::Verb;
+  // The role is kept in case the removal succeeds and the addition does not.
+  const bool has_role = change_.standby || change_.replica;
+  change_ = {step.replace ? Verb::remove_self : Verb::add_self, step.cluster, step.endpoints,
+             has_role ? change_.standby : step.standby && !step.replica, has_role ? change_.replica : step.replica};
+  timer_ = {};
+  if (member.waiting->report.state != MemberState::not_admitted)  // the last failure says more than the next attempt
+    announce(member, "requesting cluster " + to_string(step.cluster) +
+                         (step.replace ? " to replace the lost data directory of " : " to add ") + member.self.name);
+  return change_;
+}
+
+Step Empty::on(Context& member, const Done<action::ChangeMembers>& event) {
+  using Verb = action::ChangeMembers::Verb;
+  const bool replaces = std::exchange(change_.verb, Verb::add_self) == Verb::remove_self;
+  if (event.outcome) return replaces ? Action(change_) : Action(action::Pause{round_pause_min});
+  const Error& why = event.outcome.error();
+  if (why.code == Errc::membership_busy || why.code == Errc::not_leader || why.code == Errc::no_leader ||
+      why.code == Errc::unknown_outcome) {
+    announce(member, "the cluster cannot admit this member yet: " + why.message());
+    return action::Pause{round_pause_max};
+  }
+  const std::string& name = member.self.name;
+  const bool lacks_rights = why.code == Errc::unauthenticated || why.code == Errc::permission_denied;
+  announce(member, not_admitted_text + why.message() + "; " +
+                       (lacks_rights ? "set --join-user and --join-password-file to a user with the role root"
+                                     : "check --advertise-client, --cert-file and --trusted-ca-file") +
+                       ", or run `conclavectl member " +
+                       (replaces ? "replace " + name : "add " + name + "=" + member.config.peer_address) + "`");
+  member.waiting->report.state = MemberState::not_admitted;
+  member.waiting->report.obstacle = "it has just seen cluster " + to_string(change_.cluster);
+  return action::Pause{costly_retry};
+}
+
+Step Empty::on(Context& member, const Done<action::Pause>&) {
+  return timer_.wants_survey(member) ? member.survey(*member.waiting) : probe(member);
+}
+
+Step Empty::on(Context& member, const Done<action::TakeSurvey>& event) {
+  timer_.judge(member, event.outcome);
+  return probe(member);
+}
+
+}  // namespace conclave::lifecycle

@@ -1,0 +1,39 @@
+#include <utility>
+#include "conclave/base/assert.hpp"
+#include "states.hpp"
+
+namespace conclave::lifecycle {
+
+bool gives_up(const rejoin::Step& verdict) {
+  return std::holds_alternative<rejoin::SetAside>(verdict) || std::holds_alternative<rejoin::Discard>(verdict);
+}
+
+Step obey(Context& member, const StateCopy& own) {
+  if (member.order.value().kind == Order::Kind::recover) return Inspecting();
+  CONCLAVE_ASSERT(member.order->given_up == own.cluster);
+  return GivingUp{rejoin::SetAside{std::exchange(member.order, std::nullopt)->reason}, own};
+}
+
+Step GivingUp::on(Context& member, const Begin&) const {
+  CONCLAVE_ASSERT(gives_up(verdict) && (copy.has_value() || !damage.empty()));
+  member.stop_waiting();
+  const auto* aside = std::get_if<rejoin::SetAside>(&verdict);
+  const std::string reason =
+      (copy ? "" : "it is damaged, and ") + (aside != nullptr ? aside->reason : std::get<rejoin::Discard>(verdict).reason);
+  if (aside != nullptr) {
+    member.log.warning("setting the data aside to join again", {{"why", reason}, {"to", member.config.data_dir + "/set-aside"}});
+  } else {
+    member.log.warning("discarding the data to join again", {{"why", reason}, {"data", member.config.data_dir}});
+  }
+  action::GiveUp request{aside != nullptr, copy, damage};
+  if (request.copy && member.rival) request.copy->successor_revision = member.rival->successor_revision;
+  return request;
+}
+
+Step GivingUp::on(Context& member, const Done<action::GiveUp>& event) const {
+  if (!event.outcome) return member.cannot_start(event.outcome.error());
+  if (!copy) return action::Exit{action::Exit::Kind::restart};
+  return Inspecting();
+}
+
+}  // namespace conclave::lifecycle

@@ -1,0 +1,154 @@
+#include <algorithm>
+#include <utility>
+#include "conclave/base/duration_text.hpp"
+#include "conclave/engine/member_id.hpp"
+#include "mutants.hpp"
+#include "states.hpp"
+
+namespace conclave::lifecycle {
+namespace {
+
+bool is_by_flag(const Context& member) { return member.order.value().recovery.origin == RecoveryOrder::Origin::flag; }
+
+Step recovery_failed(const Context& member, const Error& why) {
+  return after_failure(member, {why.code, (is_by_flag(member) ? "--recover-from: " : "recovery: ") + why.context});
+}
+
+Step refuse_recovery(Context& member, const std::string& why) {
+  const bool by_flag = is_by_flag(member);
+  member.order.reset();
+  member.refusal = why;
+  member.log.error(
+      "recovery refused; starting as usual",
+      {{"why", why},
+       {"advice", by_flag ? "a later recovery from this member needs another --recovery-id" : "run `conclavectl doctor`"}});
+  // Otherwise an option that was set by mistake would take effect at some later outage.
+  if (by_flag) return action::UseRecoveryId{};
+  return Inspecting();
+}
+
+/// The members that respond, in the roles that they had.
+std::vector<raft::Member> waiting_members(const Context& member, const Findings& findings) {
+  const auto& records = member.waiting->membership.members;
+  std::vector<raft::Member> members;
+  for (std::size_t i = 0; i < findings.peers.size(); ++i) {
+    const ListedMember& peer = findings.peers[i];
+    const auto is_in = [&](const auto& list) { return std::ranges::count(list, peer.name, &ListedMember::name) != 0; };
+    const auto known = std::ranges::find(records, peer.name, &raft::Member::name);
+    const bool is_known = known != records.end();
+    if (!findings.survey.answers.at(i).report || !(is_known || is_in(member.self.members) || is_in(member.config.standbys)))
+      continue;
+    members.push_back({engine::member_id(member.self.token, peer.name),
+                       Incarnation(),
+                       peer.name,
+                       peer.peer_address,
+                       {},
+                       {},
+                       is_known ? known->standby : !is_in(member.self.members),
+                       is_known && known->replica});
+  }
+  return members;
+}
+
+}  // namespace
+
+Step Recovering::on(Context& member, const Begin&) {
+  member.refusal.clear();
+  return action::ReserveIncarnation{!member.owner};
+}
+
+Step Recovering::on(Context& member, const Done<action::ReserveIncarnation>& event) {
+  if (!event.outcome) return recovery_failed(member, event.outcome.error());
+  member.self.incarnation = *event.outcome;
+  certain_since_ = member.now;
+  if (member.owner) {
+    member.wait_as(member.unread_view(), "reading its data to recover the cluster");
+    return action::ReadData{true};
+  }
+  member.wait_as({.report = {.state = MemberState::empty}, .administrators = Administrators{true}}, "contacting the other members");
+  return member.survey(*member.waiting);
+}
+
+Step Recovering::on(Context& member, const Done<action::ReadData>& event) {
+  if (!event.outcome) return recovery_failed(member, event.outcome.error());
+  member.wait_as(member.closed_view(*event.outcome), "contacting the other members");
+  certain_since_ = member.now;
+  return member.survey(*member.waiting);
+}
+
+Step Recovering::on(Context& member, const Done<action::TakeSurvey>& event) {
+  using Kind = RecoveryVerdict::Kind;
+  if (!event.outcome) return recovery_failed(member, event.outcome.error());
+  const std::vector<StateCopy> earlier = std::exchange(findings_, *event.outcome).survey.stored;
+  const RecoveryVerdict verdict =
+      judge_recovery(findings_.survey, findings_.diagnosis, member.self.name, member.order.value().recovery);
+  if (verdict.kind == Kind::refuse) return refuse_recovery(member, verdict.reason);
+  if (const std::string growth = growth_of_backup(verdict.source, earlier, findings_.survey.stored); !growth.empty())
+    return refuse_recovery(member, growth);
+  source_ = verdict.source;
+  const Duration needed = member.config.election_timeout * findings_.diagnosis.election_timeouts;
+  if (verdict.kind == Kind::wait) {
+    certain_since_ = member.now;
+    member.announce("cannot recover the cluster yet: " + verdict.reason);
+  } else if (member.now - certain_since_ < needed) {
+    member.announce(verdict.reason + "; recovering it from " + describe(source_) + " unless one forms within " +
+                    duration_text(needed));
+  } else {
+    return recover(member);
+  }
+  return action::Pause{member.config.election_timeout / 2};
+}
+
+Step Recovering::on(Context& member, const Done<action::Pause>&) { return member.survey(*member.waiting); }
+
+Step Recovering::recover(Context& member) const {
+  const Identity& self = member.self;
+  member.waiting->report.waits_for = "recovering the cluster from " + describe(source_);
+  const raft::Membership& membership = member.waiting->membership;
+  if (source_.kind == StateCopy::Kind::member && std::ranges::count(membership.members, self.name, &raft::Member::name) == 0)
+    member.log.warning("restore", {{"warning", "this member was removed from its cluster, and lacks all writes since then"}});
+  action::Recover request{*member.waiting,
+                          source_,
+                          {self.token,
+                           engine::drawn_cluster_id(self.token, self.incarnation),
+                           {self.name, member.config.peer_address},
+                           self.members,
+                           waiting_members(member, findings_),
+                           membership.settings,
+                           self.incarnation}};
+  for (const StateCopy& copy : findings_.diagnosis.copies)
+    if (!mutants::fixed_revision_margin)
+      request.succession.highest_seen = std::max(request.succession.highest_seen, highest_revision(copy));
+  if (member.order->recovery.origin == RecoveryOrder::Origin::deadline) request.succession.loss = findings_.diagnosis.loses;
+  // The new cluster can continue only the last timeline of the backup. The diagnosis has named the loss of those after the
+  // source's.
+  const auto& stored = findings_.survey.stored;
+  const auto own = std::find_if(stored.rbegin(), stored.rend(), [&](const StateCopy& copy) {
+    return copy.kind == StateCopy::Kind::backup && is_same_history(copy, source_);
+  });
+  if (own != stored.rend()) request.revoked.assign(stored.rbegin(), own);
+  return request;
+}
+
+Step Recovering::on(Context& member, const Done<action::Recover>& event) {
+  if (!event.outcome) return recovery_failed(member, event.outcome.error());
+  if (!event.outcome->empty()) return refuse_recovery(member, *event.outcome);
+  member.log.warning("recovered the cluster from this member; writes after its last revision are lost",
+                     {{"revision", source_.revision.value()},
+                      {"from", describe(source_)},
+                      {"loses", findings_.diagnosis.loses},
+                      {"why", member.order->reason},
+                      {"old_cluster", to_string(source_.cluster)},
+                      {"cluster", to_string(engine::drawn_cluster_id(member.self.token, member.self.incarnation))},
+                      {"old_data", member.owner ? member.config.data_dir + "/set-aside" : "none"}});
+  member.order.reset();
+  member.rival.reset();
+  return Inspecting();
+}
+
+Step Recovering::on(Context& member, const Done<action::UseRecoveryId>& event) {
+  if (!event.outcome) return member.cannot_start(event.outcome.error());
+  return Inspecting();
+}
+
+}  // namespace conclave::lifecycle

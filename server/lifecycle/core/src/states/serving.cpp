@@ -1,0 +1,165 @@
+#include <algorithm>
+#include "conclave/base/assert.hpp"
+#include "conclave/engine/member_id.hpp"
+#include "states.hpp"
+
+namespace conclave::lifecycle {
+namespace {
+
+/// Connected peers exchange pings.
+constexpr Duration peer_silence_max = seconds(3);
+/// How often a member without a leader looks for a successor in the backup.
+constexpr Duration successor_search_interval = seconds(10);
+
+std::string advice_after(const Context& member, peering::Disowned how) {
+  const Config& config = member.config;
+  const std::string& name = member.self.name;
+  if (how == peering::Disowned::older_history)
+    return "Each history lacks the writes that the other acknowledged. To continue the older one, move " + config.data_dir +
+           " away and restore from its surviving member (conclave-restore --from DATA_DIR). To keep this one, stop that member and "
+           "empty its data directory. Use --members to prevent this";
+  if (how == peering::Disowned::other_directory)
+    return "Restore the original data directory. If it is lost, " +
+           (config.mode == StartMode::members ? ""
+                                              : "run `conclavectl member replace " + name + "` against the other members and ") +
+           "start " + name + " with an empty directory";
+  // An id that was drawn for the member is not given again, so its directory fits no new entry.
+  const bool is_drawn = member.self.id() != engine::member_id(member.self.token, name);
+  return "To add it again, " + (is_drawn ? "empty " + config.data_dir + ", " : "") + "run `conclavectl member add " + name + "=" +
+         config.peer_address + "` (with --standby for a spare) and start it";
+}
+
+}  // namespace
+
+Step Serving::on(Context& member, const Begin&) {
+  CONCLAVE_ASSERT(!member.is_replaced());
+  member.stop_waiting();
+  if (member.owner) member.self.incarnation = {};
+  member.self.cluster = cluster_id(member.config, member.self);
+  backup_due_ = member.now + successor_search_interval;
+  auto bootstrap = bootstrap_ ? *bootstrap_ : bootstrap_membership(member.config, member.self);
+  if (!bootstrap) return member.cannot_start(bootstrap.error());
+  return action::Serve{std::move(*bootstrap)};
+}
+
+Step Serving::on(Context& member, const Done<action::Serve>& event) {
+  if (!event.outcome) return after_failure(member, event.outcome.error());
+  member.self.incarnation = *event.outcome;
+  if (member.config.mode != StartMode::members) return action::Stop{};
+  return action::Observe{member.rival.has_value()};
+}
+
+std::vector<ListedMember> Serving::unheard_peers(const Context& member) const {
+  std::vector<ListedMember> peers = peers_to_ask(directory_in(view_), known_members(member.config, member.self), {});
+  std::erase_if(peers, [&](const ListedMember& peer) {
+    const auto traffic = traffic_.find(peer.name);
+    return traffic != traffic_.end() && traffic->second.count != 0 && member.now - traffic->second.changed < peer_silence_max;
+  });
+  return peers;
+}
+
+/// Silence does not end it. The member with the other history must respond without it, or be taken out of the cluster and the list.
+bool Serving::is_split_over(const Context& member) const {
+  if (!member.rival || member.is_replaced() || find_rival(view_.report.copies.front(), copies_in(answers_))) return false;
+  const std::string& witness = member.rival->witness;
+  const auto has_left_it = [&](const PeerAnswer& answer) {
+    return answer.name == witness && answer.report && (lacks_data(answer.report->state) || answer.cluster == member.self.cluster);
+  };
+  return std::ranges::any_of(answers_, has_left_it) || std::ranges::count(unheard_peers(member), witness, &ListedMember::name) == 0;
+}
+
+/// The answers are judged by what the member knows now, which may be more than when it probed.
+Step Serving::on(Context& member, const Done<action::Observe>& event) {
+  view_ = event.outcome.view;
+  for (const raft::Member& peer : view_.membership.members) {
+    const auto count = event.outcome.traffic.find(peer.id);
+    if (count != event.outcome.traffic.end() && traffic_[peer.name].count != count->second)
+      traffic_[peer.name] = {count->second, member.now};
+  }
+  std::vector<StateCopy> others = copies_in(answers_);
+  for (StateCopy& successor : std::exchange(successors_, {})) others.push_back(std::move(successor));
+  if (member.learn(view_.report.copies.front(), others)) return member.remember();
+  if (!is_split_over(member)) return judge(member);
+  member.rival.reset();
+  return member.remember();
+}
+
+Step Serving::on(Context& member, const Done<action::Remember>& event) {
+  member.remembered(event.outcome);
+  return judge(member);
+}
+
+Step Serving::judge(Context& member) {
+  const OwnDirectory own = directory_in(view_);
+  verdict_ = judge_succession(own, answers_);
+  if (!verdict_ && view_.must_replace_log) verdict_ = rejoin::SetAside{"this member lacks log entries that it had acknowledged"};
+  if (!verdict_ && !own.copy.serves) {
+    if (rejoin::Step step = judge_directory(own, answers_); gives_up(step)) verdict_ = std::move(step);
+  }
+  if (member.has_order() || member.is_replaced()) verdict_ = rejoin::Resume{};
+  if (verdict_) return action::Stop{Error{Errc::wrong_member, "the cluster has gone on without this member"}};
+  if (view_.scrub.needs_rejoin && damaged_ && gives_up(damage_plan_.next(*damaged_, answers_)))
+    return action::Stop{Error{Errc::corruption, view_.scrub.problem.substr(0, view_.scrub.problem.rfind(';'))}};
+  if (own.copy.serves) {
+    timer_ = {};
+    backup_due_ = member.now + member.config.election_timeout + successor_search_interval;
+  }
+  return action::Pause{member.config.election_timeout};
+}
+
+Step Serving::on(Context& member, const Done<action::Pause>&) {
+  damaged_.reset();
+  if (view_.scrub.needs_rejoin) return action::InspectDamage{};
+  damage_plan_ = {};
+  return probe(member);
+}
+
+Step Serving::on(Context& member, const Done<action::InspectDamage>& event) {
+  if (event.outcome) damaged_ = {member.self.name, member.self.cluster, event.outcome->recent_rejoins};
+  return probe(member);
+}
+
+Step Serving::probe(const Context& member) {
+  const OwnDirectory own = directory_in(view_);
+  if (own.copy.serves && !damaged_) return member.probe(unheard_peers(member));
+  if (!own.copy.serves && member.now >= backup_due_) return action::FindSuccessors{view_.membership};
+  if (!own.copy.serves && timer_.wants_survey(member)) return member.survey(view_);
+  return member.probe(peers_to_ask(own, known_members(member.config, member.self), answers_), damaged_.has_value());
+}
+
+Step Serving::on(Context& member, const Done<action::TakeSurvey>& event) {
+  timer_.judge(member, event.outcome);
+  return member.probe(peers_to_ask(directory_in(view_), known_members(member.config, member.self), answers_), damaged_.has_value());
+}
+
+Step Serving::on(Context& member, const Done<action::FindSuccessors>& event) {
+  successors_ = event.outcome.value_or(std::vector<StateCopy>());
+  backup_due_ = member.now + successor_search_interval;
+  return probe(member);
+}
+
+Step Serving::on(Context& member, const Done<action::Probe>& event) {
+  answers_ = event.outcome.value_or(std::vector<PeerAnswer>());  // the transport reports certificate files that cannot be read
+  return action::Observe{member.rival.has_value()};
+}
+
+Step Serving::on(Context& member, const Done<action::Stop>& event) {
+  const action::Stop::Outcome& end = event.outcome;
+  const Error why{end.why.code, end.why.context + (end.disowned ? ". " + advice_after(member, *end.disowned) : "")};
+  if (why.code == Errc::shutting_down) {
+    member.log.info("stopped", {{"why", why.context}});
+    return action::Exit{action::Exit::Kind::ok};
+  }
+  if (end.signalled) return member.cannot_go_on(why);
+  if (why.code == Errc::corruption) return Damaged(why, true);
+  const bool is_rejected = end.disowned && end.disowned != peering::Disowned::older_history;
+  if (member.config.mode != StartMode::members || why.code != Errc::wrong_member || !(verdict_ || is_rejected))
+    return member.cannot_go_on(why);
+  const StateCopy& own = end.view.report.copies.at(0);
+  if (member.has_order()) return obey(member, own);
+  if (member.is_replaced()) return Inspecting();
+  if (verdict_ && gives_up(*verdict_)) return GivingUp{*verdict_, own};
+  return Excluded(end.view, why);
+}
+
+}  // namespace conclave::lifecycle

@@ -1,0 +1,199 @@
+#include "doctor.hpp"
+
+#include <openssl/crypto.h>
+#include <pthread.h>
+
+#include <algorithm>
+#include <charconv>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "conclave/archive/succession.hpp"
+#include "conclave/backup/times.hpp"
+#include "conclave/credentials.hpp"
+#include "conclave/raft/membership_change.hpp"
+#include "data_directory.hpp"
+
+namespace conclave::lifecycle {
+namespace {
+
+using OperatorAction = protocol::OperatorRequest::Action;
+using DiagnosedStep = Diagnosis::Step;
+
+constexpr std::size_t operator_calls_max = 8;
+
+bool is_password_in(const std::string& file, const std::string& password) {
+  const std::string own = file.empty() ? "" : read_password(file).value_or("");
+  return !own.empty() && own.size() == password.size() && CRYPTO_memcmp(own.data(), password.data(), own.size()) == 0;
+}
+
+nlohmann::json scrub_json(const engine::ScrubStatus& scrub) {
+  const auto ended = std::chrono::floor<seconds>(backup::TimeOfDay(milliseconds(scrub.ended_millis)));
+  return {{"ended", scrub.ended_millis == 0 ? nlohmann::json() : nlohmann::json(backup::text_of_time(ended))},
+          {"read_bytes", scrub.read_bytes},
+          {"mended", scrub.mended},
+          {"damaged", scrub.damaged},
+          {"problem", scrub.problem},
+          {"needs_rejoin", scrub.needs_rejoin}};
+}
+
+/// Who is root in set-aside data is known only after reading it.
+std::optional<Administrators> administrators_of_source(const Options& options, const OwnView& view, const Findings& findings,
+                                                       LogSink& log) {
+  if (findings.administrators) return findings.administrators;
+  if (view.administrators || !findings.diagnosis.newest || findings.diagnosis.newest->kind != StateCopy::Kind::set_aside)
+    return view.administrators;
+  const auto survivor = restore::open_survivor(set_aside_path(options), log);
+  return survivor ? view_of(view.self, *survivor).administrators : std::nullopt;
+}
+
+/// Before a member gives up its history for `kept`: one of the two has told the backup that it replaces the other, and both may
+/// have written there since. If that cannot be settled, the leader's alarm backup-behind names the files.
+void settle_succession(const uploader::Plan& plan, const OwnView& view, const StateCopy& kept, LogSink& log) {
+  for (const StateCopy& own : view.report.copies) {
+    if (plan.to.empty() || own.kind != StateCopy::Kind::member || own.timeline.is_zero() || kept.timeline.is_zero()) continue;
+    Result<void> settled;
+    if (own.parent == kept.timeline) settled = archive::revoke_succession(plan.to, plan.endpoint, {own.cluster, own.timeline});
+    if (kept.parent == own.timeline) settled = archive::confirm_succession(plan.to, plan.endpoint, kept.timeline);
+    if (!settled)
+      log.warning("backup", {{"warning", "it may still lead a restore to this member's history: " + settled.error().context}});
+  }
+}
+
+}  // namespace
+
+Doctor::Doctor(const Options& options, const Program& program, SharedLifecycle& lifecycle, Surveyor& surveyor, LogSink& log)
+    : options_(options), program_(program), lifecycle_(lifecycle), surveyor_(surveyor), log_(log), thread_([this] { run(); }) {}
+
+Doctor::~Doctor() {
+  {
+    const std::scoped_lock lock(mutex_);
+    closing_ = true;
+  }
+  changed_.notify_one();
+  thread_.join();
+}
+
+/// No quorum can confirm a login, so the state at hand decides. The member's own credentials do as well, because their holder could
+/// run a member anyway. `administrators` is nothing if no state is at hand.
+Result<void> Doctor::authorize(const Task& task, const std::optional<Administrators>& administrators) const {
+  const transport::OperatorCall& call = task.call;
+  const protocol::OperatorRequest& request = call.request;
+  if (administrators && !administrators->access_control) return {};
+  if (call.has_own_certificate) return {};
+  if (request.user == mvcc::root_name && is_password_in(options_.root_password_file, request.password)) return {};
+  if (request.user == options_.join_user && is_password_in(options_.join_password_file, request.password)) return {};
+  if (administrators) {
+    const auto& verifiers = administrators->verifiers;
+    if (verifiers.contains(call.certificate_name) && (request.user.empty() || request.user == call.certificate_name)) return {};
+    const auto user = verifiers.find(request.user);
+    if (!request.user.empty() && program_.is_password_of(user == verifiers.end() ? "" : user->second, request.password)) return {};
+  }
+  return fail(Errc::permission_denied, task.view.self.name +
+                                           " takes this request only from a user with the role root (--user and " +
+                                           "--password-file, or --cert), or with its own certificate or password files" +
+                                           (request.user.empty() ? "" : "; check the password too"));
+}
+
+void Doctor::take(transport::OperatorCall call, OwnView view, std::function<void(engine::Event)> post) {
+  lifecycle_.complete(view.report);
+  if (call.request.action == OperatorAction::describe)
+    return call.reply.set_value(protocol::OperatorReply{{}, std::move(view.report)});
+  const std::scoped_lock lock(mutex_);
+  if (tasks_.size() >= operator_calls_max)
+    return call.reply.set_value(fail(Errc::overloaded, "too many requests of operators are waiting; retry later"));
+  post_ = std::move(post);
+  tasks_.push_back({std::move(call), std::move(view)});
+  changed_.notify_one();
+}
+
+void Doctor::withdraw() {
+  const std::scoped_lock lock(mutex_);
+  post_ = nullptr;
+}
+
+void Doctor::run() {
+  ::pthread_setname_np(::pthread_self(), "doctor");
+  for (;;) {
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [this] { return closing_ || !tasks_.empty(); });
+    if (closing_) return;
+    Task task = std::move(tasks_.front());
+    tasks_.pop_front();
+    lock.unlock();
+    task.call.reply.set_value(answer(task).map([](std::string json) { return protocol::OperatorReply{std::move(json)}; }));
+  }
+}
+
+Result<std::string> Doctor::answer(const Task& task) {
+  const OwnView& view = task.view;
+  const OperatorAction action = task.call.request.action;
+  if (action == OperatorAction::recover) return accept_plan(task);
+  // A member without data tells every client why it waits, and status gives the rest.
+  if (view.administrators) {
+    if (auto may = authorize(task, view.administrators); !may) return fail(may.error());
+  }
+  if (action == OperatorAction::diagnose) {
+    const auto findings = surveyor_.run(view, kept_by(task.call.request.plan));
+    if (!findings) return fail(findings.error());
+    return diagnosis_json(view, *findings, lifecycle_.with(&Lifecycle::refusal));
+  }
+  if (!view.status) return fail(Errc::no_leader, view.self.name + " is waiting to start: " + view.report.waits_for);
+  if (action == OperatorAction::scrub) return follow_scrub(task);
+  if (action == OperatorAction::rehearse)
+    return nlohmann::json{{"problems", rehearse(options_, view)}, {"scrub", scrub_json(view.scrub)}}.dump(
+        -1, ' ', false, nlohmann::json::error_handler_t::replace);
+  const std::scoped_lock lock(mutex_);
+  if (!view.report.leads || !post_) return fail(Errc::not_leader, view.self.name + " no longer leads; retry");
+  post_(engine::LossAcknowledged{});
+  return "{}";
+}
+
+Result<std::string> Doctor::follow_scrub(const Task& task) {
+  const OwnView& view = task.view;
+  const std::string& plan = task.call.request.plan;
+  const std::int64_t now = backup::time_now().time_since_epoch().count();
+  std::int64_t since = now;
+  std::from_chars(plan.data(), plan.data() + plan.size(), since);
+  // A member that has rejoined is whole only when it has its data and its vote back.
+  const bool rejoined = view.scrub.rejoined_millis >= since;
+  const auto own = std::ranges::find(view.membership.members, view.self.incarnation, &raft::Member::incarnation);
+  const bool joins =
+      rejoined && (own == view.membership.members.end() || view.status->step.starts_with(view.self.name + " is joining") ||
+                   (!own->standby && !own->replica && !raft::is_voter(view.membership, own->id)));
+  nlohmann::json status = scrub_json(view.scrub);
+  status.update({{"since", since},
+                 {"done", !joins && view.scrub.began_millis >= since},
+                 {"rejoined", rejoined},
+                 {"waits_for", joins ? "it is rejoining" : ""}});
+  const std::scoped_lock lock(mutex_);
+  if (post_ && !joins) post_(engine::ScrubAsked{std::min(since, now)});
+  return status.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+Result<std::string> Doctor::accept_plan(const Task& task) {
+  const OwnView& view = task.view;
+  const protocol::OperatorRequest& request = task.call.request;
+  const auto findings = surveyor_.run(view, kept_by(request.plan));
+  if (!findings) return fail(findings.error());
+  const auto order = order_for(*findings, request.plan, request.user.empty() ? task.call.certificate_name : request.user);
+  if (!order) return fail(order.error());
+  if (auto may = authorize(task, administrators_of_source(options_, view, *findings, log_)); !may) return fail(may.error());
+  const Diagnosis& diagnosis = findings->diagnosis;
+  const uploader::Plan plan = backup_of(options_, view.membership);
+  if (diagnosis.step == DiagnosedStep::reclaim) {
+    log_.warning("backup", {{"warning", "it is made to lead a restore to this cluster again: " + order->reason}});
+    return archive::reclaim(plan.to, plan.endpoint, {diagnosis.newest->cluster, diagnosis.newest->timeline}).map([] {
+      return std::string("{}");
+    });
+  }
+  if (options_.mode != StartMode::members)
+    return fail(Errc::unsupported, view.self.name +
+                                       " was started without --members, so it cannot join another cluster; start all " +
+                                       "members with --members, or use conclave-restore");
+  if (diagnosis.step == DiagnosedStep::evict) settle_succession(plan, view, *diagnosis.newest, log_);
+  lifecycle_.with([&](Lifecycle& lifecycle) { lifecycle.take(*order); });
+  return "{}";
+}
+
+}  // namespace conclave::lifecycle

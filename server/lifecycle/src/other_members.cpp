@@ -1,0 +1,65 @@
+#include "other_members.hpp"
+#include <utility>
+
+namespace conclave::lifecycle {
+
+Result<Client> join_client(const Options& options, const std::vector<std::string>& endpoints) {
+  ClientOptions client;
+  client.endpoints = endpoints;
+  client.name = options.name;
+  client.request_timeout = std::chrono::seconds(30);
+  client.user = options.join_user;
+  client.password_file = options.join_password_file;
+  const options::TlsPaths& tls = options.client_tls;
+  if (!tls.cert_file.empty()) client.tls = TlsOptions{tls.trusted_ca_file, tls.cert_file, tls.key_file, {}};
+  return Client::open(std::move(client));
+}
+
+action::Probe::Outcome probe(const Options& options, const Identity& self, const action::Probe& request) {
+  std::vector<transport::ProbeTarget> targets = other_members(self, request.peers);
+  if (targets.empty()) return std::vector<PeerAnswer>();
+  for (transport::ProbeTarget& target : targets) target.roll_call = request.roll_call;
+  return transport::probe_peers(inquiry_settings(options, self), targets, probe_timeout);
+}
+
+/// The member list stands in for the answer to a probe, which members of 0.1.0 do not give.
+action::ListMembers::Outcome list_members(const Options& options) {
+  auto client = join_client(options, options.join_endpoints);
+  if (!client) return fail(client.error());
+  const auto cluster = client->members();
+  if (!cluster.has_value()) return fail(cluster.error());
+  const auto status = client->status();
+  if (!status.has_value()) return fail(status.error());
+  if (cluster->cluster_token.empty())
+    return fail(Errc::unsupported, "cannot join: the cluster runs an older version, or --join-user lacks the root role");
+  PeerAnswer answer{.name = status->name, .cluster = status->cluster, .membership_index = status->committed};
+  PeerReport& report = answer.report.emplace();
+  for (const conclave::Member& member : cluster->members) {
+    if (member.voter) report.voters.push_back({Incarnation(), member.name, member.peer_address, member.client_address, member.id});
+    if (member.name != options.name) continue;
+    report.asker_listed = true;
+    report.asker_id = member.id;
+    answer.known_address = member.peer_address;
+  }
+  return action::ListMembers::List{std::move(answer), cluster->cluster_token};
+}
+
+action::ChangeMembers::Outcome change_members(const Options& options, const action::ChangeMembers& request) {
+  using Verb = action::ChangeMembers::Verb;
+  constexpr milliseconds status_timeout = seconds(5);
+  auto client = join_client(options, request.endpoints.empty() ? options.join_endpoints : request.endpoints);
+  if (!client) return fail(client.error());
+  // From here on the client stays with the cluster that answered. A member with --join does not try again, so it waits longer.
+  const auto status = request.endpoints.empty() ? client->status() : client->status({status_timeout});
+  if (!status) return fail(status.error());
+  if (status->cluster != request.cluster)
+    return fail(Errc::wrong_cluster, "the client address of " + status->name + " belongs to another cluster, " +
+                                         to_string(status->cluster) + "; check the members' --advertise-client");
+  if (request.verb == Verb::remove_self) return client->member_remove(options.name);
+  if (request.verb == Verb::move_self) return client->member_update(options.name, options.advertise_peer);
+  const auto added =
+      client->submit(Ask{Ask::MemberAdd{options.name, options.advertise_peer, request.standby, request.replica}}).get();
+  return added ? Result<void>() : fail(added.error());
+}
+
+}  // namespace conclave::lifecycle

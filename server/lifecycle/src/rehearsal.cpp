@@ -1,0 +1,93 @@
+#include <algorithm>
+#include <thread>
+
+#include "conclave/archive/succession.hpp"
+#include "conclave/base/alarms.hpp"
+#include "conclave/restore/stored_copies.hpp"
+#include "doctor.hpp"
+#include "other_members.hpp"
+
+namespace conclave::lifecycle {
+namespace {
+
+/// The backup promises each write within a second.
+constexpr Duration backup_lag_allowed = seconds(5);
+/// A login takes seconds on a busy machine.
+constexpr std::chrono::milliseconds rehearsal_request_timeout = seconds(15);
+
+/// Does what the member would do with an empty directory, up to the request that changes something.
+Result<void> rehearse_rejoin(const Options& options, const OwnView& view) {
+  std::vector<std::string> endpoints;
+  for (const PeerReport::Voter& voter : view.report.voters)
+    if (voter.name != view.self.name && !voter.client_address.empty()) endpoints.push_back(voter.client_address);
+  if (options.mode != StartMode::members) return fail(Errc::invalid_argument, "it was started without --members");
+  if (endpoints.empty()) return {};
+  if (other_members(view.self, options.initial_cluster).empty())
+    return fail(Errc::invalid_argument, "its --members names no other member");
+  auto client = join_client(options, endpoints);
+  const auto members = client ? client->members({rehearsal_request_timeout}) : fail(client.error());
+  if (members && !members->cluster_token.empty()) return {};
+  const bool lacks_rights =
+      members || members.error().code == Errc::permission_denied || members.error().code == Errc::unauthenticated;
+  return fail(Errc::permission_denied,
+              "it would ask the others as a client, with its --cert-file and --trusted-ca-file, and " +
+                  (members ? "lacks the role root" : "gets: " + members.error().message()) +
+                  (lacks_rights ? "; check those, and set --join-user and --join-password-file to a user with the role root" : ""));
+}
+
+Result<void> await_backup(const OwnView& view, const uploader::Plan& plan, const backup::Key* key) {
+  const Instant until = transport::Transport::clock() + backup_lag_allowed;
+  for (;;) {
+    const auto copies = restore::copies_in_backup(plan.to, plan.endpoint, key);
+    if (!copies) return fail(copies.error());
+    const bool is_own = !copies->empty() && is_same_history(copies->back(), view.report.copies.front());
+    if (is_own && copies->back().index >= view.status->applied) return {};
+    if (transport::Transport::clock() >= until) {
+      return fail(Errc::timeout, copies->empty() ? plan.to + " holds no backup; check that all members share it"
+                                 : is_own        ? describe(copies->back()) + " lacks revision " + to_string(view.status->revision)
+                                                 : describe(copies->back()) + " is that of another cluster");
+    }
+    std::this_thread::sleep_for(milliseconds(200));
+  }
+}
+
+/// Every member proves its way to the backup and its key. Only the leader reads all of it.
+Result<void> rehearse_restore(const Options& options, const OwnView& view) {
+  const uploader::Plan plan =
+      uploader::plan_with(view.membership.settings, {options.backup_to, options.backup_endpoint, options.backup_key_file});
+  if (plan.to.empty()) return fail(Errc::invalid_argument, "it has no backup; set --backup-to");
+  if (plan.to != options.backup_to || plan.endpoint != options.backup_endpoint || plan.key_file != options.backup_key_file)
+    return fail(Errc::invalid_argument, "only the cluster settings name the backup " + plan.to +
+                                            " or its key, and they are lost with " +
+                                            "the disks; put the same values into its options");
+  const auto key = key_of(plan);
+  if (!key) return fail(key.error());
+  if (auto current = await_backup(view, plan, key->get()); !current) return current;
+  const auto place = archive::newest_location(plan.to, plan.endpoint);
+  if (!place || !view.report.leads) return place.map([](const std::string&) {});
+  const auto archive = archive::open_archive(*place, plan.endpoint);
+  return archive ? restore::verify_backup(**archive, key->get()) : fail(archive.error());
+}
+
+}  // namespace
+
+std::vector<std::string> rehearse(const Options& options, const OwnView& view) {
+  const std::string& name = view.self.name;
+  std::vector<std::string> problems;
+  if (const auto rejoins = rehearse_rejoin(options, view); !rejoins)
+    problems.push_back(name + " could not rejoin by itself after the loss of its disk: " + rejoins.error().context);
+  if (const auto restores = rehearse_restore(options, view); !restores)
+    problems.push_back(name + " could not restore the current revision after the loss of all disks: " + restores.error().context);
+  for (const std::string& alarm : view.status->alarms) {
+    if (alarm == "data-lost") continue;
+    std::string& problem = problems.emplace_back(name).append(" has the alarm ").append(alarm);
+    if (alarm == "disk-damaged") problem.append(": ").append(view.scrub.problem);
+    if (const Alarm* known = find_alarm(alarm); known != nullptr && !known->remedy.empty())
+      problem.append(": ").append(known->remedy);
+    const auto& backup = view.status->backup;
+    if (alarm.starts_with("backup-") && backup && backup->failing) problem.append(": ").append(backup->error);
+  }
+  return problems;
+}
+
+}  // namespace conclave::lifecycle

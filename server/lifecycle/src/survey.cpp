@@ -1,0 +1,137 @@
+#include "survey.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <future>
+
+#include "conclave/archive/share_call.hpp"
+#include "conclave/archive/succession.hpp"
+#include "conclave/base/duration_text.hpp"
+#include "conclave/restore/archive_source.hpp"
+#include "conclave/restore/etcd_source.hpp"
+#include "conclave/restore/sources.hpp"
+#include "conclave/restore/stored_copies.hpp"
+#include "data_directory.hpp"
+#include "other_members.hpp"
+
+namespace conclave::lifecycle {
+namespace {
+
+/// Why the newest timeline at the location may not be the cluster's last; empty: nothing there says so.
+Result<std::string> later_writes_beside(const StateCopy& newest, const uploader::Plan& plan) {
+  if (const auto place = archive::newest_location(plan.to, plan.endpoint); !place) return fail(place.error());
+  const auto archive = archive::open_archive(newest.place, plan.endpoint);
+  const auto marks = archive ? (*archive)->list_files(archive::restored_prefix) : fail(archive.error());
+  if (!marks) return fail(marks.error());
+  if (!marks->empty()) return newest.place + " was restored before, and lacks the writes of that cluster";
+  return restore::discontinuation_of(**archive);
+}
+
+void list_stored_copies(const Options& options, const OwnView& view, Survey& survey) {
+  const uploader::Plan plan = backup_of(options, view.membership);
+  const std::string& restore_from = options.restore_from;
+  const auto key = key_of(plan);
+  std::string damage;
+  const auto list = [&](const std::string& location) {
+    return key ? restore::copies_in_backup(location, plan.endpoint, key->get(), location == plan.to ? &damage : nullptr)
+               : fail(key.error());
+  };
+  if (!plan.to.empty()) {
+    auto copies = list(plan.to);
+    if (copies) survey.stored = std::move(*copies);
+    const auto problem = !copies                 ? fail(copies.error())
+                         : survey.stored.empty() ? Result<std::string>(plan.to + " holds no backup; check that it is mounted")
+                                                 : later_writes_beside(survey.stored.back(), plan);
+    survey.backup_problem = problem ? *problem : problem.error().context;
+    if (!copies)
+      survey.backup_problem = view.self.name + " cannot read it" +
+                              (plan.key_file.empty() ? "" : " with its key file " + plan.key_file) + ": " + survey.backup_problem;
+    if (survey.backup_problem.empty()) survey.backup_problem = damage;
+    survey.backup_is_forked = copies && !problem && problem.error().code == Errc::wrong_cluster;
+  }
+  // --restore-from may stay set long after its source is gone.
+  std::error_code ignored;
+  if (!restore_from.empty() && restore_from != plan.to && check_responds(restore_from) && !restore::is_etcd_source(restore_from)) {
+    const auto copies =
+        std::filesystem::is_regular_file(restore_from, ignored)
+            ? restore::copy_in_snapshot(restore_from).map([](StateCopy copy) { return std::vector{std::move(copy)}; })
+            : list(restore_from);
+    for (const StateCopy& copy : copies.value_or(std::vector<StateCopy>()))
+      if (std::ranges::count(survey.stored, copy) == 0) survey.stored.insert(survey.stored.begin(), copy);
+  }
+}
+
+}  // namespace
+
+Result<void> check_responds(const std::string& location) {
+  if (location.empty() || location.find("://") != std::string::npos) return {};
+  return archive::call_share({location}, [location](archive::ShareProgress&) {
+    std::error_code ignored;
+    static_cast<void>(std::filesystem::space(location, ignored));  // no cache answers this
+    return Result<void>();
+  });
+}
+
+action::FindSuccessors::Outcome find_successors(const uploader::Plan& plan) {
+  constexpr Duration timeout = seconds(2);
+  if (plan.to.empty()) return std::vector<StateCopy>();
+  std::atomic<bool> over = false;
+  auto found = std::async(std::launch::async, [&] { return archive::announced_successors(plan.to, plan.endpoint, &over); });
+  if (found.wait_for(timeout) == std::future_status::ready) return found.get();
+  over = true;
+  return fail(Errc::timeout, "no response from " + plan.to + " within " + duration_text(timeout));
+}
+
+uploader::Plan backup_of(const Options& options, const raft::Membership& membership) {
+  uploader::Plan plan =
+      uploader::plan_with(membership.settings, {options.backup_to, options.backup_endpoint, options.backup_key_file});
+  if (plan.to.empty()) plan.to = membership.timeline.backup_place;
+  return plan;
+}
+
+Result<std::unique_ptr<backup::Key>> key_of(const uploader::Plan& plan) {
+  return plan.key_file.empty() ? std::unique_ptr<backup::Key>() : backup::read_key_file(plan.key_file);
+}
+
+Result<restore::RestoredState> read_copy(const Options& options, const uploader::Plan& plan, const StateCopy& copy,
+                                         const backup::Key* key, LogSink& log) {
+  if (copy.kind == StateCopy::Kind::snapshot) return restore::state_of_snapshot(copy.place, key);
+  if (copy.kind == StateCopy::Kind::set_aside) {
+    auto survivor = read_closed_directory(options, set_aside_path(options), log);
+    return survivor ? Result<restore::RestoredState>(std::move(survivor->state)) : fail(survivor.error());
+  }
+  const auto archive = archive::open_archive(copy.place, plan.endpoint);
+  return archive ? restore::state_of_archive(**archive, {}, {.key = key, .salvage = true}) : fail(archive.error());
+}
+
+Result<StoredContent> Surveyor::content_of(const uploader::Plan& plan, const StateCopy& listed) {
+  const std::scoped_lock lock(mutex_);
+  if (last_read_ && last_read_->first == listed) return last_read_->second;
+  const auto key = key_of(plan);
+  const auto state = key ? read_copy(options_, plan, listed, key->get(), log_) : fail(key.error());
+  const auto administrators = state ? administrators_in(*state) : fail(state.error());
+  if (!administrators) return fail(administrators.error());
+  const StoredContent content{restore::with_position_of(*state, listed), state->members, *administrators, state->damage};
+  if (content.damage.empty()) last_read_ = {listed, content};  // else somebody may still mend it
+  return content;
+}
+
+Result<Findings> Surveyor::run(const OwnView& view, ClusterId keep) {
+  Survey listing{.answers = {}, .keep = keep};
+  // The members come last, so that the least time passes between their answers and what is done about them.
+  list_stored_copies(options_, view, listing);
+  SurveyPlan plan(config_of(options_), view, std::move(listing));
+  for (;;) {
+    SurveyPlan::Step step = plan.next();
+    if (auto* findings = std::get_if<Findings>(&step)) return std::move(*findings);
+    if (const auto* read = std::get_if<SurveyPlan::Read>(&step)) {
+      plan.read(content_of(backup_of(options_, view.membership), read->copy));
+      continue;
+    }
+    const auto answers = probe(options_, view.self, {std::get<SurveyPlan::Probe>(step).peers});
+    if (!answers) return fail(answers.error());
+    plan.probed(*answers);
+  }
+}
+
+}  // namespace conclave::lifecycle

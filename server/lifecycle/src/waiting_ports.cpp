@@ -1,0 +1,83 @@
+#include "waiting_ports.hpp"
+
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "conclave/http_core/response.hpp"
+
+namespace conclave::lifecycle {
+
+Result<std::unique_ptr<WaitingPorts>> WaitingPorts::open(const transport::Config& links, const std::optional<http::Options>& http,
+                                                         OwnView view, SharedLifecycle& lifecycle, Doctor& doctor, LogSink& log) {
+  std::unique_ptr<WaitingPorts> ports(new WaitingPorts(std::move(view), lifecycle));
+  WaitingPorts* const self = ports.get();
+  auto transport = transport::Transport::open(links, log);
+  if (!transport) return fail(transport.error());
+  self->transport_ = std::move(*transport);
+  if (http) {
+    auto server = http::Server::open(
+        self->transport_->io(), *http, [self](const http::ExchangePtr& exchange) { self->serve_http(exchange); }, log);
+    if (!server) return fail(server.error());
+    self->http_ = std::move(*server);
+  }
+  self->transport_->set_examiner({[&lifecycle](PeerReport& report) { lifecycle.complete(report); },
+                                  [self, &lifecycle, &doctor](transport::OperatorCall call) {
+                                    doctor.take(std::move(call), lifecycle.with(&Lifecycle::waiting).value_or(self->view()));
+                                  }});
+  self->run_once({});
+  self->thread_ = std::thread([self] { static_cast<void>(self->transport_->run(*self)); });
+  return ports;
+}
+
+WaitingPorts::~WaitingPorts() {
+  if (!thread_.joinable()) return;
+  {
+    const std::scoped_lock lock(mutex_);
+    closing_ = true;
+  }
+  transport_->post(engine::ShutdownAsked{});  // any event wakes the loop
+  thread_.join();
+}
+
+void WaitingPorts::update(OwnView view) {
+  const std::scoped_lock lock(mutex_);
+  view_ = std::move(view);
+  transport_->post(engine::ShutdownAsked{});
+}
+
+OwnView WaitingPorts::view() const {
+  const std::scoped_lock lock(mutex_);
+  return view_;
+}
+
+void WaitingPorts::run_once(Instant) {
+  const auto on_called = [this](const std::string& name, const std::string& peer_address, ClusterId cluster) {
+    lifecycle_.with([&](Lifecycle& lifecycle) {
+      lifecycle.note_caller({name, peer_address}, cluster, transport::Transport::clock());
+    });
+  };
+  const std::scoped_lock lock(mutex_);
+  transport_->set_waiting({view_.report, view_.report.waits_for, on_called});
+}
+
+bool WaitingPorts::finished() const {
+  const std::scoped_lock lock(mutex_);
+  return closing_;
+}
+
+void WaitingPorts::serve_http(const http::ExchangePtr& exchange) const {
+  constexpr int unavailable = 503;
+  const std::string text = "text/plain; charset=utf-8";
+  std::unique_lock lock(mutex_);
+  const std::string reason = "waiting to start: " + view_.report.waits_for;
+  lock.unlock();
+  const std::string& path = exchange->request().head.path;
+  if (path == "/livez" || path.starts_with("/livez/")) return exchange->reply({200, "ok\n", text});
+  if (path == "/health") {
+    const nlohmann::ordered_json health = {{"health", "false"}, {"reason", reason}};
+    return exchange->reply({unavailable, health.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace)});
+  }
+  exchange->reply({unavailable, reason + "\n", text});
+}
+
+}  // namespace conclave::lifecycle

@@ -1,0 +1,29 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include "site/listed_machine.hpp"
+
+namespace conclave::sim {
+
+/// Types what the doctor advises, and never looks at the network. The calls run the world.
+class ObedientOperator {
+ public:
+  explicit ObedientOperator(Site& site) : site_(site), prng_(site.world.stream(8500)) {}
+
+  /// Asks the doctor at `machine`, and takes its step or one of its choices. Returns the problem; empty: the doctor is content.
+  std::string consult(ListedMachine& machine);
+  /// Those of `conclavectl recover` that a member has accepted.
+  [[nodiscard]] int commands() const { return commands_; }
+
+ private:
+  [[nodiscard]] std::optional<lifecycle::Findings> diagnose(ListedMachine& machine);
+  [[nodiscard]] bool submit(ListedMachine& target, const std::string& plan);
+
+  Site& site_;
+  Prng prng_;
+  ClusterId keep_;
+  int commands_ = 0;
+};
+
+}  // namespace conclave::sim

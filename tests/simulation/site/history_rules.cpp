@@ -1,0 +1,88 @@
+#include "site/history_rules.hpp"
+#include <algorithm>
+#include <set>
+#include "site/listed_machine.hpp"
+
+namespace conclave::sim {
+namespace {
+
+/// A survey takes seconds, and cannot know of a disk that was mounted meanwhile.
+constexpr Duration survey_span = seconds(6);
+
+/// A key that the history of `other` has acknowledged, that `other` has and that `kept` lacks; empty: there is none.
+std::string endangered_key(const SavedState& other, const std::vector<KeptKey>& kept) {
+  std::set<std::string_view> keys;
+  for (const KeptKey& key : other.keys) keys.insert(key.key);
+  for (const KeptKey& key : kept) keys.erase(key.key);
+  for (const KeptKey& key : other.life->acknowledged)
+    if (keys.contains(key.key)) return key.key;
+  return {};
+}
+
+bool names_writes_of(const lifecycle::Diagnosis& diagnosis, const std::string& name) {
+  return diagnosis.loses.find(" of " + name + " (",
+                              diagnosis.step == lifecycle::Diagnosis::Step::recover ? diagnosis.loses.find(';') : 0) !=
+         std::string::npos;
+}
+
+void check_revisions(const Site& site, const ListedMachine& machine, const lifecycle::Diagnosis& diagnosis, Revision first) {
+  require(first.value() < std::uint64_t{1} << 53U, [&] { return "a recovery begins at revision " + to_string(first); });
+  for (const ClusterLife& life : site.oracle.lives()) {
+    const bool is_seen = std::ranges::count(diagnosis.copies, life.cluster, &StateCopy::cluster) != 0;
+    if (!is_seen && !(life.follows_true_time && machine.clock_error == Duration(0))) continue;
+    for (const KeptKey& key : life.acknowledged)
+      require(key.revision < first,
+              [&] { return "fencing tokens fall from " + to_string(key.revision) + " to " + to_string(first); });
+  }
+}
+
+}  // namespace
+
+void check_recovery(const Site& site, const ListedMachine& machine, const lifecycle::Findings& findings, const SavedState& source,
+                    bool is_unattended, Revision first) {
+  const lifecycle::Diagnosis& diagnosis = findings.diagnosis;
+  const auto check_copy = [&](const SavedState& copy, const std::string& name, bool is_unseen) {
+    const std::string key = endangered_key(copy, source.keys);
+    require(key.empty() || (!is_unattended && (is_unseen || names_writes_of(diagnosis, name))), [&] {
+      return "a recovery drops the acknowledged key " + key + " of " + name + (is_unattended ? ", unattended" : "") +
+             "; it says: " + diagnosis.loses;
+    });
+  };
+  for (const auto& other : site.machines) {
+    const std::string& name = other->listed().name;
+    if (other->directory() == nullptr || other->directory()->damaged || site.world.now() - other->changed() < survey_span) continue;
+    const bool is_unseen =
+        std::ranges::any_of(diagnosis.unseen, [&](const std::string& unseen) { return unseen.starts_with(name); });
+    require(other->engine() == nullptr || !other->engine()->core().is_leader() || (is_unseen && !is_unattended),
+            [&] { return machine.listed().name + " recovers although " + name + " leads"; });
+    check_copy(read_state(*other->directory(), site.batches), name, is_unseen);
+  }
+  const bool names_backup = std::ranges::count(diagnosis.unseen, lifecycle::the_backup) != 0;
+  require(findings.survey.backup_problem.empty() || names_backup,
+          [] { return "a recovery ignores a backup that it cannot trust"; });
+  if (!findings.survey.stored.empty()) {
+    const StateCopy& listed = findings.survey.stored.back();
+    const SimBackup::Timeline* last = site.backup->find(listed.cluster);
+    if (last != nullptr && last->copy.index == listed.index) check_copy(last->saved, lifecycle::name_of(listed), names_backup);
+  }
+  check_revisions(site, machine, diagnosis, first);
+}
+
+void check_yield(const Site& site, const ListedMachine& machine) {
+  const SavedState own = read_state(*machine.directory(), site.batches);
+  const auto has_all = [&](const ClusterLife& life) {
+    return life.parent == own.life && endangered_key(own, life.restored).empty();
+  };
+  require(endangered_key(own, {}).empty() || std::ranges::any_of(site.oracle.lives(), has_all),
+          [&] { return machine.listed().name + " sets acknowledged writes aside, and nobody was told"; });
+}
+
+void check_eviction(const Site& site, const ListedMachine& machine, const lifecycle::Diagnosis& diagnosis) {
+  const auto kept = std::ranges::find(site.oracle.lives(), diagnosis.newest->cluster, &ClusterLife::cluster);
+  const std::string& name = machine.listed().name;
+  require(
+      endangered_key(read_state(*machine.directory(), site.batches), kept->restored).empty() || names_writes_of(diagnosis, name),
+      [&] { return name + " is to give up acknowledged writes, and the doctor does not say so"; });
+}
+
+}  // namespace conclave::sim

@@ -1,0 +1,56 @@
+#include "site/sim_backup.hpp"
+#include <algorithm>
+
+namespace conclave::sim {
+
+void SimBackup::upload(SavedState saved) {
+  StateCopy copy = restore::copy_of(saved.data);
+  copy.kind = StateCopy::Kind::backup;
+  copy.place = "b/" + std::to_string(saved.life->number);
+  for (Timeline& own : timelines_) {
+    if (own.copy.cluster != copy.cluster) continue;
+    if (copy.index > own.copy.index) own = {copy, std::move(saved), &own != &timelines_.back(), own.confirmed, own.outdated};
+    return;
+  }
+  if (timelines_.empty() || lifecycle::is_child_of(copy, timelines_.back().copy)) {
+    timelines_.push_back({copy, std::move(saved)});
+  } else {
+    timelines_.back().outdated = true;
+  }
+}
+
+void SimBackup::revoke(ClusterId cluster) {
+  if (timelines_.size() < 2 || timelines_.back().copy.cluster != cluster) return;
+  timelines_.pop_back();
+  timelines_.back().overran = timelines_.back().confirmed = false;
+}
+
+void SimBackup::confirm_successor_of(ClusterId cluster) {
+  for (Timeline& timeline : timelines_)
+    if (timeline.copy.cluster == cluster && &timeline != &timelines_.back()) timeline.confirmed = true;
+}
+
+void SimBackup::reclaim(ClusterId cluster) {
+  if (find(cluster) == nullptr) return;
+  if (timelines_.back().copy.cluster == cluster) return confirm_successor_of(timelines_.back().copy.parent_cluster);
+  while (timelines_.back().copy.cluster != cluster) revoke(timelines_.back().copy.cluster);
+  timelines_.back().outdated = false;
+}
+
+lifecycle::Survey SimBackup::listing() const {
+  lifecycle::Survey survey;
+  for (const Timeline& timeline : timelines_) {
+    survey.stored.push_back(timeline.copy);
+    survey.backup_is_forked = survey.backup_is_forked || (timeline.overran && !timeline.confirmed);
+  }
+  if (timelines_.empty() || timelines_.back().outdated) survey.backup_problem = "it is empty or outdated";
+  if (survey.backup_is_forked) survey.backup_problem = "two clusters have written side by side";
+  return survey;
+}
+
+const SimBackup::Timeline* SimBackup::find(ClusterId cluster) const {
+  const auto found = std::ranges::find(timelines_, cluster, [](const Timeline& timeline) { return timeline.copy.cluster; });
+  return found == timelines_.end() ? nullptr : &*found;
+}
+
+}  // namespace conclave::sim
