@@ -88,11 +88,12 @@ Result<Json> await_joins(const Session& session) {
   }
 }
 
-int report_recovery(const Session& session, const Json& diagnosis, const char* outcome) {
+/// `lacked_quorum`: then a leader is success, even if another history is still to be dealt with.
+int report_recovery(const Session& session, const Json& diagnosis, const char* outcome, bool lacked_quorum = false) {
   const std::string leader = diagnosis["leader"];
   const std::string problem = diagnosis["problem"];
   const std::string next = next_command(session, diagnosis);
-  const bool is_done = !leader.empty() && !is_for_recover(diagnosis) && diagnosis["step"] != "configure";
+  const bool is_done = !leader.empty() && (lacked_quorum || !is_for_recover(diagnosis)) && diagnosis["step"] != "configure";
   if (session.json()) print_json({{"leader", leader}, {"problem", problem}, {"next", next.empty() ? Json() : Json(next)}});
   if (!is_done) {
     for (const Json& choice : choices_in(session, diagnosis)) print_progress(session, choice_text(choice));
@@ -192,7 +193,7 @@ int run_recover(const Session& session, const RecoverFlags& flags) {
     return report_recovery(session, *diagnosis, "Nothing was changed, because a quorum serves: ");
   }
   const auto after = done ? await_joins(session) : fail(done.error());
-  return after ? report_recovery(session, *after, "Done: ") : report(after.error());
+  return after ? report_recovery(session, *after, "Done: ", (*diagnosis)["step"] == "recover") : report(after.error());
 }
 
 }  // namespace

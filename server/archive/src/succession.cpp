@@ -183,7 +183,11 @@ Result<void> reclaim(const std::string& location, const std::string& endpoint, c
   const auto listed = root ? (*root)->list_files(successor_prefix) : fail(root.error());
   if (!listed) return fail(listed.error());
   const SuccessorFiles files = successor_files_of(self.timeline, *listed);
-  if (files.rivals.empty()) return confirm_succession(location, endpoint, self.timeline);
+  if (files.rivals.empty()) {
+    for (const Successor& successor : successors_among(*listed))
+      if (auto confirmed = confirm_succession(location, endpoint, successor.timeline); !confirmed) return confirmed;
+    return {};
+  }
   const auto own = open_archive(files.own.empty() ? location : Successor{0, self.timeline, {}}.place_in(location), endpoint);
   const auto claims = own ? (*own)->list_files(backup::claim_name(self)) : fail(own.error());
   if (!claims) return fail(claims.error());

@@ -46,20 +46,25 @@ action::ListMembers::Outcome list_members(const Options& options) {
 
 action::ChangeMembers::Outcome change_members(const Options& options, const action::ChangeMembers& request) {
   using Verb = action::ChangeMembers::Verb;
-  constexpr milliseconds status_timeout = seconds(5);
+  // A member with --join does not try again. One with --members must soon see what else has happened.
+  const milliseconds timeout =
+      request.endpoints.empty() ? seconds(30) : seconds(5) + std::chrono::ceil<milliseconds>(options.election_timeout);
   auto client = join_client(options, request.endpoints.empty() ? options.join_endpoints : request.endpoints);
   if (!client) return fail(client.error());
-  // From here on the client stays with the cluster that answered. A member with --join does not try again, so it waits longer.
-  const auto status = request.endpoints.empty() ? client->status() : client->status({status_timeout});
+  // From here on the client stays with the cluster that answered.
+  const auto status = client->status({timeout});
   if (!status) return fail(status.error());
   if (status->cluster != request.cluster)
     return fail(Errc::wrong_cluster, "the client address of " + status->name + " belongs to another cluster, " +
                                          to_string(status->cluster) + "; check the members' --advertise-client");
-  if (request.verb == Verb::remove_self) return client->member_remove(options.name);
-  if (request.verb == Verb::move_self) return client->member_update(options.name, options.advertise_peer);
-  const auto added =
-      client->submit(Ask{Ask::MemberAdd{options.name, options.advertise_peer, request.standby, request.replica}}).get();
-  return added ? Result<void>() : fail(added.error());
+  const Ask change = request.verb == Verb::remove_self ? Ask{Ask::MemberRemove{options.name}}
+                     : request.verb == Verb::move_self
+                         ? Ask{Ask::MemberUpdate{options.name, options.advertise_peer}}
+                         : Ask{Ask::MemberAdd{options.name, options.advertise_peer, request.standby, request.replica}};
+  const auto changed = client->submit(change, timeout).get();
+  if (changed) return {};
+  // The cluster has just responded, so it is not this member's settings that keep the request from being sent.
+  return fail(changed.error().code == Errc::not_sent ? Errc::no_leader : changed.error().code, changed.error().context);
 }
 
 }  // namespace conclave::lifecycle

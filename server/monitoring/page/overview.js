@@ -24,7 +24,7 @@ const ALARMS = new Map([
   ["backup-missing", ["The cluster had a continuous backup, and its leader keeps none.",
     "Run `conclavectl backup status` as root for the location and the remedy."]],
   ["member-down", ["The leader has not heard from a member for 10 s.", "Start that member, or check its machine and network."]],
-  ["split-cluster", ["A listed member belongs to a cluster that was restored from this one. Both may serve.", "Run `conclavectl doctor`."]],
+  ["split-cluster", ["A member has another history, with writes that this cluster lacks. Only you can choose between them.", "Run `conclavectl doctor`."]],
   ["data-lost", ["The cluster has recovered without an operator, and may have lost writes.",
     "Run `conclavectl doctor` to see which, then `conclavectl recover --clear-alarm`."]],
   ["disk-damaged", ["The member has found damage in its files that it could not mend.", "Run `conclavectl scrub`, which names it."]],

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "activities.hpp"
+#include "conclave/raft/membership_change.hpp"
 
 /// The sending side of a snapshot: one chunk at a time, each answered with how far the receiver is, so a transfer goes on where it
 /// stopped.
@@ -18,13 +19,27 @@ void enter(Parts& p, SnapshotTransfer& transfer, Stage stage) {
   transfer.since_tick = p.ticks;
 }
 
-[[nodiscard]] Index lowest_useful(const Parts& p, const Progress& peer) { return std::max(p.log.base().index, peer.next()); }
+/// A membership of a restored cluster may name a voter without its directory. A member that has since replaced that voter would take
+/// the vote for its own, and could elect itself without the committed log. So its snapshot is from after the voter's removal.
+[[nodiscard]] Index lowest_useful(const Parts& p, MemberId id, const Progress& peer) {
+  Index lowest = std::max(p.log.base().index, peer.next());
+  bool was_unnamed_voter = false;
+  for (const auto& [since, membership] : p.memberships.history()) {
+    const auto record = std::ranges::find(membership.members, id, &Member::id);
+    if (record != membership.members.end()) {
+      was_unnamed_voter = was_unnamed_voter || (record->incarnation.is_zero() && is_voter(membership, id));
+    } else if (std::exchange(was_unnamed_voter, false) && since <= p.log.committed()) {
+      lowest = std::max(lowest, since);
+    }
+  }
+  return lowest;
+}
 
 /// Whether the shell's answer is what was asked for.
-[[nodiscard]] bool fits(const Parts& p, const Progress& peer, const SnapshotChunk& chunk) {
+[[nodiscard]] bool fits(const Parts& p, MemberId id, const Progress& peer, const SnapshotChunk& chunk) {
   const SnapshotTransfer& transfer = *peer.transfer;
   if (transfer.meta && *transfer.meta != chunk.meta) return false;
-  if (!transfer.meta && chunk.meta.last.index < lowest_useful(p, peer)) return false;
+  if (!transfer.meta && chunk.meta.last.index < lowest_useful(p, id, peer)) return false;
   if (chunk.meta.last.index > p.log.committed() || chunk.offset != transfer.offset) return false;
   return chunk.offset <= chunk.meta.total_bytes && chunk.bytes.size() <= chunk.meta.total_bytes - chunk.offset;
 }
@@ -40,7 +55,7 @@ void ask_for_snapshot_chunk(Parts& p, MemberId id, Progress& peer) {
   }
   p.out.snapshot_reads.push_back({.peer = id,
                                   .meta = transfer.meta,
-                                  .at_least = lowest_useful(p, peer),
+                                  .at_least = lowest_useful(p, id, peer),
                                   .offset = transfer.offset,
                                   .bytes_max = p.config.snapshot_chunk_bytes << transfer.doublings});
   enter(p, transfer, Stage::reading);
@@ -52,7 +67,7 @@ void on_snapshot_read(Parts& p, MemberId id, std::optional<SnapshotChunk> chunk)
   if (found == p.lead->peers.end() || !found->second.transfer) return;
   Progress& peer = found->second;
   if (peer.transfer->stage != Stage::reading) return;
-  if (!chunk || !fits(p, peer, *chunk)) {
+  if (!chunk || !fits(p, id, peer, *chunk)) {
     // What was pinned for this transfer may be gone: the next question is for any snapshot.
     peer.transfer->meta.reset();
     peer.transfer->offset = 0;

@@ -1,6 +1,7 @@
 #include "disasters/disasters_world.hpp"
 #include <algorithm>
 #include <array>
+#include <set>
 #include "conclave/restore/recovery.hpp"
 #include "disasters/obedient_operator.hpp"
 #include "site/site_world.hpp"
@@ -227,8 +228,16 @@ class DisastersWorld final : public SiteWorld {
            });
   }
 
+  [[nodiscard]] int histories_left() const {
+    std::set<ClusterId> clusters;
+    for (const auto& machine : site_.machines)
+      if (machine->directory() != nullptr) clusters.insert(machine->directory()->cluster);
+    if (site_.backup && !site_.backup->timelines().empty()) clusters.insert(site_.backup->timelines().back().copy.cluster);
+    return std::max(1, static_cast<int>(clusters.size()));
+  }
+
   void follow_the_doctor() {
-    constexpr int commands_max = 6;
+    const int commands_max = 2 * histories_left();
     for (const auto& machine : site_.machines) machine->reaches_backup = true;
     if (!has_any_copy())
       for (const auto& machine : site_.machines) machine->lose_disk();

@@ -77,10 +77,10 @@ void SimStorage::copy_from(const SimStorage& other) {
   log_disk().mutable_image() = other.log_disk().image();
 }
 
-std::unique_ptr<mvcc::Machine> SimStorage::read_all(const engine::BatchCodec& batches) const {
+std::unique_ptr<mvcc::Machine> SimStorage::read_all(const engine::BatchCodec& batches, Index last) const {
   std::unique_ptr<mvcc::Machine> machine = machine_of(image(), {}).value();
   for (const raft::EntryPtr& entry : log_disk().image().entries) {
-    if (entry->id.index <= machine->applied()) continue;
+    if (entry->id.index <= machine->applied() || entry->id.index > last) continue;
     Arena arena;
     static_cast<void>(machine->apply(entry->id.index, entry->id.term, engine::batch_of(*entry, *machine, batches, arena).value()));
   }

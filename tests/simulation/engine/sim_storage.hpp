@@ -46,8 +46,8 @@ class SimStorage {
   void restore(decltype(StateImage::rows) rows, raft::EntryId last);
   /// Makes a new disk a copy of what `other` has flushed.
   void copy_from(const SimStorage& other);
-  /// The state with every flushed entry applied, as a recovery reads it. Changes nothing.
-  [[nodiscard]] std::unique_ptr<mvcc::Machine> read_all(const engine::BatchCodec& batches) const;
+  /// The state with every flushed entry up to `last` applied, as a recovery reads it. Changes nothing.
+  [[nodiscard]] std::unique_ptr<mvcc::Machine> read_all(const engine::BatchCodec& batches, Index last = Index(UINT64_MAX)) const;
   /// Recovers from the disk. None are open before.
   [[nodiscard]] Result<engine::Recovered> open(const mvcc::MachineConfig& config, const engine::BatchCodec& batches);
   /// The process dies. The disk keeps what it must and, at random, some of what it may.

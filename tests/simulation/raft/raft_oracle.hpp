@@ -41,6 +41,8 @@ class RaftOracle {
   void saw_read_grant(MemberId member, const raft::ReadGrant& grant);
 
   [[nodiscard]] Index committed_max() const { return committed_.empty() ? Index() : committed_.rbegin()->first; }
+  /// Whether another entry was committed in its place.
+  [[nodiscard]] bool is_overwritten(raft::EntryId id) const { return committed_.contains(id.index) && committed_.at(id.index).id != id; }
   [[nodiscard]] std::size_t terms_led() const { return leaders_.size(); }
   [[nodiscard]] std::size_t losses() const { return lost_.size(); }
 

@@ -9,6 +9,15 @@ namespace {
 /// A survey takes seconds, and cannot know of a disk that was mounted meanwhile.
 constexpr Duration survey_span = seconds(6);
 
+/// Without the tail of a deposed leader, whose keys a client may have written again with success.
+SavedState committed_state(const Site& site, const DataDirectory& directory) {
+  const RaftOracle& raft = directory.life->raft;
+  Index last = raft.committed_max();
+  for (const raft::EntryPtr& entry : directory.storage->log_disk().image().entries)
+    if (raft.is_overwritten(entry->id)) last = std::min(last, entry->id.index.prev());
+  return save_state(directory, *directory.storage->read_all(site.batches, last), directory.newest_membership());
+}
+
 /// A key that the history of `other` has acknowledged, that `other` has and that `kept` lacks; empty: there is none.
 std::string endangered_key(const SavedState& other, const std::vector<KeptKey>& kept) {
   std::set<std::string_view> keys;
@@ -55,7 +64,7 @@ void check_recovery(const Site& site, const ListedMachine& machine, const lifecy
         std::ranges::any_of(diagnosis.unseen, [&](const std::string& unseen) { return unseen.starts_with(name); });
     require(other->engine() == nullptr || !other->engine()->core().is_leader() || (is_unseen && !is_unattended),
             [&] { return machine.listed().name + " recovers although " + name + " leads"; });
-    check_copy(read_state(*other->directory(), site.batches), name, is_unseen);
+    check_copy(committed_state(site, *other->directory()), name, is_unseen);
   }
   const bool names_backup = std::ranges::count(diagnosis.unseen, lifecycle::the_backup) != 0;
   require(findings.survey.backup_problem.empty() || names_backup,
@@ -69,7 +78,7 @@ void check_recovery(const Site& site, const ListedMachine& machine, const lifecy
 }
 
 void check_yield(const Site& site, const ListedMachine& machine) {
-  const SavedState own = read_state(*machine.directory(), site.batches);
+  const SavedState own = committed_state(site, *machine.directory());
   const auto has_all = [&](const ClusterLife& life) {
     return life.parent == own.life && endangered_key(own, life.restored).empty();
   };
@@ -80,9 +89,8 @@ void check_yield(const Site& site, const ListedMachine& machine) {
 void check_eviction(const Site& site, const ListedMachine& machine, const lifecycle::Diagnosis& diagnosis) {
   const auto kept = std::ranges::find(site.oracle.lives(), diagnosis.newest->cluster, &ClusterLife::cluster);
   const std::string& name = machine.listed().name;
-  require(
-      endangered_key(read_state(*machine.directory(), site.batches), kept->restored).empty() || names_writes_of(diagnosis, name),
-      [&] { return name + " is to give up acknowledged writes, and the doctor does not say so"; });
+  require(endangered_key(committed_state(site, *machine.directory()), kept->restored).empty() || names_writes_of(diagnosis, name),
+          [&] { return name + " is to give up acknowledged writes, and the doctor does not say so"; });
 }
 
 }  // namespace conclave::sim

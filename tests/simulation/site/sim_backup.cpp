@@ -32,7 +32,10 @@ void SimBackup::confirm_successor_of(ClusterId cluster) {
 
 void SimBackup::reclaim(ClusterId cluster) {
   if (find(cluster) == nullptr) return;
-  if (timelines_.back().copy.cluster == cluster) return confirm_successor_of(timelines_.back().copy.parent_cluster);
+  if (timelines_.back().copy.cluster == cluster) {
+    for (const Timeline& timeline : timelines_) confirm_successor_of(timeline.copy.cluster);
+    return;
+  }
   while (timelines_.back().copy.cluster != cluster) revoke(timelines_.back().copy.cluster);
   timelines_.back().outdated = false;
 }

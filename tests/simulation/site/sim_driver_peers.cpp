@@ -100,7 +100,7 @@ void SimDriver::execute(const action::ChangeMembers& request) {
     client().submit(request.verb == action::ChangeMembers::Verb::remove_self
                         ? Ask{Ask::MemberRemove{config_.name}}
                         : Ask{Ask::MemberAdd{config_.name, config_.peer_address, request.standby, request.replica}},
-                    seconds(30), end);
+                    seconds(5), end);
   });
 }
 

@@ -277,8 +277,11 @@ void Examination::advise_reclaim() {
       std::string("has replaced this one, stop this one instead of going on");
   if (losses.empty()) {
     if (!newest.recovered || own == stored.begin() || own[-1].timeline != newest.parent) return;
-    losses.push_back(describe_loss(newest, own[-1]));
-    problem = "the cluster that this one has replaced went on writing to the backup, so a restore would refuse";
+    for (auto earlier = stored.begin(); earlier + 1 != own; ++earlier)
+      if (is_child_of(earlier[1], *earlier) && lacks_writes_of(earlier[1], *earlier))
+        losses.push_back(describe_loss(earlier[1], *earlier));
+    if (lacks_writes_of(newest, own[-1])) losses.push_back(describe_loss(newest, own[-1]));
+    problem = "a cluster that this one has replaced went on writing to the backup, so a restore would refuse";
   }
   result_.loses = listing(losses, "; ");
   conclude(Step::reclaim, std::move(problem), {result_.leader});
@@ -310,11 +313,12 @@ void Examination::without_leader() {
         "a recovery has replaced the timeline of " + describe(*result_.newest) + ", and its successor may be on " + listing(silent),
         silent);
   // No recovery takes place beside a cluster that serves.
-  const auto serving = std::ranges::find_if(result_.copies, &StateCopy::serves);
-  if (serving == result_.copies.end()) return advise_recovery(voters);
   Names rivals;
-  for (const StateCopy& copy : result_.copies)
-    if (copy.kind == StateCopy::Kind::member && is_same_history(copy, *serving)) rivals.push_back(copy.holder);
+  for (const StateCopy& copy : result_.copies) {
+    const auto serves_it = [&](const StateCopy& other) { return other.serves && is_same_history(copy, other); };
+    if (copy.kind == StateCopy::Kind::member && std::ranges::any_of(result_.copies, serves_it)) rivals.push_back(copy.holder);
+  }
+  if (rivals.empty()) return advise_recovery(voters);
   result_.loses = listing(writes_given_up(*result_.newest), "; ");
   conclude(Step::evict, "another history than that of " + describe(*result_.newest) + " serves on " + listing(rivals), rivals);
 }

@@ -84,8 +84,13 @@ std::optional<rejoin::Step> judge_succession(const OwnDirectory& own, std::span<
     if (!answer.report || !answer.report->leads || copies.empty() || is_same_history(copies.front(), own.copy)) continue;
     const StateCopy& successor = copies.front();
     const bool is_child = is_child_of(successor, own.copy);
+    // After two recoveries, the timeline between them may be what the leader has set aside.
+    const auto passes_on_all = [&](const StateCopy& copy) {
+      return (&copy == &successor || is_child_of(successor, copy)) && is_child_of(copy, own.copy) &&
+             !lacks_writes_of(copy, own.copy);
+    };
     const bool loses_nothing =
-        own.copy.index.is_zero() || !lacks_writes_of(successor, own.copy) || (is_child && mutants::yield_later_writes);
+        own.copy.index.is_zero() || std::ranges::any_of(copies, passes_on_all) || (is_child && mutants::yield_later_writes);
     // A restore has not looked at the members, so it may be a test or a mistake.
     const bool has_ended =
         !own.copy.successor_revision.is_zero() || (has_lost_quorum(own, answers) && !may_have_quorum(own, answers));

@@ -56,7 +56,7 @@ struct SuccessorFiles {
 [[nodiscard]] Result<void> confirm_succession(const std::string& location, const std::string& endpoint, TimelineId successor);
 
 /// Makes a restore give the state of `self`, which has its backup there: revokes all later successions, or if there are none,
-/// confirms its own. The other timelines' backups stay.
+/// confirms its own and all before it. The other timelines' backups stay.
 [[nodiscard]] Result<void> reclaim(const std::string& location, const std::string& endpoint, const backup::History& self);
 
 /// Where the cluster with this lineage keeps its backup. It becomes the successor if the newest
