@@ -20,11 +20,11 @@ class Transfers(TestCase):
         self.cluster.move_leader(0)
         self.write_all()
 
-    def write_all(self):
-        """Not as JSON: on a slow machine that takes longer than a member keeps a connection that is not read."""
+    def write_all(self, after_each=lambda: None):
         value = base64.b64encode(os.urandom(MIB * 3 // 4))
         for number in range(VALUES):
             self.cluster.ctl("--timeout", f"{TIMEOUT}s", "put", number, input=value.decode(), endpoints=self.cluster[0].endpoint)
+            after_each()
         return base64.b64encode(value).decode()
 
     def test_a_member_that_fell_behind_needs_no_memory_for_two_states(self):
@@ -42,12 +42,13 @@ class Transfers(TestCase):
         print(f"peak: {resident(behind.pid, peak=True) // MIB} MiB", flush=True)
         self.assertLess(resident(behind.pid, peak=True) // MIB, MEMORY_MIB * 7 // 8)
 
-    def test_an_export_that_is_not_read_gives_way_to_the_writers(self):
+    def test_an_export_that_is_read_slowly_gives_way_to_the_writers(self):
         self.start(1)
         with urllib.request.urlopen(self.cluster[0].url + "/v3/maintenance/snapshot", b"{}", TIMEOUT) as export:
-            export.readline()
-            self.write_all()
-            self.assertIn(b"overwritten during this snapshot", export.read()[-1000:])
+            parts = [export.readline()]
+            # A member closes a connection that is not read at all, and on a slow machine before the writes are done.
+            self.write_all(lambda: parts.append(export.read(MIB // 16)))
+            self.assertIn(b"overwritten during this snapshot", b"".join([*parts, export.read()])[-1000:])
 
 
 if __name__ == "__main__":

@@ -76,7 +76,7 @@ def alarms_of(rule):
 
 def alarms():
     texts = dict(json.loads(re.search(r"const ALARMS = new Map\((.*?),\n\]\);", read("server/monitoring/page/overview.js"), re.S)[1] + "]"))
-    raised = re.findall(r'"([a-z-]+)"', re.search(r'"disk-low".*?\}', read("server/engine/include/conclave/engine/types.hpp"), re.S)[0])
+    raised = re.findall(r'^    \{"([a-z-]+)"', read("common/base/include/conclave/base/alarms.hpp"), re.M)
     assert set(texts) == set(raised), f"the dashboard and the engine differ in {set(texts) ^ set(raised)}"
     for name, (meaning, remedy) in texts.items():
         alerts = ", ".join(f"`{rule['alert']}`" for rule in rules() if name in alarms_of(rule))
