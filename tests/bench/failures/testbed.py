@@ -1,0 +1,109 @@
+"""The cluster of one run, and the faults that it can suffer.
+
+Hosts go by their role when the run began: L leads, F, G, H and I follow, and C has the clients. "FG" means both F and G.
+"""
+import argparse
+import dataclasses
+import pathlib
+import time
+from collections.abc import Callable
+
+from harness import wait_for
+
+from .clients import GoClients
+from .disks import HANG_MS, Disk
+from .members import Member, conclave_flags, etcd_flags
+from .network import CLIENTS, Links, Network
+from .tools import Tools
+
+CLOUD_FLUSH_MS = 5
+
+
+@dataclasses.dataclass(frozen=True)
+class Needs:
+    members: int = 3
+    slow_disks: bool = False
+    much_data: bool = False
+    early_snapshots: bool = False
+
+
+class Testbed:
+    def __init__(self, options: argparse.Namespace, needs: Needs, logs: pathlib.Path) -> None:
+        self.options, self.needs, self.logs = options, needs, logs
+        self.is_conclave = options.inside == "conclave"
+        tools, hosts = Tools(options.work), range(1, needs.members + 1)
+        self.network = Network(hosts, tools.late_packets())
+        members = []
+        for host in hosts:
+            disk = Disk(options.work / "disks" / str(host), tools.slow_flushes() if needs.slow_disks else None)
+            members.append(Member(host, self.network.on(host, *self._command(host, hosts)), disk, logs))
+            members[-1].start()
+        wait_for(f"all members take writes; see {logs}", lambda: all(member.takes_writes() for member in members))
+        leader = wait_for("a leader", lambda: next(filter(Member.leads, members), None))
+        self.endpoints = ",".join(member.native for member in members)
+        self.members = dict(zip("LFGHI", sorted(members, key=lambda member: member is not leader)))
+        self.roles = "".join(self.members)
+        self.go = GoClients(tools.load(), {role: member.api for role, member in self.members.items()}, logs)
+
+    def _command(self, host: int, hosts: range) -> list[str]:
+        if not self.is_conclave:
+            return [str(self.options.etcd), *etcd_flags(host, hosts), *(["--snapshot-count", "1000"] if self.needs.early_snapshots else [])]
+        command = [str(self.options.bin / "conclaved"), *conclave_flags(host, hosts)]
+        if self.needs.early_snapshots:
+            command += ["--snapshot-entries", "1000"]
+        if not self.needs.much_data:
+            command += ["--preallocate-bytes", "4MiB"]  # starts sooner
+        return command
+
+    def leader(self) -> str | None:
+        return next((role for role, member in self.members.items() if member.leads()), None)
+
+    def term(self) -> int:
+        return max(member.term() for member in self.members.values())
+
+    def hosts(self, roles: str) -> list[int]:
+        return [CLIENTS if role == "C" else self.members[role].host for role in roles]
+
+    def links(self, sources: str, targets: str) -> Links:
+        return {(source, target) for source in self.hosts(sources) for target in self.hosts(targets) if source != target}
+
+    def both_ways(self, some: str, others: str) -> Links:
+        return self.links(some, others) | self.links(others, some)
+
+    def drop(self, sources: str, targets: str, match: str = "") -> None:
+        self.network.drop(self.links(sources, targets), match)
+
+    def cut(self, some: str, others: str, match: str = "") -> None:
+        self.network.drop(self.both_ways(some, others), match)
+
+    def kill(self, role: str) -> None:
+        self.members[role].process.kill()
+
+    def set_flush_time(self, roles: str, ms: int) -> None:
+        for role in roles:
+            self.members[role].disk.set_flush_time(ms)
+
+    def stall(self, roles: str, ms: int) -> None:
+        self.set_flush_time(roles, HANG_MS)
+        time.sleep(ms / 1e3)
+        self.set_flush_time(roles, 0)
+
+    def spread_out(self, round_trip_ms: int, flush_ms: int = CLOUD_FLUSH_MS) -> None:
+        """Gives healthy members the distances and disks of a cloud."""
+        self.set_flush_time(self.roles, flush_ms)
+        self.network.delay(self.links(self.roles, self.roles), round_trip_ms / 2)
+
+    def alternate(self, fail: Callable[[], None], failed_ms: int, mend: Callable[[], None], mended_ms: int) -> None:
+        end = time.monotonic() + self.options.seconds
+        while time.monotonic() + failed_ms / 1e3 < end:
+            fail()
+            time.sleep(failed_ms / 1e3)
+            mend()
+            time.sleep(mended_ms / 1e3)
+
+    def heal(self) -> None:
+        """Killed members stay down, and throttled links stay narrow."""
+        self.network.stop_dropping()
+        self.network.set_late(set())
+        self.set_flush_time(self.roles, 0)
+        self.go.stop("flood", "list")
