@@ -29,6 +29,14 @@ foreach(script IN LISTS scripts)
 endforeach()
 set_tests_properties(cluster_doctor PROPERTIES TIMEOUT 900 COST 100)
 
+# Hung disks and greedy clients; ./dev bench failures measures the timing. Python cannot load a client library that has sanitizers.
+if(NOT CONCLAVE_SANITIZE)
+  foreach(part clients http_waiters hung_disks renewals)
+    conclave_script_test(failures_${part} failures/${part}_test.py TIMEOUT 600 ARGS "${bin}")
+    conclave_uses_python_package(failures_${part})
+  endforeach()
+endif()
+
 # Two rounds of each disaster; by hand with more (docs/internals/testing.md).
 conclave_script_test(disaster disaster/disaster.py TIMEOUT 600 COST 100 DISK ARGS "${bin}" --seed 0 --rounds 14)
 

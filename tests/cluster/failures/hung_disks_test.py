@@ -1,0 +1,132 @@
+#!/usr/bin/env python3
+"""hung_disks_test.py BIN_DIR [TEST...]: leases, health checks and clients while flushes hang."""
+import concurrent.futures
+import contextlib
+import threading
+import time
+
+from fixtures import ClusterTest
+from harness import encode, main, wait_for
+
+TTL = 8  # seconds
+
+
+class HungDisks(ClusterTest):
+    def setUp(self):
+        super().setUp()
+        library = self.programs.parent / "tests/server/libhanging_disk.so"
+        self.assertTrue(library.exists(), f"{library} is missing: build the target hanging_disk")
+        self.start(3, environment={"LD_PRELOAD": str(library), "CONCLAVE_TEST_HANG": str(self.folder)})
+
+    @contextlib.contextmanager
+    def hanging(self, *members):
+        switches = [self.folder / str(member.pid) for member in members]
+        for switch in switches:
+            switch.touch()
+        try:
+            yield
+        finally:
+            for switch in switches:
+                switch.unlink()
+
+
+class NothingCommits(HungDisks):
+    def renew_on_stream(self, member, lease):
+        """Renews each second until the test ends. The returned future is done before that only if a renewal failed."""
+        stream, ended = self.stream(member, "/v3/lease/keepalive"), threading.Event()
+
+        def renew():
+            stream.request({"ID": str(lease.id)})
+            self.assertIn(int(stream.result().get("TTL", 0)), range(1, TTL + 1), f"the TTL from {member.name}")
+
+        def keep_renewing():
+            while not ended.wait(1):
+                renew()
+
+        # Only its second request tells a long-lived stream from a single renewal.
+        renew()
+        renew()
+        pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(1))
+        self.addCleanup(ended.set)
+        return pool.submit(keep_renewing)
+
+    def hold_leases(self):
+        """One native lease and one on a stream, at the leader and at a follower. Each has a key."""
+        self.leases, self.renewers, self.keys = [], [], []
+        for member in self.leader, self.followers[0]:
+            client = self.client(member)
+            native, streamed = client.lease(TTL), client.grant_lease(TTL)
+            self.leases.append(native)
+            self.renewers.append(self.renew_on_stream(member, streamed))
+            for key, lease in (f"native/{member.name}", native), (f"stream/{member.name}", streamed):
+                client.put(key, "held", lease=lease)
+                self.keys.append(key)
+
+    def check_held(self):
+        for renewer in self.renewers:
+            if renewer.done():
+                renewer.result()
+        self.assertEqual([lease.lost.is_set() for lease in self.leases], [False, False], "native leases lost at [leader, follower]")
+        return True
+
+    def await_alarm(self, value):
+        for member in self.cluster.members:
+            wait_for(f"commit-stalled is {value} at {member.name}",
+                     lambda: self.check_held() and member.metrics().get('conclave_alarm{alarm="commit-stalled"}', 0) == value)
+
+    def check_stall_is_reported(self):
+        self.await_alarm(1)
+        wait_for("a leader logs the stall", lambda: any("nothing commits" in member.output() for member in self.cluster.members))
+        for member in self.cluster.members:
+            self.assertEqual(member.get("/health")[0], 503, member.name)
+            for path in "/readyz", "/livez", "/health?serializable=true":
+                wait_for(f"{path} passes at {member.name}", lambda: member.get(path)[0] == 200, details=lambda: member.get(path))
+        for words in ["health"], ["doctor", "--accept", "no-backup"]:
+            ran = self.cluster.ctl("--timeout", "3s", *words, code=None)
+            self.assertNotEqual(ran.returncode, 0, ran.stdout)
+
+    def check_leases_survive(self, members):
+        client = self.client()
+        self.hold_leases()
+        client.put("abandoned", "", lease=client.grant_lease(TTL))
+        with self.hanging(*members):
+            overdue = time.monotonic() + 1.5 * TTL
+            self.check_stall_is_reported()
+            wait_for("the disks have hung for longer than the TTL", lambda: self.check_held() and time.monotonic() > overdue)
+        self.await_alarm(0)
+        wait_for("the lease that nobody renews ends", lambda: client.get("abandoned") is None)
+        self.check_held()
+        self.assertEqual([key for key in self.keys if client.get(key) is None], [])
+        wait_for("health passes", lambda: self.cluster.ctl("health", code=None).returncode == 0)
+
+    def test_renewed_leases_survive_while_all_disks_hang(self):
+        self.check_leases_survive(self.cluster.members)
+
+    def test_renewed_leases_survive_while_the_disks_of_both_followers_hang(self):
+        self.check_leases_survive(self.followers)
+
+
+class OneFollower(HungDisks):
+    def test_it_sends_its_clients_away_until_its_disk_is_back(self):
+        follower, client = self.followers[0], self.client(self.leader)
+        watch = self.stream(follower, "/v3/watch")
+        watch.request({"create_request": {"key": encode("quiet")}})
+        self.assertTrue(watch.result()["created"])
+
+        def error_of(*words):
+            return self.cluster.ctl("--timeout", "2s", *words, endpoints=follower.endpoint, code=None).stderr
+
+        with self.hanging(follower):
+            for number in range(100):
+                client.put("k", str(number))
+            for words in ("get", "k"), ("put", "refused", "v"):
+                wait_for(f"the follower refuses a {words[0]}", lambda: "disk hangs" in error_of(*words), details=lambda: error_of(*words))
+            self.assertEqual(follower.get("/readyz")[0], 503)
+            self.assertIn("(end)", watch.read(-1))
+        wait_for("the follower is ready", lambda: follower.get("/readyz")[0] == 200)
+        self.assertEqual(self.cluster.ctl("get", "k", endpoints=follower.endpoint).stdout, "k\n99\n")
+        self.cluster.ctl("put", "k", "back", endpoints=follower.endpoint)
+
+
+if __name__ == "__main__":
+    main()
