@@ -2,6 +2,7 @@
 
 #include "conclave/base/limits.hpp"
 #include "conclave/recipes_core/record.hpp"
+#include "conclave/recipes_core/run_together.hpp"
 #include "conclave/recipes_core/work_queue.hpp"
 #include "item_claim.hpp"
 
@@ -175,11 +176,16 @@ Task<Result<std::vector<std::string>>> WorkQueue::acknowledge_batch(std::vector<
     auto together = acknowledge_together(some, call);
     const Result<bool> all = co_await std::move(together);
     if (!all) co_return failure(all.error());
-    for (std::size_t i = 0; !*all && i < some.size(); ++i) {
-      auto alone = acknowledge(some[i], {}, call);
-      const Result<bool> one = co_await std::move(alone);
-      if (!one && one.error().code != Errc::fenced) co_return failure(one.error());
-    }
+    if (*all) continue;
+    std::vector<Task<Result<bool>>> singles;
+    for (const TakenItemPtr& item : some) singles.push_back(acknowledge(item, {}, call));
+    auto alone = run_together(std::move(singles));
+    const std::vector<Result<bool>> results = co_await std::move(alone);
+    std::optional<Error> error;  // an unknown outcome must not be hidden by a definite one
+    for (const Result<bool>& one : results)
+      if (!one && one.error().code != Errc::fenced && (!error || one.error().certainty() == Certainty::unknown))
+        error = one.error();
+    if (error) co_return failure(*error);
   }
   std::vector<std::string> lost;
   for (const TakenItemPtr& item : items)

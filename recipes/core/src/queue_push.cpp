@@ -5,6 +5,7 @@
 #include "conclave/base/hex.hpp"
 #include "conclave/base/limits.hpp"
 #include "conclave/base/little_endian.hpp"
+#include "conclave/recipes_core/run_together.hpp"
 #include "conclave/recipes_core/work_queue.hpp"
 
 namespace conclave::recipes::core {
@@ -119,7 +120,10 @@ Task<Result<std::vector<Pushed>>> WorkQueue::push_items(WorkQueue self, std::vec
   std::vector<Pushed> pushed;
   std::vector<PlannedPush> pushes;
   std::set<std::string> ids;
-  std::map<milliseconds, std::pair<LeaseId, std::size_t>> delays;  // items with the same delay share a lease
+  // Items with the same delay share a lease: the number of its grant, and the items so far.
+  std::map<milliseconds, std::pair<std::size_t, std::size_t>> delays;
+  std::vector<Task<Result<LeaseId>>> grants;
+  std::vector<std::pair<std::size_t, std::size_t>> delayed;  // the numbers of a push and of its grant
   for (PushRequest& request : requests) {
     ItemRecord record;
     record.item = request.id.empty() ? random_id(store) : request.id;
@@ -138,19 +142,24 @@ Task<Result<std::vector<Pushed>>> WorkQueue::push_items(WorkQueue self, std::vec
       puts.push_back(put_ready(self.keys_, record));
       continue;
     }
-    std::pair<LeaseId, std::size_t>& delay = delays[request.delay];
+    std::pair<std::size_t, std::size_t>& delay = delays[request.delay];
     if (delay.second++ % 1000 == 0) {
-      auto granting = grant_delay(store, request.delay, "delay of " + record.item, call);
-      Result<LeaseId> lease = co_await std::move(granting);
-      if (!lease) {  // definite, whatever became of the lease: no item is attached to it
-        const Errc code = lease.error().certainty() == Certainty::definite ? lease.error().code : Errc::not_sent;
-        co_return fail(code, "the item was not pushed: " + lease.error().message());
-      }
-      delay.first = *lease;
+      delay.first = grants.size();
+      grants.push_back(grant_delay(store, request.delay, "delay of " + record.item, call));
     }
+    delayed.emplace_back(pushes.size() - 1, delay.first);
     puts.push_back({self.keys_.held_item(record.item), to_json(record)});
-    puts.push_back({self.keys_.delay(record.item), {}, delay.first});
+    puts.push_back({self.keys_.delay(record.item), {}});
   }
+  auto granting = run_together(std::move(grants));
+  const std::vector<Result<LeaseId>> leases = co_await std::move(granting);
+  for (const Result<LeaseId>& lease : leases) {
+    if (lease) continue;
+    // Definite, whatever became of the lease: no item is attached to it.
+    const Errc code = lease.error().certainty() == Certainty::definite ? lease.error().code : Errc::not_sent;
+    co_return fail(code, "the item was not pushed: " + lease.error().message());
+  }
+  for (const auto& [push, grant] : delayed) pushes[push].puts.back().lease = *leases[grant];
   auto writing = write_pushes(store, std::move(pushes), std::move(pushed), std::move(call));
   Result<std::vector<Pushed>> written = co_await std::move(writing);
   co_return written;

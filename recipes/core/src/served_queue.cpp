@@ -3,6 +3,7 @@
 
 #include "conclave/base/limits.hpp"
 #include "conclave/base/name_hash.hpp"
+#include "conclave/recipes_core/run_together.hpp"
 #include "conclave/recipes_core/served.hpp"
 
 namespace conclave::recipes::core::served {
@@ -211,7 +212,10 @@ Task<Result<bool>> settle(Attempt attempt, QueueKeys keys, std::vector<Guard> cl
     if (!one && one.error().code == Errc::fenced) lost += " " + item_of_claim(keys, claims[index].key);
     if (!one && one.error().code != Errc::fenced) all = one;
   }
-  for (const LeaseId lease : own_leases) (void)co_await revoke_if_empty(attempt, lease);
+  std::vector<Task<bool>> revocations;
+  for (const LeaseId lease : own_leases) revocations.push_back(revoke_if_empty(attempt, lease));
+  auto revoking = run_together(std::move(revocations));
+  (void)co_await std::move(revoking);
   if (all && !lost.empty())
     co_return fail(Errc::fenced, "all is done but for these items, which were no longer held, or fenced by conclave-guard:" + lost);
   co_return all;

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "conclave/recipes_core/place.hpp"
+#include "conclave/recipes_core/run_together.hpp"
 #include "conclave/scheduler/board.hpp"
 #include "conclave/scheduler_core/schedule_runs.hpp"
 #include "reads.hpp"
@@ -35,6 +36,17 @@ Task<Result<bool>> refuse_if_paused(Store& store, Keys keys, std::string schedul
   const Result<ScheduleRecord> record = schedule_from_json((*row)->value);
   if (!record || !record->paused) co_return true;
   co_return fail(Errc::already_exists, "cannot retry a run of schedule '" + schedule + "': it is paused; resume it first");
+}
+
+Task<Result<std::uint64_t>> count_changed(std::vector<Task<Result<bool>>> changes) {
+  auto changing = recipes::core::run_together(std::move(changes));
+  const std::vector<Result<bool>> results = co_await std::move(changing);
+  std::uint64_t done = 0;
+  for (const Result<bool>& changed : results) {
+    if (!changed) co_return fail(changed.error());
+    if (*changed) ++done;
+  }
+  co_return done;
 }
 
 }  // namespace
@@ -72,7 +84,7 @@ Task<Result<bool>> Board::one(HubPtr hub, Keys keys, std::string job, What what,
   co_return fail(Errc::overloaded, "the job keeps being changed concurrently; try again");
 }
 
-/// Changes unassigned jobs in batches. If a batch conflicts with another write, its jobs are changed one by one.
+/// Changes unassigned jobs in batches. If a batch conflicts with another write, its jobs are changed each alone.
 Task<Result<std::uint64_t>> Board::together(HubPtr hub, Keys keys, std::vector<JobChange> changes, What what, Call call) {
   std::uint64_t done = 0;
   for (std::size_t from = 0; from < changes.size(); from += changes_max) {
@@ -84,12 +96,12 @@ Task<Result<std::uint64_t>> Board::together(HubPtr hub, Keys keys, std::vector<J
     if (!reply) co_return fail(std::move(reply.error()));
     const bool all = txn_succeeded(*reply).value_or(false);
     if (all) done += some.size();
-    for (std::size_t i = 0; !all && i < some.size(); ++i) {
-      auto changing = one(hub, keys, some[i].job, what, call);
-      Result<bool> changed = co_await std::move(changing);
-      if (!changed) co_return fail(std::move(changed.error()));
-      if (*changed) ++done;
-    }
+    std::vector<Task<Result<bool>>> singles;
+    for (std::size_t i = 0; !all && i < some.size(); ++i) singles.push_back(one(hub, keys, some[i].job, what, call));
+    auto changing = count_changed(std::move(singles));
+    const Result<std::uint64_t> changed = co_await std::move(changing);
+    if (!changed) co_return fail(changed.error());
+    done += *changed;
   }
   co_return done;
 }
@@ -108,14 +120,12 @@ Task<Result<std::uint64_t>> Board::each(HubPtr hub, Keys keys, std::string name,
     }
     const std::int64_t now = hub->store().wall_millis();
     std::vector<JobChange> idle;
+    std::vector<Task<Result<bool>>> stops;
     for (const auto& [job, row] : shown->jobs) {
       const auto after = changed_record(row.record, what == What::retry, now);
       if (after) idle.push_back({job, row.changed, *after});
       if (after || what == What::retry || !is_active(row.record.phase)) continue;
-      auto changing = one(hub, keys, job, what, call);
-      Result<bool> changed = co_await std::move(changing);
-      if (!changed) co_return fail(std::move(changed.error()));
-      if (*changed) ++done;
+      stops.push_back(one(hub, keys, job, what, call));
     }
     // Create the elements that the leader has not added yet as cancelled, so that it cannot add them later.
     const bool adds = what == What::cancel && name == shown->spec.id && shown->jobs.size() < shown->spec.count;
@@ -124,6 +134,11 @@ Task<Result<std::uint64_t>> Board::each(HubPtr hub, Keys keys, std::string name,
         idle.push_back({job, Revision(), *changed_record(JobRecord(), false, now)});
     auto changing = together(hub, keys, std::move(idle), what, call);
     Result<std::uint64_t> changed = co_await std::move(changing);
+    if (!changed) co_return fail(std::move(changed.error()));
+    done += *changed;
+    // Last, or the leader would give the freed places to elements that are about to be cancelled.
+    auto stopping = count_changed(std::move(stops));
+    changed = co_await std::move(stopping);
     if (!changed) co_return fail(std::move(changed.error()));
     done += *changed;
     if (!adds) co_return done;
@@ -195,15 +210,19 @@ Task<Result<std::uint64_t>> Board::abandon(HubPtr hub, Keys keys, std::string ag
     if (!picture) co_return fail(std::move(picture.error()));
     if (picture->agents.contains(agent))
       co_return fail(Errc::already_exists, "cannot abandon agent '" + agent + "': it is registered; drain it, or cancel its jobs");
-    bool has_conflict = false;
+    std::vector<Task<Result<Reply>>> writes;
     for (const auto& [job, assignment] : picture->assignments) {
       if (assignment.agent != agent) continue;
       std::optional<Write> write = write_of(Lose{job}, *picture, keys, Guard(), hub->store().wall_millis());
       if (!write) continue;
       write->guards.clear();  // a user is no leader; the write's own compares fence it
-      auto writing = execute(hub->store(), std::move(*write), call);
-      Result<Reply> reply = co_await std::move(writing);
-      if (!reply) co_return fail(std::move(reply.error()));
+      writes.push_back(execute(hub->store(), std::move(*write), call));
+    }
+    auto writing = recipes::core::run_together(std::move(writes));
+    const std::vector<Result<Reply>> replies = co_await std::move(writing);
+    bool has_conflict = false;
+    for (const Result<Reply>& reply : replies) {
+      if (!reply) co_return fail(reply.error());
       const bool is_lost = txn_succeeded(*reply).value_or(false);
       done += is_lost ? 1 : 0;
       has_conflict = has_conflict || !is_lost;
