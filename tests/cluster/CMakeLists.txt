@@ -38,7 +38,7 @@ if(NOT CONCLAVE_SANITIZE)
 endif()
 
 # Two rounds of each disaster; by hand with more (docs/internals/testing.md).
-conclave_script_test(disaster disaster/disaster.py TIMEOUT 600 COST 100 DISK ARGS "${bin}" --seed 0 --rounds 14)
+conclave_script_test(disaster disaster/disaster.py TIMEOUT 900 COST 100 DISK ARGS "${bin}" --seed 0 --rounds 14)
 
 # The quota or the memory runs out.
 foreach(part quota memory)

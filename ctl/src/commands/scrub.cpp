@@ -13,6 +13,7 @@ constexpr milliseconds scrub_wait_max = std::chrono::hours(24);
 /// For a member that has to rejoin: until it leaves or listens again, and until it is admitted.
 constexpr milliseconds scrub_leave_wait_max = std::chrono::seconds(15);
 constexpr milliseconds scrub_rejoin_wait_max = std::chrono::minutes(2);
+constexpr std::chrono::seconds scrub_standstill_max{60};
 
 std::string scrubbed_size(const Json& status) {
   return std::to_string((status["read_bytes"].get<std::uint64_t>() + (1U << 20U) - 1) >> 20U) + " MiB";
@@ -36,11 +37,17 @@ Result<Json> scrub_member(const Session& session, const Json& member) {
   Json problem = "", read_bytes = 0;
   std::string shown;
   auto shown_at = std::chrono::steady_clock::now();
+  Json last_status;
+  auto changed_at = shown_at;
   for (const Deadline whole(scrub_wait_max); whole.pause_for_next_round();) {
     auto status = scrub_status(session, member, (*first)["since"].dump());
     const bool is_silent = !status && status.error().code != Errc::no_leader;
     if (!status && !(is_silent ? silence : waiting).pause_for_next_round()) return status;
     if (!is_silent) silence = Deadline(scrub_leave_wait_max);
+    if (!status || (*status)["waits_for"] != "" || std::exchange(last_status, *status) != *status)
+      changed_at = std::chrono::steady_clock::now();
+    if (std::chrono::steady_clock::now() - changed_at > scrub_standstill_max)
+      return fail(Errc::timeout, "its scrub has made no progress for a minute; check its disk");
     if (status) {
       waiting = Deadline(scrub_rejoin_wait_max);
       read_bytes = std::max(read_bytes, (*status)["read_bytes"]);

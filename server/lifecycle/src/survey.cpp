@@ -44,7 +44,7 @@ void list_stored_copies(const Options& options, const OwnView& view, Survey& sur
                                                  : later_writes_beside(survey.stored.back(), plan);
     survey.backup_problem = problem ? *problem : problem.error().context;
     if (!copies)
-      survey.backup_problem = view.self.name + " cannot read it" +
+      survey.backup_problem = view.self.name + " cannot read the backup" +
                               (plan.key_file.empty() ? "" : " with its key file " + plan.key_file) + ": " + survey.backup_problem;
     if (survey.backup_problem.empty()) survey.backup_problem = damage;
     survey.backup_is_forked = copies && !problem && problem.error().code == Errc::wrong_cluster;

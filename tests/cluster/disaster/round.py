@@ -105,7 +105,8 @@ class Round:
             return None
         if not restored:
             return rule.check_moment(self.site, members, allowed, self.model.moments[1::3])
-        return rule.check_moment(self.site, members, [rule.as_restored(moment) for moment in allowed])
+        by_clock = rule.revision_by_clock(members[0])
+        return rule.check_moment(self.site, members, [rule.as_restored(moment, by_clock) for moment in allowed])
 
     def founder_serves(self, cause):
         """With --restore-from the first listed member reads the backup. If it names `cause` instead, nobody may serve."""

@@ -3,6 +3,7 @@ import copy
 import dataclasses
 import json
 import re
+import time
 
 from deployment import ROOT_PASSWORD
 from harness import decode, encode, wait_for
@@ -71,9 +72,15 @@ def read_state(site, members, token):
     return found
 
 
-def as_restored(moment):
+def revision_by_clock(member):
+    """Its revision, if that is the count of microseconds from 2026 to a recent moment, as after --restore-from; otherwise zero."""
+    revision = int(member.status()["header"]["revision"])
+    return revision if revision % 1000 == 0 and 0 <= time.time() - 1_767_225_600 - revision / 1e6 < 600 else 0
+
+
+def as_restored(moment, by_clock=0):
     restored = copy.deepcopy(moment)
-    restored.revision += REVISION_MARGIN
+    restored.revision = max(restored.revision + REVISION_MARGIN, by_clock)
     restored.state.settings.pop("backup-to", None)
     return restored
 

@@ -227,6 +227,29 @@ TEST_CASE("after a split the operator is told what each side loses, and the repl
   CHECK(outage.verdict({OrderOrigin::deadline}).kind == VerdictKind::refuse);
 }
 
+TEST_CASE("after two recoveries neither side's loss is misstated") {
+  Outage outage;
+  StateCopy child = restored_from(log_ending_at(5, 50), 50);
+  child.recovered = true;
+  child.branch = {Term(5), Index(50), Revision(1000)};
+  StateCopy grandchild = child;
+  grandchild.cluster = ClusterId(991);
+  grandchild.timeline = TimelineId(992);
+  grandchild.parent_cluster = child.cluster;
+  grandchild.parent = child.timeline;
+  grandchild.branch = {Term(7), Index(90), Revision(2000)};
+  grandchild.revision = Revision(2002);
+  grandchild.serves = true;
+  child.kind = StateCopy::Kind::backup;
+  outage.survey.stored = {child};
+  outage.has("n2", log_ending_at(5, 50), false);
+  outage.has("n3", grandchild).leads = true;
+  const Diagnosis advised = diagnose(outage.survey);
+  CHECK((advised.step == DoctorStep::evict && advised.loses.empty()));
+  REQUIRE(advised.choices.size() == 1);
+  CHECK(advised.choices[0].loses.ends_with("2 since its last restore and an unknown number before it"));
+}
+
 TEST_CASE("the doctor does not advise starting a member that runs, or one that was removed") {
   Outage outage;
   StateCopy serving = log_ending_at(5, 50);

@@ -96,7 +96,8 @@ Result<void> LeaderTask::begin(const Member::Now& now) {
   // mount.
   if (const std::string why = first_.recovered ? archive::why_unmounted(plan_.to) : ""; !why.empty())
     return fail(Errc::io_error, plan_.to + ": " + why);
-  if (!first_.parent.is_zero()) {
+  // A cluster from conclave-restore has no parent, but it must not leave an older backup looking current either.
+  if (!first_.parent.is_zero() || (!first_.restored_from.is_zero() && !self_.timeline.is_zero())) {
     const StateCopy lineage{.cluster = self_.cluster,
                             .timeline = self_.timeline,
                             .parent = first_.parent,

@@ -23,6 +23,19 @@ std::string listing(const Names& parts, const std::string& separator = ", ") {
   return text;
 }
 
+/// Whether `kept` descends from all of `other`, by way of timelines that are among `copies`.
+bool inherits_all_of(const StateCopy& kept, const StateCopy& other, const std::vector<StateCopy>& copies) {
+  const StateCopy* ancestor = &kept;
+  for (std::size_t depth = 0; depth < copies.size(); ++depth) {
+    if (is_child_of(*ancestor, other)) return !lacks_writes_of(*ancestor, other);
+    const auto parent =
+        std::ranges::find_if(copies, [&](const StateCopy& copy) { return !copy.parent.is_zero() && is_child_of(*ancestor, copy); });
+    if (parent == copies.end()) return false;
+    ancestor = &*parent;
+  }
+  return false;
+}
+
 /// The voters of one history, by what is known of them. Those that respond without its data are in no list.
 struct VoterCensus {
   std::size_t half = 0;
@@ -120,7 +133,8 @@ Names Examination::writes_given_up(const StateCopy& kept) const {
   Names losses;
   for (const StateCopy& copy : result_.copies) {
     const bool is_current_backup = result_.leader.empty() && copy.kind == StateCopy::Kind::backup && copy == survey_.stored.back();
-    if ((copy.kind == StateCopy::Kind::member || is_current_backup) && lacks_writes_of(kept, copy))
+    if ((copy.kind == StateCopy::Kind::member || is_current_backup) && lacks_writes_of(kept, copy) &&
+        !inherits_all_of(kept, copy, result_.copies))
       losses.push_back(describe_loss(kept, copy));
   }
   return losses;
@@ -250,12 +264,16 @@ void Examination::advise_start(const Names& silent) {
       notes.push_back(name + " is in --members but not in the cluster; if it was removed on purpose, take it out of --members");
       // The members that a recovery has left behind join by themselves, and so do declared ones.
       const bool joins = result_.newest->recovered || !answer_of(result_.leader)->report->declared.empty();
+      if (joins) notes.back() += "; if it exits as a wrong member, admit it with `conclavectl member add`";
       (joins ? stopped : removed).push_back(name);
     } else {
       stopped.push_back(name);
     }
   }
-  notes.insert(notes.begin(), "a quorum serves, but no response from " + listing(silent));
+  const bool is_impaired = std::ranges::any_of(
+      survey_.answers, [](const PeerAnswer& answer) { return answer.report && answer.report->state == MemberState::impaired; });
+  notes.insert(notes.begin(),
+               (is_impaired ? "writes may fail: no response from " : "a quorum serves, but no response from ") + listing(silent));
   conclude(!stopped.empty()   ? Step::start
            : !removed.empty() ? Step::admit
                               : Step::wait,

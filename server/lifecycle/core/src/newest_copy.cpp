@@ -153,9 +153,12 @@ std::string describe_loss(const StateCopy& chosen, const StateCopy& other) {
   const Revision shared = is_parent ? chosen.restored_from : other.branch.first_revision;
   std::string text = "the writes " + (is_parent ? "after revision " + to_string(shared) + " " : "") + "of " + describe(other);
   if (shared.is_zero() || other.revision.is_zero()) return text;
+  // Revisions jump at each restore, so those of the timelines between the two cannot be counted.
+  if (!is_parent && !is_child_of(other, chosen))
+    return text + ", " + std::to_string(other.revision.minus(std::min(shared, other.revision))) +
+           " since its last restore and an unknown number before it";
   if (other.revision <= shared) return text + ", which has later log entries but no later revision";
-  return text + ", " + std::to_string(other.revision.minus(shared)) +
-         (is_parent || is_child_of(other, chosen) ? " in all" : " since it was restored");
+  return text + ", " + std::to_string(other.revision.minus(shared)) + " in all";
 }
 
 const StateCopy* data_in(const PeerAnswer& answer) {
