@@ -217,7 +217,8 @@ CommandLine::CommandLine() : app("Command-line client for a conclave cluster. Ea
   add_group("Locks and elections", {add_lock, add_elect, add_partition, add_reboot});
   add_group("Queues, barriers and counters", {add_queue, add_barrier, add_number});
   add_group("Services", {add_service});
-  add_group("Cluster", {add_cluster, add_health, add_member, add_settings, add_discovery, add_upgrade, add_check, add_scrub});
+  add_group("Cluster",
+            {add_cluster, add_health, add_clients, add_member, add_settings, add_discovery, add_upgrade, add_check, add_scrub});
   add_group("Backup and disasters", {add_snapshot, add_backup, add_doctor, add_recover});
   add_group("Access control", {add_role, add_user, add_quota, add_auth});
   app.footer(

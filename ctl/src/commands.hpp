@@ -27,6 +27,7 @@ void add_role(CLI::App& app, Run& run);
 void add_quota(CLI::App& app, Run& run);
 void add_member(CLI::App& app, Run& run);
 void add_check(CLI::App& app, Run& run);
+void add_clients(CLI::App& app, Run& run);
 void add_scrub(CLI::App& app, Run& run);
 void add_doctor(CLI::App& app, Run& run);
 void add_recover(CLI::App& app, Run& run);

@@ -299,6 +299,33 @@ tests:
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a", "alarm": "disk-stalled"}
             exp_annotations: {"runbook": "docs/operate/alarms.md#disk-stalled", "summary": "A disk write on a is stalled", "description": "A write to the Raft log has taken longer than half an election timeout. Check the disk."}
+  - name: ConclaveCommitStalled
+    interval: 15s
+    input_series:
+      - {series: "conclave_alarm{instance=\"a\",alarm=\"commit-stalled\"}", values: "0 1x20"}
+    alert_rule_test:
+      - eval_time: 15s
+        alertname: ConclaveCommitStalled
+        exp_alerts: []
+      - eval_time: 1m
+        alertname: ConclaveCommitStalled
+        exp_alerts:
+          - exp_labels: {"severity": "critical", "instance": "a", "alarm": "commit-stalled"}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#commit-stalled", "summary": "The cluster of a commits nothing", "description": "Writes wait, and leases do not age. Check the disks of the voters and the links between them."}
+  - name: ConclaveLimitReached
+    interval: 15s
+    input_series:
+      - {series: "conclave_http_refused_total{instance=\"a\",kind=\"only_short_calls\"}", values: "0+10x100"}
+      - {series: "conclave_requests_total{instance=\"b\",kind=\"write\",outcome=\"ok\"}", values: "0+10x100"}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: ConclaveLimitReached
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: ConclaveLimitReached
+        exp_alerts:
+          - exp_labels: {"severity": "warning", "instance": "a"}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclavelimitreached", "summary": "Member a refuses requests or connections at a limit", "description": "Run conclavectl clients to see who causes it. The log event 'limit reached' names the limit."}
   - name: ConclaveFollowerBehind
     interval: 15s
     input_series:

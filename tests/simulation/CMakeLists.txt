@@ -1,6 +1,6 @@
 # The simulated worlds, the program that runs their seeds, and the test that runs some of them.
 file(GLOB simulation_sources CONFIGURE_DEPENDS scenarios.cpp core/*.cpp raft/*.cpp engine/*.cpp recipes/*.cpp scheduler/*.cpp locksmith/*.cpp members/*.cpp)
-file(GLOB later_sources CONFIGURE_DEPENDS site/*.cpp founding/*.cpp zones/*.cpp disasters/*.cpp)
+file(GLOB later_sources CONFIGURE_DEPENDS site/*.cpp founding/*.cpp zones/*.cpp disasters/*.cpp leases/*.cpp)
 add_library(conclave_simulation STATIC ${simulation_sources} ${later_sources})
 target_include_directories(conclave_simulation PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}")
 target_link_libraries(conclave_simulation PUBLIC conclave_base conclave_raft conclave_mvcc conclave_engine
@@ -9,7 +9,7 @@ conclave_warnings(conclave_simulation)
 conclave_optimise(conclave_simulation -O2)
 # Several batches, because it is built last and by both processors. Those folders share one that change together.
 set_target_properties(conclave_simulation PROPERTIES UNITY_BUILD_MODE GROUP)
-foreach(folders "core|raft|engine|members" "recipes|scheduler|locksmith" "site|founding|disasters" "zones")
+foreach(folders "core|raft|engine|members" "recipes|scheduler|locksmith" "site|founding|disasters" "zones|leases")
   set(batch ${simulation_sources} ${later_sources})
   list(FILTER batch INCLUDE REGEX "/(${folders})/[^/]+$")
   string(REPLACE "|" "_" group ${folders})

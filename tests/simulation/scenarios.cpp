@@ -6,6 +6,7 @@
 #include "engine/engine_cluster.hpp"
 #include "engine/healthy_program.hpp"
 #include "founding/founding_world.hpp"
+#include "leases/leases_world.hpp"
 #include "locksmith/locksmith_world.hpp"
 #include "members/members_world.hpp"
 #include "members/removals_world.hpp"
@@ -35,7 +36,8 @@ const std::vector<NamedScenario>& scenarios() {
                                               {"zones", run_zones_world},         {"reboots", run_reboots_world},
                                               {"disasters", run_disasters_world}, {"rollbacks", run_rollbacks_world},
                                               {"damage", run_damage_world},       {"served", run_served_world},
-                                              {"removals", run_removals_world},   {"returns", run_returns_world}};
+                                              {"removals", run_removals_world},   {"returns", run_returns_world},
+                                              {"leases", run_leases_world}};
   return all;
 }
 

@@ -32,7 +32,8 @@ Connection::Connection(std::shared_ptr<Shared> shared, std::unique_ptr<Channel> 
   if (!failed) remote_ = {endpoint.address().to_string(), endpoint.port(), channel_->is_tls(), {}};
 }
 
-void Connection::start() {
+void Connection::start(bool in_reserve) {
+  remote_.in_reserve = in_reserve;
   channel_->handshake([self = shared_from_this()](std::error_code failed) {
     if (self->phase_ != Phase::handshake) return;
     if (failed) {
@@ -172,7 +173,8 @@ void Connection::begin_exchange() {
   length_left_ = head.chunked ? std::nullopt : std::optional<std::uint64_t>(head.content_length.value_or(0));
   expects_continue_ = head.expects_continue && head.has_body();
   keep_alive_ =
-      head.keep_alive && !shared_->stopping && !input_ended_ && ++requests_ < shared_->options.limits.pipelined_requests_max;
+      head.keep_alive && !remote_.in_reserve && !shared_->stopping &&
+      !input_ended_ && ++requests_ < shared_->options.limits.pipelined_requests_max;
   request_ended_ = begun_ = reply_ended_ = reads_whole_ = false;
   framing_ = Framing::length;
   body_.clear();
@@ -231,7 +233,7 @@ void Connection::sweep() {
     shared_->refused("slow_reader");
     return close();
   }
-  if (shared_->stopping && is_idle()) return close();
+  if ((shared_->stopping && is_idle()) || (remote_.in_reserve && passed(since_, reserve_time_max))) return close();
   switch (phase_) {
     case Phase::handshake:
       if (!passed(since_, limits.handshake_deadline)) return;

@@ -24,7 +24,7 @@ class Connection final : public AnyConnection, public Carrier, public std::enabl
  public:
   Connection(std::shared_ptr<Shared> shared, std::unique_ptr<Channel> channel);
 
-  void start();
+  void start(bool in_reserve);
   void sweep() override;
   void stop() override;
   void close() override;

@@ -150,6 +150,8 @@ void Http2Connection::sweep() {
     shared_->refused("slow_reader");
     return close();
   }
+  if (remote_.in_reserve && shared_->now - opened_ > reserve_time_max) return close();
+  if (remote_.in_reserve && shared_->now - opened_ > reserve_time_max / 4) stop();
   if (lingers_since_ && shared_->now - *lingers_since_ > shared_->options.limits.linger_max) return close();
   std::vector<std::shared_ptr<Http2Stream>> due;  // a copy, because sweep() may remove streams
   for (const auto& [id, stream] : streams_) {

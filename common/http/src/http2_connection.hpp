@@ -67,6 +67,7 @@ class Http2Connection final : public AnyConnection,
   Instant last_read_;
   std::string out_;
   std::size_t written_ = 0;
+  const Instant opened_ = shared_->now;
   Instant wrote_{};
   Instant body_taken_{};  // when the client's windows last let a part of a response pass
   bool writing_ = false;

@@ -51,6 +51,17 @@ std::optional<tcp::socket> move_to(asio::io_context& io, tcp::socket socket) {
   return std::nullopt;
 }
 
+/// Firewalls forget a connection that is quiet, as a watch or a wait may be for hours.
+void keep_alive(tcp::socket& socket) {
+  using asio::detail::socket_option::integer;
+  std::error_code ignored;
+  socket.set_option(tcp::socket::keep_alive(true), ignored);
+  socket.set_option(integer<IPPROTO_TCP, TCP_KEEPIDLE>(30), ignored);
+  socket.set_option(integer<IPPROTO_TCP, TCP_KEEPINTVL>(15), ignored);
+}
+
+enum class Room : std::uint8_t { regular, reserve, none };
+
 struct ListeningSocket {
   ListeningSocket(asio::io_context& io, bool with_tls) : acceptor(io), pause_timer(io), tls(with_tls) {}
 
@@ -71,7 +82,7 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
   void stop_accepting();
   void admit(tcp::socket socket, bool tls);
   void evict_idle();
-  void serve(std::unique_ptr<Channel> channel, bool is_too_many);
+  void serve(std::unique_ptr<Channel> channel, Room room);
   void sweep();
   void stopped_when_empty();
   void close();
@@ -82,6 +93,7 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
   std::vector<std::shared_ptr<Parts>> others;  // on other threads; this one uses only their io_context and `assigned`
   asio::steady_timer sweep_timer;
   Instant swept{};
+  Instant next_warning{};
   Instant stop_deadline{};
   std::function<void()> on_stopped;
 };
@@ -136,6 +148,7 @@ void Server::Parts::admit(tcp::socket socket, bool tls) {
   socket.set_option(tcp::no_delay(true), ignored);
   // Else the kernel holds megabytes for each slow reader, which count against the memory limit of a container.
   socket.set_option(asio::detail::socket_option::integer<IPPROTO_TCP, TCP_NOTSENT_LOWAT>(128 * 1024), ignored);
+  keep_alive(socket);
   evict_idle();
   std::shared_ptr<Parts> least = shared_from_this();
   std::size_t all = shared->assigned;
@@ -144,8 +157,15 @@ void Server::Parts::admit(tcp::socket socket, bool tls) {
     if (other->shared->assigned < least->shared->assigned) least = other;
   }
   const Limits& limits = shared->options.limits;
-  const bool full = all >= limits.connections_max;
-  const bool crowded = all >= limits.connections_max + limits.turned_away_max;
+  const bool full = all >= limits.connections_max + limits.reserve_max;
+  const bool crowded = all >= limits.connections_max + limits.reserve_max + limits.turned_away_max;
+  const Room room = full ? Room::none : all >= limits.connections_max ? Room::reserve : Room::regular;
+  if (room == Room::reserve) shared->refused("only_short_calls");
+  if (room != Room::regular && shared->now >= next_warning) {
+    next_warning = shared->now + seconds(10);
+    shared->log.warning("limit reached", {{"why", std::to_string(all) + " HTTP connections are open, so further ones " +
+                                                      (full ? "are refused" : "may make only short calls")}});
+  }
   if (crowded || (full && tls)) return shared->refused("too_many_connections");  // no handshake for saying no
   if (least.get() != this) {
     auto moved = move_to(least->shared->io, std::move(socket));
@@ -154,8 +174,8 @@ void Server::Parts::admit(tcp::socket socket, bool tls) {
   }
   auto channel = tls ? tls_channel(std::move(socket), certificates->accepting()) : plain_channel(std::move(socket));
   ++least->shared->assigned;
-  if (least.get() == this) return serve(std::move(channel), full);
-  asio::post(least->shared->io, [least, channel = std::move(channel), full]() mutable { least->serve(std::move(channel), full); });
+  if (least.get() == this) return serve(std::move(channel), room);
+  asio::post(least->shared->io, [least, channel = std::move(channel), room]() mutable { least->serve(std::move(channel), room); });
 }
 
 void Server::Parts::evict_idle() {
@@ -168,13 +188,13 @@ void Server::Parts::evict_idle() {
   }
 }
 
-void Server::Parts::serve(std::unique_ptr<Channel> channel, bool is_too_many) {
+void Server::Parts::serve(std::unique_ptr<Channel> channel, Room room) {
   if (shared->stopping) return static_cast<void>(--shared->assigned);
   const auto connection = std::make_shared<Connection>(shared, std::move(channel));
   shared->connections.insert(connection);
   shared->counters.connections = shared->connections.size();
-  if (is_too_many) return connection->turn_away({503, "too_many_connections", "too many connections; retry later"});
-  connection->start();
+  if (room == Room::none) return connection->turn_away({503, "too_many_connections", "too many connections; retry later"});
+  connection->start(room == Room::reserve);
 }
 
 void Server::Parts::sweep() {

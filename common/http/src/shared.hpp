@@ -14,6 +14,9 @@
 
 namespace conclave::http {
 
+/// Then a connection of the reserve is closed, whatever it does.
+inline constexpr Duration reserve_time_max = seconds(20);
+
 /// The server's interface to a connection of either HTTP version.
 class AnyConnection {
  public:

@@ -217,7 +217,7 @@ Result<OperatorRequest> decode_operator_request(const Bytes& payload) {
   const auto table = verified<wire::OperatorRequest>(payload);
   if (!table) return fail(table.error());
   const wire::OperatorRequest& wire = **table;
-  if (wire.action() > static_cast<std::uint8_t>(OperatorRequest::Action::scrub))
+  if (wire.action() > static_cast<std::uint8_t>(OperatorRequest::Action::clients))
     return fail(Errc::unsupported, "this member does not know the operator's request; upgrade it");
   return OperatorRequest{static_cast<OperatorRequest::Action>(wire.action()), GetString(wire.user()), GetString(wire.password()),
                          GetString(wire.plan())};

@@ -24,7 +24,8 @@ Result<std::vector<ProbedMember>> check_members(const Session& session, const De
   if (!list) return fail(list.error());
   std::vector<ProbedMember> all = program::probe_members(session.options(), list->members, deadline.for_request());
   for (ProbedMember& one : all)
-    if (one.problem.empty() && alarm_that(Alarm::blocks_writes | Alarm::stores_nothing, one.alarms) != nullptr)
+    if (one.problem.empty() &&
+        alarm_that(Alarm::blocks_writes | Alarm::stores_nothing | Alarm::stops_commits, one.alarms) != nullptr)
       one.problem = "an alarm blocks writes";
   for (const std::string& name : missing_members(*list)) all.push_back({{name, false, "it is declared but has not joined"}});
   std::ranges::sort(all, {}, &ProbedMember::name);

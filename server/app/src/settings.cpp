@@ -62,7 +62,8 @@ engine::Config engine_settings(const Options& options, const lifecycle::Identity
   config.heartbeat_interval = options.heartbeat_interval;
   config.election_timeout = options.election_timeout;
   config.raft.memory_log_bytes_max = memory_log_bytes;
-  config.raft.snapshot_chunk_doublings = 4;  // up to 4 MiB, half of what a frame and the transport's queue hold
+  config.raft.snapshot_chunk_doublings = 3;  // up to 2 MiB
+  config.raft.snapshot_window = 3;           // within what the transport's queue holds
   config.quota_bytes = options.quota_bytes;
   config.client_address = options.advertise_client;
   config.http_address = options.advertise_http;
@@ -107,7 +108,8 @@ gateway::Config http_settings(const Options& options, const std::string& version
   config.requests = {options.max_request_bytes, options.max_txn_ops};
   config.http.limits.http2.streams_max = static_cast<std::uint32_t>(options.max_concurrent_streams);
   config.http.limits.turned_away_max = std::min(config.http.limits.turned_away_max, descriptors.http / 4);
-  config.http.limits.connections_max = descriptors.http - config.http.limits.turned_away_max;
+  config.http.limits.reserve_max = std::min<std::size_t>(256, descriptors.http / 8);
+  config.http.limits.connections_max = descriptors.http - config.http.limits.turned_away_max - config.http.limits.reserve_max;
   return config;
 }
 

@@ -38,6 +38,15 @@ class AnswerWriter {
   Offset<wire::Hash> table(const engine::HashReply& reply) {
     return wire::CreateHash(builder_, reply.applied.value(), reply.revision.value(), reply.hash);
   }
+  Offset<wire::LeaseRenewed> table(const engine::LeaseAges& reply) {
+    std::vector<wire::RenewedRow> rows;
+    std::vector<std::uint64_t> ages;
+    for (const auto& row : reply.rows) {
+      rows.emplace_back(row.id.value(), static_cast<std::uint64_t>(row.ttl.count()));
+      ages.push_back(static_cast<std::uint64_t>(row.age.count()));
+    }
+    return wire::CreateLeaseRenewedDirect(builder_, &rows, &ages);
+  }
   Offset<wire::Acknowledged> table(const engine::Acknowledged&) { return wire::CreateAcknowledged(builder_); }
   Offset<wire::WatchCreated> table(const engine::WatchCreated& created) {
     return wire::CreateWatchCreated(builder_, created.start.value());

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "command_reader.hpp"
 #include "conclave/base/limit.hpp"
 #include "conclave/codec/peer_codec.hpp"
 #include "conclave/protocol/peer_generated.h"
@@ -124,7 +125,7 @@ Result<PeerMessage> message(const wire::SnapshotChunk& wire, const Bytes& tail) 
 }
 Result<PeerMessage> message(const wire::SnapshotReply& wire, const Bytes&) {
   return PeerMessage(raft::Message(
-      raft::SnapshotReply{Term(wire.term()), id_of(wire.last()), wire.next_offset(), wire.installed(), wire.rejected()}));
+      raft::SnapshotReply{Term(wire.term()), id_of(wire.last()), wire.next_offset(), wire.installed(), wire.rejected(), wire.window()}));
 }
 Result<PeerMessage> message(const wire::TimeoutNow& wire, const Bytes&) {
   return PeerMessage(raft::Message(raft::TimeoutNow{Term(wire.term())}));
@@ -138,7 +139,24 @@ Result<PeerMessage> message(const wire::Forward& wire, const Bytes& tail) {
   if (identity.size() > protocol::identity_bytes_max)
     return too_large("an identity", identity.size(), "bytes", protocol::identity_bytes_max);
   return PeerMessage(engine::Forward{wire.request(), Incarnation(wire.incarnation()), std::string(identity), wire.adds_data(), tail,
-                                     wire.unhurried(), wire.credential()});
+                                     wire.unhurried(), wire.credential(), wire.flow(), wire.is_renewal()});
+}
+Result<PeerMessage> message(const wire::LeaseQuery& wire, const Bytes&) {
+  engine::LeaseQuery query{wire.request(), std::string(view_of(wire.identity())), wire.credential(), {}};
+  if (wire.leases() == nullptr) return fail(Errc::malformed, "a query for leases names none");
+  for (const std::uint64_t id : *wire.leases()) query.ids.emplace_back(id);
+  return PeerMessage(std::move(query));
+}
+Result<PeerMessage> message(const wire::LeaseAnswer& wire, const Bytes&) {
+  engine::LeaseAnswer answer{wire.request(), {}};
+  if (wire.rows() == nullptr) return fail(Errc::malformed, "an answer about leases names none");
+  const auto span_of = [](std::uint64_t millis) { return milliseconds(static_cast<std::int64_t>(std::min(millis, millis_max))); };
+  for (const wire::LeaseAge* row : *wire.rows())
+    answer.ages.rows.push_back({LeaseId(row->lease()), span_of(row->ttl_millis()), span_of(row->age_millis())});
+  return PeerMessage(std::move(answer));
+}
+Result<PeerMessage> message(const wire::LatencyProbe& wire, const Bytes&) {
+  return PeerMessage(engine::LatencyProbe{wire.number(), wire.is_echo(), Term(wire.slow_leader())});
 }
 Result<PeerMessage> message(const wire::ForwardRefused& wire, const Bytes&) {
   return PeerMessage(engine::ForwardRefused{wire.request(), errc_from_wire(wire.code())});
@@ -162,7 +180,7 @@ Result<PeerMessage> message(const wire::MemberNews& wire, const Bytes&) {
                                         !wire.serves_nobody(), wire.memory_low(),
                                         std::string(view_of(wire.name()).substr(0, protocol::name_bytes_max)),
                                         std::string(view_of(wire.zone()).substr(0, protocol::name_bytes_max)), wire.never_leads(),
-                                        wire.reads_references()});
+                                        wire.reads_references(), wire.answers_probes(), wire.commit_stalled()});
 }
 Result<PeerMessage> message(const wire::MemberChangeForward& wire, const Bytes&) {
   if (wire.verb() > wire::MemberVerb::MAX) return fail(Errc::unsupported, "this version does not support the membership change");
@@ -211,6 +229,9 @@ Result<PeerMessage> dispatch(const wire::PeerMessage& wire, const Bytes& tail) {
     case wire::PeerBody::MemberChangeForward: return message(*wire.body_as_MemberChangeForward(), tail);
     case wire::PeerBody::MemberChangeDone: return message(*wire.body_as_MemberChangeDone(), tail);
     case wire::PeerBody::RepairMessage: return message(*wire.body_as_RepairMessage(), tail);
+    case wire::PeerBody::LeaseQuery: return message(*wire.body_as_LeaseQuery(), tail);
+    case wire::PeerBody::LeaseAnswer: return message(*wire.body_as_LeaseAnswer(), tail);
+    case wire::PeerBody::LatencyProbe: return message(*wire.body_as_LatencyProbe(), tail);
     case wire::PeerBody::NONE: break;
   }
   return fail(Errc::unsupported, "this version does not support the peer message type; upgrade this member");

@@ -66,7 +66,7 @@ class MessageWriter {
   Offset<wire::SnapshotReply> table(const raft::SnapshotReply& message) {
     const wire::EntryId last = id_of(message.last);
     return wire::CreateSnapshotReply(builder_, message.term.value(), &last, message.next_offset, message.installed,
-                                     message.rejected);
+                                     message.rejected, message.window);
   }
   Offset<wire::TimeoutNow> table(const raft::TimeoutNow& message) { return wire::CreateTimeoutNow(builder_, message.term.value()); }
 
@@ -74,11 +74,26 @@ class MessageWriter {
     tail_.push_back(message.command);
     const auto identity = text_of(builder_, message.identity);
     return wire::CreateForward(builder_, message.request, message.incarnation.value(), identity, message.adds_data,
-                               message.unhurried, message.credential);
+                               message.unhurried, message.credential, message.flow, message.is_renewal);
   }
   Offset<wire::RepairMessage> table(const engine::RepairMessage& message) {
     if (!message.bytes.empty()) tail_.push_back(message.bytes);
     return wire::CreateRepairMessage(builder_, message.token, message.is_answer);
+  }
+  Offset<wire::LeaseQuery> table(const engine::LeaseQuery& message) {
+    std::vector<std::uint64_t> ids;
+    for (const LeaseId id : message.ids) ids.push_back(id.value());
+    const auto identity = text_of(builder_, message.identity);
+    return wire::CreateLeaseQuery(builder_, message.request, identity, message.credential, builder_.CreateVector(ids));
+  }
+  Offset<wire::LeaseAnswer> table(const engine::LeaseAnswer& message) {
+    std::vector<wire::LeaseAge> rows;
+    for (const auto& row : message.ages.rows)
+      rows.emplace_back(row.id.value(), static_cast<std::uint64_t>(row.ttl.count()), static_cast<std::uint64_t>(row.age.count()));
+    return wire::CreateLeaseAnswerDirect(builder_, message.request, &rows);
+  }
+  Offset<wire::LatencyProbe> table(const engine::LatencyProbe& message) {
+    return wire::CreateLatencyProbe(builder_, message.number, message.is_echo, message.slow_leader.value());
   }
   Offset<wire::ForwardRefused> table(const engine::ForwardRefused& message) {
     return wire::CreateForwardRefused(builder_, message.request, static_cast<std::uint16_t>(message.code));
@@ -99,7 +114,7 @@ class MessageWriter {
     const auto zone = text_of(builder_, message.zone);
     return wire::CreateMemberNews(builder_, message.machine_version_max.value(), message.disk_low, message.checkpoint_due, address,
                                   message.checkpoint_turn.value(), http_address, !message.serves_clients, message.memory_low, name,
-                                  zone, message.never_leads, message.reads_references);
+                                  zone, message.never_leads, message.reads_references, message.answers_probes, message.commit_stalled);
   }
   Offset<wire::MemberChangeForward> table(const engine::MemberChangeForward& message) {
     const engine::MemberChange& change = message.change;

@@ -104,7 +104,7 @@ void Accounts::tick(const WatchFeed& watches) {
   if (context_.now < next_watch_scan_) return;
   next_watch_scan_ = context_.now + watch_scan_interval;
   for (auto& [connection, client] : context_.clients) {
-    if (client.proof == Identity::Proof::token && watches.has_watches(connection)) static_cast<void>(tokens_.use(client));
+    if (client.proof == Identity::Proof::token && watches.watch_count(connection) != 0) static_cast<void>(tokens_.use(client));
   }
 }
 
@@ -163,14 +163,14 @@ void Accounts::finish_password_login(const Waiting& waiting, bool is_right) {
   accept_login(waiting.connection, waiting.request, {user->name, user->credential}, tokens_.issue(*user));
 }
 
-Result<void> Accounts::admit(ConnectionId connection) {
+Result<void> Accounts::admit(ConnectionId connection, bool is_renewal) {
   Identity& client = context_.clients.at(connection);
   if (!tokens_.use(client)) return fail(Errc::unauthenticated, std::string(mvcc::access_text::invalid_token));
   const mvcc::UserRow* user = context_.machine->user(client.user);
   if (user == nullptr || user->rate == 0) return {};
   Second& second = seconds_[user->name];
   if (context_.now - second.began >= seconds(1)) second = {context_.now, 0};
-  if (++second.requests <= user->rate) return {};
+  if (++(is_renewal ? second.renewals : second.requests) <= user->rate) return {};
   return fail(Errc::overloaded,
               "rate limit exceeded: this user may send " + std::to_string(user->rate) + " requests per second to each member");
 }
@@ -193,7 +193,8 @@ void Accounts::submit(ConnectionId connection, RequestId request, const AccessRe
       change.verb,         change.user, change.role,        verifier,          {change.kind, change.begin, change.end},
       change.permission,   change.rate, change.quota.bytes, change.quota.keys, change.quota.leases,
       change.quota.watches};
-  proposals_.submit({context_.clients.at(connection), context_.ports.batches.access_change(command), false, false, connection},
+  proposals_.submit({context_.clients.at(connection), context_.ports.batches.access_change(command), false, false, connection,
+                     false, false, context_.usage.flow_of(connection, 0)},
                     [this, connection, request](const Outcome& outcome) {
                       if (outcome) return context_.reply(connection, request, *outcome);
                       context_.refuse(connection, request, outcome.error().code, outcome.error().context);

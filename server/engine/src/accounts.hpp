@@ -32,8 +32,8 @@ class Accounts {
   void on_password_done(PasswordDone& done);
 
   /// Checks a request while access control is on. Errors: unauthenticated if the connection's token has expired, overloaded if the
-  /// user has exceeded the rate limit in this second.
-  [[nodiscard]] Result<void> admit(ConnectionId connection);
+  /// user has exceeded the rate limit in this second. Renewals are counted apart from all other requests.
+  [[nodiscard]] Result<void> admit(ConnectionId connection, bool is_renewal);
 
  private:
   struct Waiting {
@@ -49,6 +49,7 @@ class Accounts {
   struct Second {
     Instant began{};
     std::uint64_t requests = 0;
+    std::uint64_t renewals = 0;
   };
 
   /// A login that waits for the timeline.

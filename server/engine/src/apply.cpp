@@ -82,6 +82,7 @@ void Engine::Parts::on_applied(const raft::Entry& entry, const mvcc::Batch& batc
   proposals.on_entry_applied(entry.id.index);
   on_access_changed();
   tell(batch, result, long_done != nullptr);
+  context.usage.on_applied(result.delta);
   context.ports.state.apply(std::move(result.delta));
   context.counters.commands_applied += batch.commands.size();
   if (long_done != nullptr) {

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "client_table.hpp"
 #include "conclave/base/log_sink.hpp"
 #include "conclave/base/prng.hpp"
 #include "conclave/engine/config.hpp"
@@ -59,6 +60,7 @@ struct Context {
   Instant now;
   std::map<ConnectionId, Identity> clients{};
   std::map<std::string, WatchQuota> watch_quotas{};  ///< by prefix: those that limit watches
+  mutable ClientTable usage{log, now};
   Counters counters;
   MemoryAccount memory;
   ScrubStatus scrub;
@@ -110,6 +112,7 @@ struct Context {
     return {config.self, core.leader().value_or(MemberId{}), core.term(), machine->revision(), leaderless && !core.leader()};
   }
   void reply(ConnectionId connection, RequestId request, const ReplyBody& body) const {
+    usage.on_reply(connection, body);
     ports.clients.reply(connection, request, header(), body);
   }
   void refuse(ConnectionId connection, RequestId request, Errc code, std::string text = {}) const {

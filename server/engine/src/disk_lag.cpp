@@ -4,7 +4,8 @@
 
 namespace conclave::engine {
 
-void DiskLag::on_writes_done(std::uint64_t count) {
+void DiskLag::on_writes_done(std::uint64_t count, Instant now) {
+  last_done_ = now;
   CONCLAVE_ASSERT(count <= writes_.size());
   writes_.erase(writes_.begin(), writes_.begin() + static_cast<std::ptrdiff_t>(count));
 }

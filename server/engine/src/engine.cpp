@@ -90,7 +90,7 @@ void Engine::run_once(Instant now) {
   const bool stalled = now - parts.last_run > parts.context.config.election_timeout / 2;
   parts.last_run = now;
   parts.run_ticks();
-  if (parts.long_apply || parts.throttled) {
+  if (parts.long_apply || parts.throttled || (parts.stalls.holds_time() && !mutants::age_during_stall)) {
     parts.leases.hold();
   } else {
     parts.leases.advance(stalled);
@@ -117,6 +117,9 @@ void Engine::Parts::tick() {
   proposals.expire_patience();
   reads.expire_patience();
   watch_for_log_loss();
+  watch_for_stalls();
+  renewals.tick();
+  context.usage.tick();
   stewardship.tick();
   members.tick();
   member_changes.tick();
@@ -136,7 +139,7 @@ void Engine::Parts::tick() {
 /// and its peers wait to hear of it.
 void Engine::Parts::work() {
   if (!long_apply) release_held_requests();
-  if (!long_apply) leases.flush_renewals();
+  if (!long_apply) renewals.flush();
   applied_bytes = 0;
   for (int round = 0; round < readies_max && applied_bytes < context.config.raft.apply_bytes_max; ++round) {
     if (!long_apply && !throttled) {
@@ -148,6 +151,7 @@ void Engine::Parts::work() {
   }
   allow_on_disk();
   if (long_apply) return;
+  proposals.forward_queued();
   reads.answer();
   watches.catch_up();
 }
@@ -219,6 +223,8 @@ void Engine::Parts::leader_changed() {
     context.log.info("leader",
                      {{"leader", leader->value()}, {"term", context.core.term().value()}, {"self", leads ? "yes" : "no"}});
   }
+  // A leader that has lost its quorum may never hear of the next one. Clients whose requests wait here begin to look elsewhere.
+  if (was_leader && !leader && context.core.term() == known_term) watches.tell_leader(true);
   known_leader = leader;
   known_term = context.core.term();
   was_leader = leads;
@@ -242,6 +248,16 @@ void Engine::Parts::watch_for_silence() {
   watches.tell_leader(false);
 }
 
+void Engine::Parts::watch_for_stalls() {
+  const bool was_left_behind = stalls.is_left_behind();
+  stalls.tick();
+  stewardship.set_commit_stalled(stalls.commit_stalled());
+  if (was_left_behind || !stalls.is_left_behind()) return;
+  context.log.warning("sending clients on", {{"why", why_left_behind()}});
+  proposals.give_up(why_left_behind());
+  turn_clients_away();
+}
+
 void Engine::Parts::watch_for_log_loss() {
   const auto loss = raft::log_loss(context.core);
   if (!loss || std::exchange(log_lost, true)) return;
@@ -254,7 +270,7 @@ Instant Engine::next_deadline() const {
   Instant deadline = parts_->next_tick;
   if (!parts_->inbox.empty() || parts_->context.core.has_ready()) return std::min(deadline, parts_->context.now);
   if (parts_->long_apply) return deadline;
-  if (const auto renewals = parts_->leases.next_deadline()) deadline = std::min(deadline, *renewals);
+  if (const auto renewals = parts_->renewals.next_deadline()) deadline = std::min(deadline, *renewals);
   if (const auto batch = parts_->proposals.next_deadline()) deadline = std::min(deadline, *batch);
   if (parts_->watches.can_go_on() || parts_->reads.can_go_on()) deadline = std::min(deadline, parts_->context.now);
   return deadline;
@@ -298,6 +314,7 @@ StatusReply Engine::Parts::status() const {
   if (context.disk_full) reply.alarms.emplace_back("disk-full");
   if (context.disk_low) reply.alarms.emplace_back("disk-low");
   if (proposals.disk_stalled()) reply.alarms.emplace_back("disk-stalled");
+  if (stewardship.commit_stalled()) reply.alarms.emplace_back("commit-stalled");
   if (context.scrub.damaged != 0) reply.alarms.emplace_back("disk-damaged");
   if (context.scrub.recent_cases >= damage_per_day_max) reply.alarms.emplace_back("disk-failing");
   if (log_lost) reply.alarms.emplace_back("log-lost");
@@ -348,6 +365,9 @@ Revision Engine::revision_with_log() const {
 StatusReply Engine::status() const { return parts_->status(); }
 ReplyHeader Engine::header() const { return parts_->context.header(); }
 const Counters& Engine::counters() const { return parts_->context.counters; }
+ClientList Engine::clients() const {
+  return parts_->context.usage.list([this](ConnectionId connection) { return parts_->watches.watch_count(connection); });
+}
 const ScrubStatus& Engine::scrub() const { return parts_->context.scrub; }
 std::pair<std::uint64_t, std::uint64_t> Engine::reader_memory() const {
   return {parts_->context.memory.used(), parts_->context.memory.capacity()};

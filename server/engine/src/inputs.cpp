@@ -8,6 +8,7 @@ namespace conclave::engine {
 void Engine::Parts::handle(Event& event) {
   std::visit(Overload{
                  [&](ClientConnected& connected) {
+                   context.usage.on_connected(connected);
                    context.clients[connected.connection] = {
                        std::move(connected.identity), connected.own ? mvcc::credential_of_member : mvcc::credential_of_certificate,
                        ClusterTime::max()};
@@ -18,6 +19,7 @@ void Engine::Parts::handle(Event& event) {
                  },
                  [&](ClientClosed& closed) {
                    context.clients.erase(closed.connection);
+                   context.usage.on_closed(closed.connection);
                    accounts.on_closed(closed.connection);
                    watches.on_closed(closed.connection);
                    proposals.on_connection_closed(closed.connection);
@@ -116,6 +118,7 @@ void Engine::Parts::handle_request(ClientAsked& asked) {
   const ConnectionId connection = asked.connection;
   const RequestId request = asked.request;
   if (!context.clients.contains(connection)) return;  // closed meanwhile
+  context.usage.on_asked(asked);
   if (stewardship.shutting_down()) return context.refuse(connection, request, Errc::shutting_down);
   if (const auto may = may_ask(connection, asked.body); !may) {
     context.refuse(connection, request, may.error().code, may.error().context);
@@ -126,7 +129,7 @@ void Engine::Parts::handle_request(ClientAsked& asked) {
   std::visit(Overload{
                  [&](LoginRequest& login) { accounts.login(connection, request, std::move(login)); },
                  [&](AccessRequest& change) { accounts.change(connection, request, std::move(change)); },
-                 [&](WriteRequest& write) { handle_write(connection, request, write); },
+                 [&](WriteRequest& write) { handle_write(connection, request, context.usage.flow_of(connection, asked.port), write); },
                  [&](ReadRequest& read) { reads.ask(connection, request, std::move(read)); },
                  [&](WatchCreate& create) { watches.create(connection, request, create); },
                  [&](WatchCancel& cancel) {
@@ -183,6 +186,10 @@ std::string Engine::Parts::why_not_serving() const {
   return {};
 }
 
+std::string Engine::Parts::why_left_behind() const {
+  return context.config.name + " cannot follow the leader while its disk hangs; use another member";
+}
+
 /// Clients of all versions repeat both at another member.
 void Engine::Parts::turn_clients_away() {
   reads.refuse_all(Errc::no_leader);
@@ -195,11 +202,17 @@ Result<void> Engine::Parts::may_ask(ConnectionId connection, const ClientBody& b
     if (std::string why = why_not_serving(); !why.empty()) return fail(Errc::no_leader, std::move(why));
     if (auto secured = root_setup.check_done(); !secured) return secured;
   }
+  const auto is_one_of = [&]<class... Kinds>(std::variant<Kinds...>*) { return (std::holds_alternative<Kinds>(body) || ...); };
+  const auto* const write = std::get_if<WriteRequest>(&body);
+  const bool is_renewal = write != nullptr && write->is_renewal;
+  // The leader can answer such a renewal for this member.
+  if (stalls.is_left_behind() && !(is_renewal && write->accepts_ages) &&
+      !is_one_of(static_cast<std::variant<StatusRequest, LoginRequest, WatchCancel, MemberListRequest>*>(nullptr)))
+    return fail(Errc::no_leader, why_left_behind());
   if (!context.machine->access().enabled || std::holds_alternative<LoginRequest>(body)) return {};
   if (std::holds_alternative<WatchCancel>(body)) return {};  // a watch outlives its token, and must still be able to end
-  if (const auto admitted = accounts.admit(connection); !admitted) return admitted;
+  if (const auto admitted = accounts.admit(connection, is_renewal); !admitted) return admitted;
   const mvcc::Caller caller = context.clients.at(connection).caller();
-  const auto is_one_of = [&]<class... Kinds>(std::variant<Kinds...>*) { return (std::holds_alternative<Kinds>(body) || ...); };
   using OfCluster =
       std::variant<MoveLeaderRequest, MemberAddRequest, MemberRemoveRequest, MemberUpdateRequest, MemberChange, ClusterApplyRequest>;
   if (is_one_of(static_cast<OfCluster*>(nullptr))) return context.machine->permits_all(caller, "change the cluster");
@@ -211,7 +224,7 @@ Result<void> Engine::Parts::may_ask(ConnectionId connection, const ClientBody& b
   return {};
 }
 
-void Engine::Parts::handle_write(ConnectionId connection, RequestId request, WriteRequest& write) {
+void Engine::Parts::handle_write(ConnectionId connection, RequestId request, std::uint64_t client, WriteRequest& write) {
   const Identity& identity = context.clients.at(connection);
   if (const auto why = context.too_new(write.needs)) {
     context.refuse(connection, request, Errc::unsupported, *why);
@@ -219,7 +232,7 @@ void Engine::Parts::handle_write(ConnectionId connection, RequestId request, Wri
   }
   if (write.is_renewal && !write.has_session) {
     watches.on_write_done(connection, request, mvcc::Refused{Errc::invalid_argument, "a turn watch cannot be attached to a lease renewal", {}});
-    return leases.renew(connection, request, identity, std::move(write.lease_ids));
+    return renewals.renew(connection, request, client, std::move(write));
   }
   Proposals::Command command{identity,
                              std::move(write.request),
@@ -227,8 +240,10 @@ void Engine::Parts::handle_write(ConnectionId connection, RequestId request, Wri
                              write.adds_data,
                              connection,
                              !write.leased_key.empty() && watches.are_before(write.leased_key),
-                             write.streamed};
-  proposals.submit(std::move(command), [this, connection, request](const Outcome& outcome) {
+                             write.streamed,
+                             client};
+  proposals.submit(std::move(command), [this, connection, request, since = context.now](const Outcome& outcome) {
+    context.usage.on_served(connection, "write", since);
     if (outcome) {
       context.reply(connection, request, *outcome);
       return watches.on_write_done(connection, request, (*outcome)->body);
@@ -273,6 +288,9 @@ void Engine::Parts::handle_peer(PeerSaid& said) {
                    stewardship.on_index_answer(said.from, answer.round);
                    reads.on_index_answer(said.from, answer);
                  },
+                 [&](LeaseQuery& query) { renewals.on_query(said.from, std::move(query)); },
+                 [&](LeaseAnswer& answer) { renewals.on_answer(answer); },
+                 [&](LatencyProbe& probe) { stewardship.on_probe(said.from, probe); },
                  [&](StateHash& hash) { hashes.on_hash(said.from, hash); },
                  [&](MemberNews& news) { stewardship.on_news(said.from, news); },
                  [&](MemberChangeForward& forward) { member_changes.on_forward(said.from, forward); },
@@ -314,6 +332,7 @@ void Engine::Parts::handle_machine(MachineLoaded& loaded) {
   proposals.on_entry_applied(context.machine->applied());
   context.core.on_applied(context.machine->applied());
   on_access_changed();
+  context.usage.on_machine_replaced(*context.machine);
   history.measure();
   watches.on_machine_replaced(before);
   apply_queued();

@@ -1,8 +1,9 @@
 #include "lease_keeper.hpp"
 
 #include <algorithm>
-#include <map>
-#include <utility>
+
+#include "conclave/base/assert.hpp"
+#include "mutants.hpp"
 
 namespace conclave::engine {
 namespace {
@@ -67,58 +68,20 @@ void LeaseKeeper::expire_due() {
   next_expiry_ = context_.now + context_.config.expire_interval;
 }
 
-// --- Renewals
-// -----------------------------------------------------------------------------------------------------------------------
-
-void LeaseKeeper::renew(ConnectionId connection, RequestId request, const Identity& identity, std::vector<LeaseId> ids) {
-  const std::size_t ids_max = context_.config.machine.limits.renew_ids_max;
-  if (ids.size() > ids_max) return context_.refuse(connection, request, Errc::too_large, "too many leases in one renewal");
-  if (renewal_ids_ + ids.size() > ids_max) {
-    renewals_due_ = context_.now;
-    flush_renewals();
+LeaseAges LeaseKeeper::ages_of(const mvcc::Caller& caller, std::span<const LeaseId> ids) const {
+  CONCLAVE_ASSERT(context_.core.is_leader());
+  const mvcc::Machine& machine = *context_.machine;
+  // No stamp that can still commit is later than this leader's clock.
+  const milliseconds ahead = mutants::age_by_applied_stamp ? milliseconds() : std::max(time(), known()) - machine.stamp();
+  LeaseAges ages;
+  for (const LeaseId id : ids) {
+    LeaseAges::Row& row = ages.rows.emplace_back(LeaseAges::Row{id});
+    const auto lease = machine.lease(id, false);
+    if (!lease || lease->remaining.count() == 0 || !machine.permits(caller, id, mvcc::Permission::write)) continue;
+    row.ttl = lease->granted;
+    row.age = std::clamp(lease->granted - lease->remaining + ahead, milliseconds(), lease->granted);
   }
-  renewal_ids_ += ids.size();
-  renewals_[{identity.user, identity.credential}].push_back({connection, request, std::move(ids)});
-  // The first one goes with this pass; those that come while it is under way gather, and go together when it is back.
-  if (!renewals_due_) renewals_due_ = renewals_under_way_ == 0 ? context_.now : context_.now + context_.config.renew_coalescing;
-}
-
-void LeaseKeeper::flush_renewals() {
-  if (!renewals_due_ || context_.now < *renewals_due_) return;
-  renewals_due_.reset();
-  renewal_ids_ = 0;
-  for (auto& [whose, renewals] : std::exchange(renewals_, {})) {
-    std::vector<LeaseId> ids;
-    for (const Renewal& renewal : renewals) ids.insert(ids.end(), renewal.ids.begin(), renewal.ids.end());
-    std::sort(ids.begin(), ids.end());
-    ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
-    auto waiting = std::make_shared<std::vector<Renewal>>(std::move(renewals));
-    ++renewals_under_way_;
-    proposals_.submit(
-        {Identity{whose.first, whose.second}, context_.ports.batches.renew_leases(ids), true, false, std::nullopt}, [this, waiting](const Outcome& outcome) {
-          if (--renewals_under_way_ == 0 && renewals_due_) renewals_due_ = context_.now;
-          const auto* renewed = outcome ? std::get_if<mvcc::LeaseRenewed>(&(*outcome)->body) : nullptr;
-          const auto* refused = outcome ? std::get_if<mvcc::Refused>(&(*outcome)->body) : nullptr;
-          std::map<LeaseId, milliseconds> ttls;
-          if (renewed != nullptr)
-            for (const auto& row : renewed->rows) ttls[row.id] = row.ttl;
-          for (const Renewal& renewal : *waiting) {
-            if (!outcome || refused != nullptr || renewed == nullptr) {
-              const Errc code = outcome ? (refused != nullptr ? refused->code : Errc::internal) : outcome.error().code;
-              context_.refuse(renewal.connection, renewal.request, code);
-              continue;
-            }
-            mvcc::LeaseRenewed own;
-            for (const LeaseId id : renewal.ids) own.rows.push_back({id, ttls[id]});
-            context_.reply(renewal.connection, renewal.request,
-                           std::make_shared<const mvcc::Response>(mvcc::Response{(*outcome)->revision, std::move(own)}));
-          }
-        });
-  }
-}
-
-std::optional<Instant> LeaseKeeper::next_deadline() const {
-  return renewals_due_;  // expiry and time entries are looked at with every tick
+  return ages;
 }
 
 }  // namespace conclave::engine

@@ -20,7 +20,8 @@ LongApply::Sizes sizes_of(const mvcc::Machine& machine) {
 /// Whether handling the event needs nothing of the machine but its meta row, and changes no watch.
 bool concerns_only_raft(const Event& event) {
   if (const auto* said = std::get_if<PeerSaid>(&event))
-    return std::holds_alternative<raft::Message>(said->message) || std::holds_alternative<ReadIndexAsk>(said->message);
+    return std::holds_alternative<raft::Message>(said->message) || std::holds_alternative<ReadIndexAsk>(said->message) ||
+           std::holds_alternative<LatencyProbe>(said->message);
   return std::holds_alternative<LogDurable>(event) || std::holds_alternative<LogEntries>(event) ||
          std::holds_alternative<StorageFailed>(event);
 }

@@ -33,7 +33,11 @@ Result<void> may_read(const Context& context, ConnectionId connection, const Rea
 }
 
 void LongReads::begin(ConnectionId connection, RequestId request, ReadRequest read) {
-  const auto position = reads_.emplace(next_token_++, Read{connection, request, std::move(read)}).first;
+  const ClientTable::ClientPtr& client = context_.usage.client_of(connection);
+  const auto position = reads_
+                            .emplace(next_token_++, Read{connection, request, std::move(read), client,
+                                                         charge(client->waiting_reads, 1), context_.now, steps_})
+                            .first;
   start(position->second);
   can_go_on_ = true;
   finish_if_done(position);
@@ -99,19 +103,24 @@ void LongReads::step() {
     next_sweep_ = context_.now + milliseconds(2);
     sent_.remove_if([](const Sent& sent) { return sent.response.expired(); });
   }
-  std::vector<std::uint64_t> ready;
+  std::map<std::uint64_t, std::vector<Position>> ready;  // by client
   for (auto next = reads_.begin(); next != reads_.end();) {
     const auto position = next++;
     if (!position->second.sliced && !(sweeps && admit(position))) continue;
-    if (!position->second.overlay_at) ready.push_back(position->first);
+    if (!position->second.overlay_at) ready[position->second.client->number].push_back(position);
   }
-  std::ranges::rotate(ready, std::ranges::upper_bound(ready, served_last_));
-  can_go_on_ = ready.size() > steps_per_pass;
-  ready.resize(std::min(ready.size(), steps_per_pass));
-  for (const std::uint64_t token : ready) {
-    served_last_ = token;
-    step(reads_.find(token));
+  // Clients take turns, however many reads each has.
+  for (std::size_t count = 0; count < steps_per_pass && !ready.empty(); ++count) {
+    auto client = ready.upper_bound(served_last_);
+    if (client == ready.end()) client = ready.begin();
+    served_last_ = client->first;
+    const auto next = std::ranges::min_element(client->second, {}, [](Position read) { return read->second.last_step; });
+    (*next)->second.last_step = ++steps_;
+    step(*next);
+    client->second.erase(next);
+    if (client->second.empty()) ready.erase(client);
   }
+  can_go_on_ = can_go_on_ || !ready.empty();
 }
 
 void LongReads::step(Position position) {
@@ -190,6 +199,7 @@ void LongReads::finish(Position position, Result<mvcc::OpResult> result, bool ma
     sent_.push_back({response, std::move(read.memory)});
   }
   const auto done = reads_.extract(position);
+  context_.usage.on_served(read.connection, "read", read.since);
   context_.reply(read.connection, read.request, response);
 }
 

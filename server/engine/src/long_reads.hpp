@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 
+#include "charge.hpp"
 #include "conclave/engine/event.hpp"
 #include "conclave/mvcc/sliced_read.hpp"
 #include "context.hpp"
@@ -41,6 +42,10 @@ class LongReads {
     ConnectionId connection;
     RequestId request;
     ReadRequest asked;
+    ClientTable::ClientPtr client;
+    Charge among_clients;
+    Instant since;
+    std::uint64_t last_step = 0;
     std::optional<mvcc::SlicedRead> sliced{};
     std::optional<Revision> overlay_at{};  ///< it waits for an overlay of this revision
     unsigned restarts = 0;
@@ -70,7 +75,8 @@ class LongReads {
   Context& context_;
   std::map<std::uint64_t, Read> reads_;  ///< by token, and so the oldest first
   std::uint64_t next_token_ = 1;
-  std::uint64_t served_last_ = 0;
+  std::uint64_t served_last_ = 0;  ///< a client
+  std::uint64_t steps_ = 0;
   bool can_go_on_ = false;
   std::array<std::deque<std::pair<std::uint64_t, mvcc::OverlayQuery>>, 2> overlays_;  ///< not asked yet; the two are served in turn
   std::size_t overlays_served_ = 0;

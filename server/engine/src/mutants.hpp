@@ -41,4 +41,13 @@ CONCLAVE_PLANTED_BUG(skip_roll_call);
 /// A member refuses a peer as soon as the removal of that peer is in its log.
 CONCLAVE_PLANTED_BUG(unlink_before_commit);
 
+/// Cluster time goes on while nothing commits.
+CONCLAVE_PLANTED_BUG(age_during_stall);
+
+/// The age of a lease is counted up to the last applied entry, although later stamps may still commit.
+CONCLAVE_PLANTED_BUG(age_by_applied_stamp);
+
+/// All commands wait in the order of their arrival.
+CONCLAVE_PLANTED_BUG(share_one_queue);
+
 }  // namespace conclave::engine::mutants

@@ -16,7 +16,9 @@
 #include "membership_reconciler.hpp"
 #include "proposals.hpp"
 #include "reads.hpp"
+#include "renewals.hpp"
 #include "root_setup.hpp"
+#include "stall_detector.hpp"
 #include "stewardship.hpp"
 #include "upkeep.hpp"
 #include "watch_feed.hpp"
@@ -34,9 +36,10 @@ struct Engine::Parts {
   void handle_request(ClientAsked& asked);
   /// Why this member answers nothing but the status; empty: it serves.
   [[nodiscard]] std::string why_not_serving() const;
+  [[nodiscard]] std::string why_left_behind() const;
   void turn_clients_away();
   [[nodiscard]] Result<void> may_ask(ConnectionId connection, const ClientBody& body);
-  void handle_write(ConnectionId connection, RequestId request, WriteRequest& write);
+  void handle_write(ConnectionId connection, RequestId request, std::uint64_t client, WriteRequest& write);
   void handle_member_change(ConnectionId connection, RequestId request, MemberChange change);
   [[nodiscard]] bool has_room_for_entries() const;
   void handle_peer(PeerSaid& said);
@@ -56,6 +59,7 @@ struct Engine::Parts {
   void allow_on_disk();
   void leader_changed();
   void watch_for_silence();
+  void watch_for_stalls();
   void watch_for_log_loss();
   [[nodiscard]] StatusReply status() const;
 
@@ -96,6 +100,8 @@ struct Engine::Parts {
   ClientSnapshots client_snapshots;
   Accounts accounts;
   RootSetup root_setup{context, proposals};
+  Renewals renewals{context, proposals, reads, leases, stewardship};
+  StallDetector stalls{context, proposals, reads};
 
   Admission admission = Admission::joining;
   std::deque<HeldRequest> held_requests;  ///< in the order of their arrival

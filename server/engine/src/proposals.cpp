@@ -8,8 +8,6 @@ namespace {
 constexpr std::uint32_t tries_max = 3;
 /// For a leader that still leads, over a link that still lives: it is slow, and what became of the command is still to come.
 constexpr Duration patience_with_leader = seconds(30);
-/// What a command costs in a batch beside its own bytes.
-constexpr std::size_t command_overhead = 64;
 }  // namespace
 
 // Numbers start at a random place: entries of this member's earlier life (same incarnation) are replayed and must not match new
@@ -48,35 +46,85 @@ bool Proposals::can_forward_to(MemberId leader) const {
 void Proposals::forward_held() {
   const auto leader = context_.other_leader();
   if (!leader || !can_forward_to(*leader)) return;
-  for (auto& [number, waiting] : waiting_)
-    if (!waiting.proposed_here && !waiting.sent_to) route(number, waiting);
+  // Routing one may refuse any other.
+  for (auto it = waiting_.begin(); it != waiting_.end();) {
+    const std::uint64_t number = it->first;
+    if (!it->second.proposed_here && !it->second.sent_to) route(number, it->second);
+    it = waiting_.upper_bound(number);
+  }
 }
 
 void Proposals::route(std::uint64_t number, Waiting& waiting) {
+  if (waiting.queued) return;
   waiting.since = context_.now;
+  waiting.in_window.reset();
+  const Command& command = waiting.command;
+  const Flow flow{context_.config.self, command.client, command.is_renewal};
   if (context_.core.is_leader()) {
-    if (pending_full(waiting.command.bytes.size())) {
-      ++context_.counters.refused_overload;
-      return finish(number, fail(Errc::overloaded, "too many writes are queued; retry later"));
-    }
     waiting.proposed_here = true;
     waiting.sent_to.reset();
     ++waiting.tries;
     return add_pending(
-        {context_.config.self, context_.config.incarnation, number, waiting.command.identity.user, waiting.command.identity.credential,
-         waiting.command.bytes},
-        waiting.command.unhurried);
+        flow, {context_.config.self, context_.config.incarnation, number, command.identity.user, command.identity.credential, command.bytes},
+        command.unhurried);
   }
   const auto leader = context_.other_leader();
-  if (!leader || !can_forward_to(*leader)) return;  // waits for that, or for the end of its patience
-  waiting.sent_to = leader;
-  waiting.sent_in = context_.core.term();
-  waiting.may_be_lost = false;
-  ++waiting.tries;
-  ++context_.counters.forwarded;
-  context_.ports.peers.send(*leader, Forward{number, context_.config.incarnation, waiting.command.identity.user,
-                                             waiting.command.adds_data, waiting.command.bytes, waiting.command.unhurried,
-                                             waiting.command.identity.credential});
+  if (leader && can_forward_to(*leader)) queue_to_forward(number, waiting, flow);  // else it waits for that, within its patience
+}
+
+/// The link is first in, first out, like the log.
+void Proposals::queue_to_forward(std::uint64_t number, Waiting& waiting, const Flow& flow) {
+  const std::size_t bytes = cost_of(waiting.command.bytes);
+  const auto fits = [&] { return to_forward_.bytes() + bytes <= context_.config.pending_bytes_max; };
+  std::vector<std::uint64_t> refused;
+  while (!fits()) {
+    const auto evicted = to_forward_.evict_for(flow, bytes);
+    refused.push_back(evicted ? evicted->value : number);
+    if (!evicted) break;
+  }
+  waiting.sent_to.reset();
+  waiting.queued = fits();
+  if (waiting.queued) to_forward_.push(flow, lane_of(context_.config, flow, waiting.command.bytes), bytes, number);
+  forward_queued();
+  for (const std::uint64_t each : refused) refuse_overload(context_.config.self, each);
+}
+
+void Proposals::forward_queued() {
+  if (to_forward_.empty()) return;
+  const auto leader = context_.other_leader();
+  if (!leader || !can_forward_to(*leader)) return;
+  const auto may_go = [this](Lane lane) { return to_forward_.front(lane) != nullptr && forwarded_bytes_[lane] < context_.config.window_bytes; };
+  for (auto* lane = std::ranges::find_if(all_lanes, may_go); lane != all_lanes.end(); lane = std::ranges::find_if(all_lanes, may_go)) {
+    const auto item = to_forward_.pop(*lane);
+    const auto found = waiting_.find(item.value);
+    if (found == waiting_.end()) continue;
+    Waiting& waiting = found->second;
+    waiting.queued = waiting.may_be_lost = false;
+    waiting.in_window = charge(forwarded_bytes_[*lane], item.bytes);
+    waiting.since = context_.now;
+    waiting.sent_to = leader;
+    waiting.sent_in = context_.core.term();
+    ++waiting.tries;
+    ++context_.counters.forwarded;
+    const Command& command = waiting.command;
+    context_.ports.peers.send(*leader, Forward{item.value, context_.config.incarnation, command.identity.user, command.adds_data, command.bytes,
+                                               command.unhurried, command.identity.credential, command.client, command.is_renewal});
+  }
+}
+
+/// The way to the leader has changed. What was queued waits to be routed again.
+void Proposals::clear_forwards() {
+  to_forward_ = {};
+  for (auto& [number, waiting] : waiting_) {
+    waiting.queued = false;
+    waiting.in_window.reset();
+  }
+}
+
+void Proposals::refuse_overload(MemberId origin, std::uint64_t number) {
+  ++context_.counters.refused_overload;
+  if (origin != context_.config.self) return context_.ports.peers.send(origin, ForwardRefused{number, Errc::overloaded});
+  finish(number, fail(Errc::overloaded, "too many writes are queued; retry later"));
 }
 
 void Proposals::on_forward(MemberId from, const Forward& forward) {
@@ -87,11 +135,8 @@ void Proposals::on_forward(MemberId from, const Forward& forward) {
   }
   if (shut_down_) return refuse(Errc::not_leader);
   if (forward.adds_data && no_room()) return refuse(Errc::no_space);
-  if (pending_full(forward.command.size())) {
-    ++context_.counters.refused_overload;
-    return refuse(Errc::overloaded);
-  }
-  add_pending({from, forward.incarnation, forward.request, forward.identity, forward.credential, forward.command}, forward.unhurried);
+  add_pending({from, forward.flow, forward.is_renewal},
+              {from, forward.incarnation, forward.request, forward.identity, forward.credential, forward.command}, forward.unhurried);
 }
 
 void Proposals::on_forward_refused(MemberId from, const ForwardRefused& refused) {
@@ -121,6 +166,7 @@ void Proposals::retry_or_finish(std::uint64_t number, Errc code) {
 
 void Proposals::on_leader_changed() {
   disk_.forget_proposed();
+  clear_forwards();
   if (!context_.core.is_leader()) return_pending();
   std::vector<std::uint64_t> numbers;
   for (const auto& [number, waiting] : waiting_) numbers.push_back(number);
@@ -140,9 +186,7 @@ void Proposals::on_leader_changed() {
 
 /// This member leads no longer: what it had not yet put into the log goes back, and nothing has happened to it.
 void Proposals::return_pending() {
-  std::vector<PendingCommand> pending = std::exchange(pending_, {});
-  pending_bytes_ = 0;
-  for (const PendingCommand& command : pending) {
+  for (const PendingCommand& command : pending_.take_all()) {
     if (command.origin != context_.config.self) {
       context_.ports.peers.send(command.origin, ForwardRefused{command.request, Errc::not_leader});
       continue;
@@ -163,6 +207,7 @@ void Proposals::on_peer_connected(MemberId peer) {
 
 void Proposals::on_peer_closed(MemberId peer) {
   linked_.erase(peer);
+  if (context_.other_leader() == peer) clear_forwards();
   on_frame_dropped(peer);
   // What was sent on the closed link may have arrived. Repeatable commands are routed again when a leader is known; others wait for
   // their entry or the end of their patience.
@@ -183,7 +228,10 @@ void Proposals::on_applied(const mvcc::Envelope& envelope, mvcc::Response&& resp
   finish(envelope.origin_request, std::make_shared<const mvcc::Response>(std::move(response)));
 }
 
-void Proposals::on_entry_applied(Index index) { proposed_.erase(proposed_.begin(), proposed_.upper_bound(index)); }
+void Proposals::on_entry_applied(Index index) {
+  proposed_.erase(proposed_.begin(), proposed_.upper_bound(index));
+  pending_.on_applied(index);
+}
 
 void Proposals::on_lost(const raft::EntryId& id) {
   const auto it = proposed_.find(id.index);
@@ -225,6 +273,15 @@ void Proposals::shut_down() {
   for (const std::uint64_t number : unsent) finish(number, fail(Errc::shutting_down));
 }
 
+void Proposals::give_up(const std::string& why) {
+  std::vector<std::pair<std::uint64_t, Errc>> given_up;
+  for (const auto& [number, waiting] : waiting_) {
+    if (waiting.command.connection)
+      given_up.emplace_back(number, waiting.proposed_here || waiting.sent_to ? Errc::unknown_outcome : Errc::no_leader);
+  }
+  for (const auto& [number, code] : given_up) finish(number, fail(code, why));
+}
+
 /// A command that is not sent again and that its leader is still about to carry out.
 bool Proposals::is_in_good_hands(const Waiting& waiting) const {
   return !waiting.command.repeatable && waiting.sent_to && waiting.sent_to == context_.other_leader() &&
@@ -238,6 +295,10 @@ void Proposals::expire_patience() {
     if (context_.now - waiting.since < context_.config.forward_patience) continue;
     if (waiting.proposed_here && context_.core.is_leader()) continue;  // its own log decides
     if (is_in_good_hands(waiting)) continue;
+    if (waiting.queued) {
+      if (context_.now - waiting.since >= patience_with_leader) impatient.emplace_back(number, Errc::overloaded);
+      continue;
+    }
     const bool may_have_happened = waiting.proposed_here || waiting.sent_to.has_value();
     if (may_have_happened && waiting.command.repeatable && context_.core.leader() && waiting.tries < tries_max)
       again.push_back(number);  // the frame or its answer was lost
@@ -246,6 +307,7 @@ void Proposals::expire_patience() {
   }
   for (const std::uint64_t number : again) {
     const auto it = waiting_.find(number);
+    if (it == waiting_.end()) continue;
     it->second.uncertain = true;
     it->second.proposed_here = false;
     it->second.sent_to.reset();
@@ -259,15 +321,10 @@ std::optional<Instant> Proposals::next_deadline() const {
   return company_until_;
 }
 
-bool Proposals::pending_full(std::size_t bytes) const {
-  return pending_bytes_ + bytes + command_overhead > context_.config.pending_bytes_max;
-}
-
-void Proposals::add_pending(PendingCommand command, bool unhurried) {
+void Proposals::add_pending(const Flow& flow, PendingCommand command, bool unhurried) {
   if (pending_.empty()) company_until_ = context_.now + company_wait();
   is_unhurried_ = unhurried && (is_unhurried_ || pending_.empty());
-  pending_bytes_ += command.command.size() + command_overhead;
-  pending_.push_back(std::move(command));
+  for (const PendingCommand& refused : pending_.add(flow, std::move(command))) refuse_overload(refused.origin, refused.request);
 }
 
 Duration Proposals::company_wait() const {
@@ -277,7 +334,7 @@ Duration Proposals::company_wait() const {
 
 void Proposals::on_writes_done(std::uint64_t count, Duration flush) {
   last_flush_ = flush;
-  disk_.on_writes_done(count);
+  disk_.on_writes_done(count, context_.now);
 }
 
 /// Group commit without a timer: a batch is cut when no log write is in flight, or when it is full; one write is at the disk and at
@@ -285,33 +342,23 @@ void Proposals::on_writes_done(std::uint64_t count, Duration flush) {
 /// entry and the flush of the next release.
 bool Proposals::cut_batch(ClusterTime stamp) {
   if (pending_.empty() || !context_.core.is_leader()) return false;
-  const bool full = pending_bytes_ >= context_.config.batch_bytes_max || pending_.size() >= context_.config.batch_commands_max;
+  const bool full = pending_.has_full_batch();
   if (waits_for_company() && !full) return false;
   const bool is_disk_busy = disk_.writes_in_flight() > (full ? 1U : 0U);
   const bool others_keep_up = proposed_.empty();  // every batch is committed
   if (is_disk_busy && !(others_keep_up && disk_.may_run_ahead(context_.now))) return false;
 
-  std::size_t count = 0;
-  std::size_t bytes = 0;
-  for (; count < pending_.size() && count < context_.config.batch_commands_max; ++count) {
-    const std::size_t next = pending_[count].command.size() + command_overhead;
-    if (count > 0 && bytes + next > context_.config.batch_bytes_max) break;
-    bytes += next;
-  }
-  const std::span<const PendingCommand> cut(pending_.data(), count);
+  const std::span<const PendingCommand> cut = pending_.next_batch();
+  if (cut.empty()) return false;
   const auto id = propose(stamp, cut);
   if (!id) return false;  // leadership is being handed over, or too much is uncommitted: they wait
 
-  disk_.on_proposed(id->index, bytes, context_.now);
   Proposed& proposed = proposed_[id->index];
   proposed = {id->term, {}};
-  for (const PendingCommand& command : cut) {
-    proposed.origins.push_back({command.origin, command.request});
-    pending_bytes_ -= command.command.size() + command_overhead;
-  }
-  pending_.erase(pending_.begin(), pending_.begin() + static_cast<std::ptrdiff_t>(count));
+  for (const PendingCommand& command : cut) proposed.origins.push_back({command.origin, command.request});
+  context_.counters.commands_proposed += cut.size();
+  disk_.on_proposed(id->index, pending_.on_proposed(id->index), context_.now);
   is_unhurried_ = false;  // what was left over has waited long enough
-  context_.counters.commands_proposed += count;
   return true;
 }
 

@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "batch_queue.hpp"
+#include "charge.hpp"
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
 #include "disk_lag.hpp"
@@ -33,6 +35,8 @@ class Proposals {
     std::optional<ConnectionId> connection;  ///< whose closing makes the outcome uninteresting
     bool unhurried = false;                  ///< it may wait for company: see Forward
     bool streamed = false;                   ///< see mvcc::Envelope::is_streamed()
+    std::uint64_t client = 0;                ///< as in Flow; zero: this member
+    bool is_renewal = false;
   };
 
   explicit Proposals(Context& context);
@@ -61,12 +65,17 @@ class Proposals {
   void on_log_durable(Index index) { disk_.on_durable(index); }
   [[nodiscard]] bool disk_stalled() const { return disk_.is_stalled(context_.now); }
   [[nodiscard]] bool disk_too_far_behind() const { return disk_.is_too_far_behind(context_.now); }
+  [[nodiscard]] bool disk_hangs() const { return disk_.hangs(context_.now); }
+  /// Fails the commands of clients, whose entries this member will not see soon.
+  void give_up(const std::string& why);
   /// Refuses everything that waits for a leader and everything new.
   void shut_down();
 
   // --- Each pass
   // --------------------------------------------------------------------------------------------------------------------
   void expire_patience();
+  /// Sends the leader as much as the windows allow.
+  void forward_queued();
   /// Cuts the pending batch into a log entry if it is time to; `stamp` is the cluster's time. True if something was proposed.
   bool cut_batch(ClusterTime stamp);
   /// Appends an entry without commands now: a time entry.
@@ -76,6 +85,8 @@ class Proposals {
   bool propose_ahead(std::initializer_list<Bytes> commands);
 
   [[nodiscard]] bool idle() const { return waiting_.empty() && pending_.empty(); }
+  [[nodiscard]] bool has_pending() const { return !pending_.empty(); }
+  [[nodiscard]] bool has_backlog() const { return pending_.has_full_batch(); }
   /// When a batch that waits for company is cut without.
   [[nodiscard]] std::optional<Instant> next_deadline() const;
 
@@ -90,6 +101,8 @@ class Proposals {
     bool proposed_here = false;       ///< in the pending batch or in the log by this member
     std::uint32_t tries = 0;
     bool uncertain = false;  ///< an earlier try may have happened: no later refusal is definite
+    bool queued = false;     ///< in to_forward_
+    Charge in_window{};
   };
   struct Origin {
     MemberId member;
@@ -104,11 +117,13 @@ class Proposals {
   [[nodiscard]] bool can_forward_to(MemberId leader) const;
   void forward_held();
   void route(std::uint64_t number, Waiting& waiting);
-  void add_pending(PendingCommand command, bool unhurried);
+  void queue_to_forward(std::uint64_t number, Waiting& waiting, const Flow& flow);
+  void clear_forwards();
+  void add_pending(const Flow& flow, PendingCommand command, bool unhurried);
+  void refuse_overload(MemberId origin, std::uint64_t number);
   [[nodiscard]] bool waits_for_company() const { return is_unhurried_ && context_.now < company_until_; }
   [[nodiscard]] Duration company_wait() const;
   [[nodiscard]] std::optional<std::string> no_room() const;
-  [[nodiscard]] bool pending_full(std::size_t bytes) const;
   [[nodiscard]] bool is_in_good_hands(const Waiting& waiting) const;
   void finish(std::uint64_t number, const Outcome& outcome);
   void retry_or_finish(std::uint64_t number, Errc code);
@@ -116,10 +131,11 @@ class Proposals {
 
   Context& context_;
   std::uint64_t next_number_;
+  FairQueue<std::uint64_t> to_forward_;  ///< numbers, some of which wait no more
+  PerLane<std::size_t> forwarded_bytes_;
   std::map<std::uint64_t, Waiting> waiting_;
   std::set<MemberId> linked_;
-  std::vector<PendingCommand> pending_;
-  std::size_t pending_bytes_ = 0;
+  BatchQueue pending_{context_.config};
   bool is_unhurried_ = false;  ///< all that is pending is
   Instant company_until_{};    ///< for how long that may wait
   std::map<Index, Proposed> proposed_;

@@ -8,6 +8,8 @@ namespace conclave::engine {
 namespace {
 
 constexpr std::size_t expected_max = 32;  // their keys and values stay in the nearer caches
+constexpr std::size_t large_result_bytes = 16 << 10;
+constexpr std::size_t share_of_pass_bytes = 1 << 20;
 
 }  // namespace
 
@@ -18,25 +20,37 @@ void Reads::for_each_stage(Visit visit) {
   for (auto& [id, asked] : asked_) visit(asked.reads);
   for (auto& [index, group] : at_index_) visit(group);
   visit(at_revision_);
+  for (auto& [client, group] : postponed_) visit(group);
 }
 
 Reads::Reads(Context& context) : context_(context), next_ask_(context.prng.next() >> 1), long_(context) {}
 
 bool Reads::may_wait(ConnectionId connection, RequestId request) {
-  if (waiting() < context_.config.reads_waiting_max) return true;
+  const std::size_t limit = context_.config.reads_waiting_max;
+  if (waiting() < limit) return true;
+  if (waiting() < 2 * limit && context_.usage.client_of(connection)->waiting_reads < limit / 1024) return true;
   context_.refuse(connection, request, Errc::overloaded, "too many reads are queued; retry later");
   return false;
+}
+
+Reads::Seat Reads::take_seat(ConnectionId connection) {
+  const ClientTable::ClientPtr& client = context_.usage.client_of(connection);
+  return {client, charge(waiting_, 1), charge(client->waiting_reads, 1)};
+}
+
+void Reads::refuse(const Waiting& waiting, Errc code, std::string text) const {
+  if (waiting.seat.client) context_.refuse(waiting.connection, waiting.request, code, std::move(text));
 }
 
 void Reads::ask(ConnectionId connection, RequestId request, ReadRequest read) {
   if (!may_wait(connection, request)) return;
   Group one;
-  one.push_back({connection, request, std::move(read), context_.now, {}, {}, take_seat()});
+  one.push_back({connection, request, std::move(read), context_.now, {}, {}, take_seat(connection)});
   if (one.front().read.consistency == Consistency::at_least_revision && one.front().read.revision > context_.machine->revision())
     return at_revision_.splice(at_revision_.end(), one);
   if (local_is_enough(one.front().read)) {
     ++context_.counters.reads_local;
-    return execute(one.front());
+    return serve_first(one);
   }
   ++context_.counters.reads_linearizable;
   gathering_.splice(gathering_.end(), one);
@@ -44,8 +58,10 @@ void Reads::ask(ConnectionId connection, RequestId request, ReadRequest read) {
 
 void Reads::ask_then(ConnectionId connection, RequestId request, WatchId watch, std::function<void()> then) {
   if (!may_wait(connection, request)) return;
-  gathering_.push_back({connection, request, ReadRequest{}, context_.now, watch, std::move(then), take_seat()});
+  gathering_.push_back({connection, request, ReadRequest{}, context_.now, watch, std::move(then), take_seat(connection)});
 }
+
+void Reads::confirm_then(std::function<void()> then) { gathering_.push_back({{}, {}, ReadRequest{}, context_.now, {}, std::move(then), {}}); }
 
 void Reads::cancel(ConnectionId connection, WatchId watch) {
   for_each_stage([&](Group& group) {
@@ -126,6 +142,7 @@ void Reads::on_index_answer(MemberId from, const ReadIndexAnswer& answer) {
   if (it == asked_.end() || it->second.leader != from) return;
   Group reads = std::move(it->second.reads);
   asked_.erase(it);
+  leaders_index_ = std::max(leaders_index_, answer.index);
   if (answer.granted) return await_index(std::move(reads), answer.index);
   if (context_.core.is_leader() || context_.other_leader() != from) return gather(std::move(reads));
   // It leads no longer and we have not heard of another: they wait in a round of their own until there is one.
@@ -148,6 +165,10 @@ void Reads::await_index(Group&& reads, Index index) {
 // ------------------------------------------------------------------------------------------------------------------------
 
 void Reads::answer() {
+  for (auto& [client, group] : postponed_) {
+    for (; !group.empty() && served_bytes_[client] < share_of_pass_bytes; group.pop_front()) execute(group.front());
+  }
+  std::erase_if(postponed_, [](const auto& item) { return item.second.empty(); });
   while (!at_index_.empty() && at_index_.begin()->first <= context_.machine->applied()) {
     Group group = std::move(at_index_.begin()->second);
     at_index_.erase(at_index_.begin());
@@ -163,14 +184,26 @@ void Reads::answer() {
     it = at_revision_.erase(it);
   }
   long_.step();
+  served_bytes_.clear();
 }
 
 void Reads::execute_all(Group& group) {
-  std::size_t position = 0;
-  for (auto it = group.begin(); it != group.end(); ++it) {
-    if (position++ % expected_max == 0) expect_keys(it, group.end());
-    execute(*it);
+  for (std::size_t position = 0; !group.empty(); ++position) {
+    if (position % expected_max == 0) expect_keys(group.begin(), group.end());
+    serve_first(group);
   }
+}
+
+void Reads::serve_first(Group& group) {
+  if (const ClientTable::ClientPtr& client = group.front().seat.client) {
+    const auto served = served_bytes_.find(client->number);
+    if ((served != served_bytes_.end() && served->second >= share_of_pass_bytes) || postponed_.contains(client->number)) {
+      Group& later = postponed_[client->number];
+      return later.splice(later.end(), group, group.begin());
+    }
+  }
+  execute(group.front());
+  group.pop_front();
 }
 
 /// Only the memory is touched: what a read finds is decided when it is its turn.
@@ -193,7 +226,10 @@ void Reads::execute(Waiting& waiting) {
     return context_.refuse(waiting.connection, waiting.request, Errc::fenced, "a guard of the read failed: the lock or leadership was lost");
   const auto reply = [&](const ReplyBody& body) { context_.reply(waiting.connection, waiting.request, body); };
   const auto respond = [&](mvcc::ResponseBody body) {
-    reply(std::make_shared<const mvcc::Response>(mvcc::Response{machine.revision(), std::move(body)}));
+    const auto response = std::make_shared<const mvcc::Response>(mvcc::Response{machine.revision(), std::move(body)});
+    if (const std::size_t bytes = mvcc::size_of(*response); bytes >= large_result_bytes) served_bytes_[waiting.seat.client->number] += bytes;
+    context_.usage.on_served(waiting.connection, "read", waiting.since);
+    reply(response);
   };
   if (std::holds_alternative<mvcc::RangeOp>(waiting.read.query) || std::holds_alternative<mvcc::TxnOp>(waiting.read.query)) {
     auto at_once = read_at_once(waiting.read);
@@ -254,24 +290,24 @@ void Reads::expire_patience() {
         ++it;
         continue;
       }
-      context_.refuse(it->connection, it->request, code, text);
+      refuse(*it, code, text);
       it = group.erase(it);
     }
   };
   for (auto& [index, group] : at_index_)
     expire(group, Errc::no_leader, "this member is still catching up with the leader; retry later or use another member");
-  for_each_stage([&](Group& group) {
-    if (&group == &at_revision_)
-      expire(group, Errc::future_revision, "this member has not reached the requested revision; retry later or use another member");
-    else
-      expire(group, Errc::no_leader, "no leader confirmed the linearizable read in time; check that a quorum is running");
-  });
+  expire(at_revision_, Errc::future_revision, "this member has not reached the requested revision; retry later or use another member");
+  const char* const unconfirmed = "no leader confirmed the linearizable read in time; check that a quorum is running";
+  expire(gathering_, Errc::no_leader, unconfirmed);
+  for (auto& [id, round] : rounds_) expire(round.local, Errc::no_leader, unconfirmed);
+  for (auto& [id, asked] : asked_) expire(asked.reads, Errc::no_leader, unconfirmed);
+  std::erase_if(at_index_, [](const auto& item) { return item.second.empty(); });
   std::erase_if(asked_, [](const auto& item) { return item.second.reads.empty(); });
 }
 
 void Reads::refuse_all(Errc code) {
   for_each_stage([&](Group& group) {
-    for (const Waiting& waiting : group) context_.refuse(waiting.connection, waiting.request, code);
+    for (const Waiting& waiting : group) refuse(waiting, code);
     group.clear();
   });
   long_.refuse_all(code);

@@ -8,6 +8,7 @@
 #include <optional>
 #include <vector>
 
+#include "charge.hpp"
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
 #include "long_reads.hpp"
@@ -26,6 +27,8 @@ class Reads {
   /// Calls `then` in place of an answer, once this member's state reflects everything that completed before. Refused, closed and
   /// timed out like a linearizable read.
   void ask_then(ConnectionId connection, RequestId request, WatchId watch, std::function<void()> then);
+  /// The same for this member itself. If it fails, `then` is not called.
+  void confirm_then(std::function<void()> then);
   /// The watch that an ask_then() is for is cancelled.
   void cancel(ConnectionId connection, WatchId watch);
   void on_connection_closed(ConnectionId connection);
@@ -44,18 +47,21 @@ class Reads {
   void start_round();
   /// Answers what the applied state now suffices for.
   void answer();
-  [[nodiscard]] bool can_go_on() const { return long_.can_go_on(); }
+  [[nodiscard]] bool can_go_on() const { return long_.can_go_on() || !postponed_.empty(); }
+  /// The highest read index that a leader has given this member.
+  [[nodiscard]] Index leaders_index() const { return leaders_index_; }
   void expire_patience();
   [[nodiscard]] bool gathering() const { return !gathering_.empty() && context_.core.leader().has_value(); }
-  /// In whatever stage; at most Config::reads_waiting_max.
+  /// In whatever stage; beyond Config::reads_waiting_max only clients with few are let in.
   [[nodiscard]] std::size_t waiting() const { return waiting_ + long_.size(); }
 
  private:
-  struct Leave {
-    void operator()(std::size_t* waiting) const { --*waiting; }
+  /// Counts a read among those that wait.
+  struct Seat {
+    ClientTable::ClientPtr client{};  ///< null: this member's own
+    Charge among_all{};
+    Charge among_clients{};
   };
-  /// Counts whoever holds it among those that wait.
-  using Seat = std::unique_ptr<std::size_t, Leave>;
   struct Waiting {
     ConnectionId connection;
     RequestId request;
@@ -79,7 +85,10 @@ class Reads {
 
   /// False: there are too many, and it was refused.
   [[nodiscard]] bool may_wait(ConnectionId connection, RequestId request);
-  [[nodiscard]] Seat take_seat() { return Seat(&++waiting_); }
+  [[nodiscard]] Seat take_seat(ConnectionId connection);
+  void refuse(const Waiting& waiting, Errc code, std::string text = {}) const;
+  /// Takes the first read out of the group, and answers it unless its client has had its share of this pass.
+  void serve_first(Group& group);
   [[nodiscard]] bool local_is_enough(const ReadRequest& read) const;
   void await_index(Group&& reads, Index index);
   void gather(Group&& reads);
@@ -99,6 +108,9 @@ class Reads {
   std::map<std::uint64_t, Asked> asked_;       ///< sent to the leader
   std::multimap<Index, Group> at_index_;       ///< granted, wait for apply
   Group at_revision_;                          ///< wait for a revision
+  std::map<std::uint64_t, Group> postponed_;   ///< by client: they could be answered, and wait for a later pass
+  std::map<std::uint64_t, std::size_t> served_bytes_;  ///< by client: of the large results of this pass
+  Index leaders_index_;
   LongReads long_;
   std::optional<Instant> leader_heard_;
 };

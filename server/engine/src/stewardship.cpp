@@ -67,7 +67,7 @@ void Stewardship::send_news(MemberId to) const {
   context_.ports.peers.send(
       to, MemberNews{context_.config.machine_version_max, context_.disk_low || stalled_ || context_.scrub.needs_rejoin, context_.config.client_address,
                      turns_.asking(), turns_.turn(), context_.config.http_address, serves_clients_, context_.memory_low,
-                     context_.config.name, context_.config.zone, context_.config.never_lead, true});
+                     context_.config.name, context_.config.zone, context_.config.never_lead, true, true, commit_stalled_});
 }
 
 void Stewardship::tell_all() const {
@@ -109,6 +109,7 @@ void Stewardship::note_memory_of_others() {
 }
 
 void Stewardship::on_leader_changed() {
+  latency_.on_leader_changed();
   version_proposed_ = {};
   leader_since_ = context_.now;
   const auto leader = context_.core.leader();
@@ -127,6 +128,20 @@ void Stewardship::on_connection_closed(ConnectionId connection) {
 bool Stewardship::is_disk_low(MemberId peer) const {
   const auto known = peers_.find(peer);
   return known != peers_.end() && known->second.news.disk_low;
+}
+
+void Stewardship::set_commit_stalled(bool stalled) {
+  if (std::exchange(commit_stalled_, stalled) != stalled) tell_all();
+}
+
+bool Stewardship::commit_stalled() const {
+  const auto leader = peers_.find(context_.other_leader().value_or(MemberId()));
+  return leader == peers_.end() ? commit_stalled_ : leader->second.news.commit_stalled;
+}
+
+bool Stewardship::answers_probes(MemberId peer) const {
+  const auto known = peers_.find(peer);
+  return known != peers_.end() && known->second.connected && known->second.news.answers_probes;
 }
 
 bool Stewardship::is_any_disk_low() const {
@@ -213,18 +228,45 @@ bool Stewardship::stalls_alone() {
   const bool is_ahead = stalled_at_ && to && std::ranges::find(status.peers, *to, &raft::PeerStatus::id)->match >= *stalled_at_;
   if (!stalled_at_) stalled_at_ = status.last;
   if (!is_ahead) others_stalled_ = context_.now;
-  return context_.now - others_stalled_ >= context_.config.election_timeout * 2 / 5;
+  // An election needs the disks of a quorum, like a commit. Until then this leader at least keeps the leases.
+  return status.committed == status.last && context_.now - others_stalled_ >= context_.config.election_timeout * 2 / 5;
 }
 
-/// A leader that goes, or whose disk is nearly full or stalls for long, hands over to the most caught-up voter with room.
+void Stewardship::probe_peers() {
+  if (!latency_.is_due()) return;
+  std::vector<MemberId> peers;
+  for (const auto& [peer, known] : peers_)
+    if (answers_probes(peer)) peers.push_back(peer);
+  latency_.probe(peers);
+}
+
+/// The leadership would come straight back from a member that the operator has ranked lower.
+bool Stewardship::is_slow_alone() {
+  if (proposals_.has_backlog() || commit_stalled_) busy_until_ = context_.now + 10 * context_.config.election_timeout;
+  if (!latency_.is_reported() || context_.now < busy_until_) return false;
+  const raft::Membership& membership = context_.core.membership();
+  const Config& own = context_.config;
+  const auto to = std::ranges::find(membership.members, best_successor().value_or(MemberId()), &raft::Member::id);
+  if (to != membership.members.end() && leader_rank(membership.settings, to->name, to->never_leads, to->zone) <=
+                                            leader_rank(membership.settings, own.name, own.never_lead, own.zone))
+    return true;
+  if (context_.now < next_slow_warning_) return false;
+  next_slow_warning_ = context_.now + stall_remembered;
+  context_.log.warning("the leader is slow", {{"why", "the followers reach each other much faster, but none of them is fit to lead"}});
+  return false;
+}
+
+/// A leader that goes or is slow, or whose disk is nearly full or stalls for long, hands over to the most caught-up voter with room.
 void Stewardship::hand_over() {
-  const bool wanted = (stalls_alone() && proposals_.disk_too_far_behind()) || shutdown_since_ || context_.disk_low || context_.scrub.needs_rejoin;
+  const bool is_slow = is_slow_alone();
+  const bool wanted = (stalls_alone() && proposals_.disk_too_far_behind()) || is_slow || shutdown_since_ || context_.disk_low || context_.scrub.needs_rejoin;
   if (!context_.core.is_leader() || !wanted || context_.now < next_hand_over_) return;
   next_hand_over_ = context_.now + context_.config.election_timeout;
   const auto to = best_successor();
   if (!to || !context_.core.transfer_leadership(*to) || shutdown_since_) return;
   const char* const why = context_.disk_low             ? "disk space is low"
                           : context_.scrub.needs_rejoin ? "the database is damaged"
+                          : is_slow                     ? "the followers reach each other much faster than this member"
                                                         : "a write of the log is taking too long";
   context_.log.warning("handing over leadership", {{"to", to->value()}, {"why", why}});
 }
@@ -233,6 +275,7 @@ void Stewardship::tick() {
   if (turns_.tick()) tell_all();
   look_at_clients();
   note_stalls();
+  probe_peers();
   hand_over();
   depart();
   backup_record_.tick();

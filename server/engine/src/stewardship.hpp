@@ -9,13 +9,14 @@
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
 #include "departure.hpp"
+#include "leader_latency.hpp"
 #include "proposals.hpp"
 
 namespace conclave::engine {
 
 /// What a leader does for the cluster beside replicating: it records the incarnations of members it met, raises the machine version
 /// when every member can speak it, gives out the turns for checkpoints, moves leadership on request, before a shutdown, or when its
-/// own disk runs out of room or stalls.
+/// own disk runs out of room or stalls, or when it alone is slow.
 class Stewardship {
  public:
   Stewardship(Context& context, Proposals& proposals, CheckpointKeeper& checkpoints);
@@ -32,6 +33,11 @@ class Stewardship {
   /// False: none for a while, and the others know.
   [[nodiscard]] bool serves_clients() const { return serves_clients_; }
   void on_index_answer(MemberId from, std::uint64_t question) { departure_.on_index_answer(from, question); }
+  void on_probe(MemberId from, const LatencyProbe& probe) { latency_.on_probe(from, probe); }
+  void set_commit_stalled(bool stalled);
+  /// As this member or its leader finds.
+  [[nodiscard]] bool commit_stalled() const;
+  [[nodiscard]] bool answers_probes(MemberId peer) const;
   void on_leader_changed();
   void move_leader(ConnectionId connection, RequestId request, MemberId to);
   void on_connection_closed(ConnectionId connection);
@@ -82,6 +88,8 @@ class Stewardship {
   [[nodiscard]] std::optional<MachineVersion> version_of_all() const;
   void note_memory_of_others();
   [[nodiscard]] bool stalls_alone();
+  [[nodiscard]] bool is_slow_alone();
+  void probe_peers();
   void hand_over();
   void depart();
   void send_news(MemberId to) const;
@@ -91,6 +99,10 @@ class Stewardship {
   Context& context_;
   Proposals& proposals_;
   BackupRecord backup_record_{context_};
+  LeaderLatency latency_{context_};
+  Instant busy_until_{};  // a leader is not judged while clients flood it or disks hang
+  Instant next_slow_warning_{};
+  bool commit_stalled_ = false;
   CheckpointTurns turns_;
   std::map<MemberId, Peer> peers_;
   std::vector<Mover> movers_;

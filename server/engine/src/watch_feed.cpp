@@ -222,6 +222,7 @@ Bytes WatchFeed::encode(const std::vector<mvcc::Event>& events, ByteView user, c
 void WatchFeed::push(ConnectionId id, Connection& to, std::span<const WatchId> watches, Revision revision, const Bytes& frame,
                      std::size_t events, bool more) {
   to.queued_bytes += context_.ports.clients.push_events(id, watches, revision, frame, more);
+  context_.usage.on_pushed(id, frame.size() * watches.size());
   ++context_.counters.event_frames_pushed;
   context_.counters.events_pushed += events * watches.size();
 }

@@ -66,9 +66,9 @@ class WatchFeed {
   void retry_starved() { can_go_on_.merge(std::exchange(starved_, {})); }
 
   [[nodiscard]] std::size_t watch_count() const { return watch_count_; }
-  [[nodiscard]] bool has_watches(ConnectionId id) const {
+  [[nodiscard]] std::size_t watch_count(ConnectionId id) const {
     const auto found = connections_.find(id);
-    return found != connections_.end() && !(found->second.watches.empty() && found->second.turns.empty());
+    return found == connections_.end() ? 0 : found->second.watches.size() + found->second.turns.size();
   }
   [[nodiscard]] std::size_t connection_count() const { return connections_.size(); }
   /// The oldest revision a young catching-up watch still needs; compaction by policy does not pass it.

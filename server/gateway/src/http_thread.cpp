@@ -1,5 +1,7 @@
 #include "http_thread.hpp"
 
+#include <algorithm>
+#include <array>
 #include <asio/post.hpp>
 #include <optional>
 #include <random>
@@ -35,6 +37,15 @@ std::string version_answer(std::string_view conclave_version) {
 void refuse(const http::ExchangePtr& exchange, const ApiError& why) {
   exchange->reply({static_cast<int>(http_status(why.code)), error_body(why), "application/json", {}});
 }
+
+/// Served recipes decide for themselves, because their timeout is in the body.
+bool may_wait_long(const http::RequestHead& head) {
+  constexpr std::array endings{"/watch", "/Watch", "/lock/lock", "/Lock", "/campaign", "/Campaign", "/observe", "/Observe"};
+  if (head.path.starts_with("/v2/")) return head.parameters.has("wait") && head.parameters.get("wait") != "false";
+  return std::ranges::any_of(endings, [&](const char* ending) { return head.path.ends_with(ending); });
+}
+
+bool is_dashboard_data(const http::RequestHead& head) { return head.path == "/ui/state" || head.path == "/ui/clients"; }
 
 }  // namespace
 
@@ -96,6 +107,8 @@ void HttpThread::add_routes() {
 }
 
 void HttpThread::handle(const http::ExchangePtr& exchange) {
+  if (exchange->request().remote.in_reserve && may_wait_long(exchange->request().head))
+    return exchange->refuse({503, "too_many_connections", std::string(no_room_to_wait)});
   if (grpc::Services::accepts(exchange->request())) return services(exchange);
   const http::RequestHead& head = exchange->request().head;
   const std::string* const origin = head.fields.find("Origin");
@@ -112,7 +125,7 @@ void HttpThread::handle(const http::ExchangePtr& exchange) {
   if (head.path.starts_with("/v2/") && !identity_of(exchange->request()).guards.empty())
     return refuse(exchange, {Code::invalid_argument, "conclave: the v2 API takes no guards"});
   const bool asks_engine = head.path.starts_with("/v2/") || head.path.starts_with("/v3") || head.path.starts_with("/recipes/") ||
-                           head.path == "/ui/state";
+                           is_dashboard_data(head);
   if (!asks_engine || !PasswordLogins::accepts(exchange->request())) return serve(exchange);
   logins.resolve(exchange, [this, exchange](const mvcc::Refused* why) {
     if (why == nullptr) return serve(exchange);
@@ -124,8 +137,10 @@ void HttpThread::handle(const http::ExchangePtr& exchange) {
 /// The dashboard's numbers are read without the engine being asked, so it is asked before whether they are for the client.
 void HttpThread::serve(const http::ExchangePtr& exchange) {
   const http::RequestHead& head = exchange->request().head;
-  if (head.path != "/ui/state" || head.method == "OPTIONS") return router(exchange);
-  link.ask(identity_of(exchange->request()), engine::LoginRequest{},
+  if (!is_dashboard_data(head) || head.method == "OPTIONS") return router(exchange);
+  // The hash costs nothing, and like the list of clients it is for root alone.
+  link.ask(identity_of(exchange->request()),
+           head.path == "/ui/state" ? engine::ClientBody(engine::LoginRequest{}) : engine::HashRequest{},
            [this, exchange](const engine::ReplyHeader&, const engine::ReplyBody& body) {
              const mvcc::Refused* const refused = refused_in(body);
              refused == nullptr ? router(exchange) : refuse(exchange, api_error(*refused));

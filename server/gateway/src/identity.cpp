@@ -49,7 +49,11 @@ Identity identity_of(const http::Request& request) {
           false,
           false,
           guards_in(request.head.fields),
-          request.head.fields.get("Grpc-Metadata-hasleader") == "true"};
+          request.head.fields.get("Grpc-Metadata-hasleader") == "true",
+          0,
+          request.remote.port,
+          false,
+          !request.remote.in_reserve};
 }
 
 Identity identity_of(const grpc::Call& call) {
@@ -61,7 +65,11 @@ Identity identity_of(const grpc::Call& call) {
           false,
           false,
           guards_in(call.all_metadata()),
-          call.all_metadata().get("hasleader") == "true"};
+          call.all_metadata().get("hasleader") == "true",
+          call.remote().port,
+          0,
+          true,
+          !call.remote().in_reserve};
 }
 
 }  // namespace conclave::gateway

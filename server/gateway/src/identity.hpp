@@ -1,7 +1,9 @@
 #pragma once
 
 #include <compare>
+#include <cstdint>
 #include <string>
+#include <string_view>
 #include <tuple>
 #include <vector>
 
@@ -23,13 +25,21 @@ struct Identity {
   bool whole_store = false;           ///< ignore the user's namespace
   std::vector<std::string> guards{};  ///< what it claims to hold, from `conclave-guard`; its writes fail otherwise
   bool needs_leader = false;          ///< `hasleader`: a member that has no leader fails the call, so that the client moves on
-  /// Requests that differ only in the last two share a connection.
+  std::uint16_t grpc_port = 0;        ///< the client's, if it speaks gRPC over TCP
+  std::uint16_t http_port = 0;        ///< the same for plain HTTP, whose short connections would each pay for a login
+  bool speaks_grpc = false;
+  bool may_wait = true;  ///< false: the member has room for short calls only
+  /// Requests that are equal by this share a connection.
   auto operator<=>(const Identity& other) const {
-    return std::tie(certificate, token, address, member, whole_store) <=>
-           std::tie(other.certificate, other.token, other.address, other.member, other.whole_store);
+    return std::tie(certificate, token, address, member, whole_store, speaks_grpc, grpc_port) <=>
+           std::tie(other.certificate, other.token, other.address, other.member, other.whole_store, other.speaks_grpc,
+                    other.grpc_port);
   }
   [[nodiscard]] bool is_named() const { return !certificate.empty() || !token.empty(); }
 };
+
+inline constexpr std::string_view no_room_to_wait =
+    "this member has too many connections to take another call that waits; use another member, or share connections with HTTP/2";
 
 /// Takes the token from the `Authorization` header, with or without "Bearer ".
 [[nodiscard]] Identity identity_of(const http::Request& request);

@@ -95,7 +95,7 @@ Result<void> Doctor::authorize(const Task& task, const std::optional<Administrat
                                            (request.user.empty() ? "" : "; check the password too"));
 }
 
-void Doctor::take(transport::OperatorCall call, OwnView view, std::function<void(engine::Event)> post) {
+void Doctor::take(transport::OperatorCall call, OwnView view, std::function<void(engine::Event)> post, engine::ClientList clients) {
   lifecycle_.complete(view.report);
   if (call.request.action == OperatorAction::describe)
     return call.reply.set_value(protocol::OperatorReply{{}, std::move(view.report)});
@@ -103,7 +103,7 @@ void Doctor::take(transport::OperatorCall call, OwnView view, std::function<void
   if (tasks_.size() >= operator_calls_max)
     return call.reply.set_value(fail(Errc::overloaded, "too many requests of operators are waiting; retry later"));
   post_ = std::move(post);
-  tasks_.push_back({std::move(call), std::move(view)});
+  tasks_.push_back({std::move(call), std::move(view), std::move(clients)});
   changed_.notify_one();
 }
 
@@ -139,6 +139,7 @@ Result<std::string> Doctor::answer(const Task& task) {
     return diagnosis_json(view, *findings, lifecycle_.with(&Lifecycle::refusal));
   }
   if (!view.status) return fail(Errc::no_leader, view.self.name + " is waiting to start: " + view.report.waits_for);
+  if (action == OperatorAction::clients) return task.clients.as_json<nlohmann::ordered_json>();
   if (action == OperatorAction::scrub) return follow_scrub(task);
   if (action == OperatorAction::rehearse)
     return nlohmann::json{{"problems", rehearse(options_, view)}, {"scrub", scrub_json(view.scrub)}}.dump(

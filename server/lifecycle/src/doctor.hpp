@@ -12,8 +12,8 @@
 
 namespace conclave::lifecycle {
 
-/// Answers `conclavectl doctor`, `recover` and `scrub` on a thread of its own, whether the member runs or waits. What it accepts
-/// becomes an Order for the Lifecycle. Thread-safe.
+/// Answers `conclavectl doctor`, `recover`, `scrub` and `clients` on a thread of its own, whether the member runs or waits. What it
+/// accepts becomes an Order for the Lifecycle. Thread-safe.
 class Doctor {
  public:
   /// All of these outlive it.
@@ -23,7 +23,8 @@ class Doctor {
   Doctor& operator=(const Doctor&) = delete;
 
   /// Replies to `call` now or later. `post` gives the engine an event, on any thread, unless withdraw() has been called before.
-  void take(transport::OperatorCall call, OwnView view, std::function<void(engine::Event)> post = {});
+  void take(transport::OperatorCall call, OwnView view, std::function<void(engine::Event)> post = {},
+            engine::ClientList clients = {});
   /// The member is about to close what the calls to take() refer to.
   void withdraw();
 
@@ -31,6 +32,7 @@ class Doctor {
   struct Task {
     transport::OperatorCall call;
     OwnView view;
+    engine::ClientList clients;
   };
   void run();
   [[nodiscard]] Result<void> authorize(const Task& task, const std::optional<Administrators>& administrators) const;

@@ -15,7 +15,10 @@ EngineLink::EngineLink(std::unique_ptr<RunningMember> member, const Options& opt
     lifecycle.complete(report);
   };
   const auto take = [this](transport::OperatorCall call) {
-    doctor_.take(std::move(call), full_view(), [this](engine::Event event) { member_->transport().post(std::move(event)); });
+    const bool lists = call.request.action == protocol::OperatorRequest::Action::clients;
+    doctor_.take(
+        std::move(call), full_view(), [this](engine::Event event) { member_->transport().post(std::move(event)); },
+        lists ? member_->engine().clients() : engine::ClientList());
   };
   member_->transport().set_examiner({complete, take});
 }

@@ -16,8 +16,8 @@ async function send(url, options) {
 }
 
 /** What a member tells of itself; `origin` is empty for our own. */
-export async function stateOf(origin) {
-  const where = origin === "" ? "ui/state" : origin + "/ui/state";
+export async function stateOf(origin, page = "state") {
+  const where = origin === "" ? `ui/${page}` : `${origin}/ui/${page}`;
   const answer = await send(where, {
     cache: "no-store", credentials: origin === "" ? "same-origin" : "include", signal: AbortSignal.timeout(STATE_MS),
   });

@@ -2,6 +2,7 @@
 
 import { currentAddress } from "./address.js";
 import { remember } from "./charts.js";
+import { clientsView } from "./clients.js";
 import { byId, el, gathered, patch, say } from "./dom.js";
 import { feed, onChange, setConnected, setSource } from "./feed.js";
 import { fillFilter, startFilter } from "./filter.js";
@@ -33,7 +34,7 @@ import { link, note } from "./widgets.js";
 const ROUND_MS = 1000;
 const REDRAW_MS = 250;
 const VIEWS = new Map([["", overviewView], ["services", servicesView], ["machines", machinesView], ["locks", locksView], ["queues", queuesView],
-  ["reboot", rebootView], ["keys", keysView], ["key", keyView], ["leases", leasesView]]);
+  ["reboot", rebootView], ["keys", keysView], ["key", keyView], ["leases", leasesView], ["clients", clientsView]]);
 const unknownView = { title: () => "Not found", draw: () => [note("This address names no view. ", link("", {}, "Go to the overview."))] };
 
 const sources = new Map();  // by name: that of the current view, and the reusable ones

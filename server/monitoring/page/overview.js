@@ -16,6 +16,8 @@ const ALARMS = new Map([
   ["disk-full", ["Less than 128 MiB are free on the data disk. The member accepts no log entries.",
     "Free or add disk space now, or run `conclavectl compact REVISION`."]],
   ["disk-stalled", ["A write to the log has taken longer than half an election timeout.", "Check the member's disk."]],
+  ["commit-stalled", ["The leader has committed nothing for two election timeouts. Writes wait, and leases do not age.",
+    "Check the disks of the members that raise `disk-stalled`, and the links between the members."]],
   ["memory-low", ["The process is close to `--memory-max`. Writes that add data are rejected.", "Delete keys, or give the process more memory."]],
   ["quota", ["The data has reached `--quota-bytes`. Writes that would exceed it are rejected.",
     "Delete keys, or raise the quota: `conclavectl cluster show > cluster.toml`, set `quota-bytes` there, and `conclavectl cluster apply cluster.toml`."]],

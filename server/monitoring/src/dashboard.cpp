@@ -108,12 +108,12 @@ void give_file(const Sources& sources, const ExchangePtr& exchange, std::string_
   exchange->reply({200, std::string(file->text), std::string(file->content_type), page_fields(origins(sources))});
 }
 
-void give_state(const Sources& sources, const ExchangePtr& exchange) {
+void give_json(const Sources& sources, const ExchangePtr& exchange, std::string json) {
   const std::string_view origin = exchange->request().head.fields.get("Origin");
   http::Fields fields = reader_fields(origin, origins(sources), sources.cors);
   fields.set("Cache-Control", "no-store");
   fields.set("X-Content-Type-Options", "nosniff");
-  exchange->reply({200, state_of(sources), "application/json", std::move(fields)});
+  exchange->reply({200, std::move(json), "application/json", std::move(fields)});
 }
 
 /// Browsers ask this before a page of another member sends its login along.
@@ -131,8 +131,11 @@ void add_dashboard(http::Router& router, const Sources& sources) {
   router.add("GET", "/ui/", [](const ExchangePtr& exchange) { exchange->reply({308, "", "", {{"Location", "../ui"}}}); });
   router.add("GET", "/ui/{file}",
              [sources](const ExchangePtr& exchange) { give_file(sources, exchange, exchange->request().parts.get("file")); });
-  router.add("GET", "/ui/state", [sources](const ExchangePtr& exchange) { give_state(sources, exchange); });
-  router.add("OPTIONS", "/ui/state", [sources](const ExchangePtr& exchange) { allow_login(sources, exchange); });
+  router.add("GET", "/ui/state", [sources](const ExchangePtr& exchange) { give_json(sources, exchange, state_of(sources)); });
+  router.add("GET", "/ui/clients",
+             [sources](const ExchangePtr& exchange) { give_json(sources, exchange, sources.engine.clients().as_json<Json>()); });
+  for (const char* const path : {"/ui/state", "/ui/clients"})
+    router.add("OPTIONS", path, [sources](const ExchangePtr& exchange) { allow_login(sources, exchange); });
 }
 
 }  // namespace conclave::monitoring

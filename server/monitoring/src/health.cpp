@@ -80,7 +80,11 @@ void live(const Sources& sources, const ExchangePtr& exchange) {
 }
 
 void ready(const Sources& sources, const ExchangePtr& exchange) {
-  std::make_shared<Examination>(exchange, "readyz")->run(sources, local_checks(sources.engine), true);
+  Checks checks = local_checks(sources.engine);
+  // Disks fill up together, and a member that is not ready gets neither renewals nor the compaction that would make room.
+  if (exchange->request().parts.get("check").empty())
+    std::erase_if(checks, [](const Check& check) { return check.name == "disk" && check.trouble; });
+  std::make_shared<Examination>(exchange, "readyz")->run(sources, std::move(checks), true);
 }
 
 std::optional<std::string> first_trouble(const Sources& sources, const http::Parameters& parameters) {
@@ -89,7 +93,9 @@ std::optional<std::string> first_trouble(const Sources& sources, const http::Par
   if (no_space && !is_named(parameters, "exclude", "NOSPACE")) return "ALARM NOSPACE";
   const auto finished = sources.engine.finished();
   if (finished && finished->code == Errc::corruption && !is_named(parameters, "exclude", "CORRUPT")) return "ALARM CORRUPT";
-  if (parameters.get("serializable") != "true" && status.leader.is_zero()) return "RAFT NO LEADER";
+  if (parameters.get("serializable") == "true") return std::nullopt;
+  if (status.leader.is_zero()) return "RAFT NO LEADER";
+  if (const Alarm* const alarm = alarm_that(Alarm::stops_commits, status.alarms)) return std::string(alarm->remedy);
   return std::nullopt;
 }
 

@@ -147,12 +147,6 @@ Result<EntryId> Core::propose_records(std::vector<Member> records, Timeline time
 
 Result<ReadRoundId> Core::begin_read() { return raft::begin_read(*parts_); }
 
-std::uint64_t Core::request_heartbeats() {
-  CONCLAVE_ASSERT(is_leader());
-  parts_->lead->heartbeat_due = true;
-  return parts_->lead->round + 1;
-}
-
 Result<void> Core::transfer_leadership(MemberId to) { return begin_transfer(*parts_, to); }
 
 void Core::tell_term() { raft::tell_term(*parts_); }
@@ -280,8 +274,7 @@ Status Core::status() const {
                          .next = peer.next(),
                          .snapshotting = peer.state() == Progress::State::snapshot,
                          .active = p.ticks - peer.heard_tick <= p.config.election_timeout_ticks,
-                         .inflight_messages = peer.inflight().messages(),
-                         .round = peer.round});
+                         .inflight_messages = peer.inflight().messages()});
   }
   return out;
 }

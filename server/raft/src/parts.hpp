@@ -79,6 +79,8 @@ struct Receipt {
   SnapshotMeta meta;
   std::uint64_t next_offset = 0;
   bool storing = false;  ///< the shell has a chunk and has not answered
+  std::uint64_t received = 0;             ///< while storing: the end of the last chunk that was taken
+  std::deque<SnapshotReceived> queued{};  ///< chunks that follow the one that is being stored
 };
 
 /// A snapshot that arrived and replaces the log: a barrier, nothing else is written or applied until it is durable.

@@ -8,8 +8,7 @@ namespace conclave::raft {
 namespace {
 
 void answer_progress(Parts& p, MemberId to, EntryId last, std::uint64_t next_offset) {
-  send_when_durable(
-      p, to, SnapshotReply{.term = p.hard.term, .last = last, .next_offset = next_offset, .installed = false, .rejected = false});
+  send_when_durable(p, to, SnapshotReply{.term = p.hard.term, .last = last, .next_offset = next_offset, .window = p.config.snapshot_window});
 }
 
 void answer_installed(Parts& p, MemberId to, const SnapshotMeta& meta) {
@@ -30,13 +29,26 @@ void answer_installed(Parts& p, MemberId to, const SnapshotMeta& meta) {
 }
 
 void store_chunk(Parts& p, const SnapshotChunk& m) {
-  p.receipt->storing = true;
-  p.out.snapshot_received = SnapshotReceived{.meta = m.meta, .offset = m.offset, .bytes = m.bytes, .done = m.done};
+  SnapshotReceived chunk{.meta = m.meta, .offset = m.offset, .bytes = m.bytes, .done = m.done};
+  p.receipt->received = m.offset + m.bytes.size();
+  if (std::exchange(p.receipt->storing, true)) return p.receipt->queued.push_back(std::move(chunk));
+  p.out.snapshot_received = std::move(chunk);
+}
+
+void store_queued(Parts& p) {
+  Receipt& receipt = *p.receipt;
+  if (receipt.queued.empty() || receipt.queued.front().offset != receipt.next_offset) return receipt.queued.clear();
+  receipt.storing = true;
+  p.out.snapshot_received = std::move(receipt.queued.front());
+  receipt.queued.pop_front();
 }
 
 /// A receipt of the same snapshot goes on, whoever sends it now.
 void go_on(Parts& p, MemberId from, const SnapshotChunk& m) {
-  if (p.receipt->storing) return;  // answered once the shell has stored what it has
+  if (p.receipt->storing) {  // answered once the shell has stored what it has
+    if (!m.bytes.empty() && m.offset == p.receipt->received && p.receipt->queued.size() + 1 < p.config.snapshot_window) store_chunk(p, m);
+    return;
+  }
   const bool is_question = m.bytes.empty() && m.meta.total_bytes > 0;
   if (m.offset != p.receipt->next_offset || is_question) return answer_progress(p, from, m.meta.last, p.receipt->next_offset);
   store_chunk(p, m);
@@ -78,7 +90,7 @@ void on_snapshot_stored(Parts& p, EntryId last, std::uint64_t next_offset, bool 
   }
   if (!complete) {
     if (p.leader) answer_progress(p, *p.leader, last, next_offset);
-    return;
+    return store_queued(p);
   }
   if (p.lead || has_all_of(p, last)) {
     if (p.leader && !p.lead) answer_installed(p, *p.leader, meta);

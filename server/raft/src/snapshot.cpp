@@ -4,8 +4,8 @@
 #include "activities.hpp"
 #include "conclave/raft/membership_change.hpp"
 
-/// The sending side of a snapshot: one chunk at a time, each answered with how far the receiver is, so a transfer goes on where it
-/// stopped.
+/// The sending side of a snapshot: each chunk is answered with how far the receiver is, so a transfer goes on where it stopped.
+/// Silence may be a slow link or disk, so a chunk is sent again only when the receiver has shown that it lacks it.
 namespace conclave::raft {
 namespace {
 
@@ -17,6 +17,18 @@ constexpr std::uint64_t silent_timeouts_max = 30;
 void enter(Parts& p, SnapshotTransfer& transfer, Stage stage) {
   transfer.stage = stage;
   transfer.since_tick = p.ticks;
+}
+
+void send_more_or_wait(Parts& p, SnapshotTransfer& transfer) {
+  const bool may_send = transfer.sent() < transfer.meta->total_bytes && transfer.ends.size() < transfer.window;
+  enter(p, transfer, may_send ? Stage::wanted : Stage::sent);
+}
+
+void start_again_later(Parts& p, SnapshotTransfer& transfer) {
+  transfer.offset = 0;
+  transfer.ends.clear();
+  transfer.asked = false;
+  enter(p, transfer, Stage::paused);
 }
 
 /// A membership of a restored cluster may name a voter without its directory. A member that has since replaced that voter would take
@@ -40,7 +52,7 @@ void enter(Parts& p, SnapshotTransfer& transfer, Stage stage) {
   const SnapshotTransfer& transfer = *peer.transfer;
   if (transfer.meta && *transfer.meta != chunk.meta) return false;
   if (!transfer.meta && chunk.meta.last.index < lowest_useful(p, id, peer)) return false;
-  if (chunk.meta.last.index > p.log.committed() || chunk.offset != transfer.offset) return false;
+  if (chunk.meta.last.index > p.log.committed() || chunk.offset != transfer.sent()) return false;
   return chunk.offset <= chunk.meta.total_bytes && chunk.bytes.size() <= chunk.meta.total_bytes - chunk.offset;
 }
 
@@ -48,15 +60,15 @@ void enter(Parts& p, SnapshotTransfer& transfer, Stage stage) {
 
 void ask_for_snapshot_chunk(Parts& p, MemberId id, Progress& peer) {
   SnapshotTransfer& transfer = *peer.transfer;
-  if (transfer.meta && transfer.offset == transfer.meta->total_bytes) {
-    // All is sent and the receiver has not said that it is installed: ask it.
-    send(p, id, SnapshotChunk{.term = p.hard.term, .meta = *transfer.meta, .offset = transfer.offset, .bytes = {}, .done = true});
+  if (transfer.meta && (transfer.asked || transfer.sent() == transfer.meta->total_bytes)) {
+    const bool done = transfer.offset == transfer.meta->total_bytes;
+    send(p, id, SnapshotChunk{.term = p.hard.term, .meta = *transfer.meta, .offset = transfer.offset, .bytes = {}, .done = done});
     return enter(p, transfer, Stage::sent);
   }
   p.out.snapshot_reads.push_back({.peer = id,
                                   .meta = transfer.meta,
                                   .at_least = lowest_useful(p, id, peer),
-                                  .offset = transfer.offset,
+                                  .offset = transfer.sent(),
                                   .bytes_max = p.config.snapshot_chunk_bytes << transfer.doublings});
   enter(p, transfer, Stage::reading);
 }
@@ -67,17 +79,19 @@ void on_snapshot_read(Parts& p, MemberId id, std::optional<SnapshotChunk> chunk)
   if (found == p.lead->peers.end() || !found->second.transfer) return;
   Progress& peer = found->second;
   if (peer.transfer->stage != Stage::reading) return;
+  const bool was_overtaken = chunk && peer.transfer->meta == chunk->meta && chunk->offset != peer.transfer->sent();
+  if (was_overtaken) return send_more_or_wait(p, *peer.transfer);
   if (!chunk || !fits(p, id, peer, *chunk)) {
     // What was pinned for this transfer may be gone: the next question is for any snapshot.
     peer.transfer->meta.reset();
-    peer.transfer->offset = 0;
-    return enter(p, *peer.transfer, Stage::paused);
+    return start_again_later(p, *peer.transfer);
   }
   chunk->term = p.hard.term;
   chunk->done = chunk->offset + chunk->bytes.size() == chunk->meta.total_bytes;
   peer.transfer->meta = chunk->meta;
+  peer.transfer->ends.push_back(chunk->offset + chunk->bytes.size());
   send(p, id, std::move(*chunk));
-  enter(p, *peer.transfer, Stage::sent);
+  send_more_or_wait(p, *peer.transfer);
 }
 
 void tick_snapshots(Parts& p) {
@@ -92,6 +106,7 @@ void tick_snapshots(Parts& p) {
     const bool waits = transfer.stage == Stage::sent || transfer.stage == Stage::paused;
     if (!waits || p.ticks - transfer.since_tick < p.config.snapshot_retry_ticks) continue;
     transfer.doublings = 0;
+    transfer.asked = transfer.stage == Stage::sent;
     enter(p, transfer, Stage::wanted);
   }
 }
@@ -115,15 +130,19 @@ void handle(Parts& p, MemberId from, const SnapshotReply& m) {
     settle_membership(p);
     send_timeout_now_if_caught_up(p, from);
   } else if (m.rejected) {
-    transfer.offset = 0;
-    enter(p, transfer, Stage::paused);  // bytes that never verify must not keep us busy
-  } else if (transfer.stage == Stage::sent && m.next_offset <= transfer.meta->total_bytes) {
-    const bool complete = m.next_offset == transfer.meta->total_bytes;
-    // Each chunk costs a round trip and waits for both members' disks, so few large ones are much faster.
-    const bool was_quick = m.next_offset > transfer.offset && 4 * (p.ticks - transfer.since_tick) < p.config.snapshot_retry_ticks;
-    if (was_quick && transfer.doublings < p.config.snapshot_chunk_doublings) ++transfer.doublings;
+    start_again_later(p, transfer);  // bytes that never verify must not keep us busy
+  } else if (transfer.stage != Stage::paused && m.next_offset <= transfer.meta->total_bytes) {
+    const bool was_asked = std::exchange(transfer.asked, false);
+    if (m.next_offset == transfer.offset && !was_asked) return;
+    const bool advanced = m.next_offset > transfer.offset;
+    // Each chunk waits for both members' disks, so few large ones are much faster.
+    if (advanced && !was_asked && transfer.doublings < p.config.snapshot_chunk_doublings) ++transfer.doublings;
+    // The later chunks are of use only if they begin where the receiver is.
+    const auto stored = std::ranges::find(transfer.ends, m.next_offset);
+    transfer.ends.erase(transfer.ends.begin(), stored == transfer.ends.end() ? stored : stored + 1);
     transfer.offset = m.next_offset;
-    enter(p, transfer, complete ? Stage::sent : Stage::wanted);
+    transfer.window = std::max(1U, std::min(m.window, p.config.snapshot_window));
+    if (transfer.stage != Stage::reading) send_more_or_wait(p, transfer);
   }
 }
 

@@ -150,6 +150,7 @@ void ClientLink::request(const protocol::Frame& frame) {
     return refuse(Refusal::malformed, twice.context, twice);
   }
   if ((features_ & protocol::feature_reply_rows) != 0) allow_large_reply(*body);
+  if (auto* write = std::get_if<engine::WriteRequest>(&*body)) write->accepts_ages = (features_ & protocol::feature_lease_ages) != 0;
   hub_.emit(engine::ClientAsked{id_, id, std::move(*body)});
 }
 

@@ -11,7 +11,10 @@ constexpr std::ptrdiff_t connections_per_peer_max = 4;
 /// These are small, decide elections and leases, and do not depend on what was sent before.
 bool is_urgent(const engine::PeerMessage& message) {
   const auto* raft = std::get_if<raft::Message>(&message);
-  if (raft == nullptr) return false;
+  if (const auto* forward = std::get_if<engine::Forward>(&message)) return forward->is_renewal;
+  if (raft == nullptr)
+    return std::holds_alternative<engine::LeaseQuery>(message) || std::holds_alternative<engine::LeaseAnswer>(message) ||
+           std::holds_alternative<engine::LatencyProbe>(message);
   return std::holds_alternative<raft::VoteRequest>(*raft) || std::holds_alternative<raft::VoteReply>(*raft) ||
          std::holds_alternative<raft::Heartbeat>(*raft) || std::holds_alternative<raft::HeartbeatReply>(*raft);
 }
@@ -24,10 +27,11 @@ Outbox::Order order_of(const engine::PeerMessage& message) {
   return append != nullptr && append->entries.empty() ? Outbox::Order::last : Outbox::Order::entries;
 }
 
+/// A question about chunks must not overtake them.
 bool is_bulk(const engine::PeerMessage& message) {
   const auto* raft = std::get_if<raft::Message>(&message);
   const auto* chunk = raft == nullptr ? nullptr : std::get_if<raft::SnapshotChunk>(raft);
-  return chunk != nullptr && !chunk->bytes.empty();
+  return chunk != nullptr && !(chunk->bytes.empty() && chunk->done);
 }
 
 }  // namespace

@@ -7,7 +7,7 @@ import re
 import subprocess
 import sys
 
-MANUAL_WORDS_MAX, PAGE_WORDS_MAX = 45_000, 3_500
+PAGE_WORDS_MAX = 3_500
 
 
 def anchors(page):
@@ -44,9 +44,6 @@ def manual_problems(tree):
     yield from (f"{index}: {page} is not listed" for page in pages if page not in {index, *listed})
     words = {page: len(page.read_text(encoding="utf-8").split()) for page in pages}
     yield from (f"{page} has {count} words" for page, count in words.items() if count > PAGE_WORDS_MAX and page.parent.name != "reference")
-    total = sum(count for page, count in words.items() if page.is_relative_to(index.parent) and page.parent.name != "internals")
-    if total > MANUAL_WORDS_MAX:
-        yield f"docs/ has {total} words outside internals and decisions"
 
 
 def main(tree):

@@ -16,6 +16,7 @@ RUNBOOK = "docs/operate/alarms.md"
 # The page that says more, by the alarm's name.
 DETAILS = {"capacity.md": "disk-low disk-full memory-low quota", "backup.md#check-the-backup": "backup-behind",
            "backup.md#move-or-stop-the-backup": "backup-missing", "members.md#replace-a-member": "member-down", "members.md#spares": "spare-missing",
+           "overload.md": "disk-stalled commit-stalled",
            "disasters.md": "split-cluster data-lost", "repair.md": "disk-damaged disk-failing log-lost", "../concepts/members.md#zones": "zone-at-risk"}
 
 

@@ -18,7 +18,7 @@ TEST_CASE("HTTP gets at most half of the descriptors that a member does not need
 TEST_CASE("where there are enough descriptors every kind of connection has its own bound") {
   const Descriptors mine = divide(65'536);
   CHECK(mine.clients == 10'000);
-  CHECK(mine.http == 2'064);
+  CHECK(mine.http == 2'320);
 }
 
 TEST_CASE("however few descriptors there are, some connections of each kind are let in") {

@@ -67,6 +67,7 @@ class Chaos {
     options.configure = [tight, limits](Config& config) mutable {
       config.snapshot_chunk_bytes = limits.between(20, 400);
       config.snapshot_chunk_doublings = tight ? 0 : 2;
+      config.snapshot_window = 3;
       config.snapshot_retry_ticks = 5;
       config.memory_log_bytes_max = limits.between(1, 2000);
       if (!tight) return;

@@ -75,10 +75,16 @@ bool Network::work(Member& member) {
 void Network::post(MemberId from, const Outbound& out) {
   const std::string text = describe(out.message);
   ++sent[text.substr(0, text.find(' '))];
+  const auto* const chunk = std::get_if<SnapshotChunk>(&out.message);
+  if (chunk != nullptr && !chunk->bytes.empty()) {
+    ++snapshot_chunks_sent;
+    last_chunk_due_ = now_ + faults.chunk_delay_ticks;
+  }
+  const std::uint64_t earliest = chunk == nullptr ? now_ : std::max(now_, last_chunk_due_);
   if (prng_.chance(faults.loss, 1000)) return;
   const int copies = prng_.chance(faults.duplicate, 1000) ? 2 : 1;
   for (int i = 0; i < copies; ++i)
-    in_flight_.push_back({now_ + prng_.below(faults.delay_ticks_max + 1), from, out.to, out.message});
+    in_flight_.push_back({earliest + prng_.below(faults.delay_ticks_max + 1), from, out.to, out.message});
 }
 
 bool Network::deliver_due() {

@@ -29,6 +29,7 @@ struct Faults {
   std::uint64_t delay_ticks_max = 0;
   std::uint64_t disk_idle = 0;  ///< of a thousand chances a disk has to finish a write
   std::uint64_t apply_idle = 0;
+  std::uint64_t chunk_delay_ticks = 0;  ///< snapshots have a connection of their own
 };
 
 class Network {
@@ -66,6 +67,7 @@ class Network {
   std::vector<EntryId> lost;
   std::vector<EntryId> unknown;
   std::size_t snapshot_chunks = 0;
+  std::size_t snapshot_chunks_sent = 0;  ///< with bytes
   std::map<std::string, std::size_t> sent;  ///< messages by the first word of their text
 
  private:
@@ -84,6 +86,7 @@ class Network {
   std::set<std::pair<MemberId, MemberId>> cut_;
   std::vector<InFlight> in_flight_;
   std::uint64_t now_ = 0;
+  std::uint64_t last_chunk_due_ = 0;
   Oracle oracle_;
 };
 

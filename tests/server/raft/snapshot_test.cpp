@@ -8,8 +8,9 @@ using namespace conclave::raft::test;
 namespace {
 
 struct Behind {
-  explicit Behind(std::size_t chunk_bytes = 50, std::uint32_t doublings = 0)
-      : network({.configure = [chunk_bytes, doublings](Config& config) {
+  explicit Behind(std::size_t chunk_bytes = 50, std::uint32_t doublings = 0, std::uint32_t window = 1)
+      : network({.configure = [chunk_bytes, doublings, window](Config& config) {
+          config.snapshot_window = window;
           config.snapshot_chunk_doublings = doublings;
           config.snapshot_chunk_bytes = chunk_bytes;
           config.snapshot_retry_ticks = 5;
@@ -54,6 +55,19 @@ TEST_CASE("chunks grow while they are answered quickly", "[snapshot]") {
     return cluster.network.snapshot_chunks;
   };
   CHECK(4 * chunks_with(3) < chunks_with(0));
+}
+
+TEST_CASE("over a link that is slower than the retry, each chunk goes once, and several go at a time", "[snapshot]") {
+  const auto ticks_with = [](std::uint32_t window) {
+    Behind cluster(10, 0, window);
+    cluster.network.heal();
+    cluster.network.faults.chunk_delay_ticks = 7;
+    int ticks = 0;
+    while (!cluster.caught_up(1)) REQUIRE(++ticks < 5000);
+    CHECK(cluster.network.snapshot_chunks_sent == cluster.network.snapshot_chunks);
+    return ticks;
+  };
+  CHECK(2 * ticks_with(3) < ticks_with(1));
 }
 
 TEST_CASE("no snapshot is held for a member that is down, and it gets one when it is back", "[snapshot]") {

@@ -49,6 +49,7 @@ struct Swarm {
   Duration fault_lasts_max = seconds(4);
   bool tiny_limits = false;
   bool tiny_raft_limits = false;
+  bool narrow_batches = false;  ///< a few kilobytes stand for a megabyte, so that a flood is cheap to simulate
   std::int64_t drift_ppm_max = 0;
   Duration work_interval = milliseconds(20);  ///< between a client's requests
   std::uint32_t heartbeat_ticks = 2;

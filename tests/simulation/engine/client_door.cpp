@@ -93,6 +93,7 @@ void ClientDoor::handle(engine::ConnectionId id, Connection& connection, const p
           mvcc::Refused{body.error().code, body.error().context, Revision()});
     return;
   }
+  if (auto* write = std::get_if<engine::WriteRequest>(&*body)) write->accepts_ages = true;
   node_.deliver(engine::ClientAsked{id, engine::RequestId(frame.id), std::move(*body)});
 }
 

@@ -38,9 +38,17 @@ engine::Config draw_config(const Swarm& swarm, MemberId self, Prng& prng) {
   config.bookmark_interval = milliseconds(prng.between(300, 3'000));
   config.history_retention = milliseconds(prng.between(500, 20'000));
   config.compaction_interval = milliseconds(prng.between(200, 4'000));
+  if (swarm.narrow_batches) {
+    config.batch_bytes_max = 1024;
+    config.small_write_bytes_max = 512;
+    config.window_bytes = 4096;
+    config.pending_bytes_max = prng.between(100'000, 1'000'000);
+  }
   if (!swarm.tiny_limits) return config;
   config.batch_commands_max = prng.between(1, 8);
   config.batch_bytes_max = prng.between(64, 1024);
+  config.window_bytes = 4096 + 8 * config.batch_bytes_max;
+  config.small_write_bytes_max = 160;
   config.watch_queue_bytes_max = prng.between(64, 2048);
   config.history_read_bytes = prng.between(128, 2048);
   config.expire_batch_max = prng.between(1, 3);

@@ -10,6 +10,7 @@ raft::Config draw_raft_config(const Swarm& swarm, MemberId self, Prng& prng) {
   config.election_timeout_ticks = swarm.election_ticks;
   config.link_closed_campaign_ticks_max = 1;
   config.snapshot_retry_ticks = swarm.election_ticks;
+  config.snapshot_window = 1 + (swarm.election_ticks + static_cast<std::uint32_t>(self.value() % 2)) % 4;
   if (!swarm.tiny_raft_limits) return config;
   config.append_bytes_max = prng.between(64, 4096);
   config.append_entries_max = prng.between(1, 8);

@@ -10,6 +10,9 @@ namespace conclave::client {
 namespace {
 constexpr std::uint64_t session_window = 1024;
 constexpr Duration order_kept_for = milliseconds(100);
+/// Renewals cannot overtake what has been sent, so further writes wait here.
+constexpr std::size_t unanswered_bytes_max = 4 << 20;
+constexpr std::size_t large_frame_bytes = 8 << 10;
 
 /// Then another member's answer is no answer. The others are carried out by whoever leads.
 bool is_about_one_member(const Request& request) {
@@ -94,6 +97,14 @@ bool Operations::writes_wait() const {
          });
 }
 
+bool Operations::is_filled(LinkId link) const {
+  const auto frames = large_frames_.find(link);
+  if (frames == large_frames_.end()) return false;
+  std::size_t bytes = 0;
+  for (const auto& [wire_id, size] : frames->second) bytes += size;
+  return bytes >= unanswered_bytes_max;
+}
+
 RequestSeq Operations::first_outstanding() const { return outstanding_.empty() ? next_sequence_ : outstanding_.front(); }
 
 void Operations::flush(LinkId link, std::uint32_t in_flight_max, LeaseId session) {
@@ -102,7 +113,7 @@ void Operations::flush(LinkId link, std::uint32_t in_flight_max, LeaseId session
     next_sequence_ = RequestSeq(1);
     outstanding_.clear();
   }
-  const bool hold_writes = writes_wait();
+  bool hold_writes = writes_wait() || is_filled(link);
   const InFlight& on_link = in_flight_[link];
   for (auto it = to_send_.begin(); it != to_send_.end() && on_link.size() < in_flight_max;) {
     const OperationId id = *it;
@@ -125,6 +136,7 @@ void Operations::flush(LinkId link, std::uint32_t in_flight_max, LeaseId session
     }
     it = to_send_.erase(it);
     send(id, operation, link);
+    hold_writes = hold_writes || is_filled(link);
   }
 }
 
@@ -146,6 +158,8 @@ void Operations::send(OperationId id, Operation& operation, LinkId link) {
   const std::size_t bytes = frame.size() - protocol::frame_header_bytes;
   if (bytes > shared_.request_bytes_max)  // a member would close the link for it, and that of every repeat
     return complete(id, too_large("a request", bytes, "bytes", shared_.request_bytes_max));
+  if (bytes >= large_frame_bytes) large_frames_[link][operation.wire_id] = bytes;
+  operation.sent = shared_.now;
   operation.in_flight = true;
   operation.link = link;
   in_flight_[link].insert({operation.wire_id, id});
@@ -160,6 +174,7 @@ void Operations::on_link_retired(LinkId link) {
 
 void Operations::on_link_lost(LinkId link, const std::string& why) {
   if (retired_ == link) retired_.reset();
+  large_frames_.erase(link);
   const auto lost = in_flight_.extract(link);
   if (lost.empty()) return;
   for (const auto& [wire_id, id] : lost.mapped()) {
@@ -175,6 +190,7 @@ void Operations::on_link_lost(LinkId link, const std::string& why) {
 
 /// What was sent with that number is under way no more.
 std::optional<OperationId> Operations::take_answered(LinkId link, std::uint64_t wire_id) {
+  if (const auto frames = large_frames_.find(link); frames != large_frames_.end()) frames->second.erase(wire_id);
   InFlight& in_flight = in_flight_[link];
   const auto it = in_flight.lower_bound({wire_id, OperationId()});
   if (it == in_flight.end() || it->first != wire_id) return std::nullopt;
@@ -195,6 +211,9 @@ Operations::After Operations::on_reply(LinkId link, std::uint64_t wire_id, WireR
   const OperationId id = *answered;
   Operation& operation = operations_.at(id);
   if (const auto* refused = std::get_if<WireRefused>(&reply.body)) return on_refused(id, operation, *refused);
+  // Who renews by hand counts the whole TTL from the call.
+  if (std::ranges::any_of(reply.lease_ages, [&](Duration age) { return operation.sent - age < operation.submitted; }))
+    return on_refused(id, operation, {{Errc::unknown_outcome, "the renewal has not committed yet"}, {}});
   if (auto* body = std::get_if<Reply>(&reply.body)) {
     body->header.cluster = shared_.cluster;
     complete(id, std::move(*body));

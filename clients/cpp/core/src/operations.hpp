@@ -69,6 +69,7 @@ class Operations {
     Request request;
     Instant deadline;
     Instant submitted;
+    Instant sent{};
     LeaseId session;                 ///< under which the sequence counts
     RequestSeq sequence;             ///< zero: not assigned
     bool may_have_happened = false;  ///< an earlier try was sent and not refused
@@ -91,6 +92,7 @@ class Operations {
   [[nodiscard]] Bytes encode(const Operation& operation);
   void send(OperationId id, Operation& operation, LinkId link);
   void complete(OperationId id, Result<Reply>&& outcome);
+  [[nodiscard]] bool is_filled(LinkId link) const;
   void release_sequence(Operation& operation);
   void give_up(OperationId id, Operation& operation);
   [[nodiscard]] After on_refused(OperationId id, Operation& operation, const WireRefused& refused);
@@ -103,6 +105,8 @@ class Operations {
   SortedQueue<std::pair<Instant, OperationId>> deadlines_;
   SortedQueue<OperationId> to_send_;
   std::map<LinkId, InFlight> in_flight_;
+  /// The bytes of unanswered large frames, by link and wire id. A request that has timed out still fills the connection.
+  std::map<LinkId, std::map<std::uint64_t, std::size_t>> large_frames_;
   std::optional<LinkId> retired_;
   Instant writes_wait_until_{};
   LeaseId sequence_session_;

@@ -8,6 +8,7 @@ namespace conclave::client {
 namespace {
 constexpr Duration members_refresh_interval = std::chrono::minutes(1);  // members are added, removed and moved
 constexpr Duration zone_refresh_interval = seconds(10);                 // while no member of the preferred zone serves
+constexpr std::size_t renewed_at_once_max = 10'000;
 }  // namespace
 
 void SessionCore::Parts::settle() {
@@ -170,9 +171,12 @@ void SessionCore::Parts::renew_leases(std::optional<LinkId> link) {
     for (const LeaseId lease : due) leases.on_renewal_failed(lease, shared.now);
     return;
   }
-  const std::uint64_t wire_id = shared.next_wire_id();
-  shared.act(Send{*link, shared.encoder.write(wire_id, Write{Write::LeaseRenew{due}, {}}, {})});
-  internal_requests[wire_id] = {InternalRequest::Kind::renew, *link, std::move(due), shared.now};
+  for (std::size_t first = 0; first < due.size(); first += renewed_at_once_max) {
+    std::vector<LeaseId> some(due.data() + first, due.data() + std::min(first + renewed_at_once_max, due.size()));
+    const std::uint64_t wire_id = shared.next_wire_id();
+    shared.act(Send{*link, shared.encoder.write(wire_id, Write{Write::LeaseRenew{some}, {}}, {})});
+    internal_requests[wire_id] = {InternalRequest::Kind::renew, *link, std::move(some), shared.now};
+  }
 }
 
 void SessionCore::Parts::request_members(LinkId link) {
@@ -275,7 +279,10 @@ void SessionCore::Parts::on_internal_reply(InternalRequest request, std::uint64_
     case InternalRequest::Kind::renew:
       if (const auto* answer = std::get_if<Reply>(&reply.body)) {
         if (const auto* renewed = std::get_if<LeaseRenewed>(&answer->body)) {
-          for (const auto& row : renewed->rows) leases.on_renewed(row.id, row.ttl, request.sent);
+          for (std::size_t i = 0; i < renewed->rows.size(); ++i) {
+            const Duration age = reply.lease_ages.empty() ? Duration() : reply.lease_ages[i];
+            leases.on_renewed(renewed->rows[i].id, renewed->rows[i].ttl, request.sent - age);
+          }
           return;
         }
       }

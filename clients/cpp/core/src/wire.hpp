@@ -62,6 +62,8 @@ struct WireLoggedIn {
 struct WireReply {
   Header header;  ///< the cluster is not part of a reply: the link knows it
   std::variant<WireRefused, WireSessionOpened, WireWatchCreated, WireLoggedIn, Reply> body;
+  /// For each row of a renewal that has not committed yet: it counts as sent so much earlier.
+  std::vector<std::chrono::milliseconds> lease_ages{};
 };
 [[nodiscard]] Result<WireReply> decode_reply(const protocol::Frame& frame);
 

@@ -218,7 +218,15 @@ Result<WireReply> reply_of(const wire::Reply& from) {
       return with_body(
           header, LeaseGranted{LeaseId(from.body_as_LeaseGranted()->lease()), millis(from.body_as_LeaseGranted()->ttl_millis())});
     case wire::ReplyBody::LeaseRevoked: return with_body(header, LeaseRevoked{from.body_as_LeaseRevoked()->keys_deleted()});
-    case wire::ReplyBody::LeaseRenewed: return with_body(header, renewed(*from.body_as_LeaseRenewed()));
+    case wire::ReplyBody::LeaseRenewed: {
+      const wire::LeaseRenewed& body = *from.body_as_LeaseRenewed();
+      WireReply reply = with_body(header, renewed(body));
+      if (body.age_millis() == nullptr) return reply;
+      if (body.rows() == nullptr || body.rows()->size() != body.age_millis()->size())
+        return fail(Errc::malformed, "the response has not one age for each lease");
+      for (const std::uint64_t age : *body.age_millis()) reply.lease_ages.push_back(millis(age));
+      return reply;
+    }
     case wire::ReplyBody::SessionOpened: {
       const auto* opened = from.body_as_SessionOpened();
       return WireReply{header, WireSessionOpened{LeaseId(opened->session()), millis(opened->ttl_millis())}};

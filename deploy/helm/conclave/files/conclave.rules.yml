@@ -194,6 +194,27 @@ groups:
           description: "A write to the Raft log has taken longer than half an election timeout. Check the disk."
           runbook: "docs/operate/alarms.md#disk-stalled"
 
+      - alert: ConclaveCommitStalled
+        expr: conclave_alarm{alarm="commit-stalled"} == 1
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster of {{ $labels.instance }} commits nothing"
+          description: "Writes wait, and leases do not age. Check the disks of the voters and the links between them."
+          runbook: "docs/operate/alarms.md#commit-stalled"
+
+      - alert: ConclaveLimitReached
+        expr: >-
+          sum by (instance) (rate(conclave_requests_total{outcome="overloaded"}[5m])
+          or rate(conclave_http_refused_total{kind=~"only_short_calls|too_many_connections"}[5m])
+          or rate(conclave_refused_total{reason="too_many"}[5m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Member {{ $labels.instance }} refuses requests or connections at a limit"
+          description: "Run conclavectl clients to see who causes it. The log event 'limit reached' names the limit."
+          runbook: "docs/operate/alarms.md#conclavelimitreached"
+
       - alert: ConclaveFollowerBehind
         expr: conclave_raft_peer_lag_entries > 10000
         for: 5m

@@ -19,7 +19,7 @@ using std::chrono::steady_clock;
 /// Each waits for a leader as long as the engine does, two seconds.
 constexpr int tries_max = 4;
 /// Identities whose connection is kept although nobody waits on it.
-constexpr std::size_t idle_identities_max = 256;
+constexpr std::size_t idle_identities_max = 4096;
 /// Then an identity says again who it is: its home may have changed.
 constexpr std::chrono::seconds login_age_max{60};
 /// What the login is asked with on each connection; other requests count from one.
@@ -89,7 +89,8 @@ void EngineLink::tell_engine(engine::Event event) {
 EngineLink::LinePtr EngineLink::connect(const Identity& identity) {
   last_connection_ = last_connection_.next();
   auto line = std::make_shared<EngineLine>(EngineLine{last_connection_, identity, steady_clock::now()});
-  tell_engine(engine::ClientConnected{line->connection, identity.certificate, identity.address, identity.member});
+  const auto protocol = identity.speaks_grpc ? engine::ClientProtocol::grpc : engine::ClientProtocol::http;
+  tell_engine(engine::ClientConnected{line->connection, identity.certificate, identity.address, identity.member, protocol, identity.grpc_port});
   if (!identity.is_named()) return line;
   line->held.emplace();
   logging_in_.emplace(line->connection, line);
@@ -111,28 +112,42 @@ void EngineLink::on_login(ConnectionId connection, const engine::ReplyBody& body
     if (is_unauthenticated(body)) line.refused->context = mvcc::access_text::invalid_token;
   }
   auto held = std::exchange(line.held, std::nullopt);
-  for (auto& [request, body_held] : *held) send(line, request, std::move(body_held));
+  for (engine::ClientAsked& asked : *held) send(line, asked.request, asked.port, std::move(asked.body));
 }
 
 EngineLink::LinePtr EngineLink::line_of(const Identity& identity) {
   const auto known = shared_.find(identity);
   if (known != shared_.end()) {
     const LinePtr line = known->second;
+    line->was_used = true;
     if (!identity.is_named() || steady_clock::now() - line->since < login_age_max) return line;
     forget(*line);
     end_if_unused(*line);
   }
-  if (shared_.size() >= idle_identities_max) forget_idle();
+  if (shared_.size() >= idle_identities_max) forget_idle(true);
+  watch_for_idle();
   const LinePtr line = connect(identity);
   line->kept = true;
   shared_.emplace(identity, line);
   return line;
 }
 
-void EngineLink::forget_idle() {
+/// The gateway is not told when a client's socket closes.
+void EngineLink::watch_for_idle() {
+  if (std::exchange(watches_for_idle_, true)) return;
+  idle_timer_.expires_after(login_age_max);
+  idle_timer_.async_wait([this](std::error_code cancelled) {
+    if (cancelled) return;
+    watches_for_idle_ = false;
+    forget_idle(false);
+    if (!shared_.empty()) watch_for_idle();
+  });
+}
+
+void EngineLink::forget_idle(bool also_used) {
   std::erase_if(shared_, [&](const auto& item) {
     EngineLine& line = *item.second;
-    if (line.waiting != 0) return false;
+    if ((std::exchange(line.was_used, false) && !also_used) || line.waiting != 0) return false;
     line.kept = false;
     end_if_unused(line);
     return true;
@@ -152,8 +167,8 @@ void EngineLink::end_if_unused(const EngineLine& line) {
 
 // --- Requests with one answer
 
-void EngineLink::send(EngineLine& line, RequestId request, engine::ClientBody body) {
-  if (line.held) return static_cast<void>(line.held->emplace_back(request, std::move(body)));
+void EngineLink::send(EngineLine& line, RequestId request, std::uint16_t port, engine::ClientBody body) {
+  if (line.held) return line.held->push_back({line.connection, request, std::move(body), port});
   // A member that serves nobody yet does not know the home of a certificate's user either, but it reports its status.
   const bool needs_login = !line.identity.token.empty() || !std::holds_alternative<engine::StatusRequest>(body);
   if (line.refused && needs_login) return refuse_later(line, request, *line.refused);
@@ -162,7 +177,7 @@ void EngineLink::send(EngineLine& line, RequestId request, engine::ClientBody bo
     if (!prefixed.has_value()) return refuse_later(line, request, {prefixed.error().code, prefixed.error().context, {}});
     body = std::move(*prefixed);
   }
-  tell_engine(engine::ClientAsked{line.connection, request, std::move(body)});
+  tell_engine(engine::ClientAsked{line.connection, request, std::move(body), port});
 }
 
 void EngineLink::refuse_later(const EngineLine& line, RequestId request, mvcc::Refused why) {
@@ -171,19 +186,19 @@ void EngineLink::refuse_later(const EngineLine& line, RequestId request, mvcc::R
   });
 }
 
-void EngineLink::ask_on_line(const LinePtr& line, engine::ClientBody body, Done done, Rows rows) {
+void EngineLink::ask_on_line(const LinePtr& line, std::uint16_t port, engine::ClientBody body, Done done, Rows rows) {
   ++line->waiting;
   last_request_ = last_request_.next();
   waiting_.emplace(last_request_, Waiting{line, std::move(done), rows});
-  send(*line, last_request_, std::move(body));
+  send(*line, last_request_, port, std::move(body));
 }
 
 void EngineLink::ask(const Identity& identity, engine::ClientBody body, Done done, Rows rows) {
-  ask_on_line(line_of(identity), std::move(body), std::move(done), rows);
+  ask_on_line(line_of(identity), identity.http_port, std::move(body), std::move(done), rows);
 }
 
 void EngineLink::log_in(const std::string& from, engine::LoginRequest login, Done done) {
-  ask_on_line(connect({{}, {}, from}), std::move(login), std::move(done), Rows::copied);
+  ask_on_line(connect({{}, {}, from}), 0, std::move(login), std::move(done), Rows::copied);
 }
 
 void EngineLink::ask_patiently(const Identity& identity, Make make, Done done, Rows rows) {
@@ -211,7 +226,7 @@ ConnectionId EngineLink::open(const Identity& identity, StreamSink& sink) {
 
 void EngineLink::ask_on(ConnectionId stream, RequestId request, engine::ClientBody body) {
   const auto found = streams_.find(stream);
-  if (found != streams_.end()) send(*found->second.line, request, std::move(body));
+  if (found != streams_.end()) send(*found->second.line, request, found->second.line->identity.http_port, std::move(body));
 }
 
 void EngineLink::written(ConnectionId stream, std::size_t credit) {

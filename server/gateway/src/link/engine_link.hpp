@@ -1,6 +1,7 @@
 #pragma once
 
 #include <asio/io_context.hpp>
+#include <asio/steady_timer.hpp>
 #include <chrono>
 #include <functional>
 #include <map>
@@ -20,7 +21,7 @@ namespace conclave::gateway {
 
 /// A virtual connection from the gateway to the engine, and its identity.
 struct EngineLine {
-  using Held = std::vector<std::pair<engine::RequestId, engine::ClientBody>>;
+  using Held = std::vector<engine::ClientAsked>;
 
   engine::ConnectionId connection;
   Identity identity;
@@ -31,6 +32,7 @@ struct EngineLine {
   std::optional<Held> held{};
   std::optional<mvcc::Refused> refused{};  ///< why the login failed; every request fails the same way
   std::optional<KeyNamespace> key_namespace{};
+  bool was_used = true;  ///< since the last look for idle ones
 };
 
 /// Events of one revision for watches of one stream.
@@ -137,16 +139,19 @@ class EngineLink {
   void tell_engine(engine::Event event);
   [[nodiscard]] LinePtr connect(const Identity& identity);
   [[nodiscard]] LinePtr line_of(const Identity& identity);
-  void forget_idle();
+  void forget_idle(bool also_used);
+  void watch_for_idle();
   void forget(EngineLine& line);
   void end_if_unused(const EngineLine& line);
-  void ask_on_line(const LinePtr& line, engine::ClientBody body, Done done, Rows rows);
-  void send(EngineLine& line, engine::RequestId request, engine::ClientBody body);
+  void ask_on_line(const LinePtr& line, std::uint16_t port, engine::ClientBody body, Done done, Rows rows);
+  void send(EngineLine& line, engine::RequestId request, std::uint16_t port, engine::ClientBody body);
   void refuse_later(const EngineLine& line, engine::RequestId request, mvcc::Refused why);
   void on_login(engine::ConnectionId connection, const engine::ReplyBody& body);
   void try_again(const Identity& identity, Make make, Done done, Rows rows, int tries_left);
 
   asio::io_context& io_;
+  asio::steady_timer idle_timer_{io_};
+  bool watches_for_idle_ = false;
   Deliver deliver_;
   const mvcc::Limits& limits_;
   std::vector<engine::Event> leaving_;  // not empty: they leave when what is ready now has run

@@ -3,7 +3,7 @@
 namespace conclave::gateway {
 
 RecipeCall::RecipeCall(const CallContext& context, const Identity& identity)
-    : store(std::make_shared<EngineStore>(context, identity)), thread_(context.recipes) {
+    : store(std::make_shared<EngineStore>(context, identity)), thread_(context.recipes), may_wait_(identity.may_wait) {
   constexpr std::size_t users_max = 4096;
   if (thread_.receipts.size() >= users_max) thread_.receipts.clear();
   auto& receipts = thread_.receipts[{identity.certificate, identity.token, {}}];
@@ -17,6 +17,7 @@ RecipeCall::~RecipeCall() {
 
 Result<void> RecipeCall::admit_waiter() {
   constexpr std::size_t waiting_calls_max = 20'000;  // each takes up to three of the member's 100,000 watches
+  if (!may_wait_) return fail(Errc::overloaded, std::string(no_room_to_wait));
   is_waiter_ = true;
   if (++thread_.waiting_calls <= waiting_calls_max) return {};
   return fail(Errc::overloaded, "this member has " + std::to_string(waiting_calls_max) + " waiting callers; use another member");

@@ -42,6 +42,7 @@ class RecipeCall {
 
  private:
   RecipeThread& thread_;
+  bool may_wait_;
   bool is_waiter_ = false;
 };
 

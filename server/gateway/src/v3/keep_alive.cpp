@@ -1,6 +1,7 @@
 #include "keep_alive.hpp"
 
-#include <array>
+#include <algorithm>
+#include <asio/post.hpp>
 #include <utility>
 
 #include "conclave/codec/client_codec.hpp"
@@ -10,7 +11,10 @@
 namespace conclave::gateway {
 namespace {
 
-constexpr std::size_t keep_alives_waiting_max = 10'000;
+/// Go's client repeats each unanswered keep-alive twice a second, also during an election.
+constexpr std::size_t keep_alives_waiting_max = 250'000;
+constexpr std::size_t keep_alives_at_once_max = 25'000;
+constexpr Duration keep_alive_pause = milliseconds(100);
 
 }  // namespace
 
@@ -18,12 +22,13 @@ void KeepAliveStream::take(const google::protobuf::Message& ask) {
   if (waiting_.size() >= keep_alives_waiting_max) return fail({Code::resource_exhausted, "etcdserver: too many requests"});
   const std::int64_t id = static_cast<const etcdserverpb::LeaseKeepAliveRequest&>(ask).id();
   waiting_.emplace_back(static_cast<std::uint64_t>(id));
-  if (!asking_) ask_next();
+  // The first request was made to wait for its commit, which a kept stream need not.
+  if (++taken_ == 2 || waiting_.size() == 1) ask_after({});
 }
 
 void KeepAliveStream::complete() {
   complete_ = true;
-  if (!asking_) finish();
+  if (waiting_.empty()) finish();
 }
 
 void KeepAliveStream::finish() {
@@ -34,34 +39,71 @@ void KeepAliveStream::fail(const ApiError& why) {
   if (out_ != nullptr) std::exchange(out_, nullptr)->fail(why);
 }
 
-void KeepAliveStream::ask_next() {
-  const LeaseId id = waiting_.front();
-  waiting_.pop_front();
-  const std::array<LeaseId, 1> ids{id};
+void KeepAliveStream::ask_after(Duration pause) {
+  const auto go = [self = shared_from_this(), attempt = ++attempt_](std::error_code = {}) {
+    if (self->out_ != nullptr && attempt == self->attempt_) self->ask();
+  };
+  if (pause == Duration()) return asio::post(context_.link.io(), go);  // after the requests that have been read already
+  pause_.expires_after(pause);
+  pause_.async_wait(go);
+}
+
+void KeepAliveStream::ask() {
+  const auto count = static_cast<std::ptrdiff_t>(std::min(waiting_.size(), keep_alives_at_once_max));
+  const std::vector<LeaseId> ids(waiting_.begin(), waiting_.begin() + count);
   auto decoded =
       codec::decode_request(protocol::FrameKind::write, codec::encode_command(mvcc::LeaseRenew{ids}), context_.settings.limits);
   if (!decoded.has_value()) return fail(api_error(decoded.error().code, decoded.error().context));
-  asking_ = true;
+  auto& request = std::get<engine::WriteRequest>(*decoded);
+  request.accepts_ages = is_kept();
+  asked_at_ = std::chrono::steady_clock::now();
   context_.link.ask_patiently(
-      identity_, [request = std::get<engine::WriteRequest>(std::move(*decoded))] { return engine::ClientBody(request); },
-      [self = shared_from_this(), id](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
-        self->on_reply(id, header, body);
+      identity_, [request = std::move(request)] { return engine::ClientBody(request); },
+      [self = shared_from_this(), attempt = attempt_](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
+        if (self->out_ != nullptr && attempt == self->attempt_) self->on_reply(header, body);
       });
 }
 
-void KeepAliveStream::on_reply(LeaseId id, const engine::ReplyHeader& header, const engine::ReplyBody& body) {
-  asking_ = false;
-  if (out_ == nullptr) return;
-  if (const auto* refused = refused_in(body)) return fail(api_error(*refused));
+void KeepAliveStream::on_reply(const engine::ReplyHeader& header, const engine::ReplyBody& body) {
+  if (const auto* refused = refused_in(body)) {
+    if (refused->code == Errc::overloaded && is_kept()) return ask_after(keep_alive_pause);
+    // At etcd's text for this, Go's client gives up the leases that require a leader.
+    if (refused->code == Errc::no_leader && !header.leader.is_zero())
+      return fail({Code::unavailable, "conclave: " + Error{refused->code, refused->context}.message()});
+    return fail(api_error(*refused));
+  }
+  // Clients count the TTL from the answer. Whole seconds of a commit are taken off; less than one is like a delay of the network.
+  const auto waited = std::chrono::ceil<milliseconds>(std::chrono::steady_clock::now() - asked_at_);
+  std::vector<engine::LeaseAges::Row> rows;
   const mvcc::Response* response = response_in(body);
-  const auto* renewed = response == nullptr ? nullptr : std::get_if<mvcc::LeaseRenewed>(&response->body);
-  if (renewed == nullptr || renewed->rows.empty()) return fail(unexpected_reply());
-  auto answer = answer_of<etcdserverpb::LeaseKeepAliveResponse>(context_.head(header, response->revision));
-  answer.set_id(static_cast<std::int64_t>(id.value()));
-  answer.set_ttl(std::chrono::duration_cast<seconds>(renewed->rows.front().ttl).count());  // zero: it is gone
-  out_->send(answer);
-  if (!waiting_.empty()) return ask_next();
+  if (const auto* ages = std::get_if<engine::LeaseAges>(&body)) {
+    if (!is_kept()) return ask_after({});
+    for (const auto& row : ages->rows) rows.push_back({row.id, row.ttl, row.age + waited});
+  } else if (const auto* renewed = response == nullptr ? nullptr : std::get_if<mvcc::LeaseRenewed>(&response->body)) {
+    for (const auto& row : renewed->rows) rows.push_back({row.id, row.ttl, std::chrono::floor<seconds>(waited)});
+  }
+  if (rows.empty() || rows.size() > waiting_.size()) return fail(unexpected_reply());
+  const bool answered_all = answer(context_.head(header, response == nullptr ? header.revision : response->revision), rows);
+  if (!waiting_.empty()) return ask_after(answered_all ? Duration() : keep_alive_pause);
   if (complete_) finish();
+}
+
+bool KeepAliveStream::answer(const Head& head, const std::vector<engine::LeaseAges::Row>& rows) {
+  auto message = answer_of<etcdserverpb::LeaseKeepAliveResponse>(head);
+  bool answered_all = true;
+  for (const auto& row : rows) {
+    waiting_.pop_front();
+    const seconds left = std::chrono::floor<seconds>(row.ttl - row.age);
+    if (row.ttl.count() != 0 && left.count() <= 0) {  // zero would say that it is gone
+      waiting_.push_back(row.id);
+      answered_all = false;
+      continue;
+    }
+    message.set_id(static_cast<std::int64_t>(row.id.value()));
+    message.set_ttl(std::max<std::int64_t>(left.count(), 0));
+    if (out_ != nullptr) out_->send(message);
+  }
+  return answered_all;
 }
 
 }  // namespace conclave::gateway

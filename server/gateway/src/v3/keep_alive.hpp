@@ -1,5 +1,7 @@
 #pragma once
 
+#include <asio/steady_timer.hpp>
+#include <chrono>
 #include <deque>
 #include <memory>
 
@@ -7,28 +9,37 @@
 
 namespace conclave::gateway {
 
-/// The keep-alives of one stream, one after the other: each request gives one answer, and after the last the stream ends.
+/// The keep-alives of one stream. All that wait go into one renewal. Each request gets one answer, and after the last the stream
+/// ends. Answers keep their order, except that a lease with less than a second left waits for its commit alone.
 class KeepAliveStream final : public StreamTask, public std::enable_shared_from_this<KeepAliveStream> {
  public:
   /// `context` outlives the stream.
   KeepAliveStream(const CallContext& context, const StreamOpening& opening, MessageSink& out)
-      : context_(context), identity_(opening.identity), out_(&out) {}
+      : context_(context), identity_(opening.identity), out_(&out), pause_(context.link.io()) {}
 
   void take(const google::protobuf::Message& ask) override;
   void complete() override;
   void stop() override { out_ = nullptr; }
 
  private:
-  void ask_next();
-  void on_reply(LeaseId id, const engine::ReplyHeader& header, const engine::ReplyBody& body);
+  /// A client that keeps its stream goes by the TTL of each answer. One that asks once may take any answer for a whole TTL.
+  [[nodiscard]] bool is_kept() const { return taken_ > 1 && !complete_; }
+  void ask_after(Duration pause);
+  void ask();
+  void on_reply(const engine::ReplyHeader& header, const engine::ReplyBody& body);
+  /// `rows` are for the first of those that wait. False: some of them must be asked for again.
+  bool answer(const Head& head, const std::vector<engine::LeaseAges::Row>& rows);
   void fail(const ApiError& why);
   void finish();
 
   const CallContext& context_;
   Identity identity_;
   MessageSink* out_;
-  std::deque<LeaseId> waiting_;
-  bool asking_ = false;
+  asio::steady_timer pause_;
+  std::deque<LeaseId> waiting_;  // not empty: a renewal is under way, or about to be
+  std::uint64_t taken_ = 0;
+  std::uint64_t attempt_ = 0;  // earlier ones count no more
+  std::chrono::steady_clock::time_point asked_at_;
   bool complete_ = false;
 };
 

@@ -205,10 +205,11 @@ void Bench::answer_opened(std::uint64_t id, std::uint64_t session, std::uint64_t
   deliver(reply_frame(leader, id, 5, wire::ReplyBody::SessionOpened,
                       [&](Builder& to) { return wire::CreateSessionOpened(to, session, ttl_millis); }));
 }
-void Bench::answer_renewed(std::uint64_t id, std::uint64_t lease, std::uint64_t ttl_millis) {
+void Bench::answer_renewed(std::uint64_t id, std::uint64_t lease, std::uint64_t ttl_millis, std::uint64_t age_millis) {
   deliver(reply_frame(leader, id, 5, wire::ReplyBody::LeaseRenewed, [&](Builder& to) {
     const wire::RenewedRow row(lease, ttl_millis);
-    return wire::CreateLeaseRenewed(to, to.CreateVectorOfStructs(&row, 1));
+    const auto rows = to.CreateVectorOfStructs(&row, 1);
+    return wire::CreateLeaseRenewed(to, rows, age_millis == 0 ? 0 : to.CreateVector(&age_millis, 1));
   }));
 }
 void Bench::answer_refused(std::uint64_t id, Errc code) {

@@ -124,6 +124,15 @@ TEST_CASE("an acknowledged renewal counts from when it was sent, not from when t
   CHECK(*bench.core.lease_deadline(LeaseId(7)) == sent + milliseconds(9'930));
 }
 
+TEST_CASE("a renewal that is answered with an age counts as sent so much earlier") {
+  Bench bench;
+  bench.hello();
+  bench.core.keep_alive(LeaseId(7), milliseconds(10'000), bench.now);
+  bench.run(milliseconds(2'000));
+  bench.answer_renewed(bench.last("renew").id, 7, 10'000, 1'500);
+  CHECK(*bench.core.lease_deadline(LeaseId(7)) == bench.now + milliseconds(9'930 - 1'500));
+}
+
 TEST_CASE("a lease that the server does not know is lost at once") {
   Bench bench;
   bench.hello();

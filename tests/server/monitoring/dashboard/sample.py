@@ -17,6 +17,7 @@ VIEWS = {  # address, and an element that the view has once it is drawn
     "keys": ("#/keys?prefix=app/", "#key-list tr"),
     "key": ("#/key?key=app/log.level", ".version"),
     "leases": ("#/leases", "#leases tr"),
+    "clients": ("#/clients", "#clients tr"),
 }
 
 

@@ -111,6 +111,8 @@ def check_queues_and_reboot(page, store):
     page.go("#/leases")
     page.shows("#leases", "instance shop-2 of service shop", "key app/build")
     assert "without keys" in page.text("#empty-leases")
+    page.go("#/clients")
+    page.shows("#clients", "127.0.0.1", "http")
 
 
 def check_keys(page, store):

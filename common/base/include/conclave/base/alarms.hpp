@@ -8,7 +8,7 @@
 #include <string_view>
 
 /// Every alarm, and what it means for the checks that act on alarms. Each is raised and cleared by the member that has it; those
-/// of the cluster are its leader's.
+/// of the cluster are its leader's, and the followers repeat commit-stalled.
 namespace conclave {
 
 struct Alarm {
@@ -16,13 +16,14 @@ struct Alarm {
     blocks_writes = 1U,     ///< writes that add data are refused; etcd's API calls that NOSPACE
     stores_nothing = 2U,    ///< the member does not help a write to its quorum
     forbids_downtime = 4U,  ///< the member may fail next, so no other voter is stopped on purpose
+    stops_commits = 8U,     ///< no write of any kind ends, although there is a leader
   };
   std::string_view name;
   unsigned effects = 0;
   std::string_view remedy{};  ///< empty: it depends on the case
 };
 
-inline constexpr std::array<Alarm, 15> all_alarms = {{
+inline constexpr std::array<Alarm, 16> all_alarms = {{
     {"disk-low", Alarm::blocks_writes | Alarm::forbids_downtime, "add disk space, or delete keys and run `conclavectl compact`"},
     {"disk-full", Alarm::blocks_writes | Alarm::stores_nothing | Alarm::forbids_downtime, "its disk is full; free some space"},
     {"disk-stalled", Alarm::stores_nothing | Alarm::forbids_downtime, "a write to its disk has stalled; check the disk"},
@@ -38,6 +39,7 @@ inline constexpr std::array<Alarm, 15> all_alarms = {{
     {"data-lost"},
     {"disk-damaged", Alarm::forbids_downtime},
     {"disk-failing", Alarm::forbids_downtime, "replace its disk"},
+    {"commit-stalled", Alarm::stops_commits, "nothing commits; check the disks of the voters and the links between them"},
 }};
 
 /// Null for an alarm of a later version.

@@ -21,6 +21,7 @@ struct Remote {
   std::uint16_t port = 0;
   bool tls = false;
   std::string common_name;  ///< of the certificate that was shown and verified; else empty
+  bool in_reserve = false;  ///< see Limits::reserve_max: the handler should refuse what would take long
 };
 
 struct Request {

@@ -29,6 +29,8 @@ struct Limits {
   ParseLimits parse;
   Http2Limits http2;
   std::size_t connections_max = 2'000;           ///< one more is answered 503 and closed
+  /// Further connections for short calls. Each ends after one request, or with HTTP/2 after some seconds.
+  std::size_t reserve_max = 0;
   bool evicts_idle = false;  ///< instead, close the one that has waited longest for a request
   std::size_t turned_away_max = 64;              ///< that are being answered so; one more is closed without a word
   std::size_t body_bytes_max = 4 << 20;          ///< of a body that is read as a whole

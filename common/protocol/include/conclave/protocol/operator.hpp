@@ -21,6 +21,7 @@ struct OperatorRequest {
     recover = 3,      ///< carry out its part of `plan`
     clear_alarm = 4,  ///< the operator has seen what an unattended recovery lost
     scrub = 5,        ///< see to a scrub that begins at the time in `plan`, or now, and say how far it is
+    clients = 6,      ///< its heaviest clients
   };
   Action action = Action::describe;
   std::string user{};

@@ -20,8 +20,9 @@ inline constexpr std::uint64_t feature_turn_with_write = 1;  ///< between client
 inline constexpr std::uint64_t feature_caught_up = 2;        ///< likewise: WatchCreate.bookmark_when_caught_up
 inline constexpr std::uint64_t feature_late_timeline = 4;    ///< likewise: ServerHello is repeated when the timeline is known
 inline constexpr std::uint64_t feature_reply_rows = 8;       ///< likewise: the rows of a large reply come in frames before it
+inline constexpr std::uint64_t feature_lease_ages = 16;      ///< likewise: LeaseRenewed.age_millis
 inline constexpr std::uint64_t features_known =
-    feature_turn_with_write | feature_caught_up | feature_late_timeline | feature_reply_rows;
+    feature_turn_with_write | feature_caught_up | feature_late_timeline | feature_reply_rows | feature_lease_ages;
 
 /// The greatest version that both sides speak, or version_mismatch.
 [[nodiscard]] Result<std::uint16_t> choose_version(std::uint16_t other_min, std::uint16_t other_max);

@@ -41,6 +41,9 @@ struct Config {
   /// What current data may take while this member leads: it goes with every entry, so members may differ.
   std::uint64_t quota_bytes = 2ULL << 30;
   std::size_t pending_bytes_max = 64 << 20;  ///< waiting commands; beyond: overloaded
+  /// Of each kind of command (renewals, small writes, large ones), what may be on its way to a commit. Nothing can overtake that.
+  std::size_t window_bytes = 2 << 20;
+  std::size_t small_write_bytes_max = 16 << 10;
   std::size_t unflushed_bytes_max = 64 << 20;  ///< that a leader commits ahead of its own disk
   std::size_t watches_max = 100'000;
   std::size_t watch_queue_bytes_max = 1 << 20;  ///< pushed and not written, for each connection
@@ -74,6 +77,8 @@ struct Config {
   std::uint64_t history_bytes_max = 2ULL << 30;
   Duration compaction_interval = seconds(60);
 
+  /// After so long without a commit that is due, cluster time stands, and renewals are answered without one.
+  [[nodiscard]] Duration commit_patience() const { return election_timeout / 2; }
   [[nodiscard]] Result<void> validate() const;
   [[nodiscard]] raft::Config raft_config() const;
 };

@@ -47,6 +47,7 @@ class Engine {
   [[nodiscard]] StatusReply status() const;
   [[nodiscard]] ReplyHeader header() const;  ///< of a reply at this moment
   [[nodiscard]] const Counters& counters() const;
+  [[nodiscard]] ClientList clients() const;
   [[nodiscard]] const ScrubStatus& scrub() const;
   /// What reads of the past and watches that catch up take now, and what they may.
   [[nodiscard]] std::pair<std::uint64_t, std::uint64_t> reader_memory() const;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "conclave/base/time.hpp"
+#include "conclave/engine/client_list.hpp"
 #include "conclave/engine/scrub_status.hpp"
 #include "conclave/engine/types.hpp"
 #include "conclave/mvcc/machine.hpp"
@@ -23,6 +24,8 @@ struct ClientConnected {
   std::string identity;   ///< common name of the verified certificate, or empty
   std::string address{};  ///< of the other end, for people
   bool own = false;       ///< the member itself asks: nothing is asked back
+  ClientProtocol protocol = ClientProtocol::native;
+  std::uint16_t port = 0;  ///< if `address` has none, and the requests all come from one
 };
 struct ClientClosed {
   ConnectionId connection;
@@ -31,6 +34,7 @@ struct ClientAsked {
   ConnectionId connection;
   RequestId request;
   ClientBody body;
+  std::uint16_t port = 0;  ///< tells apart the sockets that share a connection
 };
 /// Bytes of pushed frames that left for the network.
 struct ClientWritten {

@@ -48,6 +48,7 @@ struct WriteRequest {
   ByteView leased_key;             ///< in `request`: of the first put with a lease; empty: there is none
   MachineVersion needs{1};         ///< the oldest machine version that knows all it holds: refused until that is in force
   bool streamed = false;           ///< the response may take up to mvcc::Limits::streamed_bytes_max
+  bool accepts_ages = false;       ///< a renewal that is slow to commit may be answered with LeaseAges
 };
 
 enum class Consistency : std::uint8_t {
@@ -270,8 +271,18 @@ struct LoggedIn {
   bool provisional = false;
 };
 
+/// Answers a renewal that has not committed yet. Each lease lives at least as if it had been renewed `age` before the request.
+struct LeaseAges {
+  struct Row {
+    LeaseId id;
+    milliseconds ttl{};  ///< as granted; zero: the lease has ended
+    milliseconds age{};
+  };
+  std::vector<Row> rows;
+};
+
 using ReplyBody = std::variant<mvcc::Refused, mvcc::ResponsePtr, mvcc::LeaseInfo, mvcc::LeaseListPage, StatusReply, MemberListReply,
-                               HashReply, Acknowledged, WatchCreated, CopyPiece, TimesReply, mvcc::AccessList, LoggedIn>;
+                               HashReply, Acknowledged, WatchCreated, CopyPiece, TimesReply, mvcc::AccessList, LoggedIn, LeaseAges>;
 
 /// Why a watch ended.
 struct WatchEnded {
@@ -291,6 +302,8 @@ struct Forward {
   Bytes command;
   bool unhurried = false;        ///< it queues up behind others that wait: it may wait for a command to share a log entry with
   std::uint64_t credential = 0;  ///< of the identity (mvcc::Caller)
+  std::uint64_t flow = 0;        ///< the origin's number for the client
+  bool is_renewal = false;
 };
 /// It was not proposed, or is definitely lost. The origin decides whether to try another leader.
 struct ForwardRefused {
@@ -325,6 +338,25 @@ struct MemberNews {
   std::string zone{};
   bool never_leads = false;
   bool reads_references = false;  ///< it can install SnapshotContent::history_with_references, and answers RepairMessage
+  bool answers_probes = false;    ///< it knows LeaseQuery and LatencyProbe
+  bool commit_stalled = false;    ///< from a leader: it has that alarm
+};
+/// Asks the leader for the ages of leases. The answer is confirmed like a linearizable read; if that fails, there is none.
+struct LeaseQuery {
+  std::uint64_t request = 0;
+  std::string identity;
+  std::uint64_t credential = 0;
+  std::vector<LeaseId> ids;
+};
+struct LeaseAnswer {
+  std::uint64_t request = 0;
+  LeaseAges ages;
+};
+/// Times the way through a peer's loop and back.
+struct LatencyProbe {
+  std::uint64_t number = 0;
+  bool is_echo = false;
+  Term slow_leader{};  ///< the sender finds that the leader of this term alone is slow; zero: it does not
 };
 /// Between the storages of two members, which alone read the bytes: what one has found damaged, or the other's copies of that.
 struct RepairMessage {
@@ -344,6 +376,6 @@ struct MemberChangeDone {
 };
 
 using PeerMessage = std::variant<raft::Message, Forward, ForwardRefused, ReadIndexAsk, ReadIndexAnswer, StateHash, MemberNews,
-                                 MemberChangeForward, MemberChangeDone, RepairMessage>;
+                                 MemberChangeForward, MemberChangeDone, RepairMessage, LeaseQuery, LeaseAnswer, LatencyProbe>;
 
 }  // namespace conclave::engine

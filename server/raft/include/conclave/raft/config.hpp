@@ -29,8 +29,9 @@ struct Config {
   std::size_t apply_bytes_max = 1 << 20;       ///< of one Ready's committed entries; at least one entry
   std::size_t memory_log_bytes_max = 64 << 20; ///< durable and applied entries kept in memory for followers
   std::size_t snapshot_chunk_bytes = 256 << 10;
-  std::uint32_t snapshot_chunk_doublings = 0;  ///< chunks double so often while they are answered quickly
-  std::uint32_t snapshot_retry_ticks = 100;    ///< an unanswered chunk is sent again after this
+  std::uint32_t snapshot_chunk_doublings = 0;  ///< chunks double so often while they are answered in time
+  std::uint32_t snapshot_window = 1;           ///< chunks under way; the lesser of the sender's and the receiver's counts
+  std::uint32_t snapshot_retry_ticks = 100;    ///< then a silent receiver is asked how far it is
   std::size_t uncommitted_bytes_max = 64 << 20;///< proposals beyond are refused with overloaded
 
   [[nodiscard]] Result<void> validate() const;

@@ -32,7 +32,6 @@ struct PeerStatus {
   bool snapshotting = false;
   bool active = false;  ///< heard from within an election timeout
   std::size_t inflight_messages = 0;
-  std::uint64_t round = 0;  ///< the newest round of heartbeats that it has answered in this term
   bool operator==(const PeerStatus&) const = default;
 };
 
@@ -82,8 +81,6 @@ class Core {
   [[nodiscard]] Result<EntryId> propose_records(std::vector<Member> records, Timeline timeline);
   /// Joins the read round that has not been sent yet (dissertation 6.4). Errors: not_leader.
   [[nodiscard]] Result<ReadRoundId> begin_read();
-  /// A leader sends heartbeats with the next Ready. Returns the number of that round.
-  [[nodiscard]] std::uint64_t request_heartbeats();
   /// Errors: not_leader, invalid_argument (not a voter, or self). Gives up by itself after an election timeout.
   [[nodiscard]] Result<void> transfer_leadership(MemberId to);
   /// Tells every member the term of this one, so that who still follows an older leader stops doing so.

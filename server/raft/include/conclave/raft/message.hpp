@@ -73,6 +73,7 @@ struct SnapshotReply {
   std::uint64_t next_offset = 0;
   bool installed = false;  ///< the snapshot is durable here (or the log had passed it already)
   bool rejected = false;   ///< the bytes did not verify: start again at 0
+  std::uint32_t window = 1;  ///< how many chunks the receiver takes at a time
   bool operator==(const SnapshotReply&) const = default;
 };
 /// The leader asks the receiver to campaign at once (3.10).

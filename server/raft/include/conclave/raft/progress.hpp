@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "conclave/raft/config.hpp"
 #include "conclave/raft/inflight.hpp"
@@ -9,19 +10,24 @@
 
 namespace conclave::raft {
 
-/// A snapshot on its way to one follower. One chunk at a time: asked of the shell, sent, answered.
+/// A snapshot on its way to one follower. Chunks are read one at a time, and several may be under way.
 struct SnapshotTransfer {
   enum class Stage : std::uint8_t {
     wanted,   ///< the next chunk is to be asked of the shell
     reading,  ///< the shell was asked
-    sent,     ///< a chunk is on its way; sent again after a while
+    sent,     ///< no more may be sent; the receiver is asked after a while
     paused,   ///< the shell had none; asked again after a while
   };
   std::optional<SnapshotMeta> meta;  ///< nothing until the shell chose a snapshot
-  std::uint64_t offset = 0;
+  std::uint64_t offset = 0;          ///< what the receiver has stored
+  std::vector<std::uint64_t> ends;   ///< of the chunks that are under way
+  std::uint32_t window = 1;
+  bool asked = false;  ///< a question follows the chunks, so an answer without progress means that they are lost
   Stage stage = Stage::wanted;
   std::uint64_t since_tick = 0;  ///< when the stage began
   std::uint32_t doublings = 0;  ///< of the size of the next chunk
+
+  [[nodiscard]] std::uint64_t sent() const { return ends.empty() ? offset : ends.back(); }
 };
 
 /// What a leader knows of one follower, and how it talks to it.

@@ -1,0 +1,131 @@
+#include "renewals.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace conclave::engine {
+namespace {
+
+/// A larger renewal takes turns with the others as a command of its own.
+constexpr std::size_t gathered_ids_max = 64;
+
+/// `rows` ascend by id. Nothing: one is missing.
+template <class Row>
+std::optional<std::vector<Row>> rows_for(const std::vector<Row>& rows, const std::vector<LeaseId>& ids) {
+  std::vector<Row> own;
+  for (const LeaseId id : ids) {
+    const auto row = std::ranges::lower_bound(rows, id, {}, &Row::id);
+    if (row == rows.end() || row->id != id) return std::nullopt;
+    own.push_back(*row);
+  }
+  return own;
+}
+
+}  // namespace
+
+void Renewals::renew(ConnectionId connection, RequestId request, std::uint64_t client, WriteRequest write) {
+  const std::size_t count = write.lease_ids.size();
+  const std::size_t ids_max = context_.config.machine.limits.renew_ids_max;
+  if (count > ids_max) return context_.refuse(connection, request, Errc::too_large, "too many leases in one renewal");
+  const Identity& identity = context_.clients.at(connection);
+  Renewal renewal{connection, request, std::move(write.lease_ids), write.accepts_ages && count != 0};
+  if (count > gathered_ids_max) return submit(identity, client, {std::move(renewal)});
+  if (gathered_ids_ + count > ids_max) {
+    due_ = context_.now;
+    flush();
+  }
+  gathered_ids_ += count;
+  gathered_[{identity.user, identity.credential}].push_back(std::move(renewal));
+  if (!due_) due_ = under_way_.empty() ? context_.now : context_.now + context_.config.renew_coalescing;
+}
+
+void Renewals::flush() {
+  if (!due_ || context_.now < *due_) return;
+  due_.reset();
+  gathered_ids_ = 0;
+  for (auto& [whose, renewals] : std::exchange(gathered_, {})) submit({whose.first, whose.second}, 0, std::move(renewals));
+}
+
+std::vector<LeaseId> Renewals::ids_in(const std::vector<Renewal>& renewals) {
+  std::vector<LeaseId> ids;
+  for (const Renewal& renewal : renewals) ids.insert(ids.end(), renewal.ids.begin(), renewal.ids.end());
+  std::ranges::sort(ids);
+  ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
+  return ids;
+}
+
+void Renewals::submit(const Identity& identity, std::uint64_t client, std::vector<Renewal> renewals) {
+  const std::uint64_t number = next_number_++;
+  Bytes command = context_.ports.batches.renew_leases(ids_in(renewals));
+  if (std::ranges::any_of(renewals, &Renewal::accepts_ages)) to_query_.insert(number);
+  // It will be no faster than one that is late already.
+  const Instant oldest = under_way_.empty() ? context_.now : under_way_.begin()->second.since;
+  under_way_.emplace(number, Group{identity, std::move(renewals), context_.now, oldest + context_.config.commit_patience()});
+  proposals_.submit({.identity = identity,
+                     .bytes = std::move(command),
+                     .repeatable = true,
+                     .connection = {},
+                     .client = client,
+                     .is_renewal = true},
+                    [this, number](const Outcome& outcome) { on_outcome(number, outcome); });
+}
+
+void Renewals::on_outcome(std::uint64_t number, const Outcome& outcome) {
+  const Group group = std::move(under_way_.extract(number).mapped());
+  to_query_.erase(number);
+  if (under_way_.empty() && due_) due_ = context_.now;
+  const auto* const renewed = outcome ? std::get_if<mvcc::LeaseRenewed>(&(*outcome)->body) : nullptr;
+  const auto* const refused = outcome ? std::get_if<mvcc::Refused>(&(*outcome)->body) : nullptr;
+  Errc failure = outcome ? Errc::internal : outcome.error().code;
+  if (refused != nullptr) failure = refused->code;
+  for (const Renewal& renewal : group.renewals) {
+    context_.usage.on_served(renewal.connection, "renewal", group.since);
+    auto rows = renewed == nullptr ? std::nullopt : rows_for(renewed->rows, renewal.ids);
+    if (!rows) {
+      context_.refuse(renewal.connection, renewal.request, failure);
+      continue;
+    }
+    context_.reply(
+        renewal.connection, renewal.request,
+        std::make_shared<const mvcc::Response>(mvcc::Response{(*outcome)->revision, mvcc::LeaseRenewed{std::move(*rows)}}));
+  }
+}
+
+void Renewals::tick() {
+  for (const std::uint64_t number : to_query_)
+    if (Group& group = under_way_.at(number); context_.now >= group.next_query) query(number, group);
+}
+
+void Renewals::query(std::uint64_t number, Group& group) {
+  const auto leader = context_.core.leader();
+  if (!leader || (*leader != context_.config.self && !stewardship_.answers_probes(*leader))) return;
+  group.next_query = context_.now + context_.config.commit_patience();
+  LeaseQuery question{number, group.identity.user, group.identity.credential, ids_in(group.renewals)};
+  if (*leader == context_.config.self) return on_query(*leader, std::move(question));
+  context_.ports.peers.send(*leader, std::move(question));
+}
+
+void Renewals::on_query(MemberId from, LeaseQuery query) {
+  if (!context_.core.is_leader()) return;
+  reads_.confirm_then([this, from, term = context_.core.term(), query = std::move(query)] {
+    // A read outlives the leadership, but only the clock of the leader that confirmed it bounds the stamps to come.
+    if (!context_.core.is_leader() || context_.core.term() != term) return;
+    const mvcc::Caller caller{query.identity, query.credential};
+    if (!context_.machine->permits(caller)) return;
+    LeaseAnswer answer{query.request, leases_.ages_of(caller, query.ids)};
+    if (from == context_.config.self) return on_answer(answer);
+    context_.ports.peers.send(from, std::move(answer));
+  });
+}
+
+void Renewals::on_answer(const LeaseAnswer& answer) {
+  if (to_query_.erase(answer.request) == 0) return;
+  std::erase_if(under_way_.at(answer.request).renewals, [&](const Renewal& renewal) {
+    auto rows = renewal.accepts_ages ? rows_for(answer.ages.rows, renewal.ids) : std::nullopt;
+    if (!rows) return false;
+    context_.reply(renewal.connection, renewal.request, LeaseAges{std::move(*rows)});
+    return true;
+  });
+}
+
+}  // namespace conclave::engine

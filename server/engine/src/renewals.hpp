@@ -1,0 +1,69 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "lease_keeper.hpp"
+#include "reads.hpp"
+#include "stewardship.hpp"
+
+namespace conclave::engine {
+
+/// The way of renewals from this member's clients and back. One goes at once if none is under way; those that come meanwhile are
+/// one command, which goes when the one before is back, or after some tens of milliseconds. When commands are slow to come back,
+/// the leader is asked for the ages of the leases as well, and whichever answer comes first counts (decision 0304).
+class Renewals {
+ public:
+  Renewals(Context& context, Proposals& proposals, Reads& reads, const LeaseKeeper& leases, const Stewardship& stewardship)
+      : context_(context), proposals_(proposals), reads_(reads), leases_(leases), stewardship_(stewardship) {}
+
+  /// `client` is as in Flow.
+  void renew(ConnectionId connection, RequestId request, std::uint64_t client, WriteRequest write);
+  void on_query(MemberId from, LeaseQuery query);
+  void on_answer(const LeaseAnswer& answer);
+
+  /// Each pass.
+  void flush();
+  void tick();
+  [[nodiscard]] std::optional<Instant> next_deadline() const { return due_; }
+
+ private:
+  struct Renewal {
+    ConnectionId connection;
+    RequestId request;
+    std::vector<LeaseId> ids;
+    bool accepts_ages = false;
+  };
+  /// The renewals of one command that have no answer yet.
+  struct Group {
+    Identity identity;
+    std::vector<Renewal> renewals;
+    Instant since;
+    Instant next_query;
+  };
+
+  void submit(const Identity& identity, std::uint64_t client, std::vector<Renewal> renewals);
+  void on_outcome(std::uint64_t number, const Outcome& outcome);
+  void query(std::uint64_t number, Group& group);
+  /// Ascending, and each once.
+  [[nodiscard]] static std::vector<LeaseId> ids_in(const std::vector<Renewal>& renewals);
+
+  Context& context_;
+  Proposals& proposals_;
+  Reads& reads_;
+  const LeaseKeeper& leases_;
+  const Stewardship& stewardship_;
+  std::map<std::pair<std::string, std::uint64_t>, std::vector<Renewal>> gathered_;  // by user and credential: a command has one
+  std::size_t gathered_ids_ = 0;
+  std::optional<Instant> due_;
+  std::map<std::uint64_t, Group> under_way_;  // the oldest first
+  std::set<std::uint64_t> to_query_;          // those of them with a renewal that accepts ages
+  // An answer to an earlier process of this member must not match.
+  std::uint64_t next_number_ = Prng(context_.prng).split(3).next() >> 1U;
+};
+
+}  // namespace conclave::engine

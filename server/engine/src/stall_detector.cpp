@@ -1,0 +1,29 @@
+#include "stall_detector.hpp"
+
+#include <utility>
+
+namespace conclave::engine {
+
+void StallDetector::tick() {
+  const raft::Status raft = context_.core.status();
+  const bool leads = context_.core.is_leader();
+  const bool progressed = std::exchange(committed_, raft.committed) != raft.committed;
+  const bool is_due = leads && (raft.last > raft.committed || proposals_.has_pending());
+  waited_ticks_ = is_due && !progressed ? waited_ticks_ + 1 : 0;
+  const bool was_alarmed = std::exchange(alarmed_, waited() >= 2 * context_.config.election_timeout);
+  if (alarmed_ && !was_alarmed)
+    context_.log.warning(
+        "nothing commits",
+        {{"committed", raft.committed.value()}, {"last", raft.last.value()}, {"on_own_disk", raft.durable.value()}});
+  if (was_alarmed && progressed) context_.log.info("commits go on", {{"committed", raft.committed.value()}});
+
+  // Heartbeats name no commit beyond what this member has stored, but a read index does.
+  const bool hangs = !leads && proposals_.disk_hangs();
+  if (hangs && !left_behind_ && context_.now >= next_question_) {
+    next_question_ = context_.now + context_.config.heartbeat_interval;
+    reads_.confirm_then([] {});
+  }
+  left_behind_ = hangs && reads_.leaders_index() > raft.last;
+}
+
+}  // namespace conclave::engine

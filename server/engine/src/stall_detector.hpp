@@ -1,0 +1,36 @@
+#pragma once
+
+#include "proposals.hpp"
+#include "reads.hpp"
+
+namespace conclave::engine {
+
+/// Notices when a leader commits nothing, and when a follower's hung disk keeps it from following.
+class StallDetector {
+ public:
+  StallDetector(Context& context, const Proposals& proposals, Reads& reads)
+      : context_(context), proposals_(proposals), reads_(reads) {}
+
+  void tick();
+
+  /// This member leads, and a commit is overdue. Renewals cannot take effect then, so cluster time stands.
+  [[nodiscard]] bool holds_time() const { return waited() >= context_.config.commit_patience(); }
+  /// That has lasted long enough for the alarm commit-stalled.
+  [[nodiscard]] bool commit_stalled() const { return alarmed_; }
+  /// The cluster commits entries that the leader no longer sends here, because the disk takes none.
+  [[nodiscard]] bool is_left_behind() const { return left_behind_; }
+
+ private:
+  [[nodiscard]] Duration waited() const { return context_.config.tick * static_cast<std::int64_t>(waited_ticks_); }
+
+  Context& context_;
+  const Proposals& proposals_;
+  Reads& reads_;
+  Index committed_;
+  std::uint64_t waited_ticks_ = 0;  // ticks, because a pause of this process is no stall
+  bool alarmed_ = false;
+  bool left_behind_ = false;
+  Instant next_question_{};
+};
+
+}  // namespace conclave::engine

@@ -1,0 +1,54 @@
+// The clients of all members, heaviest first.
+
+import { stateOf } from "./api.js";
+import { el } from "./dom.js";
+import { pause } from "./feed.js";
+import { count, plural, size } from "./format.js";
+import { inOrder, own, ownState } from "./members.js";
+import { pagedTable, quiet, section } from "./widgets.js";
+
+const POLL_MS = 2000;
+const COLUMNS = [["address", "text"], ["member", "word"], ["protocol", "word"], ["user", "text"], ["requests", "n"], ["bytes in", "n"],
+  ["bytes out", "n"], ["watches", "n"], ["leases", "n"]];
+
+const weight = (client) => client.bytes_in + client.bytes_out;
+
+/** @implements {import("./feed.js").Source} */
+class Clients {
+  clients = [];
+  total = 0;
+  silent = [];
+
+  async follow(signal, report) {
+    for (;;) {
+      const here = await stateOf("", "clients");
+      const others = await Promise.all(inOrder().filter(({ id }) => id !== own).map(async ({ name, http }) =>
+        ({ name, list: http ? await stateOf(http, "clients").catch(() => null) : null })));
+      signal.throwIfAborted();
+      const lists = [{ name: ownState()?.name ?? "this member", list: here }, ...others.filter(({ list }) => list)];
+      this.clients = lists.flatMap(({ name, list }) => list.clients.map((client) => ({ ...client, member: name })))
+        .sort((a, b) => weight(b) - weight(a) || b.requests - a.requests);
+      this.total = lists.reduce((sum, { list }) => sum + list.total, 0);
+      this.silent = others.filter(({ list }) => !list).map(({ name }) => name);
+      report(`refreshed every ${POLL_MS / 1000} s`);
+      await pause(POLL_MS, signal);
+    }
+  }
+
+  notices() {
+    return this.silent.length === 0 ? [] : [`The clients of ${this.silent.join(", ")} are unknown, because this browser gets no list.`];
+  }
+}
+
+const row = (client) => [client.address, client.member, client.protocol, client.user || quiet("none"), count(client.requests),
+  size(client.bytes_in), size(client.bytes_out), count(client.watches), count(client.leases)];
+
+/** @type {import("./app.js").View} */
+export const clientsView = {
+  title: () => "Clients",
+  source: () => ["clients", () => new Clients()],
+  needs: () => "the list of clients, which needs the role root",
+  draw: ({ clients, total }, parameters) => [section("",
+    el("p", { id: "summary" }, plural(total, "client"), quiet(". Requests and bytes are those of the last minute.")),
+    pagedTable({ id: "clients", columns: COLUMNS, items: clients, row, empty: "No client is connected." }, parameters))],
+};

@@ -1,0 +1,94 @@
+#include <algorithm>
+
+#include "bench.hpp"
+#include "conclave/test/catch.hpp"
+
+namespace conclave::engine::test {
+namespace {
+
+struct HeldLease {
+  HeldLease() {
+    const RequestId granted = bench.write(leader, "grant 5000");
+    bench.settle();
+    id = std::get<mvcc::LeaseGranted>(bench.response(leader, granted)->body).id;
+  }
+
+  /// Renews for a second. Nothing: there is no answer with an age.
+  std::optional<milliseconds> age_at(std::size_t node) {
+    WriteRequest write;
+    write.is_renewal = write.accepts_ages = true;
+    write.lease_ids = {id};
+    const RequestId request = bench.ask(node, std::move(write));
+    bench.run(seconds(1));
+    const auto* const ages = std::get_if<LeaseAges>(bench.reply(node, request));
+    return ages == nullptr || ages->rows.at(0).ttl != seconds(5) ? std::nullopt : std::optional(ages->rows.at(0).age);
+  }
+  bool is_alarmed(std::size_t node) { return std::ranges::count(bench[node].engine->status().alarms, "commit-stalled") == 1; }
+
+  Bench bench{3};
+  std::size_t leader = bench.elect();
+  std::size_t follower = (leader + 1) % 3;
+  LeaseId id;
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(HeldLease, "a lease does not age while the disks of a majority hang, and ends on time afterwards") {
+  const std::size_t sound = GENERATE(0U, 1U, 2U, 3U);
+  for (std::size_t node = 0; node < 3; ++node) bench[node].disk_stopped = node != sound;
+  for (std::size_t second = 0; second < 17; ++second) {
+    const auto age = age_at(second % 3);
+    REQUIRE((age && *age >= milliseconds(450) && *age <= milliseconds(550)));
+  }
+  CHECK((is_alarmed(leader) && is_alarmed(follower)));
+  for (std::size_t node = 0; node < 3; ++node) bench[node].disk_stopped = false;
+  bench.run(milliseconds(4800));
+  CHECK_FALSE((is_alarmed(leader) || is_alarmed(follower)));
+  CHECK(bench[leader].engine->machine().lease_count() == 1);
+  bench.run(milliseconds(500));
+  CHECK(bench[leader].engine->machine().lease_count() == 0);
+  for (std::size_t node = 0; node < 3; ++node) CHECK(bench[node].engine->clients().clients.at(0).leases == 0);
+}
+
+TEST_CASE_METHOD(HeldLease, "a leader that no quorum confirms tells no age") {
+  bench[leader].cut_off = true;
+  CHECK_FALSE(age_at(leader));
+}
+
+TEST_CASE_METHOD(HeldLease, "a follower whose disk hangs sends clients on, and still keeps their leases") {
+  bench[follower].disk_stopped = true;
+  for (int i = 0; i < 100; ++i) {
+    bench.write(leader, "put a 1");
+    bench.settle();
+  }
+  const RequestId under_way = bench.write(follower, "put b 1");
+  bench.run(seconds(1));
+  CHECK(bench.refusal(follower, under_way) == Errc::unknown_outcome);
+  CHECK(bench.refusal(follower, bench.write(follower, "put c 1")) == Errc::no_leader);
+  CHECK(bench.refusal(follower, bench.renew(follower, id)) == Errc::no_leader);
+  for (int second = 0; second < 20; ++second) REQUIRE(age_at(follower).value_or(seconds(5)) < seconds(2));
+  bench[follower].disk_stopped = false;
+  bench.run(milliseconds(300));
+  const RequestId later = bench.write(follower, "put c 1");
+  bench.settle();
+  CHECK(bench.response(follower, later) != nullptr);
+}
+
+TEST_CASE_METHOD(HeldLease, "a leader that alone is slow hands over, but not again and again") {
+  const auto throttle = [&](std::size_t node) {
+    const Term before = bench[node].engine->core().term();
+    for (int cycle = 0; cycle < 60; ++cycle) {
+      bench[node].paused = true;
+      bench.run(milliseconds(450));
+      bench[node].paused = false;
+      bench.run(milliseconds(50));
+    }
+    return bench[node].engine->core().term().minus(before);
+  };
+  CHECK(throttle(follower) == 0);
+  CHECK(throttle(leader) == 1);
+  REQUIRE(bench.leader() != leader);
+  CHECK(throttle(bench.leader()) == 0);
+}
+
+}  // namespace conclave::engine::test
