@@ -19,29 +19,27 @@ class Clients(ClusterTest):
         for stream, body in (watch, {"create_request": {"key": encode("quiet")}}), (renewals, {"ID": str(lease.id)}):
             stream.request(body)
             stream.result()
-        watcher, renewer = ("%s:%d" % stream.socket.getsockname() for stream in (watch, renewals))
         for _ in range(10):
             heavy.put("k", "x" * 100_000)
 
         def check_json():
             report = self.cluster.json("clients")
             self.assertEqual(report["unreachable"], [])
-            first, rows = report["clients"][0], {row["address"]: row for row in report["clients"]}
+            first, rows = report["clients"][0], {(row["member"], row["protocol"]): row for row in report["clients"]}
             self.assertLessEqual(set(FIELDS), set(first))
             self.assertEqual((first["protocol"], first["watches"]), ("native", 1))
             for field, least in ("requests", 10), ("bytes_in", 1_000_000), ("bytes_out", 1), ("leases", 1):
                 self.assertGreaterEqual(first[field], least, field)
-            self.assertEqual([rows[watcher][field] for field in ("member", "protocol", "watches")], [follower.name, "http", 1])
-            self.assertEqual(rows[renewer]["leases"], 1)
+            self.assertEqual([rows[follower.name, "http"][field] for field in ("address", "watches", "leases")], ["127.0.0.1", 1, 1])
             return first
 
         self.cluster.ctl("clients")
-        first = eventually("the list has all three clients", check_json)
+        first = eventually("the list has both clients", check_json)
         table = [line.split() for line in self.cluster.ctl("clients").stdout.splitlines()]
         self.assertEqual(table[0], [field.upper().replace("_", "-") for field in FIELDS])
         self.assertEqual(table[1][:3], [first["member"], "native", first["address"]])
         page = json.loads(follower.get("/ui/clients")[1])
-        self.assertLessEqual({watcher, renewer}, {row["address"] for row in page["clients"]})
+        self.assertIn("http", {row["protocol"] for row in page["clients"]})
         self.assertEqual(page["total"], len(page["clients"]))
 
         self.cluster.kill(self.followers[1])

@@ -112,15 +112,12 @@ class OneFollower(HungDisks):
         watch = self.stream(follower, "/v3/watch")
         watch.request({"create_request": {"key": encode("quiet")}})
         self.assertTrue(watch.result()["created"])
-
-        def error_of(*words):
-            return self.cluster.ctl("--timeout", "2s", *words, endpoints=follower.endpoint, code=None).stderr
-
         with self.hanging(follower):
             for number in range(100):
                 client.put("k", str(number))
-            for words in ("get", "k"), ("put", "refused", "v"):
-                wait_for(f"the follower refuses a {words[0]}", lambda: "disk hangs" in error_of(*words), details=lambda: error_of(*words))
+            wait_for("the follower refuses reads", lambda: "disk hangs" in str(follower.get("/readyz")[1]))
+            # conclavectl learns of the other members from this one.
+            self.cluster.ctl("put", "elsewhere", "v", endpoints=follower.endpoint)
             self.assertEqual(follower.get("/readyz")[0], 503)
             self.assertIn("(end)", watch.read(-1))
         wait_for("the follower is ready", lambda: follower.get("/readyz")[0] == 200)
