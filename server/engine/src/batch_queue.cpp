@@ -35,7 +35,8 @@ std::span<const PendingCommand> BatchQueue::next_batch() {
   std::size_t bytes = 0;
   const auto fits = [&](Lane lane) {
     const Item* const next = queue_.front(lane);
-    if (next == nullptr || unapplied_bytes_[lane] >= config_.window_bytes) return false;
+    // A renewal has eight bytes, and takes as long to apply as a small write.
+    if (next == nullptr || unapplied_bytes_[lane] >= config_.window_bytes / (lane == Lane::renewal ? 16 : 1)) return false;
     return chosen.empty() || (bytes + next->bytes <= config_.batch_bytes_max && chosen.size() < config_.batch_commands_max);
   };
   for (auto* lane = std::ranges::find_if(order, fits); lane != order.end(); lane = std::ranges::find_if(order, fits)) {

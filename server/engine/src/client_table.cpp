@@ -15,6 +15,21 @@ std::string address_of(const ClientConnected& connected) {
   return (is_v6 ? "[" + connected.address + "]" : connected.address) + ":" + std::to_string(connected.port);
 }
 
+ClientUsage with_traffic(const ClientTable::Client& client) {
+  ClientUsage usage = client.usage;
+  for (const ClientTable::Traffic& traffic : client.traffic) {
+    usage.requests += traffic.requests;
+    usage.bytes_in += traffic.bytes_in;
+    usage.bytes_out += traffic.bytes_out;
+  }
+  return usage;
+}
+
+bool is_heavy(const ClientTable::ClientPtr& client) {
+  const ClientUsage usage = with_traffic(*client);
+  return usage.bytes_in + usage.bytes_out >= 1'000'000;
+}
+
 }  // namespace
 
 std::uint64_t ClientTable::Throttle::take(Instant now) {
@@ -40,7 +55,11 @@ void ClientTable::on_connected(const ClientConnected& connected) {
 }
 
 void ClientTable::on_closed(ConnectionId connection) {
-  if (const auto closed = connections_.extract(connection)) --closed.mapped()->connections;
+  const auto closed = connections_.extract(connection);
+  if (!closed) return;
+  --closed.mapped()->connections;
+  if (closed.mapped()->usage.protocol == ClientProtocol::native && is_heavy(closed.mapped())) departed_.push_back(closed.mapped());
+  if (departed_.size() > ClientList::listed_max) departed_.pop_front();
 }
 
 void ClientTable::on_asked(const ClientAsked& asked) {
@@ -62,6 +81,8 @@ void ClientTable::on_reply(ConnectionId connection, const ReplyBody& body) {
       for (const auto& row : renewed->rows)
         if (row.ttl.count() != 0) hold(client, row.id);
     }
+  } else if (const auto* ages = std::get_if<LeaseAges>(&body)) {
+    bytes = ages->rows.size() * sizeof(LeaseAges::Row);
   } else if (const auto* piece = std::get_if<CopyPiece>(&body)) {
     bytes = piece->bytes.size();
   } else if (const auto* login = std::get_if<LoggedIn>(&body)) {
@@ -123,22 +144,16 @@ void ClientTable::tick() {
   period_ = (period_ + 1) % std::tuple_size_v<decltype(Client::traffic)>;
   std::erase_if(of_gateway_, [](const auto& item) { return item.second->connections == 0; });
   for (const auto& [connection, client] : connections_) client->traffic[period_] = {};
+  for (const ClientPtr& client : departed_) client->traffic[period_] = {};
+  std::erase_if(departed_, std::not_fn(is_heavy));
 }
 
 ClientList ClientTable::list(const std::function<std::size_t(ConnectionId)>& watches_of) const {
   std::map<std::uint64_t, ClientUsage> by_number;
-  for (const auto& [connection, client] : connections_) {
-    if (client->is_own) continue;
-    const auto [position, is_new] = by_number.try_emplace(client->number, client->usage);
-    ClientUsage& usage = position->second;
-    usage.watches += watches_of(connection);
-    if (!is_new) continue;
-    for (const Traffic& traffic : client->traffic) {
-      usage.requests += traffic.requests;
-      usage.bytes_in += traffic.bytes_in;
-      usage.bytes_out += traffic.bytes_out;
-    }
-  }
+  for (const auto& [connection, client] : connections_)
+    if (!client->is_own)
+      by_number.try_emplace(client->number, with_traffic(*client)).first->second.watches += watches_of(connection);
+  for (const ClientPtr& client : departed_) by_number.emplace(client->number, with_traffic(*client));
   ClientList list{{}, by_number.size()};
   for (auto& [number, usage] : by_number) list.clients.push_back(std::move(usage));
   std::ranges::stable_sort(list.clients, std::greater(),

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <array>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -72,6 +73,7 @@ class ClientTable {
   const Instant& now_;
   std::map<Key, ClientPtr> of_gateway_;  // they stay for a moment without a connection, which the gateway replaces each minute
   std::unordered_map<ConnectionId, ClientPtr> connections_;
+  std::deque<ClientPtr> departed_;  // heavy native clients, for as long as their traffic counts
   std::unordered_map<LeaseId, ClientPtr> holders_;
   std::uint64_t last_number_ = 0;
   std::size_t period_ = 0;

@@ -205,9 +205,10 @@ Result<void> Engine::Parts::may_ask(ConnectionId connection, const ClientBody& b
   const auto is_one_of = [&]<class... Kinds>(std::variant<Kinds...>*) { return (std::holds_alternative<Kinds>(body) || ...); };
   const auto* const write = std::get_if<WriteRequest>(&body);
   const bool is_renewal = write != nullptr && write->is_renewal;
-  // The leader can answer such a renewal for this member.
-  if (stalls.is_left_behind() && !(is_renewal && write->accepts_ages) &&
-      !is_one_of(static_cast<std::variant<StatusRequest, LoginRequest, WatchCancel, MemberListRequest>*>(nullptr)))
+  const auto* const login = std::get_if<LoginRequest>(&body);
+  // The leader can answer such a renewal for this member, and a token needs no current state.
+  if (stalls.is_left_behind() && !(is_renewal && write->accepts_ages) && !(login != nullptr && (login->user.empty() || !login->token.empty())) &&
+      !is_one_of(static_cast<std::variant<StatusRequest, WatchCancel, MemberListRequest>*>(nullptr)))
     return fail(Errc::no_leader, why_left_behind());
   if (!context.machine->access().enabled || std::holds_alternative<LoginRequest>(body)) return {};
   if (std::holds_alternative<WatchCancel>(body)) return {};  // a watch outlives its token, and must still be able to end

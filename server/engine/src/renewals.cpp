@@ -60,7 +60,8 @@ void Renewals::submit(const Identity& identity, std::uint64_t client, std::vecto
   if (std::ranges::any_of(renewals, &Renewal::accepts_ages)) to_query_.insert(number);
   // It will be no faster than one that is late already.
   const Instant oldest = under_way_.empty() ? context_.now : under_way_.begin()->second.since;
-  under_way_.emplace(number, Group{identity, std::move(renewals), context_.now, oldest + context_.config.commit_patience()});
+  const Duration patience = context_.config.commit_patience() / (context_.now < hurried_until_ ? 10 : 1);
+  under_way_.emplace(number, Group{identity, std::move(renewals), context_.now, oldest + patience});
   proposals_.submit({.identity = identity,
                      .bytes = std::move(command),
                      .repeatable = true,
@@ -73,6 +74,8 @@ void Renewals::submit(const Identity& identity, std::uint64_t client, std::vecto
 void Renewals::on_outcome(std::uint64_t number, const Outcome& outcome) {
   const Group group = std::move(under_way_.extract(number).mapped());
   to_query_.erase(number);
+  if (context_.now - group.since >= context_.config.commit_patience())
+    hurried_until_ = context_.now + 2 * context_.config.election_timeout;
   if (under_way_.empty() && due_) due_ = context_.now;
   const auto* const renewed = outcome ? std::get_if<mvcc::LeaseRenewed>(&(*outcome)->body) : nullptr;
   const auto* const refused = outcome ? std::get_if<mvcc::Refused>(&(*outcome)->body) : nullptr;

@@ -60,6 +60,7 @@ class Renewals {
   std::map<std::pair<std::string, std::uint64_t>, std::vector<Renewal>> gathered_;  // by user and credential: a command has one
   std::size_t gathered_ids_ = 0;
   std::optional<Instant> due_;
+  Instant hurried_until_{};                   // holders that were last told an age have little time to spare
   std::map<std::uint64_t, Group> under_way_;  // the oldest first
   std::set<std::uint64_t> to_query_;          // those of them with a renewal that accepts ages
   // An answer to an earlier process of this member must not match.

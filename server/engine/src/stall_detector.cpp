@@ -1,5 +1,6 @@
 #include "stall_detector.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace conclave::engine {
@@ -10,6 +11,12 @@ void StallDetector::tick() {
   const bool progressed = std::exchange(committed_, raft.committed) != raft.committed;
   const bool is_due = leads && (raft.last > raft.committed || proposals_.has_pending());
   waited_ticks_ = is_due && !progressed ? waited_ticks_ + 1 : 0;
+  const Config& config = context_.config;
+  if (waited() >= config.commit_patience()) {
+    holds_until_ = context_.now + std::min(waited() - config.commit_patience() + config.tick, 2 * config.election_timeout);
+  } else if (!proposals_.has_pending()) {
+    holds_until_ = {};
+  }
   const bool was_alarmed = std::exchange(alarmed_, waited() >= 2 * context_.config.election_timeout);
   if (alarmed_ && !was_alarmed)
     context_.log.warning(
@@ -17,6 +24,10 @@ void StallDetector::tick() {
         {{"committed", raft.committed.value()}, {"last", raft.last.value()}, {"on_own_disk", raft.durable.value()}});
   if (was_alarmed && progressed) context_.log.info("commits go on", {{"committed", raft.committed.value()}});
 
+  if (proposals_.disk_hangs() && context_.now >= next_warning_) {
+    next_warning_ = context_.now + std::chrono::minutes(1);
+    context_.log.warning("a write of the log hangs", {{"last", raft.last.value()}, {"on_own_disk", raft.durable.value()}});
+  }
   // Heartbeats name no commit beyond what this member has stored, but a read index does.
   const bool hangs = !leads && proposals_.disk_hangs();
   if (hangs && !left_behind_ && context_.now >= next_question_) {

@@ -13,8 +13,9 @@ class StallDetector {
 
   void tick();
 
-  /// This member leads, and a commit is overdue. Renewals cannot take effect then, so cluster time stands.
-  [[nodiscard]] bool holds_time() const { return waited() >= context_.config.commit_patience(); }
+  /// This member leads, and a commit is overdue. Renewals cannot take effect then, so cluster time stands. It also stands
+  /// while the backlog of a stall drains, but not for long: a flood never drains.
+  [[nodiscard]] bool holds_time() const { return context_.now < holds_until_; }
   /// That has lasted long enough for the alarm commit-stalled.
   [[nodiscard]] bool commit_stalled() const { return alarmed_; }
   /// The cluster commits entries that the leader no longer sends here, because the disk takes none.
@@ -30,7 +31,9 @@ class StallDetector {
   std::uint64_t waited_ticks_ = 0;  // ticks, because a pause of this process is no stall
   bool alarmed_ = false;
   bool left_behind_ = false;
+  Instant holds_until_{};
   Instant next_question_{};
+  Instant next_warning_{};
 };
 
 }  // namespace conclave::engine

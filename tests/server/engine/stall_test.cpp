@@ -50,6 +50,20 @@ TEST_CASE_METHOD(HeldLease, "a lease does not age while the disks of a majority 
   for (std::size_t node = 0; node < 3; ++node) CHECK(bench[node].engine->clients().clients.at(0).leases == 0);
 }
 
+TEST_CASE_METHOD(HeldLease, "a lease does not age while the backlog of a stall drains") {
+  for (std::size_t node = 0; node < 3; ++node) bench[node].disk_stopped = true;
+  for (int i = 0; i < 40; ++i) bench.write(leader, "put a " + std::string(300'000, 'x'));
+  bench.run(seconds(5));
+  const StatusReply before = bench[leader].engine->status();
+  for (std::size_t node = 0; node < 3; ++node) bench[node].disk_stopped = false;
+  for (int step = 0; step < 10; ++step) {
+    bench.now += milliseconds(100);
+    bench.step();
+  }
+  CHECK(bench[leader].engine->status().committed > before.committed);
+  CHECK(bench[leader].engine->status().cluster_time_millis == before.cluster_time_millis);
+}
+
 TEST_CASE_METHOD(HeldLease, "a leader that no quorum confirms tells no age") {
   bench[leader].cut_off = true;
   CHECK_FALSE(age_at(leader));
