@@ -5,6 +5,18 @@
 #include "repairs.hpp"
 
 namespace conclave::engine {
+namespace {
+
+bool needs_current_state(const ClientBody& body) {
+  if (const auto* write = std::get_if<WriteRequest>(&body)) return !write->is_renewal || !write->accepts_ages;  // the leader has those
+  if (const auto* read = std::get_if<ReadRequest>(&body)) return read->consistency != Consistency::serializable;
+  if (const auto* login = std::get_if<LoginRequest>(&body)) return login->token.empty() && !login->user.empty();
+  return !std::holds_alternative<StatusRequest>(body) && !std::holds_alternative<WatchCancel>(body) &&
+         !std::holds_alternative<MemberListRequest>(body) && !std::holds_alternative<HashRequest>(body);
+}
+
+}  // namespace
+
 void Engine::Parts::handle(Event& event) {
   std::visit(Overload{
                  [&](ClientConnected& connected) {
@@ -205,11 +217,7 @@ Result<void> Engine::Parts::may_ask(ConnectionId connection, const ClientBody& b
   const auto is_one_of = [&]<class... Kinds>(std::variant<Kinds...>*) { return (std::holds_alternative<Kinds>(body) || ...); };
   const auto* const write = std::get_if<WriteRequest>(&body);
   const bool is_renewal = write != nullptr && write->is_renewal;
-  const auto* const login = std::get_if<LoginRequest>(&body);
-  // The leader can answer such a renewal for this member, and a token needs no current state.
-  if (stalls.is_left_behind() && !(is_renewal && write->accepts_ages) && !(login != nullptr && (login->user.empty() || !login->token.empty())) &&
-      !is_one_of(static_cast<std::variant<StatusRequest, WatchCancel, MemberListRequest>*>(nullptr)))
-    return fail(Errc::no_leader, why_left_behind());
+  if (stalls.is_left_behind() && needs_current_state(body)) return fail(Errc::no_leader, why_left_behind());
   if (!context.machine->access().enabled || std::holds_alternative<LoginRequest>(body)) return {};
   if (std::holds_alternative<WatchCancel>(body)) return {};  // a watch outlives its token, and must still be able to end
   if (const auto admitted = accounts.admit(connection, is_renewal); !admitted) return admitted;

@@ -219,6 +219,10 @@ def second_try(r):
     r.expect_restored(allowed, has_backup=False)
     r.model.change()
     r.expect_backup_alarm(place, before)
+    r.site.wipe(r.all)
+    # That backup lacks the writes of the second try, and says so. The operator goes back to it all the same.
+    [mark] = place.glob("restored-as-cluster-*")
+    mark.unlink()
     start_from(r, place, [first_try])
 
 

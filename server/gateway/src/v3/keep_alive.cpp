@@ -57,18 +57,20 @@ void KeepAliveStream::ask() {
   auto& request = std::get<engine::WriteRequest>(*decoded);
   request.accepts_ages = is_kept();
   asked_at_ = std::chrono::steady_clock::now();
-  context_.link.ask_patiently(
-      identity_, [request = std::move(request)] { return engine::ClientBody(request); },
-      [self = shared_from_this(), attempt = attempt_](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
-        if (self->out_ != nullptr && attempt == self->attempt_) self->on_reply(header, body);
-      });
+  const auto done = [self = shared_from_this(), attempt = attempt_](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
+    if (self->out_ != nullptr && attempt == self->attempt_) self->on_reply(header, body);
+  };
+  // The engine waits for a leader as long as an election takes. After that a holder needs its time to try another member.
+  if (is_kept()) return context_.link.ask(identity_, std::move(request), done);
+  context_.link.ask_patiently(identity_, [request = std::move(request)] { return engine::ClientBody(request); }, done);
 }
 
 void KeepAliveStream::on_reply(const engine::ReplyHeader& header, const engine::ReplyBody& body) {
   if (const auto* refused = refused_in(body)) {
-    if (refused->code == Errc::overloaded && is_kept()) return ask_after(keep_alive_pause);
+    const bool passes = refused->code == Errc::overloaded || refused->code == Errc::not_leader || refused->code == Errc::dropped;
+    if (passes && is_kept()) return ask_after(keep_alive_pause);
     // At etcd's text for this, Go's client gives up the leases that require a leader.
-    if (refused->code == Errc::no_leader && !header.leader.is_zero())
+    if (refused->code == Errc::no_leader && (is_kept() || !header.leader.is_zero()) && !context_.link.lacks_leader_for(identity_))
       return fail({Code::unavailable, "conclave: " + Error{refused->code, refused->context}.message()});
     return fail(api_error(*refused));
   }
