@@ -113,7 +113,8 @@ class LiveQuorum(ThreeMembers):
         wait_for("--recover-after has passed twice", lambda: write() and time.monotonic() > overdue)
         recover = self.group.spawn("recover", [self.group.program("conclavectl"), "--endpoints", copy.endpoint, "recover", "--yes"])
         wait_for("the command ends", lambda: write() and not recover.runs())
-        self.assertEqual(recover.process.returncode, 1)
+        # The backup may already grow between the diagnosis and the order.
+        self.assertEqual(recover.process.returncode, 2 if "not those that you accepted" in recover.output() else 1)
 
 
 class HungDisk(ThreeMembers):

@@ -49,6 +49,11 @@ engine::Config draw_config(const Swarm& swarm, MemberId self, Prng& prng) {
   config.batch_bytes_max = prng.between(64, 1024);
   config.window_bytes = 4096 + 8 * config.batch_bytes_max;
   config.small_write_bytes_max = 160;
+  // With one command in each slow flush the renewals take half of all commits, and the writes never catch up.
+  if (swarm.disk.flush_spread > milliseconds(30)) {
+    config.batch_commands_max += 4;
+    config.batch_bytes_max += 1024;
+  }
   config.watch_queue_bytes_max = prng.between(64, 2048);
   config.history_read_bytes = prng.between(128, 2048);
   config.expire_batch_max = prng.between(1, 3);

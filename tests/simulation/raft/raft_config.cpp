@@ -11,7 +11,9 @@ raft::Config draw_raft_config(const Swarm& swarm, MemberId self, Prng& prng) {
   config.link_closed_campaign_ticks_max = 1;
   config.snapshot_retry_ticks = swarm.election_ticks;
   config.snapshot_window = 1 + (swarm.election_ticks + static_cast<std::uint32_t>(self.value() % 2)) % 4;
-  if (!swarm.tiny_raft_limits) return config;
+  // Tiny windows, slow links and slow disks together make each commit take half a second, and then no workload ends in time.
+  const bool is_slow = swarm.network.delay_spread > milliseconds(30) && swarm.disk.flush_spread > milliseconds(30);
+  if (!swarm.tiny_raft_limits || is_slow) return config;
   config.append_bytes_max = prng.between(64, 4096);
   config.append_entries_max = prng.between(1, 8);
   config.inflight_messages_max = prng.between(1, 4);

@@ -62,6 +62,11 @@ class ServedProgram final : public MortalProgram {
       auto first = send;
       recipes::core::start(first(stop), [outcome](Result<T> result) { outcome->set(std::move(result)); });
       Result<T> result = co_await outcome->wait();
+      // A caller that gave up on a full disk would hold its item for as long as its lease lives.
+      if (std::is_same_v<T, bool> && !result && result.error().code == Errc::no_space) {
+        (void)co_await rest(life, 40);
+        continue;
+      }
       if (result || !(may_pass(result.error().code) || result.error().code == deadline_passed)) co_return result;
       if (prng_.chance(1, 2)) stop->raise();
     }

@@ -68,8 +68,10 @@ RecoveryVerdict judge_recovery(const Survey& survey, const Diagnosis& diagnosis,
     return {Kind::wait, "the backup may be newer than " + describe(*source) + ": " + survey.backup_problem +
                             "; `conclavectl recover` can go on without it"};
   if (order.origin == Origin::deadline && !diagnosis.doubt.empty()) return {Kind::refuse, diagnosis.doubt};
+  // A member that has moved and keeps restarting is unseen by turns as NAME and as "NAME at ADDRESS".
+  const auto without_address = [](const std::string& name) { return name.substr(0, name.find(" at ")); };
   for (const std::string& name : diagnosis.unseen)
-    if (order.origin == Origin::command && std::ranges::count(order.accepted, name) == 0)
+    if (order.origin == Origin::command && std::ranges::count(order.accepted, without_address(name), without_address) == 0)
       return {Kind::refuse, name + " no longer responds"};
   return {Kind::proceed, "the cluster has no quorum", *source};
 }
