@@ -17,6 +17,6 @@ conclave_program(conclave-scheduler scheduler_program ONE_BATCH OPTIMISE -O1
 conclave_man_pages(man)
 file(GLOB units CONFIGURE_DEPENDS deploy/*.service)
 install(FILES ${units} DESTINATION lib/systemd/system)
-install(PROGRAMS deploy/40-scheduler DESTINATION lib/locksmith/steps.d)
+install(PROGRAMS deploy/10-scheduler DESTINATION lib/locksmith/steps.d)
 install(FILES deploy/conclave-scheduler.sysusers DESTINATION lib/sysusers.d RENAME conclave-scheduler.conf)
 install(FILES deploy/conclave-scheduler.default DESTINATION ${CMAKE_INSTALL_DATADIR}/conclave)

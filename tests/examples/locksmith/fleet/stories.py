@@ -27,7 +27,7 @@ class Server(Machine):
         super().__init__(test, f"m{number}", "--member", f"n{number}", group=f"group{number}")
         self.member, self.address = test.cluster[f"n{number}"], f"127.0.0.{number + 1}"
         self.environment |= {"CONCLAVE_SCHEDULER_STATE": self.folder / "jobs", "CONCLAVE_DISCOVERY_STATE_DIR": self.folder / "discovery"}
-        for step in ("discovery/deploy/20-discovery", "scheduler/deploy/40-scheduler"):
+        for step in ("discovery/deploy/20-discovery", "scheduler/deploy/10-scheduler"):
             self.add_step(os.path.basename(step), (TREE / "examples" / step).read_text())
         for folder in ("services", "discovery"):
             (self.folder / folder).mkdir()

@@ -12,7 +12,7 @@ import sys
 
 from harness import TIMEOUT, Cluster, Group, wait_for
 
-STEP = pathlib.Path(__file__).resolve().parents[4] / "examples/scheduler/deploy/40-scheduler"
+STEP = pathlib.Path(__file__).resolve().parents[4] / "examples/scheduler/deploy/10-scheduler"
 # Records its starts and a SIGTERM, and ends when it is told to, or when the test's directory is gone.
 JOB = """trap 'echo TERM >>$F.log; exit 1' TERM; echo $CONCLAVE_AGENT >>$F.log
 for i in $(seq 3000); do [ -e $F.go ] || [ ! -e $F.log ] && break; sleep 0.1; done; echo end >>$F.log"""
