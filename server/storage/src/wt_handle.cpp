@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "conclave/base/assert.hpp"
+#include "conclave/base/text.hpp"
 
 namespace conclave::storage {
 
@@ -15,6 +16,17 @@ std::string_view what_happened(std::string_view message) {
   return end == std::string_view::npos ? message : message.substr(end + 2);
 }
 
+/// WiredTiger quotes damaged metadata byte for byte, and its messages reach logs, terminals and scripts.
+std::string printable_message(std::string_view message) {
+  std::string text;
+  while (!message.empty()) {
+    const Utf8Character character = first_character(message);
+    text += character.valid && character.point >= U' ' ? message.substr(0, character.bytes) : std::string_view("?");
+    message.remove_prefix(character.bytes);
+  }
+  return text;
+}
+
 }  // namespace
 
 /// Hears what WiredTiger complains of. The code that a call returns often says less: WT_PANIC, once and ever after, both when a
@@ -22,7 +34,7 @@ std::string_view what_happened(std::string_view message) {
 struct WtConnection::Handler : WT_EVENT_HANDLER {
   explicit Handler(LogSink& sink) : WT_EVENT_HANDLER{}, log(&sink) {
     handle_error = [](WT_EVENT_HANDLER* self, WT_SESSION*, int code, const char* message) {
-      static_cast<Handler*>(self)->hear(code, message);
+      static_cast<Handler*>(self)->hear(code, printable_message(message));
       return 0;
     };
     handle_message = [](WT_EVENT_HANDLER* self, WT_SESSION*, const char* message) {
@@ -35,7 +47,7 @@ struct WtConnection::Handler : WT_EVENT_HANDLER {
     handle_close = nullptr;
   }
 
-  void hear(int code, const char* message) {
+  void hear(int code, const std::string& message) {
     const std::scoped_lock lock(mutex);
     if (log != nullptr) log->error("storage engine error", {{"code", code}, {"message", message}});
     panicked = panicked || code == WT_PANIC;

@@ -124,6 +124,15 @@ class Damage(TestCase):
     def test_any_file_of_a_stopped_member(self):
         self.damage_each_file(stopped=True)
 
+    def test_a_damaged_byte_that_the_storage_engine_quotes_stays_out_of_the_messages(self):
+        self.deploy()
+        member = self.cluster[0]
+        path = member.directory / "db/WiredTiger.turtle"
+        flip_at(path, path.read_bytes().index(b"commit_timestamp") + 1, 0x80)
+        self.assertEqual(self.scrub()[member.name]["result"], "mended")
+        self.await_whole()
+        self.assertIn("c?mmit_timestamp", member.output())
+
     def test_another_current_value_on_each_member_in_every_file_that_has_it(self):
         self.deploy()
         for number, member in enumerate(self.cluster.members):
